@@ -1,6 +1,8 @@
 /** The `pileus bench` commands: parses their options into targets and workloads. */
+
 import { Command, Option } from 'commander';
 import { agingCommand } from './aging/aging-command.ts';
+import { clusterCommand } from './cluster/cluster-command.ts';
 import { compareRows, renderComparison } from './compare.ts';
 import { type MeasureOptions, measure } from './measure.ts';
 import { objectPreset, parsePreset, presetNames, volumePreset } from './presets.ts';
@@ -131,6 +133,7 @@ export function benchProgram(print: (text: string) => void, log: (line: string) 
   );
   program.addCommand(scaleCommand(print, log));
   program.addCommand(transfersCommand(print, log));
+  program.addCommand(clusterCommand(print, log));
   program.addCommand(agingCommand(print, log));
   program.addCommand(
     new Command('show')

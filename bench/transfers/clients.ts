@@ -4,6 +4,7 @@ export interface S3Access {
   readonly endpoint: string;
   readonly accessKey: string;
   readonly secretKey: string;
+  readonly bucket?: string;
   /** The CA of an `https` endpoint. */
   readonly caFile?: string | undefined;
   /** The class that selects the store's erasure code. Only rclone sends it. */
@@ -26,7 +27,7 @@ export interface Client {
   readonly deduplicates?: true;
 }
 
-export const bucket = 'transfers';
+export const bucketOf = ({ bucket = 'transfers' }: S3Access): string => bucket;
 
 /** The clients get no other environment, so they find no configuration or credentials. */
 export function clientEnvironment(access: S3Access, home: string): Record<string, string> {
@@ -65,20 +66,20 @@ const s5cmdCopy = ({ endpoint }: S3Access) => [
   ...['cp', '--part-size', '16'],
 ];
 
-const resticOn = ({ endpoint }: S3Access) => ['--quiet', '-r', `s3:${endpoint}/${bucket}/restic`];
+const resticOn = (access: S3Access) => ['-qr', `s3:${access.endpoint}/${bucketOf(access)}/restic`];
 
 export const clients = {
   rclone: {
-    upload: ({ folder, prefix }) => [...rcloneCopy, folder, `:s3:${bucket}/${prefix}`],
-    download: ({ folder, prefix }) => [...rcloneCopy, `:s3:${bucket}/${prefix}`, folder],
+    upload: (copy) => [...rcloneCopy, copy.folder, `:s3:${pathOf(copy)}`],
+    download: (copy) => [...rcloneCopy, `:s3:${pathOf(copy)}`, copy.folder],
   },
   aws: {
-    upload: ({ access, folder, prefix }) => [...awsCopy(access), folder, urlOf(prefix)],
-    download: ({ access, folder, prefix }) => [...awsCopy(access), urlOf(prefix), folder],
+    upload: (copy) => [...awsCopy(copy.access), copy.folder, urlOf(copy)],
+    download: (copy) => [...awsCopy(copy.access), urlOf(copy), copy.folder],
   },
   s5cmd: {
-    upload: ({ access, folder, prefix }) => [...s5cmdCopy(access), `${folder}/`, urlOf(prefix)],
-    download: ({ access, folder, prefix }) => [...s5cmdCopy(access), `${urlOf(prefix)}*`, folder],
+    upload: (copy) => [...s5cmdCopy(copy.access), `${copy.folder}/`, urlOf(copy)],
+    download: (copy) => [...s5cmdCopy(copy.access), `${urlOf(copy)}*`, copy.folder],
   },
   restic: {
     prepare: (access) => [...resticOn(access), 'init', '--repository-version', '1'],
@@ -90,4 +91,5 @@ export const clients = {
 
 export type ClientName = keyof typeof clients;
 
-const urlOf = (prefix: string): string => `s3://${bucket}/${prefix}/`;
+const pathOf = ({ access, prefix }: Copy): string => `${bucketOf(access)}/${prefix}`;
+const urlOf = (copy: Copy): string => `s3://${pathOf(copy)}/`;

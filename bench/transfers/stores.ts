@@ -78,11 +78,11 @@ export async function startPileus(options: PileusOptions): Promise<Store> {
   };
 }
 
-export function findProgram(name: string, folder: string | undefined): string {
+export function findProgram(name: string, folder: string | undefined, bench = 'transfers'): string {
   const folders = [...(folder === undefined ? [] : [folder]), ...`${process.env.PATH}`.split(':')];
   const found = folders.map((one) => resolve(one, name)).find((path) => fs.existsSync(path));
   if (found !== undefined) return found;
-  const message = `The program ${name} is missing. Install it as \`pileus bench transfers --help\` shows, or leave out its rows with --only`;
+  const message = `The program ${name} is missing. Install it as \`pileus bench ${bench} --help\` shows, or leave out its rows with --only`;
   throw new Failure('missing', 'bench-program', message);
 }
 
@@ -142,7 +142,7 @@ export async function createCertificate(folder: string): Promise<Certificate> {
   const [certificateFile, keyFile] = [join(folder, 'tls.crt'), join(folder, 'tls.key')];
   await runTool([
     ...['openssl', 'req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256'],
-    ...['-nodes', '-subj', '/CN=127.0.0.1', '-addext', 'subjectAltName=IP:127.0.0.1'],
+    ...['-nodes', '-subj', '/CN=127.0.0.1', '-addext', 'subjectAltName=IP:127.0.0.1,DNS:localhost'],
     ...['-days', '90', '-keyout', keyFile, '-out', certificateFile],
   ]);
   return { certificateFile, keyFile };

@@ -14,7 +14,7 @@ import { runTool } from '#common/system/tools';
 import { median } from '../compare.ts';
 import { settle, watchMachine } from '../processes.ts';
 import { ownLauncher } from '../scale/stores/bench-cloud.ts';
-import { bucket, type Client, clientEnvironment, clients } from './clients.ts';
+import { bucketOf, type Client, clientEnvironment, clients } from './clients.ts';
 import type { Scenario } from './scenarios.ts';
 import { createCertificate, findProgram, type Store, startMinio, startPileus } from './stores.ts';
 
@@ -95,7 +95,7 @@ async function startStores(
     stores.push(['checkout', await startPileus({ ...at('checkout', port), launcher })]);
   }
   for (const [, store] of stores)
-    await runClient(run, store, ['rclone', 'mkdir', `:s3:${bucket}`], run.folder);
+    await runClient(run, store, ['rclone', 'mkdir', `:s3:${bucketOf(store.access)}`], run.folder);
   return stores;
 }
 
@@ -156,7 +156,10 @@ async function runClient(
 }
 
 /** Replaces the folder's files with new incompressible ones. */
-function writeFiles(folder: string, { files, fileBytes }: Scenario): void {
+export function writeFiles(
+  folder: string,
+  { files, fileBytes }: Pick<Scenario, 'files' | 'fileBytes'>,
+): void {
   fs.rmSync(folder, { recursive: true, force: true });
   fs.mkdirSync(folder);
   const noise = createCipheriv('aes-128-ctr', randomBytes(16), randomBytes(16));

@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { Failure, pollUntil, systemClock } from '#common';
 import { signalPid } from '#common/system/processes';
-import { tryTool } from '#common/system/tools';
+import { type ToolResult, tryTool } from '#common/system/tools';
 import { dataFolder, findRunningPid } from '#membership/folder/data-folder';
 import type { CloudInfo } from '#server/operator/call-results';
 import { readProcesses, withDescendants } from '../../processes.ts';
@@ -15,17 +15,19 @@ export interface BenchCloudOptions {
   readonly data: string;
   readonly portBase: number;
   readonly launcher?: string;
+  /** The words that run a command on the cloud's machine. */
+  readonly enter?: readonly string[];
 }
 
 export class BenchCloud {
   readonly data: string;
   readonly #portBase: number;
-  readonly #launcher: string;
+  readonly #launcher: readonly string[];
 
-  constructor({ data, portBase, launcher = ownLauncher }: BenchCloudOptions) {
+  constructor({ data, portBase, launcher = ownLauncher, enter = [] }: BenchCloudOptions) {
     this.data = data;
     this.#portBase = portBase;
-    this.#launcher = launcher;
+    this.#launcher = [...enter, launcher];
   }
 
   /** Replaces `settings.yaml`; applies at the next start. */
@@ -65,12 +67,20 @@ export class BenchCloud {
     return this.pids(processes).reduce((sum, pid) => sum + (processes.get(pid)?.cpuS ?? 0), 0);
   }
 
-  async command(...args: string[]): Promise<string> {
+  /** The output of a command that prints its result whatever its exit status, such as `status`. */
+  async query(...args: string[]): Promise<string> {
+    return (await this.#run(args)).stdout;
+  }
+
+  #run(args: readonly string[]): Promise<ToolResult> {
     // The sources are bundled first, as they are after any first start.
     const env = { PILEUS_JOIN: process.env.PILEUS_JOIN ?? 'now' };
     const options = { env, inheritsEnvironment: true, timeoutMs: Infinity };
-    const command = [this.#launcher, ...args, '--data', this.data];
-    const { stdout, stderr, failure } = await tryTool(command, options);
+    return tryTool([...this.#launcher, ...args, '--data', this.data], options);
+  }
+
+  async command(...args: string[]): Promise<string> {
+    const { stdout, stderr, failure } = await this.#run(args);
     if (failure === undefined) return stdout;
     const message = `\`pileus ${args[0]}\` failed for ${this.data}: ${(stderr || stdout).trim() || failure.message}`;
     throw new Failure('unreachable', 'bench-cloud', message);

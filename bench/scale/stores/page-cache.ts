@@ -31,11 +31,13 @@ function system(): ReturnType<typeof loadLibc> {
 export async function evict(store: BuiltStore, { blobs = false } = {}): Promise<void> {
   const { devices } = store;
   for (const pid of store.cloud.pids()) pageOut(pid, devices);
-  for (const device of devices) {
-    // Dirty pages cannot be evicted.
-    withFile(device, system().syncfs);
-    await evictTree(device, blobs);
-  }
+  for (const device of devices) await evictFolder(device, blobs);
+}
+
+export async function evictFolder(folder: string, blobs = true): Promise<void> {
+  // Dirty pages cannot be evicted.
+  withFile(folder, system().syncfs);
+  await evictTree(folder, blobs);
 }
 
 /** Whether pages that a running server has mapped can be evicted, which takes CAP_SYS_NICE. */

@@ -1,0 +1,110 @@
+/** `pileus bench cluster`: its options and its table. */
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { Command, Option } from 'commander';
+import { Failure } from '#common';
+import { integerOption, numberOption } from '../scale/number-options.ts';
+import { interruptibly } from '../scale/stores/interruption.ts';
+import { renderFigure, renderTable } from '../table.ts';
+import { parseSize } from '../workload.ts';
+import type { Figures } from './turns.ts';
+
+const parts = {
+  first: 'small files by rclone, right after the start',
+  requests: 'PUTs and GETs of 4 KiB and 1 MiB from 32 clients',
+  small: 'small files by rclone',
+  large: 'a large file by rclone, in parts of 16 MiB',
+  restic: 'a backup and a restore',
+  cold: 'downloads from a cold page cache',
+  volumes: 'fio on a volume, against Ceph RBD',
+  links: 'links of 1 Gbit/s, and then one of 100 Mbit/s',
+  refill: 'the replacement of a disk, with what the other parts stored',
+  down: 'requests and a large file with one node killed',
+};
+export type Part = keyof typeof parts;
+
+export interface ClusterOptions {
+  readonly only: readonly string[];
+  readonly stores?: readonly string[];
+  readonly size: number;
+  readonly rounds: number;
+  readonly duration: number;
+  readonly folder: string;
+  readonly programs?: string;
+  readonly checkout?: string;
+  readonly json?: string;
+}
+
+export interface ClusterRow {
+  /** It ends with the unit of the figures, unless that is a request. */
+  readonly name: string;
+  /** Null for a store that failed. */
+  readonly stores: Readonly<Record<string, Figures | null>>;
+}
+
+const help = `
+Parts:
+${Object.entries(parts)
+  .map(([name, about]) => `  ${name.padEnd(10)}${about}`)
+  .join('\n')}
+
+Each store runs in three network namespaces and survives the loss of one. The
+"floor" is the smallest Node.js program that hashes an upload and has it synced
+by three processes over TLS.
+
+It needs root, 40 GB of free space, curl, fio, openssl, and these programs:
+  micromamba create --yes --prefix ./peers -c conda-forge minio-server seaweedfs garage rclone restic
+  apt-get install ceph-mon ceph-mgr ceph-osd radosgw
+  sudo pileus bench cluster --programs ./peers/bin`;
+
+export function clusterCommand(print: (text: string) => void, log: (line: string) => void) {
+  const names = Object.keys(parts);
+  const stores = new Option('--stores <names...>', 'stores to run (default: those installed)');
+  return new Command('cluster')
+    .description('start three members, and compare them with three nodes of other stores')
+    .addOption(new Option('--only <parts...>', 'parts to run').choices(names).default(names, 'all'))
+    .addOption(stores.choices(['pileus', 'minio', 'seaweedfs', 'garage', 'ceph']))
+    .addOption(
+      new Option('--size <size>', 'size of the large file')
+        .argParser(parseSize)
+        .default(256 * 1024 ** 2, '256MiB'),
+    )
+    .option('--rounds <n>', 'number of rounds of the main rows', integerOption(1, 100), 3)
+    .option('--duration <seconds>', 'time of a round of requests', numberOption(0.2, 3600), 2)
+    .option('--programs <dir>', 'folder to search for the stores and the clients before PATH')
+    .option('--checkout <dir>', 'measure this checkout of Pileus instead')
+    .option('--folder <dir>', 'folder for the temporary stores', tmpdir())
+    .option('--json <file>', 'write the result to this file')
+    .addHelpText('after', help)
+    .action(async (options: ClusterOptions) => {
+      if (process.getuid?.() !== 0) {
+        const message = 'The cluster benchmark creates network namespaces. Run it as root';
+        throw new Failure('denied', 'no-namespaces', message);
+      }
+      const { benchCluster } = await import('./cluster-bench.ts');
+      let result: readonly ClusterRow[] = [];
+      await interruptibly((signal) =>
+        benchCluster(options, { signal, log }, (rows) => {
+          result = rows;
+          if (options.json !== undefined) fs.writeFileSync(options.json, JSON.stringify({ rows }));
+        }),
+      );
+      print(renderCluster(result));
+    });
+}
+
+/** A ratio is the processor time of Pileus with replicas, divided by that of the line's store. */
+export function renderCluster(rows: readonly ClusterRow[]): string {
+  const heads = ['medians', 'store', 'CPU ms', 'ratio', 'per s', 'p99 ms', 'bytes between nodes'];
+  const lines = rows.flatMap(({ name, stores }) =>
+    Object.entries(stores).map(([store, figures], at) => {
+      const label = [at === 0 ? name : '', store];
+      if (figures === null) return [...label, 'failed'];
+      const { cpu_ms, per_s, p99_ms, bytes_between_nodes } = figures;
+      const ratio = store === 'Pileus' ? undefined : (stores.Pileus?.cpu_ms ?? 0) / cpu_ms;
+      const cells = [cpu_ms, ratio, per_s, p99_ms, bytes_between_nodes];
+      return [...label, ...cells.map((value) => (value === undefined ? '' : renderFigure(value)))];
+    }),
+  );
+  return renderTable(heads, lines);
+}
