@@ -188,7 +188,11 @@ async function isExpendable({ world, operator, host, drive }: Target, before: Cl
 }
 
 /** Injects this seed's faults for a while. The passing ones have ended when it resolves. */
-export async function injectFaults(scene: Scene, before: CloudStatus, durationMs: number) {
+export async function injectFaults(
+  scene: Scene,
+  before: CloudStatus,
+  { durationMs, during }: { durationMs: number; during: (ended: Promise<unknown>) => unknown },
+) {
   const { world, random } = scene;
   const { time, blueprint } = world;
   const enabled = (kinds: object) =>
@@ -219,7 +223,9 @@ export async function injectFaults(scene: Scene, before: CloudStatus, durationMs
     const end = passing[kind]?.(aim(kind));
     if (typeof end !== 'function') continue;
     const lastsMs = between(random, 200, 25_000);
-    effects.push(time.sleep(lastsMs).then(() => [world.disturb(`end of ${kind}`), end()]));
+    const ended = time.sleep(lastsMs).then(() => [world.disturb(`end of ${kind}`), end()]);
+    effects.push(ended);
+    during(ended);
   }
   await Promise.all(effects);
 }

@@ -67,9 +67,11 @@ async function runEpisode(scene: Scene, users: Users, before: CloudStatus): Prom
   const durationMs = between(random, 8000, 40_000);
   world.calmSinceMs = world.nowMs + 2000;
   const stop = users.start(random);
+  const flurries: Promise<void>[] = [];
+  const during = (ended: Promise<unknown>) => flurries.push(users.flurry(ended));
   await Promise.all([
     world.time.sleep(durationMs),
-    random.below(4) > 0 && injectFaults(scene, before, durationMs),
+    random.below(4) > 0 && injectFaults(scene, before, { durationMs, during }),
     features.has('bursts') && users.burst(random, durationMs),
     features.has('resharding') && reshard(scene, users, world.nowMs + durationMs),
     features.has('leaps') && random.below(2) === 0 && stutter(scene),
@@ -77,7 +79,7 @@ async function runEpisode(scene: Scene, users: Users, before: CloudStatus): Prom
   const stopped = stop();
   await checkNoticed(scene);
   await remedies.restoreHealth();
-  await stopped;
+  await Promise.all([stopped, ...flurries]);
   await users.settle(0.2);
   await checkAgreement(scene);
 }

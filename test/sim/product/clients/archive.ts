@@ -42,7 +42,7 @@ export class Archive {
     const kind = random.below(10);
     if (kind < 4 || this.objects.length === 0) return void (await this.put(client));
     const object = pick(random, this.objects);
-    if (kind < 7) await this.check(object, () => client.either(getOf(object)));
+    if (kind < 7) await this.read(client, object);
     else if (kind === 7 && this.world.blueprint.features.has('copies'))
       await this.rename(client, object);
     else await this.delete(client, object);
@@ -91,6 +91,10 @@ export class Archive {
     if (features.has('multipart') && random.below(4) === 0)
       return record(await client.upload(request.path, body));
     return record(await client.either(request));
+  }
+
+  async read(client: ObjectClient, object: Stored): Promise<void> {
+    await this.check(object, () => client.either(getOf(object)));
   }
 
   async delete(client: ObjectClient, object: Stored): Promise<Response> {

@@ -102,6 +102,23 @@ export class Users {
     world.setLoad(0.05);
   }
 
+  /** Most faults are too short for the usual pace. These requests meet one, and read back later. */
+  async flurry(faultEnded: Promise<unknown>): Promise<void> {
+    const { world, archive } = this;
+    const client = new ObjectClient(world, this.client.account);
+    const before = archive.objects.length;
+    const doomed = archive.stored.filter(() => client.random.below(4) === 0).slice(-5);
+    await Promise.all([
+      ...doomed.map((object) => archive.delete(client, object)),
+      ...Array.from({ length: 5 }, () => archive.put(client, 100)),
+    ]);
+    const changed = [...doomed, ...archive.objects.slice(before)];
+    await faultEnded;
+    await world.awake(between(client.random, 200, 5000));
+    for (const object of changed) await archive.read(client, object);
+    client.close();
+  }
+
   async settle(readShare: number): Promise<void> {
     await this.shared?.settle(this.client);
     await this.archive.settle(this.client, readShare);
