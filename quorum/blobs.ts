@@ -32,8 +32,8 @@ export type ChunkRelease = 'free' | 'unknown';
 
 export interface ClusterBlobWriter {
   readonly id: string;
-  /** No device is remote, so the size of an append does not decide how busy the network stays. */
-  readonly isLocal?: boolean;
+  /** No device is behind a slow link, which would be idle while a large append is gathered. */
+  readonly isFast?: boolean;
   /**
    * Resolves when a quorum can accept more. `onReleased` is called once, when no replica reads
    * these chunks any more, or never if a replica failed while it had them.

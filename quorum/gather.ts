@@ -180,13 +180,13 @@ export function readOrder(
     const slow = at >= settled || replica.suspect || replica.latency[kind].limitMs > slowMs;
     (slow || replica.distanceMs > farMs ? last : good).push(replica);
   }
-  if (how?.prefersLocal === true && good[0]?.isRemote === true)
+  if (how?.prefersLocal === true && good.some(({ isRemote }) => isRemote))
     good.sort((one, other) => Number(isLocalAndFree(other)) - Number(isLocalAndFree(one)));
   return last.length === 0 ? good : good.concat(last.sort(byProspect));
 }
 
 /** A remote read costs three local ones, so only a long queue is shared with other replicas. */
-const localCallsMax = 32;
+const localCallsMax = 64;
 
 const isLocalAndFree = ({ isRemote, inFlight }: Replica) => !isRemote && inFlight < localCallsMax;
 

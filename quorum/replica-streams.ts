@@ -24,6 +24,8 @@ export interface StreamLag {
 const forgivenShare = 0.5;
 /** A node with at least this fraction of another's throughput is busy, not slow. */
 const paceShareMin = 0.25;
+/** More than each of two nodes gets of 1 Gbit/s. */
+const fastBytesPerMs = 80_000;
 
 export class ReplicaStreams {
   readonly all: readonly ReplicaStream[];
@@ -50,8 +52,10 @@ export class ReplicaStreams {
     this.all = streams.map((parts) => new ReplicaStream({ ...parts, progress }));
   }
 
-  get isLocal(): boolean {
-    return !this.all.some(({ replica }) => replica.isRemote);
+  get isFast(): boolean {
+    return this.all.every(
+      ({ replica }) => !replica.isRemote || replica.uploadBytesPerMs > fastBytesPerMs,
+    );
   }
 
   get holders(): Replica[] {

@@ -91,6 +91,7 @@ class Run {
   readonly parts: Readonly<Record<Part, () => Promise<void>>> = {
     // `add` has measured it.
     first: async () => {},
+    refill: () => this.refill(),
     requests: () => this.requests(''),
     small: () => this.transfers('1,000 files of 16 KiB', () => this.smallFiles()),
     large: () => this.transfers('rclone, large file', () => this.largeFile('rclone')),
@@ -102,15 +103,6 @@ class Run {
     },
     volumes: () => this.volumes(),
     links: () => this.links(),
-    refill: async () => {
-      for (const { name, pids, refill } of this.stores.filter((one) => one.refill))
-        await this.take('refill of a disk, MiB', name, () =>
-          measure(this.stage, pids(), async () => {
-            const units = (await refill?.()) ?? 0;
-            return { units, bytes: units * mib };
-          }),
-        );
-    },
     down: async () => {
       await Promise.all(this.stores.map((store) => store.loseNode()));
       await this.requests('a node down: ', 1);
@@ -192,6 +184,21 @@ class Run {
             await this.take(`${prefix}${name}`, store.name, () =>
               requests(this.stage, store, { name, durationS }),
             );
+  }
+
+  /** Before the other parts, so that the member holds few fragments or none. */
+  private async refill(): Promise<void> {
+    for (const store of this.stores) {
+      const { name, pids, refill } = store;
+      if (refill === undefined) continue;
+      const how = { rounds: 4, stores: [store] };
+      await this.transfers('before the refill: large file', () => this.largeFile('rclone'), how);
+      await this.take('refill of a member, MiB', name, () =>
+        measure(this.stage, pids(), () =>
+          refill().then((units) => ({ units, bytes: units * mib })),
+        ),
+      );
+    }
   }
 
   private async volumes(): Promise<void> {

@@ -11,6 +11,7 @@ import type { Figures } from './turns.ts';
 
 const parts = {
   first: 'small files by rclone, right after the start',
+  refill: "four large files, and then the replacement of a member's disks",
   requests: 'PUTs and GETs of 4 KiB and 1 MiB from 32 clients',
   small: 'small files by rclone',
   large: 'a large file by rclone, in parts of 16 MiB',
@@ -18,7 +19,6 @@ const parts = {
   cold: 'downloads from a cold page cache',
   volumes: 'fio on a volume, against Ceph RBD',
   links: 'links of 1 Gbit/s, and then one of 100 Mbit/s',
-  refill: 'the replacement of a disk, with what the other parts stored',
   down: 'requests and a large file with one node killed',
 };
 export type Part = keyof typeof parts;

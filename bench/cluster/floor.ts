@@ -1,13 +1,15 @@
 /** Runs `floor-main.ts` on the three nodes, and transfers large files to it with curl. */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { runTool } from '#common/system/tools';
+import { ownLauncher } from '../scale/stores/bench-cloud.ts';
 import { createCertificate } from '../transfers/stores.ts';
-import { awaitSuccess, type Site, startDaemon } from './nodes.ts';
+import { awaitSuccess, type Daemon, type Site, startDaemon } from './nodes.ts';
 
 export interface Floor {
   readonly pids: number[];
-  /** In parts of 16 MiB, four at a time, as rclone does. */
+  /** In parts of 16 MiB. */
   transfer(direction: 'upload' | 'download', bytes: number): Promise<unknown>;
 }
 
@@ -15,27 +17,26 @@ const partBytes = 16 * 1024 ** 2;
 
 export async function startFloor(site: Site): Promise<Floor> {
   const { certificateFile, keyFile } = await createCertificate(site.folder);
-  const [first, ...replicas] = site.nodes;
-  const daemons = site.nodes.map((node) => {
+  const [first] = site.nodes;
+  const listens = (port: number) => ['bash', '-c', `: </dev/tcp/${first.address}/${port}`];
+  const daemons: Daemon[] = [];
+  for (const node of site.nodes) {
     fs.mkdirSync(join(site.folder, node.name));
-    const program = [process.execPath, join(import.meta.dirname, 'floor-main.ts')];
-    const others = node === first ? replicas.map(({ address }) => address) : [];
-    const args = [node.name, certificateFile, keyFile, node.address, ...others];
-    return startDaemon(site, node, [...program, ...args]);
-  });
+    const program = [process.execPath, join(ownLauncher, '../bench/cluster/floor-main.ts')];
+    const role = node === first ? 'first' : 'replica';
+    const args = [node.name, certificateFile, keyFile, first.address, role];
+    daemons.push(startDaemon(site, node, [...program, ...args]));
+    if (node === first) await awaitSuccess(site, listens(7001));
+  }
   const part = join(site.folder, 'part');
   await runTool(['dd', 'if=/dev/urandom', `of=${part}`, `bs=${partBytes}`, 'count=1']);
-  for (const { address } of site.nodes)
-    await awaitSuccess(site, ['bash', '-c', `: </dev/tcp/${address}/7000`]);
-  const curl = ['curl', '-fsS', '--parallel', '--parallel-immediate', '--parallel-max', '4'];
-  let uploads = 0;
+  await awaitSuccess(site, listens(7000));
   return {
     pids: daemons.map(({ pid }) => pid),
     transfer: (direction, bytes) => {
-      if (direction === 'upload') uploads += 1;
-      const urls = `http://${first.address}:7000/${uploads}-[1-${Math.ceil(bytes / partBytes)}]`;
+      const urls = `http://${first.address}:7000/[1-${Math.ceil(bytes / partBytes)}]`;
       const body = direction === 'upload' ? ['-H', 'Expect:', '-T', part] : [];
-      return runTool([...curl, ...body, '-o', '/dev/null', urls], { timeoutMs: Infinity });
+      return runTool(['curl', '-fsS', ...body, '-o', '/dev/null', urls], { timeoutMs: Infinity });
     },
   };
 }

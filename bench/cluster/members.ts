@@ -1,7 +1,9 @@
 /** Three members of Pileus with two devices each, as one column with replicas and one with 3 + 3. */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { pollUntil, systemClock } from '#common';
+import type { CloudStatus } from '#membership/status/cloud-status';
 import { bytesOnDisk } from '../processes.ts';
 import { BenchCloud } from '../scale/stores/bench-cloud.ts';
 import type { Contender, Node, Site } from './nodes.ts';
@@ -37,13 +39,14 @@ export async function startMembers(site: Site, launcher: string): Promise<Conten
     },
   };
   const refill = async () => {
-    const folder = emptyFolder(`${third.cloud.data}-new`);
-    const { devices } = await status();
-    const { name: device } = devices.find(
-      ({ machine }: { machine: string }) => machine === third.machine,
-    );
-    await third.cloud.command('disk', 'replace', device, folder, '--allow-shared', '--wait');
-    return (bytesOnDisk(join(folder, 'blobs')) ?? 0) / 1024 ** 2;
+    const { devices }: CloudStatus = await status();
+    let bytes = 0;
+    for (const { name } of devices.filter(({ node }) => node === third.machine)) {
+      const folder = emptyFolder(`${third.cloud.data}-${name}`);
+      await third.cloud.command('disk', 'replace', name, folder, '--allow-shared', '--wait');
+      bytes += bytesOnDisk(join(folder, 'blobs')) ?? 0;
+    }
+    return bytes / 1024 ** 2;
   };
   return [
     { ...both, name: 'Pileus', access, volume: ['--ioengine=nbd', `--uri=${nbd}`], refill },

@@ -94,9 +94,9 @@ export class Volume {
     this.reader = new Reader(context, state);
     this.readAhead = new ReadAhead(
       { bytesMax: context.settings.readAheadBytes, sizeBytes: () => this.sizeBytes },
-      (offset, length) => {
+      (offset, length, caching) => {
         this.cleaner.noteScan(offset, length);
-        this.reader.ahead(offset, length);
+        this.reader.ahead(offset, length, caching);
       },
     );
     this.bootSet = new BootSet({
@@ -176,7 +176,9 @@ export class Volume {
 
   async read(offset: number, length: number, target: Buffer, at: number): Promise<void> {
     this.check(offset, length);
-    await this.reader.read(offset, length, target, at);
+    await this.readAhead.track(length, (caching) =>
+      this.reader.read(offset, length, target, at, caching),
+    );
   }
 
   /** False, without writing anything, if the write must wait or is longer than one piece. */

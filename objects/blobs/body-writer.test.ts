@@ -16,10 +16,10 @@ async function* pieces(bytes: Buffer, breaksAt = bytes.length): AsyncIterable<Bu
   }
 }
 
-function world(spareBytes: number, isLocal = false) {
+function world(spareBytes: number, isFast = false) {
   const cluster = createMemoryCluster(seededRandom(1));
   const open: Blobs['open'] = async (how) =>
-    Object.assign(await cluster.blobs.open(how), { isLocal });
+    Object.assign(await cluster.blobs.open(how), { isFast });
   const spareBodyMemory = new Shares(spareBytes);
   const appends = { count: 0 };
   cluster.fault = (operation) => {
@@ -60,7 +60,7 @@ test.each([
 test.each([
   { spareMib: 64, appends: 3 },
   { spareMib: 12, appends: 6 },
-])('local devices get batches of 4 MiB while spare memory is plentiful', async (row) => {
+])('fast devices get batches of 4 MiB while spare memory is plentiful', async (row) => {
   const { store, appends, spareBodyMemory } = world(row.spareMib * mebibyte, true);
   await store(6 * mebibyte);
   expect([appends.count, spareBodyMemory.inUse]).toEqual([row.appends, 0]);

@@ -6,7 +6,7 @@
  *    until a majority of replicas can take more.
  * 3. While `spareBodyBytes` lasts, batches are four times as large, and a body of two such batches
  *    is sent whole, because each batch wakes all replicas. While it is plentiful, batches for
- *    local devices are four times as large again.
+ *    devices that are local or behind fast links are four times as large again.
  * 4. The next blob is filled while the previous one commits.
  * 5. The MD5 is computed on the fly, for large bodies in parallel lanes.
  *
@@ -246,7 +246,7 @@ class BodyWriter {
     const { spareMemory, account, spareBytes } = this;
     if (this.extraBytes > 0) spareMemory.release(account, this.extraBytes);
     this.extraBytes = 0;
-    if (spareBytes === 0 || this.open?.isLocal !== true) return;
+    if (spareBytes === 0 || this.open?.isFast !== true) return;
     // One batch is filled while the devices write the one before.
     const bytes = 2 * wideFactor * this.batchBytes - spareBytes;
     const isPlentiful = bytes > 0 && spareMemory.hasRoomFor(account, bytes + spareBytes);

@@ -37,8 +37,8 @@ export class ReplicatedBlobWriter implements ClusterBlobWriter {
     this.streams = new ReplicaStreams(core, streams, thresholdsOf(primaries.length).majority);
   }
 
-  get isLocal(): boolean {
-    return this.streams.isLocal;
+  get isFast(): boolean {
+    return this.streams.isFast;
   }
 
   opened(): Promise<void> {

@@ -58,8 +58,8 @@ export class ErasureBlobWriter implements ClusterBlobWriter {
     this.streams = new ReplicaStreams(core, streams, needed);
   }
 
-  get isLocal(): boolean {
-    return this.streams.isLocal;
+  get isFast(): boolean {
+    return this.streams.isFast;
   }
 
   opened(): Promise<void> {

@@ -1,8 +1,9 @@
 /**
  * Reads a range within one segment of an erasure-coded blob, or several whole segments.
  *
- * 1. Read the data fragments that contain the range from their primaries. A healthy read decodes
- *    nothing.
+ * 1. Read the data fragments that contain the range from their primaries, and decode nothing. But
+ *    decoding costs less than a transfer, so a range that needs k fragments anyway takes the
+ *    nearest k.
  * 2. If one fails or is slow, also read the same range of other fragments. Reconstruct it if k of
  *    those arrive first.
  * 3. If the primaries have too few fragments, query every other device that may have one.
@@ -10,7 +11,7 @@
 import { Failure, giveBack, isFailure, shareLoan } from '#common';
 import { blobMissing } from '../blobs/blob-key.ts';
 import { giveAllBack, readPieces } from '../blobs/read-stream.ts';
-import { shortestLimitMs } from '../gather.ts';
+import { readOrder, shortestLimitMs } from '../gather.ts';
 import { quorumFailure, type ReplicaFailure } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
 import type { Deadline, TimerWheel } from '../timer-wheel.ts';
@@ -54,7 +55,9 @@ class SegmentRead {
   private candidates: number[] = [];
   private readonly failures: ReplicaFailure[] = [];
   private waiting = 0;
-  private isDegraded = false;
+  /** Any k of `candidates` will do. */
+  private isChoosing = false;
+  private isByChoice = false;
   private others: Iterator<readonly FragmentLocation[], void, undefined> | undefined;
   private hedge: Deadline | undefined;
   private done = false;
@@ -72,14 +75,25 @@ class SegmentRead {
   }
 
   start(): void {
-    const { runs, owners } = this.parts;
+    const { runs, owners, key } = this.parts;
+    const wantedBytes = runs.reduce((sum, { length }) => sum + length, 0);
+    const needsAll = wantedBytes > (key.code.k - 0.5) * (this.until - this.from);
+    if (needsAll && owners.some(({ isRemote }) => isRemote)) {
+      const order = readOrder(owners, 0, 'blob', { prefersLocal: true });
+      this.candidates = order.map((owner) => owners.indexOf(owner));
+      this.isChoosing = true;
+      this.isByChoice = true;
+      this.topUp();
+      this.armHedge();
+      return;
+    }
     for (const run of runs) {
       const owner = owners[run.index];
       // A failing device is skipped while the others suffice.
-      if (owner === undefined || isAbsent(owner)) this.isDegraded = true;
+      if (owner === undefined || isAbsent(owner)) this.isChoosing = true;
       else this.readRun(owner, run, (bytes) => this.whole.set(run.index, bytes));
     }
-    if (this.isDegraded) this.degrade();
+    if (this.isChoosing) this.degrade();
     else this.armHedge();
   }
 
@@ -91,7 +105,8 @@ class SegmentRead {
       if (this.done) return;
       for (const index of this.expected) owners[index]?.overtaken();
       this.expected.clear();
-      if (!this.isDegraded) this.degrade();
+      this.isByChoice = false;
+      if (!this.isChoosing) this.degrade();
       else this.topUp();
       // A handoff may hold the fragment of a silent owner.
       if (this.expected.size === 0 && owners.some(({ isSilent }) => isSilent)) this.searchOthers();
@@ -128,7 +143,7 @@ class SegmentRead {
         (error: unknown) => {
           this.left(index);
           this.failures.push({ device: replica.device, error });
-          if (!this.isDegraded) this.degrade();
+          if (!this.isChoosing) this.degrade();
           else this.topUp();
           this.decide();
         },
@@ -155,12 +170,12 @@ class SegmentRead {
     const missing = this.missing();
     if (missing.length === 0) this.finish('whole');
     else if (this.columns.size >= this.parts.key.code.k) this.recover(missing);
-    else if (this.isDegraded && this.waiting === 0) this.runOut();
+    else if (this.isChoosing && this.waiting === 0) this.runOut();
   }
 
   private degrade(): void {
     if (this.done) return;
-    this.isDegraded = true;
+    this.isChoosing = true;
     const { owners, runs } = this.parts;
     const requested = runs.filter(
       ({ offset, length }) => offset <= this.from && offset + length >= this.until,
@@ -228,7 +243,9 @@ class SegmentRead {
       const start = offset - this.from;
       if (bytes !== undefined) this.whole.set(index, this.share(bytes, start, start + length));
     }
-    this.finish('recovered');
+    const { owners } = this.parts;
+    const isHealthy = this.failures.length === 0 && !absent.some((at) => isAbsent(owners[at]));
+    this.finish(isHealthy && this.isByChoice ? 'whole' : 'recovered');
   }
 
   private finish(way: SegmentBytes['way']): void {

@@ -67,7 +67,7 @@ export class RowReader {
     const first = await sendHedged<Row | undefined>({
       wheel: this.core.wheel,
       kind: 'row',
-      candidates: readOrder(primaries, spreadOf(key.sort), 'row'),
+      candidates: readOrder(primaries, spreadOf(key.sort), 'row', { prefersLocal: true }),
       needed: majority,
       send: (replica, whole) => readFrom(replica, key, body && whole),
       late: body ? giveBackBody : undefined,

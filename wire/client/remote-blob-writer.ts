@@ -19,6 +19,10 @@ export interface WriterTarget {
 /** The window is multiplied by the round trip in these units, up to `windowsMax`. */
 const windowMs = 10;
 const windowsMax = 8;
+/** On a fast link, the window holds what the connection sends in this time. */
+const queuedMs = 25;
+/** Each message costs the node about as much as half a MiB of its payload. */
+export const blobMessageBytesMax = 2 * 1024 * 1024;
 
 export class RemoteBlobWriter implements BlobWriter {
   private readonly exchange: Exchange;
@@ -58,7 +62,7 @@ export class RemoteBlobWriter implements BlobWriter {
       unanswered -= 1;
       if (unanswered === 0) onReleased?.();
     };
-    for (const part of partsOf(chunks, this.settings.batchBytesMax)) {
+    for (const part of partsOf(chunks, this.partBytesMax())) {
       await this.waitForWindow();
       await this.uploads.enter(part.length);
       unanswered += 1;
@@ -125,9 +129,20 @@ export class RemoteBlobWriter implements BlobWriter {
 
   /** A wider window helps only while the connection drains, and would otherwise fill its queue. */
   private unansweredBytesMax(): number {
-    const { blobWindowBytes, batchBytesMax } = this.settings;
+    const { blobWindowBytes } = this.settings;
     const windows = this.exchange.unsentBytes < blobWindowBytes ? this.windows : 1;
-    return Math.max(0, windows * blobWindowBytes - batchBytesMax);
+    const windowBytes = Math.max(windows * blobWindowBytes, this.pacedBytes());
+    return Math.max(0, windowBytes - this.partBytesMax());
+  }
+
+  private pacedBytes(): number {
+    return Math.min(windowsMax * this.settings.blobWindowBytes, queuedMs * this.uploads.bytesPerMs);
+  }
+
+  /** A power of two, so that the device writes whole blocks from the memory of the message. */
+  private partBytesMax(): number {
+    const halfBytes = 2 ** Math.floor(Math.log2(this.pacedBytes() / 2));
+    return Math.max(this.settings.batchBytesMax, Math.min(halfBytes, blobMessageBytesMax));
   }
 
   private checkGood(): void {

@@ -51,7 +51,7 @@ import {
   type TakeReply,
 } from './exchange.ts';
 import { PartReader } from './part-reader.ts';
-import { RemoteBlobWriter } from './remote-blob-writer.ts';
+import { blobMessageBytesMax, RemoteBlobWriter } from './remote-blob-writer.ts';
 import type { UploadWindow } from './upload-window.ts';
 
 /** `blobs`: calls that carry or delete a blob. `rows`: calls for one row. `control`: all others. */
@@ -77,9 +77,6 @@ const asLargeRow: Route = { ...asRow, alone: true };
 const asSmallBlob: Route = { ...batched, channel: 'blobs' };
 const asLargeBlob: Route = { channel: 'blobs', alone: true, isBulk: true };
 const asBlobRead: Route = { ...asLargeBlob, alone: false };
-
-/** A blob up to this length is sent in one message, since each message wakes both processes. */
-const wholeBytesMax = 2 * 1024 * 1024;
 
 export class RemoteDevice implements DeviceService {
   private readonly number: number;
@@ -160,7 +157,7 @@ export class RemoteDevice implements DeviceService {
 
   async putBlob(key: BlobKey, chunks: readonly Buffer[], options: BlobWriteOptions): Promise<void> {
     const length = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
-    if (length > wholeBytesMax) return this.putParts(key, chunks, options, length);
+    if (length > blobMessageBytesMax) return this.putParts(key, chunks, options, length);
     const write = (to: Encoder) => {
       const start = to.begin(frameKind.putBlob);
       writeOpening(to, 1, { key, options });

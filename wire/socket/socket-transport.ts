@@ -33,18 +33,22 @@ export interface SocketTransportParts {
 
 interface Waiting {
   readonly pieces: readonly Buffer[];
-  readonly sent: WriteCallback;
+  readonly sent: WriteCallback | undefined;
 }
 
 const silenceMax = 2;
 /** Node encrypts a TLS backlog into a buffer that never shrinks, so the rest queues here. */
 const tlsBacklogBytesMax = 512 * 1024;
+/** Node copies the buffers of one TLS write together, which costs more than a write from here on. */
+const ownWriteBytesMin = 512 * 1024;
 const alive = Buffer.alloc(lengthBytes);
 const neverSent = new Failure(
   'unreachable',
   'connection-lost',
   'The connection to the node was closed. Retry the request',
 );
+
+const isLong = (piece: Buffer | undefined): boolean => (piece?.length ?? 0) >= ownWriteBytesMin;
 
 export class SocketTransport implements NodeTransport {
   readonly headBytes = lengthBytes;
@@ -76,7 +80,7 @@ export class SocketTransport implements NodeTransport {
       take: (message, payload) => this.events?.message(message, payload),
     });
     const nonce = parts.random.bytes(nonceBytes);
-    const send = (bytes: Buffer) => this.socket?.write(bytes);
+    const send = (bytes: Buffer) => this.socket?.write(bytes, () => this.writeWaiting());
     this.proof = new Proof({ side: parts.side, secret: parts.secret, nonce, send });
   }
 
@@ -106,7 +110,6 @@ export class SocketTransport implements NodeTransport {
       this.failure ??= error;
     });
     if ('encrypted' in socket) this.backlogBytesMax = tlsBacklogBytesMax;
-    socket.on('drain', () => this.writeWaiting());
     socket.on('end', () => this.endWriting());
     socket.on('close', () => this.finish());
     this.proof?.start();
@@ -118,8 +121,17 @@ export class SocketTransport implements NodeTransport {
   }
 
   write(pieces: readonly Buffer[], sent: WriteCallback): void {
-    if (this.waiting.length === 0 && this.canWrite) this.writeNow(pieces, sent);
-    else this.waiting.push({ pieces, sent });
+    const bytes = pieces.reduce((sum, piece) => sum + piece.length, 0);
+    pieces[0]?.writeUInt32BE(bytes - lengthBytes, 0);
+    let from = 0;
+    if (bytes >= ownWriteBytesMin && this.backlogBytesMax === tlsBacklogBytesMax)
+      for (let at = 1; at < pieces.length; at++) {
+        if (!isLong(pieces[at]) && !isLong(pieces[at - 1])) continue;
+        this.waiting.push({ pieces: pieces.slice(from, at), sent: undefined });
+        from = at;
+      }
+    this.waiting.push({ pieces: from === 0 ? pieces : pieces.slice(from), sent });
+    this.writeWaiting();
   }
 
   pause(): void {
@@ -185,17 +197,21 @@ export class SocketTransport implements NodeTransport {
   }
 
   /** Also true for a closed socket, where a write fails immediately. */
-  private get canWrite(): boolean {
-    const { proof, socket } = this;
+  private canWrite({ pieces }: Waiting): boolean {
+    const { proof, socket, backlogBytesMax } = this;
     if (proof !== undefined) return false;
-    return socket?.writable !== true || socket.writableLength < this.backlogBytesMax;
+    if (socket?.writable !== true || backlogBytesMax === Number.POSITIVE_INFINITY) return true;
+    return socket.writableLength < (isLong(pieces[0]) ? 1 : backlogBytesMax);
   }
 
   private writeWaiting(): void {
-    while (this.canWrite) {
-      const next = this.waiting.shift();
-      if (next === undefined) return;
-      this.writeNow(next.pieces, next.sent);
+    for (
+      let [next] = this.waiting;
+      next !== undefined && this.canWrite(next);
+      [next] = this.waiting
+    ) {
+      this.waiting.shift();
+      this.writeNow(next);
     }
   }
 
@@ -205,20 +221,22 @@ export class SocketTransport implements NodeTransport {
     this.socket?.end();
   }
 
-  private writeNow(pieces: readonly Buffer[], sent: WriteCallback): void {
+  private writeNow({ pieces, sent }: Waiting): void {
     const { socket } = this;
     const last = pieces.length - 1;
     if (socket === undefined || !socket.writable || last < 0) {
-      sent(neverSent);
+      sent?.(neverSent);
       return;
     }
     this.wrote = true;
-    const bytes = pieces.reduce((sum, piece) => sum + piece.length, 0);
-    pieces[0]?.writeUInt32BE(bytes - lengthBytes, 0);
+    const done: WriteCallback = (error) => {
+      sent?.(error);
+      if (this.waiting.length > 0) this.writeWaiting();
+    };
     if (last > 0) socket.cork();
     pieces.forEach((piece, index) => {
       if (index < last) socket.write(piece);
-      else socket.write(piece, sent);
+      else socket.write(piece, done);
     });
     if (last > 0) socket.uncork();
   }
@@ -238,7 +256,8 @@ export class SocketTransport implements NodeTransport {
       return;
     }
     if (!this.paused) this.quietRounds += 1;
-    if (!this.wrote && this.proof === undefined) this.socket?.write(alive);
+    // It queues, because a part of a message may be waiting.
+    if (!this.wrote && this.proof === undefined) this.write([alive], () => undefined);
     this.wrote = false;
     this.beatLater();
   }
@@ -248,7 +267,7 @@ export class SocketTransport implements NodeTransport {
     this.reader.close();
     const unsent = this.waiting;
     this.waiting = [];
-    for (const { sent } of unsent) sent(neverSent);
+    for (const { sent } of unsent) sent?.(neverSent);
     this.events?.ended(this.failure);
   }
 }

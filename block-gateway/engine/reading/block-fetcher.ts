@@ -22,8 +22,11 @@ export interface BlockFetcherOptions {
   readonly prefetchedBytesMax: number;
 }
 
-/** Which blocks enter the cache: those that are likely to be read again, all, or none. */
-export type Caching = 'likely' | 'all' | 'none';
+/**
+ * Which blocks enter the cache: those that are likely to be read again, all, or none. A `scan` also
+ * keeps none, but takes the pieces that were read ahead.
+ */
+export type Caching = 'likely' | 'all' | 'none' | 'scan';
 
 interface Fetch {
   /** Each receives the block's verified data, which is valid only during the call. */
@@ -57,8 +60,10 @@ export class BlockFetcher {
   read(misses: readonly Miss[], target: Buffer, caching: Caching): Promise<void>[] {
     const coming: Promise<void>[] = [];
     const lacking: Miss[] = [];
+    const isGuests = caching === 'likely' || caching === 'scan';
+    const isKept = caching === 'likely' || caching === 'all';
     for (const miss of misses) {
-      const piece = caching === 'likely' ? this.prefetched.find(miss, true) : undefined;
+      const piece = isGuests ? this.prefetched.find(miss, true) : undefined;
       if (piece?.data !== undefined) copyPiece(piece.data, piece, miss, target);
       else if (piece !== undefined) coming.push(this.awaitPiece(piece, miss, target));
       else if (this.fetches.has(keyOf(miss))) this.join(miss, target, coming);
@@ -66,29 +71,27 @@ export class BlockFetcher {
     }
     for (const read of planReads(lacking)) {
       const isPartial =
-        caching !== 'all' &&
-        isSparse(read) &&
-        (caching === 'none' || !this.cache.admits(keyOf(read.first)));
+        caching !== 'all' && isSparse(read) && (!isKept || !this.cache.admits(keyOf(read.first)));
       if (isPartial) {
         const copy = (miss: Miss, stored: Buffer, from: number) =>
           void stored.copy(target, miss.at, from, from + miss.length);
         coming.push(this.loadPieces(read, copy));
         continue;
       }
-      this.fetchBlocks(read, caching !== 'none');
+      this.fetchBlocks(read, isKept);
       for (const miss of read.misses) this.join(miss, target, coming);
     }
     return coming;
   }
 
   /** Prefetches the misses. Errors are ignored: a reader that needs the data will retry. */
-  ahead(misses: readonly Miss[]): void {
+  ahead(misses: readonly Miss[], caching: Caching = 'likely'): void {
     const lacking = misses.filter(
       (miss) => !this.fetches.has(keyOf(miss)) && this.prefetched.find(miss, false) === undefined,
     );
     for (const read of planReads(lacking))
       if (isSparse(read)) this.prefetchPieces(read);
-      else this.fetchBlocks(read, true);
+      else if (caching !== 'scan') this.fetchBlocks(read, true);
   }
 
   private join(miss: Miss, target: Buffer, coming: Promise<void>[]): void {

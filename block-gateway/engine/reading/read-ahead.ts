@@ -1,4 +1,5 @@
 /** Detects sequential reads and computes the range to prefetch. */
+import type { Caching } from './block-fetcher.ts';
 
 interface Stream {
   /** The offset of the stream's next sequential read. */
@@ -11,17 +12,22 @@ interface Stream {
 
 const streamsMax = 8;
 const firstWindow = 256 * 1024;
+const longBytesMin = 512 * 1024;
+const loneReadsMax = 4;
 
 export class ReadAhead {
   private readonly bytesMax: number;
   private readonly sizeBytes: () => number;
-  private readonly fetch: (offset: number, length: number) => void;
+  private readonly fetch: (offset: number, length: number, caching: Caching) => void;
   private readonly streams: Stream[] = [];
   private turn = 0;
+  private longReads = 0;
+  /** Consecutive long reads that found no other in flight. */
+  private loneReads = 0;
 
   constructor(
     options: { readonly bytesMax: number; readonly sizeBytes: () => number },
-    fetch: (offset: number, length: number) => void,
+    fetch: (offset: number, length: number, caching: Caching) => void,
   ) {
     this.bytesMax = options.bytesMax;
     this.sizeBytes = options.sizeBytes;
@@ -38,18 +44,35 @@ export class ReadAhead {
       stream.next = end;
       stream.usedAt = this.turn;
       stream.hits++;
-      if (stream.hits > 1) this.advance(stream);
+      if (stream.hits > 1) this.advance(stream, this.cachingOf(length));
       return;
     }
+    if (length >= longBytesMin) this.loneReads = 0;
     this.remember(end);
   }
 
-  private advance(stream: Stream): void {
+  /** A guest that queues long reads does its own read-ahead, and the cache would only add a copy. */
+  async track(length: number, read: (caching: Caching) => Promise<void>): Promise<void> {
+    if (length < longBytesMin) return await read('likely');
+    this.loneReads = this.longReads > 0 ? 0 : this.loneReads + 1;
+    this.longReads++;
+    try {
+      await read(this.cachingOf(length));
+    } finally {
+      this.longReads--;
+    }
+  }
+
+  private cachingOf(length: number): Caching {
+    return length >= longBytesMin && this.loneReads < loneReadsMax ? 'scan' : 'likely';
+  }
+
+  private advance(stream: Stream, caching: Caching): void {
     const window = Math.min(this.bytesMax, firstWindow * stream.hits);
     const from = Math.max(stream.next, stream.until);
     if (from - stream.next > window / 2) return;
     const until = Math.min(stream.next + window, this.sizeBytes());
-    if (until > from) this.fetch(from, until - from);
+    if (until > from) this.fetch(from, until - from, caching);
     stream.until = until;
   }
 

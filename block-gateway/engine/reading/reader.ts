@@ -63,10 +63,10 @@ export class Reader {
   }
 
   /** Starts to prefetch the range. */
-  ahead(offset: number, length: number): void {
+  ahead(offset: number, length: number, caching?: Caching): void {
     const misses: Miss[] = [];
     this.gather(offset, length, { target: undefined, at: 0, misses });
-    this.context.fetcher.ahead(misses);
+    this.context.fetcher.ahead(misses, caching);
   }
 
   private fetch(misses: readonly Miss[], target: Buffer, caching: Caching): Promise<void> {
