@@ -52,7 +52,7 @@ export const wireSettings = declareSettings({
     min: 65_536,
     max: 67_108_864,
     about:
-      'Maximum unacknowledged bytes per blob write. It grows up to eightfold with the round trip to the node.',
+      'Maximum unacknowledged bytes per blob write. It grows up to eightfold with the round trip to the node, or with the speed of the link.',
   },
   blobWritersMax: {
     type: 'integer',

@@ -1,4 +1,4 @@
-/** Three members of Pileus with two devices each, as one column with replicas and one with 3 + 3. */
+/** Three members of Pileus with two devices each: a column for replicas, and one for 3 + 3. */
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';

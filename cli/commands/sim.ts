@@ -82,7 +82,7 @@ export function simCommand(): Command {
     .option('--days <n>', 'simulated days for each seed (default: 90 for product, otherwise 1)')
     .option(
       '--profile <name>',
-      'restrict the seeds of product: one-machine, or the workloads and faults for objects, gateways or members',
+      'restrict the seeds of product: one-machine, or the workloads and faults for devices, disks, objects, gateways or members',
     )
     .option(
       '--shrink-minutes <n>',

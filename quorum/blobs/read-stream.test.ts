@@ -35,15 +35,33 @@ test.each([
   expect(readsOf(world).sort()).toEqual(row.reads);
 });
 
+test('a coded stream takes local parity instead of remote data, and survives its loss', async () => {
+  const world = new TestReplicas({ devices: 6, fragments: 6 });
+  const { blobs } = world.cluster();
+  const { id } = await blobs.put([data], { code: { k: 3, m: 3 } });
+  for (const local of [0, 2, 4]) {
+    const isLocal = (at: number) => at === local || at === local + 1;
+    for (const [at, device] of world.devices.entries()) {
+      device.calls.clear();
+      Object.assign(device.service, { contact: isLocal(at) ? undefined : remote });
+    }
+    await expectStream(world.cluster().blobs, id);
+    // The whole segments take three reads.
+    expect(Math.min(...readsOf(world).slice(local, local + 2))).toBeGreaterThanOrEqual(3);
+  }
+  for (const at of [3, 4, 5]) world.device(at).faults.down = true;
+  await expectStream(world.cluster().blobs, id);
+});
+
 test('reads go to the local replica, and to the others only while it is busy', async () => {
   const world = new TestReplicas();
   for (const at of [0, 2]) world.device(at).service.contact = remote;
   const { blobs } = world.cluster();
-  const refs = await Promise.all(Array.from({ length: 64 }, () => blobs.put([Buffer.from('x')])));
+  const refs = await Promise.all(Array.from({ length: 128 }, () => blobs.put([Buffer.from('x')])));
   for (const { id } of refs) await blobs.read(id, 0, 1);
-  expect(readsOf(world)).toEqual([0, 64, 0]);
+  expect(readsOf(world)).toEqual([0, 128, 0]);
   await Promise.all(refs.map(({ id }) => blobs.read(id, 0, 1)));
-  expect(readsOf(world)[1]).toBeLessThan(128);
+  expect(readsOf(world)[1]).toBeLessThan(256);
 });
 
 test('few streams read 4 MiB at a time, and one that is abandoned makes room', async () => {

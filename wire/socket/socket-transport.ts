@@ -39,7 +39,7 @@ interface Waiting {
 const silenceMax = 2;
 /** Node encrypts a TLS backlog into a buffer that never shrinks, so the rest queues here. */
 const tlsBacklogBytesMax = 512 * 1024;
-/** Node copies the buffers of one TLS write together, which costs more than a write from here on. */
+/** Node concatenates the buffers of a TLS write. From here on, another write costs less. */
 const ownWriteBytesMin = 512 * 1024;
 const alive = Buffer.alloc(lengthBytes);
 const neverSent = new Failure(

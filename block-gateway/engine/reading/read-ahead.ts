@@ -51,7 +51,7 @@ export class ReadAhead {
     this.remember(end);
   }
 
-  /** A guest that queues long reads does its own read-ahead, and the cache would only add a copy. */
+  /** A guest that queues long reads does its own read-ahead, so the cache only adds a copy. */
   async track(length: number, read: (caching: Caching) => Promise<void>): Promise<void> {
     if (length < longBytesMin) return await read('likely');
     this.loneReads = this.longReads > 0 ? 0 : this.loneReads + 1;

@@ -58,3 +58,21 @@ test('a read whose prefetch has failed fetches the data itself', async () => {
   await aged.volume.read(5 * page, page, data, 0);
   expect(data.readUInt32LE(0)).toBe(aged.stamps[5]);
 });
+
+test.each([
+  { depth: 4, isCached: false },
+  { depth: 1, isCached: true },
+])('long sequential reads enter the cache only if the guest queues none: $depth', async (row) => {
+  const aged = await AgedVolume.filled(4 * pages, { ...uncleaned, cacheBytes: 2 * pages * page });
+  await aged.reopen();
+  const length = 128 * page;
+  const read = async (at: number) => {
+    const data = Buffer.alloc(length);
+    if (!aged.volume.readNow(at * length, length, data, 0))
+      await aged.volume.read(at * length, length, data, 0);
+    expect(data.readUInt32LE(page)).toBe(aged.stamps[128 * at + 1]);
+  };
+  for (let at = 0; at < 12; at += row.depth)
+    await Promise.all(Array.from({ length: row.depth }, (_, next) => read(at + next)));
+  expect(aged.volume.readNow(10 * length, page, Buffer.alloc(page), 0)).toBe(row.isCached);
+});

@@ -41,9 +41,10 @@ export interface Restrictions {
   readonly workers?: number | undefined;
 }
 
-/** A profile with features has three machines, and draws its other features half as often. */
+/** A profile with features draws the others half as often. Most have three machines. */
 export const profiles: Readonly<Record<string, readonly string[] | undefined>> = {
   'one-machine': undefined,
+  devices: ['shared-keys', 'swift', 'index-crash', 'disk-errors', 'hung-disk'],
   objects: [
     ...['shared-keys', 'versioning', 'multipart', 'copies', 'locks', 'lifecycle', 'resharding'],
     ...['slow-clients', 'kill', 'pause', 'partition', 'reset'],
@@ -60,7 +61,7 @@ const gib = 1024 ** 3;
 export function drawBlueprint(seed: number, { without = [], ...fixed }: Restrictions): Blueprint {
   const random = streamOf(seed, 'blueprint');
   const required = profiles[fixed.profile ?? ''];
-  const isAlone = fixed.profile === 'one-machine';
+  const isAlone = fixed.profile === 'one-machine' || fixed.profile === 'devices';
   const machines = pick(random, isAlone ? [1] : required ? [3] : machineCounts);
   const hosts = Array.from({ length: machines }, () =>
     drawHost(random, machines, fixed.profile === 'disks'),
