@@ -66,7 +66,11 @@ const s5cmdCopy = ({ endpoint }: S3Access) => [
   ...['cp', '--part-size', '16'],
 ];
 
-const resticOn = (access: S3Access) => ['-qr', `s3:${access.endpoint}/${bucketOf(access)}/restic`];
+const resticOn = (access: S3Access) => [
+  '--quiet',
+  '-r',
+  `s3:${access.endpoint}/${bucketOf(access)}/restic`,
+];
 
 export const clients = {
   rclone: {
