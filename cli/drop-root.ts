@@ -9,6 +9,7 @@ import { dirname, resolve } from 'node:path';
 import { systemFiles } from '#common/documents/files';
 import { Failure, systemCodeOf } from '#common/failure';
 import { type DataFolder, entriesOf } from '#membership/folder/data-folder';
+import { secretFiles } from '#membership/folder/secret-files';
 
 /** Returns a warning if the process stays root against the variable. */
 export async function dropRoot(
@@ -29,12 +30,15 @@ export async function dropRoot(
     .filter((name) => /^PILEUS_\w+_FILE$/.test(name))
     .flatMap((name) => process.env[name] || []);
   files.push(...(await filesOfSettings(folder)));
+  const { PILEUS_MIGRATE_FROM: minio = '' } = process.env;
+  files.push(...[`${minio}/.minio.sys/config`].filter((path) => fs.existsSync(path)));
   try {
     // A new data folder may hold the operator's files, such as `settings.yaml`.
     const own = isNew
       ? entriesOf(systemFiles, folder.root).filter((name) => name !== 'lost+found')
       : [];
     if (isNew) for (const path of folders) giveTo(uid, path);
+    giveSecretFiles(folder);
     process.setgroups?.([]);
     checkAs(uid, [...folders, ...files, ...own.map((name) => folder.path(name))]);
   } catch (error) {
@@ -53,10 +57,31 @@ export async function filesOfSettings(folder: DataFolder): Promise<string[]> {
   if (!documents.some((path) => fs.existsSync(path))) return [];
   const named = Object.values((await import('#server/settings')).readSettings(folder))
     .flatMap((section) => Object.entries(section))
-    .flatMap(([name, value]) => (name.endsWith('File') && value !== '' ? String(value) : []))
+    .flatMap(([name, value]) =>
+      /(File|configFolder)$/.test(name) && value !== '' ? String(value) : [],
+    )
     // Some are relative to the data folder, and others to the working directory.
     .flatMap((path) => [resolve(path), resolve(folder.root, path)]);
   return [...new Set([...documents, ...named])].filter((path) => fs.existsSync(path));
+}
+
+/** `docker exec` is root, so the files that it writes are closed to the user of the cloud. */
+export function giveSecretFiles(folder: DataFolder): void {
+  if (process.getuid?.() !== 0) return;
+  for (const path of secretFiles.map((name) => folder.path(name))) {
+    if (fs.lstatSync(path, { throwIfNoEntry: false })?.isFile() !== true) continue;
+    // The folder's owner must not be able to pass off another file of root's.
+    const { O_RDONLY, O_NOFOLLOW, O_NONBLOCK } = fs.constants;
+    const file = fs.openSync(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
+    try {
+      const [own, owner] = [fs.fstatSync(file), fs.statSync(folder.root)];
+      const isClosed = own.uid === 0 && (own.mode & 0o077) === 0;
+      if (isClosed && own.nlink === 1 && own.dev === owner.dev)
+        fs.fchownSync(file, owner.uid, owner.gid);
+    } finally {
+      fs.closeSync(file);
+    }
+  }
 }
 
 function giveTo(uid: number, path: string): void {

@@ -6,6 +6,7 @@ import { reviewCommand } from './commands/backup/review.ts';
 import { benchCommand } from './commands/bench.ts';
 import { bucketCommand } from './commands/buckets/bucket.ts';
 import { containerCommand } from './commands/buckets/container.ts';
+import { migrateCommand } from './commands/buckets/migrate.ts';
 import { quotaCommand } from './commands/buckets/quota.ts';
 import { completionCommand } from './commands/completion.ts';
 import { demoCommand } from './commands/demo.ts';
@@ -50,7 +51,7 @@ const commandGroups = (): CommandGroup[] => [
   {
     title: 'Storage',
     described: [bucketCommand(), volumeCommand(), userCommand(), quotaCommand(), diskCommand()],
-    named: [verifyCommand(), backupCommand(), masterKeyCommand()],
+    named: [verifyCommand(), backupCommand(), masterKeyCommand(), migrateCommand()],
   },
   {
     title: 'Operation',

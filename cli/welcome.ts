@@ -1,7 +1,7 @@
 /** The text output of `pileus up`. */
 
 import { distribution } from '#common/system/distribution';
-import { commandName, shellWord } from '#common/system/environment';
+import { commandName, isInImage, shellWord } from '#common/system/environment';
 import type { MemberInvitation } from '#membership/call-table';
 import { isLoopback } from '#membership/ports';
 import type { CloudStatus, MissingRequirement } from '#membership/status/cloud-status';
@@ -31,10 +31,15 @@ export function renderWelcome(
   const outages = renderOutages(status);
   const line = (label: string, url: string | undefined) =>
     url === undefined ? [] : [`  ${label.padEnd(12)}${url}`];
-  return [
+  const head = [
     `Pileus is up${isStorage ? ' (storage only)' : ''}${caveatOf(status)}.`,
     ...outages.map((outage) => `  ! ${outage}`),
     '',
+  ];
+  if (isInImage())
+    return [...head, ...renderInContainer(info), ...notes, ...renderMissing(lacks)].join('\n');
+  return [
+    ...head,
     `  Dashboard   ${endpoints.dashboard ? `${endpoints.dashboard}   (in a browser)` : 'off (api.dashboard)'}`,
     '',
     `  S3          ${endpoints.s3}`,
@@ -78,6 +83,32 @@ export function renderWelcome(
       : []),
     `Configuration for clients: ${data}/openrc (shell), ${data}/clouds.yaml (openstack). Stop: ${commandName} down --data ${shellWord(data)}`,
   ].join('\n');
+}
+
+/** Its own addresses mean nothing outside, so it names ports unless a public address is set. */
+function renderInContainer(info: CloudInfo): string[] {
+  const { endpoints, admin, data } = info;
+  const place = (text: string | undefined) => {
+    const url = URL.parse(text ?? '');
+    return url === null ? 'off' : isLoopback(url.hostname) ? `port ${url.port}` : url.href;
+  };
+  const services = {
+    S3: endpoints.s3,
+    Dashboard: endpoints.dashboard,
+    Swift: endpoints.swift,
+    OpenStack: endpoints.api,
+    NBD: endpoints.nbd,
+  };
+  return [
+    ...Object.entries(services).map(([name, url]) => `  ${name.padEnd(12)}${place(url)}`),
+    '',
+    `  The user is ${admin.username}. Its password and S3 key are in ${data}/openrc`,
+    ...renderReplaced(info),
+    ...(info.ca === undefined ? [] : [`  TLS: clients must trust the CA in ${info.ca}`]),
+    '',
+    "Clients use this container's name or its published ports. Commands run inside it, as in:",
+    '  docker exec NAME pileus status   or   kubectl exec POD -- pileus status',
+  ];
 }
 
 export function renderInvitation({ token, host, machines, isForReturn }: MemberInvitation): string {

@@ -36,9 +36,9 @@ export const objectSettings = declareSettings({
     type: 'integer',
     default: 5_368_709_122,
     min: 1,
-    max: 5_368_709_122,
+    max: 5 * 2 ** 40,
     about:
-      'Maximum body size of one request. Larger objects need a multipart upload or Swift segments.',
+      'Maximum body size of one request. Larger objects need a multipart upload or Swift segments. S3 takes more than 5 GiB only with `s3.followsMinio`.',
   },
   erasurePolicies: {
     type: 'text',

@@ -11,6 +11,7 @@ export type { AccessRow } from './access/explain/list-access.ts';
 export { findRefusal, type LoggedRefusal, refusalLog } from './access/explain/refusal-log.ts';
 export { decideExport } from './access/project-state.ts';
 export * from './authenticator.ts';
+export type { Handler } from './exchange.ts';
 export { accessKeyCalls } from './s3/iam/access-keys.ts';
 export { s3Settings, suspectS3Documents } from './s3/index.ts';
 export { defaultEncryptionOf } from './s3/sse.ts';

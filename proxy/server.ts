@@ -83,6 +83,8 @@ export interface S3ListenerOptions extends ObjectListenerOptions {
   readonly sessionKey?: () => string | undefined;
   /** The process's counter of changes to IAM, which empties the caches of all workers. */
   readonly iamChanges?: Int32Array;
+  /** Gets the handler before the port opens, which waits for it. */
+  readonly prepare?: (handler: Handler) => Promise<void>;
 }
 
 export interface SwiftListenerOptions extends ObjectListenerOptions {
@@ -140,13 +142,15 @@ export async function createS3Server(input: S3ListenerOptions): Promise<S3Server
   const server = await openListener(options, {
     name: 's3',
     refuse: createS3Refusal(random),
-    create: (authenticator) => {
+    create: async (authenticator) => {
       const { secret, sessionKey, iamChanges: changes } = options;
       const { records } = objects;
       accounts =
         secret &&
         new Accounts({ authenticator, records, secret, sessionKey, clock, random, changes });
-      return createS3Handler({ ...s3, authenticator, ...(accounts && { accounts }) });
+      const handler = createS3Handler({ ...s3, authenticator, ...(accounts && { accounts }) });
+      await options.prepare?.(handler);
+      return handler;
     },
   }).catch(async (error: unknown) => {
     await notifier.close();
@@ -185,7 +189,7 @@ function notifyingStored({ stored }: ObjectListenerOptions, handler: Handler): H
 interface Dialect {
   readonly name: string;
   readonly refuse: (status: number, reason: string) => Promise<Reply>;
-  readonly create: (authenticator: Authenticator) => Handler;
+  readonly create: (authenticator: Authenticator) => Handler | Promise<Handler>;
 }
 
 async function openListener(
@@ -197,7 +201,7 @@ async function openListener(
   const { name, refuse } = dialect;
   const pipeline = createPipeline(
     { ...options, dialect: name, refuse },
-    dialect.create(authenticator),
+    await dialect.create(authenticator),
   );
   const observed = notifyingStored(options, pipeline);
   const handler = traffic === undefined ? observed : counted(traffic, observed);

@@ -10,7 +10,8 @@ type Environment = NodeJS.ProcessEnv;
 const others = [
   ...['DATA', 'HOST', 'PORT_BASE', 'ONLY', 'REPLICAS', 'USER', 'TRACE', 'INSTALLS', 'EVERY_START'],
   ...['ACCESS_KEY', 'SECRET_KEY', 'ADMIN_USER', 'ADMIN_PASSWORD', 'BUCKETS'],
-  ...['CACHE', 'COMMAND', 'JOIN', 'LAUNCH', 'LAUNCHER', 'LEASE', 'RESTARTS', 'SUPERVISOR'],
+  ...['MIGRATE_FROM', 'MIGRATE_ACCESS_KEY', 'MIGRATE_SECRET_KEY'],
+  ...['CACHE', 'COMMAND', 'IMAGE', 'JOIN', 'LAUNCH', 'LAUNCHER', 'LEASE', 'RESTARTS', 'SUPERVISOR'],
 ].map((name) => `PILEUS_${name}`);
 
 /** Those of the tests, and those that Kubernetes sets for a service whose name begins so. */

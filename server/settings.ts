@@ -164,6 +164,13 @@ const cloudSettings = declareSettings({
     about:
       'A file with the secret of `peers`, of at least 32 characters. Whoever has it can join as a member, and so gets all keys of the cloud.',
   },
+  configFolder: {
+    type: 'text',
+    default: '',
+    example: '/run/secrets',
+    about:
+      'The folder of `backup-targets.yaml`, `import-sources.yaml`, `replication-targets.yaml` and `single-sign-on.yaml`, such as a mounted Secret. Members do not share it. Empty means the data folder.',
+  },
   witnessWaitMs: {
     type: 'integer',
     default: 300_000,

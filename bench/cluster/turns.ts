@@ -30,7 +30,7 @@ export interface Stage {
 export interface Work {
   readonly units: number;
   readonly bytes: number;
-  readonly p99Ms?: number;
+  readonly p99Ms?: number | undefined;
 }
 
 export interface Files extends Work {
@@ -134,6 +134,8 @@ export function volumeJob(stage: Stage, store: Contender, job: string): Promise<
     const output = await runTool(command, { env, signal: stage.signal, timeoutMs: Infinity });
     const { read, write } = JSON.parse(output.slice(output.indexOf('{'))).jobs[0];
     const { total_ios, io_bytes, clat_ns } = read.total_ios > 0 ? read : write;
-    return { units: total_ios, bytes: io_bytes, p99Ms: clat_ns.percentile['99.000000'] / 1e6 };
+    // fio times a flush apart from its write, and one engine may wait in either.
+    const p99Ms = job.includes('fsync') ? undefined : clat_ns.percentile['99.000000'] / 1e6;
+    return { units: total_ios, bytes: io_bytes, p99Ms };
   });
 }

@@ -29,6 +29,7 @@ import { restoreMarkerPath } from '#membership/folder/restore-marker';
 import { portBaseDefault, portBaseMax } from '#membership/ports';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { readFirstStart } from '#server/control-plane/first-start';
+import { readMigrationVariables } from '#server/interfaces/migration-variables';
 import type { CloudInfo } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
 import { starterFileOf } from '#server/process/pid-files';
@@ -81,6 +82,7 @@ Environment, used at the first start:
   PILEUS_ACCESS_KEY, PILEUS_SECRET_KEY  the administrator's S3 key (default: a random one)
   PILEUS_ADMIN_PASSWORD                 the dashboard's password (default: a random one)
   PILEUS_BUCKETS                        buckets to create, separated by commas
+  PILEUS_MIGRATE_FROM                   the URL or folder of a MinIO to take everything from
 Any setting can be a variable, as PILEUS_S3_REGION for s3.region. NAME_FILE reads NAME from a file.`;
 
 /** An option that can also be a variable, for containers that are given no command. */
@@ -165,6 +167,7 @@ export function upCommand(
         };
         // This comes first, so that a bad variable is refused before anything is created.
         const show = showing(options, { ...readFirstStart(), replicas: options.replicas });
+        readMigrationVariables(process.env);
         const supervisor = takeSupervisor();
         refuseMinioData(folder.root);
         if (supervisor === undefined) {
@@ -275,9 +278,17 @@ function showing(options: UpOptions, firstStart: FirstStartOptions) {
       const secrets = process.stdout.isTTY === true && (secretKey ?? password) === undefined;
       print(renderWelcome(info, status, { secrets, notes: sharedDriveNote(folder, status) }));
       if (invitation !== undefined) print(`\n${renderInvitation(invitation)}`);
+      await showMigration(folder);
     }
     warn(warnings);
   };
+}
+
+/** A member starts the variable's migration later, and logs its end. */
+async function showMigration(folder: DataFolder): Promise<void> {
+  if (readMigrationVariables(process.env) === undefined || findMemberId(folder)) return;
+  const { renderMigration } = await import('../minio/render-migration.ts');
+  print(`\n${renderMigration(await call(folder, 'migration-status'))}`);
 }
 
 export function warn(lines: readonly string[]): void {

@@ -12,12 +12,17 @@ const environmentHelp = `
 Environment:
   MINIO_ROOT_USER, MINIO_ROOT_PASSWORD  the S3 key and the dashboard's login (default: minioadmin)
   MINIO_DEFAULT_BUCKETS                 buckets to create, separated by commas
+  PILEUS_MIGRATE_FROM                   the URL of a MinIO to take everything from
+A folder that holds the data of a MinIO with one drive is taken over, and its files stay unchanged.
 docs/operator/container.md lists the other variables.`;
 
-/** Not a variable, so that an upgrade aborts no upload in an existing folder. */
+/** Not variables, so that an upgrade changes nothing in an existing folder. */
 const firstSettings = `# As in MinIO, an upload that gets no new part for a day is aborted.
 s3:
   staleUploadMs: 1d
+# As in MinIO, one request can store a large object.
+proxy:
+  objectBytesMax: 5TiB
 `;
 
 export function serverCommand(): Command {
@@ -38,8 +43,14 @@ export function serverCommand(): Command {
   }
   return command.action(async (folders: string[], options: ServerOptions) => {
     const { translateServer } = await import('./translate.ts');
-    const { args, variables, devices, warnings } = translateServer(folders, options, process.env);
+    const { args, variables, devices, warnings, isFirstStart } = translateServer(
+      folders,
+      options,
+      process.env,
+    );
     warn(warnings);
+    if (variables.PILEUS_MIGRATE_FROM !== undefined && isFirstStart)
+      await checkReadable(variables.PILEUS_MIGRATE_FROM);
     for (const path of devices) fs.mkdirSync(path, { recursive: true });
     for (const name of Object.keys(process.env))
       if (name.startsWith('MINIO_')) delete process.env[name];
@@ -50,4 +61,15 @@ export function serverCommand(): Command {
       .exitOverride()
       .parseAsync(args.slice(1), { from: 'user' });
   });
+}
+
+/** Refuses a folder of several drives or of a KMS before anything is created in it. */
+async function checkReadable(root: string): Promise<void> {
+  const { Drive } = await import('#replicator/foreign/minio-folder/drive');
+  const { folderConfiguration } = await import(
+    '#replicator/foreign/minio-folder/folder-configuration'
+  );
+  const configuration = folderConfiguration(new Drive(root));
+  await configuration.buckets();
+  await configuration.iam();
 }

@@ -1,7 +1,9 @@
 /** The folders of `minio server DRIVE…`, in which Pileus keeps a hidden folder of its own. */
+
 import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
 import { Failure, systemCodeOf } from '#common/failure';
+import { shellWord } from '#common/system/environment';
 import { isBucketName } from '#proxy/s3/request/bucket-name';
 
 const drivesMax = 64;
@@ -14,6 +16,8 @@ export interface Drives {
   readonly devices: readonly string[];
   /** MinIO takes each folder in a drive for a bucket, and set-up scripts rely on that. */
   readonly buckets: readonly string[];
+  /** The drive that holds MinIO's own data. */
+  readonly minio?: string;
   readonly warnings: readonly string[];
 }
 
@@ -40,17 +44,20 @@ export function inspectDrives(patterns: readonly string[]): Drives {
   const paths = patterns.flatMap(expandDrives).map((path) => resolve(path));
   const [first] = paths;
   if (first === undefined) throw refusal('Name a folder for the data, as in: server /data');
-  for (const path of paths) refuseMinioData(path);
+  const minio = paths.find(holdsMinioData);
   // It is a data folder of `pileus up`.
   if (paths.length === 1 && fs.existsSync(join(first, 'pileus.json')))
     return { data: first, devices: [], buckets: [], warnings: [] };
-  const folders = entriesOf(first).filter((one) => one.isDirectory() && isBucketName(one.name));
+  const folders = (minio === undefined ? entriesOf(first) : []).filter(
+    (one) => one.isDirectory() && isBucketName(one.name),
+  );
   const buckets = folders.map(({ name }) => name);
   const filled = buckets.filter((name) => entriesOf(join(first, name)).length > 0);
   return {
     data: join(first, ownFolder),
     devices: paths.length === 1 ? [] : paths.map((path) => join(path, deviceFolder)),
     buckets,
+    ...(minio !== undefined && { minio }),
     warnings: filled.map(
       (name) =>
         `The files in ${join(first, name)} are not served as objects. Upload them with: mc mirror ${join(first, name)} ALIAS/${name}`,
@@ -58,12 +65,14 @@ export function inspectDrives(patterns: readonly string[]): Drives {
   };
 }
 
+const holdsMinioData = (path: string): boolean => fs.existsSync(join(path, '.minio.sys'));
+
 export function refuseMinioData(path: string): void {
-  if (!fs.existsSync(join(path, '.minio.sys'))) return;
+  if (!holdsMinioData(path)) return;
   throw new Failure(
     'conflict',
     'minio-data',
-    `${path} holds MinIO's data, which Pileus cannot read and has left untouched. Use an empty folder or volume, keep MinIO running on this one, and copy its buckets with: pileus bucket import (see docs/user/from-minio.md)`,
+    `${path} holds MinIO's data, and was left untouched. To take that data over, run: pileus server ${shellWord(path)}`,
   );
 }
 

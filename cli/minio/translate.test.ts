@@ -38,7 +38,11 @@ test("MinIO's defaults apply without any variable, with a warning", () => {
     admin: { username: 'minioadmin', password: 'minioadmin', accessKey: 'minioadmin' },
     api: { s3Port: 9000, dashboardPort: 9001, tls: false },
     s3: { corsOrigins: '*' },
-    variables: { PILEUS_HOST: '0.0.0.0', PILEUS_ONLY: 'storage', PILEUS_REPLICAS: '1' },
+    variables: {
+      PILEUS_HOST: fs.existsSync('/proc/net/if_inet6') ? '::' : '0.0.0.0',
+      PILEUS_ONLY: 'storage',
+      PILEUS_REPLICAS: '1',
+    },
     warnings: [expect.stringContaining('well-known minioadmin')],
   });
 });
@@ -142,9 +146,39 @@ test("a drive's folders become buckets, and one with MinIO's data is refused", (
     buckets: ['log', 'seeded'],
     warnings: [expect.stringContaining('seeded are not served')],
   });
-  expect(() => started(root, {}, folderWith({ '.minio.sys/': '' }))).toThrow(
-    withCode('minio-data', 'bucket import'),
+});
+
+test("a drive with MinIO's data is the source of a migration, which creates its buckets", () => {
+  const drive = folderWith({ '.minio.sys/': '', 'photos/': '', 'photos/a/': '' });
+  expect(started(root, {}, drive)).toMatchObject({
+    variables: { PILEUS_MIGRATE_FROM: drive },
+    buckets: [],
+    warnings: [],
+  });
+});
+
+test.each([
+  ['MINIO_ROOT_PASSWORD=k#9 fQ=2', 'k#9 fQ=2'],
+  ['  export MINIO_ROOT_PASSWORD="a \'b\' #c"  \r', "a 'b' #c"],
+  ['MINIO_ROOT_PASSWORD="back\\nslash"', 'back\\nslash'],
+])('the line %s of the file of variables is read as MinIO reads it', (line, password) => {
+  const file = join(
+    folderWith({ env: `\ufeff# A comment\n\nMINIO_ROOT_USER=shop\n${line}` }),
+    'env',
   );
+  expect(started({ MINIO_CONFIG_ENV_FILE: file }).admin).toMatchObject({ password });
+});
+
+test("the defaults of MinIO's image name files that need not exist", () => {
+  const image = {
+    ...{ MINIO_ACCESS_KEY_FILE: 'access_key', MINIO_ROOT_USER_FILE: 'access_key' },
+    ...{ MINIO_SECRET_KEY_FILE: 'secret_key', MINIO_ROOT_PASSWORD_FILE: 'secret_key' },
+    ...{ MINIO_CONFIG_ENV_FILE: 'config.env', MINIO_KMS_SECRET_KEY_FILE: 'kms_master_key' },
+  };
+  expect(started({ ...image, ...root })).toMatchObject({
+    admin: { username: 'shop' },
+    warnings: [],
+  });
 });
 
 test('several drives become devices', () => {

@@ -1,6 +1,8 @@
 /** Translates `minio server` and its environment into `pileus up` and ours. */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { isWildcard } from '#membership/ports';
 import { inspectDrives } from './drives.ts';
 import { MinioVariables, refusal, translateVariables } from './variables.ts';
 
@@ -19,6 +21,7 @@ export interface UpCommand {
   /** They must exist before the start. */
   readonly devices: readonly string[];
   readonly warnings: readonly string[];
+  readonly isFirstStart: boolean;
 }
 
 /** For Swift, the OpenStack APIs and NBD. Applications that share the network often use 8080. */
@@ -44,13 +47,15 @@ export function translateServer(
   const isFirstStart = !fs.existsSync(join(drives.data, 'pileus.json'));
   const { variables, warnings } = translateVariables(minio, isFirstStart);
   // Every listener has the same host, and the dashboard must not be more exposed than was asked.
-  const isNarrower = dashboard.host !== '0.0.0.0' && dashboard.host !== s3.host;
+  const isNarrower = !isWildcard(dashboard.host) && dashboard.host !== s3.host;
   const all = {
     ...variables,
     ...certificatesIn(options.certsDir ?? join(env.HOME ?? '/', '.minio/certs')),
     ...(isNarrower && { PILEUS_API_DASHBOARD: 'false' }),
     PILEUS_BUCKETS: [variables.PILEUS_BUCKETS ?? [], drives.buckets].flat().join(','),
     PILEUS_EVERY_START: 'yes',
+    PILEUS_S3_FOLLOWS_MINIO: 'true',
+    PILEUS_MIGRATE_FROM: drives.minio,
     PILEUS_API_S3_PORT: String(s3.port),
     PILEUS_API_DASHBOARD_PORT: String(dashboard.port),
     PILEUS_HOST: s3.host,
@@ -71,6 +76,7 @@ export function translateServer(
     ],
     variables: Object.fromEntries(Object.entries(all).filter(isNew)),
     devices: drives.devices,
+    isFirstStart,
     warnings: [
       ...drives.warnings,
       ...warnings,
@@ -85,9 +91,12 @@ export function translateServer(
 function parseAddress(option: string, text: string): { host: string; port: number } {
   const [, bracketed, plain, digits] = /^(?:\[([\da-f:]+)\]|([\w.-]*)):(\d+)$/i.exec(text) ?? [];
   const port = Number(digits);
-  if (port >= 1 && port <= 65_535) return { host: bracketed ?? (plain || '0.0.0.0'), port };
+  if (port >= 1 && port <= 65_535) return { host: bracketed ?? (plain || everyAddress()), port };
   throw refusal(`${option} ${text} is not an address. Use HOST:PORT or :PORT`);
 }
+
+/** `::` takes IPv4 too. The file is absent if the kernel has no IPv6. */
+const everyAddress = (): string => (fs.existsSync('/proc/net/if_inet6') ? '::' : '0.0.0.0');
 
 /** MinIO serves HTTPS if it finds these two files. */
 function certificatesIn(folder: string): NodeJS.ProcessEnv {

@@ -1,7 +1,6 @@
 /** Translates MinIO's environment variables into ours. */
 import * as fs from 'node:fs';
 import { resolve } from 'node:path';
-import { parseEnv } from 'node:util';
 import { readOperatorFile } from '#common/documents/operator-file';
 import { Failure } from '#common/failure';
 import { readVariable } from '#common/system/environment';
@@ -12,6 +11,29 @@ type Environment = NodeJS.ProcessEnv;
 /** Kubernetes sets these for a service whose name begins with `minio`. */
 const serviceLink = /_(SERVICE_(HOST|PORT(_\w+)?)|PORT_\d+_(TCP|UDP)(_\w+)?)$/;
 
+/** MinIO's image sets `NAME_FILE` to these, and so reads the secrets if they exist. */
+const secretNames: Readonly<Record<string, string>> = {
+  MINIO_ROOT_USER: 'access_key',
+  MINIO_ACCESS_KEY: 'access_key',
+  MINIO_ROOT_PASSWORD: 'secret_key',
+  MINIO_SECRET_KEY: 'secret_key',
+};
+
+/** As MinIO reads it: a value is the rest of its line, without a pair of quotes around it. */
+function parseEnvFile(path: string): Environment {
+  const entries = readOperatorFile(path)
+    .split('\n')
+    .flatMap((text, at) => {
+      const line = text.trim();
+      if (line === '' || line.startsWith('#')) return [];
+      const [, name, value = ''] = /^(?:export\s+)?([^=\s]+)=(.*)$/s.exec(line) ?? [];
+      if (name === undefined)
+        throw refusal(`Line ${at + 1} of ${path} must have the form NAME=VALUE`);
+      return [[name, value.replace(/^(["'])(.*)\1$/s, '$2')]];
+    });
+  return Object.fromEntries(entries);
+}
+
 /** Remembers what was read, so that the rest can be named in a warning. */
 export class MinioVariables {
   private readonly env: Environment;
@@ -20,7 +42,8 @@ export class MinioVariables {
   /** As in MinIO, the file of `MINIO_CONFIG_ENV_FILE` overrides the environment. */
   constructor(env: Environment) {
     const path = env.MINIO_CONFIG_ENV_FILE;
-    this.env = { ...env, ...(path && parseEnv(readOperatorFile(path))) };
+    const isRead = path && (path !== 'config.env' || fs.existsSync(path));
+    this.env = { ...env, ...(isRead && parseEnvFile(path)) };
     this.used.add('MINIO_CONFIG_ENV_FILE');
   }
 
@@ -29,9 +52,14 @@ export class MinioVariables {
     for (const name of names) this.used.add(name).add(`${name}_FILE`);
     for (const name of names) {
       // The file takes precedence, and a bare name is that of a Docker secret.
-      const file = this.env[`${name}_FILE`];
-      const path = file && (fs.existsSync(file) ? file : resolve('/run/secrets', file));
-      const value = readVariable(path ? { [`${name}_FILE`]: path } : this.env, name);
+      const usual = secretNames[name];
+      const file = this.env[`${name}_FILE`] || (usual && `/run/secrets/${usual}`);
+      const named = file && (fs.existsSync(file) ? file : resolve('/run/secrets', file));
+      const path = named && (named !== `/run/secrets/${usual}` || fs.existsSync(named)) && named;
+      const value = readVariable(
+        path ? { [`${name}_FILE`]: path } : { [name]: this.env[name] },
+        name,
+      );
       if (value !== undefined) return [name, value];
     }
     return undefined;
@@ -46,9 +74,16 @@ export class MinioVariables {
   }
 
   unused(): string[] {
-    return minioVariablesIn(this.env).filter((name) => !this.used.has(name));
+    return minioVariablesIn(this.env).filter(
+      (name) => !this.used.has(name) && !isImageDefault(name, this.env[name]),
+    );
   }
 }
+
+/** Tools that recreate a container with another image keep the variables of MinIO's. */
+const isImageDefault = (name: string, value: string | undefined): boolean =>
+  name === 'MINIO_UPDATE_MINISIGN_PUBKEY' ||
+  (name === 'MINIO_KMS_SECRET_KEY_FILE' && value === 'kms_master_key');
 
 export const minioVariablesIn = (env: Environment): string[] =>
   Object.keys(env)

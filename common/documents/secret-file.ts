@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import type { Static, TSchema } from 'typebox';
 import { Value } from 'typebox/value';
-import { Failure } from '../failure.ts';
+import { Failure, systemCodeOf } from '../failure.ts';
 import { readYamlFile } from './yaml-file.ts';
 
 const othersBits = 0o077;
@@ -14,14 +14,21 @@ interface SecretFileSpec<S extends TSchema> {
   readonly expected: string;
 }
 
-/** Undefined if the file does not exist. A file that other users can read is refused. */
+/** Undefined if the file does not exist. One that others can read is refused, if we can change that. */
 export function readSecretFile<const S extends TSchema>(
   path: string,
   { schema, code, expected }: SecretFileSpec<S>,
 ): Static<S> | undefined {
   if (!fs.existsSync(path)) return undefined;
   const refused = (why: string) => new Failure('invalid', code, why);
-  if ((fs.statSync(path).mode & othersBits) !== 0)
+  const { mode, uid } = fs.statSync(path);
+  const user = process.geteuid?.();
+  if (accessErrorOf(path, fs.constants.R_OK) === 'EACCES')
+    throw refused(
+      `${path} cannot be read by Pileus, which is user ${user}. Run chown ${user} ${path}`,
+    );
+  // A mounted Secret belongs to root, or is read-only.
+  if (mode & othersBits && uid === user && accessErrorOf(path, fs.constants.W_OK) !== 'EROFS')
     throw refused(`${path} contains secrets and is readable by other users. Run chmod 600 ${path}`);
   const read = (found: unknown): Static<S> => {
     const document = found ?? {};
@@ -33,6 +40,15 @@ export function readSecretFile<const S extends TSchema>(
     );
   };
   return readYamlFile(path, { code, read, hasSecrets: true });
+}
+
+function accessErrorOf(path: string, mode: number): string | undefined {
+  try {
+    fs.accessSync(path, mode);
+    return undefined;
+  } catch (error) {
+    return systemCodeOf(error);
+  }
 }
 
 function explain(message = ''): string {

@@ -13,6 +13,9 @@ export const shellWord = (text: string): string =>
  */
 export const commandName = shellWord(process.env.PILEUS_COMMAND ?? './pileus');
 
+/** In our container image, where a container's engine starts and stops the cloud. */
+export const isInImage = (): boolean => process.env.PILEUS_IMAGE === 'yes';
+
 /** False under our Debian package, whose dependencies are the administrator's choice. */
 export const allowsInstalls = (): boolean => process.env.PILEUS_INSTALLS !== 'no';
 

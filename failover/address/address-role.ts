@@ -1,7 +1,9 @@
 /** The cluster's shared address: the calls behind `pileus address …`, and its lines in `status`. */
+
 import { isIP } from 'node:net';
 import { Failure, isFailure, pollUntil, unlessLate } from '#common';
 import { findProgram, installAdvice } from '#common/system/distribution';
+import { isInImage } from '#common/system/environment';
 import { installPackages, mayInstall, packagesFor } from '#common/system/packages';
 import type { MemberContext, MemberRole } from '#membership/members/member-interfaces';
 import type { ControlStatus } from '#membership/status/status-parts';
@@ -149,7 +151,9 @@ async function statusOf(
     const holders = (await unlessLate(member.context.clock, 300, holdersOf(member, held))) ?? [];
     return holders.length > 1 ? { outages: [holderProblem(held, holders)] } : {};
   }
-  if (member.address.get() !== undefined || member.peers.list().length < 3) return {};
+  // Containers are reached through a Service or a proxy, and cannot take an address.
+  if (member.address.get() !== undefined || member.peers.list().length < 3 || isInImage())
+    return {};
   return {
     notes: [
       'Clients depend on the member whose address they use. Give them one that fails over: `pileus address set ADDRESS`',

@@ -8,6 +8,7 @@ import { type Random, randomUuid } from '#common/random';
 import { advice } from '../advice/advice.ts';
 import { type DataFolder, entriesOf } from './data-folder.ts';
 import { findMemberId } from './member-id.ts';
+import { secretFiles } from './secret-files.ts';
 
 /**
  * Raised whenever an older release could not read the data. That release then refuses the folder at
@@ -104,6 +105,7 @@ function refuseStrangers(folder: DataFolder): undefined {
     'settings.yaml',
     'settings.local.yaml',
     'policy.yaml',
+    ...secretFiles,
     'lost+found',
     'member-id.new',
   ];

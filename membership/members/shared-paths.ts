@@ -6,10 +6,12 @@ export const sharedKeys: readonly RegExp[] = [
   /^secrets\/(volume-key|shared)-[\w.-]+$/,
 ];
 
+export const migrationSourceFile = 'secrets/migration-source.json';
+
 /** A change on any member replaces the others' copies. */
 export const sharedDocuments: readonly RegExp[] = [
   /^(settings|policy|single-sign-on|backup-targets|replication-targets|import-sources)\.yaml$/,
   /^secrets\/(admin\.json|authority\.pem|metrics-token|acme\.pem|acme\.key|acme-directory)$/,
-  /^secrets\/s3-session-key$/,
+  /^secrets\/(s3-session-key|migration-source\.json)$/,
   /^monitors\/[\w.-]+$/,
 ];

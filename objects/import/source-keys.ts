@@ -71,6 +71,7 @@ export async function inSourceOrder<T>(
   if (misplaced === undefined || !(hasMarker || page.more)) return page;
   throw sourceFailure(
     `The source of ${config.bucket} lists the key ${misplaced} out of order, so this listing could lack keys. List a prefix that fits one page, or wait until the import has completed`,
+    { facts: { isOutOfOrder: true } },
   );
 }
 

@@ -49,6 +49,7 @@ import {
 } from './operations/service/minio.ts';
 import type { ForeignStores } from './replication/foreign-stores.ts';
 import { crossOrigin, preflight } from './reply/cross-origin.ts';
+import { addSpelt } from './reply/header-spelling.ts';
 import { errorDocument, renderedError, type S3ErrorContext } from './reply/render-error.ts';
 import { S3Failure } from './reply/s3-failure.ts';
 import {
@@ -68,7 +69,7 @@ import {
 import { isMethodRefusal, methodNotAllowed, refuseMisplaced } from './request/misplaced.ts';
 import { decodePercent, parseQuery } from './request/query.ts';
 import type { RequestTrace, S3Reply, S3Request } from './request/request.ts';
-import { type RequestHead, readHead } from './request/request-head.ts';
+import { type RequestHead, readHead, withoutEmptyOptions } from './request/request-head.ts';
 import { controlRoutes } from './routes.ts';
 import type { S3Settings } from './settings.ts';
 import { type AuthenticateOptions, authenticate } from './sigv4/authenticate.ts';
@@ -94,6 +95,9 @@ export interface S3Options {
   readonly foreignStores?: ForeignStores | undefined;
 }
 
+/** Browsers then neither guess a type, nor reuse a response without CORS headers for a script. */
+const minioHeaders = { 'X-Content-Type-Options': 'nosniff', vary: 'Origin' };
+
 export function createS3Handler(options: S3Options): Handler {
   const { authenticator, clock, settings, objects, random } = options;
   const baseDomains = parseBaseDomains(settings.baseDomains);
@@ -104,6 +108,7 @@ export function createS3Handler(options: S3Options): Handler {
     clockSkewMaxS: settings.clockSkewMaxS,
     region: settings.region,
     baseDomains,
+    followsMinio: settings.followsMinio,
     ...(options.accounts === undefined ? {} : { accounts: options.accounts }),
   };
   const services: DispatchServices = {
@@ -185,12 +190,10 @@ export function createS3Handler(options: S3Options): Handler {
       exchange.headers.origin !== undefined
         ? await crossOrigin(exchange, progress.bucket, services)
         : undefined;
-    const headers = {
-      ...reply.headers,
-      ...cors,
-      'x-amz-request-id': requestId,
-      'x-amz-id-2': hostId,
-    };
+    const headers = { 'x-amz-id-2': hostId, 'x-amz-request-id': requestId };
+    if (settings.followsMinio) addSpelt(headers, minioHeaders);
+    addSpelt(headers, reply.headers);
+    addSpelt(headers, cors);
     const { status, body } = reply;
     return body === undefined ? { status, headers } : { status, headers, body };
   };
@@ -273,11 +276,9 @@ async function serve(exchange: Exchange, serving: Serving): Promise<S3Reply> {
   const signed = admin?.head ?? form?.head ?? sent;
   serving.progress.address = address;
   if (form !== undefined) serving.progress.trace.form = form.body;
-  const { caller, payload, head, signature } = await authenticate(
-    signed,
-    query,
-    admin?.proving ?? serving.proving,
-  );
+  const proven = await authenticate(signed, query, admin?.proving ?? serving.proving);
+  const { caller, payload, signature } = proven;
+  const head = withoutEmptyOptions(proven.head);
   if (caller !== undefined) {
     exchange.account = caller.account;
     const service = address.bucket === '' ? serviceOf(head) : 's3';
@@ -355,6 +356,7 @@ function requestOf(
     requestId,
     hostId,
     trace: progress.trace,
+    followsMinio: services.settings.followsMinio,
     dayMs: services.settings.lifecycleDayS * 1000,
     clientIp: exchange.peer?.remoteAddress ?? '',
     secure: exchange.secure,

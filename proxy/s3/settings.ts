@@ -25,6 +25,12 @@ export const s3Settings = declareSettings({
     about:
       'Comma-separated origins whose pages may call buckets that have no CORS configuration; `*` for all, empty for none.',
   },
+  followsMinio: {
+    type: 'switch',
+    default: false,
+    about:
+      'Serve the requests that MinIO serves and Amazon refuses, as `docs/user/from-minio.md` lists. `pileus server` turns it on.',
+  },
   clockSkewMaxS: {
     type: 'integer',
     default: 900,

@@ -1,8 +1,9 @@
 /** Subrequests: internal requests that a stage sends through the later stages. */
+
 import { Buffer } from 'node:buffer';
-import { objectFailure } from '#objects';
 import type { Caller, Grant } from '../access/caller.ts';
-import { type Exchange, type ExchangeBody, singleChunk } from '../exchange.ts';
+import type { Exchange } from '../exchange.ts';
+import { SubRequestBody } from '../sub-request-body.ts';
 import type { Query, SwiftPath } from './swift-path.ts';
 import type { InternalRights, SwiftRequest } from './swift-request.ts';
 import { titleCase } from './text.ts';
@@ -62,42 +63,4 @@ export function headersOf({ headers }: Exchange): Record<string, string> {
 /** Gives the caller full access to one account or container, and no other. */
 export function granted(caller: Caller, grant: Grant): Caller {
   return { ...caller, grant };
-}
-
-class SubRequestBody implements ExchangeBody {
-  readonly length: number | undefined;
-  private readonly source: AsyncIterable<Buffer>;
-  private done = false;
-
-  constructor(source: Buffer | AsyncIterable<Buffer>, length: number | undefined) {
-    this.length = Buffer.isBuffer(source) ? source.length : length;
-    this.source = Buffer.isBuffer(source) ? singleChunk(source) : source;
-  }
-
-  get isDone(): boolean {
-    return this.done;
-  }
-
-  async whole(maxBytes: number): Promise<Buffer> {
-    const chunks: Buffer[] = [];
-    let bytes = 0;
-    for await (const chunk of this) {
-      bytes += chunk.length;
-      if (bytes > maxBytes)
-        throw objectFailure(
-          'body-too-large',
-          'The request body exceeds the size limit of this operation. Send less data',
-          {
-            facts: { max: maxBytes },
-          },
-        );
-      chunks.push(chunk);
-    }
-    return Buffer.concat(chunks, bytes);
-  }
-
-  async *[Symbol.asyncIterator](): AsyncIterator<Buffer> {
-    yield* this.source;
-    this.done = true;
-  }
 }

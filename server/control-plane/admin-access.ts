@@ -97,6 +97,9 @@ export class AdminAccess {
     if (password !== this.admin.password) await this.setPassword(username, password);
     if (accessKey === this.admin.accessKey && secretKey === this.admin.secretKey) return;
     const pair = { accessKey, secretKey };
+    this.parts.log.warn(
+      `The administrator's S3 key differs from that of the last start, and replaces it. Applications that still have the former key ${this.admin.accessKey} or its secret are refused`,
+    );
     await this.store(await identity.replaceS3Key(project, username, this.admin.accessKey, pair));
   }
 

@@ -95,7 +95,11 @@ export async function openIdentity(parts: IdentityParts, opened: Undo): Promise<
     {
       catalog: catalogAt(published),
       database,
-      catalogOrigin: catalogOriginOf(endpoints, settings, parts.member),
+      catalogOrigin: catalogOriginOf(
+        { endpoints, host: parts.baseAddress.host },
+        settings,
+        parts.member,
+      ),
       firstAdmin: first?.admin,
       identityChanged: () => data.identityChanged(),
       replicateIdentity: data.replicateIdentity,

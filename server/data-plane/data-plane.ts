@@ -28,6 +28,7 @@ import { restartCalls } from './calls/restart-calls.ts';
 import { roundCalls } from './calls/round-calls.ts';
 import { type Certificates, openCertificates } from './certificates.ts';
 import { type ClusterPort, openClusterPort } from './cluster-port.ts';
+import { type MigrationControl, openMigration } from './migration.ts';
 import { type Objects, openObjects } from './objects.ts';
 import { openDisks } from './open-disks.ts';
 import { openOverview } from './overview/open-overview.ts';
@@ -46,6 +47,7 @@ export interface OpenedDataPlane extends DataPlaneParts, Storage, Objects {
   readonly trust: Certificates;
   readonly recorder: HistoryRecorder;
   readonly refusals: RefusalSearch;
+  readonly migration: MigrationControl;
   /** The sum over all workers. */
   allMetrics(): Promise<Metrics>;
   /** What the control plane may use. */
@@ -79,10 +81,12 @@ export async function openDataPlane(
   const clusterPort = await openClusterPort({ ...plane, status }, context, opened);
   await regions.start();
   const refusals = new RefusalSearch(parts.folder);
+  const migration = openMigration({ ...plane, status }, context, opened);
   const calls: ControlCalls = {
     status: () => status(),
     ...refusals.calls(),
     ...ofStorage,
+    ...migration.calls,
     ...verifyCalls(verifier),
     ...openBackup(plane, context, opened),
     ...context.time?.calls(),
@@ -92,7 +96,15 @@ export async function openDataPlane(
     ...overview.calls,
     ...clusterPort.calls,
   };
-  const whole = { ...plane, trust, clusterPort, allMetrics, refusals, recorder: overview.recorder };
+  const whole = {
+    ...plane,
+    trust,
+    clusterPort,
+    allMetrics,
+    refusals,
+    migration,
+    recorder: overview.recorder,
+  };
   return { ...whole, data: forControlPlane(whole, { endpoints, calls, status }, context) };
 }
 

@@ -15,8 +15,9 @@ import type { OpenedDataPlane } from './data-plane.ts';
 /** S3 and Swift, at their own ports. */
 export function listenForObjects(plane: OpenedDataPlane, opened: Undo): Promise<ObjectApi> {
   const { folder, baseAddress, salt, objects, authenticator, traffic, isPaused } = plane;
-  const { iamChanges, control } = plane;
-  const served = { objects, authenticator, traffic, isPaused, iamChanges, stored: control.stored };
+  const { iamChanges, control, migration } = plane;
+  const hooks = { isPaused, stored: control.stored, prepare: migration.prepare };
+  const served = { objects, authenticator, traffic, iamChanges, ...hooks };
   return plane.workers.listen(
     { folder, baseAddress, salt, tls: plane.listenersTls?.tls, served },
     opened,

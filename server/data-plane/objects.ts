@@ -50,7 +50,10 @@ export function openObjects(
   const lease = () => members?.hooks()?.lease;
   const follower = followIdentity({ folder, lease }, parts.control, context, opened);
   const accountNames = async () => (await follower.projectIds()).map(accountOf);
-  expireUploads({ service: objects, accountNames, isPaused: parts.isPaused }, context, opened);
+  // In a new folder, the control plane has yet to write the list of projects.
+  const isPaused = () =>
+    parts.isPaused() || !folder.files.existsSync(folder.path('state', 'identity.copy'));
+  expireUploads({ service: objects, accountNames, isPaused }, context, opened);
   const pace = { ...context, restRatio: 3, idleMs: 60_000, isPaused: parts.isPaused };
   const recoding = startJob(recodeWork(objects), pace);
   objects.internals.context.recodes.onAdded = recoding.wake;

@@ -79,12 +79,15 @@ export const catalogAt = (endpoints: PublishedEndpoints): readonly CatalogEntry[
 
 /** Without a shared address, the catalog names the API node that the client has just reached. */
 export function catalogOriginOf(
-  own: Endpoints,
+  { endpoints: own, host }: { readonly endpoints: Endpoints; readonly host: string },
   { api, state }: Pick<Settings, 'api' | 'state'>,
   member: ControllerMember | undefined,
 ): ((requested: URL) => Promise<string>) | undefined {
   if (api.publicUrl !== '' || api.publicHost !== '' || member?.sharedAddress !== undefined)
     return undefined;
+  if (member === undefined && isWildcard(host))
+    // The dashboard forwards the requests of browsers, which name its own port.
+    return async ({ port, origin }) => (port === URL.parse(own.dashboard)?.port ? own.api : origin);
   if (member === undefined) return state.url === '' ? undefined : async () => own.api;
   return async ({ port, origin }) => {
     const ports = (await member.members()).map(({ portBase }) => portOf(portBase, 'identity'));

@@ -14,6 +14,7 @@ import type { CloudStatus } from '#membership/status/cloud-status';
 import type { CodeForecast } from '#membership/status/code-choice';
 import type { LossForecast } from '#membership/status/machine-types';
 import type { ImportStatus, ShardState } from '#objects';
+import type { MigrationStatus } from '#replicator/foreign/migration/migration-report';
 import type {
   BucketRegionsStatus,
   ConflictPage,
@@ -127,6 +128,16 @@ export const callTable = {
   'import-show': takes(container).returns<ImportStatus>(),
   'import-change': takes({ ...container, ...importOptions }).returns<ImportStatus>(),
   'import-cancel': takes(container).returns<ImportStatus>(),
+  'migration-start': takes({
+    ...importOptions,
+    from: text(4_096),
+    accessKey: optional(text(256)),
+    secretKey: optional(password),
+    caFile: optional(path),
+  }).returns<MigrationStatus>(),
+  'migration-status': takes({}).returns<MigrationStatus>(),
+  'migration-finish': takes({}).returns<MigrationStatus>(),
+  'migration-cancel': takes({}).returns<MigrationStatus>(),
   'key-show': takes({ key: text(256) }).returns<answers.KeyVersion[]>(),
   'key-rotate': takes({ key: text(256) }).returns<answers.KeyVersion[]>(),
 

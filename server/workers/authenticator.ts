@@ -12,6 +12,7 @@ import {
 import { isFailure, type Undo } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { identityFiles } from '#membership/folder/identity-files';
+import { secretFilePath } from '#membership/folder/secret-files';
 import type { IdentityLease } from '#membership/members/member-slot';
 import type { Authenticator, Identity, OpenId } from '#proxy';
 import type { ServerContext } from '../process/context.ts';
@@ -58,7 +59,7 @@ export function followIdentity(
         return context && identityOf(context, undefined);
       },
       hasKey: (accessKey) => follower.hasKey(accessKey),
-      openId: openIdOf(folder, follower, { random, log, clock }),
+      openId: openIdOf(folder, follower, { random, log, clock, settings }),
     },
     identity: follower,
     wasProjectOpen: (id) => follower.wasProjectOpen(id),
@@ -72,7 +73,7 @@ export function followIdentity(
 function openIdOf(
   folder: DataFolder,
   follower: IdentityFollower,
-  { random, log, clock }: Pick<ServerContext, 'random' | 'log' | 'clock'>,
+  { random, log, clock, settings }: Pick<ServerContext, 'random' | 'log' | 'clock' | 'settings'>,
 ): OpenId {
   let providers: OpenIdProviders | undefined;
   let signOns: (() => SignOns) | undefined;
@@ -87,7 +88,7 @@ function openIdOf(
     },
     signOnClients: async () => {
       const { followSignOns } = await import('#cloud/dashboard/sign-ons');
-      signOns ??= followSignOns(folder.path('single-sign-on.yaml'), log);
+      signOns ??= followSignOns(secretFilePath(folder, settings, 'single-sign-on.yaml'), log);
       return Object.entries(signOns()).map(([name, { issuer, clientId }]) => ({
         name,
         clientId,

@@ -4,6 +4,8 @@ import { trustedProxiesOf } from '#cloud/api/settings';
 import { type ServerTls, soleThread, type Undo } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { followSecret, sessionKeyFile } from '#membership/folder/replaceable-secret';
+import { secretFilePath } from '#membership/folder/secret-files';
+import { migrationSourceFile } from '#membership/members/shared-paths';
 import type { Membership } from '#membership/membership';
 import { type BaseAddress, movedAddressOf } from '#membership/ports';
 import { weightedDevices } from '#membership/ring/code-width';
@@ -75,8 +77,10 @@ export function createObjects(
     deletions: { disk: folder.disk, path: folder.path('replicator', 'deletions') },
     importHost: async (): Promise<ImportHost> => {
       const { sourceOpener } = await import('#replicator/foreign/sources/open-source');
+      const path = secretFilePath(folder, settings, 'import-sources.yaml');
+      const paths = { path, migrationPath: folder.path(migrationSourceFile) };
       return {
-        open: sourceOpener(folder.path('import-sources.yaml'), { clock, random }),
+        open: sourceOpener(paths, { clock, random }),
         defaultEncryption: (container) =>
           defaultEncryptionOf(container) ??
           (settings.swift.encryption ? { kind: 'AES256', metadata: true } : undefined),
@@ -101,7 +105,7 @@ export interface ObjectListenerParts extends Omit<ApiParts, 'membership'> {
   readonly tls: ServerTls | undefined;
   readonly served: Pick<
     Parameters<typeof createS3Server>[0],
-    'objects' | 'authenticator' | 'stored' | 'traffic' | 'isPaused' | 'iamChanges'
+    'objects' | 'authenticator' | 'stored' | 'traffic' | 'isPaused' | 'iamChanges' | 'prepare'
   >;
 }
 
@@ -134,7 +138,7 @@ export async function listenForObjects(
   const s3 = await createS3Server({
     ...listenerOf('s3'),
     ...(workers && { iamChanges: workers.counters.iamChanges }),
-    foreignStores: replicationTargets(folder.path('replication-targets.yaml')),
+    foreignStores: replicationTargets(secretFilePath(folder, settings, 'replication-targets.yaml')),
     s3: settings.s3,
     version,
     secret: salt,

@@ -211,16 +211,17 @@ test('a changed root user applies at the next start, and keeps the objects', asy
   expect((await logIn('shop', 'first secret')).status).toBe(401);
 });
 
-test("a folder with MinIO's data is refused untouched", async () => {
+test("a folder of MinIO's that cannot be read is refused untouched", async () => {
   const old = join(drive, 'old');
   fs.mkdirSync(join(old, '.minio.sys'), { recursive: true });
-  for (const command of [
-    ['server', old],
-    ['up', '--data', old],
-  ])
+  fs.writeFileSync(join(old, '.minio.sys/format.json'), '{"format":"fs"}');
+  for (const [command, remedy] of [
+    [['server', old], 'PILEUS_MIGRATE_FROM'],
+    [['up', '--data', old], `server ${old}`],
+  ] as const)
     expect(await pileus(command)).toMatchObject({
       code: 6,
-      stderr: expect.stringContaining('bucket import'),
+      stderr: expect.stringContaining(remedy),
     });
   expect(fs.readdirSync(old)).toEqual(['.minio.sys']);
 });

@@ -87,6 +87,7 @@ const publicFiles: Readonly<Record<string, readonly string[]>> = {
     'authenticator',
     's3/config/anonymous-policy',
     's3/iam/regions/shared-iam',
+    's3/own-client',
     's3/request/bucket-name',
     'traffic',
   ],

@@ -4,6 +4,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { renderBytes } from '#common/amounts';
 import type { ImportStatus } from '#objects';
 import { call } from '#server/operator/client';
+import { giveSecretFiles } from '../../drop-root.ts';
 import { runnable } from '../../hints.ts';
 import { waitFor } from '../../wait.ts';
 import { cloudCommand, folderOf, groupCommand, print, sizeArgument } from '../options.ts';
@@ -27,7 +28,8 @@ type ReportOptions = Omit<Options, 'bucket'>;
 const pollMs = 1_000;
 const rateAbout = 'bytes per second of the background copy, such as 50MiB; 0 for no limit';
 
-const rateArgument = (text: string) => (text === '0' ? 0 : sizeArgument(text.replace(/\/s$/, '')));
+export const rateArgument = (text: string) =>
+  text === '0' ? 0 : sizeArgument(text.replace(/\/s$/, ''));
 const waitOption = () =>
   new Option('--wait', 'show progress until the import ends; exit 1 unless it completes');
 
@@ -80,6 +82,7 @@ export function importCommand(naming: Naming): Command {
 /** The name is not looked up in other projects: a tenant who took it would get the data. */
 async function startImport(options: StartOptions): Promise<void> {
   const folder = folderOf(options);
+  giveSecretFiles(folder);
   const { bucket: container, bandwidth: bytesPerSecond, follow: follows, again } = options;
   const { source, bucket = container } = options.from;
   const project = options.project ?? (await call(folder, 'info')).admin.project;

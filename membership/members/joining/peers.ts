@@ -51,7 +51,7 @@ export function findPeers(
   const [self] = own;
   if (self === undefined || own.length > 1)
     throw refusal(
-      `Exactly one entry of cloud.peers must be this machine. Give that entry as --host, or begin it with the host name ${nameFromHost(hostName)}`,
+      `Exactly one entry of cloud.peers must be this machine. Give that entry as --host, or begin it with the host name ${nameFromHost(hostName)}. The Helm chart has one member or three, so undo a kubectl scale`,
     );
   return { all, self, secret: () => readPeerSecret(peerSecretFile) };
 }

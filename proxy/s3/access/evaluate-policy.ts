@@ -76,7 +76,8 @@ function withoutSuffix(question: PolicyRequest, principal: PrincipalNames): Poli
 type Evaluation = PolicyRequest & { readonly effort: MatchBudget };
 
 function applies(statement: Statement, question: Evaluation): boolean {
-  const { principals, isMinio } = statement;
+  const { principals, isMinio, isForAnonymous } = statement;
+  if (isForAnonymous && question.principal !== undefined) return false;
   if (principals !== undefined && isNamed(principals, question.principal) === principals.inverted)
     return false;
   const own = isMinio ? { ...question, context: minioContext(question.context) } : question;

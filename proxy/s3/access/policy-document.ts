@@ -21,6 +21,8 @@ export interface Statement {
   readonly conditions: readonly Condition[];
   /** The policy was written for MinIO, so `minio-rules.ts` applies. */
   readonly isMinio?: true;
+  /** It does not apply to signed requests, like a bucket policy in MinIO. */
+  readonly isForAnonymous?: true;
 }
 
 export interface PrincipalSet {
@@ -64,6 +66,9 @@ export function isObject(value: unknown): value is Json {
 /** The start of the `Id` of a policy that was written for MinIO. Its author's `Id` follows. */
 export const minioId = 'MinIO:';
 
+/** The `Id` that a migration gives to a bucket policy, so that it applies as it did in MinIO. */
+const anonymousOnlyId = `${minioId}anonymous-only`;
+
 /** Release 0.4 added such statements to MinIO's policies. MinIO's rules imply them. */
 export const isImplied = (statement: unknown): boolean =>
   isObject(statement) && String(statement.Sid).startsWith('ImpliedByMinio');
@@ -104,9 +109,11 @@ export function parsePolicy(text: string, bounds: PolicyBounds): readonly Statem
       `The policy has more than ${statementsMax} statements. Merge some of them.`,
     );
   const isMinio = bounds.bucket === undefined && bounds.trust !== true && isMinioDocument(document);
+  const isForAnonymous = bounds.bucket !== undefined && document.Id === anonymousOnlyId;
   const parsed = statements.map((statement, at) => ({
     ...parseStatement(statement, at + 1, bounds),
     ...(isMinio && { isMinio }),
+    ...(isForAnonymous && { isForAnonymous }),
   }));
   if (bounds.isNew !== true) return parsed;
   const repeated = repeatedKey(text);

@@ -48,7 +48,8 @@ export async function openBody(
   const { head, payload } = request;
   const decoder = payload.kind === 'chunked' ? chunkedDecoder(request, payload) : undefined;
   const length = decoder === undefined ? contentLength(request) : decodedLength(request);
-  if (length !== undefined && length > bodyBytesMax)
+  // MinIO takes more, and `proxy.objectBytesMax` still applies.
+  if (length !== undefined && length > bodyBytesMax && request.followsMinio !== true)
     throw new S3Failure('EntityTooLarge', {
       details: { ProposedSize: String(length), MaxSizeAllowed: String(bodyBytesMax) },
     });

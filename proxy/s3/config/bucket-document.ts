@@ -71,11 +71,11 @@ export function getDocument<T>(document: BucketDocument<T>): Operation {
     if (inner !== undefined) {
       const header = headerOf(document, container.system);
       const shown = document.shown?.(inner) ?? inner;
-      return xmlReply(200, s3Document(document.schema.roots[0], shown), header);
+      return xmlReply(200, s3Document(document.schema.root, shown), header);
     }
     if ('error' in absent)
       throw new S3Failure(absent.error, { details: { BucketName: request.bucket } });
-    return xmlReply(200, s3Document(document.schema.roots[0], absent.inner));
+    return xmlReply(200, s3Document(document.schema.root, absent.inner));
   };
 }
 

@@ -51,8 +51,13 @@ export const onForm: Target<PostedForm> = async (gate) => {
   return { container, fields: gate.viewOfFields(), file };
 };
 
-function headersOf(form: UploadForm, { head }: S3Request): ReadonlyMap<string, string> {
+function headersOf(
+  form: UploadForm,
+  { head, followsMinio }: S3Request,
+): ReadonlyMap<string, string> {
   const headers = new Map<string, string>();
+  // The parser reports `text/plain` for a file without a type. A field takes precedence.
+  if (followsMinio) headers.set('content-type', form.contentType);
   for (const name of ['host', 'referer', 'user-agent']) {
     const value = head.headers.get(name);
     if (value !== undefined) headers.set(name, value);

@@ -1,7 +1,7 @@
 /** Maps any exception, and every failure code of the object service, to an S3 error. */
 
 import { Failure, type FailureKind } from '#common';
-import type { ClusterFailureCode, ObjectFailureCode } from '#objects';
+import { type ClusterFailureCode, type ObjectFailureCode, sourceFailureCode } from '#objects';
 import { isReclaimingSpace } from '#quorum';
 import { element, plainDocument } from '../xml/write.ts';
 import { errorTable, type S3Code } from './error-table.ts';
@@ -98,12 +98,17 @@ export function renderedError(thrown: unknown, hasCondition = false): RenderedEr
   const code = found === 'ConditionalRequestConflict' && !hasCondition ? 'SlowDown' : found;
   const { status } = errorTable[code];
   const headers = status === 503 ? retryLater : {};
-  const message = lockMessageOf(thrown) ?? errorTable[code].message;
+  const message = ownMessageOf(thrown) ?? errorTable[code].message;
   return { code, status, message, details: detailsOf(thrown), headers };
 }
 
-function lockMessageOf(thrown: unknown): string | undefined {
+function ownMessageOf(thrown: unknown): string | undefined {
   if (!(thrown instanceof Failure)) return undefined;
+  // Other messages about a source name its address or its files.
+  if (thrown.code === sourceFailureCode)
+    return thrown.facts.isOutOfOrder
+      ? `${thrown.sentence}.`
+      : 'The bucket is being imported, and its source cannot serve this request. The operator sees the cause in `pileus bucket import status`.';
   if (thrown.code === 'manifest-not-lockable') return `${thrown.message}.`;
   return thrown.code === 'version-locked'
     ? 'Access Denied because object protected by object lock.'

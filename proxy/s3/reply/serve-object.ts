@@ -145,13 +145,13 @@ const overridable = [
   'content-encoding',
 ] as const;
 
-/** `response-content-type=…` and the like, for signed requests only. */
+/** `response-content-type=…` and the like, which Amazon serves only to signed requests. */
 function override(headers: Record<string, string>, request: S3Request): void {
   if (request.query.size === 0) return;
   for (const name of overridable) {
     const value = request.query.get(`response-${name}`);
     if (value === undefined) continue;
-    if (request.caller === undefined)
+    if (request.caller === undefined && request.followsMinio !== true)
       throw invalidRequest(
         'Request specific response headers cannot be used for anonymous GET requests.',
       );

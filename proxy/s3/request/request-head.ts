@@ -27,6 +27,23 @@ export function readHead(method: string, url: string, rawHeaders: readonly strin
   return { method, path: absolutePath(path), query, headers };
 }
 
+/**
+ * Clients send an option that is not set as an empty header. These keep their meaning when empty:
+ * metadata is stored, and a condition, a source or a key for encryption must not be dropped.
+ */
+const neverEmpty =
+  /^x-amz-(meta-|copy-source|checksum-(?!mode|algorithm|type)|if-|server-side-encryption-customer)/;
+
+export function withoutEmptyOptions(head: RequestHead): RequestHead {
+  let headers: Map<string, string> | undefined;
+  for (const [name, value] of head.headers)
+    if (value === '' && name.startsWith('x-amz-') && !neverEmpty.test(name)) {
+      headers ??= new Map(head.headers);
+      headers.delete(name);
+    }
+  return headers === undefined ? head : { ...head, headers };
+}
+
 /** A proxy-style request line (`GET http://host/path`) keeps only its path. */
 function absolutePath(path: string): string {
   if (path.startsWith('/')) return path;

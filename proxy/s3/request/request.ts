@@ -42,6 +42,8 @@ export interface S3Request {
   /** The response's `x-amz-id-2`. */
   readonly hostId: string;
   readonly trace: RequestTrace;
+  /** The setting of that name. */
+  readonly followsMinio?: boolean;
   /** How long a day of lifecycle rules lasts. */
   readonly dayMs: number;
   /** The raw body. Read it through `openBody` or `readDocument`. */

@@ -39,6 +39,7 @@ export interface AuthenticateOptions extends KeySources {
   /** Empty accepts every region. */
   readonly region: string;
   readonly baseDomains: readonly string[];
+  readonly followsMinio?: boolean;
 }
 
 export interface Authenticated {
@@ -90,7 +91,7 @@ async function authenticateHeader(
 ): Promise<Authenticated> {
   const { claim, proven, beginning } = readClaim(authorization, options.keys);
   const contentSha256 = head.headers.get('x-amz-content-sha256');
-  if (contentSha256 === undefined)
+  if (contentSha256 === undefined && options.followsMinio !== true)
     throw invalidRequest('Missing required header for this request: x-amz-content-sha256');
   const { ms, amzDate } = headerTime(head);
   const nowMs = options.clock.nowUs() / 1000;
@@ -106,13 +107,14 @@ async function authenticateHeader(
   const found = findKey(claim.credential.accessKey, token, options);
   const { secret, caller } = found instanceof Promise ? await found : found;
   const key = proven?.secret === secret ? proven.key : options.keys.get(claim.credential, secret);
-  prove(head, { claim, amzDate, payloadHash: contentSha256, key });
+  // Without the header, curl signs the hash of an empty body, and MinIO does not check the body.
+  prove(head, { claim, amzDate, payloadHash: contentSha256 ?? hash('sha256', ''), key });
   if (proven?.key !== key && beginning !== undefined)
     options.keys.rememberProven(beginning, { claim, secret, key });
   const signing = { key, amzDate, scope: claim.scope, seed: claim.signature };
   return {
     caller,
-    payload: planPayload(contentSha256, signing),
+    payload: planPayload(contentSha256 ?? 'UNSIGNED-PAYLOAD', signing),
     head,
     signature: signatureDetailsOf('AWS4-HMAC-SHA256', 'REST-HEADER', nowMs - ms),
   };

@@ -40,14 +40,14 @@ function call(request: string, body: string | Buffer) {
 }
 
 function put(kind: keyof typeof xmlSchemas, content: string) {
-  return call(samples[kind][1], xml(`${xmlSchemas[kind].roots[0]}(${content})`));
+  return call(samples[kind][1], xml(`${xmlSchemas[kind].root}(${content})`));
 }
 
 const repeatable = /^(Part|Grant|CORSRule|Allowed\w+|Tag|Object|Event|\w+Rule|Topic\w+)$/;
 
 test.each(kinds)('%s: each element is refused when it is mistyped', async (kind) => {
   const [, request, content, status = 200] = samples[kind];
-  const document = xml(`${xmlSchemas[kind].roots[0]}(${content.replace('ETAG', etag)})`);
+  const document = xml(`${xmlSchemas[kind].root}(${content.replace('ETAG', etag)})`);
   const code = kind === 'acl' ? 'MalformedACLError' : 'MalformedXML';
   for (const [, name = ''] of [...document.matchAll(/<(\w+)>/g)].slice(1)) {
     const whole = new RegExp(`<${name}>(.*?)</${name}>`, 's');

@@ -20,7 +20,7 @@ function schema(
   tagsMax: number,
   children: Readonly<Record<string, Shape>>,
 ): XmlSchema {
-  return { roots: [root], tagsMax, shape: group(children) };
+  return { root, tagsMax, shape: group(children) };
 }
 
 const booleanOrEmpty: Shape = { words: ['true', 'false', '1', '0', ''] };
@@ -139,7 +139,7 @@ export const xmlSchemas = {
     code: 'MalformedACLError',
   },
   completion: {
-    roots: ['CompleteMultipartUpload', 'CompleteMultipartUploadRequest'],
+    root: 'CompleteMultipartUpload',
     // 10,000 parts with a number, an ETag, a checksum and one more element.
     tagsMax: 100_100,
     shape: group({ Part: required(repeated(completedPart)) }),

@@ -1,7 +1,7 @@
 /** A bounded XML parser without DTDs or custom entities. Schemas reject unknown elements. */
 import { XMLParser, XMLValidator } from 'fast-xml-parser';
 import { decodeText, messageOf } from '#common';
-import { checkSchema, malformedXml, shortened, type XmlElement, type XmlSchema } from './schema.ts';
+import { checkSchema, malformedXml, type XmlElement, type XmlSchema } from './schema.ts';
 
 /** An element: its text and its children by name, in order. */
 export interface XmlNode {
@@ -31,12 +31,10 @@ const parser = new XMLParser({
 
 /** Returns the root element of a request's document. */
 export function parseXml(document: Buffer, schema: XmlSchema): XmlNode {
-  const { roots, tagsMax } = schema;
+  const { tagsMax } = schema;
   if (!hasAtMost(document, lessThan, tagsMax))
     throw malformedXml(`the document has more than ${tagsMax} tags`);
   const root = parseRoot(orMalformed(() => decodeText(document, 'the document')));
-  if (!roots.includes(root.name))
-    throw malformedXml(`the root element is ${shortened(root.name)}, not ${roots[0]}`);
   checkSchema(root, schema);
   return nodeOf(root);
 }

@@ -24,8 +24,8 @@ export interface Shape {
 }
 
 export interface XmlSchema {
-  /** The name of the root element, then other names that clients give it. */
-  readonly roots: readonly [string, ...string[]];
+  /** Its name in responses. In a request it can have any, since the route selects the schema. */
+  readonly root: string;
   /** Counts opening and closing tags. Each blocks the event loop for about 3 µs. */
   readonly tagsMax: number;
   readonly shape: Shape;

@@ -19,7 +19,7 @@ test("the schemas have every element of botocore's service model", () => {
       for (const name of names) if (shape?.offValues === undefined) shape = shape?.children?.[name];
       const fits =
         shape?.offValues !== undefined || (shape && (shape.isRepeated ?? false) === isList);
-      return fits && root === xmlSchemas[kind].roots[0] ? [] : [path];
+      return fits && root === xmlSchemas[kind].root ? [] : [path];
     }),
   );
   // Lists in the model, of which S3 takes one member.

@@ -7,7 +7,7 @@ import { group, repeated, text, type XmlSchema } from './schema.ts';
 import { element, escapeXml, s3Document } from './write.ts';
 
 const shape = group({ K: repeated(text), Empty: text });
-const bounds: XmlSchema = { roots: ['Root'], tagsMax: 200, shape };
+const bounds: XmlSchema = { root: 'Root', tagsMax: 200, shape };
 const parse = (text: string) => parseXml(Buffer.from(text), bounds);
 
 test('text, children and namespaces', () => {

@@ -120,9 +120,14 @@ export class Imports {
     );
   }
 
-  async show(target: ContainerName): Promise<ImportStatus> {
+  async find(target: ContainerName): Promise<ImportStatus | undefined> {
     const container = await readContainer(this.parts.context, target);
-    if (container !== undefined && hasImport(container)) return await this.statusOf(container);
+    return container && hasImport(container) ? await this.statusOf(container) : undefined;
+  }
+
+  async show(target: ContainerName): Promise<ImportStatus> {
+    const status = await this.find(target);
+    if (status !== undefined) return status;
     throw new Failure(
       'missing',
       'import-missing',

@@ -4,13 +4,23 @@ import { messageOf } from '#common';
 import { cachedFile } from '#common/documents/cached-file';
 import type { RetryTiming } from '#common/http/store-client';
 import { type ImportHost, sourceFailure } from '#objects';
+import { migrationSource, readMigrationSource } from '../migration/migration-source.ts';
+import { Drive } from '../minio-folder/drive.ts';
+import { FolderSource } from '../minio-folder/folder-source.ts';
 import { readImportSources, type SourceSettings } from './import-sources.ts';
 import { S3Source } from './s3-source.ts';
 import { SourceHttp } from './source-http.ts';
 import { SwiftSession } from './swift-session.ts';
 import { SwiftSource } from './swift-source.ts';
 
-export function sourceOpener(path: string, { clock, random }: RetryTiming): ImportHost['open'] {
+export function sourceOpener(
+  { path, migrationPath }: { readonly path: string; readonly migrationPath: string },
+  { clock, random }: RetryTiming,
+): ImportHost['open'] {
+  const migration = cachedFile(migrationPath, () => {
+    const source = readMigrationSource(migrationPath);
+    return source && 'folder' in source ? new Drive(source.folder) : source;
+  });
   const readSources = cachedFile(path, readImportSources);
   const sessions = new WeakMap<SourceSettings, SwiftSession>();
   const getSettings = (name: string): SourceSettings => {
@@ -25,7 +35,10 @@ export function sourceOpener(path: string, { clock, random }: RetryTiming): Impo
     return settings;
   };
   return (request) => {
-    const settings = getSettings(request.source);
+    const settings = request.source === migrationSource ? migration() : getSettings(request.source);
+    if (settings === undefined)
+      throw sourceFailure('This machine lacks the source of the migration. Wait until it has it');
+    if (settings instanceof Drive) return new FolderSource(settings, request.bucket);
     const parts = { name: request.source, settings, clock, random };
     const http = new SourceHttp(parts, request.signal);
     if (settings.endpoint !== undefined) return new S3Source(http, request.bucket);

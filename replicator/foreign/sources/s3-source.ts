@@ -140,7 +140,7 @@ export class S3Source implements ImportSource {
         ...plain,
         kind: isMultipart ? 'multipart' : 'plain',
         versionId: headers['x-amz-version-id'] ?? 'null',
-        system: systemOf(headers, encodeTags(tags)),
+        system: s3SystemFields(headers, tags),
         checksums: checksumsOf(headers),
       },
       isEncrypted: encryption !== undefined,
@@ -167,10 +167,10 @@ export class S3Source implements ImportSource {
   }
 }
 
-function systemOf(headers: Fields, tags: string): Fields {
+export function s3SystemFields(headers: Fields, tags: Parameters<typeof encodeTags>[0]): Fields {
   const until = headers['x-amz-object-lock-retain-until-date'];
   return definedFields({
-    [tagsField]: tags || undefined,
+    [tagsField]: encodeTags(tags) || undefined,
     [redirectField]: headers['x-amz-website-redirect-location'],
     [lockModeField]: headers['x-amz-object-lock-mode'],
     [lockUntilField]: until && String(Math.ceil(timeUsOf(until) / 1_000_000)),

@@ -54,19 +54,20 @@ export const fieldsUnder = (headers: Fields, prefix: string): Fields =>
       .map(([name, value]) => [name.slice(prefix.length), textOfHeader(value)]),
   );
 
+export const contentFields = (text: Fields): Pick<ObjectInfo, 'contentType' | 'headers'> => ({
+  contentType: text['content-type'] ?? 'application/octet-stream',
+  headers: definedFields(Object.fromEntries(contentHeaders.map((name) => [name, text[name]]))),
+});
+
 export function plainInfo(name: string, headers: Fields, metadataPrefix: string): ObjectInfo {
-  const text = fieldsUnder(headers, '');
   return {
+    ...contentFields(fieldsUnder(headers, '')),
     name,
     kind: 'plain',
     size: wholeNumber(headers['content-length'], 'size'),
     etag: etagOf(headers.etag),
-    contentType: text['content-type'] ?? 'application/octet-stream',
     modifiedUs: timeUsOf(headers['last-modified']),
     metadata: fieldsUnder(headers, metadataPrefix),
-    headers: definedFields(
-      Object.fromEntries(contentHeaders.map((header) => [header, text[header]])),
-    ),
     system: {},
     checksums: {},
   };

@@ -1,6 +1,7 @@
 /** The dashboard's listener. */
 
 import { LiveUpdates } from '#cloud/dashboard/live';
+import { secretFilePath } from '#membership/folder/secret-files';
 import { socketsOf } from '#membership/folder/sockets';
 import { movedAddressOf } from '#membership/ports';
 import { openDashboard } from '../dashboard.ts';
@@ -29,7 +30,7 @@ export const open: OpenService<'dashboard'> = async (parts) => {
             only: parts.only,
             s3Endpoint: data.endpoints.s3,
             ...(data.tls === undefined ? {} : { tls: data.tls.tls }),
-            signOnsPath: folder.path('single-sign-on.yaml'),
+            signOnsPath: secretFilePath(folder, context.settings, 'single-sign-on.yaml'),
             api,
             live,
           },

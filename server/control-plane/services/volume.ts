@@ -1,4 +1,5 @@
 /** The volume service (Cinder), and the `pileus volume` commands. */
+
 import { beginUsage } from '#cloud/usage';
 import {
   currentVolumeUsage,
@@ -9,6 +10,7 @@ import {
 } from '#cloud/volume';
 import { startJob, type Undo, unlessLate } from '#common';
 import { readBackupTargets } from '#common/http/s3-targets';
+import { secretFilePath } from '#membership/folder/secret-files';
 import { adminProjectOf } from '../calls/find-volume.ts';
 import { volumeCalls } from '../calls/volume-calls.ts';
 import { backupCatalog } from '../recovery/backup-catalog.ts';
@@ -33,7 +35,9 @@ export const open: OpenService<'volume'> = async (parts) => {
       status: data.status,
       images: imagesOf(services),
       keys: keysOf(services),
-      backupTargets: readBackupTargets(folder.path('backup-targets.yaml')),
+      backupTargets: readBackupTargets(
+        secretFilePath(folder, context.settings, 'backup-targets.yaml'),
+      ),
       backupCatalog: backupCatalog(data.tables),
       regions: {
         ...serviceLink<MirrorPeer>(data, 'mirrors'),

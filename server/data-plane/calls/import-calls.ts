@@ -3,7 +3,13 @@ import type { ImportOptions } from '#objects';
 import type { LazyImports } from '#replicator/foreign/import/lazy-imports';
 import type { Handlers } from '../../operator/call-table.ts';
 
-const optionsOf = ({ bytesPerSecond, follows }: ImportOptions): ImportOptions => ({
+export const optionsOf = ({
+  bytesPerSecond,
+  follows,
+}: {
+  bytesPerSecond?: number | undefined;
+  follows?: boolean | undefined;
+}): ImportOptions => ({
   ...(bytesPerSecond !== undefined && { bytesPerSecond }),
   ...(follows !== undefined && { follows }),
 });

@@ -14,7 +14,7 @@ image:
 auth:
   # The administrator's S3 access key and dashboard login.
   rootUser: admin
-  # Empty: a random one, which upgrades keep.
+  # Empty: a random one, which is kept as long as the volumes.
   rootPassword: ""
   # A Secret with the keys rootUser and rootPassword, in place of the two values above.
   existingSecret: ""
@@ -26,6 +26,13 @@ buckets: []
 
 # Any setting of docs/settings.md, by section: {s3: {region: eu-west-1}}.
 settings: {}
+
+# A Secret whose keys are files: import-sources.yaml, backup-targets.yaml,
+# replication-targets.yaml, single-sign-on.yaml.
+configSecret: ""
+
+# "::" on a cluster with IPv6. It takes IPv4 too.
+listenAddress: 0.0.0.0
 
 persistence:
   # For each member. Each stores all data.

@@ -46,6 +46,8 @@ const Creation = Type.Object({
   description: optionalText(1_024),
   expiration: optionalText(64),
   policy: Type.Optional(Type.Unknown()),
+  /** Not MinIO's. A migrated key that was off is never on. */
+  status: Type.Optional(Type.Literal('off')),
 });
 
 const Update = Type.Object({
@@ -139,7 +141,8 @@ async function addServiceAccount(call: AdminCall) {
   const user = isForKeystone ? await ensureEntity(users, account, holder) : found;
   if (user === undefined) throw noSuchUser(target);
   const stateOf = (present: Key | undefined) => {
-    if (present === undefined && accessKey !== plainNameOf(user)) return { ...terms, active: true };
+    if (present === undefined && accessKey !== plainNameOf(user))
+      return { ...terms, active: input.status !== 'off' };
     throw new IamFailure('EntityAlreadyExists', `The access key ${accessKey} is already in use.`);
   };
   const createdMs = call.nowMs;

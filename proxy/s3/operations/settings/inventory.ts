@@ -22,7 +22,7 @@ import { xmlSchemas } from '../../xml/documents.ts';
 import { parseXml } from '../../xml/parse.ts';
 import { element, s3Document, wrap } from '../../xml/write.ts';
 
-const [root] = xmlSchemas.inventory.roots;
+const { root } = xmlSchemas.inventory;
 
 function idOf(request: S3Request): string {
   const id = request.query.get('id') ?? '';

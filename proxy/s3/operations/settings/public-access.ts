@@ -17,7 +17,7 @@ import { xmlSchemas } from '../../xml/documents.ts';
 import { parseXml } from '../../xml/parse.ts';
 import { s3Document } from '../../xml/write.ts';
 
-const [root] = xmlSchemas.publicAccess.roots;
+const { root } = xmlSchemas.publicAccess;
 
 export const getPublicAccessBlock: Operation = async (request, _services, container) => {
   const stored = container.system[publicAccessField];
@@ -46,7 +46,7 @@ export const getOwnershipControls: Operation = async (request, _services, contai
     throw new S3Failure('OwnershipControlsNotFoundError', {
       details: { BucketName: request.bucket },
     });
-  return xmlReply(200, s3Document(xmlSchemas.ownership.roots[0], renderOwnership(ownership)));
+  return xmlReply(200, s3Document(xmlSchemas.ownership.root, renderOwnership(ownership)));
 };
 
 export const putOwnershipControls: Operation = async (request, services, container) => {

@@ -21,6 +21,39 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- if gt (int .Values.members) 1 }}yes{{ end -}}
 {{- end -}}
 
+{{/* The DNS names of the pods end with it. */}}
+{{- define "pileus.domain" -}}
+{{ include "pileus.name" . }}-members.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end -}}
+
+{{/* What the pods of the StatefulSet and of the hook have in common. */}}
+{{- define "pileus.pod" -}}
+automountServiceAccountToken: false
+enableServiceLinks: false
+securityContext: {{- toYaml .Values.podSecurityContext | nindent 2 }}
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ quote . }}
+  {{- end }}
+{{- end }}
+{{- with .Values.nodeSelector }}
+nodeSelector: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.tolerations }}
+tolerations: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end -}}
+
+{{- define "pileus.container" -}}
+image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: { drop: [ALL] }
+{{- end -}}
+
 {{- define "pileus.rootSecret" -}}
 {{- .Values.auth.existingSecret | default (include "pileus.name" .) -}}
 {{- end -}}
@@ -38,14 +71,16 @@ nbd: 8088
 {{- $name := include "pileus.name" . -}}
 {{- $ports := include "pileus.ports" . | fromYaml -}}
 {{- $all := dict "cloud.devices" 1 "cloud.replicas" 1 "api.s3Port" $ports.s3 "api.dashboardPort" $ports.dashboard -}}
-{{- if include "pileus.isCluster" . -}}
-  {{- $peers := list -}}
-  {{- range until (int .Values.members) -}}
-    {{- $peers = append $peers (printf "%s-%d.%s-members.%s.svc.%s" $name . $name $.Release.Namespace $.Values.clusterDomain) -}}
-  {{- end -}}
-  {{- $_ := set $all "cloud.peers" $peers -}}
-  {{- $_ := set $all "cloud.peerSecretFile" "/run/pileus/peers/peerSecret" -}}
-  {{- $_ := set $all "cloud.memberDiscovery" false -}}
+{{- /* One member has peers too, so that it admits the others when the release grows. */ -}}
+{{- $peers := list -}}
+{{- range until (int .Values.members) -}}
+  {{- $peers = append $peers (printf "%s-%d.%s" $name . (include "pileus.domain" $)) -}}
+{{- end -}}
+{{- $_ := set $all "cloud.peers" $peers -}}
+{{- $_ := set $all "cloud.peerSecretFile" "/run/pileus/peers/peerSecret" -}}
+{{- $_ := set $all "cloud.memberDiscovery" false -}}
+{{- if .Values.configSecret -}}
+  {{- $_ := set $all "cloud.configFolder" "/run/pileus/config" -}}
 {{- end -}}
 {{- with .Values.ingress -}}
   {{- $scheme := ternary "https" "http" (ne .tlsSecret "") -}}

@@ -1,10 +1,5 @@
 {{- $name := include "pileus.name" . }}
 {{- $isCluster := include "pileus.isCluster" . }}
-{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
-{{- if and (gt (int .spec.replicas) 1) (not $isCluster) }}
-{{- fail "This release is a cluster, and one member alone has no quorum. Keep members=3" }}
-{{- end }}
-{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -31,22 +26,8 @@ spec:
         checksum/auth: {{ toJson .Values.auth | sha256sum }}
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
-      automountServiceAccountToken: false
-      enableServiceLinks: false
+      {{- include "pileus.pod" . | nindent 6 }}
       terminationGracePeriodSeconds: 60
-      securityContext: {{- toYaml .Values.podSecurityContext | nindent 8 }}
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets:
-        {{- range . }}
-        - name: {{ quote . }}
-        {{- end }}
-      {{- end }}
-      {{- with .Values.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.tolerations }}
-      tolerations: {{- toYaml . | nindent 8 }}
-      {{- end }}
       {{- if $isCluster }}
       {{- $siblings := dict "matchLabels" (include "pileus.selector" . | fromYaml) }}
       {{- $node := dict "labelSelector" $siblings "topologyKey" "kubernetes.io/hostname" }}
@@ -64,9 +45,8 @@ spec:
       {{- end }}
       containers:
         - name: pileus
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
-          args: [up, --foreground, --only, storage, --host, 0.0.0.0]
+          {{- include "pileus.container" . | nindent 10 }}
+          args: [up, --foreground, --only, storage, --host, {{ quote .Values.listenAddress }}]
           env:
             - name: PILEUS_DATA
               value: /data/pileus
@@ -112,16 +92,13 @@ spec:
             preStop:
               exec: { command: [sleep, "5"] }
           resources: {{- toYaml .Values.resources | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: tmp, mountPath: /tmp }
             - { name: root, mountPath: /run/pileus/root, readOnly: true }
-            {{- if $isCluster }}
             - { name: peers, mountPath: /run/pileus/peers, readOnly: true }
+            {{- if .Values.configSecret }}
+            - { name: config, mountPath: /run/pileus/config, readOnly: true }
             {{- end }}
             {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
@@ -133,12 +110,14 @@ spec:
             items:
               - { key: rootUser, path: rootUser }
               - { key: rootPassword, path: rootPassword }
-        {{- if $isCluster }}
         - name: peers
           secret:
             secretName: {{ .Values.auth.existingPeerSecret | default (printf "%s-peers" $name) | quote }}
             items:
               - { key: peerSecret, path: peerSecret }
+        {{- with .Values.configSecret }}
+        - name: config
+          secret: { secretName: {{ quote . }} }
         {{- end }}
         {{- with .Values.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
   volumeClaimTemplates:

@@ -1,0 +1,70 @@
+/** Takes each bucket, policy, user, group and key once, however often a migration is resumed. */
+import type { Item, Migration, MigrationRecords } from './migration-records.ts';
+
+export interface Taking extends Pick<Item, 'kind' | 'name'> {
+  /** What the source has. */
+  readonly content: unknown;
+  /** Why Pileus's own item of that name must stay as it is, if there is one. */
+  findConflict(): Promise<string | undefined>;
+  /** Can be repeated. A text is the reason why all was left, and a list names the parts left. */
+  apply(): Promise<string | readonly string[]>;
+}
+
+const changedNote = 'It changed at the source after it was read. Repeat the change in Pileus.';
+const deletedNote = 'It was deleted at the source after it was read. Delete it in Pileus too.';
+
+export class ItemLedger {
+  private readonly records: MigrationRecords;
+  private readonly migration: Migration;
+  private readonly items: Map<string, Item>;
+  private readonly unseen: Set<string>;
+
+  constructor(records: MigrationRecords, migration: Migration, items: readonly Item[]) {
+    this.records = records;
+    this.migration = migration;
+    this.items = new Map(items.map((item) => [keyOf(item), item]));
+    this.unseen = new Set(this.items.keys());
+  }
+
+  isTaken(kind: Item['kind'], name: string): boolean {
+    return this.items.get(keyOf({ kind, name }))?.state === 'taken';
+  }
+
+  async take({ kind, name, content, findConflict, apply }: Taking): Promise<void> {
+    const item = { kind, name, digest: this.records.digestOf(content), notes: [] };
+    const known = this.items.get(keyOf(item));
+    this.unseen.delete(keyOf(item));
+    if (known !== undefined && known.state !== 'started') {
+      if (known.digest !== item.digest) await this.note(known, changedNote);
+      return;
+    }
+    const conflict = known === undefined ? await findConflict() : undefined;
+    if (conflict === undefined) await this.put({ ...item, state: 'started' });
+    const left = conflict ?? (await apply());
+    const state = typeof left === 'string' ? 'left' : 'taken';
+    await this.put({ ...item, state, notes: [left].flat() });
+  }
+
+  leave(kind: Item['kind'], name: string, reason: string): Promise<void> {
+    const apply = async () => reason;
+    return this.take({ kind, name, content: reason, findConflict: apply, apply });
+  }
+
+  /** Call it after every item of the source was offered. */
+  async noteDeletions(): Promise<void> {
+    for (const [key, item] of this.items)
+      if (this.unseen.has(key)) await this.note(item, deletedNote);
+  }
+
+  private async note(item: Item, note: string): Promise<void> {
+    if (item.state === 'left' || item.notes.includes(note)) return;
+    await this.put({ ...item, notes: [...item.notes, note] });
+  }
+
+  private async put(item: Item): Promise<void> {
+    await this.records.putItem(this.migration, item);
+    this.items.set(keyOf(item), item);
+  }
+}
+
+const keyOf = ({ kind, name }: Pick<Item, 'kind' | 'name'>): string => `${kind} ${name}`;

@@ -1,0 +1,83 @@
+/** What a migration stores about itself (docs/formats/import.md). */
+import { createHmac } from 'node:crypto';
+import { type Static, Type } from 'typebox';
+import { Value } from 'typebox/value';
+import type { ObjectService } from '#objects';
+
+const Migration = Type.Object({
+  version: Type.Literal(1),
+  id: Type.String(),
+  /** The URL or the folder. */
+  source: Type.String(),
+  account: Type.String(),
+  state: Type.Enum(['configuring', 'importing', 'completed', 'cancelled']),
+  follows: Type.Boolean(),
+  /** For each bucket; 0 for no limit. */
+  bytesPerSecond: Type.Number(),
+  startedUs: Type.Number(),
+  /** Why it is stalled; empty if it is not. */
+  error: Type.String(),
+});
+export type Migration = Static<typeof Migration>;
+
+export const itemKinds = ['bucket', 'policy', 'user', 'group', 'service account'] as const;
+
+const Item = Type.Object({
+  kind: Type.Enum(itemKinds),
+  name: Type.String(),
+  /** `started`: Pileus had nothing of that name, so whatever has it now is the migration's. */
+  state: Type.Enum(['started', 'taken', 'left']),
+  /** Of what the source had, to notice later changes. */
+  digest: Type.String(),
+  /** Why it was left, or which parts of it were. */
+  notes: Type.Array(Type.String()),
+});
+export type Item = Static<typeof Item>;
+
+const ownKey = { kind: 'migration', owner: 'minio', name: 'last' };
+
+export const isActive = ({ state }: Pick<Migration, 'state'>): boolean =>
+  state === 'configuring' || state === 'importing';
+
+export class MigrationRecords {
+  private readonly records: ObjectService['records'];
+  private readonly secret: Buffer;
+
+  constructor(records: ObjectService['records'], secret: Buffer) {
+    this.records = records;
+    this.secret = secret;
+  }
+
+  async find(): Promise<Migration | undefined> {
+    return decode(await this.records.find(ownKey));
+  }
+
+  /** `change` may run again, and throws to refuse. */
+  async update(change: (present: Migration | undefined) => Migration | undefined): Promise<void> {
+    await this.records.update(ownKey, (text) => JSON.stringify(change(decode(text))));
+  }
+
+  async items({ id }: Migration): Promise<Item[]> {
+    const items: Item[] = [];
+    const of = { kind: 'migration-item', owner: id };
+    for (let [after, more] = ['', true]; more; ) {
+      const page = await this.records.list(of, { ...(after && { after }), limit: 1_000 });
+      for (const { text } of page.entries) items.push(Value.Parse(Item, JSON.parse(text)));
+      [after, more] = [page.entries.at(-1)?.name ?? after, page.more];
+    }
+    return items;
+  }
+
+  putItem({ id }: Migration, item: Item): Promise<void> {
+    const key = { kind: 'migration-item', owner: id, name: `${item.kind} ${item.name}` };
+    return this.records.put(key, JSON.stringify(item));
+  }
+
+  /** Keyed, because an item may hold a password that could be guessed. */
+  digestOf(value: unknown): string {
+    return createHmac('sha256', this.secret).update(JSON.stringify(value)).digest('base64url');
+  }
+}
+
+const decode = (text: string | undefined): Migration | undefined =>
+  text === undefined ? undefined : Value.Parse(Migration, JSON.parse(text));

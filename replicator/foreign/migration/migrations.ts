@@ -1,0 +1,246 @@
+/**
+ * Moves everything from a MinIO (decision 163):
+ *
+ * 1. `configuring` creates the buckets with their rules and the IAM, and starts an import for each
+ *    bucket. From then on clients can switch.
+ * 2. `importing` waits until every import has compared its copies with the source.
+ * 3. The configuration is read once more. What is new is taken, and what has changed is reported.
+ */
+
+import {
+  type Clock,
+  Failure,
+  inParallel,
+  isFailure,
+  type Logger,
+  messageOf,
+  type Random,
+  randomHex,
+} from '#common';
+import { type ImportOptions, type ImportStatus, importRefused, type ObjectService } from '#objects';
+import { countContainer, isEmpty, readContainer } from '#objects/for-replicator';
+import type { Imports } from '../import/imports.ts';
+import { checkFolder, lastRunOf } from '../minio-folder/check-folder.ts';
+import { Drive } from '../minio-folder/drive.ts';
+import { folderConfiguration } from '../minio-folder/folder-configuration.ts';
+import { ItemLedger } from './item-ledger.ts';
+import { isActive, type Migration, MigrationRecords } from './migration-records.ts';
+import { type MigrationStatus, renderOutcome } from './migration-report.ts';
+import { addressOf, type MigrationSource, migrationSource } from './migration-source.ts';
+import type { IamExport, MinioConfiguration } from './minio-configuration.ts';
+import { OwnApi, type OwnRequest, type OwnResponse } from './own-api.ts';
+import { ServerConfiguration } from './server-configuration.ts';
+import { comparable, takeBucket } from './take-bucket.ts';
+import { takeIam } from './take-iam.ts';
+
+export interface Administrator {
+  readonly account: string;
+  readonly accessKey: string;
+  send(request: OwnRequest): Promise<OwnResponse>;
+}
+
+export interface MigrationParts {
+  readonly objects: ObjectService;
+  readonly imports: Imports;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Logger;
+  readonly secret: Buffer;
+  administrator(): Promise<Administrator>;
+  /** The size of the objects that the cloud can still store. */
+  roomBytes(): Promise<number>;
+  readSource(): MigrationSource | undefined;
+  writeSource(source: MigrationSource | undefined): void;
+}
+
+const bucketsInFlightMax = 8;
+
+export class Migrations {
+  private readonly parts: MigrationParts;
+  private readonly records: MigrationRecords;
+
+  constructor(parts: MigrationParts) {
+    this.parts = parts;
+    this.records = new MigrationRecords(parts.objects.records, parts.secret);
+  }
+
+  find(): Promise<Migration | undefined> {
+    return this.records.find();
+  }
+
+  /** Repeating it for the source of an active migration changes only the key and the options. */
+  async start(given: MigrationSource, options: ImportOptions): Promise<void> {
+    const { clock, random, administrator } = this.parts;
+    const address = addressOf(given);
+    const isResumed = (last: Migration | undefined): last is Migration => {
+      if (last === undefined) return false;
+      if (isActive(last) && last.source !== address)
+        throw importRefused(
+          `A migration from ${last.source} is running. Wait for it, or cancel it`,
+        );
+      if (!isActive(last) && last.source === address)
+        throw importRefused(
+          `The migration from ${address} was already ${last.state}, and another would restore what was deleted since. Copy single buckets with: pileus bucket import --again`,
+        );
+      return isActive(last);
+    };
+    const source = await this.examine(given, isResumed(await this.find()));
+    const { account } = await administrator();
+    const fresh = { id: randomHex(random, 6), source: address, account, startedUs: clock.nowUs() };
+    const defaults = {
+      state: 'configuring',
+      follows: false,
+      bytesPerSecond: 0,
+      error: '',
+    } as const;
+    this.parts.writeSource(source);
+    await this.records.update((last) =>
+      isResumed(last) ? last : { version: 1, ...fresh, ...defaults, ...options },
+    );
+    await this.change(options);
+  }
+
+  private async examine(source: MigrationSource, isResumed: boolean): Promise<MigrationSource> {
+    if ('folder' in source) {
+      const { roomBytes, clock } = this.parts;
+      if (!isResumed) await checkFolder(new Drive(source.folder), await roomBytes(), clock);
+      return source;
+    }
+    const server = new ServerConfiguration(source, this.parts);
+    await server.iam();
+    const region = await server.findRegion();
+    return { ...source, ...(region !== undefined && { region }) };
+  }
+
+  async change(options: ImportOptions & { readonly state?: 'cancelled' }): Promise<void> {
+    await this.records.update((present) => {
+      if (present !== undefined && isActive(present)) return { ...present, ...options };
+      throw importRefused('No migration is running. See: pileus migrate status');
+    });
+    await this.applyOptions(options);
+  }
+
+  private async applyOptions(options: Parameters<Imports['change']>[1]): Promise<void> {
+    if (Object.keys(options).length === 0) return;
+    for (const { account, container: name, state } of await this.ownImports())
+      if (state === 'active') await this.parts.imports.change({ account, name }, options);
+  }
+
+  async status(): Promise<MigrationStatus> {
+    const migration = await this.find();
+    if (migration === undefined)
+      throw new Failure(
+        'missing',
+        'import-missing',
+        'No migration was started. See: pileus migrate --help',
+      );
+    const { version: _, ...shown } = migration;
+    const items = (await this.records.items(migration)).map(({ digest: _, ...item }) => item);
+    const buckets = new Set(items.flatMap(({ kind, name }) => (kind === 'bucket' ? name : [])));
+    const imports = (await this.ownImports()).filter(({ container }) => buckets.has(container));
+    const ranMs = shown.source.startsWith('/') ? lastRunOf(new Drive(shown.source)) : undefined;
+    const folder = { hasMinioRunSince: (ranMs ?? 0) > shown.startedUs / 1_000 };
+    return { ...shown, items, imports, ...(ranMs !== undefined && { folder }) };
+  }
+
+  async summary(): Promise<string> {
+    return renderOutcome(await this.status()).join(' ');
+  }
+
+  private async ownImports(): Promise<ImportStatus[]> {
+    return (await this.parts.imports.list()).filter(({ source }) => source === migrationSource);
+  }
+
+  /** One process of a cloud calls this, again and again. True if it completed the migration. */
+  async advance(): Promise<boolean> {
+    const [migration, source] = [await this.find(), this.parts.readSource()];
+    if (migration === undefined || source === undefined) return false;
+    if (addressOf(source) !== migration.source) return false;
+    if (!isActive(migration)) {
+      // A cancellation may have been interrupted. The root password is not needed any more.
+      await this.applyOptions({ state: 'cancelled' });
+      this.parts.writeSource(undefined);
+      return false;
+    }
+    const update = (change: Partial<Migration>) =>
+      this.records.update((now) =>
+        now?.id === migration.id && isActive(now) ? { ...now, ...change } : now,
+      );
+    try {
+      const state = await this.nextState(migration, source);
+      if (state !== migration.state || migration.error !== '') await update({ state, error: '' });
+      return state === 'completed';
+    } catch (error) {
+      if (isFailure(error)) await update({ error: messageOf(error) });
+      throw error;
+    }
+  }
+
+  private async nextState(migration: Migration, source: MigrationSource) {
+    if (migration.state === 'configuring') {
+      await this.configure(migration, source);
+      return 'importing';
+    }
+    const running = async () => (await this.ownImports()).filter(({ state }) => state === 'active');
+    if (migration.follows) return 'importing';
+    const imports = await running();
+    // `finish` may have come while a bucket was being started, or may have been interrupted.
+    if (imports.some(({ follows }) => follows)) await this.applyOptions({ follows: false });
+    if (imports.length > 0) return 'importing';
+    await this.configure(migration, source);
+    return (await running()).length > 0 ? 'importing' : 'completed';
+  }
+
+  private async configure(migration: Migration, source: MigrationSource): Promise<void> {
+    const minio: MinioConfiguration =
+      'folder' in source
+        ? folderConfiguration(new Drive(source.folder))
+        : new ServerConfiguration(source, this.parts);
+    const admin = await this.parts.administrator();
+    const ledger = new ItemLedger(this.records, migration, await this.records.items(migration));
+    const api = new OwnApi(admin.send);
+    const { account, follows, bytesPerSecond } = migration;
+    await inParallel(await minio.buckets(), bucketsInFlightMax, async (name) => {
+      const documents = await minio.documents(name);
+      const request = { account, name, source: migrationSource, bucket: name };
+      const startImport = async () => {
+        const started = (await this.parts.imports.find(request))?.source === migrationSource;
+        if (!started) await this.parts.imports.start({ ...request, follows, bytesPerSecond });
+      };
+      await ledger.take({
+        ...{ kind: 'bucket', name, content: comparable(documents) },
+        findConflict: () => this.findBucketConflict(request),
+        apply: () => takeBucket({ api, startImport }, name, documents),
+      });
+    });
+    const iam = await minio.iam();
+    const rootKey = 'folder' in source ? admin.accessKey : source.accessKey;
+    if (iam === undefined)
+      await ledger.leave(
+        'user',
+        '*',
+        'This release of MinIO cannot export users. Create them again.',
+      );
+    else await takeIam({ api, ledger, rootKey, iam: withRootKey(iam, source, admin) });
+    await ledger.noteDeletions();
+  }
+
+  private async findBucketConflict(bucket: { account: string; name: string }) {
+    const { context } = this.parts.objects.internals;
+    const container = await readContainer(context, bucket);
+    if (container === undefined) return undefined;
+    if (await isEmpty(context, container, await countContainer(context, container)))
+      return undefined;
+    return `Pileus already has objects in a bucket of this name. To merge the two, use: pileus bucket import`;
+  }
+}
+
+/** Applications that use MinIO's root key keep it, as a service account of the administrator. */
+function withRootKey(iam: IamExport, source: MigrationSource, admin: Administrator): IamExport {
+  if ('folder' in source || source.accessKey === admin.accessKey || iam.users.has(source.accessKey))
+    return iam;
+  const { accessKey, secretKey } = source;
+  const terms = { name: '', description: "MinIO's root user", expiration: '', policy: '' };
+  const root = { ...terms, parent: accessKey, secretKey, isEnabled: true };
+  return { ...iam, serviceAccounts: new Map([[accessKey, root], ...iam.serviceAccounts]) };
+}

@@ -1,0 +1,61 @@
+/**
+ * Requests to this cloud's own S3 and admin APIs. A migration uses them, so that what it creates
+ * is checked and audited like a client's request.
+ */
+import { Failure } from '#common';
+import { uriEncode } from '#common/http/uri-encode';
+
+export interface OwnRequest {
+  readonly method: 'GET' | 'PUT' | 'POST';
+  readonly path: string;
+  readonly body?: string;
+  /** The admin API encrypts bodies that hold secrets. */
+  readonly encrypts?: boolean;
+}
+
+export interface OwnResponse {
+  readonly status: number;
+  readonly body: string;
+  /** Of an error. */
+  readonly code: string;
+  readonly message: string;
+}
+
+export class OwnApi {
+  private readonly send: (request: OwnRequest) => Promise<OwnResponse>;
+
+  constructor(send: OwnApi['send']) {
+    this.send = send;
+  }
+
+  /** Returns the reason of a refusal. `harmless` is the code that says it was done before. */
+  async change(request: OwnRequest, harmless?: string): Promise<string | undefined> {
+    const { status, code, message } = await this.decide(request);
+    return status < 300 || code === harmless ? undefined : message.replace(/\.?$/, '.');
+  }
+
+  /** Undefined if there is no such thing. */
+  async find(path: string): Promise<string | undefined> {
+    const { status, body } = await this.decide({ method: 'GET', path });
+    return status < 300 ? body : undefined;
+  }
+
+  /** Throws for a response that says nothing about the request itself. */
+  private async decide(request: OwnRequest): Promise<OwnResponse> {
+    const response = await this.send(request);
+    const { status, code, message } = response;
+    const isPassing =
+      (status >= 500 && status !== 501) ||
+      /^(OperationAborted|InvalidAccessKeyId|SignatureDoesNotMatch|RequestTimeTooSkewed)$/.test(
+        code,
+      );
+    if (!isPassing) return response;
+    const why = `Pileus answered ${request.method} ${request.path} with ${code}: ${message}`;
+    throw new Failure('busy', 'migration-stalled', why);
+  }
+}
+
+export const adminPath = (operation: string, query: Readonly<Record<string, string>> = {}) =>
+  `/minio/admin/v3/${operation}?${Object.entries(query)
+    .map(([name, value]) => `${name}=${uriEncode(value, false)}`)
+    .join('&')}`;

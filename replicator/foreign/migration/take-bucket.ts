@@ -1,0 +1,100 @@
+/** Creates a bucket of MinIO with its rules, and starts the import of its objects. */
+import { isFailure } from '#common';
+import { type BucketDocuments, jsonObject } from './minio-configuration.ts';
+import { adminPath, type OwnApi } from './own-api.ts';
+
+export interface BucketParts {
+  readonly api: OwnApi;
+  startImport(): Promise<void>;
+}
+
+const ownKeyEncryption =
+  '<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault><SSEAlgorithm>AES256</SSEAlgorithm></ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>';
+
+/** Returns why the bucket was left, or the rules that were. */
+export async function takeBucket(
+  { api, startImport }: BucketParts,
+  bucket: string,
+  documents: BucketDocuments,
+): Promise<string | string[]> {
+  const refusal = await api.change(
+    { method: 'PUT', path: `/${bucket}` },
+    'BucketAlreadyOwnedByYou',
+  );
+  if (refusal !== undefined) return refusal;
+  const notes: string[] = [];
+  const put = async (name: string, body: string | undefined, path = `/${bucket}?${name}=`) => {
+    const why = body === undefined ? undefined : await api.change({ method: 'PUT', path, body });
+    if (why !== undefined) notes.push(`Its ${name} configuration was left. ${why}`);
+  };
+  const { encryption, versioning, policy, lifecycle, tagging, notification, quota } = documents;
+  // It applies to the copies, so it comes before the import.
+  await put('encryption', encryption && ownKeyEncryption);
+  if (encryption?.includes('aws:kms')) notes.push("It is encrypted with SSE-S3, not a KMS's key.");
+  try {
+    await startImport();
+  } catch (error) {
+    if (isFailure(error) && error.code === 'import-refused') return `${error.sentence}.`;
+    throw error;
+  }
+  await put('versioning', versioning?.includes('<Status>') ? versioning : undefined);
+  await put('policy', policy && policyForAnonymous(policy, notes));
+  await put('tagging', tagging?.includes('<Tag>') ? tagging : undefined);
+  await put('notification', notification?.includes('<Event>') ? notification : undefined);
+  await put('quota', quota && quotaOf(quota), adminPath('set-bucket-quota', { bucket }));
+  if (lifecycle !== undefined) notes.push(...(await takeLifecycle(api, bucket, lifecycle)));
+  if (documents.replication?.includes('<Rule>'))
+    notes.push('Its replication rules were left. See docs/user/replication.md.');
+  return notes;
+}
+
+/** MinIO applies a bucket policy only to anonymous requests, and with this `Id` so does Pileus. */
+function policyForAnonymous(text: string, notes: string[]): string | undefined {
+  const { Version, Statement } = parseJson(text);
+  if (Statement === undefined) return text;
+  const all = [Statement].flat().map(jsonObject);
+  const statements = all.filter(({ Principal }) => JSON.stringify(Principal)?.includes('"*"'));
+  if (statements.length < all.length)
+    notes.push('Statements of its policy that name users were left. MinIO ignores them.');
+  if (statements.length === 0) return undefined;
+  return JSON.stringify({ Version, Id: 'MinIO:anonymous-only', Statement: statements });
+}
+
+function quotaOf(text: string): string | undefined {
+  const { size, quota } = parseJson(text);
+  return size || quota ? JSON.stringify({ size: size || quota }) : undefined;
+}
+
+/** Text that is not JSON has no properties. */
+function parseJson(text: string): ReturnType<typeof jsonObject> {
+  try {
+    return jsonObject(JSON.parse(text));
+  } catch (error) {
+    if (error instanceof SyntaxError) return {};
+    throw error;
+  }
+}
+
+/** A rule that Pileus refuses, such as a transition to a tier, does not keep out the others. */
+async function takeLifecycle(api: OwnApi, bucket: string, document: string): Promise<string[]> {
+  const put = (rules: readonly string[]) => {
+    const body = `<LifecycleConfiguration>${rules.join('')}</LifecycleConfiguration>`;
+    return api.change({ method: 'PUT', path: `/${bucket}?lifecycle=`, body });
+  };
+  const rules = document
+    .split('<Rule>')
+    .slice(1)
+    .map((rest) => `<Rule>${rest.split('</Rule>')[0]}</Rule>`);
+  if (rules.length === 0 || (await put(rules)) === undefined) return [];
+  const [kept, notes]: [string[], string[]] = [[], []];
+  for (const rule of rules) {
+    const refusal = await put([...kept, rule]);
+    if (refusal === undefined) kept.push(rule);
+    else notes.push(`Its lifecycle rule ${/<ID>([^<]*)/.exec(rule)?.[1]} was left. ${refusal}`);
+  }
+  return notes;
+}
+
+/** The documents without the orders that MinIO varies. */
+export const comparable = (documents: BucketDocuments): unknown =>
+  Object.entries(documents).map(([name, text]) => [name, text.split(/[<>,[\]"]/).sort()]);

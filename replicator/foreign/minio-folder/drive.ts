@@ -1,0 +1,223 @@
+/** The files of a single-drive MinIO. Everything is opened read-only. */
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { compareUtf8, type Failure, isFailure, messageOf, systemCodeOf } from '#common';
+import { sourceFailure } from '#objects';
+import { Malformed } from './message-pack.ts';
+import { decodeXlMeta, type XlObject, type XlVersion } from './xl-meta.ts';
+
+export const systemBucket = '.minio.sys';
+
+/** 10,000 versions with the largest inline data that MinIO keeps for a version fit in it. */
+const metaBytesMax = 192 * 2 ** 20;
+const entriesMax = 5_000_000;
+const cachedEntriesMax = 1_000_000;
+const hashBytes = 32;
+/** The folder of a key that ends with a slash has this suffix instead. */
+const folderKeySuffix = '__XLDIR__';
+const absentCodes = ['ENOENT', 'ENOTDIR', 'EISDIR', 'ENAMETOOLONG'];
+
+export interface KeyRange {
+  readonly prefix: string;
+  /** Exclusive start. */
+  readonly marker: string;
+  /** Asked before each key or folder. */
+  readonly skips?: (key: string) => boolean;
+}
+
+export class Drive {
+  readonly root: string;
+  /** The sorted names in large folders, least recently used first. */
+  private readonly folders = new Map<string, Promise<readonly string[]>>();
+  private readonly sizes = new Map<string, number>();
+
+  constructor(root: string) {
+    this.root = root;
+  }
+
+  /** The names of the folders in `path`, each also with a slash, in the order of their keys. */
+  async namesIn(path: string): Promise<readonly string[]> {
+    const reading = this.folders.get(path) ?? this.readNames(path);
+    this.folders.delete(path);
+    this.folders.set(path, reading);
+    const names = await reading.catch((error: unknown) => {
+      this.folders.delete(path);
+      throw this.unreadable(path, error);
+    });
+    if (names.length < 100) this.folders.delete(path);
+    else this.remember(path, names.length);
+    return names;
+  }
+
+  private remember(path: string, size: number): void {
+    if (this.sizes.has(path)) return;
+    let total = [...this.sizes.values()].reduce((sum, one) => sum + one, 0);
+    for (const oldest of this.folders.keys()) {
+      if (total <= cachedEntriesMax) break;
+      if (oldest === path) continue;
+      total -= this.sizes.get(oldest) ?? 0;
+      this.folders.delete(oldest);
+      this.sizes.delete(oldest);
+    }
+    this.sizes.set(path, size);
+  }
+
+  private async readNames(path: string): Promise<string[]> {
+    const names = new Set<string>();
+    const folder = await unlessAbsent(fs.promises.opendir(join(this.root, path)));
+    for await (const entry of folder ?? []) {
+      if (!entry.isDirectory()) continue;
+      const { name } = entry;
+      if (name.endsWith(folderKeySuffix)) names.add(`${name.slice(0, -folderKeySuffix.length)}/`);
+      else names.add(name).add(`${name}/`);
+      if (names.size > 2 * entriesMax) throw new Malformed(`it has over ${entriesMax} entries`);
+    }
+    return [...names].sort(compareUtf8);
+  }
+
+  async hasFolder(path: string): Promise<boolean> {
+    const stat = await unlessAbsent(fs.promises.stat(join(this.root, path))).catch((error) => {
+      throw this.unreadable(path, error);
+    });
+    return stat?.isDirectory() === true;
+  }
+
+  /** Every name that may be a key, in the order of UTF-8 bytes. */
+  async *keys(bucket: string, range: KeyRange): AsyncIterable<string> {
+    const folder = range.prefix.slice(0, range.prefix.lastIndexOf('/') + 1);
+    if (folder !== '' && !isPossibleKey(folder)) return;
+    if (folder === range.prefix && compareUtf8(folder, range.marker) > 0) yield folder;
+    yield* this.walk(bucket, folder, range);
+  }
+
+  private async *walk(bucket: string, folder: string, range: KeyRange): AsyncIterable<string> {
+    const { prefix, marker, skips } = range;
+    const names = await this.namesIn(join(bucket, folder));
+    const start = compareUtf8(marker, prefix) > 0 ? marker : prefix;
+    const first = start.startsWith(folder) ? start.slice(folder.length).replace(/\/.*/s, '/') : '';
+    for (let at = lowerBound(names, first); at < names.length; at++) {
+      const key = folder + names[at];
+      if (!key.startsWith(prefix) || skips?.(folder)) return;
+      if (compareUtf8(key, marker) > 0 && !skips?.(key)) yield key;
+      if (key.endsWith('/') && !skips?.(key)) yield* this.walk(bucket, key, range);
+    }
+  }
+
+  /** Newest first, and empty if the key does not exist. */
+  async versions(bucket: string, key: string): Promise<XlVersion[]> {
+    if (!isPossibleKey(key)) return [];
+    const path = join(folderOf(bucket, key), 'xl.meta');
+    try {
+      const file = await this.readFile(path, metaBytesMax);
+      return file === undefined ? [] : decodeXlMeta(file);
+    } catch (error) {
+      throw this.unreadable(path, error);
+    }
+  }
+
+  /** Undefined if there is no such file. */
+  async readFile(path: string, bytesMax: number): Promise<Buffer | undefined> {
+    const file = await unlessAbsent(this.open(path));
+    if (file === undefined) return undefined;
+    try {
+      const stat = await file.stat();
+      if (stat.isDirectory()) return undefined;
+      if (!stat.isFile()) throw new Malformed('it is not a regular file');
+      if (stat.size > bytesMax) throw new Malformed(`it is larger than ${bytesMax} bytes`);
+      return await readAt(file, 0, stat.size);
+    } finally {
+      await file.close();
+    }
+  }
+
+  /** The bytes of an object from `offset` on. */
+  async *read(
+    { bucket, key, object }: { bucket: string; key: string; object: XlObject },
+    offset: number,
+    length: number,
+  ): AsyncIterable<Buffer> {
+    let start = 0;
+    for (const { number, size } of object.parts) {
+      const [from, to] = [Math.max(offset - start, 0), Math.min(offset + length - start, size)];
+      start += size;
+      if (from >= to) continue;
+      const name = object.inline ? 'xl.meta' : join(object.dataFolder, `part.${number}`);
+      const path = join(folderOf(bucket, key), name);
+      try {
+        yield* this.readPart(path, object, { from, to });
+      } catch (error) {
+        throw this.unreadable(path, error);
+      }
+    }
+  }
+
+  private async *readPart(
+    path: string,
+    { inline, blockBytes }: XlObject,
+    { from, to }: { readonly from: number; readonly to: number },
+  ): AsyncIterable<Buffer> {
+    const file = inline ? undefined : await this.open(path);
+    try {
+      for (let at = from; at < to; ) {
+        const block = Math.floor(at / blockBytes);
+        const length = Math.min(to, (block + 1) * blockBytes) - at;
+        const position = at + (block + 1) * hashBytes;
+        const chunk = file
+          ? await readAt(file, position, length)
+          : inline?.subarray(position, position + length);
+        if (chunk?.length !== length) throw new Malformed('it ends too early');
+        at += length;
+        yield chunk;
+      }
+    } finally {
+      await file?.close();
+    }
+  }
+
+  /** Without `O_NONBLOCK`, a FIFO in a file's place would block for ever. */
+  private open(path: string): Promise<fs.promises.FileHandle> {
+    const { O_RDONLY, O_NOFOLLOW, O_NONBLOCK } = fs.constants;
+    return fs.promises.open(join(this.root, path), O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
+  }
+
+  unreadable(path: string, error: unknown): Failure {
+    if (isFailure(error)) return error;
+    const code = systemCodeOf(error);
+    if (code === undefined && !(error instanceof Malformed)) throw error;
+    const remedy =
+      code === 'EACCES' ? 'Let the user of Pileus read it' : 'Restore it from a backup';
+    return sourceFailure(
+      `Cannot read ${join(this.root, path)}: ${code ?? messageOf(error)}. ${remedy}`,
+      { facts: { isDamaged: error instanceof Malformed } },
+    );
+  }
+}
+
+/** MinIO refuses the other names, and they would lead out of the bucket. */
+const isPossibleKey = (key: string): boolean =>
+  key !== '' && !/(^|\/)\.\.?(\/|$)|^\/|\/\/|\0/.test(key) && !key.endsWith(folderKeySuffix);
+
+const folderOf = (bucket: string, key: string): string =>
+  join(bucket, key.replace(/\/$/, folderKeySuffix));
+
+function lowerBound(names: readonly string[], first: string): number {
+  let [low, high] = [0, names.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (compareUtf8(names[middle] ?? '', first) < 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+async function readAt(file: fs.promises.FileHandle, position: number, length: number) {
+  const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(length), 0, length, position);
+  return buffer.subarray(0, bytesRead);
+}
+
+function unlessAbsent<T>(opening: Promise<T>): Promise<T | undefined> {
+  return opening.catch((error: unknown) => {
+    if (absentCodes.includes(systemCodeOf(error) ?? '')) return undefined;
+    throw error;
+  });
+}
