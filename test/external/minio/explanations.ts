@@ -25,7 +25,7 @@ export const explanations: readonly (readonly [RegExp, string])[] = [
     'Headers that only Amazon sends',
   ],
   [
-    /^(get if |put if |complete ).*: header (etag|last-modified|expires|cache-control): .* -> absent/,
+    /^(get if |put if |complete |copy).*: header (etag|last-modified|expires|cache-control): .* -> absent/,
     "The object's headers in a 412",
   ],
   [/^head with tags: header expires: absent/, '`Expires` in a copy'],
