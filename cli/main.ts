@@ -12,8 +12,12 @@ let whole: Promise<Command> | undefined;
 const loadProgram = () => (whole ??= import('./program.ts').then(({ program }) => program()));
 const loadHints = async () => noteAllCommands(await loadProgram());
 
-/** `up` runs twice in each start, and needs the other commands only when it prints. */
+/** A start runs this program twice, and needs the other commands only when it prints. */
 async function programFor(name: string | undefined): Promise<Command> {
+  if (name === 'server') {
+    const { serverCommand } = await import('./minio/command.ts');
+    return rootCommand().addCommand(serverCommand(loadHints).exitOverride());
+  }
   if (name !== 'up') return loadProgram();
   const { upCommand } = await import('./commands/up.ts');
   return rootCommand().addCommand(upCommand(loadHints).exitOverride());

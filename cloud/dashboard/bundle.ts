@@ -3,11 +3,14 @@ import * as fs from 'node:fs';
 import { basename, extname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { deserialize, serialize } from 'node:v8';
 import { gzip } from 'node:zlib';
 import type { Plugin } from 'esbuild';
 import { Failure } from '#common';
 
 const folder = join(import.meta.dirname, '../../dashboard');
+/** The container image has this file instead of esbuild. */
+const prebuilt = join(import.meta.dirname, '../../.runtime/dashboard.bin');
 const assetsPath = 'assets';
 const compress = promisify(gzip);
 
@@ -31,7 +34,9 @@ export class Bundler {
   bundle(): Promise<Bundle> {
     const of = newest(folder);
     if (this.cached?.of !== of) {
-      const bundle = make();
+      const bundle = fs.existsSync(prebuilt)
+        ? fs.promises.readFile(prebuilt).then(deserialize)
+        : make();
       this.cached = { of, bundle };
       // The next request retries.
       bundle.catch(() => {
@@ -40,6 +45,10 @@ export class Bundler {
     }
     return this.cached.bundle;
   }
+}
+
+export async function prebuildDashboard(): Promise<void> {
+  fs.writeFileSync(prebuilt, serialize(await make()));
 }
 
 function newest(path: string): number {

@@ -26,7 +26,7 @@ trap 'rm -rf "$WORK"' EXIT
 quietly() { "$@" >"$WORK/log" 2>&1 || { tail -n 20 "$WORK/log" >&2; die "$1 failed"; }; }
 
 DEB=${PILEUS_DEB:-}
-[ -n "$DEB" ] || DEB=$("$HERE/../debian/build.sh" "$WORK")
+[ -n "$DEB" ] || DEB=$(PILEUS_GUEST=$([ -n "$ENGINES" ] || echo no) "$HERE/../debian/build.sh" "$WORK")
 VERSION=$(dpkg-deb -f "$DEB" Version)
 INCLUDE=adduser,ca-certificates,curl,tini
 if [ -n "$ENGINES" ]; then
@@ -39,7 +39,8 @@ else
 fi
 
 step "installing Debian and the package"
-quietly mmdebstrap --verbose --variant=minbase --include="$INCLUDE" --dpkgopt=force-unsafe-io --dpkgopt=path-exclude='/usr/share/doc/*' \
+quietly mmdebstrap --verbose --variant=minbase --include="$INCLUDE" --dpkgopt=force-unsafe-io \
+  --dpkgopt=path-exclude=/usr/share/{doc,info,locale,man}/'*' --dpkgopt=path-include='/usr/share/doc/*/copyright' \
   --customize-hook="cp '$DEB' \"\$1/tmp/pileus.deb\"" \
   --customize-hook='chroot "$1" dpkg --install /tmp/pileus.deb && rm "$1/tmp/pileus.deb"' \
   --customize-hook='chroot "$1" /usr/lib/pileus/tools/container/prepare.sh' \

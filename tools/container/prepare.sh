@@ -6,6 +6,11 @@ install -m 755 $program/tools/container/bin/* /usr/local/bin/
 ln -s /usr/local/bin/docker-entrypoint.sh /usr/local/bin/minio /usr/bin/
 # Compose files call `mc ready local` as a health check.
 [ ! -x /usr/bin/minio-client ] || ln -s minio-client /usr/bin/mc
-$program/.runtime/node_modules/node-linux-*/bin/node --disable-warning=ExperimentalWarning \
-  $program/tools/program/join.ts $program/.runtime/bundle
+node() { "$program"/.runtime/node_modules/node-linux-*/bin/node --disable-warning=ExperimentalWarning "$@"; }
+node $program/tools/program/join.ts $program/.runtime/bundle
+node --input-type=module -e "await (await import('$program/cloud/dashboard/bundle.ts')).prebuildDashboard()"
+rm -r $program/node_modules/@esbuild $program/node_modules/@fontsource-variable $program/node_modules/@iconify-json
+# Without QEMU, nothing needs the guest image or converts character sets.
+command -v qemu-img >/dev/null || rm -rf $program/tools/guest-image/.cache /usr/lib/*/gconv
+rm -f /var/cache/debconf/*-old /var/lib/dpkg/*-old
 install -d -m 1777 -o 0 -g 0 /data /var/lib/pileus /var/cache/pileus

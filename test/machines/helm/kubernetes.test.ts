@@ -1,0 +1,133 @@
+/** The Helm chart on a real Kubernetes. The tests run in order, on one release. It needs `micromamba`. */
+// @needs root mmdebstrap umoci runc containerd containernetworking-plugins dnsmasq-base nftables jq gcc libc6-dev curl procps
+
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { until } from '#common/testing/until';
+import { root, run, runOk, scratchFolder } from '../../support/cloud.ts';
+import { installPrograms } from '../../support/programs.ts';
+import { chart } from './release.ts';
+
+const timeoutMs = 900_000;
+vi.setConfig({ testTimeout: timeoutMs });
+const script = join(import.meta.dirname, 'kubernetes-node.sh');
+// The node mounts its own /run, /var/lib and /var/log.
+const folder = scratchFolder('kubernetes', '/var/tmp');
+const service = 'shop-pileus.default.svc.cluster.local';
+const env = { PATH: process.env.PATH ?? '' };
+let node: ChildProcess | undefined;
+let password = '';
+
+const onNode = (...command: string[]) =>
+  run(script, ['run', folder, ...command], { env, timeoutMs });
+const must = (...command: string[]) =>
+  runOk(script, ['run', folder, ...command], { env, timeoutMs });
+const waiting = ['--wait', '--timeout', '10m'];
+const values = [
+  '--set',
+  'buckets={uploads},antiAffinity=preferred,configSecret=files',
+  '--set',
+  'resources.requests.cpu=10m',
+];
+const install = () => must('helm', 'install', 'shop', chart, ...values, ...waiting);
+const upgrade = (value: string) =>
+  onNode('helm', 'upgrade', 'shop', chart, '--reuse-values', '--set', value, ...waiting);
+
+/** With the retries that clients have. */
+const s3 = (path: string, ...options: string[]) =>
+  must(
+    ...['curl', '-fsS', '--retry', '5', '--retry-all-errors', '--max-time', '20', ...options],
+    ...['--aws-sigv4', 'aws:amz:us-east-1:s3', '-u', `admin:${password}`],
+    ...['-H', 'x-amz-content-sha256: UNSIGNED-PAYLOAD', `http://${service}:9000${path}`],
+  );
+
+async function expectServing(): Promise<void> {
+  await s3('/uploads/later', '-X', 'PUT', '-d', 'later');
+  expect(await s3('/uploads/first')).toBe('first');
+}
+
+beforeAll(async () => {
+  const conda = ['server', 'node', 'client', 'helm'].map((name) => `kubernetes-${name}`);
+  env.PATH = `${await installPrograms({ conda: [...conda, 'etcd'] })}/bin:${env.PATH}`;
+  const layout = process.env.PILEUS_TEST_IMAGE ?? join(folder, 'image');
+  if (!fs.existsSync(layout))
+    await runOk(join(root, 'tools/container/build.sh'), ['--objects', layout], { timeoutMs });
+  const log = fs.openSync(join(folder, 'node.log'), 'w');
+  const child = spawn(script, ['start', folder, layout], { env, stdio: ['ignore', log, log] });
+  node = child;
+  await until(() => fs.existsSync(join(folder, 'ready')) || child.exitCode !== null, { timeoutMs });
+  expect(child.exitCode, fs.readFileSync(join(folder, 'node.log'), 'utf8')).toBe(null);
+}, 2 * timeoutMs);
+
+afterAll(async () => {
+  if (node?.kill('SIGKILL')) await once(node, 'exit');
+  if (node !== undefined) await runOk(script, ['clean', folder]);
+  fs.rmSync(folder, { recursive: true, force: true });
+}, timeoutMs);
+
+test('one member serves, and its catalog names the Service', async () => {
+  await must('kubectl', 'create', 'secret', 'generic', 'files');
+  await install();
+  password = atob(
+    await must('kubectl', 'get', 'secret', 'shop-pileus', '-o', 'jsonpath={.data.rootPassword}'),
+  );
+  await s3('/uploads/first', '-X', 'PUT', '-d', 'first');
+  const user = { name: 'admin', domain: { id: 'default' }, password };
+  const scope = { project: { name: 'admin', domain: { id: 'default' } } };
+  const body = JSON.stringify({
+    auth: { identity: { methods: ['password'], password: { user } }, scope },
+  });
+  const token = await must('curl', '-fsS', '--json', body, `http://${service}:8082/v3/auth/tokens`);
+  expect(new Set(token.match(/http:\/\/[^/]+/g))).toEqual(new Set([`http://${service}:8082`]));
+  expect(await must('kubectl', 'logs', 'shop-pileus-0')).not.toMatch(
+    /127\.0\.0\.1|pileus down|error/,
+  );
+});
+
+test('a reinstall keeps the key, and reads import sources from a Secret', async () => {
+  await must('helm', 'uninstall', 'shop', '--wait', '--cascade', 'foreground');
+  const source = `own: {endpoint: 'http://127.0.0.1:9000', accessKey: admin, secretKey: '${password}'}`;
+  const patch = JSON.stringify({ stringData: { 'import-sources.yaml': source } });
+  await must('kubectl', 'patch', 'secret', 'files', '--patch', patch);
+  await install();
+  await expectServing();
+  const importing = ['pileus', 'bucket', 'import', 'copy', '--from', 'own:uploads', '--wait'];
+  await must('kubectl', 'exec', 'shop-pileus-0', '--', ...importing);
+  expect(await s3('/copy/first')).toBe('first');
+});
+
+test('it grows to three members by itself, and is not rolled back to one', async () => {
+  expect(await upgrade('members=3')).toMatchObject({ code: 0 });
+  await must('kubectl', 'rollout', 'status', 'statefulset/shop-pileus');
+  await expectServing();
+  expect((await onNode('helm', 'rollback', 'shop', '1')).code).not.toBe(0);
+  expect(await must('kubectl', 'logs', 'job/shop-pileus-quorum-check')).toContain('Keep members=3');
+  const status = await until(() =>
+    must('kubectl', 'exec', 'shop-pileus-1', '--', 'pileus', 'status'),
+  );
+  expect(status).not.toContain('address set');
+  await expectServing();
+});
+
+test('an upgrade is refused while a member is down', async () => {
+  // Without its volume, pod 0 stays pending.
+  const volume = await must(
+    'kubectl',
+    'get',
+    'pvc',
+    'data-shop-pileus-0',
+    '-o',
+    'jsonpath={.metadata.uid}',
+  );
+  const path = join(folder, 'volumes', volume);
+  await must('sh', '-c', `mv ${path} ${path}.away && touch ${path}`);
+  await must('kubectl', 'delete', 'pod', 'shop-pileus-0');
+  expect((await upgrade('buckets={uploads,more}')).code).not.toBe(0);
+  expect(await must('kubectl', 'logs', 'job/shop-pileus-quorum-check')).toContain(
+    'shop-pileus-0 is not ready',
+  );
+  await expectServing();
+});

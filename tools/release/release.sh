@@ -1,0 +1,51 @@
+#!/bin/bash
+# The steps of the release workflow, so that they can be tried on any machine (docs/releasing.md).
+#
+#   release.sh check TAG            fails unless the tag, the package, the chart and the changelog name one version
+#   release.sh try ENGINE IMAGE     stores and reads an object in a container of the image, with docker or podman
+#   release.sh pack FOLDER IMAGE    adds the chart, which uses IMAGE, npm's tarball, the notes and the checksums to FOLDER
+#   release.sh push FOLDER IMAGE    publishes FOLDER/image-*.tar as IMAGE, and the chart below IMAGE/charts
+set -euo pipefail
+die() { echo "release.sh: $*" >&2; exit 1; }
+SOURCES=$(readlink -f "$(dirname "$(readlink -f "$0")")/../..")
+VERSION=$(sed -n 's/^  "version": "\(.*\)",/\1/p' "$SOURCES/package.json")
+notes() { awk -v version="$VERSION" '/^## / { isIn = $2 == version; next } isIn' "$SOURCES/CHANGELOG.md"; }
+
+case "${1:-} $#" in
+  'check 2')
+    [ "$2" = "v$VERSION" ] || die "the tag is $2, and package.json has the version $VERSION"
+    for field in version appVersion; do
+      grep -qx "$field: $VERSION" "$SOURCES/tools/helm/pileus/Chart.yaml" || die "the chart's $field is not $VERSION"
+    done
+    [ -n "$(notes)" ] || die "CHANGELOG.md has no section for $VERSION"
+    ;;
+  'try 3')
+    engine=$2
+    container=$($engine run --detach --network none -e MINIO_ROOT_USER=trial -e MINIO_ROOT_PASSWORD=trial-secret \
+      -e MINIO_DEFAULT_BUCKETS=trial "$3" server /data)
+    trap '$engine rm --force --volumes "$container" >/dev/null' EXIT
+    s3() { $engine exec "$container" curl -fsS --aws-sigv4 aws:amz:us-east-1:s3 -u trial:trial-secret "$@" http://127.0.0.1:9000/trial/a; }
+    s3 --retry 60 --retry-delay 1 --retry-connrefused -X PUT -d stored 2>/dev/null || { $engine logs "$container"; die 'the image stores nothing'; }
+    [ "$(s3)" = stored ] || die 'the image returns other bytes than it stored'
+    ;;
+  'pack 3')
+    work=$(mktemp -d)
+    trap 'rm -rf "$work"' EXIT
+    cp -r "$SOURCES/tools/helm/pileus" "$work/"
+    sed -i "s|repository: localhost/pileus|repository: $3|" "$work/pileus/values.yaml"
+    helm package --destination "$work" "$work/pileus" >/dev/null
+    # npm's tarball has the same name.
+    mv "$work/pileus-$VERSION.tgz" "$2/pileus-chart-$VERSION.tgz"
+    npm pack --ignore-scripts --loglevel=error --pack-destination "$2" "$SOURCES" >/dev/null
+    notes >"$2/notes.md"
+    (cd "$2" && sha256sum -- *.deb *.tgz >SHA256SUMS)
+    ;;
+  'push 3')
+    list=$(podman manifest create "localhost/pileus-release:$$")
+    trap 'podman manifest rm "$list" >/dev/null' EXIT
+    for archive in "$2"/image-*.tar; do podman manifest add "$list" "docker-archive:$archive" >/dev/null; done
+    for tag in "$VERSION" latest; do podman manifest push --all "$list" "docker://$3:$tag"; done
+    helm push "$2/pileus-chart-$VERSION.tgz" "oci://$3/charts"
+    ;;
+  *) sed -n '2,7s/^# \?//p' "$0" && exit 2 ;;
+esac
