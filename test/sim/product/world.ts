@@ -42,7 +42,8 @@ export class World {
   private readonly trace = createHash('sha256');
   private readonly onEvent: ((line: string) => void) | undefined;
   private readonly streams = new Map<string, number>();
-  private leaping: Promise<void> | undefined;
+  /** Set while all processes are paused for a leap. */
+  leaping: Promise<void> | undefined;
   private load = { sinceMs: 0, busyMs: 0, share: 0.05 };
 
   constructor(blueprint: Blueprint, folder: string, onEvent?: (line: string) => void) {
@@ -66,6 +67,12 @@ export class World {
 
   get present(): Host[] {
     return this.hosts.filter(({ isLost }) => !isLost);
+  }
+
+  /** Whether a Swift write may now go to handoffs, and so show late (docs/user/consistency.md). */
+  get mayHandOff(): boolean {
+    const isLarge = this.hosts.length > this.blueprint.settings.cloud.replicas;
+    return isLarge && this.calmSinceMs > this.nowMs;
   }
 
   /** A new stream for each call, so that leaving out one part changes no choice of another. */

@@ -211,6 +211,8 @@ export class Host {
     const supervisor = { pid: 1, restarts, notifyReady };
     const choice = { host, portBase, only: 'storage', devices } as const;
     try {
+      // Otherwise it would run alone through every second of the leap.
+      if (world.leaping) await world.leaping;
       if (restarts === 0) await makeRoom(folder);
       // Stands for the folder's lock.
       this.system.makeFolder(folder.path('run', 'pid'));
