@@ -14,7 +14,7 @@ interface SecretFileSpec<S extends TSchema> {
   readonly expected: string;
 }
 
-/** Undefined if the file does not exist. One that others can read is refused, if we can change that. */
+/** Undefined if the file does not exist. Our own file must not be readable by others. */
 export function readSecretFile<const S extends TSchema>(
   path: string,
   { schema, code, expected }: SecretFileSpec<S>,

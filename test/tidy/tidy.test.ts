@@ -180,8 +180,10 @@ describe('seams', () => {
     {
       what: 'the disk that data lies on',
       pattern: /from 'node:fs/,
-      // The iSCSI targets' files are mounts and sockets of tgtd, and hold no data.
-      except: /^(?!(storage-node|quorum|replicator|objects|block-gateway)\/)|\/iscsi\//,
+      // The iSCSI targets' files are mounts and sockets of tgtd, and hold no data. MinIO's
+      // folder is a foreign store, which is only read.
+      except:
+        /^(?!(storage-node|quorum|replicator|objects|block-gateway)\/)|\/(iscsi|minio-folder)\//,
     },
     {
       what: "the object service's entry for the replicator",

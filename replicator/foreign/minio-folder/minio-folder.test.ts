@@ -70,7 +70,9 @@ test('a FIFO in the place of xl.meta fails its key at once', async () => {
   fs.mkdirSync(join(root, 'archive/pipe'));
   execFileSync('mkfifo', [join(root, 'archive/pipe/xl.meta')]);
   expect(await list('archive')).toContain('pipe');
-  await expect(sourceOf('archive').find('pipe')).rejects.toThrow('not a regular file');
+  await expect(sourceOf('archive').find('pipe')).rejects.toThrow(
+    withCode('import-source-failed', 'not a regular file'),
+  );
 });
 
 test('a folder that has lost its bucket does not list it as empty', async () => {

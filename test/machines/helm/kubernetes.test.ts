@@ -1,4 +1,4 @@
-/** The Helm chart on a real Kubernetes. The tests run in order, on one release. It needs `micromamba`. */
+/** The Helm chart on a real Kubernetes. The tests run in order. It needs `micromamba`. */
 // @needs root mmdebstrap umoci runc containerd containernetworking-plugins dnsmasq-base nftables jq gcc libc6-dev curl procps
 
 import { type ChildProcess, spawn } from 'node:child_process';

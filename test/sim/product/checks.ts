@@ -169,7 +169,8 @@ export async function checkQuietDay(scene: Scene, users: Users): Promise<void> {
   const blobs = async () =>
     (await operator.status())?.devices.reduce((sum, one) => sum + one.blobs, 0);
   for (let round = 0; (await blobs()) !== 0; round++) {
-    if (round === 10)
+    // Collecting takes three passes, and with slow scans each lasts several rounds.
+    if (round === (features.has('slow-scans') ? 30 : 10))
       return world.report('space', `${await blobs()} blobs outlive all objects and volumes`);
     await passRounds(scene, 1, orphanGraceMs + orphanKeepMs);
   }
