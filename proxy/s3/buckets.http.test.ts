@@ -75,7 +75,7 @@ describe('creating and deleting buckets', () => {
       `<CreateBucketConfiguration xmlns="http://s3.amazonaws.com/doc/2006-03-01/">${inner}</CreateBucketConfiguration>`;
     const located = body('<LocationConstraint>eu-west-1</LocationConstraint>');
     expect((await call('PUT', '/located-bucket', { body: located })).status).toBe(200);
-    for (const bad of ['<Wrong/>', 'no xml', body('<Loc'), '<!DOCTYPE a><a/>'])
+    for (const bad of [body('<Wrong/>'), 'no xml', body('<Loc'), '<!DOCTYPE a><a/>'])
       expect((await call('PUT', '/badly-located', { body: bad })).code).toBe('MalformedXML');
   });
 

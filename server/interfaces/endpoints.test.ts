@@ -3,7 +3,7 @@ import { withCode } from '#common/testing/failures';
 import { objectUrlReader } from '../control-plane/object-urls.ts';
 import { addressWarnings } from '../data-plane/address-warnings.ts';
 import { settingsOf } from '../settings.ts';
-import { catalogAt, endpointsAt } from './endpoints.ts';
+import { catalogAt, catalogOriginOf, endpointsAt } from './endpoints.ts';
 
 const apiOf = (api: object) => settingsOf({ api }).api;
 const baseAddress = { host: '0.0.0.0', portBase: 8080 };
@@ -51,4 +51,16 @@ test.each([
 ])('warnings for --host %s with %j', async (host, api, expected) => {
   const warnings = await addressWarnings(host, apiOf(api), async () => ({ address: '127.0.1.1' }));
   expect(warnings).toEqual(expected.map((part) => expect.stringContaining(part)));
+});
+
+test('with a wildcard host, the catalog names the address that the client used', async () => {
+  const settings = settingsOf({});
+  const originAt = (host: string) =>
+    catalogOriginOf(
+      { endpoints: endpointsAt(baseAddress, settings.api), host },
+      settings,
+      undefined,
+    );
+  expect(await originAt('::')?.(new URL('http://store:18082/v3'))).toBe('http://store:18082');
+  expect(originAt('192.0.2.1')).toBeUndefined();
 });

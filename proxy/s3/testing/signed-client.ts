@@ -19,6 +19,8 @@ export interface Call {
 export interface S3TestResponse {
   readonly status: number;
   readonly headers: http.IncomingHttpHeaders;
+  /** Names as the server spelt them, and values. */
+  readonly rawHeaders?: readonly string[];
   readonly body: Buffer;
   readonly text: string;
   readonly code: string | undefined;
@@ -74,6 +76,7 @@ export function sendRaw(world: S3TestServer, call: RawCall): Promise<S3TestRespo
           resolve({
             status: response.statusCode ?? 0,
             headers: response.headers,
+            rawHeaders: response.rawHeaders,
             body,
             text,
             code: /<Code>(.*?)<\/Code>/.exec(text)?.[1],

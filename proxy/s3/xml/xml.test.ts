@@ -29,7 +29,7 @@ test.each([
   ['no XML', 'hello'],
   ['an open element', '<Root>'],
   ['crossed elements', '<Root><a></Root></a>'],
-  ['another root', '<Other/>'],
+  ['an unknown child of another root', '<Other><Wrong/></Other>'],
   ['two roots', '<Root/><Root><K>a</K></Root>'],
   ['text behind the root', '<Root/>a'],
   ['text before the root', 'a<Root/>'],
