@@ -12,6 +12,7 @@ export interface MembershipSettings {
     readonly waveMovesMax: number;
   };
   readonly proxy: { readonly erasurePolicies: string };
+  readonly s3: { readonly baseDomains: string; readonly websiteDomains: string };
   readonly api: ApiSettings;
   readonly network: NetworkSettings;
   readonly replicator: ReplicatorSettings;

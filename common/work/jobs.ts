@@ -149,6 +149,7 @@ class Attempts {
   private readonly reported: Work;
   private failedMs = Number.NEGATIVE_INFINITY;
   private counted: unknown;
+  private logged: { readonly reason: unknown; readonly atMs: number } | undefined;
 
   constructor(work: BackgroundWork, options: JobOptions) {
     this.work = work;
@@ -171,7 +172,17 @@ class Attempts {
       return outcome;
     } catch (error) {
       if (signal.aborted) return 'failed';
-      options.log.error({ err: error, worker: work.name }, 'background step failed');
+      const nowMs = options.clock.monotonicMs();
+      const reason = isFailure(error) ? error.code : error;
+      // While a cluster lacks its quorum, every job fails at each attempt.
+      if (
+        this.logged === undefined ||
+        reason !== this.logged.reason ||
+        nowMs - this.logged.atMs >= recoveryMs
+      ) {
+        options.log.error({ err: error, worker: work.name }, 'background step failed');
+        this.logged = { reason, atMs: nowMs };
+      }
       this.failed(error);
       return 'failed';
     }

@@ -203,6 +203,7 @@ async function publicTls(
     baseAddress.host,
     sharedAddress?.() ?? baseAddress.host,
     ...publicNamesOf(context.settings.api),
+    ...bucketNamesOf(context.settings.s3),
   ];
   const hosts = [...new Set([...names, '127.0.0.1', '::1', 'localhost', hostname()])];
   const known = findPair(folder, 'public');
@@ -212,6 +213,12 @@ async function publicTls(
   writePair(folder, 'public', issued);
   return { ...issued, authority: authority.certificate };
 }
+
+/** Virtual-hosted buckets and websites are at `BUCKET.DOMAIN`. */
+const bucketNamesOf = (s3: { readonly baseDomains: string; readonly websiteDomains: string }) =>
+  (`${s3.baseDomains},${s3.websiteDomains}`.toLowerCase().match(/[^\s,.][^\s,]*/g) ?? []).flatMap(
+    (domain) => [domain, `*.${domain}`],
+  );
 
 /** A certificate that the operator provides and renews. */
 export function ownCertificate(certificateFile: string, keyFile: string): PublicTls {

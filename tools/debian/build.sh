@@ -50,7 +50,7 @@ done
 # What only the packages' developers, browsers or systems with musl need. Their licences stay.
 rm -rf "$PROGRAM"/node_modules/{*,@*/*}/{test,tests,docs,benchmark,benchmarks,examples} "$PROGRAM"/node_modules/{classic-level/deps,{,grpc-health-check/node_modules/}protobufjs/dist} \
   "$PROGRAM"/node_modules/{dejavu-fonts-ttf/status.txt,pdfkit/js/pdfkit.standalone.js,@koromix/*/musl_*,*/prebuilds/*/*.musl.node}
-find "$PROGRAM/node_modules" -type f \( -name '*.map' -o -name '*.ts' -o -name '*.d.[cm]ts' -o -name '*.md' \) ! -iname '*licen[cs]e*' -delete
+find "$PROGRAM/node_modules" -type f \( -name '*.map' -o -name '*.ts' -o -name '*.d.[cm]ts' -o -name '*.md' -o -name '*.cc' -o -name '*.hh' \) ! -iname '*licen[cs]e*' -delete
 find "$PROGRAM/node_modules/dejavu-fonts-ttf/ttf" -type f ! -name DejaVuSans.ttf ! -name DejaVuSans-Bold.ttf -delete
 NODE=.runtime/node_modules/$RUNTIME
 install -D -m 755 "$WORK/node/node_modules/$RUNTIME/bin/node" "$PROGRAM/$NODE/bin/node"
