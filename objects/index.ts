@@ -13,6 +13,11 @@ export { ContainerRows } from './blobs/container-rows.ts';
 export { objectReferrers, sharedBlobCheck } from './blobs/references.ts';
 export * from './conditions.ts';
 export * from './containers/container-service.ts';
+export {
+  type FolderUsage,
+  readFolderUsage,
+  type UsagePosition,
+} from './containers/folder-usage.ts';
 export { partitionKeysOf } from './containers/partition-keys.ts';
 export type { ObjectContext } from './context.ts';
 export * from './create-service.ts';

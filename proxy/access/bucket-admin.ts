@@ -14,12 +14,14 @@ import {
   encodeAcl,
   type Fields,
   type ObjectService,
+  readFolderUsage,
   versioningOf,
 } from '#objects';
 import type { Code } from '#quorum';
 import { isPublicAcl } from '../s3/access/acl.ts';
 import { areAclsEnabled, publicAccessField, rightsOf } from '../s3/access/bucket-rights.ts';
 import { withChanges } from '../s3/config/bucket-document.ts';
+import { type BucketOptions, optionsOf, setOptions } from '../s3/config/bucket-options.ts';
 import { publicAccessFlags } from '../s3/config/simple-documents.ts';
 import { checkBucketName } from '../s3/request/bucket-name.ts';
 import { entriesOf, isPublicEntry, readAclField, writeAclField } from './entries.ts';
@@ -96,6 +98,7 @@ export function bucketAdmin(service: ObjectService) {
       const conversion = code && (await recodes.find(container));
       return {
         ...(await stateOf(container)),
+        ...optionsOf(container),
         sharding: await shards.show(container),
         erasure_code: code ? `${code.k}+${code.m}` : null,
         converted_objects: conversion?.visited ?? null,
@@ -135,6 +138,9 @@ export function bucketAdmin(service: ObjectService) {
     convert: ({ account, container: name }: BucketPath, code: Code) =>
       convertContainer(service, { account, name }, code),
     delete: ({ account, container }: BucketPath) => containers.delete(account, container),
+    setOptions: (path: BucketPath, options: BucketOptions) => setOptions(service, path, options),
+    folderUsage: async (path: BucketPath, range: Parameters<typeof readFolderUsage>[2]) =>
+      await readFolderUsage(containers, await containers.open(path.account, path.container), range),
     setQuota: (path: BucketPath, quota: Partial<ObjectQuota>) =>
       change(path, ({ metadata }) => ({ metadata: withQuota(metadata, quota) })),
     setPublic: (path: BucketPath, access: PublicAccess) =>

@@ -35,6 +35,7 @@ const described: Partial<Record<CallName, string>> = {
   'user-rotate-admin': 'rotate credentials of administrator',
   'user-replace-token-keys': 'replace token keys',
   'bucket-quota': 'set quota of bucket',
+  'bucket-set': 'change bucket',
   'bucket-public': 'set public access of bucket',
   'bucket-grant': 'grant access to bucket',
   'bucket-revoke': 'revoke access to bucket',

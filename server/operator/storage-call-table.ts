@@ -1,6 +1,6 @@
 /** The operator calls behind `pileus bucket`, `pileus quota` and `pileus verify`. */
 import { Type } from 'typebox';
-import type { ShardState } from '#objects';
+import type { FolderUsage, ShardState, UsagePosition } from '#objects';
 import type { AccessAnswer, AccessList, BucketPath, BucketState, LoggedRefusal } from '#proxy';
 import type { VerifyPage } from '#replicator/verify/index';
 import { flag, integer, name, optional, takes, text } from '#wire/operator/call-table';
@@ -22,6 +22,12 @@ export interface BucketDetails extends BucketSummary {
   readonly erasure_code: string | null;
   /** The objects and versions that a running conversion has visited. */
   readonly converted_objects: number | null;
+  /** These are absent in a cloud of an earlier release. */
+  readonly expire_days?: number | null;
+  readonly expire_versions_days?: number | null;
+  readonly lifecycle_rules?: number;
+  readonly encryption?: string | null;
+  readonly cors_origins?: readonly string[];
 }
 
 export interface ProjectQuotas extends OfProject {
@@ -94,6 +100,22 @@ export const storageCallTable = {
   }).returns<BucketDetails>(),
   'bucket-delete': takes(bucket).returns<OfProject & { readonly name: string }>(),
   'bucket-quota': takes({ ...bucket, ...quota }).returns<BucketDetails>(),
+  'bucket-set': takes({
+    ...bucket,
+    versioning: flag,
+    encryption: flag,
+    expireDays: optional(integer(0, 36_500)),
+    expireVersionsDays: optional(integer(0, 36_500)),
+    corsOrigins: optional(Type.Array(text(256), { maxItems: 100 })),
+  }).returns<BucketDetails>(),
+  'bucket-folder-list': takes({
+    ...bucket,
+    prefix: Type.String({ maxLength: 1_024 }),
+    after: optional(Type.Object({ nameMarker: Type.String(), versionMarker: Type.String() })),
+  }).returns<{
+    readonly folders: readonly FolderUsage[];
+    readonly next?: UsagePosition | undefined;
+  }>(),
   'bucket-public': takes({ ...bucket, access }).returns<BucketDetails>(),
   'bucket-grant': takes({ ...bucket, user: name, readOnly: flag }).returns<BucketDetails>(),
   'bucket-revoke': takes({ ...bucket, user: name }).returns<BucketDetails>(),

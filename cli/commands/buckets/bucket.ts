@@ -8,13 +8,15 @@ import type { BucketDetails, BucketSummary, Cursor } from '#server/operator/stor
 import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
 import { printPages, renderFields } from '../table.ts';
 import { accessCommand } from './access.ts';
+import { type BucketOptions, changesOf, withBucketOptions } from './bucket-options.ts';
+import { duCommand } from './du.ts';
 import { parseCode, renderForecast } from './erasure.ts';
 import { importCommand } from './import.ts';
 import { bytesLimit, countLimit, renderLimit, renderUsage } from './limits.ts';
 import { type BucketInput, byName, withInput } from './naming.ts';
 import { renderShardCount, shardCommands } from './shards.ts';
 
-interface Input extends BucketInput {
+interface Input extends BucketInput, BucketOptions {
   readonly size?: number;
   readonly quota?: number;
   readonly objects?: number;
@@ -30,6 +32,8 @@ const examples = `
 Examples:
   pileus bucket create photos --quota 10GiB
   pileus bucket create backups --erasure     takes less space than replicas
+  pileus bucket set photos --versioning on --expire-versions-days 30
+  pileus bucket du photos                    shows what uses the space
   pileus user create ann --bucket photos     prints an S3 key for this bucket only`;
 
 const ofBucket = (name: string, about: string): Command => byName(cloudCommand(name, about));
@@ -53,7 +57,8 @@ export function bucketCommand(): Command {
     }),
   );
   return groupCommand('bucket', 'create and list buckets; usage, quotas, access, imports', [
-    ...[listCommand(), createCommand(), show, quotaCommand(), accessCommand(), publicCommand()],
+    ...[listCommand(), createCommand(), show, setCommand(), duCommand(), quotaCommand()],
+    ...[accessCommand(), publicCommand()],
     ...[...grantCommands(), remove, importCommand(byName), ...shardCommands(byName)],
   ]).addHelpText('after', examples);
 }
@@ -77,7 +82,7 @@ function listCommand(): Command {
 }
 
 function createCommand(): Command {
-  return cloudCommand('create', 'create a bucket')
+  const command = cloudCommand('create', 'create a bucket')
     .argument('<bucket>', 'its name, unique in the cloud')
     .option('--project <project>', 'its project, created if necessary (default: admin)')
     .option('--quota <size>', 'the most that it may store, such as 10GiB', bytesLimit)
@@ -87,25 +92,44 @@ function createCommand(): Command {
       '--erasure [code]',
       'use an erasure code such as 4+2 (default: the best for the hardware); converts an existing bucket',
       parseCode,
-    )
-    .action(
-      withInput(async (input: Input) => {
-        const { erasure } = input;
-        const forecast =
-          erasure &&
-          (await call(folderOf(input), 'forecast-code', erasure === true ? {} : { code: erasure }));
-        const bucket = await call(folderOf(input), 'bucket-create', {
-          ...named(input),
-          quotaBytes: input.quota,
-          quotaObjects: input.objects,
-          access: input.public === true ? 'read' : undefined,
-          code: forecast?.code,
-        });
-        if (input.json === true)
-          print({ ...bucket, ...(forecast && { survives: forecast.survives }) });
-        else print(renderBucket(bucket) + (forecast ? `\n\n${renderForecast(forecast)}` : ''));
-      }),
     );
+  return withBucketOptions(command).action(
+    withInput(async (input: Input) => {
+      const { erasure } = input;
+      if (input.expireVersionsDays && input.versioning !== 'on')
+        command.error('error: --expire-versions-days needs --versioning on');
+      const forecast =
+        erasure &&
+        (await call(folderOf(input), 'forecast-code', erasure === true ? {} : { code: erasure }));
+      const created = await call(folderOf(input), 'bucket-create', {
+        ...named(input),
+        quotaBytes: input.quota,
+        quotaObjects: input.objects,
+        access: input.public === true ? 'read' : undefined,
+        code: forecast?.code,
+      });
+      const changes = changesOf(input);
+      const path = { container: created.name, project: created.project_id };
+      const bucket = changes
+        ? await call(folderOf(input), 'bucket-set', { ...path, ...changes })
+        : created;
+      if (input.json === true)
+        print({ ...bucket, ...(forecast && { survives: forecast.survives }) });
+      else print(renderBucket(bucket) + (forecast ? `\n\n${renderForecast(forecast)}` : ''));
+    }),
+  );
+}
+
+function setCommand(): Command {
+  const command = withBucketOptions(
+    ofBucket('set', "change a bucket's versioning, expiry, encryption or CORS"),
+  );
+  return command.action(
+    showing((input) => {
+      const changes = changesOf(input) ?? command.error('error: give an option to change');
+      return call(folderOf(input), 'bucket-set', { ...named(input), ...changes });
+    }),
+  );
 }
 
 function quotaCommand(): Command {
@@ -183,10 +207,23 @@ function renderBucket(bucket: BucketDetails): string {
     public: publicTexts[bucket.public],
     grants: users.join(', ') || undefined,
     versioning: bucket.versioning,
+    expiry: renderExpiry(bucket),
+    encryption: bucket.encryption ?? undefined,
+    CORS: bucket.cors_origins?.join(', ') || undefined,
     layout: `policy ${bucket.storage_policy}, ${renderShardCount(bucket.sharding)}`,
     converting:
       typeof bucket.converted_objects === 'number'
         ? `to ${bucket.erasure_code}, ${bucket.converted_objects} of ${bucket.objects + versions} objects and versions done`
         : undefined,
   });
+}
+
+function renderExpiry(bucket: BucketDetails): string | undefined {
+  const { expire_days: objects, expire_versions_days: versions, lifecycle_rules = 0 } = bucket;
+  const own = [
+    ...(objects ? [`objects after ${objects} days`] : []),
+    ...(versions ? [`old versions after ${versions} days`] : []),
+  ];
+  const others = lifecycle_rules - own.length;
+  return [...own, ...(others > 0 ? [`${others} rules of S3 clients`] : [])].join(', ') || undefined;
 }

@@ -79,6 +79,9 @@ export function bucketCalls(parts: BucketCallParts): Omit<Handlers<'bucket-'>, '
       return { name: bucket.container, ...ofProject(bucket.owner) };
     },
     'bucket-quota': (args) => changing(args, (bucket) => buckets.setQuota(bucket, quotaOf(args))),
+    'bucket-set': (args) => changing(args, (bucket) => buckets.setOptions(bucket, args)),
+    'bucket-folder-list': async (args) =>
+      await buckets.folderUsage(await findBucket(parts, args), args),
     'bucket-public': (args) => changing(args, (bucket) => buckets.setPublic(bucket, args.access)),
     'bucket-grant': (args) =>
       changing(args, async (bucket) => {

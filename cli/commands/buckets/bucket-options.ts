@@ -1,0 +1,71 @@
+/** The options that `pileus bucket create` and `pileus bucket set` share. */
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { integerArgument } from '../options.ts';
+
+export interface BucketOptions {
+  readonly versioning?: 'on' | 'off';
+  readonly encryption?: 'on' | 'off';
+  readonly expireDays?: number;
+  readonly expireVersionsDays?: number;
+  readonly cors?: readonly string[];
+}
+
+const daysArgument = (text: string) => (text === 'none' ? 0 : integerArgument(1, 36_500)(text));
+
+function originsArgument(text: string): string[] {
+  const origins =
+    text === 'none'
+      ? []
+      : text
+          .toLowerCase()
+          .split(',')
+          .map((one) => one.trim().replace(/\/$/, ''));
+  const isOrigin = (one: string) => /^(\*|[a-z][a-z0-9+.-]*:\/\/(\*\.)?[\w.:[\]-]+)$/.test(one);
+  if (origins.every(isOrigin)) return origins;
+  throw new InvalidArgumentError(
+    'Expected origins such as https://app.example.org, without a path.',
+  );
+}
+
+export const withBucketOptions = (command: Command): Command =>
+  command
+    .addOption(
+      new Option(
+        '--versioning <state>',
+        'keep overwritten and deleted objects as old versions',
+      ).choices(['on', 'off']),
+    )
+    .option(
+      '--expire-days <n>',
+      'delete objects so many days after their upload, or none',
+      daysArgument,
+    )
+    .option(
+      '--expire-versions-days <n>',
+      'delete old versions so many days after they became old, or none',
+      daysArgument,
+    )
+    .addOption(
+      new Option('--encryption <state>', 'encrypt new objects on disk').choices(['on', 'off']),
+    )
+    .option(
+      '--cors <origins>',
+      'let the pages of these comma-separated origins call it, or none',
+      originsArgument,
+    );
+
+/** The arguments of the call; undefined if no option was given. */
+export function changesOf({
+  versioning,
+  encryption,
+  expireDays,
+  expireVersionsDays,
+  cors,
+}: BucketOptions) {
+  const changes = {
+    versioning: versioning && versioning === 'on',
+    encryption: encryption && encryption === 'on',
+    ...{ expireDays, expireVersionsDays, corsOrigins: cors },
+  };
+  return Object.values(changes).some((value) => value !== undefined) ? changes : undefined;
+}

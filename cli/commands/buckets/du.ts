@@ -1,0 +1,84 @@
+/** `pileus bucket du`: which folders of a bucket use its space. */
+import type { Command } from 'commander';
+import { renderBytes } from '#common/amounts';
+import type { FolderUsage, UsagePosition } from '#objects';
+import { call } from '#server/operator/client';
+import { progressLine } from '../../progress.ts';
+import { cloudCommand, folderOf, integerArgument, print } from '../options.ts';
+import { renderTable } from '../table.ts';
+import { type BucketInput, byName, withInput } from './naming.ts';
+
+interface Input extends BucketInput {
+  readonly prefix?: string;
+  readonly top: number;
+}
+
+const counts = ['objects', 'bytes', 'versions', 'version_bytes'] as const;
+const noUsage = (folder: string): FolderUsage => ({
+  folder,
+  objects: 0,
+  bytes: 0,
+  versions: 0,
+  version_bytes: 0,
+});
+const bySize = (a: FolderUsage, b: FolderUsage) =>
+  b.bytes + b.version_bytes - a.bytes - a.version_bytes;
+
+export const duCommand = (): Command =>
+  byName(cloudCommand('du', "list a bucket's largest folders, with old versions apart"))
+    .argument('[prefix]', 'a folder, such as photos/2025/')
+    .option('--top <n>', 'how many folders to show', integerArgument(1, 100_000), 20)
+    .action(withInput(showUsage));
+
+async function showUsage(input: Input): Promise<void> {
+  const { folders, total } = await measure(input);
+  if (input.json === true) return print({ folders, total });
+  const rows = [...folders, total].map((one) => [
+    one === total ? 'total' : one.folder === total.folder ? `${one.folder}*` : one.folder,
+    ...[
+      renderBytes(one.bytes),
+      String(one.objects),
+      renderBytes(one.version_bytes),
+      String(one.versions),
+    ],
+  ]);
+  print(renderTable(['folder', 'size', 'objects', 'old size', 'old versions'], rows));
+}
+
+/** Folders arrive in order, so only the largest and those that can still grow are kept. */
+async function measure(input: Input) {
+  const { bucket: container, project, top } = input;
+  const prefix = (input.prefix ?? '').replace(/[^/]$/, '$&/');
+  const total = noUsage(prefix);
+  let kept = new Map<string, FolderUsage>();
+  let after: UsagePosition | undefined;
+  const line = progressLine();
+  try {
+    do {
+      const page = await call(folderOf(input), 'bucket-folder-list', {
+        container,
+        project,
+        prefix,
+        after,
+      });
+      for (const usage of page.folders) {
+        const sum = kept.get(usage.folder) ?? noUsage(usage.folder);
+        kept.set(usage.folder, sum);
+        for (const count of counts) for (const one of [sum, total]) one[count] += usage[count];
+      }
+      after = page.next;
+      const isOpen = ({ folder }: FolderUsage) => after?.nameMarker.startsWith(folder);
+      const largest = [...kept.values()].sort(bySize).filter((one, at) => at < top || isOpen(one));
+      kept = new Map(largest.map((one) => [one.folder, one]));
+      line.show({
+        what: 'Objects counted:',
+        done: total.objects + total.versions,
+        total: 0,
+        unit: 'steps',
+      });
+    } while (after !== undefined);
+  } finally {
+    line.end();
+  }
+  return { folders: [...kept.values()], total };
+}

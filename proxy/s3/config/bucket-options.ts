@@ -1,0 +1,141 @@
+/** The common configurations of a bucket as plain options, for `pileus bucket create` and `set`. */
+import { Failure } from '#common';
+import {
+  type Container,
+  containerNameOf,
+  type Fields,
+  keepsLocks,
+  type ObjectService,
+  versioningOf,
+  withVersioning,
+} from '#objects';
+import { parseStoredXml } from '../xml/parse.ts';
+import { element, wrap } from '../xml/write.ts';
+import { documentOf, withChanges } from './bucket-document.ts';
+import { corsDocument } from './cors.ts';
+import { lifecycleCheckedField, lifecycleDocument } from './lifecycle.ts';
+import { replicationDocument } from './replication.ts';
+import { encryptionDocument } from './simple-documents.ts';
+
+/** What is absent stays as it is. */
+export interface BucketOptions {
+  readonly versioning?: boolean | undefined;
+  /** 0 removes the rule. */
+  readonly expireDays?: number | undefined;
+  readonly expireVersionsDays?: number | undefined;
+  readonly encryption?: boolean | undefined;
+  /** Empty removes the rule. */
+  readonly corsOrigins?: readonly string[] | undefined;
+}
+
+/** Rules with other IDs, which S3 clients have set, are kept. */
+const ruleIds = { objects: 'pileus-expire', versions: 'pileus-expire-versions', cors: 'pileus' };
+
+export function optionsOf(container: Container) {
+  const rules = documentOf(lifecycleDocument, container) ?? [];
+  const ruleOf = (id: string) => rules.find((rule) => rule.id === id && rule.enabled);
+  return {
+    expire_days: ruleOf(ruleIds.objects)?.expiration?.days ?? null,
+    expire_versions_days: ruleOf(ruleIds.versions)?.noncurrentDays ?? null,
+    lifecycle_rules: rules.length,
+    encryption: documentOf(encryptionDocument, container)?.algorithm ?? null,
+    cors_origins: [
+      ...new Set(documentOf(corsDocument, container)?.flatMap((rule) => rule.origins)),
+    ],
+  };
+}
+
+export async function setOptions(
+  { containers, workIndex }: ObjectService,
+  { account, container: name }: { readonly account: string; readonly container: string },
+  options: BucketOptions,
+): Promise<void> {
+  const change = (present: Container) => ({
+    system: withOptions(present, options),
+    isBinding: true,
+    ...(options.versioning !== undefined && { setsVersioning: true }),
+  });
+  const container = await containers.update(account, name, change, { frees: true });
+  // After the write, because the job drops index entries of buckets without rules.
+  if (lifecycleDocument.duty !== undefined && container.system[lifecycleDocument.field])
+    await workIndex.ensure(lifecycleDocument.duty, containerNameOf(container));
+}
+
+function withOptions(present: Container, options: BucketOptions): Fields {
+  const { versioning, encryption, corsOrigins } = options;
+  const system = withChanges(present.system, {
+    ...lifecycleChanges(present, options),
+    ...(encryption !== undefined && {
+      [encryptionDocument.field]: encryptionOf(present, encryption),
+    }),
+    ...(corsOrigins !== undefined && { [corsDocument.field]: corsOf(present, corsOrigins) }),
+  });
+  if (versioning === undefined || (!versioning && versioningOf(present) === 'off')) return system;
+  if (!versioning && (keepsLocks(system) || system[replicationDocument.field] !== undefined))
+    throw refused(present, 'has Object Lock or replication rules, which need versioning');
+  return withVersioning(system, versioning ? 'enabled' : 'suspended');
+}
+
+function lifecycleChanges(present: Container, options: BucketOptions) {
+  const { expireDays, expireVersionsDays, versioning } = options;
+  if (expireDays === undefined && expireVersionsDays === undefined) return {};
+  if (expireVersionsDays && !versioning && versioningOf(present) === 'off')
+    throw refused(present, 'keeps no old versions that could expire. Add --versioning on');
+  const before = documentOf(lifecycleDocument, present);
+  // Rendering the rules of an earlier release again would drop what it did not understand.
+  if (before !== undefined && present.system[lifecycleCheckedField] === undefined)
+    throw refused(
+      present,
+      'has lifecycle rules of an earlier release. Check them, and put them again',
+    );
+  const markers = wrap('Expiration', element('ExpiredObjectDeleteMarker', true));
+  const changes = [
+    [ruleIds.objects, expireDays, wrap('Expiration', element('Days', expireDays ?? 0))],
+    [
+      ruleIds.versions,
+      expireVersionsDays,
+      markers +
+        wrap('NoncurrentVersionExpiration', element('NoncurrentDays', expireVersionsDays ?? 0)),
+    ],
+  ] as const;
+  const isReplaced = (id: string) =>
+    changes.some(([own, days]) => own === id && days !== undefined);
+  const added = changes
+    .filter(([, days]) => days)
+    .map(([id, , action]) =>
+      wrap('Rule', `${element('ID', id)}<Filter/>${element('Status', 'Enabled')}${action}`),
+    );
+  const kept = lifecycleDocument.render((before ?? []).filter(({ id }) => !isReplaced(id)));
+  const text = lifecycleDocument.render(
+    lifecycleDocument.parse(parseStoredXml(kept + added.join(''))),
+  );
+  return {
+    [lifecycleDocument.field]: text || undefined,
+    [lifecycleCheckedField]: text ? 'true' : undefined,
+  };
+}
+
+/** A bucket that encrypts with a named key goes on using it. */
+function encryptionOf({ system }: Container, isOn: boolean): string | undefined {
+  const rule = { algorithm: 'AES256', keyId: undefined, bucketKey: false, blocked: [] } as const;
+  return isOn ? (system[encryptionDocument.field] ?? encryptionDocument.render(rule)) : undefined;
+}
+
+function corsOf(present: Container, origins: readonly string[]): string | undefined {
+  const others = (documentOf(corsDocument, present) ?? []).filter(({ id }) => id !== ruleIds.cors);
+  const methods = ['GET', 'HEAD', 'PUT', 'POST', 'DELETE'];
+  const own = {
+    id: ruleIds.cors,
+    origins,
+    methods,
+    headers: ['*'],
+    exposed: ['ETag'],
+    maxAgeS: 3_600,
+  };
+  const text = corsDocument.render(origins.length === 0 ? others : [...others, own]);
+  // Parsing applies S3's limits.
+  return corsDocument.render(corsDocument.parse(parseStoredXml(text))) || undefined;
+}
+
+const refused = ({ name }: Container, why: string) =>
+  new Failure('conflict', 'option-refused', `Bucket ${name} ${why}`);
