@@ -53,6 +53,14 @@ test('a coded stream takes local parity instead of remote data, and survives its
   await expectStream(world.cluster().blobs, id);
 });
 
+test('a coded stream reads all the fragments that one device holds', async () => {
+  const world = new TestReplicas({ devices: 2, fragments: 5 });
+  world.device(0).service.contact = remote;
+  const { blobs } = world.cluster();
+  const { id } = await blobs.put([data], { code: { k: 3, m: 2 } });
+  await expectStream(blobs, id);
+});
+
 test('reads go to the local replica, and to the others only while it is busy', async () => {
   const world = new TestReplicas();
   for (const at of [0, 2]) world.device(at).service.contact = remote;

@@ -80,7 +80,10 @@ class SegmentRead {
     const needsAll = wantedBytes > (key.code.k - 0.5) * (this.until - this.from);
     if (needsAll && owners.some(({ isRemote }) => isRemote)) {
       const order = readOrder(owners, 0, 'blob', { prefersLocal: true });
-      this.candidates = order.map((owner) => owners.indexOf(owner));
+      // With a shared code, a device is the owner of several fragments.
+      this.candidates = [...new Set([...order, ...owners])].flatMap((owner) =>
+        [...owners.keys()].filter((index) => owners[index] === owner),
+      );
       this.isChoosing = true;
       this.isByChoice = true;
       this.topUp();
