@@ -153,7 +153,8 @@ export class Migrations {
 
   /** One process of a cloud calls this, again and again. True if it completed the migration. */
   async advance(): Promise<boolean> {
-    const [migration, source] = [await this.find(), this.parts.readSource()];
+    const source = this.parts.readSource();
+    const migration = source && (await this.find());
     if (migration === undefined || source === undefined) return false;
     if (addressOf(source) !== migration.source) return false;
     if (!isActive(migration)) {

@@ -66,8 +66,10 @@ export class Drive {
     const names = new Set<string>();
     const folder = await unlessAbsent(fs.promises.opendir(join(this.root, path)));
     for await (const entry of folder ?? []) {
-      if (!entry.isDirectory()) continue;
       const { name } = entry;
+      // MinIO follows a link only if that is a whole bucket.
+      const isLinked = path === '' && entry.isSymbolicLink() && (await this.hasFolder(name));
+      if (!entry.isDirectory() && !isLinked) continue;
       if (name.endsWith(folderKeySuffix)) names.add(`${name.slice(0, -folderKeySuffix.length)}/`);
       else names.add(name).add(`${name}/`);
       if (names.size > 2 * entriesMax) throw new Malformed(`it has over ${entriesMax} entries`);
