@@ -169,6 +169,14 @@ test.each([
   expect(started({ MINIO_CONFIG_ENV_FILE: file }).admin).toMatchObject({ password });
 });
 
+test('what looks like a comment after a value is named in a warning', () => {
+  const file = join(folderWith({ env: 'MINIO_ROOT_PASSWORD=secret # of the shop' }), 'env');
+  expect(started({ ...root, MINIO_CONFIG_ENV_FILE: file })).toMatchObject({
+    admin: { password: 'secret # of the shop' },
+    warnings: [expect.stringContaining('line 1')],
+  });
+});
+
 test("the defaults of MinIO's image name files that need not exist", () => {
   const image = {
     ...{ MINIO_ACCESS_KEY_FILE: 'access_key', MINIO_ROOT_USER_FILE: 'access_key' },

@@ -20,7 +20,7 @@ const secretNames: Readonly<Record<string, string>> = {
 };
 
 /** As MinIO reads it: a value is the rest of its line, without a pair of quotes around it. */
-function parseEnvFile(path: string): Environment {
+function parseEnvFile(path: string, warnings: string[]): Environment {
   const entries = readOperatorFile(path)
     .split('\n')
     .flatMap((text, at) => {
@@ -29,6 +29,10 @@ function parseEnvFile(path: string): Environment {
       const [, name, value = ''] = /^(?:export\s+)?([^=\s]+)=(.*)$/s.exec(line) ?? [];
       if (name === undefined)
         throw refusal(`Line ${at + 1} of ${path} must have the form NAME=VALUE`);
+      if (/\s#/.test(value) && !/^(["']).*\1$/s.test(value))
+        warnings.push(
+          `In ${path}, the # and the rest of line ${at + 1} are part of ${name}, as in MinIO. A comment needs its own line.`,
+        );
       return [[name, value.replace(/^(["'])(.*)\1$/s, '$2')]];
     });
   return Object.fromEntries(entries);
@@ -36,6 +40,7 @@ function parseEnvFile(path: string): Environment {
 
 /** Remembers what was read, so that the rest can be named in a warning. */
 export class MinioVariables {
+  readonly warnings: string[] = [];
   private readonly env: Environment;
   private readonly used = new Set<string>();
 
@@ -43,7 +48,7 @@ export class MinioVariables {
   constructor(env: Environment) {
     const path = env.MINIO_CONFIG_ENV_FILE;
     const isRead = path && (path !== 'config.env' || fs.existsSync(path));
-    this.env = { ...env, ...(isRead && parseEnvFile(path)) };
+    this.env = { ...env, ...(isRead && parseEnvFile(path, this.warnings)) };
     this.used.add('MINIO_CONFIG_ENV_FILE');
   }
 
@@ -99,7 +104,7 @@ export interface Translation {
 const defaultRoot = 'minioadmin';
 
 export function translateVariables(minio: MinioVariables, isFirstStart: boolean): Translation {
-  const warnings: string[] = [];
+  const warnings = [...minio.warnings];
   const urlOf = (name: string): string | undefined => {
     const text = minio.get(name);
     if (text === undefined) return undefined;
