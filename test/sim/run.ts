@@ -61,6 +61,8 @@ const { values } = parseArgs({
     /** Kinds of fault and of operation to exclude. */
     without: { type: 'string', default: '' },
     events: { type: 'boolean', default: false },
+    /** The days, the milliseconds and the exit status so far, for a process that replaces itself. */
+    resume: { type: 'string', default: '0,0,0' },
   },
 });
 // The product simulation builds its own rings.
@@ -73,14 +75,17 @@ if (values.profile !== undefined)
   refuseUnknown('profile', [values.profile], (await import('./product/blueprint.ts')).profiles);
 const first = Number(values.seed);
 const daysOf = (world: World) => Number(values.days ?? (world === 'product' ? 90 : 1));
-const step = Number(values.step);
+const [seeds, step] = [Number(values.seeds), Number(values.step)];
+const residentBytesMax = 1.5 * 2 ** 30;
 const limitMs = Number(values.minutes ?? Number.POSITIVE_INFINITY) * 60_000;
 const processorMsMax = Number(values['processor-minutes'] ?? Number.POSITIVE_INFINITY) * 60_000;
 const ring =
   values.ring === undefined ? {} : { ring: decodeRingFile(fs.readFileSync(values.ring)) };
 const workers = values.workers === undefined ? {} : { workers: Number(values.workers) };
-const startMs = performance.now();
-let daysDone = 0;
+const [daysBefore = 0, msBefore = 0, statusBefore = 0] = values.resume.split(',').map(Number);
+const startMs = performance.now() - msBefore;
+let daysDone = daysBefore;
+process.exitCode = statusBefore;
 let isShrinking = false;
 const verdicts = new Verdicts();
 
@@ -181,9 +186,19 @@ setInterval(() => {
   if (isOver() && !isShrinking) process.exit();
 }, 1000).unref();
 
-search: for (let count = 0; count < Number(values.seeds) && !isOver(); count++)
+/** The product's modules keep parts of each cloud, and after some twenty the heap would be full. */
+function continueInNewProcess(done: number): void {
+  const { execPath, execArgv, argv, exitCode } = process;
+  const state = [daysDone, performance.now() - startMs, verdicts.isVague ? 1 : exitCode];
+  const rest = [`--seed=${first + done * step}`, `--seeds=${seeds - done}`, `--resume=${state}`];
+  process.execve?.(execPath, [execPath, ...execArgv, ...argv.slice(1), ...rest]);
+}
+
+search: for (let count = 0; count < seeds && !isOver(); count++) {
+  if (count > 0 && process.memoryUsage.rss() > residentBytesMax) continueInNewProcess(count);
   for (const world of chosen)
     if (!(await run(world, first + count * step))) {
       process.exitCode = 1;
       if (!values['keep-going']) break search;
     }
+}
