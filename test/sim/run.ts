@@ -61,7 +61,7 @@ const { values } = parseArgs({
     /** Kinds of fault and of operation to exclude. */
     without: { type: 'string', default: '' },
     events: { type: 'boolean', default: false },
-    /** The days, the milliseconds and the exit status so far, for a process that replaces itself. */
+    /** The days, the milliseconds and the exit status of the process that this one replaces. */
     resume: { type: 'string', default: '0,0,0' },
   },
 });
@@ -186,7 +186,7 @@ setInterval(() => {
   if (isOver() && !isShrinking) process.exit();
 }, 1000).unref();
 
-/** The product's modules keep parts of each cloud, and after some twenty the heap would be full. */
+/** The product's modules keep parts of each cloud, and twenty would fill the heap. */
 function continueInNewProcess(done: number): void {
   const { execPath, execArgv, argv, exitCode } = process;
   const state = [daysDone, performance.now() - startMs, verdicts.isVague ? 1 : exitCode];
