@@ -37,6 +37,7 @@ import {
 import type { OpenReplication } from './replication/replication-service.ts';
 import { VersionCopies } from './replication/version-copies.ts';
 import { withoutReplication } from './replication/without-replication.ts';
+import { RestoreTasks } from './restore/restore-tasks.ts';
 import { createContainerShards } from './shards/container-shards.ts';
 import { mapLifeMs, ShardMaps } from './shards/shard-maps.ts';
 import { ShardedTables } from './shards/sharded-tables.ts';
@@ -141,6 +142,7 @@ export function createObjectService(input: ObjectServiceOptions): ObjectService 
       settings.classPolicies,
     ),
     recodes: new RecodeQueue(options),
+    restores: new RestoreTasks(createRecords(options), clock),
     unfinished,
     locks: threads === undefined ? new KeyedLocks() : new ThreadLocks(threads, 'objects'),
     listings: new ListingQueue(clock),

@@ -257,6 +257,11 @@ export interface DeleteOptions extends VersionChoice {
   readonly admitMarker?: () => Promise<void>;
   /** The marker is a replica, and has this version ID in another cloud. */
   readonly replicaOf?: string;
+  /**
+   * Fails `condition-failed` unless the current version or delete marker has this position, and
+   * would be kept. Empty if there must be none.
+   */
+  readonly ifCurrent?: string;
 }
 
 export interface DeleteOutcome {

@@ -28,6 +28,7 @@ import { moveObject } from './move-object.ts';
 import type {
   BlobOrigin,
   CopyObject,
+  DeleteOptions,
   ObjectFields,
   ObjectInfo,
   ObjectOperations,
@@ -127,7 +128,7 @@ async function readObject(
   return { ref, row, body: stored?.body };
 }
 
-function originOf(context: ObjectContext, { ref, row }: LiveObject): BlobOrigin {
+export function originOf(context: ObjectContext, { ref, row }: LiveObject): BlobOrigin {
   const claim = claimOf(row);
   return {
     row: objectRef(ref.container, ref.name),
@@ -219,7 +220,7 @@ function mergeFields(fields: ObjectFields, later: ObjectFields): ObjectFields {
   };
 }
 
-export interface RowWriteRequest extends ObjectRef, WriteOptions {
+export interface RowWriteRequest extends ObjectRef, WriteOptions, Pick<DeleteOptions, 'ifCurrent'> {
   readonly conditions?: WriteConditions;
   /** An earlier completion of the same upload may have taken effect. */
   readonly isRepeat?: boolean;

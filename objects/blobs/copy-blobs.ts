@@ -145,7 +145,7 @@ function blobsWithin(all: readonly BlobRef[], start: number, end: number) {
 }
 
 /** Steps 1 and 2. Undefined if the source is gone or lost, or if a share row cannot be written. */
-async function borrow(
+export async function borrow(
   { tables, blobs: store, referenceClock, log }: ObjectContext,
   origin: BlobOrigin,
   blobs: readonly BlobRef[],

@@ -1,6 +1,6 @@
 /** Adds a new top entry: an object, a delete marker, or a restored version. */
 import type { WriteOptions } from '#quorum';
-import { checkConditions, checkDeletion } from '../conditions.ts';
+import { checkConditions, checkDeletion, ruleNoLongerApplies } from '../conditions.ts';
 import type { CurrentContainer } from '../containers/current-container.ts';
 import type { ObjectContext } from '../context.ts';
 import type {
@@ -24,7 +24,7 @@ export interface NewVersion
   extends ObjectRef,
     CurrentContainer,
     Pick<WriteOptions, 'allow' | 'frees'>,
-    Pick<DeleteOptions, 'conditions' | 'onlyIf' | 'admitMarker'> {
+    Pick<DeleteOptions, 'conditions' | 'onlyIf' | 'admitMarker' | 'ifCurrent'> {
   /** An earlier completion of the same upload may have taken effect. */
   readonly isRepeat?: boolean;
 }
@@ -83,6 +83,10 @@ async function addVersion(
   kind: 'object' | 'marker',
 ): Promise<Required<Pick<VersionChange, 'deleted' | 'under'>> & { readonly version: RowVersion }> {
   const isNull = versioningOfName(request.container, request.name) !== 'enabled';
+  if (request.ifCurrent !== undefined) {
+    const current = top === undefined || top.version.kind === 'absence' ? '' : top.version.order;
+    if (isNull || current !== request.ifCurrent) throw ruleNoLongerApplies();
+  }
   const nullOrder = isNull ? nullOrderOf(top) : undefined;
   const replaced = nullOrder === undefined ? undefined : await versions.at(nullOrder);
   const version = { order: await versions.nextOrder(), isNull, kind };

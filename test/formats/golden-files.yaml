@@ -170,6 +170,9 @@ notification-queue:
 audit-outbox:
   test: common/audit/audit-outbox.test.ts
   1: common/audit/golden/outbox-row-1.json
+bucket-restore:
+  test: objects/restore/restore-job.test.ts
+  1: objects/restore/golden/restore-task-1.json
 storm-history:
   test: cli/storm/verdict.test.ts
   1: cli/storm/golden/history-v1.jsonl

@@ -206,7 +206,7 @@ class Outbox {
 
   private entryOf({ by, container, key }: EventSubject, rule: string): QueueEntry {
     const request = typeof by === 'string' ? undefined : by;
-    const fallback = by === 'swift' ? by : 'anonymous';
+    const fallback = by === 'swift' || by === 'restore' ? by : 'anonymous';
     return {
       rule,
       bucket: container.name,

@@ -8,7 +8,7 @@ import type { EventFormat } from './targets.ts';
 
 /** The object of an event, and who caused it. */
 export interface EventSubject {
-  readonly by: S3Request | 'lifecycle' | 'swift';
+  readonly by: S3Request | 'lifecycle' | 'swift' | 'restore';
   readonly container: Container;
   readonly key: string;
   /** The version that the request names. */

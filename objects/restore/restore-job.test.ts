@@ -1,0 +1,212 @@
+import * as fs from 'node:fs';
+import { buffer } from 'node:stream/consumers';
+import { afterEach, expect, test } from 'vitest';
+import { defaultsOf, Failure, inParallel, seededRandom, silentLogger, systemClock } from '#common';
+import { withCode } from '#common/testing/failures';
+import { until } from '#common/testing/until';
+import { createObjectService } from '../create-service.ts';
+import { findRow } from '../move-object.ts';
+import { objectSettings } from '../settings.ts';
+import { createMemoryCluster } from '../testing/memory-cluster.ts';
+import { lockUntilField } from '../versions/version-lock.ts';
+import { withVersioning } from '../versions/versioning.ts';
+import type { RestoreScope } from './plan-restore.ts';
+import { type RestoreParts, restoreWork } from './restore-job.ts';
+import { parseRestoreTask } from './restore-tasks.ts';
+
+const large = Buffer.alloc(5_000, 'a large body ');
+const closing: (() => Promise<void>)[] = [];
+afterEach(async () => {
+  for (const close of closing.splice(0)) await close();
+});
+
+async function start(system = withVersioning({}, 'enabled')) {
+  const random = seededRandom(7);
+  const settings = {
+    ...defaultsOf(objectSettings),
+    ...{ inlineBytesMax: 1000, blobDeleteDelayMs: 0, partBytesMin: 1 },
+  };
+  const parts = { ...createMemoryCluster(random), clock: systemClock, random, log: silentLogger };
+  const service = createObjectService({ ...parts, settings, soleCoordinator: true });
+  closing.push(service.close);
+  const { container } = await service.containers.create({ account: 'a', name: 'c', system });
+  const { context } = service.internals;
+  const ref = (name: string) => ({ container, name });
+  const run = async (hooks: Partial<RestoreParts> = {}) => {
+    const plainly = <T>(_: unknown, write: () => Promise<T>) => write();
+    const work = restoreWork({ objects: service, creating: plainly, deleting: plainly, ...hooks });
+    while ((await work.step(new AbortController().signal)) === 'busy');
+    return await context.restores.find(container);
+  };
+  const begin = (scope: Partial<RestoreScope>) =>
+    context.restores.start(container, { prefix: '', mode: 'revert', atMs: 0, ...scope }, 0);
+  return {
+    ...{ service, container, context, ref, run, begin },
+    put: (name: string, body: string | Buffer, more = {}) =>
+      service.objects.put({ ...ref(name), body: Buffer.from(body), ...more }),
+    remove: (name: string, options = {}) => service.objects.delete(ref(name), options),
+    restore: (scope: Partial<RestoreScope>) => begin(scope).then(() => run()),
+    contents: async () => {
+      const found: Record<string, string> = {};
+      for (const { name } of (await service.containers.list(container, { limit: 5_000 })).entries) {
+        const object = await service.objects.get(ref(name ?? ''));
+        found[name ?? ''] = String(await buffer(object.read(0, object.info.size)));
+      }
+      return found;
+    },
+  };
+}
+
+/** A time that is later than all earlier writes, and earlier than all later ones. */
+async function mark(): Promise<number> {
+  const atMs = Math.floor(systemClock.latestUs() / 1000);
+  await until(() => systemClock.latestUs() / 1000 >= atMs + 1);
+  return atMs;
+}
+
+test.each([1, 2, 3])(
+  'any earlier state comes back, also one before a restore (%i)',
+  async (seed) => {
+    const { put, remove, restore, contents } = await start();
+    const random = seededRandom(seed);
+    const pick = (count: number) => random.bytes(1).readUInt8() % count;
+    const states: { atMs: number; contents: object }[] = [];
+    for (let round = 0; round < 12; round++) {
+      for (let change = 0; change < 4; change++) {
+        const [name, kind] = [`k${pick(6)}`, pick(4)];
+        await (kind === 0
+          ? remove(name)
+          : put(name, kind === 1 ? `${large}${round}` : `${pick(3)}`));
+      }
+      states.push({ contents: await contents(), atMs: await mark() });
+      const wanted = states[pick(states.length)];
+      expect(await restore({ atMs: wanted?.atMs ?? 0 })).toMatchObject({ state: 'done' });
+      expect(await contents()).toEqual(wanted?.contents);
+    }
+  },
+);
+
+test('undelete brings back only what was deleted since, below the prefix', async () => {
+  const { put, remove, restore, contents } = await start();
+  for (const name of ['a/early', 'a/late', 'a/changed', 'b']) await put(name, 'old');
+  await remove('a/early');
+  const atMs = await mark();
+  for (const name of ['a/late', 'a/changed']) await put(name, 'new');
+  for (const name of ['a/late', 'a/late', 'b', 'a/never']) await remove(name);
+  await restore({ mode: 'undelete', prefix: 'a/', atMs });
+  expect(await contents()).toEqual({ 'a/changed': 'new', 'a/late': 'new' });
+});
+
+test('an encrypted multipart version is shared as it is, and outlives its source', async () => {
+  const { service, context, ref, remove, restore } = await start();
+  const request = { kind: 'SSE-C', customerKey: Buffer.alloc(32, 1) } as const;
+  const { fields: system } = await service.encryption.forWrite(request);
+  const { uploadId } = await service.uploads.create(ref('k'), { system, metadata: { a: 'b' } });
+  const upload = { ...ref('k'), uploadId, customerKey: request.customerKey };
+  const parts = [];
+  for (const number of [1, 2])
+    parts.push(await service.uploads.putPart({ ...upload, number, body: large }));
+  const { info } = await service.uploads.complete({ ...upload, parts });
+  const blobsOf = async () =>
+    (await findRow(context, ref('k'), undefined)).blobs.map(({ id }) => id);
+  const blobs = await blobsOf();
+  await remove('k');
+  await restore({ mode: 'undelete' });
+  expect(await blobsOf()).toEqual(blobs);
+  await remove('k', { versionId: info.versionId });
+  await until(() => context.garbage.isEmpty);
+  const object = await service.objects.get(ref('k'), request);
+  expect(object.info).toMatchObject({ etag: info.etag, parts: info.parts, metadata: { a: 'b' } });
+  expect(await buffer(object.read(0, info.size))).toEqual(Buffer.concat([large, large]));
+  await remove('k', { versionId: object.info.versionId });
+  await until(() => context.garbage.isEmpty);
+  await expect(buffer(context.blobs.stream(blobs[0] ?? '', 0, 1, large.length))).rejects.toThrow(
+    withCode('blob-missing'),
+  );
+});
+
+test("metadata is restored, a version's lock is not, and a repetition changes nothing", async () => {
+  const { service, ref, put, restore } = await start();
+  const system = { 'lock-mode': 'COMPLIANCE', [lockUntilField]: '9999999999' };
+  await put('k', 'same', { metadata: { state: 'old' }, system });
+  const atMs = await mark();
+  await put('k', 'same', { metadata: { state: 'new' } });
+  expect((await restore({ atMs }))?.counts.revert).toBe(1);
+  expect(await service.objects.head(ref('k'))).toMatchObject({ metadata: { state: 'old' } });
+  expect((await service.objects.head(ref('k'))).system).toEqual({});
+  expect((await restore({ atMs }))?.counts.revert).toBe(0);
+});
+
+test('an interrupted restore continues, and writes each key once', async () => {
+  const { service, container, put, remove, begin, run, contents } = await start();
+  const names = Array.from({ length: 700 }, (_, at) => `k${at}`);
+  await inParallel(names, 32, (name) => put(name, name));
+  const [before, atMs] = [await contents(), await mark()];
+  await inParallel(names, 32, (name) => remove(name));
+  await begin({ atMs });
+  let writes = 0;
+  const creating: RestoreParts['creating'] = async (_, write) => {
+    await write();
+    if (++writes === 600) throw new Failure('unreachable', 'no-quorum', 'No answer');
+  };
+  expect(await run({ creating })).toMatchObject({ state: 'running', error: 'No answer' });
+  await until(async () => (await run())?.state === 'done');
+  expect(await contents()).toEqual(before);
+  const { entries } = await service.containers.listVersions(container, { limit: 5_000 });
+  expect(entries).toHaveLength(3 * names.length);
+});
+
+test('a key with more versions than a page is restored', async () => {
+  const { put, restore, contents } = await start();
+  for (const name of ['a', 'b', 'c']) await put(name, 'old');
+  const atMs = await mark();
+  for (let count = 0; count < 1_100; count++) await put('b', 'new');
+  await put('c', 'new');
+  expect((await restore({ atMs }))?.counts).toMatchObject({ revert: 2, delete: 0 });
+  expect(await contents()).toEqual({ a: 'old', b: 'old', c: 'old' });
+});
+
+test("clients' writes after the start win, also between the plan and the write", async () => {
+  const { put, remove, begin, run, contents } = await start();
+  for (const name of ['before', 'between']) await put(name, 'old');
+  const atMs = await mark();
+  for (const name of ['before', 'between']) await remove(name);
+  await begin({ atMs });
+  await mark();
+  await put('before', 'client');
+  const task = await run({ creating: ({ name }, write) => put(name, 'client').then(write) });
+  expect(task?.counts).toMatchObject({ undelete: 0, superseded: 2 });
+  expect(await contents()).toEqual({ before: 'client', between: 'client' });
+});
+
+test('suspending versioning meanwhile costs no version', async () => {
+  const { service, put, begin, run, contents } = await start();
+  await put('k', 'old');
+  const atMs = await mark();
+  await put('k', 'new');
+  await begin({ atMs });
+  const suspend = () =>
+    service.containers.update('a', 'c', ({ system }) => ({
+      system: withVersioning(system, 'suspended'),
+      ...{ isBinding: true, setsVersioning: true },
+    }));
+  await run({ creating: (_, write) => suspend().then(write) });
+  expect(await contents()).toEqual({ k: 'new' });
+});
+
+test('a restore without effect, or a second one, is refused', async () => {
+  const refused = withCode('restore-refused');
+  await expect((await start({})).begin({ mode: 'undelete' })).rejects.toThrow(refused);
+  const { begin, context, container, run } = await start();
+  for (const atMs of [1, 9e12]) await expect(begin({ atMs })).rejects.toThrow(refused);
+  const first = await begin({ mode: 'undelete' });
+  expect(await begin({ mode: 'undelete' })).toEqual(first);
+  await expect(begin({ mode: 'undelete', prefix: 'a' })).rejects.toThrow(refused);
+  await context.restores.cancel(container);
+  expect(await run()).toMatchObject({ state: 'cancelled' });
+});
+
+test('reads the golden task', () => {
+  const text = fs.readFileSync(new URL('golden/restore-task-1.json', import.meta.url), 'utf8');
+  expect(parseRestoreTask(text)).toEqual(JSON.parse(text));
+});
