@@ -2,6 +2,11 @@
 
 export { type BucketPath, type BucketState, bucketAdmin } from './access/bucket-admin.ts';
 export {
+  bucketRestores,
+  type RestorePreview,
+  type RestoreStatus,
+} from './access/bucket-restores.ts';
+export {
   type AccessAnswer,
   type AccessList,
   type AccessParts,
@@ -13,6 +18,7 @@ export { decideExport } from './access/project-state.ts';
 export * from './authenticator.ts';
 export type { Handler } from './exchange.ts';
 export { accessKeyCalls } from './s3/iam/access-keys.ts';
+export { type IamUserState, iamUserAdmin } from './s3/iam/user-admin.ts';
 export { s3Settings, suspectS3Documents } from './s3/index.ts';
 export { defaultEncryptionOf } from './s3/sse.ts';
 export * from './server.ts';

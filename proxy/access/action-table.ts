@@ -18,7 +18,7 @@ const table = {
     s3:DeleteBucket swift:PutContainerMetadata`,
   'account ACL read-only': reading,
   'container ACL read': 's3:GetObject s3:GetObjectAttributes s3:GetObjectTagging',
-  'container ACL list': 's3:ListBucket s3:ListBucketMultipartUploads',
+  'container ACL list': 's3:ListBucket s3:ListBucketMultipartUploads s3:GetBucketLocation',
   'container ACL write': `${uploading} s3:PutObjectTagging s3:DeleteObjectTagging s3:RestoreObject`,
   'bucket ACL READ': 's3:ListBucket s3:ListBucketVersions s3:ListBucketMultipartUploads',
   'bucket ACL WRITE': uploading,

@@ -138,7 +138,8 @@ export function bucketAdmin(service: ObjectService) {
     convert: ({ account, container: name }: BucketPath, code: Code) =>
       convertContainer(service, { account, name }, code),
     delete: ({ account, container }: BucketPath) => containers.delete(account, container),
-    setOptions: (path: BucketPath, options: BucketOptions) => setOptions(service, path, options),
+    setOptions: (path: BucketPath, options: BucketOptions) =>
+      setOptions(service, path, options, (present) => forVisitors(present, options.website)),
     folderUsage: async (path: BucketPath, range: Parameters<typeof readFolderUsage>[2]) =>
       await readFolderUsage(containers, await containers.open(path.account, path.container), range),
     setQuota: (path: BucketPath, quota: Partial<ObjectQuota>) =>
@@ -224,6 +225,15 @@ function withPublicAccess(container: Container, access: PublicAccess): Fields {
     [publicAccessField]: block.join() || undefined,
     ...(isPublicAcl(acl) && { [aclField]: encodeAcl({ ...acl, grants }) }),
   });
+}
+
+/** A website's visitors are anonymous, so it is opened and closed with the bucket. */
+function forVisitors(container: Container, isWebsite: boolean | undefined): Container {
+  const access = publicAccessOf(container);
+  if (isWebsite === true && access === 'off')
+    return { ...container, system: withPublicAccess(container, 'read') };
+  if (isWebsite !== false || access === 'off' || !optionsOf(container).is_website) return container;
+  return { ...container, system: withPublicAccess(container, 'off') };
 }
 
 /** A grant names the user by ID, in any project, so a later user of that name inherits nothing. */

@@ -256,7 +256,12 @@ async function serve(exchange: Exchange, serving: Serving): Promise<S3Reply> {
   if (isControl) serving.progress.isControl = true;
   const address = isControl ? controlAddress(inside) : addressOf(inside, serving.baseDomains);
   const site = virtualBucket(inside.headers.get('host') ?? '', serving.websites);
-  if (site !== undefined) return await visitSite(exchange, inside, { serving, site });
+  if (site !== undefined) return await visitSite(exchange, inside, { serving, site, base: '' });
+  if (isSitePath(inside, address)) {
+    const base = `/${inside.path.split('/', 2)[1]}`;
+    if (inside.path === base) return { status: 302, headers: { location: `${prefix}${base}/` } };
+    return await visitSite(exchange, inside, { serving, site: address.bucket.slice(1), base });
+  }
   if (address.bucket !== '') serving.progress.bucket = address.bucket;
   const query = parseQuery(sent.query);
   if (sent.method === 'OPTIONS') {
@@ -365,21 +370,33 @@ function requestOf(
   };
 }
 
-async function visitSite(
-  exchange: Exchange,
-  head: RequestHead,
-  { serving, site }: { readonly serving: Serving; readonly site: string },
-): Promise<S3Reply> {
+/** `/~BUCKET/` serves a website without a domain. A signed request means a container's name. */
+function isSitePath({ headers, path, query }: RequestHead, { bucket }: S3Address): boolean {
+  if (!bucket.startsWith('~') || !/^\/(~|%7e)./i.test(path)) return false;
+  return !headers.has('authorization') && !headers.has('x-auth-token') && !/Signature=/.test(query);
+}
+
+interface Visit {
+  readonly serving: Serving;
+  readonly site: string;
+  /** The part of the path before the key. */
+  readonly base: string;
+}
+
+async function visitSite(exchange: Exchange, head: RequestHead, visit: Visit): Promise<S3Reply> {
+  const { serving, site, base } = visit;
   serving.progress.trace.operation = 'Website';
+  serving.progress.bucket = site;
   exchange.admit?.(undefined);
-  const key = checkedKey(decodePercent(head.path.slice(1)));
+  const key = checkedKey(decodePercent(head.path.slice(base.length + 1)));
   const anonymous = {
     caller: undefined,
     payload: { kind: 'unsigned' },
     signature: undefined,
   } as const;
   const claims = { head, query: new Map<string, string>(), bucket: site, key, ...anonymous };
-  return await website.run(requestOf(exchange, serving, claims), serving.services);
+  const request = requestOf(exchange, serving, claims);
+  return await website.run({ ...request, prefix: request.prefix + base }, serving.services);
 }
 
 function operationOf(head: RequestHead, address: S3Address, query: ReadonlyMap<string, string>) {

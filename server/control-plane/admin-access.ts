@@ -33,6 +33,10 @@ export class AdminAccess {
     this.admin = parts.admin;
   }
 
+  get endpoints(): CloudInfo['endpoints'] {
+    return this.parts.cloud.endpoints;
+  }
+
   async info(): Promise<CloudInfo> {
     const { identity, cloud } = this.parts;
     const { username, password, project, domain, accessKey, secretKey } = this.admin;
@@ -40,6 +44,7 @@ export class AdminAccess {
     const hasKey = (await identity.s3Secret(accessKey))?.secretKey === secretKey;
     return {
       ...cloud,
+      ...(this.parts.s3Region && { s3_region: this.parts.s3Region }),
       admin: { username, password: isOurs ? password : '', project, domain },
       s3: hasKey
         ? { access_key: accessKey, secret_key: secretKey }

@@ -12,7 +12,12 @@ import { addressOf, type BaseAddress } from '#membership/ports';
 import { joinStatus } from '#membership/status/status-parts';
 import { clientCa } from '#membership/tls/public-tls';
 import { accountOf } from '#proxy/authenticator';
-import { catalogAt, catalogOriginOf, publishedEndpoints } from '../interfaces/endpoints.ts';
+import {
+  catalogAt,
+  catalogOriginOf,
+  publishedEndpoints,
+  websiteUrls,
+} from '../interfaces/endpoints.ts';
 import type {
   ControlCalls,
   ControlPlane,
@@ -28,6 +33,7 @@ import { bucketCalls } from './calls/bucket-calls.ts';
 import { doctorCalls } from './calls/doctor-calls.ts';
 import { containerFinder } from './calls/find-containers.ts';
 import { createBuckets, firstBucketCalls } from './calls/first-buckets.ts';
+import { withIamUsers } from './calls/iam-user-calls.ts';
 import { largestBuckets } from './calls/largest-buckets.ts';
 import { operationCalls } from './calls/operation-calls.ts';
 import { quotaCalls } from './calls/quota-calls.ts';
@@ -168,8 +174,10 @@ export async function openServices(
   };
   const calls: ControlCalls = {
     info: () => access.info(),
-    ...userCalls(identity, access, admin),
-    ...bucketCalls({ identity, admin, objects }),
+    ...withIamUsers({ identity, admin, objects }, userCalls(identity, access, admin)),
+    ...bucketCalls({ identity, admin, objects }, (bucket) =>
+      websiteUrls(access.endpoints.s3, context.settings.s3, bucket),
+    ),
     ...accessCalls({ identity, admin, objects }),
     ...quotaCalls({ identity, quotas: core.quotas, objects }),
     ...operationCalls(core),

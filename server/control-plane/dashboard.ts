@@ -1,4 +1,5 @@
 /** Opens the dashboard's listener, which calls the API within this process. */
+
 import type { IncomingMessage } from 'node:http';
 import { trustedProxiesOf } from '#cloud/api/settings';
 import { Bundler } from '#cloud/dashboard/bundle';
@@ -10,6 +11,7 @@ import { followSignOns } from '#cloud/dashboard/sign-ons';
 import { SingleSignOn } from '#cloud/dashboard/single-sign-on';
 import type { ApiServer } from '#cloud/identity';
 import { type Address, clientOf, originOf, type ServerTls } from '#common';
+import { absoluteCommandName } from '#common/system/environment';
 import type { ServiceSet } from '#membership/endpoints';
 import { isWildcard } from '#membership/ports';
 import { versionText } from '#membership/version';
@@ -82,6 +84,7 @@ export function openDashboard(
     }),
     only,
     version: versionText,
+    command: absoluteCommandName,
     addresses: {
       s3: { endpoint: s3Endpoint, region: settings.s3.region || 'us-east-1' },
       dashboard: { isWildcard: isWildcard(address.host), port: address.port },

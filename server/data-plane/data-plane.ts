@@ -163,6 +163,7 @@ function forControlPlane(
       authenticator,
       settings: settings.swift,
       secret: plane.salt,
+      changes: plane.iamChanges,
       clock,
       random,
     }),

@@ -15,7 +15,9 @@ import {
   accessKeyCalls,
   bucketAccess,
   bucketAdmin,
+  bucketRestores,
   type Identity,
+  iamUserAdmin,
   mayReadObject,
 } from '#proxy';
 import type { Rows, Tables } from '#quorum';
@@ -39,7 +41,10 @@ export interface GatewayCalls
   readonly keys: Pick<Gateway['keys'], 'ensure' | 'copyFiles' | 'compare'>;
 }
 
-export function objectCalls(service: ObjectService, rules: Omit<AccessParts, 'objects'>) {
+export function objectCalls(
+  service: ObjectService,
+  rules: Omit<AccessParts, 'objects'> & { readonly changes?: Int32Array },
+) {
   const { accounts, containers, workIndex, objects, keys } = service;
   return {
     /** Whether a GET would be allowed. Without a source, for the whole account. */
@@ -49,6 +54,8 @@ export function objectCalls(service: ObjectService, rules: Omit<AccessParts, 'ob
       source: { container: Container; object: string } | undefined,
     ) => mayReadObject({ ...rules, objects: service, identity }, account, source),
     buckets: bucketAdmin(service),
+    restores: bucketRestores(service),
+    iamUsers: iamUserAdmin({ ...rules, records: service.records }),
     access: bucketAccess({ ...rules, objects: service }),
     accounts: methodsOf(accounts, ['usage', 'listContainers']),
     containers: methodsOf(containers, ['open', 'resolve', 'create', 'list']),

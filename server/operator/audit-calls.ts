@@ -13,6 +13,7 @@ const reads: ReadonlySet<string> = new Set<CallName>([
   ...(['region-wait', 'region-verify', 'region-under-replicated', 'user-account'] as const),
   ...(['event-end', 'stack-plan', 'stack-files', 'stack-replay', 'stack-explain'] as const),
   ...(['volume-snapshots', 'volume-attachments', 'bucket-find', 'bucket-traffic'] as const),
+  'bucket-restore-plan',
 ]);
 
 export const isReadingCall = (name: string): boolean =>
@@ -35,6 +36,9 @@ const described: Partial<Record<CallName, string>> = {
   'user-rotate-admin': 'rotate credentials of administrator',
   'user-replace-token-keys': 'replace token keys',
   'bucket-quota': 'set quota of bucket',
+  'user-iam-create': 'create IAM user',
+  'bucket-restore-start': 'restore bucket',
+  'bucket-restore-cancel': 'cancel restore of bucket',
   'bucket-set': 'change bucket',
   'bucket-public': 'set public access of bucket',
   'bucket-grant': 'grant access to bucket',
@@ -58,6 +62,7 @@ const shown = new Set([
   ...['account', 'project', 'role', 'snapshot', 'attachment', 'backup', 'image', 'source'],
   ...['bucket', 'regions', 'devices', 'ids', 'without', 'job', 'reason', 'durability', 'revision'],
   ...['path', 'folder', 'file', 'package', 'user', 'access', 'limits', 'keyName'],
+  ...['prefix', 'mode'],
 ]);
 
 const statuses: Partial<Record<FailureKind, number>> = {

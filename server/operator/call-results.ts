@@ -1,10 +1,12 @@
 /** The result types of operator calls. */
+
 import type { AttachmentCredentials } from '#block-gateway';
 import type { auditView, eventView, operationView } from '#cloud/control';
 import type { ExportConnection, OperatorAttachment, OperatorSnapshot } from '#cloud/volume';
 import type { SuspectDocument } from '#common';
 import type { PublishedEndpoints, ServiceSet } from '#membership/endpoints';
 import type { ShardState } from '#objects';
+import type { IamUserState } from '#proxy';
 
 /** The invalid stored documents of one kind, for `doctor`. */
 export interface InvalidDocumentReport {
@@ -162,6 +164,8 @@ export interface UserSummary {
   readonly name: string;
   readonly enabled: boolean;
   readonly projects: readonly { readonly name: string; readonly role: string }[];
+  /** For an IAM user, which has these in place of a role. */
+  readonly iam?: Pick<IamUserState, 'buckets' | 'policies'>;
 }
 
 /** NBD has only the attachment and the URI. */
@@ -192,6 +196,8 @@ export interface CloudInfo {
   /** The password is empty if it was changed through the API. So are deleted S3 keys. */
   readonly admin: { username: string; password: string; project: string; domain: string };
   readonly s3: { access_key: string; secret_key: string };
+  /** Absent if S3 accepts any region. */
+  readonly s3_region?: string;
   readonly data: string;
   readonly pid: number;
   /** The CA that clients must trust, if the APIs use TLS. */

@@ -45,7 +45,7 @@ import type {
   NetworkStatus,
   ReplicationBacklog,
 } from './call-results.ts';
-import { cursor, erasureCode, storageCallTable } from './storage-call-table.ts';
+import { type CallPage, cursor, erasureCode, storageCallTable } from './storage-call-table.ts';
 
 export type CallName = keyof typeof callTable;
 export type CallArguments<Name extends CallName> = ArgumentsOf<typeof callTable, Name>;
@@ -177,6 +177,12 @@ export const callTable = {
     /** Refuses a project that exists. */
     newProject: flag,
   }).returns<answers.CreatedUser>(),
+  'user-iam-create': takes({
+    name,
+    container: text(256),
+    readOnly: flag,
+  }).returns<answers.CreatedUser>(),
+  'user-iam-list': takes({ after: cursor }).returns<CallPage<answers.UserSummary>>(),
   'user-account': takes({ project: name }).returns<string>(),
   'user-list': takes({ after: cursor, limit }).returns<answers.UserSummary[]>(),
   'user-show': takes({ name }).returns<answers.UserSummary>(),

@@ -1,7 +1,15 @@
 /** The operator calls behind `pileus bucket`, `pileus quota` and `pileus verify`. */
 import { Type } from 'typebox';
 import type { FolderUsage, ShardState, UsagePosition } from '#objects';
-import type { AccessAnswer, AccessList, BucketPath, BucketState, LoggedRefusal } from '#proxy';
+import type {
+  AccessAnswer,
+  AccessList,
+  BucketPath,
+  BucketState,
+  LoggedRefusal,
+  RestorePreview,
+  RestoreStatus,
+} from '#proxy';
 import type { VerifyPage } from '#replicator/verify/index';
 import { flag, integer, name, optional, takes, text } from '#wire/operator/call-table';
 
@@ -28,6 +36,8 @@ export interface BucketDetails extends BucketSummary {
   readonly lifecycle_rules?: number;
   readonly encryption?: string | null;
   readonly cors_origins?: readonly string[];
+  /** The addresses of its website. The first needs no DNS record. */
+  readonly website_urls?: readonly string[];
 }
 
 export interface ProjectQuotas extends OfProject {
@@ -58,6 +68,15 @@ const quota = { quotaBytes: optional(limit), quotaObjects: optional(limit) };
 const access = Type.Enum(['off', 'read', 'list']);
 
 const count = integer(0, Number.MAX_SAFE_INTEGER);
+const prefix = Type.String({ maxLength: 1_024 });
+/** The control API passes its caller's token. */
+const bucketFor = { ...bucket, token: optional(text(8_192)) };
+const restore = {
+  ...bucketFor,
+  prefix,
+  mode: Type.Enum(['revert', 'undelete']),
+  atMs: integer(0, 9e12),
+};
 const verifyCursor = Type.Object({
   position: optional(
     Type.Object({
@@ -104,28 +123,28 @@ export const storageCallTable = {
     ...bucket,
     versioning: flag,
     encryption: flag,
+    website: flag,
     expireDays: optional(integer(0, 36_500)),
     expireVersionsDays: optional(integer(0, 36_500)),
     corsOrigins: optional(Type.Array(text(256), { maxItems: 100 })),
   }).returns<BucketDetails>(),
   'bucket-folder-list': takes({
-    ...bucket,
-    prefix: Type.String({ maxLength: 1_024 }),
+    ...bucketFor,
+    prefix,
     after: optional(Type.Object({ nameMarker: Type.String(), versionMarker: Type.String() })),
   }).returns<{
     readonly folders: readonly FolderUsage[];
     readonly next?: UsagePosition | undefined;
   }>(),
+  'bucket-restore-plan': takes({ ...restore, after: prefix }).returns<RestorePreview>(),
+  'bucket-restore-start': takes({ ...restore, expected: optional(count) }).returns<RestoreStatus>(),
+  'bucket-restore-show': takes(bucketFor).returns<RestoreStatus | null>(),
+  'bucket-restore-cancel': takes(bucketFor).returns<RestoreStatus | null>(),
   'bucket-public': takes({ ...bucket, access }).returns<BucketDetails>(),
   'bucket-grant': takes({ ...bucket, user: name, readOnly: flag }).returns<BucketDetails>(),
   'bucket-revoke': takes({ ...bucket, user: name }).returns<BucketDetails>(),
 
-  /** The control API passes its caller's token, which must be that of an owner. */
-  'access-list': takes({
-    ...bucket,
-    token: optional(text(8_192)),
-    hidesNames: flag,
-  }).returns<AccessList>(),
+  'access-list': takes({ ...bucketFor, hidesNames: flag }).returns<AccessList>(),
   'access-show': takes({
     ...bucket,
     user: text(512),

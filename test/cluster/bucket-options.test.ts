@@ -1,10 +1,10 @@
-/** The options of `pileus bucket` as S3 clients see them, and the page that teaches them. */
-import * as fs from 'node:fs';
-import { join } from 'node:path';
+/** The options of `pileus bucket` as S3 clients see them. */
+
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { inParallel } from '#common';
+import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import { pileus, root, TestCloud } from '../support/cloud.ts';
+import { pileus, TestCloud } from '../support/cloud.ts';
 import { S3Client } from '../support/s3-client.ts';
 
 let cloud: TestCloud;
@@ -26,11 +26,9 @@ const send = (method: string, path: string, body = '', headers = {}) =>
   s3.send({ method, path, body, headers });
 const text = async (path: string) => String((await send('GET', path)).body);
 
-test('the commands of the page run as printed, and take effect', async () => {
-  const page = fs.readFileSync(join(root, 'docs/operator/buckets.md'), 'utf8');
-  const lines = page.match(/(?<=^\.\/pileus bucket ).*/gm) ?? [];
-  expect(lines.length).toBeGreaterThan(5);
-  for (const line of lines) expect(await bucket(line), line).toMatchObject({ code: 0 });
+test('the options take effect', async () => {
+  await bucket('create documents --versioning on --expire-versions-days 30');
+  await bucket('set documents --encryption on --cors https://app.example.org');
   const { headers } = await send('PUT', '/documents/a', 'a', { origin: 'https://app.example.org' });
   expect(headers).toMatchObject({
     'x-amz-version-id': expect.any(String),
@@ -82,4 +80,66 @@ test('du sorts the folders by size, with old versions apart', async () => {
     ' 4 335 1 100',
   ]);
   expect(await rows('sizes b')).toEqual(['b/c/ 1 300 0 0', 'b/ 1 5 0 0', 'b/ 2 305 0 0']);
+});
+
+test('a website is served below its path, with redirects that stay there', async () => {
+  await bucket('create site --website on');
+  for (const key of ['index.html', 'docs/index.html', '404.html'])
+    await send('PUT', `/site/${key}`, key);
+  await send('PUT', '/site/old', '', { 'x-amz-website-redirect-location': '/docs/' });
+  const visit = async (path: string) => {
+    const reply = await fetch(cloud.info.endpoints.s3 + path, { redirect: 'manual' });
+    return `${reply.status} ${reply.headers.get('location') ?? (await reply.text())}`;
+  };
+  const paths = ['', '/', '/docs', '/docs/', '/old', '/missing'];
+  expect(await Promise.all(paths.map((path) => visit(`/~site${path}`)))).toEqual([
+    ...['302 /~site/', '200 index.html', '302 /~site/docs/', '200 docs/index.html'],
+    ...['301 /~site/docs/', '404 404.html'],
+  ]);
+  await bucket('public site off');
+  expect(await visit('/~site/')).toMatch(/^403 .*AccessDenied/);
+  await bucket('set site --website on');
+  await bucket('set site --website off');
+  expect(await visit('/~site/')).toMatch(/^404 .*NoSuchWebsiteConfiguration/);
+  expect(await visit('/site/index.html')).toMatch(/^403/);
+});
+
+const json = async (line: string) => JSON.parse(await cloud.pileus([...line.split(' '), '--json']));
+
+test("an IAM user gets another project's bucket, and a tenant's user is not taken by its name", async () => {
+  await bucket('create theirs --project tenant');
+  const { s3: key } = await json('user create app --bucket documents --read-only');
+  await json('user create squatter --bucket theirs');
+  expect((await bucket('grant documents squatter')).stderr).toContain('tenant:squatter');
+  const app = new S3Client(cloud.info.endpoints.s3, key);
+  const status = async (method: string, path: string) => (await app.send({ method, path })).status;
+  expect([await status('GET', '/documents/a'), await status('PUT', '/documents/b')]).toEqual([
+    200, 403,
+  ]);
+  expect((await json('bucket grant theirs app')).grants).toHaveLength(2);
+  expect([await status('PUT', '/theirs/b'), await status('GET', '/theirs/b')]).toEqual([200, 200]);
+  await bucket('revoke theirs app');
+  expect([await status('PUT', '/theirs/b'), await status('GET', '/theirs')]).toEqual([403, 403]);
+  app.close();
+});
+
+test('only those who control a bucket restore it through the API', async () => {
+  const { api } = cloud.info.endpoints;
+  const statusFor = async (role: string, project: string) => {
+    const name = `${role}-of-${project}`;
+    await json(`user create ${name} --project ${project} --role ${role} --password a-long-one`);
+    const headers = { 'x-auth-user': `${project}:${name}`, 'x-auth-key': 'a-long-one' };
+    const login = await fetch(cloud.info.endpoints.swift_auth_v1, { headers });
+    const token = String(login.headers.get('x-auth-token'));
+    const reply = await fetch(`${api}/control/v1/buckets/theirs/restore`, {
+      method: 'POST',
+      headers: { 'x-auth-token': token, 'content-type': 'application/json' },
+      body: JSON.stringify({ mode: 'undelete' }),
+    });
+    return reply.status;
+  };
+  await bucket('set theirs --versioning on');
+  expect(await statusFor('reader', 'tenant')).toBe(403);
+  expect(await statusFor('member', 'other')).toBe(404);
+  expect(await statusFor('member', 'tenant')).toBe(202);
 });

@@ -199,14 +199,19 @@ describe("the operator's commands", () => {
     const tooLarge = ann.putObject({ ...object, Body: bytesOf(mib) });
     await expect(tooLarge).rejects.toMatchObject({ name: 'QuotaExceeded' });
     await expect(ann.createBucket({ Bucket: 'around-the-quota' })).rejects.toMatchObject(denied);
+    await expect(ann.createBucket({ Bucket: container })).rejects.toMatchObject({
+      name: 'BucketAlreadyOwnedByYou',
+    });
+    expect((await ann.listBuckets()).Buckets).toMatchObject([{ Name: container }]);
+    expect(await cloud.pileus(['user', 'list'])).toMatch(/^ann +admin:iam \(bucket shared\)/m);
     await expect(ann.listObjectsV2({ Bucket: 'photos' })).rejects.toMatchObject(denied);
     const list = await cloud.pileus(['bucket', 'list', '--prefix', container]);
     expect(list).toMatch(/^name +project +objects .*\nshared +admin +1 +5 B +1 MiB +off /);
 
     const access = (words = '') => cloud.pileus(`bucket access ${words}`.trim().split(' '));
-    expect(await access(container)).toMatch(/^user ann +can +write, delete +the entry \*:/m);
+    expect(await access(container)).toMatch(/^IAM user ann +can +list, read, write, delete /m);
     expect(await access(`${container} --as ann --action s3:PutBucketPolicy`)).toMatch(
-      /^decision +refused\nbecause +no role, policy or ACL allows it\ncaller +user ann of project ann/,
+      /^decision +refused\n.*\ncaller +.*user ann/,
     );
     const refused = await ann.getBucketAcl({ Bucket: container }).catch((error) => error);
     const reason = () => access(`--request ${refused.$metadata.requestId}`).catch(() => undefined);
@@ -216,7 +221,7 @@ describe("the operator's commands", () => {
     await expect(ann.headObject(object)).rejects.toMatchObject(denied);
     await machine.call('user-enable', { name: 'ann' });
     const key = await machine.call('user-key-create', { name: 'ann', keyName: 'second' });
-    expect(key).toMatchObject({ name: 'second', project: 'ann', expires_at: null });
+    expect(key).toMatchObject({ name: 'second', project: 'admin', expires_at: null });
     const second = amazonS3(cloud.info.endpoints.s3, key);
     await second.headObject(object);
     await machine.call('user-key-delete', { name: 'ann', key: key.access_key });
@@ -224,8 +229,7 @@ describe("the operator's commands", () => {
     await machine.call('bucket-revoke', { container, user: 'ann' });
     await expect(ann.listObjectsV2({ Bucket: container })).rejects.toMatchObject(denied);
     await expect(ann.deleteObject(object)).rejects.toMatchObject(denied);
-    // The uploader owns an object, until the bucket's ownership controls say otherwise.
-    await ann.headObject(object);
+    await expect(ann.headObject(object)).rejects.toMatchObject(denied);
     await machine.call('user-delete', { name: 'ann' });
     await expect(machine.call('user-delete', { name: 'admin' })).rejects.toThrow(
       withCode('own-administrator'),

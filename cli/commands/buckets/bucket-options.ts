@@ -5,6 +5,7 @@ import { integerArgument } from '../options.ts';
 export interface BucketOptions {
   readonly versioning?: 'on' | 'off';
   readonly encryption?: 'on' | 'off';
+  readonly website?: 'on' | 'off';
   readonly expireDays?: number;
   readonly expireVersionsDays?: number;
   readonly cors?: readonly string[];
@@ -48,6 +49,12 @@ export const withBucketOptions = (command: Command): Command =>
     .addOption(
       new Option('--encryption <state>', 'encrypt new objects on disk').choices(['on', 'off']),
     )
+    .addOption(
+      new Option(
+        '--website <state>',
+        'serve it to anyone as a static site, with index.html and 404.html; off makes it private',
+      ).choices(['on', 'off']),
+    )
     .option(
       '--cors <origins>',
       'let the pages of these comma-separated origins call it, or none',
@@ -58,6 +65,7 @@ export const withBucketOptions = (command: Command): Command =>
 export function changesOf({
   versioning,
   encryption,
+  website,
   expireDays,
   expireVersionsDays,
   cors,
@@ -65,6 +73,7 @@ export function changesOf({
   const changes = {
     versioning: versioning && versioning === 'on',
     encryption: encryption && encryption === 'on',
+    website: website && website === 'on',
     ...{ expireDays, expireVersionsDays, corsOrigins: cors },
   };
   return Object.values(changes).some((value) => value !== undefined) ? changes : undefined;

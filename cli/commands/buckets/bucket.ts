@@ -14,6 +14,7 @@ import { parseCode, renderForecast } from './erasure.ts';
 import { importCommand } from './import.ts';
 import { bytesLimit, countLimit, renderLimit, renderUsage } from './limits.ts';
 import { type BucketInput, byName, withInput } from './naming.ts';
+import { restoreCommands } from './restore.ts';
 import { renderShardCount, shardCommands } from './shards.ts';
 
 interface Input extends BucketInput, BucketOptions {
@@ -33,6 +34,8 @@ Examples:
   pileus bucket create photos --quota 10GiB
   pileus bucket create backups --erasure     takes less space than replicas
   pileus bucket set photos --versioning on --expire-versions-days 30
+  pileus bucket create site --website on     prints the site's address
+  pileus bucket restore photos --at -1d      as it was yesterday, after a preview
   pileus bucket du photos                    shows what uses the space
   pileus user create ann --bucket photos     prints an S3 key for this bucket only`;
 
@@ -56,11 +59,15 @@ export function bucketCommand(): Command {
       print(input.json ? deleted : `Deleted bucket ${deleted.name} of project ${deleted.project}.`);
     }),
   );
-  return groupCommand('bucket', 'create and list buckets; usage, quotas, access, imports', [
-    ...[listCommand(), createCommand(), show, setCommand(), duCommand(), quotaCommand()],
-    ...[accessCommand(), publicCommand()],
-    ...[...grantCommands(), remove, importCommand(byName), ...shardCommands(byName)],
-  ]).addHelpText('after', examples);
+  return groupCommand(
+    'bucket',
+    'create buckets; websites, versions, restores, space, quotas, access',
+    [
+      ...[listCommand(), createCommand(), show, setCommand(), duCommand(), quotaCommand()],
+      ...[...restoreCommands(), accessCommand(), publicCommand()],
+      ...[...grantCommands(), remove, importCommand(byName), ...shardCommands(byName)],
+    ],
+  ).addHelpText('after', examples);
 }
 
 function listCommand(): Command {
@@ -122,7 +129,7 @@ function createCommand(): Command {
 
 function setCommand(): Command {
   const command = withBucketOptions(
-    ofBucket('set', "change a bucket's versioning, expiry, encryption or CORS"),
+    ofBucket('set', "change a bucket's versioning, expiry, encryption, website or CORS"),
   );
   return command.action(
     showing((input) => {
@@ -161,7 +168,10 @@ function publicCommand(): Command {
 }
 
 function grantCommands(): Command[] {
-  const grant = ofBucket('grant', "let a user of another project read and write a bucket's objects")
+  const grant = ofBucket(
+    'grant',
+    "let an IAM user, or a user of another project, read and write a bucket's objects",
+  )
     .argument('<user>', 'name or id')
     .option('--read-only', 'only list and read them')
     .action(
@@ -209,6 +219,7 @@ function renderBucket(bucket: BucketDetails): string {
     versioning: bucket.versioning,
     expiry: renderExpiry(bucket),
     encryption: bucket.encryption ?? undefined,
+    website: bucket.website_urls?.join('  ') || undefined,
     CORS: bucket.cors_origins?.join(', ') || undefined,
     layout: `policy ${bucket.storage_policy}, ${renderShardCount(bucket.sharding)}`,
     converting:

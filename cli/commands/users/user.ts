@@ -1,8 +1,10 @@
-/** `pileus user …`: users of the default domain, their roles and their S3 keys. */
+/** `pileus user …`: users of the default domain and IAM users, their roles and their S3 keys. */
+
 import { Argument, Command, Option } from 'commander';
 import { randomSecret, systemRandom } from '#common/random';
 import type { CreatedUser, UserSummary } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
+import type { Cursor } from '#server/operator/storage-call-table';
 import { readPassword } from '../../password-input.ts';
 import {
   cloudCommand,
@@ -14,6 +16,7 @@ import {
   print,
 } from '../options.ts';
 import { printPages, renderFields } from '../table.ts';
+import { renderClients } from './client-configurations.ts';
 import { keyCommand, renderKeys } from './key.ts';
 
 interface CreateOptions extends OutputOptions {
@@ -24,6 +27,7 @@ interface CreateOptions extends OutputOptions {
   readonly role?: string;
   readonly s3?: boolean;
   readonly bucket?: string;
+  readonly readOnly?: boolean;
 }
 
 const roles = ['admin', 'manager', 'member', 'reader'];
@@ -36,7 +40,10 @@ Examples:
   pileus user key create bob                   another key`;
 
 const ofUser = (name: string, about: string): Command =>
-  cloudCommand(name, about).argument('<user>', 'name or id');
+  cloudCommand(name, about).argument(
+    '<user>',
+    'name or id; PROJECT:NAME if an IAM name is ambiguous',
+  );
 
 export function userCommand(): Command {
   const show = ofUser('show', "show a user's roles and S3 keys").action(
@@ -79,16 +86,14 @@ export function userCommand(): Command {
 }
 
 function createCommand(): Command {
-  const command = cloudCommand('create', 'create a user, and the project if it does not exist')
+  const command = cloudCommand('create', 'create a key for one bucket, or a user in a project')
     .argument('[name]', 'user name')
     .addOption(new Option('--name <name>').hideHelp())
     .option('--project <name>', "the user's project (default: a new one with the user's name)")
-    .option(
-      '--role <role>',
-      `${roles.join(', ')} (default: member; reader with --bucket and no --project)`,
-    )
+    .option('--role <role>', `${roles.join(', ')} (default: member)`)
     .option('--s3', 'also create an S3 access key')
-    .option('--bucket <name>', 'create an S3 access key that can read and write this bucket')
+    .option('--bucket <name>', 'create an IAM user whose S3 key can read and write this bucket')
+    .option('--read-only', 'with --bucket: only list and read its objects')
     .option('--password <word>', 'password; other local users can see it in the process list')
     .option('--password-stdin', 'read the password from standard input');
   return command.action(async (given: string | undefined, options: CreateOptions) => {
@@ -99,11 +104,22 @@ function createCommand(): Command {
       command.error('error: specify either --password <word> or --password-stdin');
     if (password === undefined && passwordStdin !== true && !s3)
       command.error('error: specify --s3, --bucket, --password <word> or --password-stdin');
-    await createUser({ ...options, name, s3 });
+    if (options.readOnly === true && bucket === undefined)
+      command.error('error: --read-only needs --bucket. In a project, use --role reader');
+    const hasLogin = (password ?? passwordStdin ?? options.project ?? options.role) !== undefined;
+    const request = { name, container: bucket, readOnly: options.readOnly };
+    const user =
+      bucket === undefined || hasLogin
+        ? await createUser({ ...options, name, s3 })
+        : printCreated(await call(folderOf(options), 'user-iam-create', request), options);
+    if (options.json === true || user.s3 === undefined) return;
+    const info = await call(folderOf(options), 'info');
+    print(`\nThe secret is shown only now. To set up a client:\n`);
+    print(renderClients({ name, s3: user.s3, bucket }, info));
   });
 }
 
-async function createUser(options: CreateOptions & { readonly name: string }): Promise<void> {
+async function createUser(options: CreateOptions & { readonly name: string }) {
   const { name, project, s3, bucket: container } = options;
   const folder = folderOf(options);
   const bucket = container && (await call(folder, 'bucket-find', { container }));
@@ -115,43 +131,62 @@ async function createUser(options: CreateOptions & { readonly name: string }): P
   const request = { name, password, role, s3, project: project ?? name };
   const user = await call(folder, 'user-create', { ...request, newProject: project === undefined });
   // The secret key is printed only here, so it must not depend on the grant.
-  print(options.json === true ? user : renderCreated(user));
-  if (!bucket) return;
-  await call(folder, 'bucket-grant', { container, project: bucket.account, user: user.id });
-  if (options.json === true) return;
-  const { endpoints } = await call(folder, 'status');
-  print(`bucket   ${container} at ${endpoints.s3}; open it by name, as clients do not list it`);
+  printCreated(user, options);
+  const grant = { container, user: user.id, readOnly: options.readOnly };
+  if (bucket) await call(folder, 'bucket-grant', { ...grant, project: bucket.account });
+  return user;
 }
 
-function renderCreated({ name, id, project, project_id, role, s3 }: CreatedUser): string {
-  return renderFields({
+function printCreated(user: CreatedUser, { json, bucket, readOnly }: CreateOptions): CreatedUser {
+  const { name, id, project, project_id, role, s3 } = user;
+  const text = renderFields({
     user: `${name} (${id})`,
     project: `${project} (${project_id})`,
-    role,
+    role: role === 'iam' ? undefined : role,
+    bucket: bucket && `${bucket} (${readOnly ? 'read-only' : 'read and write'})`,
     S3: s3 && `access key ${s3.access_key}, secret key ${s3.secret_key}`,
   });
+  print(json === true ? user : text);
+  return user;
 }
 
 const stateOf = ({ enabled }: UserSummary): string => (enabled ? 'enabled' : 'disabled');
-const rolesOf = ({ projects }: UserSummary): string =>
-  projects.map(({ name, role }) => `${name}:${role}`).join(',') || '-';
+
+function rolesOf({ projects, iam }: UserSummary): string {
+  const roles = projects.map(({ name, role }) => `${name}:${role}`).join(',') || '-';
+  if (iam === undefined) return roles;
+  const buckets = iam.buckets.map(
+    (one) => `bucket ${one.name}${one.read_only ? ' read-only' : ''}`,
+  );
+  return `${roles} (${[...buckets, ...iam.policies].join(', ') || 'no access'})`;
+}
 
 const renderUser = (user: UserSummary): string =>
   renderFields({ name: user.name, id: user.id, state: stateOf(user), roles: rolesOf(user) });
 
+interface Position {
+  readonly isIam: boolean;
+  readonly after?: Cursor;
+}
+
+/** Keystone's users come first, and then the IAM users of each project. */
+async function readUsers(options: OutputOptions, { isIam, after }: Position = { isIam: false }) {
+  const folder = folderOf(options);
+  const users = isIam ? [] : await call(folder, 'user-list', { after, limit: pageUsers });
+  const last = users.length === pageUsers ? users.at(-1) : undefined;
+  if (last) return { entries: users, next: { isIam, after: { id: last.id, name: last.name } } };
+  const { entries, next } = await call(folder, 'user-iam-list', isIam ? { after } : {});
+  return { entries: [...users, ...entries], next: next && { isIam: true, after: next } };
+}
+
 function listCommand(): Command {
-  return cloudCommand('list', 'list users').action((options: OutputOptions) =>
-    printPages(options, {
-      read: async (after?: { id: string; name: string }) => {
-        const entries = await call(folderOf(options), 'user-list', { after, limit: pageUsers });
-        const last = entries.length === pageUsers ? entries.at(-1) : undefined;
-        // A cloud of release 0.3 sends all users each time.
-        if (last !== undefined && last.id === after?.id) return { entries: [] };
-        return { entries, next: last && { id: last.id, name: last.name } };
-      },
-      headings: ['name', 'roles', 'state', 'id'],
-      cellsOf: (user: UserSummary) => [user.name, rolesOf(user), stateOf(user), user.id],
-    }),
+  return cloudCommand('list', 'list users, with the IAM users of all projects').action(
+    (options: OutputOptions) =>
+      printPages(options, {
+        read: (position?: Position) => readUsers(options, position),
+        headings: ['name', 'roles', 'state', 'id'],
+        cellsOf: (user: UserSummary) => [user.name, rolesOf(user), stateOf(user), user.id],
+      }),
   );
 }
 

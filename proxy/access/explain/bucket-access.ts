@@ -68,6 +68,17 @@ export function bucketAccess(parts: AccessParts) {
     return work(accounts).finally(accounts.close);
   };
   return {
+    /** Refuses unless the token's user may do all of this in the bucket. */
+    require: async (path: BucketPath, token: string, actions: readonly Action[], prefix = '') => {
+      const bucket = await open(path);
+      const subject = subjectOf('user', '', await authenticator.validateToken(token));
+      const principal = principalFor(subject, { nowMs: clock.nowUs() / 1000, prefix });
+      const resource = { account: bucket.account, bucket };
+      const lacking = actions.find((one) => decide(principal, one, resource).effect !== 'allow');
+      if (lacking === undefined) return;
+      const message = `This needs the permission ${lacking} for bucket ${bucket.name}. Ask a member of its project`;
+      throw new Failure('denied', 'access-list-denied', message);
+    },
     /** `userIds` are the Keystone users to name. With a token, only for an owner of the bucket. */
     list: async (path: BucketPath, userIds: readonly string[], token?: string) => {
       const bucket = await open(path);

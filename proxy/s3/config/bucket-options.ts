@@ -1,4 +1,5 @@
 /** The common configurations of a bucket as plain options, for `pileus bucket create` and `set`. */
+
 import { Failure } from '#common';
 import {
   type Container,
@@ -16,6 +17,7 @@ import { corsDocument } from './cors.ts';
 import { lifecycleCheckedField, lifecycleDocument } from './lifecycle.ts';
 import { replicationDocument } from './replication.ts';
 import { encryptionDocument } from './simple-documents.ts';
+import { websiteDocument } from './website.ts';
 
 /** What is absent stays as it is. */
 export interface BucketOptions {
@@ -24,6 +26,7 @@ export interface BucketOptions {
   readonly expireDays?: number | undefined;
   readonly expireVersionsDays?: number | undefined;
   readonly encryption?: boolean | undefined;
+  readonly website?: boolean | undefined;
   /** Empty removes the rule. */
   readonly corsOrigins?: readonly string[] | undefined;
 }
@@ -39,6 +42,7 @@ export function optionsOf(container: Container) {
     expire_versions_days: ruleOf(ruleIds.versions)?.noncurrentDays ?? null,
     lifecycle_rules: rules.length,
     encryption: documentOf(encryptionDocument, container)?.algorithm ?? null,
+    is_website: container.system[websiteDocument.field] !== undefined,
     cors_origins: [
       ...new Set(documentOf(corsDocument, container)?.flatMap((rule) => rule.origins)),
     ],
@@ -49,9 +53,10 @@ export async function setOptions(
   { containers, workIndex }: ObjectService,
   { account, container: name }: { readonly account: string; readonly container: string },
   options: BucketOptions,
+  prepare: (present: Container) => Container,
 ): Promise<void> {
   const change = (present: Container) => ({
-    system: withOptions(present, options),
+    system: withOptions(prepare(present), options),
     isBinding: true,
     ...(options.versioning !== undefined && { setsVersioning: true }),
   });
@@ -62,12 +67,13 @@ export async function setOptions(
 }
 
 function withOptions(present: Container, options: BucketOptions): Fields {
-  const { versioning, encryption, corsOrigins } = options;
+  const { versioning, encryption, corsOrigins, website } = options;
   const system = withChanges(present.system, {
     ...lifecycleChanges(present, options),
     ...(encryption !== undefined && {
       [encryptionDocument.field]: encryptionOf(present, encryption),
     }),
+    ...(website !== undefined && { [websiteDocument.field]: websiteOf(present, website) }),
     ...(corsOrigins !== undefined && { [corsDocument.field]: corsOf(present, corsOrigins) }),
   });
   if (versioning === undefined || (!versioning && versioningOf(present) === 'off')) return system;
@@ -119,6 +125,17 @@ function lifecycleChanges(present: Container, options: BucketOptions) {
 function encryptionOf({ system }: Container, isOn: boolean): string | undefined {
   const rule = { algorithm: 'AES256', keyId: undefined, bucketKey: false, blocked: [] } as const;
   return isOn ? (system[encryptionDocument.field] ?? encryptionDocument.render(rule)) : undefined;
+}
+
+/** A configuration that an S3 client has set is kept. */
+function websiteOf({ system }: Container, isOn: boolean): string | undefined {
+  const site = {
+    indexSuffix: 'index.html',
+    errorKey: '404.html',
+    redirectAll: undefined,
+    rules: [],
+  };
+  return isOn ? (system[websiteDocument.field] ?? websiteDocument.render(site)) : undefined;
 }
 
 function corsOf(present: Container, origins: readonly string[]): string | undefined {

@@ -2,6 +2,7 @@
  * Targets for buckets and projects. Where a request reaches more than its path names, the handler
  * gets a function that authorizes each further resource.
  */
+
 import { isFailure } from '#common';
 import type { Container, CreateContainer, ObjectInfo, StoredObject } from '#objects';
 import type { Action } from '../../access/action-table.ts';
@@ -13,6 +14,7 @@ import type { ReplicationRule } from '../config/replication.ts';
 import { type Website, websiteDocument } from '../config/website.ts';
 import { checkMayReport } from '../inventory/report.ts';
 import { checkRuleRights } from '../replication/author-rights.ts';
+import { renderedError } from '../reply/render-error.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import { isBucketName } from '../request/bucket-name.ts';
 import type { Caller, S3Request } from '../request/request.ts';
@@ -152,6 +154,7 @@ export const onNewBucket: Target<NewBucket> = async (gate) => {
   const name = request.bucket;
   if (!isBucketName(name))
     throw new S3Failure('InvalidBucketName', { details: { BucketName: name } });
+  if (!permit.maySee('s3:CreateBucket', undefined)) await tellUploader(gate, account);
   gate.authorize(undefined);
   const document = await readDocument(request, settings.documentBytesMax);
   const configuration =
@@ -179,6 +182,19 @@ export const onNewBucket: Target<NewBucket> = async (gate) => {
   };
 };
 
+/** Clients such as rclone create the bucket before an upload, and accept only that it exists. */
+async function tellUploader({ request, permit, services }: Gate, account: string): Promise<void> {
+  const { bucket: BucketName } = request;
+  const container = await services.objects.containers
+    .resolve(BucketName, account)
+    .catch((error) => {
+      if (!isFailure(error, 'missing')) throw error;
+    });
+  if (container === undefined || !permit.maySee('s3:PutObject', container, { key: '' })) return;
+  const code = container.account === account ? 'BucketAlreadyOwnedByYou' : 'BucketAlreadyExists';
+  throw new S3Failure(code, { details: { BucketName } });
+}
+
 export interface Site {
   /** Undefined if the bucket has no website configuration. */
   readonly website: Website | undefined;
@@ -198,7 +214,15 @@ export const onSite: Target<Site | undefined> = async (gate) => {
   const current = { container, versionId: undefined, customerKey: undefined };
   return {
     website: documentOf(websiteDocument, container),
-    open: (key) => openContent(gate.part({ key }), { ...current, key }),
+    open: (key) => {
+      const page = gate.part({ key });
+      // Visitors may not list the bucket, but are told that a page they could read is missing.
+      return openContent(page, { ...current, key }).catch((error: unknown) => {
+        const isHidden = error instanceof S3Failure && renderedError(error).status === 403;
+        if (!isHidden || !page.permit.maySee('s3:GetObject', container, { key })) throw error;
+        throw new S3Failure('NoSuchKey', { details: { Key: key } });
+      });
+    },
   };
 };
 

@@ -17,7 +17,7 @@ export interface PolicyHolder<T extends HasPolicies> {
   readonly change: (query: Query, name: string, change: (present: T) => T) => Promise<void>;
 }
 
-const policiesMax = 20;
+export const inlinePoliciesMax = 20;
 const attachedMax = 20;
 
 export function withAttached(arns: readonly string[], arn: string): string[] {
@@ -61,10 +61,10 @@ export function policyActions<T extends HasPolicies>(
       await checkPolicy(query, text);
       await holder.change(query, nameOf(query), (present) => {
         const policies = { ...present.policies, [policy]: text };
-        if (Object.keys(policies).length > policiesMax)
+        if (Object.keys(policies).length > inlinePoliciesMax)
           throw new IamFailure(
             'LimitExceeded',
-            `An IAM user, group or role can have at most ${policiesMax} inline policies. Delete or merge some.`,
+            `An IAM user, group or role can have at most ${inlinePoliciesMax} inline policies. Delete or merge some.`,
           );
         return { ...present, policies };
       });

@@ -44,7 +44,7 @@ async function servePage(request: S3Request, pages: Site, site: Website): Promis
   } catch (error) {
     if (!isFailure(error)) throw error;
     if (!isFolder && (await exists({ ...request, key: `${request.key}/${suffix}` }, pages)))
-      return redirect(`/${uriEncode(request.key, true)}/`, 302);
+      return redirect(`${request.prefix}/${uriEncode(request.key, true)}/`, 302);
     return await serveFailure(request, pages, { site, error });
   }
 }
@@ -52,7 +52,7 @@ async function servePage(request: S3Request, pages: Site, site: Website): Promis
 async function serveKey(request: S3Request, pages: Site, status: number): Promise<S3Reply> {
   const { container, object } = await pages.open(request.key);
   const target = object.info.system[redirectField];
-  if (target !== undefined) return redirect(target, 301);
+  if (target !== undefined) return redirect(target.replace(/^(?=\/[^/]|\/$)/, request.prefix), 301);
   const plan = planReadResponse(request, container, object.info);
   if (plan.status === 304) return { status: 304, headers: plan.headers };
   const answered = status === 200 ? plan.status : status;
@@ -105,7 +105,7 @@ function schemeOf({ secure }: S3Request): string {
 
 function targetOf(rule: RoutingRule, request: S3Request): string {
   const { key } = request;
-  const host = rule.host ?? request.head.headers.get('host') ?? '';
+  const host = rule.host ?? (request.head.headers.get('host') ?? '') + request.prefix;
   const rest = key.slice((rule.prefix ?? '').length);
   const to =
     rule.replaceKey ?? (rule.replacePrefix === undefined ? key : rule.replacePrefix + rest);

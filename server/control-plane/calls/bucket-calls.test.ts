@@ -21,7 +21,7 @@ const list = async (account: string, { marker, limit }: { marker: string; limit:
 
 test.each([1, 2, 3, 5, 100])('pages of %i list every bucket once', async (pageMax) => {
   const parts = { identity: { operator }, objects: { buckets: { list } }, pageMax };
-  const calls = bucketCalls(parts as unknown as BucketCallParts);
+  const calls = bucketCalls(parts as unknown as BucketCallParts, () => []);
   const listed = async (filter: { project?: string }, after?: Cursor): Promise<string[]> => {
     const request = { ...filter, ...(after && { after }) };
     const { entries, next } = await calls['bucket-list'](request, () => {});

@@ -1,4 +1,5 @@
 /** The calls of `pileus bucket`: resolves the names of projects and users for `bucketAdmin`. */
+
 import type { Identity, Named } from '#cloud/identity';
 import { Failure, isFailure } from '#common';
 import { accountOf } from '#proxy/authenticator';
@@ -6,16 +7,20 @@ import { checkBucketName } from '#proxy/s3/request/bucket-name';
 import type { ObjectStore } from '../../interfaces/storage-calls.ts';
 import type { CallArguments, Handlers } from '../../operator/call-table.ts';
 import type { BucketDetails, BucketSummary } from '../../operator/storage-call-table.ts';
+import { namedGrants, setGrant } from './bucket-grants.ts';
 
 export interface BucketCallParts {
   readonly identity: Pick<Identity, 'operator'>;
   readonly admin: { readonly project: string };
-  readonly objects: Pick<ObjectStore, 'access' | 'buckets' | 'containers'>;
+  readonly objects: Pick<
+    ObjectStore,
+    'access' | 'buckets' | 'containers' | 'iamUsers' | 'restores'
+  >;
   /** The projects and the buckets that one call reads. */
   readonly pageMax?: number;
 }
 
-interface Bucket {
+export interface Bucket {
   readonly account: string;
   readonly container: string;
   readonly owner: Named;
@@ -24,16 +29,19 @@ interface Bucket {
 const projectOf = (account: string): string => account.replace(/^AUTH_/, '');
 const ofProject = ({ id, name }: Named) => ({ project: name, project_id: id });
 
-export function bucketCalls(parts: BucketCallParts): Omit<Handlers<'bucket-'>, 'bucket-traffic'> {
+export function bucketCalls(
+  parts: BucketCallParts,
+  websiteUrls: (bucket: string) => string[],
+): Omit<Handlers<'bucket-'>, 'bucket-traffic'> {
   const { operator } = parts.identity;
   const { buckets } = parts.objects;
   const show = async (bucket: Bucket): Promise<BucketDetails> => {
-    const { name, grants, ...state } = await buckets.show(bucket);
-    const named = grants.map(async (grant) => ({
-      user: (await operator.find('user', grant.user_id))?.name ?? grant.user_id,
-      ...grant,
-    }));
-    return { name, ...ofProject(bucket.owner), ...state, grants: await Promise.all(named) };
+    const { name, grants, is_website, ...state } = await buckets.show(bucket);
+    return {
+      ...{ name, ...ofProject(bucket.owner), ...state },
+      grants: await namedGrants(parts, bucket, grants),
+      website_urls: is_website ? websiteUrls(name) : [],
+    };
   };
   const changing = async (
     args: CallArguments<'bucket-find'>,
@@ -80,23 +88,44 @@ export function bucketCalls(parts: BucketCallParts): Omit<Handlers<'bucket-'>, '
     },
     'bucket-quota': (args) => changing(args, (bucket) => buckets.setQuota(bucket, quotaOf(args))),
     'bucket-set': (args) => changing(args, (bucket) => buckets.setOptions(bucket, args)),
-    'bucket-folder-list': async (args) =>
-      await buckets.folderUsage(await findBucket(parts, args), args),
+    ...versionCalls(parts),
     'bucket-public': (args) => changing(args, (bucket) => buckets.setPublic(bucket, args.access)),
     'bucket-grant': (args) =>
-      changing(args, async (bucket) => {
-        const { id } = await operator.get('user', args.user);
-        await buckets.setGrant(bucket, id, args.readOnly === true ? 'read' : 'write');
-      }),
+      changing(args, (bucket) =>
+        setGrant(parts, bucket, { user: args.user, right: args.readOnly ? 'read' : 'write' }),
+      ),
     'bucket-revoke': (args) =>
       changing(args, async (bucket) => {
         const { grants } = await show(bucket);
         const grant = grants.find(({ user, user_id }) => [user, user_id].includes(args.user));
-        if (grant !== undefined) return await buckets.setGrant(bucket, grant.user_id, 'none');
+        if (grant !== undefined)
+          return await setGrant(parts, bucket, { user: grant.user_id, right: 'none' });
         const message = `${args.user} has no grant for bucket ${bucket.container}. Access can also come from a role in project ${bucket.owner.name}, a policy or an ACL`;
         throw new Failure('missing', 'grant-missing', message);
       }),
   };
+}
+
+/** A restore writes any key, so it is for those who could change the policy to allow that. */
+function versionCalls(parts: BucketCallParts) {
+  const { access, buckets, restores } = parts.objects;
+  type Named = CallArguments<'bucket-restore-show'> & { readonly prefix?: string };
+  const open = async (args: Named, ...more: `s3:${string}`[]) => {
+    const bucket = await findBucket(parts, args);
+    if (args.token !== undefined)
+      await access.require(bucket, args.token, ['s3:ListBucketVersions', ...more], args.prefix);
+    return bucket;
+  };
+  const toRestore = (args: Named) => open(args, 's3:PutBucketPolicy', 's3:PutBucketVersioning');
+  return {
+    'bucket-folder-list': async (args) => await buckets.folderUsage(await open(args), args),
+    'bucket-restore-show': async (args) => await restores.show(await open(args)),
+    'bucket-restore-plan': async (args) =>
+      await restores.preview(await open(args), args, args.after),
+    'bucket-restore-start': async (args) =>
+      await restores.start(await toRestore(args), args, args.expected ?? 0),
+    'bucket-restore-cancel': async (args) => await restores.cancel(await toRestore(args)),
+  } satisfies Partial<Handlers>;
 }
 
 function quotaOf({ quotaBytes, quotaObjects }: { quotaBytes?: number; quotaObjects?: number }) {

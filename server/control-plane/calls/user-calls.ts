@@ -7,7 +7,7 @@ export function userCalls(
   identity: Identity,
   access: Pick<AdminAccess, 'setPassword' | 'rotate'>,
   admin: { readonly username: string; readonly project: string },
-): Handlers<'user-'> {
+): Omit<Handlers<'user-'>, `user-iam-${string}`> {
   const { operator } = identity;
   /** `openrc`, the dashboard's first login and the commands on volumes depend on this user. */
   const unlessAdmin = async (name: string) => {

@@ -1,0 +1,166 @@
+/** What `pileus user` does with IAM users. Arguments and results are plain data. */
+import { type Clock, Failure } from '#common';
+import type { Records } from '#objects';
+import { deleteKey, parentOf } from './access-keys.ts';
+import { Accounts, type AccountsOptions } from './accounts.ts';
+import { checkName } from './checks.ts';
+import { findKeyUse } from './key-uses.ts';
+import { inlinePoliciesMax } from './policy-actions.ts';
+import { accessKeyOf, type Key, type KeyTerms, type User } from './store.ts';
+
+export interface IamUserPath {
+  readonly account: string;
+  readonly name: string;
+}
+
+export interface IamUserState extends IamUserPath {
+  readonly id: string;
+  readonly enabled: boolean;
+  /** Those that a policy of `bucketPolicy` opens. */
+  readonly buckets: readonly { readonly name: string; readonly read_only: boolean }[];
+  /** The names of its other policies and of its groups. */
+  readonly policies: readonly string[];
+}
+
+type BucketRight = 'none' | 'read' | 'write';
+
+const policyPrefix = 'bucket-';
+const reading = ['s3:GetObject', 's3:GetObjectTagging', 's3:ListBucket', 's3:GetBucketLocation'];
+const writing = [
+  ...['s3:PutObject', 's3:PutObjectTagging', 's3:DeleteObject', 's3:AbortMultipartUpload'],
+  ...['s3:ListMultipartUploadParts', 's3:ListBucketMultipartUploads'],
+];
+
+/** The dashboard writes the same policy. */
+function bucketPolicy(bucket: string, right: BucketRight): string {
+  // A Swift container's name may contain wildcards.
+  const arn = `arn:aws:s3:::${bucket.replace(/[*?$]/g, (special) => `\${${special}}`)}`;
+  const Action = right === 'write' ? [...reading, ...writing] : reading;
+  const Statement = [{ Effect: 'Allow', Action, Resource: [arn, `${arn}/*`] }];
+  return JSON.stringify({ Version: '2012-10-17', Statement }, null, 2);
+}
+
+export function iamUserAdmin(options: AccountsOptions) {
+  const reads = <T>(work: (accounts: Accounts) => Promise<T>): Promise<T> => {
+    const accounts = new Accounts(options);
+    return work(accounts).finally(accounts.close);
+  };
+  const changes = <T>({ account }: IamUserPath, work: (accounts: Accounts) => Promise<T>) =>
+    reads(async (accounts) => {
+      const result = await work(accounts);
+      await accounts.changed(account);
+      return result;
+    });
+  const change = (path: IamUserPath, next: (present: User) => User) =>
+    changes(path, ({ store }) => store.users.change(path.account, path.name, next));
+  return {
+    /** All users of a project, which has at most 5,000. */
+    list: (account: string) =>
+      reads(async ({ store }) => {
+        const users: IamUserState[] = [];
+        for await (const user of store.users.all(account))
+          if (parentOf(user) === undefined) users.push(stateOf(account, user));
+        return users;
+      }),
+    find: ({ account, name }: IamUserPath) =>
+      reads(async ({ store }) => {
+        const user = await store.users.find(account, name);
+        return user && stateOf(account, user);
+      }),
+    create: (path: IamUserPath, bucket: string, right: BucketRight) =>
+      changes(path, async (accounts) => {
+        const createdMs = Math.floor(options.clock.latestUs() / 1000);
+        const id = accounts.newId('AIDA');
+        const user = { name: checkName(path.name), id, path: '/', createdMs };
+        const bare = { ...user, policies: {}, attached: [], keys: [] };
+        await accounts.noteNumber(path.account);
+        await accounts.store.users.create(path.account, path.name, withRight(bare, bucket, right));
+        return id;
+      }),
+    /** The keys end with the user's document. Their records are only cleaned up. */
+    remove: (path: IamUserPath) =>
+      changes(path, async ({ store }) => {
+        let keys: readonly Key[] = [];
+        await store.users.remove(path.account, path.name, (present) => {
+          ({ keys } = present);
+        });
+        for (const { id } of keys) await store.putKey(id, undefined);
+      }),
+    setEnabled: (path: IamUserPath, isEnabled: boolean) =>
+      change(path, (present) => ({ ...present, disabled: !isEnabled })),
+    setRight: (path: IamUserPath, bucket: string, right: BucketRight) =>
+      change(path, (present) => withRight(present, bucket, right)),
+    listKeys: ({ account, name }: IamUserPath) =>
+      reads(async ({ store }) => {
+        const { keys } = await store.users.get(account, name);
+        return await Promise.all(keys.map((key) => describeKey(options.records, key)));
+      }),
+    createKey: (path: IamUserPath, terms: KeyTerms) =>
+      changes(path, (accounts) => createKey(accounts, { ...options, path, terms })),
+    deleteKey: (path: IamUserPath, accessKey: string) =>
+      changes(path, ({ store }) => deleteKey(store, { ...path, userName: path.name, accessKey })),
+  };
+}
+
+function withRight(user: User, bucket: string, right: BucketRight): User {
+  const name = policyPrefix + encodeURIComponent(bucket).replace(/[^\w.-]/g, '=');
+  const { [name]: _, ...others } = user.policies;
+  if (right === 'none') return { ...user, policies: others };
+  if (Object.keys(others).length < inlinePoliciesMax)
+    return { ...user, policies: { ...others, [name]: bucketPolicy(bucket, right) } };
+  const message = `IAM user ${user.name} has ${inlinePoliciesMax} policies, which is the limit. For more buckets, create a user with --project`;
+  throw new Failure('conflict', 'too-many-policies', message);
+}
+
+function stateOf(account: string, user: User): IamUserState {
+  const own = Object.entries(user.policies).map(([policy, text]) => {
+    const name = /"arn:aws:s3:::([^"/]+)"/.exec(text)?.[1] ?? '';
+    const right = (['read', 'write'] as const).find((one) => text === bucketPolicy(name, one));
+    return { policy, name, right: policy.startsWith(policyPrefix) ? right : undefined };
+  });
+  return {
+    ...{ account, name: user.name, id: user.id, enabled: user.disabled !== true },
+    buckets: own.flatMap(({ name, right }) => (right ? { name, read_only: right === 'read' } : [])),
+    policies: [
+      ...own.flatMap(({ policy, right }) => (right ? [] : policy)),
+      ...user.attached.map((arn) => arn.slice(arn.lastIndexOf('/') + 1)),
+      ...(user.groups ?? []).map((group) => `group ${group}`),
+    ],
+  };
+}
+
+interface NewKey {
+  readonly path: IamUserPath;
+  readonly terms: KeyTerms;
+  readonly clock: Clock;
+  readonly records: Records;
+}
+
+const keysMax = 100;
+
+async function createKey(accounts: Accounts, { path, terms, clock, records }: NewKey) {
+  const { account } = path;
+  const { users } = accounts.store;
+  const { name, keys } = await users.get(account, path.name);
+  const createdMs = Math.floor(clock.latestUs() / 1000);
+  if ((terms.expiresMs ?? Infinity) <= createdMs)
+    throw new Failure('invalid', 'bad-arguments', 'The key would have expired. Give a later time');
+  if (keys.length >= keysMax)
+    throw new Failure('conflict', 'too-many-keys', `${name} has ${keysMax} keys. Delete one first`);
+  const { id, secret } = await accounts.createKey(account, name, {});
+  const key = { ...terms, id, createdMs, active: true };
+  await users.change(account, name, (present) => ({ ...present, keys: [...present.keys, key] }));
+  return { ...(await describeKey(records, key)), secret_key: secret };
+}
+
+async function describeKey(records: Records, key: Key) {
+  const timeOf = (ms: number | undefined) => (ms === undefined ? null : new Date(ms).toISOString());
+  const use = await findKeyUse(records, accessKeyOf(key), key.createdMs);
+  return {
+    name: key.name ?? null,
+    access_key: accessKeyOf(key),
+    created_at: timeOf(key.createdMs),
+    expires_at: timeOf(key.expiresMs),
+    last_used_at: timeOf(use?.atMs),
+  };
+}

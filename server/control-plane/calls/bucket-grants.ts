@@ -1,0 +1,49 @@
+/** Grants of one bucket: an ACL entry for a user of another project, a policy for an IAM user. */
+import { Failure } from '#common';
+import type { BucketDetails } from '../../operator/storage-call-table.ts';
+import type { Bucket, BucketCallParts } from './bucket-calls.ts';
+import { findIamUser } from './find-iam-user.ts';
+
+type Grant = BucketDetails['grants'][number];
+
+export async function namedGrants(
+  parts: BucketCallParts,
+  { account, container }: Bucket,
+  ofAcl: readonly Omit<Grant, 'user'>[],
+): Promise<Grant[]> {
+  const grants: Grant[] = [];
+  for (const grant of ofAcl) {
+    const id = grant.user_id;
+    const user = (await parts.identity.operator.find('user', id)) ?? (await findById(parts, id));
+    grants.push({ user: user?.name ?? id, ...grant });
+  }
+  for (const { id, name, buckets } of await parts.objects.iamUsers.list(account))
+    for (const { read_only } of buckets.filter((one) => one.name === container))
+      grants.push({ user: name, user_id: id, read_only });
+  return grants;
+}
+
+const findById = async (parts: BucketCallParts, id: string) =>
+  id.startsWith('AIDA') ? await findIamUser(parts, id) : undefined;
+
+/** `none` takes the ID from `namedGrants`, whose user may have been deleted. */
+export async function setGrant(
+  parts: BucketCallParts,
+  bucket: Bucket,
+  { user, right }: { readonly user: string; readonly right: 'none' | 'read' | 'write' },
+): Promise<void> {
+  const { buckets, iamUsers } = parts.objects;
+  const iam = await findIamUser(parts, user);
+  // Any project could have given that name to a user of its own.
+  const isForeign =
+    iam && iam.account !== bucket.account && iam.project.name !== parts.admin.project;
+  if (isForeign && user !== iam.id && !user.includes(':')) {
+    const message = `${user} is an IAM user of project ${iam.project.name}. If you mean that one, name it ${iam.project.name}:${iam.name}`;
+    throw new Failure('conflict', 'user-ambiguous', message);
+  }
+  if (iam !== undefined) await iamUsers.setRight(iam, bucket.container, right);
+  if (iam?.account === bucket.account) return;
+  const id =
+    iam?.id ?? (right === 'none' ? user : (await parts.identity.operator.get('user', user)).id);
+  await buckets.setGrant(bucket, id, right);
+}
