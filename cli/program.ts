@@ -39,6 +39,7 @@ import { stackCommand } from './commands/stack.ts';
 import { statusCommand } from './commands/status.ts';
 import { testCommand } from './commands/test.ts';
 import { testbedCommand } from './commands/testbed.ts';
+import { tlsCommand } from './commands/tls.ts';
 import { upCommand } from './commands/up.ts';
 import { userCommand } from './commands/users/user.ts';
 import { versionCommand } from './commands/version.ts';
@@ -57,8 +58,8 @@ const commandGroups = (): CommandGroup[] => [
     title: 'Operation',
     described: [upCommand(), downCommand(), statusCommand(), doctorCommand(), logsCommand()],
     named: [
-      ...[versionCommand(), restartCommand(), settingsCommand(), auditCommand(), eventsCommand()],
-      ...[serverCommand(), completionCommand()],
+      ...[tlsCommand(), settingsCommand(), restartCommand(), versionCommand(), auditCommand()],
+      ...[eventsCommand(), serverCommand(), completionCommand()],
     ],
   },
   {

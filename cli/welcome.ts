@@ -61,7 +61,7 @@ export function renderWelcome(
     ...(secrets ? [] : [`  The password and the S3 keys are in ${data}/openrc`]),
     ...renderReplaced(info),
     '',
-    ...trust(info),
+    ...renderTrust(info),
     'Next steps:',
     `  . ${shellWord(`${data}/openrc`)}`,
     `  echo hello > hello.txt && swift upload first hello.txt && aws --endpoint-url ${shellWord(endpoints.s3)} s3 ls s3://first`,
@@ -182,10 +182,10 @@ function paths({ endpoints }: CloudInfo): string {
   return [...new Set(running.map(({ url }) => `/${first(url)}`))].join(' ');
 }
 
-function trust({ ca }: CloudInfo): string[] {
+export function renderTrust({ ca }: CloudInfo): string[] {
   if (ca === undefined) return [];
   return [
-    `TLS: clients must trust the CA in ${ca}. The configuration below tells them to;`,
+    `TLS: clients must trust the CA in ${ca}. openrc tells them to;`,
     '  for the whole machine (as root):',
     `  ${distribution.trustCa(shellWord(ca))}`,
     '',

@@ -267,9 +267,9 @@ export type Settings = ReturnType<typeof parseSettings<typeof settingsSections>>
 
 /**
  * Members share `settings.yaml`. A value in `settings.local.yaml` replaces it on this machine, and
- * a variable replaces both.
+ * a variable replaces both. `draft` takes the place of `settings.yaml`.
  */
-export function readSettings(folder: DataFolder, env = process.env): Settings {
+export function readSettings(folder: DataFolder, env = process.env, draft?: unknown): Settings {
   const variables = settingsIn(env, settingsSections);
   const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity);
   let merged: unknown = defaultsWithin(memoryBytes, settingsSections);
@@ -278,7 +278,9 @@ export function readSettings(folder: DataFolder, env = process.env): Settings {
     // The file's own errors count even where a variable replaces the value.
     parseSettings(settingsSections, merged);
   };
-  for (const path of [folder.path('settings.yaml'), folder.path('settings.local.yaml')])
+  const paths = [folder.path('settings.yaml'), folder.path('settings.local.yaml')];
+  if (draft !== undefined) naming(paths.shift() ?? '', read)(draft);
+  for (const path of paths)
     if (folder.files.existsSync(path))
       readYamlFile(path, { code: 'bad-settings', read: naming(path, read) }, folder.files);
   return settingsOf(overlaid(parseSettings(settingsSections, merged), variables));

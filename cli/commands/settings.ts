@@ -1,5 +1,7 @@
-/** `pileus settings …`: shows the effective and the available settings. */
+/** `pileus settings …`: shows and changes the settings. */
+
 import { Command } from 'commander';
+import { changeSettings } from '../change-settings.ts';
 import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from './options.ts';
 
 export function settingsCommand(): Command {
@@ -22,7 +24,19 @@ export function settingsCommand(): Command {
       const { renderSettingsReference } = await import('#common/settings-reference');
       print(renderSettingsReference(settingsSections, mostUsedSettings).trimEnd());
     });
-  return groupCommand('settings', 'show and explain settings', [show, reference]);
+  const change = async (options: OutputOptions, name: string, value?: string) => {
+    const outcome = await changeSettings(options, { [name]: value });
+    if (options.json === true) print(outcome);
+  };
+  const set = cloudCommand('set', 'change a setting in settings.yaml, and restart the cloud')
+    .argument('<name>', 'such as s3.websiteDomains')
+    .argument('<value>')
+    .action((name: string, value: string, options: OutputOptions) => change(options, name, value));
+  const unset = cloudCommand('unset', 'return a setting to its default, and restart the cloud')
+    .argument('<name>')
+    .action((name: string, options: OutputOptions) => change(options, name));
+  const all = [show, set, unset, reference];
+  return groupCommand('settings', 'show, change and explain settings', all);
 }
 
 /** URLs may contain passwords and tokens, and this output gets pasted into bug reports. */

@@ -13,6 +13,10 @@ export const shellWord = (text: string): string =>
  */
 export const commandName = shellWord(process.env.PILEUS_COMMAND ?? './pileus');
 
+/** The program as a shell word that works in any folder of this machine. */
+export const absoluteCommandName =
+  commandName === 'pileus' ? commandName : shellWord(process.env.PILEUS_LAUNCHER ?? 'pileus');
+
 /** In our container image, where a container's engine starts and stops the cloud. */
 export const isInImage = (): boolean => process.env.PILEUS_IMAGE === 'yes';
 

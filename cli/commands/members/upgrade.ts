@@ -27,6 +27,8 @@ interface Options extends OutputOptions {
   readonly timeout: number;
   readonly allowDowntime?: boolean;
   readonly abort?: boolean;
+  /** Another command prints the result. */
+  readonly isQuiet?: boolean;
 }
 
 export function upgradeCommand(): Command {
@@ -46,12 +48,13 @@ export function upgradeCommand(): Command {
 export function restartCommand(): Command {
   return rollingCommand('restart')
     .description('restart the cloud to apply changed settings; members restart one at a time')
-    .action((options: Options) =>
-      options.abort === true || findMemberId(folderOf(options)) !== undefined
-        ? roll({}, options)
-        : restartAlone(options),
-    );
+    .action(restart);
 }
+
+export const restart = (options: Options): Promise<void> =>
+  options.abort === true || findMemberId(folderOf(options)) !== undefined
+    ? roll({}, options)
+    : restartAlone(options);
 
 /** The supervisor keeps its PID, so a service manager or a container notices nothing. */
 async function restartAlone(options: Options): Promise<void> {
@@ -64,7 +67,7 @@ async function restartAlone(options: Options): Promise<void> {
     return (now !== undefined && now !== before) || findRunningPid(folder) === undefined;
   });
   await waitUntilHealthy(folder);
-  print(options.json === true ? { state: 'done' } : 'Restarted.');
+  if (!options.isQuiet) print(options.json === true ? { state: 'done' } : 'Restarted.');
 }
 
 const rollingCommand = (name: string): Command =>
@@ -94,6 +97,7 @@ async function roll(source: { package?: string; revision?: string }, options: Op
     const { machines } = await call(folder, 'status');
     const skipped = machines.flatMap(({ name }) => (done.includes(name) ? [] : name));
     line.end();
+    if (options.isQuiet) return;
     if (options.json === true) return print({ state, done, skipped, release });
     print(`${text}.`);
     if (skipped.length > 0)

@@ -1,0 +1,89 @@
+/** `pileus tls on|off`: TLS for S3, Swift, the APIs and the dashboard. */
+import { resolve } from 'node:path';
+import { type Command, Option } from 'commander';
+import { shellWord } from '#common/system/environment';
+import { call } from '#server/operator/client';
+import { changeSettings } from '../change-settings.ts';
+import { renderTrust } from '../welcome.ts';
+import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from './options.ts';
+import { renderFields } from './table.ts';
+
+interface OnOptions extends OutputOptions {
+  readonly name?: string;
+  readonly bucketDomain?: string;
+  readonly websiteDomain?: string;
+  readonly certificate?: string;
+  readonly key?: string;
+  readonly acme?: string;
+  readonly acmeDirectory?: string;
+}
+
+const letsEncrypt = 'https://acme-v02.api.letsencrypt.org/directory';
+
+const examples = `
+Examples:
+  pileus tls on                     with a certificate of the cluster's own CA
+  pileus tls on --name cloud.example.org --acme admin@example.org
+  pileus tls on --name cloud.example.org --certificate fullchain.pem --key privkey.pem`;
+
+export function tlsCommand(): Command {
+  const acme = new Option(
+    '--acme <email>',
+    "get a certificate from Let's Encrypt, and accept its terms of service",
+  );
+  const on = cloudCommand('on', 'turn on TLS, and restart the cloud')
+    .option('--name <host>', 'the DNS name that clients use')
+    .option('--bucket-domain <domain>', 'also serve and cover buckets as BUCKET.DOMAIN')
+    .option('--website-domain <domain>', 'also serve and cover websites as BUCKET.DOMAIN')
+    .option('--certificate <file>', 'your own certificate chain')
+    .option('--key <file>', "its private key (default: in the certificate's file)")
+    .addOption(acme.conflicts(['certificate', 'key']))
+    .option('--acme-directory <url>', 'with --acme: the directory of another CA')
+    .addHelpText('after', examples);
+  on.action((options: OnOptions) => {
+    if (options.key !== undefined && options.certificate === undefined)
+      on.error('error: --key needs --certificate');
+    if (options.acmeDirectory !== undefined && options.acme === undefined)
+      on.error('error: --acme-directory needs --acme');
+    return apply(options, settingsFor(options));
+  });
+  const off = cloudCommand('off', 'turn off TLS, and restart the cloud').action(
+    (options: OutputOptions) => apply(options, { 'api.tls': 'false' }),
+  );
+  return groupCommand('tls', 'turn TLS on or off for all clients', [on, off]).addHelpText(
+    'after',
+    examples,
+  );
+}
+
+/** Without an option about it, the certificate comes from where the settings say. */
+function settingsFor(options: OnOptions): Record<string, string> {
+  const { name, bucketDomain, websiteDomain, certificate, key, acme } = options;
+  return {
+    'api.tls': 'true',
+    ...(name && { 'api.publicHost': name }),
+    ...(bucketDomain && { 's3.baseDomains': bucketDomain }),
+    ...(websiteDomain && { 's3.websiteDomains': websiteDomain }),
+    ...(certificate && {
+      'api.certificateFile': resolve(certificate),
+      'api.keyFile': resolve(key ?? certificate),
+      'api.acmeDirectory': '',
+    }),
+    ...(acme && {
+      'api.acmeDirectory': options.acmeDirectory ?? letsEncrypt,
+      'api.acmeContact': acme,
+      ...{ 'api.certificateFile': '', 'api.keyFile': '' },
+    }),
+  };
+}
+
+async function apply(options: OutputOptions, values: Record<string, string>): Promise<void> {
+  const outcome = await changeSettings(options, values);
+  const info = outcome.isInForce ? await call(folderOf(options), 'info') : undefined;
+  if (options.json === true) return print({ ...outcome, endpoints: info?.endpoints, ca: info?.ca });
+  if (info === undefined) return;
+  const { s3: S3, dashboard: Dashboard, swift: Swift, api: APIs } = info.endpoints;
+  print(`${renderFields({ S3, Dashboard: Dashboard || undefined, Swift, APIs })}\n`);
+  for (const line of renderTrust(info)) print(line);
+  print(`Clients need these addresses. In a shell, run: . ${shellWord(`${info.data}/openrc`)}`);
+}
