@@ -12,6 +12,7 @@ import type { AuditTrail, Events } from '#cloud/journal';
 import type { Operations } from '#cloud/operations';
 import { bucketAccessRoute } from './bucket-access.ts';
 import { bucketTrafficRoute } from './bucket-traffic.ts';
+import { bucketRoutes } from './buckets.ts';
 import { type HostDrainer, hostRoutes } from './cloud/hosts.ts';
 import { type OperatorCall, withOperatorErrors } from './cloud/operator-calls.ts';
 import { cloudRoutes } from './cloud/routes.ts';
@@ -57,6 +58,7 @@ export function controlRoutes(parts: ControlParts): Route<Caller>[] {
     ...replicationRoutes(call, parts.ask),
     bucketTrafficRoute(call),
     bucketAccessRoute(call),
+    ...bucketRoutes(call),
     ...searchRoutes(parts),
     ...usageRoutes(parts.listUsage),
   ];

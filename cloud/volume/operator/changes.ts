@@ -142,12 +142,23 @@ export async function revertVolume(
 ) {
   if (!(await isRecorded(core, volumeId)))
     return void (await core.engine.revert(volumeId, to, core.newId()));
-  await run(core, volumeId, async (transaction, volume, by) => {
-    await refuseChanging(transaction, volume);
-    const input = { volumeId, ...('snapshot' in to ? { snapshotId: to.snapshot } : to) };
-    const start = { id: volumeId, kind: 'volume.revert', input, projectId: volume.project_id };
-    return await beginRowOperation(core, transaction, by, { ...start, table: 'volume' });
-  });
+  await run(core, volumeId, (transaction, volume, by) =>
+    beginRevertTo(core, transaction, by, { volume, to }),
+  );
+}
+
+/** To any snapshot or time, unlike Cinder's action. The engine refuses a volume with clients. */
+export async function beginRevertTo(
+  core: VolumeCore,
+  transaction: Tx,
+  by: Parameters<typeof beginRowOperation>[2],
+  { volume, to }: { readonly volume: VolumeRow; readonly to: Parameters<typeof revertVolume>[2] },
+) {
+  await refuseChanging(transaction, volume);
+  const { id, project_id: projectId } = volume;
+  const input = { volumeId: id, ...('snapshot' in to ? { snapshotId: to.snapshot } : to) };
+  const start = { id, kind: 'volume.revert', input, projectId };
+  return await beginRowOperation(core, transaction, by, { ...start, table: 'volume' });
 }
 
 export const renameVolume = (core: VolumeCore, id: string, name: string): Promise<void> =>

@@ -1,9 +1,11 @@
 /** Volume actions that extend, revert and set flags. */
+
 import Type from 'typebox';
 import { flagOf, parameter, type Request } from '../../caller.ts';
 import type { VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
+import { beginRevertTo } from '../../operator/changes.ts';
 import { refuseTooLarge, reserveVolumeQuota, volumeAmounts } from '../../quotas.ts';
 import { touchRow, visibleRow } from '../../rows.ts';
 import { beginRowOperation } from '../../status/operations.ts';
@@ -32,6 +34,18 @@ export function changeActions(core: VolumeCore): readonly Action[] {
       body: Type.Object({ snapshot_id: fields.uuid }),
       run: async (request, _volume, { snapshot_id: snapshotId }) => {
         await beginRevert(core, request, snapshotId);
+        return accepted;
+      },
+    }),
+    action({
+      name: 'pileus-revert',
+      policy: 'volume:revert_to_snapshot',
+      body: Type.Object({
+        snapshot_id: Type.Optional(fields.uuid),
+        as_of: Type.Optional(Type.String({ maxLength: 64 })),
+      }),
+      run: async (request, { id }, point) => {
+        await beginAnyRevert(core, request, id, point);
         return accepted;
       },
     }),
@@ -146,5 +160,30 @@ async function beginRevert(core: VolumeCore, request: Request, snapshotId: strin
       input: { volumeId, snapshotId },
       projectId: volume.project_id,
     });
+  });
+}
+
+/** By the rules of `pileus volume revert`: exports and later snapshots stay. */
+async function beginAnyRevert(
+  core: VolumeCore,
+  request: Request,
+  id: string,
+  { snapshot_id: snapshot, as_of: time }: { snapshot_id?: string; as_of?: string },
+): Promise<void> {
+  const refused = (why: string) => volumeFailure('refused', { why });
+  const atMs = Date.parse(time ?? '');
+  if (snapshot === undefined ? Number.isNaN(atMs) : time !== undefined)
+    throw refused('Give either snapshot_id, or as_of as an ISO 8601 time.');
+  if ((await core.engine.connected([id])).length > 0)
+    throw volumeFailure('refused-conflict', {
+      why: `Volume ${id} has a connected client, so it cannot be reverted. Disconnect the client or stop its server.`,
+    });
+  await core.change(async (transaction) => {
+    const volume = await visibleRow(transaction, request, 'volume', id);
+    const row = snapshot && (await visibleRow(transaction, request, 'volume_snapshot', snapshot));
+    if (row && (row.volume_id !== id || snapshotStatus(row) !== 'available'))
+      throw refused(`Snapshot ${snapshot} is not an available snapshot of volume ${id}.`);
+    const to = snapshot === undefined ? { atMs } : { snapshot };
+    await beginRevertTo(core, transaction, request, { volume, to });
   });
 }

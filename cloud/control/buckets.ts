@@ -1,0 +1,97 @@
+/** What S3 lacks for a project's buckets: the size of folders, restores, and the best code. */
+
+import Type from 'typebox';
+import { type ApiRequest, type Caller, closedObject, type Route, routesFor } from '#cloud/api';
+import { isFailure } from '#common';
+import type { OperatorCall } from './cloud/operator-calls.ts';
+
+const route = routesFor<Caller>();
+const Key = Type.String({ maxLength: 1_024 });
+const scope = {
+  mode: Type.Enum(['revert', 'undelete']),
+  prefix: Type.Optional(Key),
+  /** Required for `revert`. */
+  at: Type.Optional(Type.String({ maxLength: 64 })),
+};
+
+/** The call checks the token against the bucket's policy. */
+const bucketOf = ({ caller, params, headers }: ApiRequest<Caller, unknown>) => ({
+  project: `AUTH_${caller?.projectId}`,
+  container: params.name,
+  token: String(headers['x-auth-token']),
+});
+
+const scopeOf = ({ mode, prefix = '', at }: { mode: string; prefix?: string; at?: string }) => ({
+  ...{ mode, prefix },
+  atMs: at === undefined && mode === 'undelete' ? 0 : Date.parse(at ?? ''),
+});
+
+export const bucketRoutes = (call: OperatorCall): Route<Caller>[] => [
+  route.get('/v1/erasure-code', {
+    policy: 'cloud:get',
+    handle: async () => {
+      const forecast = await call('forecast-code', {}).catch((error: unknown) => {
+        // No code fits the devices.
+        if (!isFailure(error, 'conflict') && !isFailure(error, 'invalid')) throw error;
+      });
+      return { body: { erasure_code: (forecast as { code?: object } | undefined)?.code ?? null } };
+    },
+  }),
+  route.put('/v1/buckets/:name/erasure-code', {
+    policy: 'bucket_code:set',
+    body: closedObject({ k: Type.Integer(), m: Type.Integer() }),
+    handle: async (request) => {
+      const { project, container } = bucketOf(request);
+      const { code } = (await call('forecast-code', { code: request.body })) as { code: object };
+      return { body: { bucket: await call('bucket-create', { project, container, code }) } };
+    },
+  }),
+  route.get('/v1/buckets/:name/folders', {
+    policy: 'usage:list',
+    handle: async (request) => {
+      const { query } = request;
+      const nameMarker = query.get('key_marker');
+      const versionMarker = query.get('version_marker') ?? '';
+      const page = await call('bucket-folder-list', {
+        ...bucketOf(request),
+        prefix: query.get('prefix') ?? '',
+        ...(nameMarker && { after: { nameMarker, versionMarker } }),
+      });
+      const { folders, next } = page as { folders: unknown; next?: Record<string, string> };
+      const markers = next && { key_marker: next.nameMarker, version_marker: next.versionMarker };
+      return { body: { folders, next: markers ?? null } };
+    },
+  }),
+  route.get('/v1/buckets/:name/restore', {
+    policy: 'bucket_restore:get',
+    handle: async (request) => ({
+      body: { restore: await call('bucket-restore-show', bucketOf(request)) },
+    }),
+  }),
+  route.post('/v1/buckets/:name/restore/preview', {
+    policy: 'bucket_restore:get',
+    isQuestion: true,
+    body: closedObject({ ...scope, after: Type.Optional(Key) }),
+    handle: async (request) => {
+      const { body } = request;
+      const args = { ...bucketOf(request), ...scopeOf(body), after: body.after ?? '' };
+      return { body: { preview: await call('bucket-restore-plan', args) } };
+    },
+  }),
+  route.post('/v1/buckets/:name/restore', {
+    policy: 'bucket_restore:start',
+    body: closedObject({ ...scope, expected: Type.Optional(Type.Integer({ minimum: 0 })) }),
+    handle: async (request) => {
+      const { body } = request;
+      const args = { ...bucketOf(request), ...scopeOf(body), expected: body.expected ?? 0 };
+      return { status: 202, body: { restore: await call('bucket-restore-start', args) } };
+    },
+  }),
+  route.delete('/v1/buckets/:name/restore', {
+    policy: 'bucket_restore:cancel',
+    handle: async (request) => {
+      await call('bucket-restore-cancel', bucketOf(request));
+      return { status: 204 };
+    },
+  }),
+];
