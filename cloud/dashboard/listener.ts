@@ -53,6 +53,8 @@ export interface DashboardParts {
   readonly only: 'all' | 'storage';
   /** Shown to users who are logged in. */
   readonly version?: string;
+  /** How an operator calls `pileus` on this machine. */
+  readonly command?: string;
   /** For the client configurations that the page shows. */
   readonly addresses?: ListenerAddresses;
   readonly api: Pick<ApiServer, 'serve' | 'upgrade' | 'callFor'>;
@@ -318,10 +320,14 @@ class DashboardRoutes {
     this.describe(response, who);
   }
 
-  private describe(response: Response, who: object | undefined): void {
+  private describe(
+    response: Response,
+    who: { readonly may?: readonly string[] } | undefined,
+  ): void {
     const { addresses, originOf, version } = this.parts;
+    const command = who?.may?.includes('cloud:get') ? this.parts.command : undefined;
     const published = addresses && publishedAt(addresses, originOf(response.req));
-    send(response, 200, who ? { ...who, ...published, version } : null);
+    send(response, 200, who ? { ...who, ...published, version, command } : null);
   }
 
   private sessionOf(request: Request): Session {

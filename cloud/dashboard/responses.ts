@@ -36,8 +36,13 @@ export async function sendPage(
   if ([path, `${path}/`].includes(manualPath))
     return void response.writeHead(302, { Location: contentsPath }).end();
   if (path.startsWith(manualPath)) {
-    const { type, body } = await readManual(path, head);
-    response.writeHead(200, { 'Content-Type': type, 'Cache-Control': 'no-cache' });
+    const { type, body } = await readManual(new URL(request.url ?? '', 'http://dashboard'), head);
+    response.writeHead(200, {
+      'Content-Type': type,
+      'Cache-Control': 'no-cache',
+      // The manual has no script, so its search is a form.
+      'Content-Security-Policy': policy.replace("form-action 'none'", "form-action 'self'"),
+    });
     return void response.end(body);
   }
   const asset = assets.get(path);

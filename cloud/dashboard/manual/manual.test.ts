@@ -5,6 +5,8 @@ import { withCode } from '#common/testing/failures';
 import { readManual } from './manual.ts';
 import { renderMarkdown } from './markdown.ts';
 
+const read = async (path: string) =>
+  String((await readManual(new URL(`http://a/manual/${path}`), '')).body);
 const render = (text: string) => renderMarkdown(text, (target) => target !== 'gone.ts');
 
 test.each([
@@ -33,7 +35,7 @@ test('every page of the manual is served, and no Markdown is left in its text', 
   const leftOver = pages
     .filter((name) => name.endsWith('.md'))
     .map(async (name) => {
-      const html = String((await readManual(`/manual/docs/${name}`, '')).body);
+      const html = await read(`docs/${name}`);
       const text = html.replaceAll(/<code>[^<]*/g, '');
       const at = text.search(/`|\*\*|\]\(|\|---/);
       return at < 0 ? [] : [`${name}: ${text.slice(at, at + 60)}`];
@@ -43,8 +45,28 @@ test('every page of the manual is served, and no Markdown is left in its text', 
 
 test('only the manual is served, and links to other files become text', async () => {
   for (const name of ['package.json', 'docs/../package.json', 'data/a.md', 'docs/none.md', 'docs'])
-    await expect(readManual(`/manual/${name}`, '')).rejects.toThrow(withCode('no-such-file'));
-  const { body } = await readManual('/manual/docs/ARCHITECTURE.md', '');
+    await expect(read(name)).rejects.toThrow(withCode('no-such-file'));
+  const body = await read('docs/ARCHITECTURE.md');
   expect(body).toContain('href="glossary.md"');
   expect(body).not.toContain('DESIGN.md"');
+});
+
+test('the side bar has the four parts, and marks the current page', async () => {
+  const html = await read('docs/operator/disks.md');
+  const parts = [...html.matchAll(/<summary>([^<]+)/g)].map(([, title]) => title);
+  expect(parts.slice(0, 4)).toEqual(['Tutorial', 'Concepts', 'Recipes', 'Reference']);
+  expect(html).toContain('href="/manual/docs/operator/disks.md" aria-current="page"');
+});
+
+test('search puts the recipe first, and each result leads to an existing heading', async () => {
+  const main = (await read('search?q=Static+Website')).split('</main>')[0] ?? '';
+  const results = [...main.matchAll(/<li><a href="\/manual\/([^"#]+)#([^"]+)"/g)];
+  expect(results[0]?.[1]).toMatch(/^docs\/recipes\//);
+  for (const [, page = '', anchor] of results) expect(await read(page)).toContain(`id="${anchor}"`);
+});
+
+test('a query stays text, and one without results says so', async () => {
+  const html = await read(`search?q=${encodeURIComponent('"><img src=nowhere>')}`);
+  expect(html).not.toContain('<img src=nowhere');
+  expect(html).toContain('No section has all of these words');
 });

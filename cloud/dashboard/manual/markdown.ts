@@ -31,7 +31,7 @@ export function renderMarkdown(markdown: string, isReachable: IsReachable): stri
 }
 
 /** Anchors are formed as on GitHub, so that the same links work in both places. */
-function addAnchor(anchors: Set<string>, title: string): string {
+export function addAnchor(anchors: Set<string>, title: string): string {
   const slug = title
     .toLowerCase()
     .replaceAll(/\]\(.*?\)|[^\p{L}\p{N} _-]/gu, '')
