@@ -109,7 +109,6 @@ async function measure(cloud: TestCloud, page: Page): Promise<string[][]> {
     'Images',
     'Credentials',
     'Activity',
-    'Overview',
     'Machines',
   ]) {
     await page.getByRole('link', { name, exact: true }).click();

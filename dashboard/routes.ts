@@ -9,7 +9,6 @@ interface PageLocation {
 /** Earlier releases used these page names, and bookmarks still do. */
 const renamedPages = new Map([
   ['files', 'buckets'],
-  ['health', 'overview'],
   ['people', 'projects'],
   ['sizes', 'flavors'],
 ]);

@@ -126,10 +126,18 @@ export async function createIamKey(UserName: string): Promise<AccessKey> {
   return { access: xmlText(key, 'AccessKeyId'), secret: xmlText(key, 'SecretAccessKey') };
 }
 
-export async function createIamUser(UserName: string, PolicyDocument: string): Promise<AccessKey> {
+/** The policy for one bucket has the name that `pileus bucket grant` and `revoke` use. */
+export async function createIamUser(
+  UserName: string,
+  PolicyDocument: string,
+  bucket: string,
+): Promise<AccessKey> {
+  const PolicyName = bucket
+    ? `bucket-${encodeURIComponent(bucket).replace(/[^\w.-]/g, '=')}`
+    : defaultPolicyName;
   await iam('CreateUser', { UserName });
   try {
-    await iam('PutUserPolicy', { UserName, PolicyName: defaultPolicyName, PolicyDocument });
+    await iam('PutUserPolicy', { UserName, PolicyName, PolicyDocument });
     return await createIamKey(UserName);
   } catch (error) {
     await deleteIamUser(UserName);

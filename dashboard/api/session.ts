@@ -15,6 +15,8 @@ export interface Session {
   readonly only: 'all' | 'storage';
   /** With the commit, as `pileus --version` prints it. */
   readonly version: string;
+  /** For operators: the shell word that calls `pileus` on the server. */
+  readonly command?: string;
   readonly roles: readonly string[];
   /** The catalog's S3 endpoint has a path, which clients such as restic cannot use. */
   readonly s3: { readonly endpoint: string; readonly region: string; readonly isGuessed?: boolean };

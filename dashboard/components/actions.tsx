@@ -1,6 +1,6 @@
 /** The actions of a resource: a few buttons, and a menu for the rest. */
 
-import { useSignal } from '@preact/signals';
+import { signal, useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useId, useLayoutEffect, useRef } from 'preact/hooks';
 import { w } from '../i18n/index.ts';
@@ -15,8 +15,8 @@ export interface Action {
   readonly run: () => unknown;
   readonly disabled?: boolean;
   readonly isDangerous?: boolean;
-  /** Shown beside the menu instead of in it. */
-  readonly inline?: 'icon' | 'text';
+  /** Shown beside the menu instead of in it, except on a phone. */
+  readonly isInline?: boolean;
 }
 
 export type ActionList = readonly (Action | false)[];
@@ -29,7 +29,7 @@ export const deleteAction = (
 ): Action => ({
   label: w.delete,
   icon: 'delete',
-  inline: 'icon',
+  isInline: true,
   isDangerous: true,
   run: () => deleteLater({ ...resource, isReused }, (keepalive) => remove(resource.id, keepalive)),
 });
@@ -52,14 +52,18 @@ export const ActionButtons = ({ of }: { readonly of: ActionList }) => (
   </>
 );
 
+const phone = matchMedia('(max-width: 760px)');
+const isPhone = signal(phone.matches);
+phone.addEventListener('change', () => (isPhone.value = phone.matches));
+
 export function RowActions({ of, name }: { readonly of: ActionList; readonly name: string }) {
   const all = of.filter((action) => action !== false);
-  const inMenu = all.filter(({ inline }) => inline === undefined);
+  const inMenu = all.filter(({ isInline }) => !isInline || (isPhone.value && all.length > 1));
   return (
     <div class="actions">
       {all
-        .filter(({ inline }) => inline !== undefined)
-        .map(({ label, icon, run, disabled, inline }) => (
+        .filter((action) => !inMenu.includes(action))
+        .map(({ label, icon, run, disabled }) => (
           <Button
             key={label}
             kind="quiet"
@@ -68,11 +72,19 @@ export function RowActions({ of, name }: { readonly of: ActionList; readonly nam
             disabled={disabled}
             do={run}
           >
-            {inline === 'text' && label}
+            {label}
           </Button>
         ))}
       {inMenu.length > 0 && (
-        <Menu label={w.actionsFor(name)} trigger={<Icon name="more" />}>
+        <Menu
+          label={w.actionsFor(name)}
+          trigger={
+            <>
+              {w.moreActions}
+              <Icon name="expand" />
+            </>
+          }
+        >
           <ActionButtons of={inMenu} />
         </Menu>
       )}

@@ -15,6 +15,8 @@ export interface ChartData {
   readonly title: string;
   readonly series: Readonly<Record<string, readonly Point[]>>;
   readonly format: (value: number) => string;
+  /** Draws warnings and failures, instead of two neutral series. */
+  readonly showsErrors?: boolean;
 }
 
 /** Pairs times in seconds with their values, and leaves out the missing ones. */
@@ -193,7 +195,7 @@ export function Chart({ data, endS, lengthS, stepS, heightPx = 180 }: ChartProps
   return (
     <div class="field">
       <h3>{data.title}</h3>
-      <div ref={holder} class="chart" />
+      <div ref={holder} class={data.showsErrors ? 'chart errors' : 'chart'} />
     </div>
   );
 }

@@ -1,6 +1,7 @@
 /** The commands and the API request that are equivalent to a form. */
 
 import { captureRequest } from '../api/http.ts';
+import { currentSession } from '../api/session.ts';
 import { w } from '../i18n/index.ts';
 import { CodeBlock } from './copy.tsx';
 
@@ -9,8 +10,13 @@ export type Line = readonly string[];
 export const quote = (word: string): string =>
   /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 
-const textOf = (lines: readonly Line[]): string =>
-  lines.map((line) => line.map(quote).join(' ')).join('\n');
+/** `aws` would ask Amazon without an endpoint, and `pileus` may not be on the path. */
+function lineText([program = '', ...words]: Line): string {
+  const { s3, command } = currentSession.value ?? {};
+  const rest = words.map(quote).join(' ');
+  if (program === 'aws' && s3) return `aws --endpoint-url ${quote(s3.endpoint)} ${rest}`;
+  return `${(program === 'pileus' && command) || program} ${rest}`;
+}
 
 interface SentProps {
   readonly send?: (() => Promise<unknown>) | undefined;
@@ -34,8 +40,8 @@ function Request({ send }: SentProps) {
 export const Commands = ({ lines, send }: SentProps & { readonly lines: readonly Line[] }) => (
   <details>
     <summary>{w.commandLine}</summary>
-    <CodeBlock text={textOf(lines)} />
-
+    <CodeBlock text={lines.map(lineText).join('\n')} />
+    <small>{w.afterOpenrc}</small>
     <Request send={send} />
   </details>
 );

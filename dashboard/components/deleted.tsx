@@ -23,7 +23,7 @@ export function Deleted({ of, icon, settle }: DeletedProps) {
         rows={rows}
         columns={[nameColumn(icon)]}
         actions={(row) => [
-          { label: w.putBack, icon: 'history', inline: 'text', run: () => settle(row.id, true) },
+          { label: w.putBack, icon: 'history', isInline: true, run: () => settle(row.id, true) },
           confirmedDelete(displayName(row), w.irreversible, () => settle(row.id, false)),
         ]}
       />

@@ -51,7 +51,8 @@ export function useFields<T extends object>(
 
 interface Labelled extends Bound<string> {
   readonly label: string;
-  readonly hint?: string | undefined;
+  /** What to enter, or what it decides. */
+  readonly hint: string;
   readonly required?: boolean;
 }
 
@@ -165,11 +166,11 @@ export function Select(props: SelectProps) {
 
 const cardsMax = 8;
 
-/** Radio cards, or a select when there are many options. */
-export function Choice(props: SelectProps) {
-  const { label, options, value, set } = props;
+/** Radio cards, which explain themselves, or a select when there are many options. */
+export function Choice(props: Omit<SelectProps, 'hint'> & { readonly hint?: string | undefined }) {
+  const { label, options, value, set, hint = '' } = props;
   const group = useId();
-  if (options.length > cardsMax) return <Select {...props} />;
+  if (options.length > cardsMax) return <Select {...props} hint={hint} />;
   return (
     <fieldset>
       <legend>{label}</legend>
@@ -228,5 +229,17 @@ export const splitList = (text: string): readonly string[] => text.split(/[\s,]+
 export const tomorrow = (): string => new Date(Date.now() + 86_400_000).toISOString().slice(0, 10);
 
 export const LanguageSelect = () => (
-  <Select label={w.language} options={optionsOf(languages)} value={language} set={setLanguage} />
+  <Select
+    label={w.language}
+    hint={w.hints.language}
+    options={optionsOf(languages)}
+    value={language}
+    set={setLanguage}
+  />
 );
+
+/** The value of a `datetime-local` field, in the browser's time zone. */
+export function localTime(ms: number): string {
+  const offsetMs = new Date(ms).getTimezoneOffset() * 60_000;
+  return new Date(ms - offsetMs).toISOString().slice(0, 19);
+}

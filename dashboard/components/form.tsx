@@ -133,7 +133,7 @@ export const confirmedDelete = (
 ): Action => ({
   label: w.delete,
   icon: 'delete',
-  inline: 'icon',
+  isInline: true,
   isDangerous: true,
   run: () => confirmAction(w.deleteNamed(name), warning, remove),
 });
@@ -153,7 +153,7 @@ function NamePrompt({ title, initial, submit }: NamePromptProps) {
       errors={{ name: /name|exists/i }}
       submit={() => submit(name)}
     >
-      <Field label={w.name} {...bind('name')} focus required />
+      <Field label={w.name} hint={w.hints.name} {...bind('name')} focus required />
     </FormDialog>
   );
 }

@@ -144,13 +144,13 @@ function HealthBadge() {
   const cloud = usePolled(health)?.[0];
   if (health.problem.value !== undefined)
     return (
-      <a href="/overview">
+      <a href="/">
         <State word={w.unknown} kind="off" icon="health" />
       </a>
     );
   if (cloud === undefined) return null;
   return (
-    <a href="/overview">
+    <a href="/">
       {cloud.degraded || (cloud.healthy && cloud.problems.length > 0) ? (
         <State word={cloud.degraded ? w.health.degraded : w.home.needs} icon="bad" />
       ) : (

@@ -32,6 +32,7 @@ export function LogIn() {
       <Form button={w.log.in} submit={submit}>
         <Field
           label={w.log.user}
+          hint={w.hints.user}
           {...bind('username')}
           autocomplete="username"
           focus={known === ''}
@@ -39,6 +40,7 @@ export function LogIn() {
         />
         <Field
           label={w.log.password}
+          hint={w.hints.password}
           {...bind('password')}
           type="password"
           autocomplete="current-password"
@@ -48,6 +50,7 @@ export function LogIn() {
         {needsPasscode.value && (
           <Field
             label={w.log.passcode}
+            hint={w.hints.passcode}
             {...bind('passcode')}
             autocomplete="one-time-code"
             focus

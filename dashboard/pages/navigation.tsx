@@ -65,7 +65,12 @@ const home: Route = {
   name: '',
   label: w.nav.home,
   icon: 'home',
-  show: () => <Home forms={quickForms()} />,
+  show: ([part]) =>
+    part === 'largest' && isOperator() ? (
+      <Largest />
+    ) : (
+      <Home forms={quickForms()} Cluster={isOperator() ? Overview : undefined} />
+    ),
 };
 
 const account: Route = {
@@ -84,12 +89,6 @@ export function navigation(): readonly (readonly [title: string, routes: readonl
     [
       w.nav.cluster,
       [
-        operator && {
-          name: 'overview',
-          label: w.nav.overview,
-          icon: 'health',
-          show: ([part]) => (part === 'largest' ? <Largest /> : <Overview />),
-        },
         operator && {
           name: 'machines',
           label: w.nav.machines,
@@ -258,7 +257,7 @@ export const allRoutes = (): readonly Route[] => [
   account,
 ];
 
-/** An unknown address shows the home page. */
+/** An unknown address, and the former `/overview`, show the home page. */
 export const currentRoute = (): Route =>
   allRoutes().find(({ name }) => name === currentLocation.value.path[0]) ?? home;
 
@@ -273,6 +272,7 @@ export const quickForms = (): readonly QuickForm[] => [
   ...allRoutes().flatMap(({ name, icon, create }) =>
     create ? [{ label: create, icon, href: `/${name}?new` }] : [],
   ),
+  { label: w.forms.bucketKey, icon: 'key', href: '/access/iam?new' },
   { label: w.forms.credential, icon: 'key', href: '/access/applications?new' },
   ...(isOperator()
     ? ([

@@ -79,7 +79,7 @@ test('has only the storage pages, which are accessible and call no other service
     ),
   );
   expect(paths.join(' ')).toBe(
-    ' overview machines buckets volumes access secrets projects users activity audit',
+    ' machines buckets volumes access secrets projects users activity audit',
   );
   for (const path of [
     ...paths,
@@ -279,7 +279,7 @@ test('the overview keeps its figures while the status fails, and does not foreca
   await sees('Usable capacity');
   await checkPage(person, 'stale overview');
   await person.page.unrouteAll();
-  await person.page.locator('.stale').waitFor({ state: 'detached' });
+  await person.page.locator('.stale').first().waitFor({ state: 'detached' });
 });
 
 test('the sidebar shows the version, and opens the manual', async () => {

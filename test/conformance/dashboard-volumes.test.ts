@@ -89,7 +89,6 @@ test('an export gives the texts for a host, whose client and I/O are shown', asy
     .getByText(/\d ms$/)
     .first()
     .waitFor();
-  expect(await person.button('Revert to snapshot monday').isDisabled()).toBe(true);
   await checkPage(person, 'volume');
 });
 
@@ -111,6 +110,14 @@ test('the list has the figures of all its rows from one request', async () => {
   await checkPage(person, 'volume-list');
 });
 
+test('a revert is refused while a client is connected', async () => {
+  await person.show(path);
+  await person.button('Revert to snapshot monday').click();
+  await person.skipUndo();
+  await sees('has a connected client');
+  expect(person.faults.splice(0)).toEqual([expect.stringContaining('409')]);
+});
+
 test('removing the export disconnects its client', async () => {
   await person.show(path);
   await person.button('Remove kvm1').click();
@@ -121,8 +128,12 @@ test('removing the export disconnects its client', async () => {
 
 test('a late failure appears with its cause, also after a reload, until it is dismissed', async () => {
   await person.show('volumes');
+  // Cinder's action is accepted for a volume without attachments, and fails when it finds a client.
+  await person.page.route('**/action', (route) => {
+    const revert = route.request().postDataJSON()['pileus-revert'];
+    return route.continue({ postData: { revert } });
+  });
   await person.button('Revert to snapshot monday').click();
-  // A client of the operator's socket connects before the revert begins.
   const { nbd_unix = '' } = await call(dataFolder(cloud.data), 'volume-show', {
     volume: path.slice('volumes/'.length),
   });
@@ -130,6 +141,7 @@ test('a late failure appears with its cause, also after a reload, until it is di
   await person.skipUndo();
   const failure = person.page.getByRole('alert').filter({ hasText: /Revert volume.*in use/s });
   await failure.waitFor();
+  await person.page.unrouteAll();
   await person.page.reload();
   await failure.waitFor();
   await checkPage(person, 'volume-failure');

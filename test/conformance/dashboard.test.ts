@@ -132,21 +132,21 @@ describe('other features', () => {
     await dropFolder(person, join(cloud.data, '..', 'holiday'));
   });
 
-  test('volume snapshots, clones and backups each take one click', async () => {
+  test('volume snapshots, clones and backups need no form', async () => {
     onTestFailed(keepPicture);
     const available = (name: string) => person.row(name).getByText('Available').waitFor();
     await person.show('volumes?new');
     await person.submit({ Name: 'ledger', 'Size in GiB': '1' });
     await available('ledger');
     await person.button('Create snapshot ledger').click();
-    await person.button(/^Rename ledger 2/).click();
+    await person.rowAction(/ledger 2/, 'Rename');
     await person.submit({ Name: 'monday' });
     await person.button('Clone monday').click();
     await available('ledger copy');
-    await person.button('Clone ledger copy').click();
+    await person.rowAction('ledger copy', 'Clone');
     await available('ledger copy copy');
-    await person.button('Back up ledger').click();
-    await person.button(/^Rename ledger 2/).click();
+    await person.rowAction('ledger', 'Back up');
+    await person.rowAction(/ledger 2/, 'Rename');
     await person.submit({ Name: 'weekly' });
     await person.button('Restore weekly').click();
     await person
@@ -260,7 +260,7 @@ describe('other features', () => {
     await other.getByLabel('Project', { exact: true }).selectOption({ label: 'mouse-team' });
     await until(async () => expect(await projectIn(page)).not.toBe(before));
     await other.close();
-    expect(await person.link('Overview').count()).toBe(0);
+    expect(await person.link('Machines').count()).toBe(0);
     await person.button('Logged in as ada').click();
     await page.getByLabel('Language').selectOption('العربية');
     await person.link('الخوادم').waitFor();

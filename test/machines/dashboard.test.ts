@@ -80,7 +80,8 @@ test('adding, draining and maintenance show their effect first, by keyboard', as
       await press('Drain');
       await sees('After this change, data is unavailable whenever m1');
       await page.keyboard.press('Escape');
-      await person.click(person.button('If it fails d1'));
+      await person.click(person.button('Actions for d1'));
+      await person.click(page.locator(':popover-open').getByText('If it fails'));
       await page.getByRole('dialog').getByText('Data stays available').waitFor();
       await page.keyboard.press('Escape');
       await press('Maintenance');

@@ -4,6 +4,7 @@ import { p } from '../../i18n/pages.ts';
 import { Collection, type Named } from '../../live/collection.ts';
 import { regionPolicies, regions } from '../cluster/regions.ts';
 import { call, fetchChecked, hasStatus, unless } from '../http.ts';
+import { isOperator } from '../session.ts';
 import { listingMax } from './listing.ts';
 import { deleteKeys } from './objects.ts';
 import { fetchXml, putXml, s3Path, swiftPath, xml, xmlText } from './requests.ts';
@@ -24,8 +25,24 @@ export const storagePolicies = new Collection<Named & { readonly default?: boole
   const local = swift.policies.filter(
     ({ name }) => !spanning.some((policy) => policy.name === name),
   );
-  return [...local, ...spanning].map((policy) => ({ ...policy, id: policy.name }));
+  // A code decides what the data costs and survives, so only the operator introduces one.
+  const { erasure_code: best } = isOperator()
+    ? await call<{ erasure_code: { k: number; m: number } | null }>('/api/control/v1/erasure-code')
+    : { erasure_code: null };
+  const coded = best && {
+    name: `ec-${best.k}-${best.m}`,
+    detail: `${p.buckets.erasure} ${best.k}+${best.m}`,
+  };
+  return [...local, ...(coded ? [coded] : []), ...spanning].map((policy) => ({
+    ...policy,
+    id: policy.name,
+  }));
 });
+
+export function findBuiltInCode(policy: string): { k: number; m: number } | undefined {
+  const [, k, m] = /^ec-(\d+)-(\d+)$/.exec(policy) ?? [];
+  return k === undefined ? undefined : { k: Number(k), m: Number(m) };
+}
 
 interface BucketSpec {
   readonly name: string;
@@ -40,12 +57,18 @@ export async function createBucket({
   versioning,
   objectLock,
 }: BucketSpec): Promise<void> {
-  // S3 can name only erasure-coded policies; Swift can name all.
-  await call(policy ? swiftPath(name) : s3Path(name), {
-    method: 'PUT',
-    headers: policy ? { 'X-Storage-Policy': policy } : {},
-    mayBeRefused: true,
-  });
+  const code = findBuiltInCode(policy);
+  if (code)
+    await call(`/api/control/v1/buckets/${encodeURIComponent(name)}/erasure-code`, {
+      method: 'PUT',
+      body: code,
+    });
+  else
+    await call(policy ? swiftPath(name) : s3Path(name), {
+      method: 'PUT',
+      headers: policy ? { 'X-Storage-Policy': policy } : {},
+      mayBeRefused: true,
+    });
   if (objectLock) await enableObjectLock(name);
   else if (versioning) await setVersioning(name, true);
 }
@@ -130,6 +153,16 @@ export async function encryptionOf(bucket: string): Promise<DefaultEncryption | 
   return found === undefined
     ? null
     : { algorithm: xmlText(found, 'SSEAlgorithm'), keyId: xmlText(found, 'KMSMasterKeyID') };
+}
+
+export function setEncryption(bucket: string, isOn: boolean): Promise<void> {
+  const path = `${s3Path(bucket)}?encryption`;
+  if (!isOn) return call(path, { method: 'DELETE' });
+  const rule = xml(
+    'Rule',
+    xml('ApplyServerSideEncryptionByDefault', xml('SSEAlgorithm', 'AES256')),
+  );
+  return putXml(path, xml('ServerSideEncryptionConfiguration', rule));
 }
 
 export interface DefaultRetention {

@@ -122,3 +122,18 @@ export async function setPolicy(bucket: string, text: string): Promise<void> {
 
 export const policyDocument = (...statements: readonly object[]): string =>
   JSON.stringify({ Version: '2012-10-17', Statement: statements }, null, 2);
+
+export const isWebsite = async (bucket: string): Promise<boolean> =>
+  (await unless(404, fetchXml(`${s3Path(bucket)}?website`))) !== undefined;
+
+/** As `pileus bucket set --website` does, it opens the bucket to visitors, or closes it. */
+export async function setWebsite(bucket: string, isOn: boolean): Promise<void> {
+  const path = `${s3Path(bucket)}?website`;
+  if (!isOn) return setAccessLevel(bucket, 'closed').then(() => call(path, { method: 'DELETE' }));
+  if ((await accessOf(bucket)).level === 'closed') await setAccessLevel(bucket, 'read');
+  const index = xml('IndexDocument', xml('Suffix', 'index.html'));
+  await putXml(
+    path,
+    xml('WebsiteConfiguration', index, xml('ErrorDocument', xml('Key', '404.html'))),
+  );
+}

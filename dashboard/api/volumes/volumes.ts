@@ -152,9 +152,14 @@ export async function createSnapshot(volume_id: string, name: string): Promise<v
   snapshots.touch();
 }
 
-export async function revertTo({ id, volume_id }: Snapshot, keepalive: boolean): Promise<void> {
-  const body = { revert: { snapshot_id: id } };
-  await callVolumeApi(`/volumes/${volume_id}/action`, { method: 'POST', body, keepalive });
+/** By the rules of `pileus volume revert`, which are wider than those of Cinder's own action. */
+export async function revertTo(
+  id: string,
+  point: { readonly snapshot_id: string } | { readonly as_of: string },
+  keepalive = false,
+): Promise<void> {
+  const body = { 'pileus-revert': point };
+  await callVolumeApi(`/volumes/${id}/action`, { method: 'POST', body, keepalive });
   volumes.touch();
 }
 

@@ -22,6 +22,7 @@ export const access: PageWords['access'] = {
   keyId: 'معرّف مفتاح الوصول',
   secretKey: 'مفتاح الوصول السري',
   iamUsers: 'مستخدمو IAM',
+  iamUsersElsewhere: 'التطبيقات التي لها مفاتيح S3 فقط مدرجة مع مشروعها بوصفها',
   createIamUser: 'إنشاء مستخدم IAM',
   noIamUsers: 'لا يوجد مستخدمو IAM بعد. أنشئ واحدًا لمنح تطبيق مفتاحًا لحاوية واحدة.',
   deleteIamUserWhy: 'ستتوقف بيانات اعتماد المستخدم عن العمل نهائيًا.',

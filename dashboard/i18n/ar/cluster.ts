@@ -106,6 +106,7 @@ export const cluster: PageWords['cluster'] = {
     'rebuilding-index': 'جارٍ إعادة بناء الفهرس',
   },
   disks: {
+    guide: 'انظر الدليل',
     title: 'الأقراص',
     mountPoint: 'نقطة التركيب',
     blockDevice: 'جهاز الكتل',

@@ -2,6 +2,15 @@
 import type { Words } from '../en/main.ts';
 
 export const words: Words = {
+  hints: {
+    name: 'أي اسم تتعرّف به عليه.',
+    user: 'الاسم الذي أعطاك إياه المشغّل.',
+    password: 'كلمة مرور المسؤول الأول في الملف openrc.',
+    passcode: 'الأرقام من تطبيق المصادقة.',
+    language: 'يسري على هذا المتصفح.',
+  },
+  moreActions: 'إجراءات',
+  afterOpenrc: 'نفّذه في صدفة تحمل بيانات اعتمادك، كما بعد ‎“. openrc”‎.',
   product: 'Pileus',
   language: 'اللغة',
   close: 'إغلاق',
@@ -61,7 +70,6 @@ export const words: Words = {
     activity: 'النشاط',
     operators: 'الإدارة',
     cluster: 'العنقود',
-    overview: 'نظرة عامة',
     machines: 'الآلات',
     bareMetal: 'الأجهزة الفعلية',
     hosts: 'المضيفات',
@@ -143,6 +151,11 @@ export const words: Words = {
     open: 'لم يتم بعد',
     hide: 'إخفاء',
     quick: 'إجراءات سريعة',
+    store: 'تخزين البيانات',
+    run: 'تشغيل الخوادم',
+    grant: 'منح الوصول',
+    grow: 'زيادة السعة',
+    project: 'هذا المشروع',
     firing: 'التنبيهات النشطة',
     inAlarm: (time) => `في حالة تنبيه منذ ${time}.`,
   },
@@ -194,6 +207,7 @@ export const words: Words = {
   filter: 'تصفية حسب الاسم',
   health: { healthy: 'سليم', degraded: 'متدهور', unhealthy: 'غير سليم' },
   forms: {
+    bucketKey: 'إنشاء مفتاح لحاوية واحدة',
     stack: 'إنشاء حزمة',
     secret: 'إنشاء سر',
     server: 'إنشاء الخادم',

@@ -8,8 +8,10 @@ import { bareMetal } from './bare-metal.ts';
 import { buckets } from './buckets.ts';
 import { cluster } from './cluster.ts';
 import { costs } from './costs.ts';
+import { hints } from './hints.ts';
 import { networks } from './networks.ts';
 import { replication } from './replication.ts';
+import { restore } from './restore.ts';
 import { secrets } from './secrets.ts';
 import { security } from './security.ts';
 import { stacks } from './stacks.ts';
@@ -17,6 +19,8 @@ import { volumes } from './volumes.ts';
 import { vpn } from './vpn.ts';
 
 export const words: PageWords = {
+  restore,
+  hints,
   cloud: {
     version: 'الإصدار',
     copies: 'النسخ المتماثلة',

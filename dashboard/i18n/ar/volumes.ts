@@ -53,6 +53,8 @@ export const volumes: PageWords['volumes'] = {
     anyTime: 'يمكن استنساخ أي لحظة من مدة الاحتفاظ',
     retention: 'بداية مدة الاحتفاظ',
     cloneAt: 'استنساخ نقطة زمنية',
+    revertAt: 'الإرجاع إلى وقت سابق',
+    revertWhy: 'تُهمل الكتابات اللاحقة. يجب فصل العملاء؛ وتبقى التصديرات واللقطات.',
     between: (time) => `بين ${time} والآن، بتوقيتك المحلي.`,
   },
   exports: {

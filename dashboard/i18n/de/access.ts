@@ -23,6 +23,7 @@ export const access: PageWords['access'] = {
   keyId: 'Zugriffsschlüssel-ID',
   secretKey: 'Geheimer Zugriffsschlüssel',
   iamUsers: 'IAM-Benutzer',
+  iamUsersElsewhere: 'Anwendungen, die nur S3-Schlüssel haben, stehen bei ihrem Projekt als',
   createIamUser: 'IAM-Benutzer erstellen',
   noIamUsers:
     'Noch keine IAM-Benutzer. Erstellen Sie einen, um einer Anwendung einen Schlüssel für nur einen Bucket zu geben.',

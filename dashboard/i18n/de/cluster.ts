@@ -119,6 +119,7 @@ export const cluster: PageWords['cluster'] = {
     'rebuilding-index': 'Index wird neu aufgebaut',
   },
   disks: {
+    guide: 'siehe Handbuch',
     title: 'Platten',
     mountPoint: 'Einhängepunkt',
     blockDevice: 'Blockgerät',

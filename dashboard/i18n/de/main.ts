@@ -2,6 +2,15 @@
 import type { Words } from '../en/main.ts';
 
 export const words: Words = {
+  hints: {
+    name: 'Ein beliebiger Name, an dem Sie es erkennen.',
+    user: 'Der Name, den Ihr Betreiber Ihnen gegeben hat.',
+    password: 'Das des ersten Administrators steht in der Datei openrc.',
+    passcode: 'Die Ziffern aus Ihrer Authenticator-App.',
+    language: 'Gilt für diesen Browser.',
+  },
+  moreActions: 'Aktionen',
+  afterOpenrc: 'In einer Shell mit Ihren Zugangsdaten ausführen, etwa nach „. openrc“.',
   product: 'Pileus',
   language: 'Sprache',
   close: 'Schließen',
@@ -64,7 +73,6 @@ export const words: Words = {
     activity: 'Aktivität',
     operators: 'Administration',
     cluster: 'Cluster',
-    overview: 'Übersicht',
     machines: 'Maschinen',
     bareMetal: 'Bare Metal',
     hosts: 'Hosts',
@@ -152,6 +160,11 @@ export const words: Words = {
     open: 'Offen',
     hide: 'Ausblenden',
     quick: 'Schnellzugriff',
+    store: 'Daten speichern',
+    run: 'Server betreiben',
+    grant: 'Zugriff geben',
+    grow: 'Kapazität erweitern',
+    project: 'Dieses Projekt',
     firing: 'Aktive Alarme',
     inAlarm: (time) => `ist seit ${time} im Alarmzustand.`,
   },
@@ -205,6 +218,7 @@ export const words: Words = {
   filter: 'Nach Namen filtern',
   health: { healthy: 'Fehlerfrei', degraded: 'Beeinträchtigt', unhealthy: 'Gestört' },
   forms: {
+    bucketKey: 'Schlüssel für einen Bucket erstellen',
     stack: 'Stack erstellen',
     secret: 'Geheimnis erstellen',
     server: 'Server erstellen',

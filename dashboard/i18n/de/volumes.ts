@@ -56,6 +56,9 @@ export const volumes: PageWords['volumes'] = {
     anyTime: 'Jeder Zeitpunkt der Aufbewahrungsfrist lässt sich klonen',
     retention: 'Beginn der Aufbewahrungsfrist',
     cloneAt: 'Zeitpunkt klonen',
+    revertAt: 'Auf Zeitpunkt zurücksetzen',
+    revertWhy:
+      'Spätere Schreibvorgänge werden verworfen. Clients müssen getrennt sein; Exporte und Snapshots bleiben.',
     between: (time) => `Zwischen ${time} und jetzt, in Ihrer Zeitzone.`,
   },
   exports: {

@@ -20,6 +20,7 @@ export const access = {
   keyId: 'Access key ID',
   secretKey: 'Secret access key',
   iamUsers: 'IAM users',
+  iamUsersElsewhere: 'Applications that have only S3 keys are listed with their project, as',
   createIamUser: 'Create IAM user',
   noIamUsers: 'No IAM users yet. Create one to give an application a key for a single bucket.',
   deleteIamUserWhy: 'The user’s credentials will stop working. This cannot be undone.',

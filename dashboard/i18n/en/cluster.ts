@@ -112,6 +112,7 @@ export const cluster = {
     'rebuilding-index': 'Rebuilding index',
   },
   disks: {
+    guide: 'see the manual',
     title: 'Disks',
     mountPoint: 'Mount point',
     blockDevice: 'Block device',

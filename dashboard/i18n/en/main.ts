@@ -1,5 +1,14 @@
 /** English texts of the frame, the home page and the shared components. */
 export const words = {
+  hints: {
+    name: 'Any name by which you will recognize it.',
+    user: 'The name that your operator gave you.',
+    password: 'The first administrator’s is in the file openrc.',
+    passcode: 'The digits from your authenticator app.',
+    language: 'Applies to this browser.',
+  },
+  moreActions: 'Actions',
+  afterOpenrc: 'Run it in a shell that has your credentials, as after “. openrc”.',
   product: 'Pileus',
   language: 'Language',
   close: 'Close',
@@ -60,7 +69,6 @@ export const words = {
     activity: 'Activity',
     operators: 'Administration',
     cluster: 'Cluster',
-    overview: 'Overview',
     machines: 'Machines',
     bareMetal: 'Bare metal',
     hosts: 'Hosts',
@@ -142,6 +150,11 @@ export const words = {
     open: 'To do',
     hide: 'Dismiss',
     quick: 'Quick actions',
+    store: 'Store data',
+    run: 'Run servers',
+    grant: 'Give access',
+    grow: 'Add capacity',
+    project: 'This project',
     firing: 'Active alarms',
     inAlarm: (time: string) => `has been in alarm since ${time}.`,
   },
@@ -193,6 +206,7 @@ export const words = {
   filter: 'Filter by name',
   health: { healthy: 'Healthy', degraded: 'Degraded', unhealthy: 'Unhealthy' },
   forms: {
+    bucketKey: 'Create a key for one bucket',
     stack: 'Create stack',
     secret: 'Create secret',
     server: 'Create server',

@@ -52,6 +52,9 @@ export const volumes = {
     anyTime: 'Every moment of the retention period can be cloned',
     retention: 'Start of the retention period',
     cloneAt: 'Clone a point in time',
+    revertAt: 'Revert to a time',
+    revertWhy:
+      'Later writes are discarded. Clients must be disconnected; exports and snapshots stay.',
     between: (time: string) => `Between ${time} and now, in your time zone.`,
   },
   exports: {

@@ -126,7 +126,13 @@ function NewCredential() {
       errors={{ name: /name|duplicate/i, expires: /expir/i }}
     >
       <Field label={w.name} hint={p.access.programsWhy} {...bind('name')} focus required />
-      <Field label={p.secrets.endsOn} type="date" min={tomorrow()} {...bind('expires')} />
+      <Field
+        label={p.secrets.endsOn}
+        hint={p.hints.expires}
+        type="date"
+        min={tomorrow()}
+        {...bind('expires')}
+      />
       <Commands
         lines={[
           [
@@ -165,7 +171,7 @@ function NewKeyPair() {
         publicKey.trim() ? createKeyPair(name, publicKey.trim()) : generateKeyPair(name)
       }
     >
-      <Field label={w.name} {...bind('name')} focus required />
+      <Field label={w.name} hint={p.hints.name} {...bind('name')} focus required />
       <Field
         label={p.servers.publicKey}
         hint={p.access.generateHint}

@@ -48,6 +48,7 @@ export function Account() {
           <Form button={p.access.changePassword} submit={submit} errors={{ password: /password/i }}>
             <Field
               label={p.access.currentPassword}
+              hint={p.hints.currentPassword}
               type="password"
               autocomplete="current-password"
               {...bind('current')}
@@ -55,6 +56,7 @@ export function Account() {
             />
             <Field
               label={p.access.newPassword}
+              hint={p.hints.newPassword}
               type="password"
               autocomplete="new-password"
               {...bind('password')}
@@ -62,6 +64,7 @@ export function Account() {
             />
             <Field
               label={p.access.repeatPassword}
+              hint={p.hints.repeated}
               type="password"
               autocomplete="new-password"
               {...bind('repeated')}

@@ -49,7 +49,7 @@ const IamUserTable = () => (
       {
         label: w.edit,
         icon: 'edit',
-        inline: 'text',
+        isInline: true,
         run: () => showDialog(<IamUserDialog name={name} />),
       },
       confirmedDelete(name, p.access.deleteIamUserWhy, () => deleteIamUser(name)),
@@ -73,14 +73,17 @@ const writeActions = [
   's3:ListBucketMultipartUploads',
 ];
 
-export function NewIamUser() {
+export function NewIamUser({ bucket: chosen = '' }: { readonly bucket?: string }) {
+  const keys = useCollection(s3Keys);
   const all = useCollection(buckets) ?? [];
   const [{ name, bucket, permission, expires }, bind] = useFields({
     name: '',
-    bucket: '',
+    bucket: chosen,
     permission: 'write',
     expires: '',
   });
+  // A Swift container's name may contain wildcards.
+  const arn = `arn:aws:s3:::${bucket.replace(/[*?$]/g, (special) => `\${${special}}`)}`;
   const policy = policyDocument({
     Effect: 'Allow',
     Action: [
@@ -88,22 +91,29 @@ export function NewIamUser() {
       ...(permission === 'write' ? writeActions : []),
       ...(bucket ? [] : ['s3:ListAllMyBuckets']),
     ],
-    Resource: bucket ? [`arn:aws:s3:::${bucket}`, `arn:aws:s3:::${bucket}/*`] : '*',
+    Resource: bucket ? [arn, `${arn}/*`] : '*',
     ...(expires && { Condition: { DateLessThan: { 'aws:CurrentTime': `${expires}T00:00:00Z` } } }),
   });
   const submit = async () =>
     showDialog(
       <Connect
-        accessKey={await createIamUser(name, policy)}
+        accessKey={await createIamUser(name, policy, bucket)}
         bucket={bucket || undefined}
         isShownOnce
       />,
     );
+  if (keys && !findUsableKey(keys))
+    return (
+      <Dialog title={p.access.createIamUser}>
+        <NeedsKey />
+      </Dialog>
+    );
   return (
     <FormDialog title={p.access.createIamUser} submit={submit} errors={{ name: /name|exists/i }}>
-      <Field label={w.name} {...bind('name')} focus required />
+      <Field label={w.name} hint={p.hints.iamName} {...bind('name')} focus required />
       <Select
         label={p.buckets.scope}
+        hint={p.hints.iamBucket}
         options={[{ id: '', name: p.access.allBuckets }, ...all]}
         {...bind('bucket')}
       />
@@ -112,7 +122,13 @@ export function NewIamUser() {
         options={optionsOf(p.access.permissions)}
         {...bind('permission')}
       />
-      <Field label={p.secrets.endsOn} type="date" min={tomorrow()} {...bind('expires')} />
+      <Field
+        label={p.secrets.endsOn}
+        hint={p.hints.expires}
+        type="date"
+        min={tomorrow()}
+        {...bind('expires')}
+      />
       <details>
         <summary>{p.buckets.policyJson}</summary>
         <CodeBlock text={policy} />
@@ -162,7 +178,7 @@ function IamUserDialog({ name: UserName }: { readonly name: string }) {
           actions={({ id, status }) => [
             {
               label: status === 'Active' ? w.disable : w.enable,
-              inline: 'text',
+              isInline: true,
               run: () =>
                 iam('UpdateAccessKey', {
                   UserName,

@@ -44,7 +44,7 @@ export const S3Keys = () => (
       !isExpired(key) && {
         label: p.buckets.connect,
         icon: 'connect',
-        inline: 'text',
+        isInline: true,
         run: () => showDialog(<Connect accessKey={key} />),
       },
       deleteAction({ id: key.id, name: key.name || key.access }, deleteS3Key),
@@ -61,8 +61,14 @@ export function NewS3Key() {
       errors={{ name: /name/i, expires: /expir/i }}
       submit={async () => showDialog(<Connect accessKey={await create()} />)}
     >
-      <Field label={p.access.optionalName} {...bind('name')} focus />
-      <Field label={p.secrets.endsOn} type="date" min={tomorrow()} {...bind('expires')} />
+      <Field label={p.access.optionalName} hint={p.hints.name} {...bind('name')} focus />
+      <Field
+        label={p.secrets.endsOn}
+        hint={p.hints.expires}
+        type="date"
+        min={tomorrow()}
+        {...bind('expires')}
+      />
       <p>
         {p.access.keyWhy} <a href="/access/iam?new">{p.access.createIamUser}</a>
       </p>

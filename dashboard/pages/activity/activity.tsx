@@ -48,7 +48,7 @@ export function Activity() {
         actions={(row) => [
           isOperationRunning(row) && {
             label: w.cancel,
-            inline: 'text',
+            isInline: true,
             run: () => cancelOperation(row.id),
           },
         ]}

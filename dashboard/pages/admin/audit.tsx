@@ -66,6 +66,7 @@ export function Audit() {
           <>
             <Select
               label={p.cloud.who}
+              hint={p.hints.auditUser}
               options={[{ id: '', name: p.cloud.everybody }, ...allUsers]}
               value={query.user}
               set={(user) => replace(withQuery({ user: user || undefined }))}

@@ -46,10 +46,32 @@ function NewFlavor() {
       submit={submit}
       errors={{ name: /name/i, memory: /\bram\b/i }}
     >
-      <Field label={w.name} {...bind('name')} focus required />
-      <Field label={w.home.uses.cpus} type="number" min={1} {...bind('vcpus')} required />
-      <Field label={p.cloud.memory} type="number" min={0} step="any" {...bind('memory')} required />
-      <Field label={p.cloud.disk} type="number" min={0} {...bind('disk')} required />
+      <Field label={w.name} hint={p.hints.name} {...bind('name')} focus required />
+      <Field
+        label={w.home.uses.cpus}
+        hint={p.hints.vcpus}
+        type="number"
+        min={1}
+        {...bind('vcpus')}
+        required
+      />
+      <Field
+        label={p.cloud.memory}
+        hint={p.hints.memory}
+        type="number"
+        min={0}
+        step="any"
+        {...bind('memory')}
+        required
+      />
+      <Field
+        label={p.cloud.disk}
+        hint={p.hints.rootDisk}
+        type="number"
+        min={0}
+        {...bind('disk')}
+        required
+      />
       <Commands
         lines={[
           [

@@ -56,12 +56,12 @@ export const Hosts = () => (
       actions={({ id, enabled, servers }) => [
         {
           label: enabled ? w.disable : w.enable,
-          inline: 'text',
+          isInline: true,
           run: () => enableHost(id, !enabled),
         },
         {
           label: p.cloud.empty,
-          inline: 'text',
+          isInline: true,
           disabled: servers === 0,
           run: () =>
             showDialog(

@@ -64,13 +64,13 @@ export function Projects() {
           {
             label: p.identity.members,
             icon: 'users',
-            inline: 'text',
+            isInline: true,
             run: () => showDialog(<Members project={project} />),
           },
           {
             label: p.identity.limits,
             icon: 'usage',
-            inline: 'text',
+            isInline: true,
             run: async () =>
               showDialog(<QuotaForm project={project} stored={await quotasOf(project.id)} />),
           },
@@ -90,6 +90,7 @@ export const RoleSelect = (bound: {
 }) => (
   <Select
     label={p.identity.role}
+    hint={p.hints.role}
     options={plainOptions(useCollection(roles)?.map(({ name }) => name) ?? [bound.value])}
     {...bound}
   />
@@ -117,11 +118,17 @@ function NewProject() {
   const shown = name || 'NAME';
   return (
     <FormDialog title={w.forms.project} submit={submit} errors={{ name: /name|duplicate/i }}>
-      <Field label={w.name} {...bind('name')} focus required />
-      <Field label={p.identity.with} {...bind('members')} />
+      <Field label={w.name} hint={p.hints.projectName} {...bind('name')} focus required />
+      <Field label={p.identity.with} hint={p.hints.members} {...bind('members')} />
       <RoleSelect {...bind('role')} />
       {!isStorageOnly() && (
-        <Field label={p.identity.serversMax} type="number" min={-1} {...bind('instances')} />
+        <Field
+          label={p.identity.serversMax}
+          hint={p.hints.limit}
+          type="number"
+          min={-1}
+          {...bind('instances')}
+        />
       )}
       <Commands
         lines={[
@@ -169,12 +176,13 @@ function Members({ project }: { readonly project: Project }) {
         empty={['users', p.identity.noMembers]}
         columns={[nameColumn('user'), textColumn(p.identity.role, (row) => row.role.name)]}
         actions={(row) => [
-          !isOwn(row) && { label: p.cloud.takeOut, inline: 'text', run: () => removeMember(row) },
+          !isOwn(row) && { label: p.cloud.takeOut, isInline: true, run: () => removeMember(row) },
         ]}
       />
       <Form isInline button={p.identity.add} submit={() => addMember(project.id, user, role)}>
         <Select
           label={p.cloud.who}
+          hint={p.hints.member}
           options={useCollection(users) ?? []}
           {...bind('user')}
           required
@@ -205,6 +213,7 @@ function QuotaForm({ project, stored }: { readonly project: Project; readonly st
         <Field
           key={name}
           label={p.identity.quotas[name]}
+          hint={p.hints.limit}
           type="number"
           min={-1}
           step="any"

@@ -51,6 +51,9 @@ export function Users() {
   const names = new Map(useCollection(projects)?.map(({ id, name }) => [id, name]));
   return (
     <Page title={w.nav.users} create={{ label: w.forms.user, form: <NewUser /> }}>
+      <p class="muted">
+        {p.access.iamUsersElsewhere} <a href="/access/iam">{p.access.iamUsers}</a>.
+      </p>
       <Table<User>
         rows={useCollection(users)}
         source={users}
@@ -77,7 +80,7 @@ export function Users() {
             : [
                 {
                   label: user.enabled ? w.disable : w.enable,
-                  inline: 'text',
+                  isInline: true,
                   run: () => updateUser(user.id, { enabled: !user.enabled }),
                 },
                 {
@@ -109,9 +112,10 @@ function NewUser() {
   };
   return (
     <FormDialog title={w.forms.user} submit={submit} errors={{ name: /name|duplicate/i }}>
-      <Field label={w.name} {...bind('name')} focus required />
+      <Field label={w.name} hint={p.hints.userName} {...bind('name')} focus required />
       <Select
         label={w.project}
+        hint={p.hints.userProject}
         options={[{ id: '', name: w.none }, ...(useCollection(projects) ?? [])]}
         {...bind('project')}
       />

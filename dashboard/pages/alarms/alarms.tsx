@@ -57,7 +57,7 @@ export const Alarms = () => (
       actions={(row) => [
         {
           label: row.enabled ? w.disable : w.enable,
-          inline: 'text',
+          isInline: true,
           run: () => switchAlarm(row, !row.enabled),
         },
         deleteAction(row, deleteAlarm),
@@ -108,9 +108,30 @@ function NewAlarm() {
         })
       }
     >
-      <Select label={p.alarms.server} options={all} {...bind('serverId')} required />
-      <Field label={p.alarms.above} type="number" min={1} max={100} {...bind('above')} required />
-      <Field label={p.alarms.minutes} type="number" min={1} {...bind('minutes')} required />
+      <Select
+        label={p.alarms.server}
+        hint={p.hints.watched}
+        options={all}
+        {...bind('serverId')}
+        required
+      />
+      <Field
+        label={p.alarms.above}
+        hint={p.hints.above}
+        type="number"
+        min={1}
+        max={100}
+        {...bind('above')}
+        required
+      />
+      <Field
+        label={p.alarms.minutes}
+        hint={p.hints.minutes}
+        type="number"
+        min={1}
+        {...bind('minutes')}
+        required
+      />
       <Field label={p.alarms.url} hint={p.alarms.hint} {...bind('url')} />
     </FormDialog>
   );

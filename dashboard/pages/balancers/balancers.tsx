@@ -191,7 +191,7 @@ function PoolSection({
         actions={(row) => [
           {
             label: row.weight === 0 ? p.balancers.resume : p.balancers.drain,
-            inline: 'text',
+            isInline: true,
             run: () =>
               changeBalancer('PUT', pathOf(row), { member: { weight: row.weight === 0 ? 1 : 0 } }),
           },

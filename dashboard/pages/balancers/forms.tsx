@@ -66,10 +66,11 @@ function useListener(networkId: string | undefined, isIpv6: boolean) {
     <>
       <Select
         label={p.networks.protocol}
+        hint={p.hints.listenerProtocol}
         options={plainOptions(['HTTP', 'TERMINATED_HTTPS', 'TCP', 'UDP'])}
         {...bindProtocol('protocol')}
       />
-      <Field label={p.balancers.port} {...portField} {...bind('port')} />
+      <Field label={p.balancers.port} hint={p.hints.port} {...portField} {...bind('port')} />
       {isTls && (
         <Field
           label={p.balancers.certificate}
@@ -97,7 +98,7 @@ function useListener(networkId: string | undefined, isIpv6: boolean) {
       />
       <Checkbox label={p.balancers.monitor} {...bind('isMonitored')} />
       {isHttp && values.isMonitored && (
-        <Field label={p.balancers.path} {...bind('path')} required />
+        <Field label={p.balancers.path} hint={p.hints.healthPath} {...bind('path')} required />
       )}
     </>
   );
@@ -126,8 +127,13 @@ export function NewBalancer() {
       disabled={subnet === undefined}
       errors={errors}
     >
-      <Field label={w.name} {...bind('name')} focus required />
-      <Select label={p.balancers.subnet} options={options} {...bind('vip_subnet_id')} />
+      <Field label={w.name} hint={p.hints.name} {...bind('name')} focus required />
+      <Select
+        label={p.balancers.subnet}
+        hint={p.hints.vipSubnet}
+        options={options}
+        {...bind('vip_subnet_id')}
+      />
       {fields}
       <Price of={[{ kind: 'load-balancer', facts: { proxied: isHttp, listeners: 1 } }]} />
     </FormDialog>
@@ -177,7 +183,13 @@ export function NewMember({
       submit={submit}
       errors={{ address: /address|member at/ }}
     >
-      <Field label={p.servers.address} hint={name} {...bind('address')} focus required />
+      <Field
+        label={p.servers.address}
+        hint={name ?? p.hints.memberAddress}
+        {...bind('address')}
+        focus
+        required
+      />
       <Field
         label={p.balancers.memberPort}
         hint={p.balancers.memberPortHint}
@@ -186,6 +198,7 @@ export function NewMember({
       />
       <Field
         label={p.balancers.weight}
+        hint={p.hints.weight}
         type="number"
         min={0}
         max={256}

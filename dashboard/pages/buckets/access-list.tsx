@@ -2,11 +2,14 @@
 
 import { type AccessRow, accessListOf } from '../../api/buckets/access-list.ts';
 import { accessChanges } from '../../api/buckets/permissions.ts';
+import { Button } from '../../components/button.tsx';
+import { showDialog } from '../../components/dialog.tsx';
 import { Section } from '../../components/layout.tsx';
 import { State } from '../../components/state.tsx';
 import { Table, textColumn } from '../../components/table.tsx';
 import { p } from '../../i18n/pages.ts';
 import { useLoaded } from '../../live/use-loaded.ts';
+import { NewIamUser } from '../access/iam-users.tsx';
 
 type Row = AccessRow & { readonly id: string };
 
@@ -30,7 +33,15 @@ export function AccessList({ bucket }: { readonly bucket: string }) {
       <State word={texts.denied} kind="off" icon="lock" />
     );
   return (
-    <Section title={texts.title} hint={list?.is_complete === false ? texts.partial : texts.hint}>
+    <Section
+      title={texts.title}
+      hint={list?.is_complete === false ? texts.partial : texts.hint}
+      actions={
+        <Button kind="main" icon="key" do={() => showDialog(<NewIamUser bucket={bucket} />)}>
+          {p.buckets.createKey}
+        </Button>
+      }
+    >
       <Table<Row>
         rows={list?.rows.map((row, at) => ({ ...row, id: String(at) }))}
         source={source}

@@ -8,6 +8,7 @@ import {
   blockFlags,
   type Grant,
   grantsOf,
+  isWebsite,
   parseAcl,
   policyDocument,
   policyOf,
@@ -15,9 +16,12 @@ import {
   setPolicy,
   setPublicAccessBlock,
   setSwiftAcls,
+  setWebsite,
 } from '../../api/buckets/permissions.ts';
+import { currentSession } from '../../api/session.ts';
+import { Button } from '../../components/button.tsx';
 import { Checkbox, Choice, Field, useFields } from '../../components/fields.tsx';
-import { Form } from '../../components/form.tsx';
+import { confirmAction, Form } from '../../components/form.tsx';
 import { Card, Section } from '../../components/layout.tsx';
 import { PolicyEditor } from '../../components/policy-editor.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
@@ -79,6 +83,59 @@ export function AccessLevel({ bucket, access }: AccessProps) {
 
 export function AccessTab({ bucket }: BucketProps) {
   const [access, source] = useLoaded(bucket, () => accessOf(bucket));
+  const isOpen = useSignal(false);
+  return (
+    <>
+      <AccessList bucket={bucket} />
+      <LoadProblem of={source} />
+      {access && (
+        <div class="card">
+          <AccessLevel key={access.level} bucket={bucket} access={access} />
+        </div>
+      )}
+      <Website bucket={bucket} />
+      <details onToggle={({ currentTarget }) => (isOpen.value = currentTarget.open)}>
+        <summary>{p.buckets.advanced}</summary>
+        {isOpen.value && <Mechanisms bucket={bucket} access={access} />}
+      </details>
+    </>
+  );
+}
+
+function Website({ bucket }: BucketProps) {
+  const [isServed, source] = useLoaded(bucket, () => isWebsite(bucket));
+  const address = `${currentSession.value?.s3.endpoint}/~${encodeURIComponent(bucket)}/`;
+  const publish = () =>
+    confirmAction(p.buckets.publish, p.buckets.websiteHint, () => setWebsite(bucket, true));
+  return (
+    <Card
+      title={p.buckets.website}
+      hint={p.buckets.websiteHint}
+      actions={
+        isServed !== undefined && (
+          <Button
+            icon={isServed ? 'lock' : 'public'}
+            do={isServed ? () => setWebsite(bucket, false) : publish}
+          >
+            {isServed ? p.buckets.unpublish : p.buckets.publish}
+          </Button>
+        )
+      }
+    >
+      <LoadProblem of={source} />
+      {isServed && (
+        <a href={address} target="_blank" rel="noopener">
+          {address}
+        </a>
+      )}
+    </Card>
+  );
+}
+
+function Mechanisms({
+  bucket,
+  access,
+}: BucketProps & { readonly access: BucketAccess | undefined }) {
   const [policy, policySource] = useLoaded(bucket, () => policyOf(bucket));
   const [grants, grantSource] = useLoaded(bucket, () => grantsOf(bucket));
   const arn = `arn:aws:s3:::${bucket}`;
@@ -97,14 +154,7 @@ export function AccessTab({ bucket }: BucketProps) {
     }),
   };
   return (
-    <>
-      <AccessList bucket={bucket} />
-      <LoadProblem of={source} />
-      {access && (
-        <div class="card">
-          <AccessLevel key={access.level} bucket={bucket} access={access} />
-        </div>
-      )}
+    <div class="stack">
       <Card title={p.buckets.policy}>
         <LoadProblem of={policySource} />
         {policy !== undefined && (
@@ -129,7 +179,7 @@ export function AccessTab({ bucket }: BucketProps) {
           columns={[nameColumn('users'), textColumn(p.access.permission, (row) => row.permission)]}
         />
       </Section>
-    </>
+    </div>
   );
 }
 
@@ -174,7 +224,7 @@ function SwiftAcls({ bucket, access }: AccessProps) {
         submit={() => setSwiftAcls(bucket, { readAcl: parseAcl(read), writeAcl: parseAcl(write) })}
       >
         <Field label={p.buckets.readers} hint={p.buckets.readersHint} {...bind('read')} />
-        <Field label={p.buckets.writers} {...bind('write')} />
+        <Field label={p.buckets.writers} hint={p.hints.writers} {...bind('write')} />
       </Form>
     </Card>
   );

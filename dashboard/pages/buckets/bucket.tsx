@@ -15,6 +15,7 @@ import { AccessBadge, AccessTab } from './access.tsx';
 import { LifecycleTab } from './lifecycle.tsx';
 import { ObjectBrowser } from './objects.tsx';
 import { QuickSettings, SettingsTab } from './settings.tsx';
+import { SpaceTab } from './space.tsx';
 import { VersionsTab } from './versions.tsx';
 
 const ReplicationTab = lazy(async () => (await import('./replication.tsx')).ReplicationTab);
@@ -70,6 +71,7 @@ export function BucketPage({
       {tab === 'access' && <AccessTab bucket={bucket} />}
       {tab === 'lifecycle' && <LifecycleTab bucket={bucket} />}
       {tab === 'versions' && info && <VersionsTab bucket={bucket} status={info.versioning} />}
+      {tab === 'space' && <SpaceTab key={folder} bucket={bucket} folder={folder} />}
       {tab === 'replication' && info && <ReplicationTab bucket={bucket} info={info} />}
       {tab === 'metrics' && info && <BucketMetrics bucket={bucket} info={info} />}
       {tab === 'settings' && info && <SettingsTab bucket={bucket} info={info} />}

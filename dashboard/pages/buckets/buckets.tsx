@@ -1,7 +1,13 @@
 /** The project's buckets. */
 
-import { createBucket, isNameTaken, storagePolicies } from '../../api/buckets/buckets.ts';
+import {
+  createBucket,
+  findBuiltInCode,
+  isNameTaken,
+  storagePolicies,
+} from '../../api/buckets/buckets.ts';
 import { type Bucket, buckets } from '../../api/buckets/listing.ts';
+import { sessionIdOf } from '../../api/session.ts';
 import { operands, option } from '../../command-arguments.ts';
 import { Commands } from '../../components/command.tsx';
 import { showDialog } from '../../components/dialog.tsx';
@@ -51,7 +57,7 @@ export function Buckets() {
           {
             label: w.delete,
             icon: 'delete',
-            inline: 'icon',
+            isInline: true,
             run: () => showDialog(<DeleteBucket bucket={name} />),
           },
         ]}
@@ -62,12 +68,15 @@ export function Buckets() {
 
 function NewBucket() {
   const policies = useCollection(storagePolicies) ?? [];
-  const [spec, bind] = useFields({
+  const usual = policies.find((one) => one.default)?.id ?? '';
+  const [values, bind] = useFields({
     name: '',
-    policy: policies.length > 1 ? (policies.find((one) => one.default)?.id ?? '') : '',
+    policy: usual,
     versioning: false,
     objectLock: false,
   });
+  const spec = { ...values, policy: values.policy === usual ? '' : values.policy };
+  const code = findBuiltInCode(spec.policy);
   const submit = async () => {
     if (
       !/^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/.test(spec.name) ||
@@ -86,11 +95,28 @@ function NewBucket() {
     ...option('--bucket', name),
     ...rest,
   ];
+  const project = option('--project', sessionIdOf('project'));
+  const creation = code
+    ? ['pileus', 'bucket', 'create', `--erasure=${code.k}+${code.m}`, ...project, ...operands(name)]
+    : spec.policy
+      ? [
+          'openstack',
+          'container',
+          'create',
+          ...option('--storage-policy', spec.policy),
+          ...operands(name),
+        ]
+      : s3api('create-bucket');
   return (
     <FormDialog title={w.forms.bucket} submit={submit} errors={{ name: /bucket/i }}>
       <Field label={w.name} hint={p.buckets.nameRules} {...bind('name')} focus required />
       {policies.length > 1 && (
-        <Select label={p.buckets.storagePolicy} options={policies} {...bind('policy')} />
+        <Select
+          label={p.buckets.storagePolicy}
+          hint={p.hints.storagePolicy}
+          options={policies}
+          {...bind('policy')}
+        />
       )}
       <div>
         <Checkbox label={p.buckets.keep} {...bind('versioning')} />
@@ -102,15 +128,7 @@ function NewBucket() {
       </div>
       <Commands
         lines={[
-          spec.policy
-            ? [
-                'openstack',
-                'container',
-                'create',
-                ...option('--storage-policy', spec.policy),
-                ...operands(name),
-              ]
-            : s3api('create-bucket'),
+          creation,
           ...(spec.versioning || spec.objectLock
             ? [s3api('put-bucket-versioning', '--versioning-configuration', 'Status=Enabled')]
             : []),

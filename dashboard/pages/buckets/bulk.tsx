@@ -116,7 +116,14 @@ export function CopyObjects({
       errors={{ path: /exists/ }}
     >
       <Selected entries={entries} />
-      {!renamed && <Select label={p.buckets.targetBucket} options={all} {...bind('target')} />}
+      {!renamed && (
+        <Select
+          label={p.buckets.targetBucket}
+          hint={p.hints.copyTarget}
+          options={all}
+          {...bind('target')}
+        />
+      )}
       <Field
         label={renamed ? w.name : p.buckets.targetFolder}
         hint={p.buckets.copyHint}

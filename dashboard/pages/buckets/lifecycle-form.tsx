@@ -33,58 +33,101 @@ export function LifecycleForm({ bucket, stored }: BucketProps & { readonly store
       submit={submit}
     >
       <div class="field-row">
-        <Field label={w.name} {...bind('name')} focus required />
+        <Field label={w.name} hint={p.hints.name} {...bind('name')} focus required />
         <Checkbox label={words.enabled} {...bind('isEnabled')} />
       </div>
       <fieldset class="field-row">
         <legend>{p.buckets.scope}</legend>
-        <Field label={p.buckets.prefix} {...bind('prefix')} />
-        <Field label={p.buckets.tagKey} {...bind('tagKey')} required={values.tagValue !== ''} />
-        <Field label={p.buckets.tagValue} {...bind('tagValue')} />
-        <Field label={words.sizeAbove} type="number" min={0} {...bind('sizeAbove')} />
-        <Field label={words.sizeBelow} type="number" min={0} {...bind('sizeBelow')} />
+        <Field label={p.buckets.prefix} hint={p.hints.prefix} {...bind('prefix')} />
+        <Field
+          label={p.buckets.tagKey}
+          hint={p.hints.tagKey}
+          {...bind('tagKey')}
+          required={values.tagValue !== ''}
+        />
+        <Field label={p.buckets.tagValue} hint={p.hints.tagValue} {...bind('tagValue')} />
+        <Field
+          label={words.sizeAbove}
+          hint={p.hints.anySize}
+          type="number"
+          min={0}
+          {...bind('sizeAbove')}
+        />
+        <Field
+          label={words.sizeBelow}
+          hint={p.hints.anySize}
+          type="number"
+          min={0}
+          {...bind('sizeBelow')}
+        />
       </fieldset>
       <fieldset class="field-row">
         <legend>{words.current}</legend>
         <Field
+          hint={p.hints.expire}
           {...(dated
             ? { label: words.expireOn, type: 'date' }
             : { label: words.expireAfter, type: 'number', min: 1 })}
           {...bind('expire')}
         />
         <Field
+          hint={p.hints.transition}
           {...(dated
             ? { label: words.transitionOn, type: 'date' }
             : { label: words.transitionAfter, type: 'number', min: 0 })}
           {...bind('transition')}
         />
         {values.transition !== '' && (
-          <Field label={p.buckets.storageClass} {...bind('storageClass')} required />
+          <Field
+            label={p.buckets.storageClass}
+            hint={p.hints.storageClass}
+            {...bind('storageClass')}
+            required
+          />
         )}
       </fieldset>
       <fieldset class="field-row">
         <legend>{words.noncurrent}</legend>
         <Field
           label={words.deleteAfter}
+          hint={p.hints.noncurrent}
           type="number"
           min={1}
           {...bind('noncurrentExpire')}
           required={values.noncurrentKept !== ''}
         />
-        <Field label={words.kept} type="number" min={0} {...bind('noncurrentKept')} />
+        <Field
+          label={words.kept}
+          hint={p.hints.kept}
+          type="number"
+          min={0}
+          {...bind('noncurrentKept')}
+        />
         <Field
           label={words.transitionAfter}
+          hint={p.hints.noncurrent}
           type="number"
           min={0}
           {...bind('noncurrentTransition')}
         />
         {values.noncurrentTransition !== '' && (
-          <Field label={p.buckets.storageClass} {...bind('noncurrentClass')} required />
+          <Field
+            label={p.buckets.storageClass}
+            hint={p.hints.storageClass}
+            {...bind('noncurrentClass')}
+            required
+          />
         )}
       </fieldset>
       <fieldset class="field-row">
         <legend>{words.cleanup}</legend>
-        <Field label={words.abortAfter} type="number" min={1} {...bind('abort')} />
+        <Field
+          label={words.abortAfter}
+          hint={p.hints.abort}
+          type="number"
+          min={1}
+          {...bind('abort')}
+        />
         <Checkbox label={p.buckets.expiredMarkers} {...bind('removesMarkers')} />
       </fieldset>
       {actions.length > 0 && (

@@ -199,6 +199,7 @@ function Retention({ object }: ObjectProps) {
       />
       <Field
         label={p.buckets.retainUntil}
+        hint={p.hints.retainUntil}
         type="date"
         min={tomorrow()}
         {...bind('until')}

@@ -88,7 +88,7 @@ export function ObjectBrowser(props: FolderProps) {
       {
         label: p.buckets.saveIt,
         icon: 'download',
-        inline: 'icon',
+        isInline: true,
         run: () =>
           object ? downloadObject(bucket, object.key) : downloadArchive(bucket, folder, entries),
       },
@@ -107,16 +107,16 @@ export function ObjectBrowser(props: FolderProps) {
         : {
             label: w.delete,
             icon: 'delete',
-            inline: 'icon',
+            isInline: true,
             isDangerous: true,
             run: () => showDialog(<DeleteObjects {...props} entries={entries} />),
           },
     ];
   };
   return (
-    <>
+    <div class="stack object-browser">
       <div class="title">
-        <FolderPath {...props} />
+        <FolderPath {...props} hrefOf={(to) => bucketHref(bucket, to)} />
         <div class="actions">
           <FileButton kind="main" label={p.buckets.upload} take={take} />
           <FileButton label={p.buckets.uploadFolder} take={take} isFolder />
@@ -169,19 +169,23 @@ export function ObjectBrowser(props: FolderProps) {
           isVersioned={isVersioned}
         />
       </QueryDialog>
-    </>
+    </div>
   );
 }
 
-function FolderPath({ bucket, folder }: FolderProps) {
+interface FolderPathProps extends Omit<FolderProps, 'isVersioned'> {
+  readonly hrefOf: (folder: string) => string;
+}
+
+export function FolderPath({ bucket, folder, hrefOf }: FolderPathProps) {
   const segments = folder.split('/').slice(0, -1);
   return (
     <div class="breadcrumbs">
-      <ResourceName of={`s3://${bucket}`} icon="bucket" href={bucketHref(bucket)} />
+      <ResourceName of={`s3://${bucket}`} icon="bucket" href={hrefOf('')} />
       {segments.map((name, at) => (
         <Fragment key={at}>
           <Icon name="next" />
-          <a href={bucketHref(bucket, `${segments.slice(0, at + 1).join('/')}/`)}>
+          <a href={hrefOf(`${segments.slice(0, at + 1).join('/')}/`)}>
             <Name of={name || '""'} />
           </a>
         </Fragment>

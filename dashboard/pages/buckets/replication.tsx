@@ -134,9 +134,10 @@ function NewReplicationRule({ bucket }: BucketProps) {
       errors={{ name: /\bRule ?ID\b/i, [isOwn ? 'target' : 'arn']: /destination|ARN|target/i }}
       submit={submit}
     >
-      <Field label={w.name} {...bind('name')} focus required />
+      <Field label={w.name} hint={p.hints.name} {...bind('name')} focus required />
       <Select
         label={p.replication.destination}
+        hint={p.hints.replicaBucket}
         options={[
           { id: '', name: p.replication.chooseBucket },
           ...others,
@@ -154,10 +155,10 @@ function NewReplicationRule({ bucket }: BucketProps) {
             {...bind('arn')}
             required
           />
-          <Field label={p.replication.account} {...bind('account')} />
+          <Field label={p.replication.account} hint={p.hints.replicaAccount} {...bind('account')} />
         </>
       )}
-      <Field label={p.buckets.prefix} {...bind('prefix')} />
+      <Field label={p.buckets.prefix} hint={p.hints.prefix} {...bind('prefix')} />
       <Checkbox label={labels.ExistingObjectReplication ?? ''} {...bind('existing')} />
       <Checkbox label={labels.DeleteMarkerReplication ?? ''} {...bind('markers')} />
       <p class="notice">{isOwn ? p.replication.versioningBoth : p.replication.versioningSource}</p>

@@ -78,7 +78,7 @@ export function RuleTable(props: RuleTableProps) {
           editor !== undefined && {
             label: w.edit,
             icon: 'edit',
-            inline: 'icon',
+            isInline: true,
             run: () => showDialog(editor(row.rule)),
           },
           confirmedDelete(displayName(row), w.irreversible, () =>

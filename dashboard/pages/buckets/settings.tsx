@@ -8,6 +8,7 @@ import {
   encryptionOf,
   objectLockOf,
   setBucketQuota,
+  setEncryption,
   setObjectLock,
 } from '../../api/buckets/buckets.ts';
 import { accessOf } from '../../api/buckets/permissions.ts';
@@ -63,6 +64,13 @@ export function SettingsTab({ bucket, info }: SettingsProps) {
               [p.buckets.defaultEncryption]: encryption !== undefined && encryptionText(encryption),
             }}
           />
+          {encryption !== undefined && (
+            <div>
+              <Button icon="lock" do={() => setEncryption(bucket, encryption === null)}>
+                {encryption === null ? p.buckets.encrypt : p.buckets.stopEncrypting}
+              </Button>
+            </div>
+          )}
         </Card>
         <Tags of={{ bucket }} />
       </div>
@@ -146,8 +154,21 @@ function Quota({ bucket, info }: SettingsProps) {
           })
         }
       >
-        <Field label={p.volumes.size} type="number" min={0} step="any" {...bind('gibs')} />
-        <Field label={w.objects} type="number" min={0} {...bind('count')} />
+        <Field
+          label={p.volumes.size}
+          hint={p.hints.quotaBytes}
+          type="number"
+          min={0}
+          step="any"
+          {...bind('gibs')}
+        />
+        <Field
+          label={w.objects}
+          hint={p.hints.quotaCount}
+          type="number"
+          min={0}
+          {...bind('count')}
+        />
       </Form>
     </Card>
   );
@@ -169,6 +190,7 @@ function DefaultRetentionForm({
       {retention.mode && (
         <Field
           label={retention.unit === 'Years' ? p.buckets.years : p.buckets.days}
+          hint={p.hints.retention}
           type="number"
           min={1}
           {...bind('period')}
@@ -209,14 +231,15 @@ function NewCorsRule({ bucket }: BucketProps) {
     >
       <Field
         label={p.buckets.origins}
+        hint={p.hints.origins}
         placeholder="https://app.example.com"
         {...bind('origins')}
         focus
         required
       />
-      <Field label={p.buckets.methods} {...bind('methods')} required />
-      <Field label={p.buckets.headers} {...bind('headers')} />
-      <Field label={p.buckets.exposed} {...bind('exposed')} />
+      <Field label={p.buckets.methods} hint={p.hints.methods} {...bind('methods')} required />
+      <Field label={p.buckets.headers} hint={p.hints.headers} {...bind('headers')} />
+      <Field label={p.buckets.exposed} hint={p.hints.exposed} {...bind('exposed')} />
     </FormDialog>
   );
 }
@@ -255,8 +278,8 @@ function NewNotification({ bucket }: BucketProps) {
         focus
         required
       />
-      <Field label={p.stacks.events} {...bind('events')} required />
-      <Field label={p.buckets.prefix} {...bind('prefix')} />
+      <Field label={p.stacks.events} hint={p.hints.events} {...bind('events')} required />
+      <Field label={p.buckets.prefix} hint={p.hints.prefix} {...bind('prefix')} />
     </FormDialog>
   );
 }

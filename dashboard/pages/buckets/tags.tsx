@@ -47,8 +47,8 @@ export function Tags({ of }: { readonly of: Tagged }) {
         button={tags?.has(name) ? p.buckets.saveTag : p.buckets.addTag}
         submit={() => setTag(of, name, value).then(reset)}
       >
-        <Field label={p.buckets.tagKey} {...bind('name')} required />
-        <Field label={p.buckets.tagValue} {...bind('value')} />
+        <Field label={p.buckets.tagKey} hint={p.hints.tagKey} {...bind('name')} required />
+        <Field label={p.buckets.tagValue} hint={p.hints.tagValue} {...bind('value')} />
       </Form>
     </Card>
   );

@@ -15,6 +15,7 @@ import { p } from '../../i18n/pages.ts';
 import { usePaged } from '../../live/use-loaded.ts';
 import { queryParam } from '../../routes.ts';
 import type { BucketProps } from './access.tsx';
+import { LastRestore, RestoreButtons } from './restore.tsx';
 
 export function VersionsTab({ bucket, status }: BucketProps & { readonly status: string }) {
   const isEnabled = status === 'Enabled';
@@ -32,9 +33,11 @@ export function VersionsTab({ bucket, status }: BucketProps & { readonly status:
             <Button do={() => setVersioning(bucket, !isEnabled)}>
               {isEnabled ? p.stacks.actions.suspend : w.enable}
             </Button>
+            {isEnabled && <RestoreButtons bucket={bucket} />}
           </>
         }
       />
+      {isEnabled && <LastRestore bucket={bucket} />}
       {status !== 'Disabled' && <VersionTable bucket={bucket} prefix={queryParam('begins')} />}
     </>
   );
@@ -57,6 +60,7 @@ export function VersionTable({
   return (
     <Table<Version>
       {...paged}
+      isDense
       empty={['history', p.buckets.noVersions]}
       {...(!isOneKey && {
         toolbar: <Filter label={p.buckets.findByPrefix} param="begins" />,
@@ -89,13 +93,13 @@ export function VersionTable({
         row.isDeleteMarker === row.isLatest && {
           label: w.putBack,
           icon: 'history',
-          inline: 'icon',
+          isInline: true,
           run: () => restoreVersion(bucket, row),
         },
         !row.isDeleteMarker && {
           label: p.buckets.saveIt,
           icon: 'download',
-          inline: 'icon',
+          isInline: true,
           run: () => downloadObject(bucket, row.key, row.versionId),
         },
         remove(row.key, [row]),

@@ -1,4 +1,5 @@
 /** The table of devices, and the form that adds one. */
+
 import { addDevice, addDisks, type Device, type Health, isMoving } from '../../api/cloud.ts';
 import { lossOf } from '../../api/cluster/machines.ts';
 import { operands } from '../../command-arguments.ts';
@@ -7,9 +8,10 @@ import { Field, useFields } from '../../components/fields.tsx';
 import { FormDialog } from '../../components/form.tsx';
 import { Meter, Section } from '../../components/layout.tsx';
 import { KnownState } from '../../components/state.tsx';
-import { nameColumn, numberColumn, Table, textColumn } from '../../components/table.tsx';
-import { size, w } from '../../i18n/index.ts';
+import { nameColumn, Table } from '../../components/table.tsx';
+import { integer, size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
+import { diskColumns } from './disks.tsx';
 import { showLoss } from './loss.tsx';
 import { showPlan, showStartedPlan } from './plan.tsx';
 
@@ -24,7 +26,7 @@ export function deviceStateOf(device: Device): string {
   return weight === 0 ? 'inactive' : 'ok';
 }
 
-export const DeviceState = ({ of }: { readonly of: Device }) => (
+const DeviceState = ({ of }: { readonly of: Device }) => (
   <KnownState
     of={deviceStateOf(of)}
     words={{ ...p.cloud.deviceStates, ...p.cluster.deviceStates }}
@@ -53,6 +55,7 @@ export function Devices({ cloud }: { readonly cloud: Health }) {
     <Section title={p.cloud.devices} {...(isShared && { hint: p.cluster.sharedFileSystem })}>
       <Table<Device>
         rows={cloud.devices}
+        isDense
         columns={[
           nameColumn('volume'),
           {
@@ -66,9 +69,19 @@ export function Devices({ cloud }: { readonly cloud: Health }) {
               </>
             ),
           },
-          textColumn(p.cloud.machine, (row) => row.node),
-          numberColumn(p.cloud.zone, (row) => row.zone),
-          numberColumn(p.cloud.weight, (row) => row.weight),
+          {
+            title: p.cloud.machine,
+            sort: (row) => row.node,
+            cell: ({ node, zone, weight }) => (
+              <>
+                {node}{' '}
+                <small class="line">
+                  {p.cloud.zone} {zone} · {p.cloud.weight} {integer(weight)}
+                </small>
+              </>
+            ),
+          },
+          ...diskColumns,
           {
             title: p.cloud.filled,
             sort: (row) => row.usedBytes,
@@ -81,20 +94,19 @@ export function Devices({ cloud }: { readonly cloud: Health }) {
         actions={({ id, weight, state }) => [
           state !== 'failed' && {
             label: p.cluster.ifItFails,
-            inline: 'text',
             disabled: cloud.isWithoutController,
             run: () => showLoss(id, () => lossOf('devices', id)),
           },
           {
             label: weight === 0 ? p.cloud.fill : p.cloud.empty,
-            inline: 'text',
+            isInline: true,
             disabled,
             run: () =>
               showPlan({ weights: weight === 0 ? weightsFor([id], cloud.devices) : { [id]: 0 } }),
           },
           {
             label: p.cloud.takeOut,
-            inline: 'text',
+            isInline: true,
             disabled,
             run: () =>
               showPlan(weight === 0 || state === 'failed' ? { remove: [id] } : { retire: [id] }),
@@ -123,6 +135,7 @@ export function NewDevice({ cloud: { devices, machines } }: { readonly cloud: He
       {!isAlone && <p class="muted">{p.cluster.deviceOn(controller)}</p>}
       <Field
         label={p.cloud.paths}
+        hint={p.hints.mountPoints}
         placeholder={p.cloud.usualPath}
         rows={3}
         {...bind('path')}

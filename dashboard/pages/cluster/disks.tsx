@@ -1,14 +1,8 @@
-/** The tables of disks and of background jobs. */
+/** The columns about a device's disk, and the table of background jobs. */
 import type { Device, Health, Job } from '../../api/cloud.ts';
 import { Section } from '../../components/layout.tsx';
-import { KnownState, State } from '../../components/state.tsx';
-import {
-  type Column,
-  nameColumn,
-  numberColumn,
-  Table,
-  textColumn,
-} from '../../components/table.tsx';
+import { State } from '../../components/state.tsx';
+import { type Column, Table, textColumn } from '../../components/table.tsx';
 import { formatDateTime, integer, latency, size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { StatusText } from './status-text.tsx';
@@ -17,41 +11,51 @@ const diskOf = ({ disk, lastDisk }: Device) => disk ?? lastDisk;
 const serialsOf = (device: Device) =>
   (diskOf(device)?.drives ?? []).flatMap(({ serial }) => serial ?? []).join(', ');
 
-const unbrokenColumn = (title: string, text: (row: Device) => string): Column<Device> => ({
-  title,
-  sort: text,
-  cell: (row) => <bdi>{text(row)}</bdi>,
-});
-
 function smartOf({ disk }: Device): string {
   const reports = disk?.drives.flatMap(({ smart }) => smart ?? []) ?? [];
   if (reports.length === 0) return '';
   return reports.every(({ passed }) => passed) ? 'ok' : 'failed';
 }
 
-export function Disks({ cloud: { devices } }: { readonly cloud: Health }) {
-  const words = p.cluster.disks;
+function DiskName({ of }: { readonly of: Device }) {
+  const { mountPoint, blockDevice } = diskOf(of) ?? {};
   return (
-    <Section title={words.title}>
-      <Table<Device>
-        rows={devices.map((device) => ({ ...device, name: `${device.id} (${device.node})` }))}
-        columns={[
-          nameColumn('volume'),
-          textColumn(words.mountPoint, (row) => diskOf(row)?.mountPoint ?? ''),
-          unbrokenColumn(words.blockDevice, (row) => diskOf(row)?.blockDevice ?? ''),
-          unbrokenColumn(words.serial, serialsOf),
-          numberColumn(words.latency, ({ disk }) => disk && disk.latencyUs / 1e6, latency),
-          numberColumn(words.errors, ({ disk }) => disk?.ioErrors),
-          {
-            title: 'SMART',
-            sort: smartOf,
-            cell: (row) => smartOf(row) && <KnownState of={smartOf(row)} words={words.smart} />,
-          },
-        ]}
-      />
-    </Section>
+    <>
+      <bdi>{mountPoint}</bdi>{' '}
+      <small class="line">
+        <bdi>{[blockDevice, serialsOf(of)].filter(Boolean).join(' · ')}</bdi>
+      </small>
+    </>
   );
 }
+
+function DiskHealth({ of }: { readonly of: Device }) {
+  const words = p.cluster.disks;
+  if (!of.disk) return null;
+  return (
+    <>
+      {latency(of.disk.latencyUs / 1e6)}{' '}
+      <small class="line">
+        {words.errors}: {integer(of.disk.ioErrors)}
+        {smartOf(of) === 'ok' && ` · SMART: ${words.smart.ok}`}
+      </small>
+      {smartOf(of) === 'failed' && <State word={`SMART: ${words.smart.failed}`} kind="bad" />}
+    </>
+  );
+}
+
+export const diskColumns: readonly Column<Device>[] = [
+  {
+    title: p.cluster.disks.mountPoint,
+    sort: (row) => diskOf(row)?.mountPoint ?? '',
+    cell: (row) => <DiskName of={row} />,
+  },
+  {
+    title: p.cluster.disks.latency,
+    sort: (row) => row.disk?.latencyUs ?? 0,
+    cell: (row) => <DiskHealth of={row} />,
+  },
+];
 
 type JobRow = Job & { readonly id: string };
 

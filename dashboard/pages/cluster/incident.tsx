@@ -64,11 +64,16 @@ export function Incident() {
 }
 
 /** Keeps the last figures while the status is late, and marks them as stale. */
-export function Figures({ children }: { readonly children: ComponentChildren }) {
+interface FiguresProps {
+  readonly children: ComponentChildren;
+  readonly hasNote?: boolean;
+}
+
+export function Figures({ children, hasNote = true }: FiguresProps) {
   const last = health.problem.value && health.items.value?.[0];
   return (
     <div class={last ? 'figures stale' : 'figures'}>
-      {last && (
+      {last && hasNote && (
         <p class="stale-note">
           <Icon name="history" />
           {p.cluster.staleFigures(moment(last.receivedAt))}
@@ -137,7 +142,7 @@ function NoAnswer({ last, cause }: { readonly last: Health; readonly cause: stri
           [p.cluster.otherMembers]: others.length > 0 && (
             <span class="actions">
               {others.map(({ name, dashboard }) => (
-                <a key={name} class="button" href={`${dashboard}overview`}>
+                <a key={name} class="button" href={`${dashboard}`}>
                   {name}
                 </a>
               ))}

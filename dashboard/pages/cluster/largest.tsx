@@ -21,7 +21,7 @@ export function useProjectName(): (id: string) => string {
 }
 
 export const LargestPage = () => (
-  <Page title={p.cluster.largestTitle} parents={[[w.nav.overview, '/overview']]}>
+  <Page title={p.cluster.largestTitle} parents={[[w.nav.home, '/']]}>
     <Largest limit={listedMax} />
   </Page>
 );

@@ -78,7 +78,7 @@ function StartMaintenance({ machine: { name, kind, controller, ifLost } }: Machi
           <Consequences of={{ ...ifLost, consequences }} />
         </div>
       )}
-      <Field label={p.cluster.reason} {...bind('reason')} focus />
+      <Field label={p.cluster.reason} hint={p.hints.reason} {...bind('reason')} focus />
       {hasServers && <Checkbox label={p.cluster.leaveServers} {...bind('leaveServers')} />}
       <Commands
         lines={[

@@ -8,7 +8,7 @@ import { p } from '../../i18n/pages.ts';
 import { usePolled } from '../../live/use-polled.ts';
 import { withQuery } from '../../routes.ts';
 import { Devices, NewDevice } from './devices.tsx';
-import { Disks, Jobs } from './disks.tsx';
+import { Jobs } from './disks.tsx';
 import { Figures, Incident } from './incident.tsx';
 import { NewMachine } from './new-machine.tsx';
 import { FurthestBehind, JoinedRegions } from './regions.tsx';
@@ -49,7 +49,6 @@ export function Machines() {
           <TooFewCopies regions={cloud.joinedRegions} />
           <FurthestBehind regions={cloud.joinedRegions} />
           <Devices cloud={cloud} />
-          <Disks cloud={cloud} />
           <Jobs cloud={cloud} />
           <LastRingChange change={cloud.ring} />
         </Figures>

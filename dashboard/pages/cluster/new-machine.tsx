@@ -38,13 +38,20 @@ export function NewMachine({ cloud: { machines, devices } }: { readonly cloud: H
       <div class="tiles">
         <Field
           label={p.cluster.deviceCount}
+          hint={p.hints.forecast}
           type="number"
           min={1}
           max={devicesMax}
           {...bind('count')}
           focus
         />
-        <Field label={p.cluster.deviceSize} type="number" min={1} {...bind('gibs')} />
+        <Field
+          label={p.cluster.deviceSize}
+          hint={p.hints.forecast}
+          type="number"
+          min={1}
+          {...bind('gibs')}
+        />
       </div>
       <PlanAnswer of={plan} />
       <h3>2. {p.cluster.getToken}</h3>

@@ -1,9 +1,10 @@
-/** The operator's overview: health, capacity, traffic, alarms and the largest resources. */
+/** The operator's part of the home page: health, capacity, traffic, alarms and the largest resources. */
+import type { ComponentChildren } from 'preact';
 import { type Health, health } from '../../api/cloud.ts';
 import { type History, historyOf } from '../../api/cluster/overview.ts';
 import { isStorageOnly } from '../../api/session.ts';
 import { type Alarm, firingAlarms } from '../../api/usage/alarms.ts';
-import { Card, DetailList, Page, Section, Tile } from '../../components/layout.tsx';
+import { Card, DetailList, Section, Tile } from '../../components/layout.tsx';
 import { nameColumn, Table, textColumn, timeColumn } from '../../components/table.tsx';
 import { duration, integer, moment, size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
@@ -19,13 +20,13 @@ import { chosenSpan, Traffic } from './traffic.tsx';
 
 const horizonS = 5 * 365 * 86_400;
 
-export function Overview() {
+export function Overview({ children }: { readonly children: ComponentChildren }) {
   const cloud = usePolled(health, 2_000)?.[0];
   const span = chosenSpan();
   const [history, source] = useLoaded(span, () => historyOf(span), 5_000);
   usePolling(source);
   return (
-    <Page title={w.nav.overview}>
+    <>
       <Incident />
       {cloud && (
         <Figures>
@@ -34,8 +35,13 @@ export function Overview() {
           <MachineStrip cloud={cloud} />
           <Repair cloud={cloud} />
           <RingChange change={cloud.ring} />
-          <Space cloud={cloud} />
+        </Figures>
+      )}
+      {!cloud?.isWithoutController && children}
+      {cloud && (
+        <Figures hasNote={false}>
           <Traffic history={history} source={source} />
+          <Space cloud={cloud} />
           <JoinedRegions regions={cloud.joinedRegions} />
           {!cloud.isWithoutController && <Largest limit={5} />}
           <Card title={w.details}>
@@ -55,7 +61,7 @@ export function Overview() {
           </Card>
         </Figures>
       )}
-    </Page>
+    </>
   );
 }
 

@@ -1,12 +1,13 @@
 /** Renders the sentences of `pileus status`. */
 
 import { moment } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
 
 const isoTime = /\d{4}-\d\d-\d\dT[\d:.]+Z/g;
 /** In backticks, or after a colon at the end. */
 const command = /`([^`]+)`|(?<=: )(pileus [^.;]+$)/;
 
-const manualPage = /\b(docs\/[\w/-]+\.md(?:#[\w-]+)?)/;
+const manualPage = /(?:\b[Ss]ee )?\b(docs\/[\w/-]+\.md(?:#[\w-]+)?)/;
 
 const withLinks = (text: string) =>
   text.split(manualPage).map((part, at) =>
@@ -14,7 +15,7 @@ const withLinks = (text: string) =>
       part
     ) : (
       <a key={at} href={`/manual/${part}`} target="manual">
-        {part}
+        {p.cluster.disks.guide}
       </a>
     ),
   );

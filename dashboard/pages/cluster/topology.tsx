@@ -1,4 +1,4 @@
-/** The picture of regions, zones, machines and devices. */
+/** The picture of regions, zones and machines. */
 import type { Device, Health } from '../../api/cloud.ts';
 import { lossOf, type Machine, machineLoads } from '../../api/cluster/machines.ts';
 import { ActionButtons } from '../../components/actions.tsx';
@@ -7,10 +7,10 @@ import { Icon } from '../../components/icon.tsx';
 import { Meter } from '../../components/layout.tsx';
 import { Name, ResourceName } from '../../components/name.tsx';
 import { KnownState, State } from '../../components/state.tsx';
-import { formatDateTime, size } from '../../i18n/index.ts';
+import { formatDateTime, integer, size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useLoaded } from '../../live/use-loaded.ts';
-import { DeviceState, deviceStateOf } from './devices.tsx';
+import { deviceStateOf } from './devices.tsx';
 import { Sentences } from './incident.tsx';
 import { Consequences, LossBadge, showLoss } from './loss.tsx';
 import { machineActions } from './machine-actions.tsx';
@@ -127,17 +127,7 @@ function MachineCard({ cloud, machine }: CloudProps & { readonly machine: Machin
           {name === 'controller' && <HostName />}
         </small>
       </div>
-      {devicesOf(cloud, machine).map((device) => (
-        <div key={device.id} class="device">
-          <Icon name="volume" />
-          {device.state === 'failed' ? (
-            <span>{device.id}</span>
-          ) : (
-            <Meter label={device.id} used={device.usedBytes} max={device.sizeBytes} format={size} />
-          )}
-          {deviceStateOf(device) !== 'ok' && <DeviceState of={device} />}
-        </div>
-      ))}
+      <DeviceSum devices={devicesOf(cloud, machine)} />
       {notes.length > 0 && <Sentences of={notes} />}
       {state !== 'down' && (
         <div class="forecast">
@@ -159,33 +149,30 @@ export function MachineStrip({ cloud }: CloudProps) {
   if (cloud.machines.length < 2) return null;
   return (
     <div class="machine-strip">
-      {cloud.machines.map((machine) => {
-        const living = devicesOf(cloud, machine).filter(({ state }) => state !== 'failed');
-        const sum = (field: 'usedBytes' | 'sizeBytes') =>
-          living.reduce((total, device) => total + device[field], 0);
-        return (
-          <a key={machine.name} class={`card machine ${machine.state}`} href="/machines">
-            <span class="title">
-              <Icon name="server" />
-              <strong>
-                <Name of={machine.name} />
-              </strong>
-              <small>{roleOf(machine)}</small>
-              <MachineState of={machine} />
-            </span>
-            {living.length > 0 ? (
-              <Meter
-                label={machine.address}
-                used={sum('usedBytes')}
-                max={sum('sizeBytes')}
-                format={size}
-              />
-            ) : (
-              <small>{machine.address}</small>
-            )}
-          </a>
-        );
-      })}
+      {cloud.machines.map((machine) => (
+        <a key={machine.name} class={`card machine ${machine.state}`} href="/machines">
+          <span class="title">
+            <Icon name="server" />
+            <strong>
+              <Name of={machine.name} />
+            </strong>
+            <small>{roleOf(machine)}</small>
+            <MachineState of={machine} />
+          </span>
+          <DeviceSum devices={devicesOf(cloud, machine)} />
+        </a>
+      ))}
     </div>
   );
+}
+
+function DeviceSum({ devices }: { readonly devices: readonly Device[] }) {
+  if (devices.length === 0) return null;
+  const living = devices.filter(({ state }) => state !== 'failed');
+  const sum = (field: 'usedBytes' | 'sizeBytes') =>
+    living.reduce((total, device) => total + device[field], 0);
+  const healthy = devices.filter((device) => deviceStateOf(device) === 'ok').length;
+  const label = `${p.cloud.healthyDevices}: ${w.home.of(integer(healthy), integer(devices.length))}`;
+  if (living.length === 0) return <small>{label}</small>;
+  return <Meter label={label} used={sum('usedBytes')} max={sum('sizeBytes')} format={size} />;
 }

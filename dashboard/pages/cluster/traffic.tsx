@@ -77,7 +77,10 @@ function chartsOf({ times, series }: History): readonly ChartData[] {
     chart(charts.throughput, size, { sent_bytes: read, received_bytes: write }),
     chart(charts.requests, rate, { requests: 'S3 + Swift' }),
     chart(charts.latency, latency, { latency_p50_seconds: 'p50', latency_p99_seconds: 'p99' }),
-    chart(charts.errors, rate, { client_errors: '4xx', server_errors: '5xx' }),
+    {
+      ...chart(charts.errors, rate, { client_errors: '4xx', server_errors: '5xx' }),
+      showsErrors: true,
+    },
     chart(charts.volumes, size, { volume_read_bytes: read, volume_written_bytes: write }),
     chart(charts.stored, size, { used_bytes: p.cloud.filled }),
   ];

@@ -58,7 +58,7 @@ function NewBudget() {
       errors={{ name: /name/i, amount: /amount/i }}
       submit={() => setBudget(name.trim(), amount)}
     >
-      <Field label={w.name} {...bind('name')} focus required />
+      <Field label={w.name} hint={p.hints.name} {...bind('name')} focus required />
       <Field
         label={p.costs.most}
         hint={p.costs.budgetHint}

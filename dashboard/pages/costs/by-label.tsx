@@ -28,6 +28,7 @@ export function ByLabel({ months, project, text }: ByLabelProps) {
       <div class="inline">
         <Select
           label={p.usage.label}
+          hint={p.hints.label}
           options={plainOptions(labels.map(({ id }) => id))}
           value={label}
           set={select}

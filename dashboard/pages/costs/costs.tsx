@@ -97,7 +97,7 @@ function Months({ isAll, currency }: MonthsProps) {
           project !== undefined && {
             label: 'CSV',
             icon: 'download',
-            inline: 'text',
+            isInline: true,
             run: () => save(id, project),
           },
         ]}

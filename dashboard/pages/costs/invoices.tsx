@@ -37,7 +37,7 @@ export function Invoices({ project }: { readonly project: string | undefined }) 
           {
             label: 'PDF',
             icon: 'download',
-            inline: 'text',
+            isInline: true,
             run: async () => saveAs(await pdfOf(number), `invoice-${number}.pdf`),
           },
         ]}

@@ -1,7 +1,6 @@
 /** Failures, alarms and pending decisions, each with a remedy. */
 
 import type { ComponentChildren } from 'preact';
-import { health } from '../../api/cloud.ts';
 import { deleteServer, type Server, servers } from '../../api/compute.ts';
 import { deleteImage, images } from '../../api/images.ts';
 import { currentSession } from '../../api/session.ts';
@@ -33,18 +32,7 @@ export function Attention() {
   );
   const spent = (useCollection(budgets) ?? []).filter((one) => shareOf(one) >= nearlySpent);
   const firing = (useCollection(alarms) ?? []).filter(isFiring);
-  const problems = health.items.value?.[0]?.problems ?? [];
   const needs = [
-    ...problems
-      .slice(0, 1)
-      .map((problem) => (
-        <Need
-          key={problem}
-          name={w.nav.cluster}
-          href="/overview"
-          why={problem.split(/ since \d|\. Remedy/)[0] ?? problem}
-        />
-      )),
     ...firing.map(({ id, name, state_timestamp }) => (
       <Need
         key={id}

@@ -1,12 +1,13 @@
-/** The home page: totals, what needs attention, shortcuts to the forms, activity and quotas. */
+/** The home page: the cluster's state for operators, and the project's for everybody. */
 
+import { type ComponentChildren, type ComponentType, Fragment } from 'preact';
 import { buckets } from '../../api/buckets/listing.ts';
 import { type QuotaResource, quotaEntries } from '../../api/limits.ts';
 import { latestOperations } from '../../api/operations.ts';
 import { isStorageOnly } from '../../api/session.ts';
 import { alarms, isFiring } from '../../api/usage/alarms.ts';
 import { Icon } from '../../components/icon.tsx';
-import { Card, Empty, Meter, Page, Tile } from '../../components/layout.tsx';
+import { Card, DetailList, Empty, Meter, Page, Section, Tile } from '../../components/layout.tsx';
 import { OperationName, OperationState } from '../../components/operation.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
 import { formatDateTime, size, w } from '../../i18n/index.ts';
@@ -15,27 +16,61 @@ import type { QuickForm } from '../navigation.tsx';
 import { Attention } from './attention.tsx';
 import { FirstSteps } from './first-steps.tsx';
 
-export const Home = ({ forms }: { readonly forms: readonly QuickForm[] }) => (
-  <Page title={w.home.title}>
-    <Totals />
-    <Attention />
-    <FirstSteps />
-    <Card title={w.home.quick}>
-      <div class="actions">
-        {forms.map(({ label, icon, href }) => (
-          <a key={href} class="button" href={href}>
-            <Icon name={icon} />
-            {label}
-          </a>
-        ))}
+interface HomeProps {
+  readonly forms: readonly QuickForm[];
+  /** Shows its children between the cluster's capacity and its graphs. */
+  readonly Cluster: ComponentType<{ readonly children: ComponentChildren }> | undefined;
+}
+
+export function Home({ forms, Cluster = Fragment }: HomeProps) {
+  return (
+    <Page
+      title={w.home.title}
+      actions={
+        <a class="button main" href="/buckets?new">
+          <Icon name="add" />
+          {w.forms.bucket}
+        </a>
+      }
+    >
+      <Cluster>
+        <Attention />
+        <Section title={w.home.project}>
+          <Totals />
+        </Section>
+        <FirstSteps />
+        <Card title={w.home.quick}>
+          <Shortcuts forms={forms} />
+        </Card>
+      </Cluster>
+      <div class="columns">
+        <RecentActivity />
+        <QuotaUsage />
       </div>
-    </Card>
-    <div class="columns">
-      <RecentActivity />
-      <QuotaUsage />
-    </div>
-  </Page>
-);
+    </Page>
+  );
+}
+
+/** The addresses of the forms, by what a user has come to do. */
+const purposes = {
+  store: ['/volumes?new', '/secrets?new'],
+  run: ['/servers?new', '/networks?new', '/stacks?new', '/flavors?new'],
+  grant: ['/access/iam?new', '/users?new', '/projects?new', '/access/applications?new'],
+  grow: ['/machines?device', '/machines?new'],
+} as const;
+
+function Shortcuts({ forms }: Pick<HomeProps, 'forms'>) {
+  const rows = (['store', 'run', 'grant', 'grow'] as const).map((purpose) => {
+    const own = purposes[purpose].flatMap((href) => forms.find((one) => one.href === href) ?? []);
+    const links = own.map(({ label, href }) => (
+      <a key={href} href={href}>
+        {label}
+      </a>
+    ));
+    return [w.home[purpose], links.length > 0 && <span class="shortcuts">{links}</span>];
+  });
+  return <DetailList of={Object.fromEntries(rows)} />;
+}
 
 function Totals() {
   const all = useCollection(buckets);

@@ -53,14 +53,14 @@ export const Images = () => (
         {
           label: p.images.launch,
           icon: 'server',
-          inline: 'text',
+          isInline: true,
           disabled: image.status !== 'active',
           run: () => go(`/servers?new&image=${image.id}`),
         },
         isOperator() && {
           label: image.visibility === 'public' ? p.images.makePrivate : p.images.makePublic,
           icon: image.visibility === 'public' ? 'lock' : 'public',
-          inline: 'icon',
+          isInline: true,
           run: () => setImagePublic(image.id, image.visibility !== 'public'),
         },
         {

@@ -69,19 +69,19 @@ export const floatingIpActions = (ip: FloatingIp): ActionList => [
     ? {
         label: p.networks.disassociate,
         icon: 'unlink',
-        inline: 'text',
+        isInline: true,
         run: () => associateFloatingIp(ip.id, null),
       }
     : {
         label: p.networks.associate,
         icon: 'link',
-        inline: 'text',
+        isInline: true,
         run: () => showDialog(<Associate ip={ip} />),
       },
   {
     label: p.networks.release,
     icon: 'delete',
-    inline: 'icon',
+    isInline: true,
     run: () =>
       confirmAction(p.server.removeAddress(ip.floating_ip_address), p.networks.releaseWhy, () =>
         releaseFloatingIp(ip.id),
@@ -95,7 +95,12 @@ function Allocate() {
   const submit = () => allocateFloatingIp(network);
   return (
     <FormDialog title={p.networks.allocate} submit={submit} disabled={network === ''}>
-      <Select label={p.servers.network} options={pools} {...bind('network')} />
+      <Select
+        label={p.servers.network}
+        hint={p.hints.publicNetwork}
+        options={pools}
+        {...bind('network')}
+      />
       <Price of={[{ kind: 'floating-ip', facts: { network } }]} />
       <Commands lines={[['openstack', 'floating', 'ip', 'create', network]]} send={submit} />
     </FormDialog>
@@ -127,7 +132,12 @@ function Associate({ ip }: { readonly ip: FloatingIp }) {
       disabled={port === ''}
       submit={() => associateFloatingIp(ip.id, port)}
     >
-      <Select label={p.alarms.server} options={options} {...bind('port')} />
+      <Select
+        label={p.alarms.server}
+        hint={p.hints.addressOf}
+        options={options}
+        {...bind('port')}
+      />
     </FormDialog>
   );
 }

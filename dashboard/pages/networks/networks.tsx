@@ -199,8 +199,8 @@ function NewNetwork() {
       disabled={!all || !used}
       errors={{ dns: /nameserver/i, cidr: /cidr|overlap|prefix/i }}
     >
-      <Field label={w.name} {...bind('name')} focus required />
-      <Field label="CIDR" {...bind('cidr')} required />
+      <Field label={w.name} hint={p.hints.name} {...bind('name')} focus required />
+      <Field label="CIDR" hint={p.hints.cidr} {...bind('cidr')} required />
       <Field label={p.networks.dns} hint={p.networks.dnsHint} {...bind('dns')} />
       {external && <Checkbox label={p.networks.leadsOut} {...bind('hasRouter')} />}
       <Commands

@@ -46,7 +46,7 @@ export const SecurityGroups = () => (
         {
           label: p.buckets.addRule,
           icon: 'add',
-          inline: 'text',
+          isInline: true,
           run: () => showDialog(<NewGroupRule group={row} />),
         },
         { ...deleteAction(row, deleteSecurityGroup), disabled: row.name === 'default' },
@@ -60,8 +60,8 @@ function NewGroup() {
   const submit = () => createSecurityGroup(group);
   return (
     <FormDialog title={p.networks.createGroup} submit={submit} errors={{ name: /name|exists/i }}>
-      <Field label={w.name} {...bind('name')} focus required />
-      <Field label={p.stacks.description} {...bind('description')} />
+      <Field label={w.name} hint={p.hints.name} {...bind('name')} focus required />
+      <Field label={p.stacks.description} hint={p.hints.description} {...bind('description')} />
       <Commands
         lines={[
           [
@@ -186,6 +186,7 @@ export function NewGroupRule({ group }: { readonly group: SecurityGroup }) {
       />
       <Select
         label={p.networks.protocol}
+        hint={p.hints.ruleProtocol}
         options={optionsOf({ tcp: 'TCP', udp: 'UDP', icmp: 'ICMP', '': p.server.all })}
         {...bind('protocol')}
       />
@@ -200,6 +201,7 @@ export function NewGroupRule({ group }: { readonly group: SecurityGroup }) {
       )}
       <Select
         label={p.networks.remote}
+        hint={p.hints.remote}
         options={[
           { id: '', name: 'CIDR' },
           ...groups.map((one) => ({ ...one, detail: p.networks.securityGroup })),

@@ -105,7 +105,7 @@ function NewSecret() {
       errors={{ ends: /expir/i, text: /payload/i }}
       submit={() => storeSecret(spec)}
     >
-      <Field label={w.name} {...bind('name')} focus required />
+      <Field label={w.name} hint={p.hints.name} {...bind('name')} focus required />
       <Field
         label={p.secrets.text}
         hint={p.secrets.textHint}
@@ -114,7 +114,13 @@ function NewSecret() {
         isCode
         required
       />
-      <Field label={p.secrets.endsOn} type="date" min={tomorrow()} {...bind('ends')} />
+      <Field
+        label={p.secrets.endsOn}
+        hint={p.hints.expires}
+        type="date"
+        min={tomorrow()}
+        {...bind('ends')}
+      />
       {/* A file keeps the payload out of the shell's history. */}
       <Commands
         lines={[

@@ -42,7 +42,7 @@ export function Detection() {
           {
             label: p.security.editPorts,
             icon: 'edit',
-            inline: 'icon',
+            isInline: true,
             disabled: flows === undefined,
             run: () =>
               showDialog(
@@ -106,7 +106,7 @@ function NewDetector() {
         mirrorPorts(port_id ? { name, port_id } : { name, detector: 'suricata' }, ports)
       }
     >
-      <Field label={w.name} {...bind('name')} focus required />
+      <Field label={w.name} hint={p.hints.name} {...bind('name')} focus required />
       <PortChoice options={options} {...bind('ports')} />
       <Select
         label={p.security.inspectedBy}

@@ -125,17 +125,24 @@ function NewRule({ firewall, direction, ids }: PolicyProps & { readonly ids: rea
     >
       <Select
         label={p.security.action}
+        hint={p.hints.action}
         options={optionsOf(p.security.actions)}
         {...bind('action')}
       />
-      <Select label={p.networks.protocol} options={optionsOf(protocols)} {...bind('protocol')} />
+      <Select
+        label={p.networks.protocol}
+        hint={p.hints.ruleProtocol}
+        options={optionsOf(protocols)}
+        {...bind('protocol')}
+      />
       <Field label={p.security.source} hint={p.networks.cidrHint} {...bind('source')} />
-      <Field label={p.security.destination} {...bind('destination')} />
+      <Field label={p.security.destination} hint={p.hints.destination} {...bind('destination')} />
       {hasPorts && (
         <Field label={p.networks.portRange} hint={p.networks.portsHint} {...bind('port')} />
       )}
       <Select
         label={p.security.position}
+        hint={p.hints.position}
         options={['', ...ids].map((id, at) => ({ id, name: `${at + 1}` }))}
         {...bind('insert_after')}
       />

@@ -37,7 +37,7 @@ export function Firewalls({ id }: { readonly id: string | undefined }) {
           {
             label: p.security.editPorts,
             icon: 'edit',
-            inline: 'icon',
+            isInline: true,
             run: () =>
               showDialog(
                 <EditPorts
@@ -72,7 +72,7 @@ function NewFirewall() {
       errors={{ name: /name/, open: /destination_port/ }}
       submit={() => createFirewall(name, ports, splitList(open.replaceAll('-', ':')))}
     >
-      <Field label={w.name} {...bind('name')} focus required />
+      <Field label={w.name} hint={p.hints.name} {...bind('name')} focus required />
       <PortChoice options={usePorts(true)} {...bind('ports')} />
       <Field label={p.security.openPorts} hint={p.security.openPortsHint} {...bind('open')} />
       <Price of={[{ kind: 'firewall', facts: { ports: ports.length } }]} />

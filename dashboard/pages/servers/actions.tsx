@@ -53,7 +53,7 @@ export function serverActions(server: Server): ActionList {
       can(server, 'screen') && {
         label: p.server.console,
         icon: 'console',
-        inline: 'icon',
+        isInline: true,
         run: () => go(`/servers/${id}?console`),
       },
     ...(actions[status] ?? [])

@@ -193,6 +193,7 @@ function OpenPorts({ group }: { readonly group: SecurityGroup }) {
       >
         <Field
           label={p.server.port}
+          hint={p.hints.port}
           type="number"
           min={1}
           max={65_535}

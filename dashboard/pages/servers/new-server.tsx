@@ -93,7 +93,7 @@ export function NewServer() {
       {[serverKinds, images, flavors, networks, keyPairs].map((of, at) => (
         <LoadProblem key={at} of={of} />
       ))}
-      <Field label={w.name} {...bind('name')} focus required />
+      <Field label={w.name} hint={p.hints.serverName} {...bind('name')} focus required />
       {kinds.length > 1 && (
         <Choice
           label={p.servers.kind}
@@ -154,9 +154,17 @@ export function NewServer() {
       )}
       <details>
         <summary>{p.servers.advanced}</summary>
-        <Field label={p.servers.count} type="number" min={1} {...bind('count')} required />
+        <Field
+          label={p.servers.count}
+          hint={p.hints.count}
+          type="number"
+          min={1}
+          {...bind('count')}
+          required
+        />
         <Select
           label={p.networks.securityGroup}
+          hint={p.hints.securityGroup}
           options={[
             { id: '', name: 'default' },
             ...groups.filter(({ name }) => name !== 'default'),
@@ -174,6 +182,7 @@ export function NewServer() {
         )}
         <Field
           label={p.servers.userData}
+          hint={p.hints.userData}
           placeholder="#cloud-config"
           {...bind('userData')}
           rows={6}

@@ -51,7 +51,7 @@ export function ServerVolumes({ server }: { readonly server: Server }) {
                   !isRoot && {
                     label: p.volumes.detach,
                     icon: 'unlink',
-                    inline: 'text',
+                    isInline: true,
                     run: () => detach(server.id, volumeId),
                   },
                 ]}
@@ -65,7 +65,14 @@ export function ServerVolumes({ server }: { readonly server: Server }) {
         button={p.server.addDisk}
         submit={async () => attach(server.id, await createVolume(name, Number(gibs)))}
       >
-        <Field label={p.volumes.size} type="number" min={1} {...bind('gibs')} required />
+        <Field
+          label={p.volumes.size}
+          hint={p.hints.volumeSize}
+          type="number"
+          min={1}
+          {...bind('gibs')}
+          required
+        />
       </Form>
       <VolumePrice sizeGib={Number(gibs)} type={type} />
       {available.length > 0 && (
@@ -74,7 +81,13 @@ export function ServerVolumes({ server }: { readonly server: Server }) {
           button={p.server.attachDisk}
           submit={() => attach(server.id, existing).then(reset)}
         >
-          <Select label={p.server.freeDisk} options={available} {...bind('existing')} required />
+          <Select
+            label={p.server.freeDisk}
+            hint={p.hints.freeVolume}
+            options={available}
+            {...bind('existing')}
+            required
+          />
         </Form>
       )}
       <Commands

@@ -8,6 +8,7 @@ import { Commands } from '../../components/command.tsx';
 import { Field } from '../../components/fields.tsx';
 import { FormDialog } from '../../components/form.tsx';
 import { w } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
 import { useDebouncedRequest } from '../../live/use-debounced-request.ts';
 import { go } from '../../routes.ts';
 import { Changes } from './changes.tsx';
@@ -39,6 +40,7 @@ export function NewStack() {
     >
       <Field
         label={w.name}
+        hint={p.hints.stackName}
         name="name"
         value={name.value}
         set={(value) => (name.value = value)}

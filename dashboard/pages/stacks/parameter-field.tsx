@@ -13,7 +13,7 @@ import { textFor } from './values.tsx';
 interface FieldProps {
   readonly label: string;
   readonly required: boolean;
-  readonly hint?: string;
+  readonly hint: string;
   readonly value: string;
   readonly set: (value: string) => void;
 }
@@ -46,7 +46,7 @@ export function ParameterField({ name, of, edited, present, set }: ParameterProp
     label: Label || name,
     value: edited ?? (isSecret ? '' : usual),
     set,
-    ...(hint === '' ? {} : { hint }),
+    hint: hint || Type,
     required: of.Default === undefined && of.Value === undefined && present === undefined,
   };
   const list = lists[of.CustomConstraint ?? ''];

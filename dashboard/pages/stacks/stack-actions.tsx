@@ -33,7 +33,7 @@ export const stackActions = (stack: Stack): ActionList =>
         {
           label: w.delete,
           icon: 'delete',
-          inline: 'icon',
+          isInline: true,
           isDangerous: true,
           run: () => confirmDeletion(stack),
         },

@@ -47,6 +47,7 @@ export function TemplateFields({ draft, parameters, refusal, present = {} }: Tem
     >
       <Field
         label={p.stacks.template}
+        hint={p.hints.template}
         value={template}
         set={(text) => (draft.value = { ...draft.value, template: text })}
         rows={template === '' ? 6 : 14}

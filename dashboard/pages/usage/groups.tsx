@@ -49,7 +49,13 @@ export function UsageByLabel({ spans, period }: SpansProps) {
   return (
     <Section title={p.usage.byLabel} hint={p.usage.labelHint}>
       <div class="inline">
-        <Select label={p.usage.label} options={plainOptions(labels)} value={label} set={select} />
+        <Select
+          label={p.usage.label}
+          hint={p.hints.label}
+          options={plainOptions(labels)}
+          value={label}
+          set={select}
+        />
       </div>
       <UsageGroups
         spans={spans}

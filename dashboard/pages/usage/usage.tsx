@@ -41,6 +41,7 @@ export function Usage() {
       <div class="inline">
         <Select
           label={p.usage.month}
+          hint={p.hints.month}
           options={months.map((id) => ({ id, name: month(periodOf(id).start) }))}
           value={chosen}
           set={(id) => replace(withQuery({ month: id }))}

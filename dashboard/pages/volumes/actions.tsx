@@ -44,7 +44,7 @@ export function volumeActions(volume: Volume, place: 'list' | 'page' = 'list'): 
     ...(place === 'list' && {
       run: () => create(initial).then(() => notify(`${label}: ${inlineName(initial)}`)),
     }),
-    inline: 'icon',
+    isInline: icon === 'snapshot',
     disabled,
   });
   return [
@@ -78,7 +78,6 @@ export function volumeActions(volume: Volume, place: 'list' | 'page' = 'list'): 
     {
       label: p.volumes.grow,
       icon: 'extend',
-      inline: 'icon',
       disabled,
       run: () => showDialog(<ExtendVolume volume={volume} />),
     },
@@ -86,7 +85,7 @@ export function volumeActions(volume: Volume, place: 'list' | 'page' = 'list'): 
     {
       label: w.delete,
       icon: 'delete',
-      inline: 'icon',
+      isInline: true,
       isDangerous: true,
       run: () => askToDelete(volume),
       disabled: !isAvailable && !status.startsWith('error'),
@@ -106,9 +105,18 @@ export function NewVolume() {
     beginVolume({ name, size: Number(gibs), ...(chosen && { volume_type: chosen }) });
   return (
     <FormDialog title={w.forms.volume} submit={submit} errors={errors}>
-      <Field label={w.name} {...bind('name')} focus required />
-      <Field label={p.volumes.size} type="number" min={1} {...bind('gibs')} required />
-      {types.length > 1 && <Select label={w.type} options={options} {...bind('type')} />}
+      <Field label={w.name} hint={p.hints.name} {...bind('name')} focus required />
+      <Field
+        label={p.volumes.size}
+        hint={p.hints.volumeSize}
+        type="number"
+        min={1}
+        {...bind('gibs')}
+        required
+      />
+      {types.length > 1 && (
+        <Select label={w.type} hint={p.hints.volumeType} options={options} {...bind('type')} />
+      )}
       <VolumePrice sizeGib={Number(gibs)} type={type} />
       <Commands
         lines={[
@@ -135,6 +143,7 @@ function ExtendVolume({ volume }: { readonly volume: Volume }) {
     <FormDialog title={p.volumes.grow} kind="middle" submit={submit} errors={errors}>
       <Field
         label={p.volumes.size}
+        hint={p.hints.extend}
         type="number"
         min={volume.size + 1}
         {...bind('gibs')}
@@ -154,7 +163,13 @@ function AttachVolume({ volume }: { readonly volume: Volume }) {
   const [{ server }, bind] = useFields({ server: all[0]?.id ?? '' });
   return (
     <FormDialog title={p.server.attachDisk} kind="middle" submit={() => attach(server, volume.id)}>
-      <Select label={p.alarms.server} options={all} {...bind('server')} required />
+      <Select
+        label={p.alarms.server}
+        hint={p.hints.attachTo}
+        options={all}
+        {...bind('server')}
+        required
+      />
     </FormDialog>
   );
 }

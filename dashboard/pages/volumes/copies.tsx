@@ -44,22 +44,22 @@ const rename = (kind: 'snapshot' | 'backup', row: Snapshot | Backup): Action => 
   ...namingAction(p.buckets.modes.rename, 'edit', displayName(row), (name) =>
     renameCopy(kind, row.id, name),
   ),
-  inline: 'icon',
 });
 
-/** Only a detached volume can be reverted, and only to its latest snapshot. */
+/** The server refuses to revert a volume that has a connected client. */
 export function snapshotActions(row: Snapshot, volume: Volume | undefined): readonly Action[] {
-  const isLatest = snapshots.items.value?.every(
-    (other) => other.volume_id !== row.volume_id || other.created_at <= row.created_at,
-  );
   const text = w.goingBack(volume?.name || row.volume_id, displayName(row));
   return [
     {
       label: p.server.goBack,
       icon: 'history',
-      inline: 'icon',
-      disabled: volume?.status !== 'available' || row.status !== 'available' || !isLatest,
-      run: () => runWithUndo(text, (isClosing) => revertTo(row, isClosing)),
+      isInline: true,
+      disabled:
+        !['available', 'in-use'].includes(volume?.status ?? '') || row.status !== 'available',
+      run: () =>
+        runWithUndo(text, (isClosing) =>
+          revertTo(row.volume_id, { snapshot_id: row.id }, isClosing),
+        ),
     },
     rename('snapshot', row),
     deleteAction(row, deleteSnapshot),
@@ -103,7 +103,7 @@ export function Copies() {
                 label: p.volumes.copy,
                 icon: 'copy',
                 run: () => beginVolume({ name: cloneName(row), snapshot_id: row.id }),
-                inline: 'text',
+                isInline: true,
                 disabled: row.status !== 'available',
               },
               ...snapshotActions(row, byId.get(row.volume_id)),
@@ -121,7 +121,7 @@ export function Copies() {
                 label: w.putBack,
                 icon: 'history',
                 run: () => restoreBackup(row.id, displayName(row)),
-                inline: 'text',
+                isInline: true,
                 disabled: row.status !== 'available',
               },
               ...backupActions(row),

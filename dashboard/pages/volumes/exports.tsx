@@ -47,7 +47,7 @@ export function NewExport({ volume }: { readonly volume: Volume }) {
   return (
     <FormDialog title={words.create} submit={submit}>
       <p class="muted">{words.hint}</p>
-      <Field label={w.name} {...bind('name')} focus required />
+      <Field label={w.name} hint={p.hints.exportName} {...bind('name')} focus required />
       <Choice label={words.protocol} options={options} {...bind('kind')} />
       <Checkbox label={words.readOnly} {...bind('isReadOnly')} />
     </FormDialog>
@@ -82,13 +82,13 @@ export function Exports({ volume }: { readonly volume: Volume }) {
           row.connection !== null && {
             label: p.buckets.connect,
             icon: 'code',
-            inline: 'text',
+            isInline: true,
             run: () => showConnection(row),
           },
           {
             label: words.remove,
             icon: 'unlink',
-            inline: 'text',
+            isInline: true,
             run: () =>
               confirmAction(words.removeNamed(row.name), words.removeWhy, () => deleteExport(row)),
           },

@@ -2,13 +2,19 @@
 import { useSignal } from '@preact/signals';
 import { useMemo } from 'preact/hooks';
 import { type Backup, backups, restoreBackup } from '../../api/volumes/backups.ts';
-import { beginVolume, type Snapshot, snapshots, type Volume } from '../../api/volumes/volumes.ts';
+import {
+  beginVolume,
+  revertTo,
+  type Snapshot,
+  snapshots,
+  type Volume,
+} from '../../api/volumes/volumes.ts';
 import { operands } from '../../command-arguments.ts';
 import { type Action, RowActions } from '../../components/actions.tsx';
 import { Button } from '../../components/button.tsx';
 import { Commands } from '../../components/command.tsx';
 import { showDialog } from '../../components/dialog.tsx';
-import { Field, useFields } from '../../components/fields.tsx';
+import { Field, localTime, useFields } from '../../components/fields.tsx';
 import { FormDialog, namingAction } from '../../components/form.tsx';
 import { Icon } from '../../components/icon.tsx';
 import { Card, Empty } from '../../components/layout.tsx';
@@ -50,7 +56,7 @@ export function Timeline({ volume, since }: TimelineProps) {
     const initial = p.volumes.copyOf(displayName(volume));
     const action: Action = {
       ...namingAction(p.volumes.copy, 'copy', initial, (name) => clone(name).then(openClone)),
-      inline: 'text',
+      isInline: true,
       disabled: row.status !== 'available',
     };
     return [{ id: row.id, name: displayName(row), status: row.status }, action] as const;
@@ -86,9 +92,17 @@ export function Timeline({ volume, since }: TimelineProps) {
               {words.now}
               <small>{words.anyTime}</small>
             </div>
-            <Button icon="copy" do={() => showDialog(<CloneAt volume={volume} since={since} />)}>
-              {words.cloneAt}
-            </Button>
+            <span class="actions">
+              <Button icon="copy" do={() => showDialog(<CloneAt volume={volume} since={since} />)}>
+                {words.cloneAt}
+              </Button>
+              <Button
+                icon="history"
+                do={() => showDialog(<RevertAt volume={volume} since={since} />)}
+              >
+                {words.revertAt}
+              </Button>
+            </span>
           </li>
         )}
         {points.slice(0, count.value).map((point, at) => (
@@ -127,10 +141,24 @@ function Entry({
   );
 }
 
-/** The value of a `datetime-local` field, in the browser's time zone. */
-function localTime(ms: number): string {
-  const offsetMs = new Date(ms).getTimezoneOffset() * 60_000;
-  return new Date(ms - offsetMs).toISOString().slice(0, 19);
+function RevertAt({ volume, since }: { readonly volume: Volume; readonly since: string }) {
+  const [{ time }, bind] = useFields({ time: useMemo(() => localTime(Date.now()), []) });
+  const submit = () => revertTo(volume.id, { as_of: new Date(time).toJSON() ?? '' });
+  return (
+    <FormDialog title={words.revertAt} kind="middle" isDangerous submit={submit}>
+      <p>{words.revertWhy}</p>
+      <Field
+        label={p.restore.time}
+        type="datetime-local"
+        step={1}
+        min={localTime(dateOf(since).getTime())}
+        hint={words.between(moment(since))}
+        {...bind('time')}
+        focus
+        required
+      />
+    </FormDialog>
+  );
 }
 
 function CloneAt({ volume, since }: { readonly volume: Volume; readonly since: string }) {
@@ -156,7 +184,7 @@ function CloneAt({ volume, since }: { readonly volume: Volume; readonly since: s
         focus
         required
       />
-      <Field label={w.name} {...bind('name')} required />
+      <Field label={w.name} hint={p.hints.name} {...bind('name')} required />
       <Commands
         lines={[['openstack', 'volume', 'create', ...source, ...operands(name)]]}
         send={submit}

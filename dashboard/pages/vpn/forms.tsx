@@ -52,16 +52,28 @@ export function NewSite() {
       disabled={routerId === '' || !services || !interfaces}
       errors={{ address: /peer_address/, id: /peer_id/, cidrs: /endpoints|CIDR/, psk: /psk/ }}
     >
-      <Field label={w.name} {...bind('name')} focus required />
+      <Field label={w.name} hint={p.hints.name} {...bind('name')} focus required />
       <Select
         label={p.vpn.router}
         hint={p.vpn.routerHint}
         options={options}
         {...bind('routerId')}
       />
-      <Field label={p.vpn.peerAddress} placeholder="203.0.113.7" {...bind('address')} required />
+      <Field
+        label={p.vpn.peerAddress}
+        hint={p.hints.peerAddress}
+        placeholder="203.0.113.7"
+        {...bind('address')}
+        required
+      />
       <Field label={p.vpn.peerId} hint={p.vpn.peerIdHint} {...bind('id')} />
-      <Field label={p.vpn.peerCidrs} placeholder="192.168.50.0/24" {...bind('cidrs')} required />
+      <Field
+        label={p.vpn.peerCidrs}
+        hint={p.hints.peerCidrs}
+        placeholder="192.168.50.0/24"
+        {...bind('cidrs')}
+        required
+      />
       <Field label={p.vpn.psk} hint={p.vpn.suite} {...bind('psk')} required />
       <Price of={[priced('site-connection'), ...(serviceId ? [] : [priced('service')])]} />
       <Commands lines={commandsOf(site)} />

@@ -42,7 +42,7 @@ export class DashboardUser {
     this.browser = browser;
     this.page = page;
     this.cloud = cloud;
-    page.setDefaultTimeout(120_000);
+    page.setDefaultTimeout(20_000);
     page.on('pageerror', ({ message }) => this.faults.push(message));
     page.on('console', (message) => {
       // Other tests change this machine's addresses, and the page then retries.
@@ -121,8 +121,11 @@ export class DashboardUser {
     else await dialog.getByRole('alert').getByText(refusal).waitFor();
   }
 
-  async rowAction(name: string, action: string): Promise<void> {
-    await this.button(`Actions for ${name}`).click();
+  async rowAction(name: string | RegExp, action: string): Promise<void> {
+    const label = 'Actions for ';
+    await this.button(
+      typeof name === 'string' ? label + name : RegExp(label + name.source),
+    ).click();
     await this.page
       .locator(':popover-open')
       .getByRole('button', { name: action, exact: true })

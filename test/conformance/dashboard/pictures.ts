@@ -40,10 +40,10 @@ async function takeManualPictures(machines: TestMachines): Promise<void> {
       'buckets/media/launch?file=signups.csv',
       'team = growth',
     );
-    await take('user/dashboard-access.png', 'buckets/website?tab=access', 'Policy document');
+    await take('user/dashboard-access.png', 'buckets/website?tab=access', 'Static website');
     await person.show('account');
     await graphs;
-    await take('overview.png', 'overview', 'Request latency');
+    await take('overview.png', '', 'Request latency');
   };
   try {
     const taken = takeUnderLoad();

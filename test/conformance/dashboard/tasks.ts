@@ -206,7 +206,7 @@ export const operatorTasks: readonly Task[] = [
     name: 'see the health',
     effort: effort(0),
     run: async (person) => {
-      await person.page.getByRole('banner').locator('a[href="/overview"]').waitFor();
+      await person.page.getByRole('banner').locator('a[href="/"]').waitFor();
     },
   },
   {

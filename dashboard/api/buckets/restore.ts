@@ -1,0 +1,111 @@
+/** Restoring a versioned bucket on the server, and what its folders hold. */
+import { call } from '../http.ts';
+
+const pathOf = (bucket: string, rest: string) =>
+  `/api/control/v1/buckets/${encodeURIComponent(bucket)}/${rest}`;
+
+export const restoreActions = ['undelete', 'revert', 'delete'] as const;
+type Action = (typeof restoreActions)[number];
+
+export interface RestoreScope {
+  readonly mode: 'revert' | 'undelete';
+  readonly prefix: string;
+  readonly at?: string;
+}
+
+export interface RestorePreview {
+  readonly examined: number;
+  readonly counts: Readonly<Record<Action, number>>;
+  readonly examples: readonly { readonly key: string; readonly action: Action }[];
+  readonly warnings: readonly string[];
+  readonly next: string | null;
+}
+
+export interface Restore extends RestoreScope {
+  readonly state: 'running' | 'done' | 'cancelled';
+  readonly started_at: string;
+  readonly expected: number;
+  readonly counts: Readonly<Record<Action | 'superseded' | 'failed', number>>;
+  readonly failures: readonly { readonly name: string; readonly reason: string }[];
+  readonly error: string | null;
+}
+
+const examplesMax = 5;
+
+/** Yields the sum so far after each page. */
+export async function* previewRestore(bucket: string, scope: RestoreScope) {
+  const counts = { undelete: 0, revert: 0, delete: 0 };
+  const examples: RestorePreview['examples'][number][] = [];
+  let examined = 0;
+  for (let after: string | null = ''; after !== null; ) {
+    const { preview }: { preview: RestorePreview } = await call(pathOf(bucket, 'restore/preview'), {
+      method: 'POST',
+      body: { ...scope, after },
+      mayBeRefused: true,
+    });
+    for (const action of restoreActions) {
+      const room = Math.max(0, examplesMax - counts[action]);
+      examples.push(...preview.examples.filter((one) => one.action === action).slice(0, room));
+      counts[action] += preview.counts[action];
+    }
+    examined += preview.examined;
+    after = preview.next;
+    yield { ...preview, examined, counts: { ...counts }, examples };
+  }
+}
+
+export const startRestore = (bucket: string, scope: RestoreScope, expected: number) =>
+  call(pathOf(bucket, 'restore'), {
+    method: 'POST',
+    body: { ...scope, expected },
+    mayBeRefused: true,
+  });
+
+export const restoreOf = async (bucket: string): Promise<Restore | null> =>
+  (await call<{ restore: Restore | null }>(pathOf(bucket, 'restore'), { mayBeRefused: true }))
+    .restore;
+
+export const cancelRestore = (bucket: string): Promise<void> =>
+  call(pathOf(bucket, 'restore'), { method: 'DELETE', mayBeRefused: true });
+
+export interface FolderUsage {
+  readonly folder: string;
+  readonly objects: number;
+  readonly bytes: number;
+  readonly versions: number;
+  readonly version_bytes: number;
+}
+
+interface FolderPage {
+  readonly folders: readonly FolderUsage[];
+  readonly next: { readonly key_marker: string; readonly version_marker: string } | null;
+}
+
+const foldersMax = 1_000;
+
+/** Yields the largest folders so far after each page. */
+export async function* measureFolders(bucket: string, prefix: string) {
+  let kept = new Map<string, FolderUsage>();
+  for (let markers: object | null = {}; markers !== null; ) {
+    const query = new URLSearchParams({ prefix, ...markers });
+    const page: FolderPage = await call(pathOf(bucket, `folders?${query}`), { mayBeRefused: true });
+    for (const one of page.folders) {
+      const sum = (field: Exclude<keyof FolderUsage, 'folder'>) =>
+        one[field] + (kept.get(one.folder)?.[field] ?? 0);
+      const [objects, bytes, versions] = [sum('objects'), sum('bytes'), sum('versions')];
+      kept.set(one.folder, {
+        ...one,
+        objects,
+        bytes,
+        versions,
+        version_bytes: sum('version_bytes'),
+      });
+    }
+    markers = page.next;
+    const largest = [...kept.values()]
+      .sort((a, b) => b.bytes + b.version_bytes - a.bytes - a.version_bytes)
+      .filter(({ folder }, at) => at < foldersMax || page.next?.key_marker.startsWith(folder));
+    kept = new Map(largest.map((one) => [one.folder, one]));
+    yield { folders: largest, isComplete: markers === null };
+  }
+}

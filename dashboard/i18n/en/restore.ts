@@ -1,0 +1,23 @@
+/** English texts about restoring a bucket. */
+export const restore = {
+  title: 'Restore to a time',
+  undelete: 'Undelete',
+  why: 'The changes are made as new versions, so that you can undo them.',
+  time: 'Time',
+  timeHint: 'In your own time zone.',
+  since: 'Deleted since',
+  sinceHint: 'Leave empty for all deleted objects.',
+  preview: 'Preview',
+  apply: 'Make these changes',
+  nothing: 'There is nothing to restore.',
+  undeleted: 'Deleted objects that come back',
+  reverted: 'Objects that get their earlier content',
+  deleted: 'Newer objects that are deleted',
+  superseded: 'Left as clients wrote them meanwhile',
+  failed: 'Could not be restored',
+  last: 'Last restore',
+  running: 'Running',
+  done: 'Finished',
+  cancelled: 'Cancelled',
+  undo: 'Undo this restore',
+};
