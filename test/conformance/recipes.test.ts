@@ -1,0 +1,90 @@
+/** The tutorial and every recipe, run as they are printed. */
+// @needs root awscli curl jq libnbd-bin openssl rclone
+import * as fs from 'node:fs';
+import { dirname, join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { launcher, root, run, TestCloud } from '../support/cloud.ts';
+import { scriptOf } from './guides/guide-script.ts';
+
+let cloud: TestCloud;
+let cwd: string;
+const disks = ['a', 'b', 'c'];
+
+beforeAll(async () => {
+  cloud = await TestCloud.start('recipes', 'cloud: { partPower: 6 }', ['--only', 'storage']);
+  cwd = dirname(cloud.data);
+  fs.symlinkSync(launcher, join(cwd, 'pileus'));
+});
+afterAll(async () => {
+  await run(launcher, ['down', '--data', cloud.data]);
+  if (fs.existsSync(join(cwd, 'trial')))
+    await run(launcher, ['testbed', 'down', join(cwd, 'trial')]);
+  for (const disk of disks) await run('umount', [join(cwd, 'disks', disk)]);
+  await cloud.remove();
+});
+
+interface Page {
+  readonly before?: string;
+  readonly after?: string;
+  readonly prints: readonly (string | RegExp)[];
+}
+
+const asPrinted = `./pileus user create printed --bucket shop | sed -n '/^# AWS/,$p' | grep -v '^mc ' > client.sh
+  echo copied > c.txt && . ./client.sh && rclone copy c.txt printed:shop/sub && rclone cat printed:shop/sub/c.txt`;
+const siteByName = `curl -fsS --noproxy '*' --cacert data/ca.pem "https://blog.web.localhost:\${AWS_ENDPOINT_URL##*:}/"`;
+
+const pages: Readonly<Record<string, Page>> = {
+  'tutorial/first-start': { prints: ['Buy milk', 'rclone config create', /todo.txt\n$/] },
+  'tutorial/undo-mistakes': { prints: ['Buy milk', /Important\n$/] },
+  'tutorial/three-machines': { prints: ['Buy milk', /^m3 /m] },
+  'recipes/bucket-key': { after: asPrinted, prints: ['shop-app (read-only)', /^copied$/m] },
+  'recipes/share-file': { prints: [/(The annual report.*){2}/s] },
+  'recipes/website': {
+    after: 'curl -s -o /dev/null -w "status %{http_code}" $AWS_ENDPOINT_URL/~blog/missing',
+    prints: ['<h1>Welcome</h1>', 'http://blog.web.localhost:', 'status 404'],
+  },
+  'recipes/cors': { prints: [/access-control-allow-origin: https:..app.example.org/i] },
+  'recipes/quota': { prints: ['10 GiB', '100 GiB'] },
+  'recipes/undelete': { prints: ['1 undeleted', 'The contract'] },
+  'recipes/restore-bucket': { prints: ['1 reverted, 1 deleted', 'Good data'] },
+  'recipes/space': { prints: [/^videos\/ +3 MiB/m] },
+  'recipes/expiry': { prints: ['objects after 90 days'] },
+  'recipes/encryption': { prints: ['AES256', 'vault'] },
+  'recipes/erasure-coding': { prints: ['policy ec-'] },
+  'recipes/volume-rollback': { prints: ['before-upgrade'] },
+  'recipes/add-disks': {
+    before: `for d in ${disks.join(' ')}; do mkdir -p disks/$d; truncate -s 4G $d.img
+      mkfs.ext4 -q $d.img; mount -o loop $d.img disks/$d; done`,
+    prints: [/disks\/c/],
+  },
+  'recipes/backup': {
+    before: 'mkdir -p mnt/usb',
+    after: './pileus user list',
+    prints: ['shop-app'],
+  },
+  'recipes/tls': {
+    after: `${siteByName} && curl -fsS --cacert data/ca.pem $AWS_ENDPOINT_URL/~blog/`,
+    prints: [/^S3 +https:/m, /(<h1>Welcome<.*){2}/s],
+  },
+};
+
+test('every page is run', () => {
+  const all = ['tutorial', 'recipes'].flatMap((part) =>
+    fs.readdirSync(join(root, 'docs', part)).map((name) => `${part}/${name.replace('.md', '')}`),
+  );
+  expect(Object.keys(pages).sort()).toEqual(all.sort());
+});
+
+test.each(Object.entries(pages))(
+  '%s',
+  async (page, { before = '', after = '', prints }) => {
+    // The test's own disks take the place of the machine's.
+    const own = scriptOf(`${page}.md`).replaceAll(/ \/(disks|mnt)\//g, ` ${cwd}/$1/`);
+    const script = ['unset AWS_CA_BUNDLE', '. data/openrc', before, own, after].join('\n');
+    const env = { HOME: cwd, XDG_CONFIG_HOME: cwd, AWS_EC2_METADATA_DISABLED: 'true' };
+    const ran = await run('bash', ['-exc', script], { cwd, env, timeoutMs: 240_000 });
+    expect(ran.code, ran.stderr.slice(-1_500)).toBe(0);
+    for (const text of prints) expect(ran.stdout).toMatch(text);
+  },
+  240_000,
+);
