@@ -16,7 +16,7 @@ import { type S3Client, sendRequests } from './stores/s3-requests.ts';
 
 const help = `node bench/scale/restore.ts [--objects 1000000] [--port-base 18000]
 
-Stores the objects in a versioned bucket: one in a thousand has 1 MiB, and the others 16 bytes. Then it overwrites half of them, deletes the rest,
+Stores the objects in a versioned bucket: one in 995 has 1 MiB, and the others 16 bytes. Then it overwrites a tenth of them, deletes another tenth,
 and restores the bucket. It kills the server when half are restored, starts it again, and compares every 97th object and all large ones.`;
 
 const { values } = parseArgs({
@@ -29,7 +29,7 @@ const { values } = parseArgs({
 const count = Number(values.objects);
 const bucket = 'documents';
 const nameOf = (at: number) => ({ bucket, key: `object-${String(at).padStart(9, '0')}` });
-const isLarge = (at: number) => at % 1000 === 0;
+const isLarge = (at: number) => at % 995 === 0;
 const contentOf = (at: number) => bodyOf(nameOf(at).key, isLarge(at) ? 2 ** 20 : 16);
 
 async function blobMib({ data }: BenchCloud): Promise<number> {
@@ -46,9 +46,10 @@ async function measure(cloud: BenchCloud): Promise<void> {
   await forEach((client, at) => client.put(nameOf(at), contentOf(at)));
   const time = new Date().toISOString();
   await systemClock.sleep(10);
-  await forEach((client, at) =>
-    at % 2 === 0 ? client.delete(nameOf(at)) : client.put(nameOf(at), Buffer.from('changed')),
-  );
+  await forEach(async (client, at) => {
+    if (at % 10 === 0) await client.delete(nameOf(at));
+    if (at % 10 === 5) await client.put(nameOf(at), Buffer.from('changed'));
+  });
 
   const [mibBefore, cpuBeforeS, startedMs] = [await blobMib(cloud), cloud.cpuSeconds(), Date.now()];
   const restore = (...options: string[]) => {
@@ -60,7 +61,7 @@ async function measure(cloud: BenchCloud): Promise<void> {
   const polling = { clock: systemClock, everyMs: 200, limitMs: Infinity };
   await pollUntil(polling, async () => (await status()) !== null);
   const previewedMs = Date.now();
-  await pollUntil(polling, async () => ((await status())?.counts.undelete ?? 0) >= count / 4);
+  await pollUntil(polling, async () => ((await status())?.counts.undelete ?? 0) >= count / 20);
   const firstCpuS = cloud.cpuSeconds() - cpuBeforeS;
   await cloud.kill();
   await first;
@@ -74,7 +75,7 @@ async function measure(cloud: BenchCloud): Promise<void> {
   const figures = {
     'Preview, s': (previewedMs - startedMs) / 1000,
     'Restore with a restart, s': (endedMs - previewedMs) / 1000,
-    'CPU time of both for each object, ms': (1000 * cpuS) / count,
+    'CPU time of both, s': cpuS,
     'Blob files before, MiB': mibBefore,
     'Blob files afterwards, MiB': await blobMib(cloud),
   };
@@ -82,7 +83,7 @@ async function measure(cloud: BenchCloud): Promise<void> {
   process.stdout.write(`${renderTable([`${count} objects`, ''], rows)}\n`);
 }
 
-if (values.help || !(Number.isInteger(count) && count >= 4)) process.stdout.write(`${help}\n`);
+if (values.help || !(Number.isInteger(count) && count >= 20)) process.stdout.write(`${help}\n`);
 else {
   const folder = fs.mkdtempSync(join(tmpdir(), 'pileus-restore-'));
   const cloud = new BenchCloud({ data: folder, portBase: Number(values['port-base']) });

@@ -78,6 +78,13 @@ async function runStep(parts: RestoreParts, task: RestoreTask): Promise<RestoreT
 }
 
 async function restorePage(parts: RestoreParts, container: Container, task: RestoreTask) {
+  const first = await applyPage(parts, container, task);
+  // The write that got in between may be this restore's own, from before a crash. A new plan tells.
+  const hasConflict = first.counts.superseded > task.counts.superseded;
+  return hasConflict ? await applyPage(parts, container, task) : first;
+}
+
+async function applyPage(parts: RestoreParts, container: Container, task: RestoreTask) {
   const { changes, next } = await planRestore(parts.objects, container, task);
   const [counts, failures] = [{ ...task.counts }, [...task.failures]];
   await inParallel(changes, writesInFlightMax, async (change) => {
