@@ -121,6 +121,10 @@ const creation: Declaration = {
   uses: [
     { actions: ['s3:TagResource'], on: 'the bucket, if the document has tags' },
     { actions: ['s3:PutBucketAcl'], on: 'an existing bucket, whose ACL would be reset' },
+    {
+      actions: ['s3:PutObject'],
+      on: 'an existing bucket, to be told that it exists instead of being refused',
+    },
   ],
 };
 

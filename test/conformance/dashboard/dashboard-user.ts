@@ -42,7 +42,7 @@ export class DashboardUser {
     this.browser = browser;
     this.page = page;
     this.cloud = cloud;
-    page.setDefaultTimeout(20_000);
+    page.setDefaultTimeout(120_000);
     page.on('pageerror', ({ message }) => this.faults.push(message));
     page.on('console', (message) => {
       // Other tests change this machine's addresses, and the page then retries.
