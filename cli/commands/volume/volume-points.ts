@@ -60,7 +60,7 @@ function snapshotCommand(): Command {
 
 function snapshotsCommand(): Command {
   return commandOnVolume('snapshots', 'list the snapshots of a volume')
-    .option('--all', 'also those that backups and mirrors keep')
+    .option('--all', "also those that Cinder's backups and mirrors keep")
     .action(async (volume: string, { data, json, ...rest }: OutputOptions & { all?: boolean }) => {
       const list = await call(folderOf({ data }), 'volume-snapshots', { volume, ...rest });
       if (json === true) print(list);

@@ -9,6 +9,7 @@ import { withConnections } from '../status/connected.ts';
 import { snapshotStatus } from '../status/status.ts';
 import type { VolumeRow } from '../tables.ts';
 import { readVolumeDetails } from '../volume-details.ts';
+import { commandPinPrefix } from '../workflows/delete-volume.ts';
 import { adopt, adoptIfStandalone } from './adoption.ts';
 import { type IndexedVolume, indexedVolumes, type Operator } from './parts.ts';
 
@@ -137,7 +138,7 @@ export interface OperatorSnapshot {
   readonly state: string;
 }
 
-/** Oldest first. Backups, mirrors and operations keep the internal ones of a recorded volume. */
+/** Oldest first. Those that Cinder's backups, mirrors and operations keep need `withInternal`. */
 export async function listSnapshots(
   { core, store }: Operator,
   volume: string,
@@ -152,8 +153,8 @@ export async function listSnapshots(
     stored.delete(id);
     return { id, volume, name: name ?? '', sizeBytes, createdUs, state: snapshotStatus(row) };
   });
-  if (withInternal || !isRecorded)
-    for (const { id, name, sizeBytes, createdUs } of stored.values())
+  for (const { id, name, sizeBytes, createdUs } of stored.values())
+    if (withInternal || !isRecorded || id.startsWith(commandPinPrefix))
       all.push({ id, volume, name, sizeBytes, createdUs, state: 'internal' });
   return all.sort((a, b) => a.createdUs - b.createdUs);
 }

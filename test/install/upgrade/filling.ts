@@ -160,6 +160,7 @@ async function fillVolumes(program: ReleasedProgram, data: string): Promise<Fill
   await create('--name', 'kept', '--retention', '86400');
   await write('kept', 1);
   await program.json(['volume', 'snapshot', 'kept', '--name', 'before', ...at]);
+  await program.json(['volume', 'backup', 'kept', '--container', 'x-backups', ...at]);
   await write('kept', 2);
   await program.json(['volume', 'clone', 'kept', 'copy', '--snapshot', 'before', ...at]);
   await create('--name', 'sealed', '--encrypt');

@@ -80,16 +80,11 @@ describe.each(releases)('a data folder of %s', (release) => {
       await runOk(join(root, 'pileus'), ['up', '--json', '--data', data, ...args]),
     ) as CloudInfo;
 
+  const command = async (...args: string[]) =>
+    JSON.parse(await runOk(join(root, 'pileus'), [...args, '--json', '--data', data]));
+
   async function readVolume(name: string): Promise<Buffer> {
-    const shown = await runOk(join(root, 'pileus'), [
-      'volume',
-      'show',
-      name,
-      '--json',
-      '--data',
-      data,
-    ]);
-    const { nbd } = JSON.parse(shown) as { nbd: string };
+    const { nbd } = await command('volume', 'show', name);
     return await withNbd(nbd, (disk) => disk.read(0, disk.sizeBytes));
   }
 
@@ -106,13 +101,15 @@ describe.each(releases)('a data folder of %s', (release) => {
         .map(({ name }) => name)
         .sort(),
     ).toEqual(names);
-    expect(changes(made.inventory, inventory)).toEqual([
+    const until03 = [
       `/block-storage/volumes/detail/volumes: 0 → ${names.length}`,
       '/block-storage/snapshots/detail/snapshots: 0 → 1',
       // A container's size now includes the unfinished upload, and the noncurrent versions.
       '/object-store?format=json/2/bytes: 400001 → 5642881',
       '/object-store?format=json/3/bytes: 20000 → 60008',
-    ]);
+    ];
+    expect(changes(made.inventory, inventory)).toEqual(dataFormats[release] < 4 ? until03 : []);
+    expect(await command('verify', '--deep')).toMatchObject({ findings: [] });
     for (const [name, seed] of Object.entries(made.volumes))
       expect([name, (await readVolume(name)).equals(Buffer.alloc(1024 * 1024, seed))]).toEqual([
         name,
@@ -138,6 +135,16 @@ describe.each(releases)('a data folder of %s', (release) => {
       5 * 1024 * 1024 + 3,
       'end',
     ]);
+  });
+
+  test('the snapshot of a backup is listed, and the next backup is incremental', async () => {
+    const names = async () =>
+      (await command('volume', 'snapshots', 'kept')).map(({ name }: { name: string }) => name);
+    const before = await names();
+    expect(before).toEqual(['before', expect.stringMatching(/^backup /)]);
+    const { id, parent } = await command('volume', 'backup', 'kept', '--container', 'x-backups');
+    expect(JSON.stringify(parent)).toContain(before[1].slice('backup '.length));
+    expect(await names()).toEqual(['before', `backup ${id}`]);
   });
 
   test('a settings file with every setting of the release is accepted', async () => {
