@@ -13,6 +13,7 @@ import { documentFindings, documentWarnings } from './documents.ts';
 import { findings } from './findings.ts';
 import { checksumNotes, hostNameFindings, speedWarnings } from './host.ts';
 import { redactorOf } from './redactor.ts';
+import { ownRuntime, runtimeWarnings } from './runtime.ts';
 
 const scratch = fs.mkdtempSync(join(tmpdir(), 'pileus-doctor-'));
 afterAll(() => fs.rmSync(scratch, { recursive: true }));
@@ -171,5 +172,12 @@ test('the checksum implementations are named, and the slow one comes with a reme
   expect([...speedWarnings(fast), ...checksumNotes({})]).toEqual([]);
   expect(speedWarnings({ checksums: { crc32c: '@node-rs/crc32' } })).toEqual([
     expect.stringMatching(/isa-?l.*\)$/),
+  ]);
+});
+
+test('the tested Node.js has everything, and under another the inactive parts are named', () => {
+  expect(runtimeWarnings(ownRuntime())).toEqual([]);
+  expect(runtimeWarnings({ ...ownRuntime(), version: '26.0.0', hasFlags: false })).toEqual([
+    expect.stringMatching(/is 26.0.0, .* tested with 24.*Inactive: the tuning of V8[^;]*$/),
   ]);
 });

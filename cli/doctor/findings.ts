@@ -27,6 +27,7 @@ import {
 } from './host.ts';
 import { singleFailures } from './machines.ts';
 import { ringAdvice } from './ring-advice.ts';
+import { ownRuntime, runtimeWarnings } from './runtime.ts';
 
 export interface Finding {
   readonly what: string;
@@ -154,6 +155,7 @@ async function runningFindings(folder: DataFolder, warn?: Warn): Promise<Finding
       { what: `The cloud is running but not responding: ${sentenceOf(error)}`, do: 'pileus logs' },
     ];
   }
+  for (const warning of runtimeWarnings(ownRuntime())) warn?.(warning);
   for (const note of checksumNotes(status)) warn?.(note, 'note');
   const uploadBytes = status.space?.uploadBytes ?? 0;
   if (uploadBytes > 0 && readSettings(folder).s3.staleUploadMs === 0)

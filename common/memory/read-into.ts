@@ -60,11 +60,18 @@ interface OnRead {
   readonly callback: (bytes: number, memory: Buffer) => boolean;
 }
 
-function findOnRead(socket: Duplex): ((onRead: OnRead) => void) | undefined {
+function privateFieldsOf(socket: Duplex): (symbol | undefined)[] {
   const symbols = Object.getOwnPropertySymbols(socket);
-  const [buffer, generator, listener] = ['kBuffer', 'kBufferGen', 'kBufferCb'].map((name) =>
+  return ['kBuffer', 'kBufferGen', 'kBufferCb'].map((name) =>
     symbols.find(({ description }) => description === name),
   );
+}
+
+/** Whether this version of Node.js has the fields, judged by any TCP socket. */
+export const canReadInto = (socket: Duplex): boolean => privateFieldsOf(socket).every(Boolean);
+
+function findOnRead(socket: Duplex): ((onRead: OnRead) => void) | undefined {
+  const [buffer, generator, listener] = privateFieldsOf(socket);
   const handle: { useUserBuffer?(memory: Buffer): void } | null | undefined = Reflect.get(
     socket,
     '_handle',

@@ -42,7 +42,7 @@ step "installing npm packages and Node.js"
 cp "$SOURCES/package-lock.json" "$PROGRAM/"
 # Not `npm ci`: it refuses a lock file that lacks optional packages of other platforms.
 quietly npm install --prefix "$PROGRAM" --omit=dev --ignore-scripts --no-audit --no-fund --loglevel=error
-quietly npm install --prefix "$WORK/node" --no-audit --no-fund --loglevel=error "$RUNTIME@24"
+quietly npm install --prefix "$WORK/node" --no-audit --no-fund --loglevel=error "$RUNTIME@$(cat "$SOURCES/.node-version")"
 rm -f "$PROGRAM/package-lock.json" "$PROGRAM/node_modules/.package-lock.json"
 for folder in "$PROGRAM"/node_modules/*/prebuilds; do
   find "$folder" -mindepth 1 -maxdepth 1 ! -name $PREBUILT -exec rm -rf {} +
