@@ -44,7 +44,7 @@ export const aptOptions = ['-y', '--no-remove', '--no-install-recommends'] as co
 /** The programs that Pileus uses from a package. Another source may have supplied them. */
 const programsOf = new Map<string, readonly string[]>([
   ...['runc', 'conmon', 'socat', 'skopeo', 'umoci', 'zstd', 'ethtool'].map(sameName),
-  ...['haproxy', 'suricata', 'wireguard-go'].map(sameName),
+  ...['busybox', 'haproxy', 'suricata', 'wireguard-go'].map(sameName),
   ['bubblewrap', ['bwrap']],
   ['e2fsprogs', ['mke2fs', 'mkfs.ext4', 'e2fsck', 'resize2fs', 'tune2fs', 'debugfs']],
   ['golang-github-containers-common', ['/usr/share/containers/seccomp.json']],
