@@ -13,6 +13,12 @@ export function testCommand(): Command {
     .argument('[filter...]', 'only test files whose path has these whole segments, such as ring/')
     .option('--all', 'also the second tier, which needs root and installs the packages it declares')
     .addOption(new Option('--rest', 'only the second tier').conflicts('all'))
+    .addOption(
+      new Option(
+        '--release',
+        'every kind of test that has no passing entry in test/record.tsv, which it updates; repeat it to continue',
+      ).conflicts(['all', 'changed', 'name']),
+    )
     .option('--changed', 'only the files that uncommitted changes and unpushed commits can affect')
     .addOption(
       new Option(

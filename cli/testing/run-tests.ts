@@ -7,9 +7,9 @@ import { selectChanged } from './changed/select-changed.ts';
 import { runChecks } from './checks.ts';
 import { type Kind, kinds, startsClouds } from './kinds.ts';
 import { createCanRun, installNeeds, requireRoot } from './needs.ts';
-import type { Outcome } from './outcome.ts';
 import { processorSeconds } from './processor-time.ts';
 import { renderList, renderReport, totalsOf } from './report.ts';
+import { cleanCommit, renderRecordSummary, runRelease } from './run-release.ts';
 import { runVitest } from './run-vitest.ts';
 import { commandOf, matches, type Request, select } from './selection.ts';
 import { listTestFiles, root, type TestFile } from './test-files.ts';
@@ -17,6 +17,7 @@ import { listTestFiles, root, type TestFile } from './test-files.ts';
 export interface TestOptions {
   readonly all?: boolean;
   readonly rest?: boolean;
+  readonly release?: boolean;
   readonly changed?: boolean;
   readonly base?: string;
   readonly kind?: string;
@@ -30,9 +31,26 @@ export interface TestOptions {
 
 /** Returns whether they passed. */
 export async function runTests(filters: readonly string[], options: TestOptions): Promise<boolean> {
-  const { all, rest, changed, base, name, seed, minutes = Number.POSITIVE_INFINITY } = options;
+  const {
+    all,
+    rest,
+    release,
+    changed,
+    base,
+    name,
+    seed,
+    minutes = Number.POSITIVE_INFINITY,
+  } = options;
   const startedMs = performance.now();
-  const request: Request = { filters, kind: parseKind(options.kind), all, rest, changed, base };
+  const request: Request = {
+    filters,
+    kind: parseKind(options.kind),
+    all,
+    rest,
+    release,
+    changed,
+    base,
+  };
   const files = listTestFiles();
   const matching = select(files, request, createCanRun(options.skipPackages === true));
   const narrowed = changed === true ? selectChanged(matching, base) : undefined;
@@ -43,17 +61,18 @@ export async function runTests(filters: readonly string[], options: TestOptions)
     return true;
   }
   requireRoot(selected, commandOf(request));
-  if (options.skipPackages !== true) await installNeeds(selected);
+  const skipPackages = options.skipPackages === true;
+  if (release === true) cleanCommit();
+  else if (!skipPackages) await installNeeds(selected);
 
   const isWhole = filters.length === 0 && request.kind === undefined && name === undefined;
   const checking = isWhole && rest !== true ? runChecks() : [];
   if (selected.some(({ kind }) => startsClouds(kind))) bundleSources();
-  const outcomes: Outcome[] = [];
-  const endMs = startedMs + minutes * 60_000;
-  for (const [tier, ofTier] of byTier(selected)) {
+  const run = { seed, thorough: options.thorough === true, endMs: startedMs + minutes * 60_000 };
+  const outcomes = release ? await runRelease(selected, { ...run, all: files, skipPackages }) : [];
+  for (const [tier, ofTier] of release ? [] : byTier(selected)) {
     print(`── ${tier === 'on-request' ? request.kind : `${tier} tier`}: ${ofTier.length} files`);
-    const thorough = options.thorough === true;
-    outcomes.push(await runVitest(ofTier, { tier, seed, thorough, name, endMs }));
+    outcomes.push(await runVitest(ofTier, { ...run, tier, name }));
   }
 
   const checks = await checking;
@@ -62,12 +81,14 @@ export async function runTests(filters: readonly string[], options: TestOptions)
       tier === 'on-request' &&
       request.kind === undefined &&
       changed !== true &&
+      release !== true &&
       (filters.length === 0 || filters.some((filter) => matches(path, filter))),
   );
   const seconds = (performance.now() - startedMs) / 1000;
   const times = { seconds, processorSeconds: processorSeconds() };
   const results = { request, checks, outcomes, leftOut, onRequest, ...times };
   print(renderReport(results));
+  if (release === true) print(renderRecordSummary(files));
   const { passed, failed } = totalsOf(results);
   return failed === 0 && (passed > 0 || selected.length === 0);
 }

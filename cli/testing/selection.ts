@@ -2,6 +2,7 @@
 import { isAbsolute, normalize, relative } from 'node:path';
 import { Failure } from '#common/failure';
 import type { Kind } from './kinds.ts';
+import { withoutPass } from './record.ts';
 import { root, type TestFile } from './test-files.ts';
 
 export interface Request {
@@ -9,6 +10,7 @@ export interface Request {
   readonly kind?: Kind | undefined;
   readonly all?: boolean | undefined;
   readonly rest?: boolean | undefined;
+  readonly release?: boolean | undefined;
   readonly changed?: boolean | undefined;
   readonly base?: string | undefined;
 }
@@ -22,16 +24,16 @@ export interface Selection {
 /**
  * Without arguments: the first tier. With a kind or filters: every match that `canRun` accepts.
  * With `all` or `rest`, or when nothing else would run, files are selected whatever they need, so
- * that the caller reports what is missing.
+ * that the caller reports what is missing. With `release`: the matches that have not passed yet.
  */
 export function select(
   files: readonly TestFile[],
   request: Request,
   canRun: (file: TestFile) => boolean,
 ): Selection {
-  const { filters, kind, all, rest } = request;
+  const { filters, kind, all, rest, release } = request;
   const ofKind = files.filter((file) =>
-    kind === undefined ? file.tier !== 'on-request' : file.kind === kind,
+    kind === undefined ? release === true || file.tier !== 'on-request' : file.kind === kind,
   );
   const candidates = ofKind.filter(({ tier }) => rest !== true || tier !== 'first');
   for (const filter of filters)
@@ -39,6 +41,7 @@ export function select(
   const matching = candidates.filter(
     ({ path }) => filters.length === 0 || filters.some((filter) => matches(path, filter)),
   );
+  if (release === true) return { selected: withoutPass(matching), leftOut: [] };
   if (all === true || rest === true) return { selected: matching, leftOut: [] };
   const isNarrowed = kind !== undefined || filters.length > 0;
   const runs = (file: TestFile) => file.tier !== 'second' || (isNarrowed && canRun(file));
@@ -70,10 +73,11 @@ function noMatch(files: readonly TestFile[], filter: string): Failure {
   );
 }
 
-export function commandOf({ filters, kind, all, rest, changed, base }: Request): string {
+export function commandOf({ filters, kind, all, rest, release, changed, base }: Request): string {
   const options = [
     all === true ? '--all' : [],
     rest === true ? '--rest' : [],
+    release === true ? '--release' : [],
     kind === undefined ? [] : `--kind ${kind}`,
     changed === true ? '--changed' : [],
     base === undefined ? [] : `--base ${base}`,

@@ -1,7 +1,8 @@
 #!/bin/bash
 # The steps of the release workflow, so that they can be tried on any machine (docs/releasing.md).
 #
-#   release.sh check TAG            fails unless the tag, the package, the chart and the changelog name one version
+#   release.sh check TAG            fails unless the tag, the package, the chart and the changelog name one version, and every test has passed
+#   release.sh tag                  checks that, and tags the present commit
 #   release.sh try ENGINE IMAGE     stores and reads an object in a container of the image, with docker or podman
 #   release.sh pack FOLDER IMAGE    adds the chart, which uses IMAGE, npm's tarball, the notes and the checksums to FOLDER
 #   release.sh push FOLDER IMAGE    publishes FOLDER/image-*.tar as IMAGE, and the chart below IMAGE/charts
@@ -18,6 +19,13 @@ case "${1:-} $#" in
       grep -qx "$field: $VERSION" "$SOURCES/tools/helm/pileus/Chart.yaml" || die "the chart's $field is not $VERSION"
     done
     [ -n "$(notes)" ] || die "CHANGELOG.md has no section for $VERSION"
+    open=$("$SOURCES/pileus" test --release --list)
+    [ -z "$open" ] || die "$(wc -l <<<"$open") test files have no passing entry in test/record.tsv: run ./pileus test --release"
+    ;;
+  'tag 1')
+    [ -z "$(git -C "$SOURCES" status --porcelain)" ] || die 'there are uncommitted changes: commit them'
+    "$0" check "v$VERSION"
+    git -C "$SOURCES" tag "v$VERSION"
     ;;
   'try 3')
     engine=$2
@@ -47,5 +55,5 @@ case "${1:-} $#" in
     for tag in "$VERSION" latest; do podman manifest push --all "$list" "docker://$3:$tag"; done
     helm push "$2/pileus-chart-$VERSION.tgz" "oci://$3/charts"
     ;;
-  *) sed -n '2,7s/^# \?//p' "$0" && exit 2 ;;
+  *) sed -n '2,8s/^# \?//p' "$0" && exit 2 ;;
 esac

@@ -1,0 +1,81 @@
+/** `pileus test --release`: runs the files that lack a passing entry in the record, in parts. */
+import { Failure, isFailure } from '#common/failure';
+import { print } from '../commands/options.ts';
+import { installNeeds } from './needs.ts';
+import { type Outcome, withRunFailure } from './outcome.ts';
+import { addToRecord, type Entry, keyOf, readRecord, recordPath, withoutPass } from './record.ts';
+import { filesOf } from './report.ts';
+import { changedSince, findBase } from './repository.ts';
+import { type RunOptions, runVitest } from './run-vitest.ts';
+import type { TestFile } from './test-files.ts';
+
+export interface ReleaseOptions extends Omit<RunOptions, 'tier' | 'name'> {
+  readonly all: readonly TestFile[];
+  readonly skipPackages: boolean;
+}
+
+/** An entry names a commit, so the files must be those of one. */
+export function cleanCommit(): string {
+  const head = findBase('HEAD');
+  const [changed] = changedSince(head).filter((path) => path !== recordPath);
+  if (changed === undefined) return head.commit.slice(0, 9);
+  const message = `${changed} has changes that are not committed, so its results could not be recorded. Commit them`;
+  throw new Failure('conflict', 'not-committed', message);
+}
+
+/** Each tier is a part, and so is each of the other files. No part starts after `endMs`. */
+export async function runRelease(
+  selected: readonly TestFile[],
+  options: ReleaseOptions,
+): Promise<Outcome[]> {
+  const commit = cleanCommit();
+  const ofTier = (wanted: string) => selected.filter(({ tier }) => tier === wanted);
+  const parts = [ofTier('first'), ofTier('second'), ...ofTier('on-request').map((file) => [file])];
+  const outcomes: Outcome[] = [];
+  for (const part of parts) {
+    const [first] = part;
+    if (first === undefined || performance.now() > options.endMs) continue;
+    print(`── ${part.length === 1 ? first.path : `${first.tier} tier: ${part.length} files`}`);
+    const outcome = await runPart(part, { ...options, tier: first.tier, name: undefined });
+    addToRecord(entriesOf(part, outcome, commit), options.all);
+    outcomes.push(outcome);
+  }
+  return outcomes;
+}
+
+async function runPart(part: readonly TestFile[], options: ReleaseOptions & RunOptions) {
+  try {
+    if (!options.skipPackages) await installNeeds(part);
+  } catch (error) {
+    if (!isFailure(error)) throw error;
+    return withRunFailure({ files: [], failedOutside: 0, problems: [] }, error.message);
+  }
+  // A file that is ended early would leave its machines running.
+  return await runVitest(part, { ...options, endMs: Number.POSITIVE_INFINITY });
+}
+
+/** A failure outside the tests may be that of any file of the part. */
+export function entriesOf(
+  part: readonly TestFile[],
+  outcome: Outcome,
+  commit: string,
+): Map<string, Entry> {
+  const ran = new Map(
+    outcome.files.map((one) => [keyOf({ ...one, onPostgresql: one.label === 'postgresql' }), one]),
+  );
+  const entryOf = (key: string): Entry => {
+    const { passed = 0, failed = 0, seconds = 0 } = ran.get(key) ?? {};
+    const isPassed = passed > 0 && failed + outcome.failedOutside === 0;
+    return { result: isPassed ? 'passed' : 'failed', commit, seconds };
+  };
+  return new Map(part.map(keyOf).map((key) => [key, entryOf(key)]));
+}
+
+export function renderRecordSummary(all: readonly TestFile[]): string {
+  const record = readRecord();
+  const open = withoutPass(all, record);
+  const failed = open.filter((file) => record.has(keyOf(file))).length;
+  const counts = `${all.length - open.length} passed, ${failed} failed, ${open.length - failed} not run`;
+  const next = open.length === 0 ? 'Commit it.' : 'Repeat the command to continue.';
+  return `${recordPath} has, of ${filesOf(all.length)}: ${counts}. ${next}`;
+}
