@@ -245,22 +245,3 @@ test("other members receive the causes of pending work, but the operator's statu
     pending: ['no space'],
   });
 });
-
-test('a replica that is down is recognized in the status of the previous release', async () => {
-  const { members, b } = cluster('automatic');
-  const status: FailoverStatus = {
-    ...(await b.status()),
-    replicas: [
-      { name: 'a', role: 'primary', state: 'running' },
-      { name: 'b', role: 'standby', state: 'copying' },
-      { name: 'c', role: 'standby', state: 'unreachable' },
-    ],
-    pending: ['about b', 'about c', 'about etcd'],
-  };
-  members.peersOf('a').offer('failover', { status: async () => status });
-  expect(await b.pendingItems()).toEqual([
-    { text: 'about b' },
-    { text: 'about c', cause: 'replica-down' },
-    { text: 'about etcd' },
-  ]);
-});

@@ -9,6 +9,7 @@ import { type ClusterMap, viewOf } from '#membership/cluster-map';
 import { forceRing } from '#membership/disks/forced-ring';
 import { outcomeOf, previewOf, refuseNeedlessLoss } from '#membership/disks/loss-recovery';
 import type { RingControl } from '#membership/members/controller/ring-control';
+import { runsOlderRelease } from '#membership/members/liveness/successors';
 import { areLinked, stateIn } from '#membership/members/liveness/verdict';
 import { hasQuorum } from '#membership/members/voters';
 import {
@@ -19,26 +20,24 @@ import {
 } from '#membership/status/loss-verdict';
 import { removeSqlite } from './database/sqlite-file.ts';
 import type { FailoverMember } from './election/failover-member.ts';
-import {
-  type FailoverMode,
-  type FailoverStatus,
-  type ForcedTakeover,
-  type PendingItem,
-  pendingReplicas,
+import type {
+  FailoverMode,
+  FailoverStatus,
+  ForcedTakeover,
+  PendingItem,
 } from './election/failover-mode.ts';
 import { pollEveryMs, waitFor } from './election/wait-for.ts';
 import type { ModeSelector } from './mode-selector.ts';
 
 interface ControllerStatus extends FailoverStatus {
-  /** `pending` with its causes. A controller of the previous release omits it. */
-  readonly pendingItems?: readonly PendingItem[];
+  /** `pending` with its causes. */
+  readonly pendingItems: readonly PendingItem[];
 }
 
 interface ControllerCalls {
   /** Returns undefined on a member that is not the controller. */
   status(): Promise<ControllerStatus | undefined>;
   handOver(to: string): Promise<void>;
-  /** Release 88e80482 lacks it. */
   recover(acceptLoss: boolean): Promise<RecoverReport>;
   exportDatabase(): Promise<AsyncIterable<Buffer>>;
 }
@@ -104,6 +103,7 @@ export class Failover {
     const pendingItems = [...status.pending, ...this.modes.pending()];
     return {
       ...status,
+      successors: status.successors.filter((name) => !this.isOlder(name, peers.self.name)),
       controller: peers.self.name,
       serving: leadership.controlPlane().isListening,
       term: leadership.highestTerm(),
@@ -118,11 +118,7 @@ export class Failover {
   }
 
   async pendingItems(): Promise<readonly PendingItem[]> {
-    const { pendingItems, pending, replicas } = await this.controllerStatus();
-    if (pendingItems !== undefined) return pendingItems;
-    // In every release, `pending` begins with one line for each unhealthy replica.
-    const unhealthy = pendingReplicas(replicas);
-    return pending.map((text, index) => ({ ...unhealthy[index], text }));
+    return (await this.controllerStatus()).pendingItems;
   }
 
   /** The status line for a cluster without a controller. */
@@ -154,8 +150,17 @@ export class Failover {
     if (to === undefined) {
       const choice =
         before.successors.length > 0 ? [`choose ${before.successors.join(' or ')}`] : [];
+      const older = this.member.peers
+        .list()
+        .flatMap(({ name }) =>
+          name === (target ?? name) &&
+          this.member.peers.isReachable(name) &&
+          this.isOlder(name, this.controllerName)
+            ? `${name} runs an older release, so first upgrade it with pileus upgrade`
+            : [],
+        );
       const reason =
-        [...before.pending, ...choice].join('; ') || 'that needs three running members';
+        [...before.pending, ...older, ...choice].join('; ') || 'that needs three running members';
       throw refusal(
         'no-successor',
         `Cannot switch over to ${target ?? 'another member'}: ${reason}`,
@@ -207,8 +212,13 @@ export class Failover {
         database,
         term: leadership.highestTerm(),
         pending: [this.vacancy()],
+        pendingItems: [{ text: this.vacancy() }],
       }
     );
+  }
+
+  private isOlder(member: string, controller: string): boolean {
+    return runsOlderRelease(this.member.peers.verdict(), member, controller);
   }
 
   private get controllerName(): string {

@@ -29,10 +29,10 @@ export async function openFailover(
   const failover = new Failover(member, modes);
   leadership.manage({
     isAutomatic: () => modes.mode().takeOver === undefined,
-    switchover: () => failover.switchover(),
+    switchover: (to) => failover.switchover(to),
   });
   const stepDown = new StepDown(member, {
-    ready: () => modes.mode().status().successors,
+    ready: () => failover.ifController()?.successors ?? [],
     handOver: (to) => modes.mode().handOver(to),
   });
   const { clock, log } = context;

@@ -86,7 +86,6 @@ export async function startThreadedGateway(changed: Partial<VolumesOptions> = {}
         held.add(worker);
         return () => void held.delete(worker);
       },
-      mayUseSlices: () => true,
       utilization: () => utilizations[0] ?? 0,
     },
   });

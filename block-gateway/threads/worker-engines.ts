@@ -20,8 +20,6 @@ export interface Workers {
   readonly threads: ThreadCalls;
   /** Starts the worker with `offerVolumeWorker`. It runs until the result is called. */
   hold(worker: number): Promise<() => void>;
-  /** Whether every gateway of the cluster can read segments outside slice 0. */
-  mayUseSlices(): boolean;
 }
 
 interface Resident {
@@ -110,7 +108,7 @@ export class WorkerEngines {
       instance,
       head: { id, createdUs, epoch },
       keys,
-      slice: this.workers.mayUseSlices() ? number : 0,
+      slice: number,
       hasSeveralMachines: this.engine.context.cluster.hasSeveralMachines(),
     });
     this.owners.set(instance, owner);

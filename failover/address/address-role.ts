@@ -110,7 +110,7 @@ async function awaitHolder(member: AddressMember, address: string): Promise<void
 const holderProblem = (address: string, holders: readonly string[]): string =>
   holders.length === 0
     ? `No member holds the virtual IP ${address}. \`pileus status\` shows why`
-    : `The members ${holders.join(', ')} all hold the virtual IP ${address}. Members of release 0.3 need VRRP (IP protocol 112) between them: allow it, or finish the upgrade`;
+    : `The members ${holders.join(', ')} all hold the virtual IP ${address}. Check their clocks and the network between them with \`pileus status\``;
 
 async function report(member: AddressMember, { address }: VirtualIp): Promise<AddressReport> {
   return {

@@ -1,12 +1,10 @@
 import { expect, test } from 'vitest';
 import { silentLogger as log } from '#common';
 import { HeartbeatReports } from '#membership/members/mesh/heartbeat-reports';
-import { maintenanceKey } from '#membership/record/planned-work';
 import { FakeMembers } from '../testing/fake-members.ts';
 import { VirtualIp, virtualIpKey } from './virtual-ip.ts';
 
-/** The `legacy` members run release 0.3, and send no reports. */
-function cluster(legacy: readonly string[] = []) {
+function cluster() {
   const members = new FakeMembers(['a', 'b', 'c']);
   const { clock, shared } = members;
   const [holders, unfit] = [new Set<string>(), new Set<string>()];
@@ -15,13 +13,8 @@ function cluster(legacy: readonly string[] = []) {
   void shared.set(virtualIpKey, '10.0.0.200');
   const open = (name: string) => {
     const [reports, peers] = [new HeartbeatReports(), members.peersOf(name)];
-    const verdict = () => {
-      const plain = peers.verdict();
-      const marked = plain.members.map((one) => ({ ...one, isLegacy: legacy.includes(one.name) }));
-      return { ...plain, members: marked };
-    };
     const parts = {
-      peers: { ...peers, verdict },
+      peers,
       reports,
       shared,
       context: { clock, log },
@@ -37,7 +30,7 @@ function cluster(legacy: readonly string[] = []) {
     }));
     return { name, reports };
   };
-  const running = ['a', 'b', 'c'].filter((name) => !legacy.includes(name)).map(open);
+  const running = ['a', 'b', 'c'].map(open);
   const holdersAfter = async (ms: number) => {
     for (let passedMs = 0; passedMs < ms; passedMs += 500) {
       for (const caller of running)
@@ -52,7 +45,7 @@ function cluster(legacy: readonly string[] = []) {
     running.splice(0, running.length, ...running.filter((one) => one.name !== name));
     members.down.add(name);
   };
-  return { shared, unfit, holdersAfter, sent, kill };
+  return { unfit, holdersAfter, sent, kill };
 }
 
 test('the next holder sends tickle ACKs to the clients of a dead one, for a while', async () => {
@@ -79,12 +72,4 @@ test('a holder that cannot serve releases the address early, and does not take i
   expect(await holdersAfter(2_000)).toEqual(['b']);
   unfit.clear();
   expect(await holdersAfter(10_000)).toEqual(['b']);
-});
-
-test('the address is left to keepalived until the last member of 0.3 is out of service', async () => {
-  const { shared, holdersAfter } = cluster(['a']);
-  expect(await holdersAfter(10_000)).toEqual([]);
-  await shared.set(maintenanceKey, { machine: 'a' });
-  expect(await holdersAfter(1_500)).toEqual([]);
-  expect(await holdersAfter(2_000)).toEqual(['b']);
 });

@@ -2,7 +2,6 @@
 import { backoffMs, type Clock, type Logger, messageOf, unlessLate } from '#common';
 import { isConnected } from '#membership/members/liveness/verdict';
 import type { MemberContext, SharedListeners } from '#membership/members/member-interfaces';
-import { findOutOfService } from '#membership/record/planned-work';
 import { AddressLease } from './address-lease.ts';
 import type { InterfaceAddress } from './interface-address.ts';
 import { StrandedClients } from './stranded-clients.ts';
@@ -23,8 +22,6 @@ const announceEveryMs = 1_000;
 const ticklesMax = 10;
 /** For the resets of open connections, which cannot be sent once the address is gone. */
 const resetsMs = 50;
-/** The time that keepalived on a member of release 0.3 needs to give the address up. */
-const keepalivedStopMs = 2_000;
 
 export class VirtualIp {
   /** Why this member cannot take the address. */
@@ -41,7 +38,6 @@ export class VirtualIp {
   private isSet = false;
   private isClosed = false;
   private announcedMs = Number.NEGATIVE_INFINITY;
-  private keepalivedSeenMs = Number.NEGATIVE_INFINITY;
   private wake: () => void = () => undefined;
 
   /** `open` fails with the reason why this member cannot hold the address. */
@@ -117,17 +113,9 @@ export class VirtualIp {
     if (this.tickles++ < ticklesMax) this.onInterface.send(this.stranded.tickleAcks(target));
   }
 
-  /** Members of release 0.3 elect a holder by VRRP, and keep the address until the last goes. */
   private isEligible(): boolean {
-    const { peers, shared, isServing } = this.member;
-    const [verdict, nowMs] = [peers.verdict(), this.clock.monotonicMs()];
-    const runsKeepalived = verdict.members.some(
-      ({ name, isLegacy }) =>
-        isLegacy && isConnected(verdict, name) && name !== findOutOfService(shared),
-    );
-    if (runsKeepalived) this.keepalivedSeenMs = nowMs;
-    if (nowMs - this.keepalivedSeenMs < keepalivedStopMs) return false;
-    return isConnected(verdict, peers.self.name) && isServing();
+    const { peers, isServing } = this.member;
+    return isConnected(peers.verdict(), peers.self.name) && isServing();
   }
 
   private async withdraw(): Promise<void> {

@@ -9,7 +9,6 @@ import type { Logger } from '#common';
 import { rankSuccessors } from '#membership/members/liveness/successors';
 import {
   findLeader,
-  findMember,
   isConnected,
   stateIn,
   type Verdict,
@@ -35,13 +34,11 @@ const waitMs = {
 };
 const turnMs = 8_000;
 
-/** Best first. Members of release 0.3 do not know their turn. */
+/** Best first. */
 export function listSuccessors({ peers, leadership, shared }: SuccessionParts): string[] {
   const verdict = peers.verdict();
   const controller = leadership.current()?.name ?? peers.self.name;
-  return rankSuccessors(verdict, { controller, outOfService: findOutOfService(shared) }).filter(
-    (name) => findMember(verdict, name)?.isLegacy === false,
-  );
+  return rankSuccessors(verdict, { controller, outOfService: findOutOfService(shared) });
 }
 
 export class Takeover {

@@ -1,7 +1,7 @@
 /** Failover with an external PostgreSQL (`state.url`): the controller holds a lease in it. */
 import { ifReachable, repeat, type Undo } from '#common';
 import { isConnected, stateIn } from '#membership/members/liveness/verdict';
-import { reachableSuccessors } from '#membership/members/voters';
+import { eligibleSuccessors, reachableSuccessors } from '#membership/members/voters';
 import { SqlSession } from '../database/sql-session.ts';
 import { Candidate, type Election, leaseMs } from '../election/candidate.ts';
 import type { FailoverMember } from '../election/failover-member.ts';
@@ -87,8 +87,8 @@ export class LeaseFailover implements FailoverMode {
         return this.hasLease ? 'won' : 'lost';
       },
       takeTerm: (above) => this.lease.takeTerm(above),
-      hasSuccessor: () => reachableSuccessors(peers).length > 0,
-      handOver: async (to = reachableSuccessors(peers)[0]) => {
+      hasSuccessor: () => eligibleSuccessors(peers).length > 0,
+      handOver: async (to = eligibleSuccessors(peers)[0]) => {
         if (to !== undefined) await this.lease.pass(to);
       },
     };

@@ -1,4 +1,5 @@
 /** Failover with the managed PostgreSQL: the controller is the member that has the primary. */
+
 import {
   assert,
   backoffMs,
@@ -11,6 +12,7 @@ import {
   type Undo,
 } from '#common';
 import { isConnected } from '#membership/members/liveness/verdict';
+import { eligibleSuccessors, reachableSuccessors } from '#membership/members/voters';
 import { SqlSession } from '../database/sql-session.ts';
 import { Candidate, type Election } from '../election/candidate.ts';
 import type { FailoverMember } from '../election/failover-member.ts';
@@ -227,6 +229,9 @@ export class ManagedFailover implements FailoverMode {
       },
       takeTerm: (above) => this.takeTerm(above),
       hasSuccessor: () =>
+        // Patroni chooses the successor, and does not know the members' releases.
+        eligibleSuccessors(this.member.peers).length ===
+          reachableSuccessors(this.member.peers).length &&
         (this.plans.current()?.replicas.length ?? 0) >= 3 &&
         this.node?.replication?.some(({ sync_state }) => sync_state === 'quorum') === true,
       handOver: (to) => this.engines.client.switchover(self, to),

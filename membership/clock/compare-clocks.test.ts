@@ -10,12 +10,12 @@ const booted = (wallUs: number): Shown => ({ ...base, wallUs, exactUs: null, his
 const fresh = (wallUs: number): Shown => ({ ...steady(wallUs), exactUs: null });
 
 /** The verdict of the first member. */
-function verdictOf(clocks: readonly Shown[], voters = 3, abstaining: readonly string[] = []) {
+function verdictOf(clocks: readonly Shown[], voters = 3) {
   const [own, ...others] = clocks.map((clock, at) => ({ ...clock, name: `m${at + 1}` }));
   if (own === undefined) throw new Error('no member');
   const isQuorum = (names: readonly string[]) =>
     2 * names.filter((name) => Number(name.slice(1)) <= voters).length > voters;
-  return compareClocks({ own, others, abstaining, isQuorum, toleranceUs: 10, hasWaited: true });
+  return compareClocks({ own, others, isQuorum, toleranceUs: 10, hasWaited: true });
 }
 
 test.each<[string, Shown[], number | undefined, boolean]>([
@@ -54,11 +54,4 @@ test('of two members, only a spare with a wrong clock is outvoted', () => {
   const outvoted = { timeUs: 0, isConfirmed: true, hasQuorum: true };
   expect(verdictOf([steady(), jumped(900)], 1)).toMatchObject(outvoted);
   expect(verdictOf([jumped(900), steady()], 1)).toMatchObject({ timeUs: 0, hasQuorum: false });
-});
-
-test('beside members that report no time, a member judges its clock like a single machine', () => {
-  const old = ['m2', 'm3'];
-  expect(verdictOf([fresh(0)], 3, old)).toMatchObject({ timeUs: 0, isConfirmed: true });
-  expect(verdictOf([jumped(900)], 3, old)).toMatchObject({ timeUs: 0, isConfirmed: false });
-  expect(verdictOf([booted(900)], 3, old)).toMatchObject({ isConfirmed: false });
 });

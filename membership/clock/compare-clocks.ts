@@ -15,8 +15,6 @@ export interface MemberClock extends ClockReading {
 export interface Comparison {
   readonly own: MemberClock;
   readonly others: readonly MemberClock[];
-  /** Reachable members of release 0.3, which report no time. */
-  readonly abstaining: readonly string[];
   readonly toleranceUs: number;
   /** All members have answered, or have had the time to. */
   readonly hasWaited: boolean;
@@ -86,8 +84,8 @@ export function agreeingClocks(comparison: Comparison): Agreement | undefined {
 
 const namesOf = (members: readonly MemberClock[]): string[] => members.map(({ name }) => name);
 
-function canDecide({ isQuorum, abstaining }: Comparison, members: readonly MemberClock[]): boolean {
-  return isQuorum([...namesOf(members), ...abstaining]);
+function canDecide({ isQuorum }: Comparison, members: readonly MemberClock[]): boolean {
+  return isQuorum(namesOf(members));
 }
 
 /** If more than half agree, the median is among them. The earlier of two is the safer one. */

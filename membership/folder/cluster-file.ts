@@ -18,8 +18,9 @@ import { secretFiles } from './secret-files.ts';
  *  2. New database migrations, and device index version 3.
  *  3. Object row version 4, volume contents, and further migrations.
  *  4. One record for each volume, and further migrations and formats.
+ *  5. Blobs that copies share, and condemned blobs.
  */
-export const dataFormatVersion = 4;
+export const dataFormatVersion = 5;
 
 const ClusterFile = Type.Object({
   formatVersion: Type.Integer({ minimum: 1 }),

@@ -7,7 +7,7 @@ import type { Duplex } from 'node:stream';
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import type { Networks } from '#cloud/network';
-import { Failure, isFailure, joinStreams, messageOf, pollUntil } from '#common';
+import { Failure, joinStreams, messageOf, pollUntil } from '#common';
 import type { Compute, ComputeHost } from '#compute-hooks';
 import { RpcClient } from '#wire';
 import { NodeClocks } from '../clock/node-clocks.ts';
@@ -15,7 +15,7 @@ import { alpn, type HostConnection, type KnownHost, metadataPath } from '../clus
 import type { MembershipContext } from '../context.ts';
 import { ProgramIdentity } from '../program-identity.ts';
 import { PeerWork } from '../status/peer-work.ts';
-import { lastUnnumberedRelease, releaseMismatch, releaseOf } from '../version.ts';
+import { releaseMismatch } from '../version.ts';
 import type { MemberHost, MemberHosts } from './members/member-hosts.ts';
 import { hostTag } from './registry.ts';
 
@@ -130,9 +130,7 @@ export class HostSessions {
         'bad-hello',
         'A compute host sent a malformed response. Check that it runs a compatible version',
       );
-    const mismatch = own
-      ? undefined
-      : releaseMismatch(`Compute host ${name}`, await hostRelease(hello, client));
+    const mismatch = own ? undefined : releaseMismatch(`Compute host ${name}`, hello.version);
     if (mismatch !== undefined) {
       // Its connections for disks and networks are still served, so its guests keep running.
       if (!this.refused.has(name)) context.log.error({ host: name }, mismatch.message);
@@ -230,17 +228,5 @@ export class HostSessions {
 
   close(): void {
     for (const { leave } of this.joined.values()) leave();
-  }
-}
-
-/** Hosts up to release 0.3 report no version. Of those, only 0.3 serves `failing-work`. */
-async function hostRelease(hello: ProgramIdentity, client: RpcClient): Promise<string> {
-  if (hello.version !== undefined) return releaseOf(hello);
-  try {
-    await client.call('failing-work', {});
-    return lastUnnumberedRelease;
-  } catch (error) {
-    if (isFailure(error) && error.code === 'no-such-call') return releaseOf(hello);
-    throw error;
   }
 }

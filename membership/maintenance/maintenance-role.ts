@@ -45,7 +45,7 @@ export const maintenanceRole: MemberRole = async (member, opened) => {
   const { clock, log } = context;
   const pass = async () => {
     if (leadership.isLeading()) await maintenance.pass();
-    if (leadership.isLeading()) await upgrade.pass();
+    await (leadership.isLeading() ? upgrade.pass() : upgrade.takeOverFromOlder());
   };
   const run = (signal: AbortSignal) => unlessStopped(turn.within(pass), signal);
   repeatPoll({ clock, name: 'maintenance', everyMs: 1_000, log, run }, opened);

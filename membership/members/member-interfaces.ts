@@ -61,7 +61,7 @@ export interface LeadOptions {
 export interface Election {
   /** While true, only the election calls `lead`, and a controller does not resume its term. */
   isAutomatic(): boolean;
-  switchover(): Promise<unknown>;
+  switchover(to?: string): Promise<unknown>;
 }
 
 export interface Leadership {
@@ -83,8 +83,8 @@ export interface Leadership {
   whileStopped(work: () => Promise<void>): Promise<void>;
   /** Without an automatic election, the last controller resumes its term after a restart. */
   manage(election: Election): void;
-  /** Makes another member the controller. Does nothing without an election. */
-  switchover(): Promise<void>;
+  /** Moves the controller, by default to any successor. Does nothing without an election. */
+  switchover(to?: string): Promise<void>;
   /** Whether this member's control plane answers, and how often in a row it has failed to start. */
   controlPlane(): { readonly isListening: boolean; readonly failedStarts: number };
 }

@@ -6,9 +6,7 @@ export function shareRepair({ mesh, membership }: MemberCore, replicator: Replic
   mesh.offer<RepairService>('repair', replicator.service);
   replicator.shareWith(() =>
     membership.map.nodes.flatMap(({ name, devices }) => {
-      const peer = mesh.others.get(name);
-      // A silent member may run a replicator; one of release 0.3 does not.
-      if (peer === undefined || peer.last?.abilities.includes('repair') === false) return [];
+      if (!mesh.others.has(name)) return [];
       return [{ name, devices, service: mesh.of<RepairService>(name, 'repair') }];
     }),
   );

@@ -18,8 +18,6 @@ export interface MemberHooks {
   /** Undefined once this member has its share of replicated data. */
   whyNotJoined(): string | undefined;
   runsClusterWork(): boolean;
-  /** Whether all members have the ability. Undefined while one has not reported. */
-  allHave(ability: string): boolean | undefined;
   /** Whether the disk belongs to a member, and has not been replaced. */
   mayAdopt(disk: { readonly id: number; readonly mark: string }): boolean;
   sharedAddress(): string | undefined;

@@ -185,7 +185,7 @@ export class MemberStatus {
       notes,
       machines,
       outages: linkProblems(verdict, core.mesh.list()),
-      problems: this.missingQuorum(),
+      problems: [...core.mesh.mismatches().map(({ message }) => message), ...this.missingQuorum()],
       faults: core.entry === undefined ? [removedText] : [],
     };
   }

@@ -1,4 +1,5 @@
 /** The reachable voters, which decide whether another member could become the controller. */
+import { runsOlderRelease } from './liveness/successors.ts';
 import { stateIn } from './liveness/verdict.ts';
 import type { Peers } from './member-interfaces.ts';
 
@@ -18,3 +19,9 @@ export function reachableSuccessors(peers: Peers): string[] {
     (name) => name !== peers.self.name && peers.isReachable(name) && isFit(name),
   );
 }
+
+/** Those to which this member may hand over as the controller. */
+export const eligibleSuccessors = (peers: Peers): string[] =>
+  reachableSuccessors(peers).filter(
+    (name) => !runsOlderRelease(peers.verdict(), name, peers.self.name),
+  );

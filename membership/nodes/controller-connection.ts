@@ -7,7 +7,7 @@ import { type ClusterMap, decodeMap } from '../cluster-map.ts';
 import { alpn, type ClusterPort, tlsTo } from '../cluster-port.ts';
 import { ProgramIdentity } from '../program-identity.ts';
 import { workCalls } from '../status/peer-work.ts';
-import { abilities, releaseMismatch, releaseOf, versionFor } from '../version.ts';
+import { abilities, releaseMismatch, version } from '../version.ts';
 import type { NodeWitness } from './node-witness.ts';
 import { OutageLog } from './outage.ts';
 
@@ -53,13 +53,10 @@ async function link(parts: ControllerConnectionParts, signal: AbortSignal): Prom
   let mismatch: Failure | undefined;
   const calls = {
     hello: async (args: unknown) => {
-      const controller = Value.Parse(ProgramIdentity, args);
-      const theirs = releaseOf(controller);
-      mismatch = releaseMismatch('The controller', theirs);
+      mismatch = releaseMismatch('The controller', Value.Parse(ProgramIdentity, args).version);
       outage.over();
-      if (mismatch === undefined) parts.witness?.greeted(controller.abilities ?? []);
       // The controller refuses this answer in turn, shows that in `node list`, and disconnects.
-      return { name, role, version: versionFor(theirs), abilities, address: parts.address };
+      return { name, role, version, abilities, address: parts.address };
     },
     ...workCalls(parts.work),
     ...parts.calls,

@@ -28,7 +28,7 @@ import { deviceName } from '../folder/device-name.ts';
 import { linkDevice } from '../folder/link-device.ts';
 import { machineClock } from '../folder/machine-clock.ts';
 import { fingerprintOf } from '../tls/certificates.ts';
-import { version, withAlias } from '../version.ts';
+import { version } from '../version.ts';
 import { type Invitation, parseToken } from './join-tokens.ts';
 
 export interface JoinOptions {
@@ -68,7 +68,7 @@ export async function joinCluster(token: string, options: JoinOptions): Promise<
   const calls = {
     joining: async () => ({
       secret,
-      version: withAlias(version),
+      version,
       host: ownHost,
       port: options.port,
       devices: Math.max(1, options.devices.length),

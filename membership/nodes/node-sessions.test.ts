@@ -5,15 +5,13 @@ import { silentLogger, systemClock } from '#common';
 import { buildRing, parseRingSpec } from '#ring';
 import { serveCalls } from '#wire';
 import type { Membership } from '../membership.ts';
-import { abilities, version } from '../version.ts';
+import { version } from '../version.ts';
 import { NodeSessions } from './node-sessions.ts';
 
 const devices = [{ id: 0, region: 1, zone: 1, ip: '10.0.0.1', port: 1, device: 'd1', weight: 1 }];
 const { ring } = buildRing(parseRingSpec({ part_power: 2, replicas: 1, overload: 0, devices }));
 
-/** The handshakes of the releases, which all report one version. */
-const early = { version: '0.1.0', abilities: ['container-shards'] };
-const previous = { version: '0.1.0', abilities: abilities.filter((name) => name !== 'repair') };
+const early = { version: '0.1.0' };
 
 function controller() {
   const map = { clusterId: 'some-cluster', epoch: 1, ring, nodes: [{ name: 'disks' }] };
@@ -37,9 +35,9 @@ test('a storage node two releases behind is refused with instructions until it i
   const { links, connect } = controller();
   await connect('disks', 'storage', early);
   expect(links.find('disks')).toBeUndefined();
-  expect(links.whyRefused('disks')).toMatch(/^Node disks runs release 0.2 .* Stop all machines/);
+  expect(links.whyRefused('disks')).toMatch(/^Node disks runs release 0.3 .* Stop all machines/);
   expect(links.problems()).toEqual([links.whyRefused('disks')]);
-  await connect('disks', 'storage', { version, abilities });
+  await connect('disks', 'storage', { version });
   expect(links.find('disks')).toBeDefined();
   expect(links.problems()).toEqual([]);
   links.close();
@@ -53,11 +51,10 @@ test('a refused API node makes the controller raise the map epoch once', async (
   links.close();
 });
 
-test('a node of the previous release is accepted, and gets no repair work', async () => {
+test('a node of the previous release is accepted', async () => {
   const { links, connect } = controller();
-  await connect('disks', 'storage', previous);
+  await connect('disks', 'storage', { version: '0.4.0' });
   expect(links.find('disks')).toBeDefined();
-  expect(links.hasAbility('disks', 'repair')).toBe(false);
   links.close();
 });
 
@@ -73,7 +70,7 @@ test('a node with a newer map than the controller is reported, with a remedy', a
     ['ahead', 9],
   ] as const) {
     const [ours, theirs] = duplexPair();
-    const hello = async () => ({ name, role: 'front', version, abilities });
+    const hello = async () => ({ name, role: 'front', version });
     serveCalls(theirs, { hello, map: async () => ({ epoch }) }, parts);
     const getPeerCertificate = () => ({ subject: { CN: name }, raw: Buffer.alloc(0) });
     await links.welcome(Object.assign(ours, { getPeerCertificate }) as unknown as TLSSocket);

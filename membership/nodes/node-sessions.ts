@@ -11,16 +11,16 @@ import { isLoopback, isWildcard } from '../ports.ts';
 import { ProgramIdentity } from '../program-identity.ts';
 import { withNodeAddresses } from '../ring/node-addresses.ts';
 import { PeerWork } from '../status/peer-work.ts';
-import { abilities, releaseMismatch, releaseOf, version } from '../version.ts';
+import { abilities, releaseMismatch, version } from '../version.ts';
 import type { RollbackGuard } from '../witness/rollback-guard.ts';
-import { witnessAbility, witnessNode } from './node-witness.ts';
+import { witnessNode } from './node-witness.ts';
 
 const Hello = Type.Object({
   name: Type.String({ minLength: 1, maxLength: 63 }),
   role: Type.Union([Type.Literal('storage'), Type.Literal('front')]),
   ...ProgramIdentity.properties,
   version: Type.String({ maxLength: 63 }),
-  /** Where a storage node listens. Release 0.3 does not send it. */
+  /** Where a storage node listens. */
   address: Type.Optional(Type.Pick(MapFile.properties.nodes.items, ['host', 'port'])),
 });
 
@@ -31,7 +31,6 @@ const MapTaken = Type.Object({ epoch: Type.Integer() });
 interface NodeSession {
   readonly role: 'storage' | 'front';
   readonly version: string;
-  readonly abilities: readonly string[];
   readonly sinceUs: number;
   readonly client: RpcClient;
   epoch: number;
@@ -52,8 +51,8 @@ export class NodeSessions implements MapPublisher {
   private readonly refused = new Map<string, string>();
   /** The nodes with a newer map than this process, and their epochs. */
   private readonly ahead = new Map<string, number>();
-  /** The abilities that each node last reported. They still count while it is unreachable. */
-  private readonly reported = new Map<string, readonly string[]>();
+  /** The nodes that have connected. They still count while they are unreachable. */
+  private readonly known = new Set<string>();
   private closing = new AbortController();
 
   /** `guard` witnesses the positions of the storage nodes' devices. */
@@ -78,7 +77,7 @@ export class NodeSessions implements MapPublisher {
     }
     const { name } = hello;
     this.check(hello, socket);
-    const mismatch = releaseMismatch(`Node ${name}`, releaseOf(hello));
+    const mismatch = releaseMismatch(`Node ${name}`, hello.version);
     if (mismatch !== undefined) {
       client.close();
       return await this.refuse(hello, mismatch);
@@ -86,9 +85,9 @@ export class NodeSessions implements MapPublisher {
     this.refused.delete(name);
     this.links.get(name)?.client.close();
     const sinceUs = this.membership.clock.nowUs();
-    const link: NodeSession = { abilities: [], ...hello, sinceUs, client, epoch: 0 };
+    const link: NodeSession = { ...hello, sinceUs, client, epoch: 0 };
     this.links.set(name, link);
-    this.reported.set(name, link.abilities);
+    this.known.add(name);
     this.log.info({ node: name, version: hello.version }, 'a node has joined');
     noteActivity(this.log);
     void client.ended.then(() => {
@@ -96,7 +95,7 @@ export class NodeSessions implements MapPublisher {
       this.log.warn({ node: name }, 'a node is unreachable');
     });
     void this.work.follow(name, client);
-    if (this.guard && link.role === 'storage' && link.abilities.includes(witnessAbility))
+    if (this.guard && link.role === 'storage')
       witnessNode(name, client, this.guard).catch((err: unknown) => {
         if (!isFailure(err, 'unreachable')) this.log.warn({ err, node: name }, messageOf(err));
       });
@@ -123,14 +122,8 @@ export class NodeSessions implements MapPublisher {
     return this.links.get(name);
   }
 
-  /** Uses the node's last handshake. False if it has not connected yet. */
-  hasAbility(name: string, ability: string): boolean {
-    return this.reported.get(name)?.includes(ability) === true;
-  }
-
-  /** Whether every node that has connected has the ability. */
-  allHave(ability: string): boolean {
-    return [...this.reported.values()].every((abilities) => abilities.includes(ability));
+  hasConnected(name: string): boolean {
+    return this.known.has(name);
   }
 
   async call(name: string, call: string, args: unknown): Promise<unknown> {
@@ -165,13 +158,13 @@ export class NodeSessions implements MapPublisher {
   }
 
   dismiss(name: string): void {
-    this.reported.delete(name);
+    this.known.delete(name);
     this.refused.delete(name);
     this.links.get(name)?.client.close();
   }
 
   close(): void {
-    this.reported.clear();
+    this.known.clear();
     this.refused.clear();
     // A member that leads again reuses this object.
     this.closing.abort();

@@ -10,8 +10,6 @@ import type { CallHandler, RpcClient } from '#wire';
 import { folderSubject, type Statement, type Testimony } from '../witness/position-ledger.ts';
 import type { RollbackGuard, Witnesses } from '../witness/rollback-guard.ts';
 
-export const witnessAbility = 'witness';
-
 const Count = Type.Integer({ minimum: 0, maximum: 2 ** 52 });
 const Runs = Type.Array(Type.Object({ run: Type.String({ maxLength: 32 }), count: Count }), {
   maxItems: runsMax,
@@ -71,12 +69,6 @@ export class NodeWitness {
     if (++this.failures < controllers) return;
     this.patienceMs = 0;
     this.guard.follow(this.witnesses);
-  }
-
-  /** A controller of release 0.3 is no witness, and objects to nothing. */
-  greeted(abilities: readonly string[]): void {
-    if (!abilities.includes(witnessAbility))
-      this.guard.connect(witness, async () => ({ lost: {} }));
   }
 
   readonly call: CallHandler = async (args) => {

@@ -17,7 +17,7 @@ export function repairingNodes(
   const served = new Set(map.nodes.flatMap(({ devices }) => devices));
   const cannotReach = view.devices.flatMap((one) => (one && !served.has(one.id) ? [one.id] : []));
   return map.nodes.flatMap(({ name, devices }) => {
-    if (!links.hasAbility(name, 'repair')) return [];
+    if (!links.hasConnected(name)) return [];
     const remote =
       <Reply extends TSchema>(method: Method, { reply }: { readonly reply: Reply }) =>
       async (request: unknown) =>

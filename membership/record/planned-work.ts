@@ -31,6 +31,8 @@ export interface UpgradeEntry
   readonly launch?: string;
   /** The cloud's problems before the upgrade, which do not stop it. */
   readonly knownProblems: readonly string[];
+  /** The version that listed them, because releases word and find problems differently. */
+  readonly knownTo?: string;
   readonly failure?: string;
 }
 

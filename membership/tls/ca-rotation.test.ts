@@ -43,7 +43,7 @@ async function openCluster(clock: Clock = new SkippingClock()) {
   const files = { secrets: nodeFolder.path('secrets'), name: 'shelf' };
   const reload = async () => void Object.assign(tls, readNodeCertificate(files));
   const calls = certificateCalls({ ...files, tls, reload });
-  const node = { isDown: false, isTooOld: false };
+  const node = { isDown: false };
   const call: NodeCall = async (name, args) => {
     if (node.isDown) throw new Error('it is down');
     return Reflect.apply(calls[name], undefined, [args]);
@@ -51,12 +51,10 @@ async function openCluster(clock: Clock = new SkippingClock()) {
   const machines: RotatedMachine[] = [
     {
       name: 'shelf',
-      isTooOld: async () => node.isTooOld,
       follow: (_step, trust) => updateNode(call, trust, context),
     },
     {
       name: 'own',
-      isTooOld: async () => false,
       follow: async () => {
         if (!node.isDown) expect([trusts(own, tls), trusts(tls, own)]).toEqual([true, true]);
         Object.assign(own, await ensure('own'));
@@ -131,13 +129,6 @@ test('the token keys are replaced only after the CA of the database', async () =
   identity.hasOldCa = false;
   await controller().advance();
   expect([controller().isRunning, identity.replaced]).toEqual([false, 1]);
-});
-
-test('a machine of an older release prevents a rotation', async () => {
-  const { node, controller } = await openCluster();
-  node.isTooOld = true;
-  await expect(controller().start({})).rejects.toThrow(withCode('other-version'));
-  expect(controller().isRunning).toBe(false);
 });
 
 test('a node refuses an update that another CA signed, or that it has applied', async () => {

@@ -29,8 +29,6 @@ import { findRotation, type Rotation, saveRotation, stepOf } from './rotation-fi
 
 export interface RotatedMachine {
   readonly name: string;
-  /** True if it answers, and its release cannot replace the CA. */
-  isTooOld(): Promise<boolean>;
   /** Resolves when all its threads have loaded that step. */
   follow(step: number, trust: ClusterTrust): Promise<void>;
 }
@@ -99,11 +97,6 @@ export class CaRotation {
       const message = `There is no machine ${unknown}. List them with \`pileus node list\` and \`pileus host list\``;
       throw new Failure('missing', 'no-such-node', message);
     }
-    for (const machine of machines)
-      if (await machine.isTooOld()) {
-        const message = `${machine.name} runs a release that cannot replace the CA. Upgrade it first`;
-        throw new Failure('conflict', 'other-version', message);
-      }
     const generation = (findRotation(folder)?.generation ?? 0) + 1;
     const old = await ensureCa(folder, context);
     const { clock, random, clusterId } = context;

@@ -1,5 +1,5 @@
 /** Wires the rotation of the cluster CA, and the status and metric of certificates. */
-import { Failure, Gauge, isFailure, noteActivity, randomHex, repeatPoll, type Undo } from '#common';
+import { Failure, Gauge, noteActivity, randomHex, repeatPoll, type Undo } from '#common';
 import type { MembershipHandlers } from '#membership/call-table';
 import { writePrivate } from '#membership/folder/data-folder';
 import { metricsTokenFile } from '#membership/folder/replaceable-secret';
@@ -40,7 +40,7 @@ export function openCertificates(
     await reloadAllCertificates(context);
     await listenersTls?.refresh?.();
   };
-  const alone = { name: context.name, isTooOld: async () => false, follow: reload };
+  const alone = { name: context.name, follow: reload };
   const isController = () => !membership.isFollower;
   const rotation = new CaRotation({
     folder,
@@ -131,12 +131,6 @@ function remoteMachine(name: string, call: NodeCall, context: ServerContext): Ro
   return {
     name,
     follow: (_step, trust) => updateNode(call, trust, context),
-    isTooOld: () =>
-      call('certificate-state', {}).then(
-        () => false,
-        // Any other failure makes the first phase wait for this machine.
-        (error: unknown) => isFailure(error) && error.code === 'no-such-call',
-      ),
   };
 }
 
@@ -170,8 +164,7 @@ function revocationSender(parts: CertificateParts, context: ServerContext): () =
       const sinceUs = links.find(node.name)?.sinceUs;
       const mark = [sinceUs, ...revoked].join();
       if (sinceUs === undefined || sent.get(node.name) === mark) continue;
-      if (links.hasAbility(node.name, 'ca-rotation'))
-        await node.follow(0, await clusterTrust(folder, context));
+      await node.follow(0, await clusterTrust(folder, context));
       sent.set(node.name, mark);
     }
   };

@@ -26,7 +26,6 @@ import { joinSecrets } from '#membership/members/joining/peer-secret';
 import { ReturningMembers } from '#membership/members/joining/returning-member';
 import type { ReturningParts } from '#membership/members/joining/serve-join';
 import { registerLinkMetric } from '#membership/members/liveness/link-report';
-import { watchAbilities } from '#membership/members/member-abilities';
 import { MemberCore } from '#membership/members/member-core';
 import type { ControllerMember } from '#membership/members/member-interfaces';
 import { shareRepair } from '#membership/members/member-repair';
@@ -193,7 +192,6 @@ export class RunningMember {
           : core.whyNotServing(),
       whyNotJoined: () => whyNotJoined(core),
       runsClusterWork: watchClusterWork(core),
-      allHave: watchAbilities(core),
       mayAdopt: (disk) => isCurrentDisk(core.record.value, disk),
       sharedAddress: () => this.address.get(),
       shareFiles: shared.shareFiles,
@@ -245,6 +243,8 @@ export class RunningMember {
     await core.waitUntil(() => core.isServing() && core.controller !== undefined, 3_000);
     await core.waitUntil(() => core.isServing() || !core.hasQuorum(), 10_000);
     this.witnesses.checkOriginal();
+    const [mismatch] = core.mesh.mismatches();
+    if (mismatch !== undefined && !core.hasQuorum()) throw mismatch;
     const isStarting = () => core.record.isLeading && parts.local.process.failedStarts === 0;
     await core.waitUntil(
       () => !isStarting() || parts.local.process.find('listening') !== undefined,

@@ -40,7 +40,7 @@ import { workCalls } from '#membership/status/peer-work';
 import { certificateCalls } from '#membership/tls/certificate-updates';
 import { reloadCertificates } from '#membership/tls/certificates';
 import { openNodeCertificate, readNodeCertificate } from '#membership/tls/node-certificate';
-import { abilities, releaseMismatch, releaseOf, version } from '#membership/version';
+import { releaseMismatch, version } from '#membership/version';
 import {
   type CallHandler,
   connectWithinCluster,
@@ -142,7 +142,7 @@ class ComputeRole {
     );
     opened.add(() => control.close());
     const calls: Readonly<Record<string, CallHandler>> = {
-      hello: async () => ({ nbdSocketPath, version, abilities }),
+      hello: async () => ({ nbdSocketPath, version }),
       ...hypervisorCalls(hypervisor),
       ...network.calls,
       ...workCalls(work),
@@ -238,7 +238,7 @@ class ComputeRole {
       return undefined;
     } catch (error) {
       if (!isProtocolRefused(error)) throw error;
-      return releaseMismatch('The controller', releaseOf({}));
+      return releaseMismatch('The controller');
     }
   }
 

@@ -33,7 +33,7 @@ import { type Invitation, parseToken } from '#membership/nodes/join-tokens';
 import { isWildcard, portOf } from '#membership/ports';
 import { decodeRecord, saveRecord } from '#membership/record/cluster-record';
 import { fingerprintOf } from '#membership/tls/certificates';
-import { version, withAlias } from '#membership/version';
+import { version } from '#membership/version';
 import { openGuardStore } from '#membership/witness/guard-store';
 import { RpcClient } from '#wire';
 import type { Machine } from '../process/machine.ts';
@@ -87,7 +87,7 @@ export async function writeMemberFolder(
   const application: JoinRequest = {
     ...baseAddress,
     secret: invitation.secret,
-    version: withAlias(version),
+    version,
     ...machine,
     ...(choice.zone !== undefined && { zone: choice.zone }),
     region: choice.region ?? 1,
@@ -146,7 +146,7 @@ async function rejoin(
   const request: ReturnRequest = {
     ...address,
     secret: invitation.secret,
-    version: withAlias(version),
+    version,
     clusterId: disks[0]?.clusterId ?? '',
     disks: disks.map(({ id, mark }) => ({ id, mark })),
   };

@@ -78,7 +78,10 @@ const rollingCommand = (name: string): Command =>
       integerArgument(1, 86_400),
       600,
     )
-    .option('--allow-downtime', 'also restart a member that the cloud cannot do without')
+    .option(
+      '--allow-downtime',
+      'also restart a member that the cloud cannot do without, and leave out those that are down',
+    )
     .option('--abort', `end a running or failed ${name}; nothing is rolled back`)
     .addOption(dataOption())
     .addOption(jsonOption());
@@ -100,8 +103,16 @@ async function roll(source: { package?: string; revision?: string }, options: Op
     if (options.isQuiet) return;
     if (options.json === true) return print({ state, done, skipped, release });
     print(`${text}.`);
-    if (skipped.length > 0)
-      print(`Not restarted: ${skipped.join(', ')}. For these, see docs/operator/upgrade.md`);
+    const members = machines.flatMap(({ name, kind }) =>
+      kind === 'member' && skipped.includes(name) ? name : [],
+    );
+    const others = skipped.filter((name) => !members.includes(name));
+    if (members.length > 0)
+      print(
+        `Left out, because they were down: ${members.join(', ')}. Start them, and repeat this command.`,
+      );
+    if (others.length > 0)
+      print(`Not restarted: ${others.join(', ')}. For these, see docs/operator/upgrade.md`);
   } catch (error) {
     line.end();
     if (!isFailure(error) || error.code !== 'not-a-cluster') throw error;

@@ -7,13 +7,13 @@ import { Value } from 'typebox/value';
 import { Failure, tryParseJson } from '#common';
 import { tryTool } from '#common/system/tools';
 import type { Release } from '../../call-types.ts';
-import { withAlias } from '../../version.ts';
 
 const Manifest = Type.Object({ name: Type.Literal('pileus'), version: Type.String() });
 
 const commandMsMax = 900_000;
 const outputBytesMax = 16 * 1024 ** 2;
 const unattended = { GIT_TERMINAL_PROMPT: '0', DEBIAN_FRONTEND: 'noninteractive' };
+const debianRoot = '/usr/lib/pileus';
 const npmFolder = '/lib/node_modules/pileus';
 const titles = {
   git: 'a git clone',
@@ -34,7 +34,7 @@ export class Installation {
   constructor(launcher: string) {
     this.launcher = launcher;
     this.root = dirname(fs.realpathSync(launcher));
-    if (this.root === '/usr/lib/pileus') this.kind = 'debian';
+    if (this.root === debianRoot) this.kind = 'debian';
     else if (this.root.endsWith(npmFolder)) this.kind = 'npm';
     else this.kind = fs.existsSync(join(this.root, '.git')) ? 'git' : 'other';
   }
@@ -69,6 +69,17 @@ export class Installation {
         ? await run('tar', ['-xzOf', file, 'package/package.json'])
         : await run('dpkg-deb', ['--show', format, file]),
     );
+  }
+
+  /** The commit from which the release was built. */
+  async commitOf({ kind, id }: Release, file: string): Promise<string> {
+    if (kind === 'git') return id;
+    const path = 'membership/commit.txt';
+    const script =
+      kind === 'npm'
+        ? `tar -xzOf "$0" package/${path}`
+        : `dpkg-deb --fsys-tarfile "$0" | tar -xO --occurrence .${debianRoot}/${path}`;
+    return await run('sh', ['-c', script, file]);
   }
 
   /** A clone returns to its former commit if the new program fails `test`. */
@@ -146,14 +157,9 @@ export class Installation {
   }
 }
 
-/**
- * Release 0.3 takes the first "version" in the text, which is the alias in `readByRelease0.3`.
- * Members compare their results during an upgrade, so this function returns the alias too.
- */
 function versionIn(manifest: string): string {
   const fields = tryParseJson(manifest);
-  if (Value.Check(Manifest, fields))
-    return 'readByRelease0.3' in fields ? withAlias(fields.version) : fields.version;
+  if (Value.Check(Manifest, fields)) return fields.version;
   throw cannotUpgrade('That is not a release of Pileus. Check the file name or the revision');
 }
 

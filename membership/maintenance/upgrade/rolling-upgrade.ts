@@ -1,6 +1,8 @@
 /** Runs a rolling upgrade on the controller, and stores each step in the cluster record. */
-import { Failure } from '#common';
+import { Failure, isFailure } from '#common';
 import type { UpgradeReport } from '../../call-types.ts';
+import { runsOlderRelease } from '../../members/liveness/successors.ts';
+import { stateIn } from '../../members/liveness/verdict.ts';
 import type { MemberContext } from '../../members/member-interfaces.ts';
 import {
   findUpgrade,
@@ -10,6 +12,7 @@ import {
   upgradeKey,
 } from '../../record/planned-work.ts';
 import type { ControlStatus } from '../../status/status-parts.ts';
+import { version } from '../../version.ts';
 import { asPending, findStopBlockers, handOver } from '../handover.ts';
 import { cannotUpgrade } from './installation.ts';
 import { agentOf } from './upgrade-agent.ts';
@@ -44,6 +47,27 @@ export class RollingUpgrade {
     if ((findUpgrade(shared)?.state ?? 'done') !== 'done') return shared.set(upgradeKey, undefined);
     const message = 'There is no rolling upgrade or restart to abort. See pileus status';
     throw new Failure('missing', 'no-upgrade', message);
+  }
+
+  /**
+   * On a follower. The first upgraded member directs the rest, so that a release can correct the
+   * upgrade that leads to it.
+   */
+  async takeOverFromOlder(): Promise<void> {
+    const { shared, peers, leadership, isServing, context } = this.member;
+    const [controller, self, verdict] = [
+      leadership.current()?.name ?? '',
+      peers.self.name,
+      peers.verdict(),
+    ];
+    if (findUpgrade(shared)?.state !== 'running' || !isServing()) return;
+    if (stateIn(verdict, controller) !== 'fit' || !runsOlderRelease(verdict, controller, self))
+      return;
+    await leadership.switchover(self).catch((error: unknown) => {
+      if (!isFailure(error) || error.kind === 'bug') throw error;
+      // The older controller goes on meanwhile.
+      context.log.debug({ err: error }, 'cannot take over the upgrade yet');
+    });
   }
 
   async pass(): Promise<void> {
@@ -84,8 +108,7 @@ export class RollingUpgrade {
     const position = `${name} (${done.length + 1} of ${done.length + remaining.length}), step ${step}`;
     const isDown = !this.member.peers.isReachable(name);
     if (state === 'failed') {
-      const start = isDown ? `start ${name}, whose log folder has the cause,` : 'correct the cause';
-      return `The rolling ${command} stopped at ${position}: ${entry.failure}. Remedy: ${start} and repeat the command to continue, or run pileus ${command} --abort`;
+      return `The rolling ${command} stopped at ${position}: ${entry.failure}. Remedy: ${remedyOf(entry, isDown)}. To give up instead, run pileus ${command} --abort`;
     }
     const isQuiet = this.current.key !== this.keyOf(entry) || (isDown && step === 'restart');
     const pending = isQuiet ? '' : this.current.pending;
@@ -108,11 +131,30 @@ export class RollingUpgrade {
     const { member } = this;
     return {
       controller: member.peers.self.name,
+      version,
       members: member.peers.list().map(({ name }) => name),
+      isDown: (name) => !member.peers.isReachable(name),
+      runs: async (name, release) =>
+        !runsOlderRelease(member.peers.verdict(), name, member.peers.self.name) &&
+        (await agentOf(member, name).runs(release)),
       status: member.status,
       whyNeeded: (name) => findStopBlockers(member, name),
       handOver: (name) => handOver(member, name),
       agent: (name) => agentOf(member, name),
     };
   }
+}
+
+function remedyOf({ step, release, remaining: [name] }: UpgradeEntry, isDown: boolean): string {
+  const command =
+    release === null
+      ? 'pileus restart'
+      : `pileus upgrade ${release.kind === 'git' ? release.id.slice(0, 12) : 'PACKAGE'}`;
+  const repeat = `repeat the command to continue: ${command}`;
+  if (step === 'check')
+    return `correct the cause and ${repeat}. With --allow-downtime, it does not wait`;
+  if (isDown) return `start ${name}, whose log folder has the cause, and ${repeat}`;
+  return step === 'verify'
+    ? `correct the problem or accept it, and ${repeat}`
+    : `correct the cause and ${repeat}`;
 }

@@ -4,12 +4,11 @@ import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { ifThere, messageOf, randomHex } from '#common';
 import type { Progress } from '#wire/operator/protocol';
-import { advice } from '../../advice/advice.ts';
 import type { MembershipArguments } from '../../call-table.ts';
 import type { Release } from '../../call-types.ts';
 import type { MemberContext } from '../../members/member-interfaces.ts';
 import { findUpgrade, refuseOtherWork, type UpgradeRequest } from '../../record/planned-work.ts';
-import { withoutAlias } from '../../version.ts';
+import { plainVersion } from '../../version.ts';
 import { cannotUpgrade } from './installation.ts';
 import { agentOf, digestOf, ownInstallation } from './upgrade-agent.ts';
 
@@ -35,20 +34,22 @@ export async function stageUpgrade(
   const versions = new Map<string, string>();
   for (const { name } of peers.list()) {
     report({ what: `Checking ${name},`, done: 0, total: 0, unit: 'steps' });
-    if (!peers.isReachable(name))
+    if (!peers.isReachable(name)) {
+      if (request.allowDowntime) continue;
       throw cannotUpgrade(
-        `Member ${name} is down. Remedy: ${advice('member-down', { machine: name })}`,
+        `Member ${name} is down, so the cloud may stop while another restarts. Start it, or add --allow-downtime to go on without it`,
       );
+    }
     const content = request.package === undefined ? undefined : contentOf(request.package);
     try {
-      versions.set(name, await agentOf(member, name).stage(release, content));
+      versions.set(name, plainVersion(await agentOf(member, name).stage(release, content)));
     } catch (error) {
       throw cannotUpgrade(`Member ${name} failed its check: ${messageOf(error)}`);
     }
   }
   if (new Set(versions.values()).size > 1)
     throw cannotUpgrade(
-      `The members have different versions installed (${[...versions].map((one) => withoutAlias(one.join(' '))).join(', ')}). Install one on all of them with pileus upgrade RELEASE`,
+      `The members have different versions installed (${[...versions].map((one) => one.join(' ')).join(', ')}). Install one on all of them with pileus upgrade RELEASE`,
     );
   const { allowDowntime = false, timeoutS } = request;
   return { attempt: randomHex(context.random, 8), target, release, allowDowntime, timeoutS };

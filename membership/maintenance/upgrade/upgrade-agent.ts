@@ -7,7 +7,7 @@ import { messageOf } from '#common';
 import type { Release } from '../../call-types.ts';
 import type { MemberContext } from '../../members/member-interfaces.ts';
 import type { Program } from '../../members/member-parts.ts';
-import { acceptsVersion, version, withoutAlias } from '../../version.ts';
+import { acceptsVersion, commit, isOlder, version } from '../../version.ts';
 import { cannotUpgrade, Installation } from './installation.ts';
 
 export interface InstallState {
@@ -18,6 +18,8 @@ export interface InstallState {
 export interface UpgradeAgent {
   /** Fetches and checks the release. Returns the version that a restart would run after it. */
   stage(release: Release | null, content?: AsyncIterable<Buffer>): Promise<string>;
+  /** Whether the running program is the staged release. Release 0.4 lacks it. */
+  runs(release: Release): Promise<boolean>;
   /** Starts the installation once per attempt, and does not wait for it. */
   install(attempt: string, release: Release | null): Promise<InstallState>;
   /** The launch ID, which changes when the installed program is started. */
@@ -60,6 +62,13 @@ export function offerAgent({ peers, folder, context, program }: MemberContext): 
       }
       return checkVersion(await installation.check(release, file));
     },
+    runs: async (release) => {
+      const [installation, file] = [ownInstallation(program), fileOf(release)];
+      // A restart discards the package.
+      if (commit === null || (release.kind !== 'git' && !fs.existsSync(file))) return false;
+      const isBuiltFromIt = (await installation.commitOf(release, file)).startsWith(commit);
+      return isBuiltFromIt && (await installation.check(release, file)) === version;
+    },
     install: async (attempt, release) => {
       // The installation of an aborted attempt finishes first.
       if (last !== undefined && (last.attempt === attempt || !last.isDone)) return last;
@@ -97,13 +106,12 @@ function getLaunch(program: Program): NonNullable<ReturnType<Program['findLaunch
   );
 }
 
-function checkVersion(reported: string): string {
-  const next = withoutAlias(reported);
-  if (next.localeCompare(version, 'en', { numeric: true }) < 0)
+function checkVersion(next: string): string {
+  if (isOlder(next, version))
     throw cannotUpgrade(
       `Version ${next} is older than the running ${version}, and data cannot be downgraded. Use a newer release`,
     );
-  if (acceptsVersion(next)) return reported;
+  if (acceptsVersion(next)) return next;
   throw cannotUpgrade(
     `Version ${next} cannot run beside ${version}. Upgrade one minor version at a time, or with all machines stopped`,
   );

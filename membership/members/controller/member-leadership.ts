@@ -116,8 +116,8 @@ export class MemberLeadership implements Leadership {
     this.election = election;
   }
 
-  async switchover(): Promise<void> {
-    await this.election?.switchover();
+  async switchover(to?: string): Promise<void> {
+    await this.election?.switchover(to);
   }
 
   controlPlane(): ReturnType<Leadership['controlPlane']> {

@@ -5,6 +5,7 @@
  * report thus travels at most two links, and ends when the heartbeats of its member do.
  */
 import type { Clock } from '#common';
+import { version } from '../../version.ts';
 import type { HeartbeatReports } from '../mesh/heartbeat-reports.ts';
 import type { Heartbeat } from '../mesh/peer.ts';
 import {
@@ -70,7 +71,13 @@ export class Connectivity {
     for (const [name, { last }] of peers) {
       if (last === undefined) continue;
       const [own, ...others] = (last.reports?.[reportName] ?? []) as readonly MemberReport[];
-      firsthand.push(own ?? { name, isLeading: last.isLeading });
+      firsthand.push({
+        name,
+        misses: [],
+        isLeading: last.isLeading,
+        ...own,
+        version: last.version,
+      });
       secondhand.push(...others);
     }
     this.firsthand = firsthand;
@@ -88,6 +95,7 @@ export class Connectivity {
     const isLasting = this.decidedMs - (this.problemSinceMs ?? this.decidedMs) >= problemAfterMs;
     return {
       name: self,
+      version,
       misses: [...peers].flatMap(([name, { last }]) => (last === undefined ? name : [])),
       isLeading: isLeading(),
       ...(problem !== undefined && isLasting && { problem }),

@@ -33,11 +33,9 @@ test.each([
   expect(brokenLinks.join(' ')).toBe(links);
 });
 
-test('a detour joins only connected members, and not through release 0.3', () => {
+test('a detour joins only connected members', () => {
   expect(findIntermediary(verdictOf('abcde', 'ab ac bd'), ['a', 'b'])).toBe('e');
   expect(findIntermediary(verdictOf('abcde', 'ab ac ad'), ['a', 'b'])).toBeUndefined();
-  const mixed = verdictOf('abcd', 'ab', { c: { misses: undefined } });
-  expect(findIntermediary(mixed, ['a', 'b'])).toBe('d');
 });
 
 test('successors are fit, and those that stay and have all links come first', () => {
@@ -46,6 +44,7 @@ test('successors are fit, and those that stay and have all links come first', ()
   expect(rank('aBcde')).toBe('cdea');
   expect(rank('aBcde', 'cd')).toBe('eacd');
   expect(rank('aBcde', '', { c: { problem: 'wrong clock' }, d: { state: 'leaving' } })).toBe('ead');
+  expect(rank('aBc', '', { a: { version: '0.10.0' }, c: { version: '0.9.0' } })).toBe('ac');
 });
 
 test('status names a broken link and a member that is cut off, and advises no removal', () => {

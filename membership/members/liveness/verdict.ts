@@ -7,8 +7,10 @@ import { type Electorate, isQuorum } from '../../record/replicated-record.ts';
 /** What a running member says about itself. */
 export interface MemberReport {
   readonly name: string;
-  /** The members that do not answer its direct heartbeats. Release 0.3 does not report them. */
-  readonly misses?: readonly string[];
+  /** The members that do not answer its direct heartbeats. */
+  readonly misses: readonly string[];
+  /** Release 0.4 has it only in its own heartbeats. */
+  readonly version?: string;
   readonly isLeading: boolean;
   /** Why it cannot serve clients. */
   readonly problem?: string;
@@ -27,8 +29,8 @@ export interface MemberVerdict {
   readonly links: readonly string[];
   readonly isLeading: boolean;
   readonly isLeaving: boolean;
-  /** It runs release 0.3, which takes no part in the verdict or in what follows from it. */
-  readonly isLegacy: boolean;
+  /** Empty if it is unknown, which counts as the oldest. */
+  readonly version: string;
 }
 
 /** Two members, in order of joining. */
@@ -52,7 +54,7 @@ export interface VerdictInput {
 export function decideVerdict({ members, electorate, reports }: VerdictInput): Verdict {
   const running = members.flatMap(({ name }) => (reports.has(name) ? name : []));
   const reaches = (from: string, to: string) =>
-    reports.has(from) && reports.get(from)?.misses?.includes(to) !== true;
+    reports.has(from) && reports.get(from)?.misses.includes(to) !== true;
   const isLinked = (one: string, other: string) => reaches(one, other) && reaches(other, one);
   const stateOf = (name: string): MemberState => {
     if (!reports.has(name)) return 'down';
@@ -67,7 +69,7 @@ export function decideVerdict({ members, electorate, reports }: VerdictInput): V
       links: running.filter((other) => other !== name && isLinked(name, other)),
       isLeading: reports.get(name)?.isLeading === true,
       isLeaving: state === 'leaving',
-      isLegacy: reports.has(name) && reports.get(name)?.misses === undefined,
+      version: reports.get(name)?.version ?? '',
     })),
     brokenLinks: running.flatMap((one, at) =>
       running
@@ -104,8 +106,5 @@ export const findLeader = (verdict: Verdict): MemberVerdict | undefined =>
  */
 export function findIntermediary(verdict: Verdict, [from, to]: Link): string | undefined {
   if (!isConnected(verdict, from) || !isConnected(verdict, to)) return undefined;
-  if (findMember(verdict, to)?.isLegacy === true) return undefined;
-  return verdict.members.find(
-    ({ links, isLegacy }) => !isLegacy && links.includes(from) && links.includes(to),
-  )?.name;
+  return verdict.members.find(({ links }) => links.includes(from) && links.includes(to))?.name;
 }

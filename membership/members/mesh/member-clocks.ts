@@ -21,8 +21,7 @@ import { isQuorum } from '../../record/replicated-record.ts';
 import type { MemberCore } from '../member-core.ts';
 
 interface Sample {
-  /** Undefined from release 0.3. */
-  readonly reading: ClockReading | undefined;
+  readonly reading: ClockReading;
   /** This machine's monotonic time in the middle of the round trip. */
   readonly atUs: number;
 }
@@ -98,7 +97,7 @@ export class MemberClocks implements ClusterClocks {
   private read(member: string, reading: ClockReading | undefined, sentMs: number): void {
     const roundTripUs = (this.core.clock.monotonicMs() - sentMs) * 1000;
     // The error of a sample is up to half of its round trip.
-    if (roundTripUs > this.keeper.toleranceUs / 2) return;
+    if (reading === undefined || roundTripUs > this.keeper.toleranceUs / 2) return;
     const isFirst = !this.samples.has(member);
     const atUs = this.keeper.machine.monotonicUs() - roundTripUs / 2;
     this.samples.set(member, { reading, atUs });
@@ -126,11 +125,9 @@ export class MemberClocks implements ClusterClocks {
     const { mesh, record } = this.core;
     const own = { ...this.keeper.check(), name: mesh.self.name };
     const others: MemberClock[] = [];
-    const abstaining: string[] = [];
     for (const [name, { reading, atUs }] of this.samples) {
       const ageUs = nowUs - atUs;
       if (ageUs > sampleUsMax || !mesh.others.has(name)) this.samples.delete(name);
-      else if (reading === undefined) abstaining.push(name);
       else {
         const exactUs = reading.exactUs === null ? null : reading.exactUs + ageUs;
         others.push({ ...reading, name, exactUs, wallUs: reading.wallUs + ageUs });
@@ -143,6 +140,6 @@ export class MemberClocks implements ClusterClocks {
       this.samples.size === mesh.others.size ||
       nowUs - (this.quorumSinceUs ?? nowUs) > stragglersUsMax;
     const { toleranceUs } = this.keeper;
-    return { own, others, abstaining, toleranceUs, hasWaited, isQuorum: isEnough };
+    return { own, others, toleranceUs, hasWaited, isQuorum: isEnough };
   }
 }

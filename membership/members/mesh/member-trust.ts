@@ -50,7 +50,6 @@ export class MemberTrust {
     const others = mesh.list().filter(({ name }) => name !== mesh.self.name);
     return [...others, mesh.self].map(({ name }) => ({
       name,
-      isTooOld: async () => mesh.lastHeartbeat(name)?.abilities.includes('ca-rotation') === false,
       follow: (step) => mesh.of<TrustCalls>(name, 'ca').follow(step),
     }));
   }

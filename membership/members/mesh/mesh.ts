@@ -5,7 +5,7 @@
 
 import { type Duplex, duplexPair } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
-import type { Clock, Logger } from '#common';
+import type { Clock, Failure, Logger } from '#common';
 import { callResult } from '#wire/rpc/call-result';
 import { readLine } from '#wire/rpc/read-line';
 import { RpcChannel } from '#wire/rpc/rpc-channel';
@@ -74,6 +74,11 @@ export class Mesh implements Peers {
   /** The member's latest answer, while it is reachable directly or by a detour. */
   lastHeartbeat(name: string): Heartbeat | undefined {
     return this.others.get(name)?.last ?? this.detours.get(name)?.peer.last;
+  }
+
+  /** The refusals of the running members whose release cannot run beside this one. */
+  mismatches(): Failure[] {
+    return [...this.others.values()].flatMap(({ mismatch }) => mismatch ?? []);
   }
 
   verdict(): Verdict {
@@ -232,9 +237,17 @@ export class Mesh implements Peers {
   }
 
   private serveCalls(socket: Duplex, id: string, find: () => Peer | undefined): void {
+    const checkRelease = () => {
+      const mismatch = find()?.mismatch;
+      if (mismatch !== undefined) throw memberUnreachable(this.self.name, mismatch.message);
+    };
     const root: PeerRoot = {
-      heartbeat: async () => this.parts.answer(find()?.member.name),
+      heartbeat: async () => {
+        checkRelease();
+        return this.parts.answer(find()?.member.name);
+      },
       call: async (service, method, args) => {
+        checkRelease();
         // A machine that joined while this member was down proves that with a newer record.
         const isNews = `${service}.${method}` === 'record.learn' && !this.parts.wasRemoved(id);
         if (find() === undefined && !isNews)

@@ -1,8 +1,9 @@
 /** The connection to one other member, for calls and heartbeats. It reconnects until closed. */
 import type { Duplex } from 'node:stream';
-import { type Clock, type Logger, messageOf, onGrid, type Timer } from '#common';
+import { type Clock, type Failure, type Logger, messageOf, onGrid, type Timer } from '#common';
 import { RpcChannel } from '#wire/rpc/rpc-channel';
 import type { Electorate, Position } from '../../record/replicated-record.ts';
+import { releaseMismatch } from '../../version.ts';
 import type { CopyVersion } from '../identity/identity-replica.ts';
 import type { Member } from '../member-interfaces.ts';
 import type { Reports } from './heartbeat-reports.ts';
@@ -20,7 +21,7 @@ export interface Heartbeat {
   readonly isLeading: boolean;
   readonly version: string;
   readonly abilities: readonly string[];
-  /** Sent only to members, and not by release 0.3. */
+  /** Sent only to members. */
   readonly reports?: Reports;
 }
 
@@ -52,6 +53,8 @@ export class Peer {
   /** When it last answered a heartbeat, and since when it has done so without a gap. */
   answeredMs = Number.NEGATIVE_INFINITY;
   steadyMs = 0;
+  /** Set while its release cannot run beside this one. It then counts as unreachable. */
+  mismatch: Failure | undefined;
   private readonly parts: PeerParts;
   private readonly sockets = new Set<Duplex>();
   private root: PeerRoot | undefined;
@@ -71,6 +74,8 @@ export class Peer {
   }
 
   connected(): PeerRoot {
+    if (this.mismatch !== undefined)
+      throw memberUnreachable(this.member.name, this.mismatch.message);
     if (this.root === undefined) throw memberUnreachable(this.member.name, this.why);
     return this.root;
   }
@@ -89,6 +94,8 @@ export class Peer {
     const sentMs = this.parts.clock.monotonicMs();
     const answer = await root?.heartbeat().catch(() => undefined);
     if (answer === undefined || root !== this.root) return;
+    this.mismatch = releaseMismatch(`Member ${this.member.name}`, answer.version);
+    if (this.mismatch !== undefined) return;
     const nowMs = this.parts.clock.monotonicMs();
     if (nowMs - this.answeredMs > quietMsMax) this.steadyMs = nowMs;
     this.answeredMs = nowMs;
@@ -130,6 +137,7 @@ export class Peer {
     this.why = 'the connection was closed';
     void link.ended.then(() => {
       this.root = undefined;
+      this.mismatch = undefined;
       this.note(undefined);
     });
   }

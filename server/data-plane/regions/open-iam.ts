@@ -11,8 +11,6 @@ export type IamParts = Pick<Objects, 'authenticator' | 'projectIds' | 'iamChange
 
 const service = 'iam';
 const resource = 's3';
-/** After this long, a member that has not been heard from no longer holds up the sharing. */
-const silentMsMax = 15_000;
 
 /** `identityHome` gives undefined until the link has opened. */
 export function openIam(
@@ -22,7 +20,6 @@ export function openIam(
 ): void {
   const { regions, members, membership, context } = parts;
   const { clock, random, log } = context;
-  const openedMs = clock.monotonicMs();
   const iam = new SharedIam({
     link: regions,
     call: (region, urgent) => regions.of<IamCalls>(region, service, { urgent }),
@@ -32,13 +29,8 @@ export function openIam(
     secret: parts.salt,
     sessionKey: followSecret(parts.folder, sessionKeyFile, clock),
     identityHome: () => identityHome() ?? '',
-    isUpgraded: () => {
-      const hooks = members?.hooks();
-      if (identityHome() === undefined) return undefined;
-      if (hooks === undefined) return membership.isMember ? undefined : true;
-      const hasWaited = clock.monotonicMs() - openedMs > silentMsMax;
-      return hooks.allHave('shared-iam') ?? (hasWaited || undefined);
-    },
+    isOpen: () =>
+      identityHome() !== undefined && (members?.hooks() !== undefined || !membership.isMember),
     forget: () => void Atomics.add(parts.iamChanges, 0, 1),
     clock,
     random,

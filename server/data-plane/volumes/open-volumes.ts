@@ -31,7 +31,7 @@ export async function openVolumes(
     traits: gatewayClusterTraits(membership),
     isDiskAt: control.isDiskAt,
     projects: exportAccess(parts, context, opened),
-    workers: volumeWorkers(parts, context),
+    workers: volumeWorkers(context),
   };
   const gateway = await openGateway(gatewayParts, context, opened);
   membership.followedBy([cluster, workers, replicator, gateway]);

@@ -33,7 +33,7 @@ test.each(releases)(
       try {
         const isAdjacent = release === previousRelease;
         if (isAdjacent) await until(isJoined);
-        else await until(async () => expect(await report()).toMatch(/runs release 0.2.* Stop all/));
+        else await until(async () => expect(await report()).toMatch(/runs release 0.3.* Stop all/));
         expect([await isJoined(), child.exitCode]).toEqual([isAdjacent, null]);
       } finally {
         child.kill();

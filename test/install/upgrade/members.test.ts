@@ -1,119 +1,98 @@
-/** Upgrades three members of 88e80482 one by one while a client writes. The tests run in order. */
-// @needs git
+/** Three members of the previous release are upgraded under load, in the less usual ways. */
+// @needs root git namespaces procps address images gcc libc6-dev
 
-import * as fs from 'node:fs';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { until } from '#common/testing/until';
-import { scratchFolder } from '../../support/cloud.ts';
-import { RecordedBucket } from './recorded-bucket.ts';
-import { RecordedVolume } from './recorded-volume.ts';
-import { releasedProgram } from './released.ts';
-import { ReleasedMember } from './released-member.ts';
+import { dataFolder } from '#membership/folder/data-folder';
+import { version } from '#membership/version';
+import { call } from '#server/operator/client';
+import { say } from '../../machines/failover/cluster-state.ts';
+import type { TestMachines } from '../../support/machines/test-machines.ts';
+import {
+  expectUpgraded,
+  patience,
+  printedCommand,
+  shell,
+  startPreviousCluster,
+  versionsAt,
+} from '../../support/upgrade/previous-cluster.ts';
+import { previousRelease } from './released.ts';
 
-const scratch = scratchFolder('upgrade-members');
-const members: ReleasedMember[] = [];
-let a: ReleasedMember;
-let b: ReleasedMember;
-let c: ReleasedMember;
-let plain: RecordedBucket;
-let versioned: RecordedBucket;
-let volume: RecordedVolume;
-
-beforeAll(async () => {
-  const program = await releasedProgram('88e80482');
-  const create = (name: string) => ReleasedMember.create(program, join(scratch, name));
-  [a, b, c] = [await create('a'), await create('b'), await create('c')];
-  members.push(a, b, c);
-  const { s3 } = await a.startRelease();
-  const { token } = await a.json<{ token: string }>('invite');
-  await Promise.all([b.joinWithRelease(token, 'b'), c.joinWithRelease(token, 'c')]);
-
-  plain = new RecordedBucket('plain', s3);
-  await plain.create(a, { versioned: false });
-  versioned = new RecordedBucket('versioned', await b.createUser('ada'));
-  await versioned.create(b, { versioned: true });
-  const disk = ['--name', 'disk', '--size', '4MiB', '--encrypt', '--durability', 'replicated'];
-  volume = new RecordedVolume((await a.json<{ id: string }>('volume', 'create', ...disk)).id);
-  await writeThroughEach('released');
-});
-
-afterAll(async () => {
-  await Promise.all(members.map((member) => member.kill()));
-  fs.rmSync(scratch, { recursive: true, force: true });
-});
-
-async function writeThroughEach(round: string): Promise<void> {
-  for (const [at, member] of members.entries()) {
-    for (const bucket of [plain, versioned]) await bucket.writeRound(member, `${round}-${at}`);
-    await volume.write(member);
-  }
-}
-
-async function expectEachServesAll(): Promise<void> {
-  for (const member of members) {
-    expect(await plain.findWrong(member)).toEqual([]);
-    expect(await versioned.findWrong(member)).toEqual([]);
-    expect(await volume.isIntact(member)).toBe(true);
-  }
-}
-
-const untilHealthy = () =>
-  until(async () => {
-    for (const member of members) expect((await member.call('status')).problems).toEqual([]);
-  });
-
-/** Like a client behind a load balancer, it tries each member once. */
-async function putAtAnyMember(key: string, first: number): Promise<void> {
-  const errors: unknown[] = [];
-  for (const member of [...members.slice(first), ...members.slice(0, first)]) {
-    try {
-      return await plain.put(member, key, 20_000);
-    } catch (error) {
-      errors.push(error);
-    }
-  }
-  throw new AggregateError(errors, `No member accepted ${key}`);
-}
-
-async function whileWriting(round: string, work: () => Promise<unknown>): Promise<void> {
-  let isWorking = true;
-  const write = async () => {
-    for (let count = 0; isWorking; count++, await sleep(250))
-      await putAtAnyMember(`${round}-load-${count}`, count % members.length);
+test('the upgrade finishes although the command is killed and repeated at each step', async () => {
+  const { machines, load } = await startPreviousCluster();
+  const m1 = machines.get('m1');
+  const words = [...m1.enter, m1.program, ...printedCommand('A git clone'), '--data', m1.data];
+  const position = async () => {
+    const report = await call(dataFolder(m1.data), 'upgrade-status');
+    return report && [report.state, report.remaining[0], report.step].join(' ');
   };
-  await Promise.all([
-    write(),
-    work().finally(() => {
-      isWorking = false;
-    }),
-  ]);
+  const seen: string[] = [];
+  while (!seen.at(-1)?.startsWith('done')) {
+    const command = spawn('nsenter', words, { stdio: 'ignore' });
+    const ended = once(command, 'exit');
+    seen.push(String(await until(position, (now) => now !== null && now !== seen.at(-1))));
+    command.kill('SIGKILL');
+    await ended;
+  }
+  say(`killed at: ${seen.join(', ')}`);
+  expect(seen.filter((one) => one.startsWith('failed'))).toEqual([]);
+  expect(seen.length).toBeGreaterThan(6);
+  await m1.pileus(printedCommand('A git clone'), patience);
+  await expectUpgraded(machines, load);
+});
+
+test('with a member off, the others are upgraded, and it follows when it has returned', async () => {
+  const { machines, load } = await startPreviousCluster();
+  const [m2, m3] = [machines.get('m2'), machines.get('m3')];
+  const upgrade = printedCommand('A git clone');
+  // One of three members cannot serve alone.
+  await load.stop();
+  await m3.powerOff();
+  await m2.pileus(['down']);
+  await shell(machines, 'cd m2-clone; git pull -q --ff-only; PILEUS_JOIN=now ./pileus --version');
+  await m2.pileus(['up']);
+  await expect(m2.pileus(upgrade)).rejects.toThrow('add --allow-downtime');
+  const printed = await m2.pileus([...upgrade, '--allow-downtime'], patience);
+  expect(printed).toContain('Left out, because they were down: m3');
+  expect((await versionsAt(m2)).slice(0, 2)).toEqual([version, version]);
+  await m3.boot();
+  await load.start();
+  say(await m2.pileus(upgrade, patience));
+  await expectUpgraded(machines, load);
+});
+
+/** Each machine gets system folders of its own, which begin as those of this one. */
+async function installPackages(machines: TestMachines): Promise<void> {
+  await shell(
+    machines,
+    `mkdir old; git -C "$ROOT" archive ${previousRelease} | tar x -C old
+    old/tools/debian/build.sh previous & "$ROOT/tools/debian/build.sh" .; wait $!`,
+    { PILEUS_GUEST: 'no' },
+  );
+  for (const machine of machines.all) {
+    await machine.sh(
+      `for top in usr etc var; do
+        layer=${join(machines.folder, `${machine.name}-system`)}/$top; mkdir -p $layer/upper $layer/work
+        mount -t overlay overlay -o lowerdir=/$top,upperdir=$layer/upper,workdir=$layer/work /$top
+      done
+      apt-get install -y --no-remove --no-install-recommends ./previous/pileus_*.deb
+      PILEUS_JOIN=now /usr/bin/pileus --version`,
+    );
+    machine.program = '/usr/bin/pileus';
+  }
 }
 
-test('an upgraded member and two members of the release serve the same data', async () => {
-  await whileWriting('first', async () => {
-    await c.release('down');
-    await c.pileus('up');
-    await untilHealthy();
-  });
-  expect(members.map((member) => member.runsRelease)).toEqual([true, true, false]);
-  await expectEachServesAll();
-  await writeThroughEach('mixed');
-  await expectEachServesAll();
-});
-
-test('a rolling restart, which the release directs, upgrades the others', async () => {
-  await whileWriting('others', () => b.pileus('restart'));
-  expect(members.map((member) => member.runsRelease)).toEqual([false, false, false]);
-  await untilHealthy();
-  await expectEachServesAll();
-});
-
-test('the upgraded cluster takes writes and new users on every member', async () => {
-  await writeThroughEach('upgraded');
-  await expectEachServesAll();
-  const keys = await c.createUser('grace');
-  for (const member of members)
-    expect((await member.s3(keys, { method: 'HEAD', path: '/versioned' })).status).toBe(200);
+test('no request fails during an upgrade with the Debian package', async () => {
+  const { machines, load } = await startPreviousCluster(installPackages);
+  const [m1, upgrade] = [machines.get('m1'), printedCommand('The Debian package')];
+  say(await m1.pileus(upgrade, patience));
+  const launches = () =>
+    Promise.all(machines.all.map((one) => one.sh(`cat ${one.data}/run/data-plane.pid`)));
+  const before = await launches();
+  await m1.pileus(upgrade, patience);
+  expect(await launches()).toEqual(before);
+  await expectUpgraded(machines, load);
 });

@@ -13,20 +13,21 @@ import {
 } from '../../support/cloud.ts';
 
 export const releasesFolder = join(root, '.cache', 'released');
-export const releases = ['196d9d5', '9fb59517', '88e80482'] as const;
+export const releases = ['196d9d5', '9fb59517', '88e80482', '8df1d06c'] as const;
 export type Release = (typeof releases)[number];
 
 /** The only release that may run beside the working tree. */
-export const previousRelease: Release = '88e80482';
+export const previousRelease: Release = '8df1d06c';
 
 /** The `formatVersion` that each release writes to `pileus.json`. */
 export const dataFormats: Readonly<Record<Release, number>> = {
   '196d9d5': 1,
   '9fb59517': 2,
   '88e80482': 3,
+  '8df1d06c': 4,
 };
 
-export async function releasedProgram(release: Release | '8df1d06c'): Promise<ReleasedProgram> {
+export async function releasedProgram(release: Release): Promise<ReleasedProgram> {
   const folder = join(releasesFolder, release);
   if (!fs.existsSync(folder)) {
     const draft = `${folder}.new`;

@@ -21,7 +21,7 @@ import { previousRelease, releases } from './released.ts';
 import { ReleasedCluster } from './released-cluster.ts';
 
 const refusalOf = (machine: string) =>
-  new RegExp(`${machine} runs release 0.2 or earlier.* Stop all machines, install the newer`);
+  new RegExp(`${machine} runs release 0.3 or earlier.* Stop all machines, install the newer`);
 
 describe.each(releases.slice(0, releases.indexOf(previousRelease)))('from %s', (release) => {
   let cluster: ReleasedCluster;

@@ -18,13 +18,7 @@ import { kinds, partitionOf } from './documents.ts';
 import { answerOf, batchOf, type ExchangeParts, exchange, type IamCalls } from './exchange.ts';
 import type { IamSite } from './iam-site.ts';
 import { reviewKeys } from './key-reviews.ts';
-import {
-  accountsInFlightMax,
-  type IamLag,
-  notSharedCode,
-  PeerSender,
-  whyNotShared,
-} from './peer-sender.ts';
+import { accountsInFlightMax, type IamLag, PeerSender, whyNotShared } from './peer-sender.ts';
 import { reconcile } from './reconcile.ts';
 import { type Stamp, shortHash } from './registers.ts';
 import { StoredRegisters } from './stored-registers.ts';
@@ -56,8 +50,8 @@ export interface SharedIamParts extends TokenKeys {
   call(region: string, isUrgent: boolean): IamCalls;
   identityHome(): string;
   projectIds(): Promise<readonly string[]>;
-  /** Whether all members note their changes of IAM. Undefined until that is known. */
-  isUpgraded(): boolean | undefined;
+  /** False while the region starts. */
+  isOpen(): boolean;
   /** Empties the caches of this process's request path. */
   forget(): void;
 }
@@ -238,11 +232,8 @@ export class SharedIam {
   private async prepare(): Promise<void> {
     const { sharing } = this.site.store;
     const { name } = this.parts.link.self;
-    const isUpgraded = this.parts.isUpgraded();
-    if (isUpgraded === undefined)
+    if (!this.parts.isOpen())
       throw new Failure('busy', 'iam-starting', `Region ${name} is starting. Retry later`);
-    const message = `IAM is not shared with region ${name}, where a member runs release 0.3. Finish its upgrade`;
-    if (!isUpgraded) throw new Failure('busy', notSharedCode, message);
     if (this.isDiscovered) return;
     await this.locks.within('', async () => {
       if (await sharing.isDiscovered()) return;

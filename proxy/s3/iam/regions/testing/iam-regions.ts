@@ -156,7 +156,7 @@ export class TestRegion {
         }),
         identityHome: () => world.regions[0]?.name ?? '',
         projectIds: async () => ['blue', 'red'],
-        isUpgraded: () => true,
+        isOpen: () => true,
         forget: () => accounts.forget(),
       });
     this.iam = open(true);

@@ -1,0 +1,34 @@
+/** Three members of the previous release are upgraded from git, as the manual prints it. */
+// @needs root git namespaces procps address images
+
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { controllerOf, say } from '../machines/failover/cluster-state.ts';
+import {
+  expectUpgraded,
+  patience,
+  printedCommand,
+  startPreviousCluster,
+} from '../support/upgrade/previous-cluster.ts';
+
+test('no request fails, and an upgrade that stops continues with the command that it prints', async () => {
+  const { machines, load } = await startPreviousCluster();
+  const [m1, m2] = [machines.get('m1'), machines.get('m2')];
+  const lock = join(machines.folder, 'm3-clone/.git/index.lock');
+  fs.writeFileSync(lock, '');
+  const stopped = await m1.pileus(printedCommand('A git clone'), patience).catch(String);
+  expect(stopped).toContain('stopped at m3 (2 of 3), step install');
+
+  expect(await controllerOf(m1)).toBe('m2');
+  await expect(m2.pileus(['failover', 'switchover'])).rejects.toThrow('runs an older release');
+  const pidOfUpgraded = () => fs.readFileSync(join(m2.data, 'run/data-plane.pid'), 'utf8');
+  const pid = pidOfUpgraded();
+  fs.rmSync(lock);
+  const remedy = String(/pileus (upgrade [0-9a-f]{12})/.exec(stopped)?.[1]).split(' ');
+  say(await m1.pileus(remedy, patience));
+  // Without the stored progress, it finds that every member runs the release.
+  expect(await m1.pileus(remedy, patience)).toContain('upgrade is complete');
+  expect(pidOfUpgraded()).toBe(pid);
+  await expectUpgraded(machines, load);
+});

@@ -1,0 +1,83 @@
+/** Three members of the previous release, each with an installation of its own. */
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFailed, onTestFinished } from 'vitest';
+import { version } from '#membership/version';
+import { previousRelease } from '../../install/upgrade/released.ts';
+import { say, untilHealthy } from '../../machines/failover/cluster-state.ts';
+import { root, runOk } from '../cloud.ts';
+import type { TestMachine } from '../machines/test-machine.ts';
+import { TestMachines } from '../machines/test-machines.ts';
+import { CheckedLoad } from './checked-load.ts';
+
+export const patience = { timeoutMs: 800_000 };
+const settings = { cloud: { partPower: 5 }, proxy: { erasurePolicies: 'coded=4+2' } };
+
+/** The branch `main` of the folder `origin` becomes the working tree, on top of the release. */
+const makeOrigin = `git init -q --bare -b main origin; export GIT_DIR=$PWD/origin
+  echo "$(env -u GIT_DIR git -c safe.directory="$ROOT" -C "$ROOT" rev-parse --path-format=absolute --git-common-dir)/objects" >origin/objects/info/alternates
+  git --work-tree="$ROOT" add -A "$ROOT"
+  git update-ref refs/heads/main $(git -c user.name=test -c user.email=test@example.com commit-tree $(git write-tree) -p ${previousRelease} -m next)`;
+
+/** It shares this clone's packages. With the lock file's original time, it installs none. */
+const makeClone = `git clone -q --shared --no-checkout origin "$NAME"; cd "$NAME"
+  git sparse-checkout set --no-cone '/*' '!/test' '!/docs'; git reset -q --hard ${previousRelease}
+  git update-ref refs/remotes/origin/main HEAD
+  mkdir .runtime; ln -s "$ROOT/node_modules" .; ln -s "$ROOT/.runtime/node_modules" .runtime/
+  printf '#!/bin/sh\\ntouch -r %s package-lock.json\\n' "$ROOT/package-lock.json" >.git/hooks/post-merge
+  chmod +x .git/hooks/post-merge; .git/hooks/post-merge
+  PILEUS_JOIN=now ./pileus --version`;
+
+export function shell(machines: TestMachines, script: string, env = {}): Promise<string> {
+  const options = { ...patience, cwd: machines.folder, env: { ROOT: root, ...env } };
+  return runOk('bash', ['-eo', 'pipefail', '-c', script], options);
+}
+
+export async function installClones(machines: TestMachines): Promise<void> {
+  await shell(machines, makeOrigin);
+  for (const machine of machines.all) {
+    await shell(machines, makeClone, { NAME: `${machine.name}-clone` });
+    machine.program = join(machines.folder, `${machine.name}-clone`, 'pileus');
+  }
+}
+
+/** For one test, at whose end it is removed. */
+export async function startPreviousCluster(install = installClones) {
+  const machines = await TestMachines.start('upgrade');
+  let load: CheckedLoad | undefined;
+  let logs = '';
+  onTestFailed(() => say(`logs are in ${logs}`));
+  onTestFinished(async ({ task }) => {
+    if (task.result?.state === 'fail') logs = machines.keepLogs();
+    await load?.close();
+    await machines.remove();
+  });
+  await install(machines);
+  await machines.formCluster(settings, ['--only', 'storage']);
+  await machines.get('m1').pileus(['address', 'set', machines.sharedAddress]);
+  await untilHealthy(machines.all);
+  load = await CheckedLoad.create(machines.get('m1'));
+  await load.start();
+  return { machines, load };
+}
+
+/** The arguments of the command that the manual prints for this kind of installation. */
+export function printedCommand(installedFrom: string): string[] {
+  const page = fs.readFileSync(join(root, 'docs/operator/upgrade.md'), 'utf8');
+  const row = page.split('\n').find((line) => line.startsWith(`| ${installedFrom} |`));
+  return String(/pileus (upgrade [^`]+)`/.exec(row ?? '')?.[1]).split(' ');
+}
+
+export async function versionsAt(machine: TestMachine): Promise<string[]> {
+  const nodes = JSON.parse(await machine.pileus(['node', 'list', '--json']));
+  return nodes.map((node: { version: string }) => node.version);
+}
+
+export async function expectUpgraded(machines: TestMachines, load: CheckedLoad): Promise<void> {
+  const first = machines.get('m1');
+  await load.stop();
+  expect(await versionsAt(first)).toEqual([version, version, version]);
+  await untilHealthy(machines.all);
+  await load.expectIntact();
+  expect(await first.pileus(['verify', '--deep'])).toContain('0 lost, 0 unavailable');
+}
