@@ -14,7 +14,7 @@ import { previousRelease, releasedProgram, releases } from './released.ts';
 import { smallCloud } from './released-cluster.ts';
 
 test.each(releases)(
-  'a host or controller of %s is accepted only if that is the previous release',
+  'a host of %s is refused unless that is the previous release, and so is a controller before 0.3',
   async (release) => {
     const program = await releasedProgram(release);
     const data = scratchFolder('upgrade-host');
@@ -26,12 +26,12 @@ test.each(releases)(
     const expectOutcome = async (
       [file = '', ...args]: readonly string[],
       report: () => unknown,
+      isAdjacent: boolean,
     ) => {
       const words = [...args, 'run', 'compute', '--config', join(host, 'compute.yaml')];
       const child = spawn(file, words, { stdio: 'ignore' });
       const ended = once(child, 'exit');
       try {
-        const isAdjacent = release === previousRelease;
         if (isAdjacent) await until(isJoined);
         else await until(async () => expect(await report()).toMatch(/runs release 0.3.* Stop all/));
         expect([await isJoined(), child.exitCode]).toEqual([isAdjacent, null]);
@@ -49,11 +49,12 @@ test.each(releases)(
     await program.up(data, '--port-base', `${await freePortBase()}`);
     expect(await program.run(['host', 'add', 'second', '--data', data])).toMatchObject({ code: 0 });
     const hostLog = () => fs.readFileSync(join(host, 'data', 'log', 'pileus.log'), 'utf8');
-    await expectOutcome([launcher], hostLog);
+    // The greeting of 0.3 is that of 0.4.
+    await expectOutcome([launcher], hostLog, [previousRelease, '88e80482'].includes(release));
 
     await runOk(launcher, ['down', '--data', data]);
     await runOk(launcher, ['up', '--data', data]);
     const status = async () => (await run(launcher, ['status', '--data', data])).stdout;
-    await expectOutcome(program.command, status);
+    await expectOutcome(program.command, status, release === previousRelease);
   },
 );
