@@ -7,13 +7,16 @@ import { expect, test } from 'vitest';
 import { controllerOf, say } from '../machines/failover/cluster-state.ts';
 import {
   expectUpgraded,
+  installClones,
   patience,
   printedCommand,
   startPreviousCluster,
 } from '../support/upgrade/previous-cluster.ts';
 
 test('no request fails, and an upgrade that stops continues with the command that it prints', async () => {
-  const { machines, load } = await startPreviousCluster();
+  const { machines, load } = await startPreviousCluster((all) =>
+    installClones(all, ['m1', 'm1', 'm3']),
+  );
   const [m1, m2] = [machines.get('m1'), machines.get('m2')];
   const lock = join(machines.folder, 'm3-clone/.git/index.lock');
   fs.writeFileSync(lock, '');

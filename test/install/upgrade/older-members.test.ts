@@ -87,5 +87,5 @@ test('when all are upgraded, each serves the old data, and takes writes and new 
   const keys = await c.createUser('grace');
   for (const member of members)
     expect((await member.s3(keys, { method: 'HEAD', path: '/versioned' })).status).toBe(200);
-  expect(await a.pileus('verify', '--deep')).toContain('0 lost, 0 unavailable');
+  expect(await a.pileus('verify', '--deep')).toContain('no damage');
 });

@@ -1,4 +1,4 @@
-/** Three members of the previous release, each with an installation of its own. */
+/** Three members of the previous release, installed as users do it. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFailed, onTestFinished } from 'vitest';
@@ -33,16 +33,21 @@ export function shell(machines: TestMachines, script: string, env = {}): Promise
   return runOk('bash', ['-eo', 'pipefail', '-c', script], options);
 }
 
-export async function installClones(machines: TestMachines): Promise<void> {
+/** Bundling takes most of a test's time, so machines may share a clone. */
+export async function installClones(
+  machines: TestMachines,
+  clones = ['m1', 'm2', 'm3'],
+): Promise<void> {
   await shell(machines, makeOrigin);
-  for (const machine of machines.all) {
-    await shell(machines, makeClone, { NAME: `${machine.name}-clone` });
-    machine.program = join(machines.folder, `${machine.name}-clone`, 'pileus');
-  }
+  for (const name of new Set(clones)) await shell(machines, makeClone, { NAME: `${name}-clone` });
+  for (const [at, machine] of machines.all.entries())
+    machine.program = join(machines.folder, `${clones[at]}-clone`, 'pileus');
 }
 
 /** For one test, at whose end it is removed. */
-export async function startPreviousCluster(install = installClones) {
+export async function startPreviousCluster(
+  install: (machines: TestMachines) => Promise<void> = installClones,
+) {
   const machines = await TestMachines.start('upgrade');
   let load: CheckedLoad | undefined;
   let logs = '';
@@ -79,5 +84,5 @@ export async function expectUpgraded(machines: TestMachines, load: CheckedLoad):
   expect(await versionsAt(first)).toEqual([version, version, version]);
   await untilHealthy(machines.all);
   await load.expectIntact();
-  expect(await first.pileus(['verify', '--deep'])).toContain('0 lost, 0 unavailable');
+  expect(await first.pileus(['verify', '--deep'])).toContain('no damage');
 }
