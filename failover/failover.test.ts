@@ -3,7 +3,7 @@ import { Failure } from '#common';
 import { withCode } from '#common/testing/failures';
 import { dataFolder } from '#membership/folder/data-folder';
 import type { FailoverMember } from './election/failover-member.ts';
-import type { FailoverMode, FailoverStatus, PendingItem } from './election/failover-mode.ts';
+import type { FailoverMode, PendingItem } from './election/failover-mode.ts';
 import { Failover, type RecoveryRing } from './failover.ts';
 import { FakeMembers } from './testing/fake-members.ts';
 import { sampleClusterMap } from './testing/sample-map.ts';

@@ -20,7 +20,7 @@ case "${1:-} $#" in
     done
     [ -n "$(notes)" ] || die "CHANGELOG.md has no section for $VERSION"
     open=$("$SOURCES/pileus" test --release --list)
-    [ -z "$open" ] || die "$(wc -l <<<"$open") test files have no passing entry in test/record.tsv: run ./pileus test --release"
+    [ -z "$open" ] || die "$(wc -l <<<"$open") test files have no passing entry in test/record.tsv: as root, run \`./pileus test --release\`"
     ;;
   'tag 1')
     [ -z "$(git -C "$SOURCES" status --porcelain)" ] || die 'there are uncommitted changes: commit them'

@@ -1,4 +1,4 @@
-/** The operator's part of the home page: health, capacity, traffic, alarms and the largest resources. */
+/** The operator's part of the home page: health, capacity, traffic and the largest resources. */
 import type { ComponentChildren } from 'preact';
 import { type Health, health } from '../../api/cloud.ts';
 import { type History, historyOf } from '../../api/cluster/overview.ts';

@@ -3,9 +3,9 @@ import { type Clock, Failure } from '#common';
 import type { Records } from '#objects';
 import { deleteKey, parentOf } from './access-keys.ts';
 import { Accounts, type AccountsOptions } from './accounts.ts';
+import { inlinePoliciesMax } from './actions/policy-actions.ts';
 import { checkName } from './checks.ts';
 import { findKeyUse } from './key-uses.ts';
-import { inlinePoliciesMax } from './policy-actions.ts';
 import { accessKeyOf, type Key, type KeyTerms, type User } from './store.ts';
 
 export interface IamUserPath {

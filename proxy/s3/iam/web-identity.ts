@@ -11,10 +11,6 @@ import { ownerId } from '../access/owner-id.ts';
 import { iamPrincipal } from '../access/s3-principal.ts';
 import type { OpenIdProvider } from '../minio/openid-providers.ts';
 import { element } from '../xml/write.ts';
-import { checkPolicy } from './checks.ts';
-import { type Call, findNamedRole } from './dispatch/gate.ts';
-import { IamFailure } from './iam-failure.ts';
-import { findNamed } from './policy-arns.ts';
 import {
   lifeOf,
   minioLifeSMax,
@@ -22,7 +18,11 @@ import {
   renderKeys,
   renderRoleUser,
   sessionNameOf,
-} from './session-actions.ts';
+} from './actions/session-actions.ts';
+import { checkPolicy } from './checks.ts';
+import { type Call, findNamedRole } from './dispatch/gate.ts';
+import { IamFailure } from './iam-failure.ts';
+import { findNamed } from './policy-arns.ts';
 import type { WebSession } from './session-tokens.ts';
 
 export interface WebQuery extends Omit<Call, 'caller'> {

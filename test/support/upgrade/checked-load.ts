@@ -1,4 +1,4 @@
-/** Amazon's SDK and QEMU at a cluster's shared address. Any request that fails in the end counts. */
+/** Amazon's SDK and QEMU at a cluster's shared address. A request fails after their retries. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';

@@ -1,13 +1,13 @@
 /** Runs a signed call of IAM or STS. It is the only way to their handlers. */
 import { assert } from '#common';
-import { accountActions } from '../account-actions.ts';
-import { groupActions } from '../group-actions.ts';
+import { accountActions } from '../actions/account-actions.ts';
+import { groupActions } from '../actions/group-actions.ts';
+import { roleActions } from '../actions/role-actions.ts';
+import { assumeRole, sessionActions } from '../actions/session-actions.ts';
+import { sharedPolicyActions } from '../actions/shared-policy-actions.ts';
+import { tagActions } from '../actions/tag-actions.ts';
+import { userActions } from '../actions/user-actions.ts';
 import type { Action } from '../query.ts';
-import { roleActions } from '../role-actions.ts';
-import { assumeRole, sessionActions } from '../session-actions.ts';
-import { sharedPolicyActions } from '../shared-policy-actions.ts';
-import { tagActions } from '../tag-actions.ts';
-import { userActions } from '../user-actions.ts';
 import { findDeclaration, iamDeclarations, stsDeclarations } from './declarations.ts';
 import { authorizeAssumption, authorizeCall, type Call, viewOf } from './gate.ts';
 

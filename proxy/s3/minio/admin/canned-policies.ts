@@ -1,8 +1,8 @@
 /** `mc admin policy`. MinIO's canned policies are IAM's managed policies. */
 import { Type } from 'typebox';
+import { withAttached } from '../../iam/actions/policy-actions.ts';
 import { checkMinioPolicy, checkName } from '../../iam/checks.ts';
 import { builtInArn, builtInNames, managedPolicy } from '../../iam/managed-policies.ts';
-import { withAttached } from '../../iam/policy-actions.ts';
 import {
   defaultText,
   findNamed,

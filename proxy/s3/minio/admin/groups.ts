@@ -1,7 +1,7 @@
 /** `mc admin group`. A group is created with its first members. */
 import { Type } from 'typebox';
+import { withGroup } from '../../iam/actions/group-actions.ts';
 import { checkName } from '../../iam/checks.ts';
-import { withGroup } from '../../iam/group-actions.ts';
 import { nameOfArn } from '../../iam/policy-arns.ts';
 import { withReferent } from '../../iam/store.ts';
 import {

@@ -1,8 +1,8 @@
 /** `pileus settings …`: shows and changes the settings. */
 
 import { Command } from 'commander';
-import { changeSettings } from '../change-settings.ts';
-import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from './options.ts';
+import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
+import { changeSettings } from './change-settings.ts';
 
 export function settingsCommand(): Command {
   const show = cloudCommand('show', 'print the effective settings, including defaults').action(

@@ -3,10 +3,10 @@ import { resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import { shellWord } from '#common/system/environment';
 import { call } from '#server/operator/client';
-import { changeSettings } from '../change-settings.ts';
-import { renderTrust } from '../welcome.ts';
-import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from './options.ts';
-import { renderFields } from './table.ts';
+import { renderTrust } from '../../welcome.ts';
+import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
+import { renderFields } from '../table.ts';
+import { changeSettings } from './change-settings.ts';
 
 interface OnOptions extends OutputOptions {
   readonly name?: string;

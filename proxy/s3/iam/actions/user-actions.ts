@@ -1,16 +1,16 @@
 /** IAM users and access keys. Without a user name, the IAM or Keystone caller is meant. */
 
-import { arnWithAccountNumber } from '../access/account-number.ts';
-import { ownerId } from '../access/owner-id.ts';
-import { userNameOf } from '../access/request-context.ts';
-import { element, optionalElement, wrap } from '../xml/write.ts';
-import { changeKey, deleteKey, type KeyRef } from './access-keys.ts';
-import { checkName, pathOf, timeText } from './checks.ts';
-import { IamFailure } from './iam-failure.ts';
-import { listEntities } from './list-entities.ts';
+import { arnWithAccountNumber } from '../../access/account-number.ts';
+import { ownerId } from '../../access/owner-id.ts';
+import { userNameOf } from '../../access/request-context.ts';
+import { element, optionalElement, wrap } from '../../xml/write.ts';
+import { changeKey, deleteKey, type KeyRef } from '../access-keys.ts';
+import { checkName, pathOf, timeText } from '../checks.ts';
+import { IamFailure } from '../iam-failure.ts';
+import { listEntities } from '../list-entities.ts';
+import type { Action, Query } from '../query.ts';
+import { accessKeyOf, type Key, type User } from '../store.ts';
 import { policyActions } from './policy-actions.ts';
-import type { Action, Query } from './query.ts';
-import { accessKeyOf, type Key, type User } from './store.ts';
 import { renderTags, tagsOfForm } from './tag-actions.ts';
 
 const keysMax = 2;

@@ -1,8 +1,8 @@
 /** IAM: tags of users, roles and policies. */
-import { element, wrap } from '../xml/write.ts';
-import { IamFailure } from './iam-failure.ts';
-import { getOwnPolicy } from './policy-arns.ts';
-import type { Action, Query } from './query.ts';
+import { element, wrap } from '../../xml/write.ts';
+import { IamFailure } from '../iam-failure.ts';
+import { getOwnPolicy } from '../policy-arns.ts';
+import type { Action, Query } from '../query.ts';
 
 const tagsMax = 50;
 

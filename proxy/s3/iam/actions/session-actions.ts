@@ -1,15 +1,15 @@
 /** STS: GetCallerIdentity, GetSessionToken and AssumeRole. */
 
-import { accountNumber, arnWithAccountNumber } from '../access/account-number.ts';
-import { ownerId } from '../access/owner-id.ts';
-import { principalOf } from '../access/request-context.ts';
-import { element, wrap } from '../xml/write.ts';
-import type { SessionKeys } from './accounts.ts';
-import { checkMinioPolicy, checkPolicy, timeText } from './checks.ts';
-import type { AssumedRole, Call } from './dispatch/gate.ts';
-import { IamFailure } from './iam-failure.ts';
-import type { Action } from './query.ts';
-import type { Session, SessionRole, SessionStep } from './session-tokens.ts';
+import { accountNumber, arnWithAccountNumber } from '../../access/account-number.ts';
+import { ownerId } from '../../access/owner-id.ts';
+import { principalOf } from '../../access/request-context.ts';
+import { element, wrap } from '../../xml/write.ts';
+import type { SessionKeys } from '../accounts.ts';
+import { checkMinioPolicy, checkPolicy, timeText } from '../checks.ts';
+import type { AssumedRole, Call } from '../dispatch/gate.ts';
+import { IamFailure } from '../iam-failure.ts';
+import type { Action } from '../query.ts';
+import type { Session, SessionRole, SessionStep } from '../session-tokens.ts';
 
 export const sessionActions: Readonly<Record<string, Action>> = {
   GetCallerIdentity: ({ caller }) => {

@@ -1,10 +1,10 @@
 /** IAM: account-level actions, and empty listings of unsupported resource types. */
-import { element, optionalElement, wrap } from '../xml/write.ts';
-import { findListedKey } from './access-keys.ts';
-import { timeText } from './checks.ts';
-import { IamFailure } from './iam-failure.ts';
-import { findKeyUse } from './key-uses.ts';
-import type { Action, Query } from './query.ts';
+import { element, optionalElement, wrap } from '../../xml/write.ts';
+import { findListedKey } from '../access-keys.ts';
+import { timeText } from '../checks.ts';
+import { IamFailure } from '../iam-failure.ts';
+import { findKeyUse } from '../key-uses.ts';
+import type { Action, Query } from '../query.ts';
 
 async function count(entities: AsyncIterable<unknown>): Promise<number> {
   let found = 0;

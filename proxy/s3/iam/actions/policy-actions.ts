@@ -1,12 +1,12 @@
 /** Inline and attached policies, the same for users, groups and roles. */
-import { arnWithAccountNumber } from '../access/account-number.ts';
-import { element, wrap } from '../xml/write.ts';
-import { checkName, checkPolicy } from './checks.ts';
-import { IamFailure } from './iam-failure.ts';
-import { managedPolicy } from './managed-policies.ts';
-import { getOwnPolicy, nameOfArn } from './policy-arns.ts';
-import type { Action, Query } from './query.ts';
-import { type Group, withReferent } from './store.ts';
+import { arnWithAccountNumber } from '../../access/account-number.ts';
+import { element, wrap } from '../../xml/write.ts';
+import { checkName, checkPolicy } from '../checks.ts';
+import { IamFailure } from '../iam-failure.ts';
+import { managedPolicy } from '../managed-policies.ts';
+import { getOwnPolicy, nameOfArn } from '../policy-arns.ts';
+import type { Action, Query } from '../query.ts';
+import { type Group, withReferent } from '../store.ts';
 
 type HasPolicies = Pick<Group, 'policies' | 'attached' | 'referents'>;
 

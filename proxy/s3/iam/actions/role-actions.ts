@@ -1,13 +1,13 @@
 /** IAM roles, which users of any project can be allowed to assume. */
-import { arnWithAccountNumber } from '../access/account-number.ts';
-import { ownerId } from '../access/owner-id.ts';
-import { element, wrap } from '../xml/write.ts';
-import { checkName, checkPolicy, pathOf, timeText } from './checks.ts';
-import { IamFailure } from './iam-failure.ts';
-import { listEntities } from './list-entities.ts';
+import { arnWithAccountNumber } from '../../access/account-number.ts';
+import { ownerId } from '../../access/owner-id.ts';
+import { element, wrap } from '../../xml/write.ts';
+import { checkName, checkPolicy, pathOf, timeText } from '../checks.ts';
+import { IamFailure } from '../iam-failure.ts';
+import { listEntities } from '../list-entities.ts';
+import type { Action, Query } from '../query.ts';
+import type { Role } from '../store.ts';
 import { policyActions } from './policy-actions.ts';
-import type { Action, Query } from './query.ts';
-import type { Role } from './store.ts';
 import { renderTags, tagsOfForm } from './tag-actions.ts';
 
 function renderRole({ caller }: Query, role: Role): string {

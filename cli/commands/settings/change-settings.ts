@@ -1,8 +1,8 @@
 /** Changes `settings.yaml` for a command, and restarts the cloud so that the change applies. */
 import { findRunningPid } from '#membership/folder/data-folder';
-import { restart } from './commands/members/upgrade.ts';
-import { folderOf, type OutputOptions, print } from './commands/options.ts';
-import { runnable } from './hints.ts';
+import { runnable } from '../../hints.ts';
+import { restart } from '../members/upgrade.ts';
+import { folderOf, type OutputOptions, print } from '../options.ts';
 
 export interface SettingsOutcome {
   readonly changed: readonly string[];

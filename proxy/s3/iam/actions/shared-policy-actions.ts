@@ -1,13 +1,13 @@
 /** IAM customer managed policies, with up to five versions each. */
-import { arnWithAccountNumber } from '../access/account-number.ts';
-import { element, optionalElement, wrap } from '../xml/write.ts';
-import { checkName, checkPolicy, pathOf, timeText } from './checks.ts';
-import { IamFailure } from './iam-failure.ts';
-import { pageOf } from './list-entities.ts';
-import { managedArns, managedPolicy, managedSinceMs } from './managed-policies.ts';
-import { getOwnPolicy, nameOfArn, policyArn } from './policy-arns.ts';
-import type { Action, Query } from './query.ts';
-import type { Policy } from './store.ts';
+import { arnWithAccountNumber } from '../../access/account-number.ts';
+import { element, optionalElement, wrap } from '../../xml/write.ts';
+import { checkName, checkPolicy, pathOf, timeText } from '../checks.ts';
+import { IamFailure } from '../iam-failure.ts';
+import { pageOf } from '../list-entities.ts';
+import { managedArns, managedPolicy, managedSinceMs } from '../managed-policies.ts';
+import { getOwnPolicy, nameOfArn, policyArn } from '../policy-arns.ts';
+import type { Action, Query } from '../query.ts';
+import type { Policy } from '../store.ts';
 import { renderTags, tagsOfForm } from './tag-actions.ts';
 
 const versionsMax = 5;

@@ -1,13 +1,13 @@
 /** IAM groups, whose policies apply to all their users. */
-import { arnWithAccountNumber } from '../access/account-number.ts';
-import { ownerId } from '../access/owner-id.ts';
-import { element, optionalElement, wrap } from '../xml/write.ts';
-import { checkName, pathOf, timeText } from './checks.ts';
-import { IamFailure } from './iam-failure.ts';
-import { listEntities, pageOf } from './list-entities.ts';
+import { arnWithAccountNumber } from '../../access/account-number.ts';
+import { ownerId } from '../../access/owner-id.ts';
+import { element, optionalElement, wrap } from '../../xml/write.ts';
+import { checkName, pathOf, timeText } from '../checks.ts';
+import { IamFailure } from '../iam-failure.ts';
+import { listEntities, pageOf } from '../list-entities.ts';
+import type { Action, Query } from '../query.ts';
+import { type Group, referentOf, withReferent } from '../store.ts';
 import { policyActions } from './policy-actions.ts';
-import type { Action, Query } from './query.ts';
-import { type Group, referentOf, withReferent } from './store.ts';
 import { renderUser } from './user-actions.ts';
 
 const groupsMax = 10;
