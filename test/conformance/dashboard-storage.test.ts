@@ -150,6 +150,7 @@ test('a bucket that its policy makes public is shown so, and Private closes it',
 test('Public read gives a public URL, and the policy editor refuses bad documents', async () => {
   await bucketWith('open', ['a b.txt']);
   await person.link('Access').click();
+  await person.page.locator('summary', { hasText: 'Advanced' }).click();
   const editor = person.field('Policy document (JSON)');
   await editor.fill('{"Statement": [');
   await sees('not valid JSON');

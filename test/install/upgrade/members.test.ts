@@ -33,7 +33,12 @@ test('the upgrade finishes although the command is killed and repeated at each s
   while (!seen.at(-1)?.startsWith('done')) {
     const command = spawn('nsenter', words, { stdio: 'ignore' });
     const ended = once(command, 'exit');
-    seen.push(String(await until(position, (now) => now !== null && now !== seen.at(-1))));
+    // There is no answer while the member restarts.
+    const next = await until(async () => {
+      const now = await position();
+      return now !== null && now !== seen.at(-1) && now;
+    });
+    seen.push(String(next));
     command.kill('SIGKILL');
     await ended;
   }
