@@ -19,6 +19,15 @@ export function testCommand(): Command {
         'every kind of test that has no passing entry in test/record.tsv, which it updates; repeat it to continue',
       ).conflicts(['all', 'changed', 'name']),
     )
+    .addOption(
+      new Option(
+        '--jobs <n>',
+        'like --release, with so many release and install tests at once; some of them limit times, and may need a run by themselves',
+      )
+        .argParser(integerArgument(1, 64))
+        .implies({ release: true })
+        .conflicts(['all', 'changed', 'name']),
+    )
     .option('--changed', 'only the files that uncommitted changes and unpushed commits can affect')
     .addOption(
       new Option(

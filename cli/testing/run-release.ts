@@ -1,4 +1,5 @@
 /** `pileus test --release`: runs the files that lack a passing entry in the record, in parts. */
+import { inParallel } from '#common';
 import { Failure, isFailure } from '#common/failure';
 import { print } from '../commands/options.ts';
 import { installNeeds } from './needs.ts';
@@ -12,6 +13,8 @@ import type { TestFile } from './test-files.ts';
 export interface ReleaseOptions extends Omit<RunOptions, 'tier' | 'name'> {
   readonly all: readonly TestFile[];
   readonly skipPackages: boolean;
+  /** How many release and install tests run at once. */
+  readonly jobs: number;
 }
 
 /** An entry names a commit, so the files must be those of one. */
@@ -30,16 +33,20 @@ export async function runRelease(
 ): Promise<Outcome[]> {
   const commit = cleanCommit();
   const ofTier = (wanted: string) => selected.filter(({ tier }) => tier === wanted);
-  const parts = [ofTier('first'), ofTier('second'), ...ofTier('on-request').map((file) => [file])];
   const outcomes: Outcome[] = [];
-  for (const part of parts) {
+  const run = async (part: readonly TestFile[]) => {
     const [first] = part;
-    if (first === undefined || performance.now() > options.endMs) continue;
-    print(`── ${part.length === 1 ? first.path : `${first.tier} tier: ${part.length} files`}`);
-    const outcome = await runPart(part, { ...options, tier: first.tier, name: undefined });
+    if (first === undefined || performance.now() > options.endMs) return;
+    const { tier, path } = first;
+    print(`── ${part.length === 1 ? path : `${tier} tier: ${part.length} files`}`);
+    const printsAtEnd = tier === 'on-request' && options.jobs > 1;
+    const outcome = await runPart(part, { ...options, tier, name: undefined, printsAtEnd });
     addToRecord(entriesOf(part, outcome, commit), options.all);
     outcomes.push(outcome);
-  }
+  };
+  await run(ofTier('first'));
+  await run(ofTier('second'));
+  await inParallel(ofTier('on-request'), options.jobs, (file) => run([file]));
   return outcomes;
 }
 

@@ -26,6 +26,7 @@ export interface TestOptions {
   readonly skipPackages?: boolean;
   readonly seed?: number;
   readonly minutes?: number;
+  readonly jobs?: number;
   readonly thorough?: boolean;
 }
 
@@ -69,7 +70,8 @@ export async function runTests(filters: readonly string[], options: TestOptions)
   const checking = isWhole && rest !== true ? runChecks() : [];
   if (selected.some(({ kind }) => startsClouds(kind))) bundleSources();
   const run = { seed, thorough: options.thorough === true, endMs: startedMs + minutes * 60_000 };
-  const outcomes = release ? await runRelease(selected, { ...run, all: files, skipPackages }) : [];
+  const parts = { ...run, all: files, skipPackages, jobs: options.jobs ?? 1 };
+  const outcomes = release ? await runRelease(selected, parts) : [];
   for (const [tier, ofTier] of release ? [] : byTier(selected)) {
     print(`── ${tier === 'on-request' ? request.kind : `${tier} tier`}: ${ofTier.length} files`);
     outcomes.push(await runVitest(ofTier, { ...run, tier, name }));
