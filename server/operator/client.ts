@@ -35,12 +35,15 @@ export async function call<Name extends CallName>(
     else if ('result' in line) return line.result as CallResult<Name>;
     else if ('failure' in line) throw asFailure(line.failure);
   }
-  throw new Failure(
+  throw wentAway();
+}
+
+const wentAway = () =>
+  new Failure(
     'unreachable',
     'cloud-went-away',
     'The cloud closed the control socket without a response. See log/pileus.log in the data folder',
   );
-}
 
 function post(folder: DataFolder, name: string, body: string): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
@@ -92,8 +95,9 @@ async function whyNoSocket(folder: DataFolder): Promise<Failure> {
 }
 
 async function unreachable(error: Error, folder: DataFolder): Promise<Failure> {
-  if (['ENOENT', 'ECONNREFUSED'].includes(systemCodeOf(error) ?? ''))
-    return await whyNoSocket(folder);
+  const code = systemCodeOf(error);
+  if (code === 'ENOENT' || code === 'ECONNREFUSED') return await whyNoSocket(folder);
+  if (code === 'ECONNRESET' || code === 'EPIPE') return wentAway();
   return new Failure(
     'unreachable',
     'control-failed',
