@@ -2,7 +2,7 @@
 
 import Type from 'typebox';
 import { type ApiRequest, type Caller, closedObject, type Route, routesFor } from '#cloud/api';
-import { isFailure } from '#common';
+import { Failure, isFailure, parseIsoTime } from '#common';
 import type { OperatorCall } from './cloud/operator-calls.ts';
 
 const route = routesFor<Caller>();
@@ -21,10 +21,13 @@ const bucketOf = ({ caller, params, headers }: ApiRequest<Caller, unknown>) => (
   token: String(headers['x-auth-token']),
 });
 
-const scopeOf = ({ mode, prefix = '', at }: { mode: string; prefix?: string; at?: string }) => ({
-  ...{ mode, prefix },
-  atMs: at === undefined && mode === 'undelete' ? 0 : Date.parse(at ?? ''),
-});
+function scopeOf({ mode, prefix = '', at }: { mode: string; prefix?: string; at?: string }) {
+  const atUs = at === undefined && mode === 'undelete' ? 0 : parseIsoTime(at ?? '');
+  const detail = 'at must be a time, such as 2026-03-01T12:00:00Z';
+  if (atUs === undefined)
+    throw new Failure('invalid', 'body-invalid', detail, { facts: { detail } });
+  return { mode, prefix, atMs: Math.floor(atUs / 1_000) };
+}
 
 export const bucketRoutes = (call: OperatorCall): Route<Caller>[] => [
   route.get('/v1/erasure-code', {
