@@ -99,7 +99,7 @@ export const allowed: readonly Allowance[] = [
     why: "series of one's own project",
   },
   {
-    what: /^POST \/metric\/v1\/(search|aggregat)/,
+    what: /^POST \/(metric\/v1\/(search|aggregat)|control\/v1\/buckets\/:name\/restore\/preview$)/,
     who: ['reader'],
     why: 'these requests only read',
   },

@@ -18,6 +18,8 @@ const marking = () => [{ body: { dscp_marking_rule: { dscp_mark: 8 } } }];
 
 const ofResource = (ids: Ids) => [{ body: { '=': { id: ids.resources } } }];
 
+const restore = () => [{ body: { mode: 'revert', at: '2020-01-01T00:00:00Z' } }];
+
 const ofAlarm = (ids: Ids) => [
   { body: { filter: JSON.stringify({ '=': { alarm_id: ids.alarms } }) } },
 ];
@@ -120,6 +122,8 @@ const requestsByRoute: Readonly<Record<string, (ids: Ids) => readonly SampleRequ
   'DELETE /metric/v1/resource/:resource_type': ofResource,
   'POST /metric/v1/search/resource/:resource_type': ofResource,
   'POST /metric/v1/aggregation/resource/:resource_type/metric/:metric_name': ofResource,
+  'POST /control/v1/buckets/:name/restore': restore,
+  'POST /control/v1/buckets/:name/restore/preview': restore,
   'POST /metric/v1/metric': (ids: Ids) => [
     { body: { name: 'guards', archive_policy_name: 'low', resource_id: ids.resources } },
   ],

@@ -43,6 +43,8 @@ export async function sweep(
       await createBucketFixture(client, world, team),
       await createBucketFixture(client, world, other),
     ];
+    Object.assign(team.ids, { buckets: box.bucket });
+    Object.assign(other.ids, { buckets: own.bucket });
     const signers = await signersOf(world, callers, team, { box, own });
     const routes = only.includes('objects') ? [] : sweptRoutesOf(only);
     const snapshot = async () =>

@@ -40,7 +40,7 @@ export interface Probe {
 const order = ['HEAD', 'OPTIONS', 'GET', 'POST', 'PUT', 'PATCH', 'DELETE'];
 const inFlight = 16;
 /** Responses that change with every read. */
-const volatile = /simple-tenant-usage/;
+const volatile = /simple-tenant-usage|\/traffic$/;
 
 export function probesOf(
   routes: readonly SweptRoute[],
