@@ -343,6 +343,12 @@ const secondaryCases: readonly PermissionCase[] = [
     { isInProject: true },
   ),
   {
+    ...{ title: 'CreateBucket tells an uploader that it exists', operation: 'CreateBucket' },
+    ...{ isInProject: true, given: [], tried: ['s3:PutObject'] },
+    call: async ({ bucket }) => ({ method: 'PUT', path: `/${bucket}` }),
+    passed: ({ code }) => code === 'BucketAlreadyOwnedByYou',
+  },
+  {
     ...{ title: 'CreateBucket resets an ACL', operation: 'CreateBucket', isInProject: true },
     ...{ given: ['s3:CreateBucket'], tried: ['s3:PutBucketAcl'] },
     call: async ({ world, bucket }) => {
