@@ -17,7 +17,7 @@ export function testCommand(): Command {
       new Option(
         '--release',
         'every kind of test that has no passing entry in test/record.tsv, which it updates; repeat it to continue',
-      ).conflicts(['all', 'changed', 'name']),
+      ).conflicts(['all', 'rest', 'changed', 'name']),
     )
     .addOption(
       new Option(
@@ -26,7 +26,7 @@ export function testCommand(): Command {
       )
         .argParser(integerArgument(1, 64))
         .implies({ release: true })
-        .conflicts(['all', 'changed', 'name']),
+        .conflicts(['all', 'rest', 'changed', 'name']),
     )
     .option('--changed', 'only the files that uncommitted changes and unpushed commits can affect')
     .addOption(
