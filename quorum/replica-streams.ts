@@ -137,7 +137,7 @@ export class ReplicaStreams {
 
   /** Compares throughput, not latency: queues form at the slowest node, however small the gap. */
   private keepsPace(replica: Replica): boolean {
-    if (!replica.isRemote) return true;
+    if (!replica.isRemote) return replica.isSteady;
     const others = this.all
       .filter((stream) => stream.isCaughtUp && stream.replica.isRemote)
       .map((stream) => stream.replica.uploadBytesPerMs);

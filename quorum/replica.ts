@@ -64,6 +64,8 @@ export class Replica {
   private asideUntilMs = 0;
   private suspendMs = 0;
   private blobAnsweredMs = Number.NEGATIVE_INFINITY;
+  /** When its last three bursts of answers to blob calls began, oldest first. */
+  private burstsMs: [number, number, number] = [-Infinity, -Infinity, -Infinity];
   private stragglerUntilMs = Number.NEGATIVE_INFINITY;
   private spaceKnownMs = Number.NEGATIVE_INFINITY;
   private askingSpace: Promise<void> | undefined;
@@ -133,6 +135,12 @@ export class Replica {
   get isMakingProgress(): boolean {
     const { clock, settings } = this.parts;
     return clock.monotonicMs() - this.blobAnsweredMs < settings.stragglerWaitMs;
+  }
+
+  /** A disk with a long queue answers steadily, and one that stalls answers in rare bursts. */
+  get isSteady(): boolean {
+    const { clock, settings } = this.parts;
+    return clock.monotonicMs() - this.burstsMs[0] < settings.stragglerWaitMs;
   }
 
   get isStraggler(): boolean {
@@ -278,10 +286,17 @@ export class Replica {
   private answered(kind: CallClass, startedMs: number): void {
     const nowMs = this.parts.clock.monotonicMs();
     this.latency[kind].observe(nowMs - startedMs);
-    if (kind === 'blob') this.blobAnsweredMs = nowMs;
+    if (kind === 'blob') this.blobAnswered(nowMs);
     this.failuresInRow = 0;
     this.overtakenInRow = 0;
     this.suspendMs = 0;
+  }
+
+  private blobAnswered(nowMs: number): void {
+    this.blobAnsweredMs = nowMs;
+    const [, previousMs, lastMs] = this.burstsMs;
+    if (nowMs - lastMs >= this.parts.settings.stragglerWaitMs / stragglerFactor)
+      this.burstsMs = [previousMs, lastMs, nowMs];
   }
 
   private failed(error: unknown): void {
