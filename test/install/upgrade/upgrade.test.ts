@@ -142,8 +142,8 @@ describe.each(releases)('a data folder of %s', (release) => {
       (await command('volume', 'snapshots', 'kept')).map(({ name }: { name: string }) => name);
     const before = await names();
     expect(before).toEqual(['before', expect.stringMatching(/^backup /)]);
-    const { id, parent } = await command('volume', 'backup', 'kept', '--container', 'x-backups');
-    expect(JSON.stringify(parent)).toContain(before[1].slice('backup '.length));
+    const { id, chain } = await command('volume', 'backup', 'kept', '--container', 'x-backups');
+    expect(chain.at(-1)).toContain(before[1].slice('backup '.length));
     expect(await names()).toEqual(['before', `backup ${id}`]);
   });
 
