@@ -24,7 +24,7 @@ export function testDisasters(trial: Trial): void {
     await trial.settled();
     expect(await trial.names(witness)).not.toContain(later);
     await trial.expectNoLoss(witness);
-    expect(JSON.stringify(await witness.status())).toContain(' recovery ');
+    expect((await witness.status()).problems.join()).toContain('the database was restored');
     await call(dataFolder(witness.data), 'recovery-finish', { force: true });
   });
 
