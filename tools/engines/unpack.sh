@@ -13,6 +13,8 @@ from=$(apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 'Origi
 [ -n "$from" ] || { echo "unpack.sh: apt has no Debian package lists: run apt-get update" >&2; exit 1; }
 # Other programs that Pileus runs.
 tools=iproute2,nftables,ethtool,procps,kmod,util-linux,openssl,libstdc++6,libatomic1
+mkdir -p "$(dirname "$1")"
+rm -rf "$1.partial"
 mmdebstrap --quiet --variant=extract --include=qemu-system-x86,qemu-utils,ovn-host,ovn-central,openvswitch-switch,$tools \
   "$2" "$1.partial" "deb $from $2 main"
 # Normally created by the packages' install scripts, which have not run.
