@@ -11,14 +11,15 @@ import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { inParallel } from '#common';
+import { casesOf } from '#common/testing/cases';
 import { until } from '#common/testing/until';
 import { TestMachines } from '../support/machines/test-machines.ts';
 import { joinSites, type Site, texts } from './bucket-sites.ts';
 import { percentile, report, upTo } from './figures.ts';
 
-const objects = Number(process.env.PILEUS_TEST_OBJECTS ?? 200_000);
-const mebibytes = Number(process.env.PILEUS_TEST_MIB ?? 1024);
-const seconds = Number(process.env.PILEUS_TEST_SECONDS ?? 60);
+const objects = Number(process.env.PILEUS_TEST_OBJECTS ?? casesOf({ usual: 20_000, all: 200_000 }));
+const mebibytes = Number(process.env.PILEUS_TEST_MIB ?? casesOf({ usual: 256, all: 1024 }));
+const seconds = Number(process.env.PILEUS_TEST_SECONDS ?? casesOf({ usual: 30, all: 60 }));
 const mib = 2 ** 20;
 const small = randomBytes(4096);
 

@@ -2,11 +2,12 @@
 // @needs root e2fsprogs
 
 import { test } from 'vitest';
+import { casesOf } from '#common/testing/cases';
 import { fillRounds } from './fill-rounds.ts';
 
 const numbersOf = (list: string) => list.split(',').map(Number);
 
-const rounds = Number(process.env.PILEUS_FILL_ROUNDS ?? 20);
+const rounds = Number(process.env.PILEUS_FILL_ROUNDS ?? casesOf({ usual: 2, all: 20 }));
 const cases = numbersOf(process.env.PILEUS_FILL_GIB ?? '1,8').flatMap((gib) =>
   numbersOf(process.env.PILEUS_FILL_WORKERS ?? '1,7').map((workers) => ({ gib, workers })),
 );
