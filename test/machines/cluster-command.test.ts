@@ -15,6 +15,6 @@ test('a simulated cluster survives its first member', async () => {
   const page = fs.readFileSync(join(root, 'docs/operator/machines.md'), 'utf8');
   const script = /```sh\n([^`]+)```/.exec(page)?.[1] ?? '';
   const printed = await runOk('sh', ['-ec', script.replaceAll('/tmp/trial', folder)]);
-  expect(printed).toContain('m2 is the controller');
+  expect(printed).toMatch(/^m2 .* controller /m);
   expect(fs.globSync('*.pid', { cwd: folder })).toEqual([]);
 });
