@@ -51,7 +51,7 @@ export function testCommand(): Command {
       'end the tests after so long, and say what failed until then',
       integerArgument(1, 10_000),
     )
-    .option('--thorough', 'let the randomized tests try all their cases, as before a release')
+    .option('--thorough', 'let randomized tests try all their cases, and long ones their full size')
     .option('--skip-packages', 'assume that the packages which the tests need are installed')
     .action(async (filters: string[], options: Runner.TestOptions) => {
       const { runTests }: typeof Runner = await import(runner);
