@@ -143,11 +143,14 @@ export const health: Collection<Health> = new Collection<Health>(async () => {
     status: Omit<Health, 'id' | 'devices'> & { devices: readonly ApiRecord<Device>[] };
     without_controller?: true;
   }>(`${cloudPath}/status`, health.items.peek() && !health.problem.peek() ? 6_000 : 20_000);
-  const sharers = (name: string) =>
-    status.capacity.sharedFileSystems.find((names) => names.includes(name))?.length ?? 1;
+  // As for its weights, a machine divides a file system among its own devices only.
+  const sharers = ({ name, node }: ApiRecord<Device>) => {
+    const group = status.capacity.sharedFileSystems.find((names) => names.includes(name)) ?? [name];
+    return status.devices.filter((one) => one.node === node && group.includes(one.name)).length;
+  };
   const devices = status.devices.map((device) => ({
     ...byName(device),
-    sizeBytes: device.usedBytes + device.freeBytes / sharers(device.name),
+    sizeBytes: device.usedBytes + device.freeBytes / sharers(device),
   }));
   return [
     {
