@@ -123,7 +123,9 @@ async function decisions(server: Server, bucket: string, key: string) {
   for (const probe of probesOf(bucket, key, server.versionIds.get(`${bucket}/${key}`) ?? '')) {
     const { status, text } = await ask(server, { ...probe, key: userKey });
     expect(status, `${probe.method} ${probe.path}: ${text}`).toBeLessThan(500);
-    decided.push({ probe, isRefused: status === 403 });
+    // Pileus refuses so an uploader who may not create the bucket. One who may gets 200.
+    const isToldOfBucket = server === pileus && text.includes('BucketAlreadyOwnedByYou');
+    decided.push({ probe, isRefused: status === 403 || isToldOfBucket });
   }
   return decided;
 }
