@@ -58,9 +58,15 @@ test('two disks die on two running members, with too many fragments of some obje
   for (let at = 0; at < 16; at++)
     expect((await put(`/${at}`, { body: new Uint8Array(1_200_000) })).status).toBe(201);
   await until(async () => (await controller.status()).copies.fragments.stripes > 0);
-  for (const machine of [second, third])
-    await machine.pileus(['disk', 'stop', await deviceOf(machine), '--force']);
-  const status = await cluster.statusWith(second, 'have no quorum');
+  for (const machine of [second, third]) {
+    const device = await deviceOf(machine);
+    await machine.pileus(['disk', 'stop', device, '--force']);
+    // A stopped disk counts as intact until it has failed to start.
+    const folder = fs.realpathSync(`${machine.data}/devices/${device}`);
+    for (const name of fs.readdirSync(folder)) fs.rmSync(`${folder}/${name}`, { recursive: true });
+    await expect(machine.pileus(['disk', 'start', device])).rejects.toThrow('does not hold device');
+  }
+  const status = await cluster.statusWith(second, 'If that is impossible');
   const report = await followAdvice('recover', status, cluster.shell(second));
   expect(report).toMatch(/erasure code 3\+1/);
   await cluster.expectObjects(third);
