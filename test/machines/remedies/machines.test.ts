@@ -76,7 +76,8 @@ test('a member that is down beside another in maintenance is started, not remove
   const [controller, second, third] = await byRole();
   await controller.pileus(['maintenance', 'start', third.name]);
   await Promise.all([second.powerOff(), third.powerOff()]);
-  const status = await cluster.statusWith(controller, 'have no quorum');
+  const status = await cluster.statusWith(controller, `machine ${second.name} is down`);
+  expect(status).toContain('have no quorum');
   expect(status).not.toContain('node remove');
   await second.powerOn();
   await Promise.all([
@@ -188,7 +189,13 @@ test('a new pair gets the disk that its ring needs, and takes over from its spar
   });
   await until(isHealthy);
 
+  // A spare is the controller only if it was one before a third member left.
+  const third = cluster.get('m3');
+  await cluster.machines.join(third, await first.pileus(['invite']));
+  await until(isHealthy);
   await first.pileus(['failover', 'switchover', '--to', spare.name]);
+  await first.pileus(['node', 'remove', third.name]);
+  await until(isHealthy);
   await spare.powerOff();
   const outage = await cluster.statusWith(first, 'on a running member');
   await followAdvice('take-over', outage, cluster.shell(first));
