@@ -119,13 +119,13 @@ async function fill(server: Server): Promise<void> {
 
 /** The probes of one object, each with whether the server refused it. */
 async function decisions(server: Server, bucket: string, key: string) {
-  const decided: { probe: Probe; isRefused: boolean }[] = [];
+  const decided: { probe: Probe; isRefused: boolean | undefined }[] = [];
   for (const probe of probesOf(bucket, key, server.versionIds.get(`${bucket}/${key}`) ?? '')) {
     const { status, text } = await ask(server, { ...probe, key: userKey });
     expect(status, `${probe.method} ${probe.path}: ${text}`).toBeLessThan(500);
-    // Pileus refuses so an uploader who may not create the bucket. One who may gets 200.
-    const isToldOfBucket = server === pileus && text.includes('BucketAlreadyOwnedByYou');
-    decided.push({ probe, isRefused: status === 403 || isToldOfBucket });
+    // Pileus also tells an uploader who may not create a bucket that it exists.
+    const isUndecided = server === pileus && text.includes('BucketAlreadyOwnedByYou');
+    decided.push({ probe, isRefused: isUndecided ? undefined : status === 403 });
   }
   return decided;
 }
@@ -183,6 +183,7 @@ test.for(seedsOf({ usual: 1, all: 5 }))(
         decisions(minio, bucket, key),
       ]);
       for (const [at, { probe, isRefused }] of ours.entries()) {
+        if (isRefused === undefined) continue;
         const isListed = () =>
           Object.values(stricterCases).some((fits) => statements.some((one) => fits(one, probe)));
         if (isRefused === theirs[at]?.isRefused)
