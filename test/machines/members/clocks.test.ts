@@ -84,6 +84,8 @@ test('clocks that jump together confirm nothing until the operator does', async 
   for (const at of all) clocks[at].set(8 * 86_400);
   for (const at of all) await problem(2, `m${at} is 8 days ahead of the last confirmed time`);
   for (const at of all) await until(async () => (await health(at)) === 200);
+  // Tokens expire by the clock, confirmed or not.
+  session = await openSwiftSession(await m(1).info());
   expect(await swift(2, 'HEAD', 'kept/week')).toBe(200);
   const printed = await problem(2, 'is not confirmed');
   await followAdvice('confirm-clock', printed, shellOf(machines, m(2)));
