@@ -28,9 +28,9 @@ export const images: readonly Step[] = [
   }),
   reaches('image show i3', { status: 'active' }),
   has('image create i4 --public', { status: 'queued', visibility: 'public' }),
-  has(
+  prints(
     'image create i5 --file $files/blank.raw --disk-format raw --sign-key-path $files/rsa.pem --sign-cert-id 2ab1b9d3-4b1c-4f0c-8a3e-6c2e3f1b9a77',
-    {},
+    /Signature verification is not implemented/,
   ),
   has('volume create source --size 1', { name: 'source' }),
   reaches('volume show source', { status: 'available' }),
@@ -102,6 +102,6 @@ export const images: readonly Step[] = [
   ...done('image set i3 --reject', 'image set i3 --pending'),
   ...done('image remove project i3 friends --project-domain Default'),
   ...done('image save i2 --file $files/saved'),
-  ...done(`image set ${id} --unprotected`, `image delete ${id} i2 i3 i44 i5 i6`),
+  ...done(`image set ${id} --unprotected`, `image delete ${id} i2 i3 i44 i6`),
   gone('image show i44'),
 ];

@@ -7,7 +7,7 @@ export const setupSteps: readonly Step[] = [
   has('user create keeper --password secret1 --project friends', { name: 'keeper' }, 'keeper'),
   prints('role add member --user keeper --project friends', /^$/),
   has('flavor create small --ram 64 --vcpus 1 --disk 1', { name: 'small' }),
-  has('flavor create more --ram 128 --vcpus 1 --disk 2', { name: 'more' }),
+  has('flavor create more --ram 128 --vcpus 1 --disk 2 --ephemeral 2', { name: 'more' }),
   has('image create blank --disk-format raw --file $files/blank.raw', { name: 'blank' }, 'blank'),
   has('network create red', { name: 'red' }, 'red'),
   has('subnet create red --network red --subnet-range 10.9.0.0/24', { name: 'red' }),
