@@ -88,6 +88,7 @@ test("the operator sees the lag, and the switch opens the other region's page", 
 });
 
 test('after the loss of a region, the operator sees what has only one copy', async () => {
+  await person.logIn();
   await machines.get('m2').powerOff();
   await machines.get('m1').pileus(['region', 'remove', 'oslo', '--lost']);
   await person.show('machines');
