@@ -70,7 +70,8 @@ export const commandLineOfStep = ({ command, says }: Step): string =>
 
 /** Describes how the output differs from the expectation. Empty if it matches. */
 export function mismatch({ says }: Step, { code, stdout, stderr }: RunResult): string {
-  const printed = `${stdout}${stderr}`.trim();
+  // `--wait` prints progress only if the operation outlasts its first poll.
+  const printed = `${stdout}${stderr}`.trim().replace(/^.*Progress: \d+.*?(?=Complete)/s, '');
   if (/unrecognized|Traceback|HTTP 500|usage:/.test(printed)) return printed;
   if (says instanceof RegExp) return says.test(printed) ? '' : `${code}: ${printed}`;
   if (code !== 0 || stderr !== '') return `${code}: ${printed}`;
