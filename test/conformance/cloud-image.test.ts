@@ -127,7 +127,7 @@ test.each(boots)(
       ]);
     // User data runs last.
     const isReady = async () => (await inside('cloud-init status --wait; hostname')).stdout;
-    await until(async () => expect(await isReady()).toContain(name));
+    await until(async () => expect(await isReady()).toContain(name), { timeoutMs: bootMsMax });
     process.stdout.write(`${name}: ${Math.round((performance.now() - began) / 1_000)} s\n`);
 
     const { stdout } = await inside(
