@@ -16,6 +16,8 @@ function renderOpenrc(info: CloudInfo, s3Region: string): string {
   const variables: Record<string, string> = {
     OS_AUTH_URL: endpoints.identity,
     OS_IDENTITY_API_VERSION: '3',
+    // Otherwise Ironic's plugin makes `openstack project cleanup` demand its newest microversion.
+    OS_BAREMETAL_API_VERSION: '1',
     OS_USERNAME: admin.username,
     // Without it, clients prompt for the password.
     OS_PASSWORD: admin.password,

@@ -27,6 +27,7 @@ export function environmentOf(cloud: TestCloud, as: OpenStackLogin = cloud.info.
     OS_USER_DOMAIN_NAME: 'Default',
     OS_PROJECT_DOMAIN_NAME: 'Default',
     OS_IDENTITY_API_VERSION: '3',
+    OS_BAREMETAL_API_VERSION: '1',
     OS_REGION_NAME: 'RegionOne',
   };
 }

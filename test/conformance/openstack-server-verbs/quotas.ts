@@ -34,7 +34,7 @@ export function quotaVerbs(of: GetClients): void {
     await admin.ok('role add member --user admin --project small');
     // The client warns that Swift's endpoint has no version document.
     const dry = await admin.run('project cleanup --project small --dry-run');
-    expect([dry.code, dry.stdout.trim()]).toEqual([0, '']);
+    expect([dry.code, dry.stdout.trim()], dry.stderr).toEqual([0, '']);
     const purged = await admin.run('project purge --project small');
     expect(purged).toMatchObject({ code: 0, stderr: expect.stringMatching(/^Deleting project/) });
     expect(await admin.refused('project show small')).toContain('No project');
