@@ -278,7 +278,9 @@ test('ten minutes of traffic and changes abort no switch', { timeout: 1_200_000 
       // `office` chooses its own source ports for both of its paths, and so repeats one by chance.
       const isColliding = early === undefined && name === 'VPN' && (await hasPortCollision());
       const status = await answer;
-      if (isColliding && status !== '200') collisions++;
+      // A slow guest may not have begun its own connection after a second.
+      const hasFailed = name === 'VPN' && status !== '200';
+      if (hasFailed && (isColliding || (await hasPortCollision()))) collisions++;
       else outcomes[`${name}: ${status}`] = (outcomes[`${name}: ${status}`] ?? 0) + 1;
     }
   });
