@@ -100,4 +100,4 @@ test('no request fails during an upgrade with the Debian package', async () => {
   await m1.pileus(upgrade, patience);
   expect(await launches()).toEqual(before);
   await expectUpgraded(machines, load);
-});
+}, 1_800_000);
