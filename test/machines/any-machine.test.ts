@@ -49,7 +49,8 @@ beforeAll(async () => {
   machines = await startMachinesForGuests('any-machine');
 });
 afterEach(({ task }) => {
-  if (task.result?.state === 'fail') say(`logs are in ${machines.keepLogs()}`);
+  if (task.result?.state === 'fail')
+    say(`${task.name}: ${task.result.errors?.[0]?.stack}\nlogs are in ${machines.keepLogs()}`);
 });
 afterAll(async () => {
   await Promise.all((load?.probes ?? []).map((probe) => probe.stop()));
