@@ -98,7 +98,7 @@ export class DashboardUser {
   }
 
   /** The table row that has this header. */
-  row(name: string): Locator {
+  row(name: string | RegExp): Locator {
     return this.page
       .getByRole('row')
       .filter({ has: this.page.getByRole('rowheader', { name, exact: true }) });
