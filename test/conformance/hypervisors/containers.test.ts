@@ -50,7 +50,10 @@ test('the dashboard offers containers, with only their images and actions', asyn
   expect(await radio(/raw-disk|Bare metal/).count()).toBe(0);
   expect(await person.accessibilityViolations()).toEqual([]);
   await person.submit({ Name: 'clicked' });
-  await person.row(/^clicked/).getByText('Active', { exact: true }).waitFor();
+  await person
+    .row(/^clicked/)
+    .getByText('Active', { exact: true })
+    .waitFor();
   await person.link('clicked').click();
   await person.button('Shut down').waitFor();
   expect(await person.page.getByRole('button', { name: /^(Console|Rescue)/ }).count()).toBe(0);
