@@ -77,7 +77,7 @@ test('calls and clients at other members reach the holder', async () => {
   const clone = addressesOf(await call(controller(), 'volume-clone', { volume, name: 'clone' }));
   await connect(clone('m3'))('read -P 2 1M 4k');
   await expect(call(controller(), 'volume-delete', { volume, cascade: true })).rejects.toThrow(
-    'in use',
+    'is still attached',
   );
 
   const relayed = connect(at('m3'));
