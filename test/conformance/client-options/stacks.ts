@@ -116,9 +116,11 @@ export const stacks: readonly Step[] = [
     'software deployment create sd --signal-transport TEMP_URL_SIGNAL --container c --server x',
     /os_no_client_auth/,
   ),
-  prints('stack delete s2 s4 --yes --wait', /DELETE_IN_PROGRESS/),
+  // The client prints no event of a stack that is gone before its first poll.
+  prints('stack delete s2 s4 --yes --wait', /DELETE_IN_PROGRESS|^$/),
   ...done('container delete envs --recursive'),
   gone('stack show s2'),
+  gone('stack show s4'),
   lists('container list --marker envr --end-marker envt'),
   reaches('stack list', []),
 ];
