@@ -1,6 +1,6 @@
 /** Polling for commands that wait. A probe returns `false` or `undefined` to be called again. */
 import { systemClock } from '#common/clock';
-import { assert, isFailure } from '#common/failure';
+import { assert } from '#common/failure';
 import { pollUntil } from '#common/time/poll';
 import { type ProgressLine, progressLine } from './progress.ts';
 
@@ -12,16 +12,7 @@ export function waitWithin<T>(
   probe: Probe<T>,
 ): Promise<T | undefined> {
   const line = progressLine();
-  const ask = async () => {
-    try {
-      return await probe(line);
-    } catch (error) {
-      // A connection ended during the call, as when the controller changes. The next call tells.
-      if (isFailure(error) && error.code === 'process-ended') return undefined;
-      throw error;
-    }
-  };
-  return pollUntil({ clock: systemClock, everyMs, limitMs }, ask).finally(line.end);
+  return pollUntil({ clock: systemClock, everyMs, limitMs }, () => probe(line)).finally(line.end);
 }
 
 export async function waitFor<T>(everyMs: number, probe: Probe<T>): Promise<T> {

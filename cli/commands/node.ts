@@ -10,6 +10,7 @@ import { portBaseMax } from '#membership/ports';
 import { call } from '#server/operator/client';
 import { runnable } from '../hints.ts';
 import { waitFor } from '../wait.ts';
+import { pollController } from './members/poll-controller.ts';
 import {
   cloudCommand,
   type DataOptions,
@@ -123,8 +124,10 @@ export function nodeCommand(): Command {
 async function waitUntilRemoved(folder: DataFolder, name: string): Promise<void> {
   try {
     await waitFor(500, async (line) => {
-      if (!(await call(folder, 'node-list')).some((node) => node.name === name)) return true;
-      const { moved_bytes: done, planned_bytes } = await call(folder, 'ring-status');
+      const nodes = await pollController(folder, () => call(folder, 'node-list'));
+      if (!nodes.some((node) => node.name === name)) return true;
+      const status = await pollController(folder, () => call(folder, 'ring-status'));
+      const { moved_bytes: done, planned_bytes } = status;
       const total = Math.max(done, planned_bytes);
       line.show({ what: `Draining ${name}:`, done, total, unit: 'bytes' });
       return false;
