@@ -216,6 +216,17 @@ describe('a straggler', () => {
     },
   );
 
+  it.each([
+    { delayMsMax: 200, isDropped: false },
+    { delayMsMax: 450, isDropped: true },
+  ])('is distinguished from a busy local disk by its pauses: %j', async (one) => {
+    const settings = { blobLagTotalBytesMax: 65_536 };
+    const { world, blobs, set } = cloudOf({ regions: [1, 1, 1], disks: 1, settings });
+    set(2, { delayMsMax: one.delayMsMax });
+    await world.run(streamed(blobs, {}, 30));
+    expect((world.device(2).calls.get('append') ?? 0) < 30).toBe(one.isDropped);
+  });
+
   it('releases the chunks that it was never sent', async () => {
     const settings = { blobLagBytesMax: mebibyte };
     const { world, blobs, set } = cloudOf({ regions: [1, 1, 1], disks: 1, settings });
