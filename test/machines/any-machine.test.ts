@@ -6,7 +6,6 @@
 // @needs root failover servers networks guest postgresql iputils-ping libnbd-bin nftables procps
 
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { casesOf } from '#common/testing/cases';
 import type { TestMachine } from '../support/machines/test-machine.ts';
 import type { TestMachines } from '../support/machines/test-machines.ts';
 import {
@@ -31,14 +30,10 @@ import { machineFaults } from './failover/machine-faults.ts';
 import { CloudApi } from './guests/cloud-api.ts';
 import { createRoutedNetwork } from './guests/floating-server.ts';
 
-/** First each kind of fault, and then the same on other members. */
-const faults = [
-  ...['m1 power off', 'm2 frozen', 'm3 cut off', 'm1 cannot receive'],
-  ...['m2 killed', 'm2 cannot send', 'm1 frozen', 'm2 cut off'],
-  ...['m3 power off', 'm3 frozen', 'm1 cut off', 'm3 cannot receive'],
-];
 const cases = process.env.PILEUS_FAULTS?.split(',') ?? [
-  ...faults.slice(0, casesOf({ usual: 6, all: faults.length })),
+  ...['m1 power off', 'm2 frozen', 'm3 cut off', 'm1 cannot receive'],
+  ...['m2 killed', 'm3 frozen', 'm1 cut off', 'm2 cannot send'],
+  ...['m3 power off', 'm1 frozen', 'm2 cut off', 'm3 cannot receive'],
   'm1 destroyed',
 ];
 
