@@ -70,10 +70,11 @@ export const commandLineOfStep = ({ command, says }: Step): string =>
 
 /** Describes how the output differs from the expectation. Empty if it matches. */
 export function mismatch({ says }: Step, { code, stdout, stderr }: RunResult): string {
-  // `--wait` prints progress only if the operation outlasts its first poll.
-  const printed = `${stdout}${stderr}`.trim().replace(/^.*Progress: \d+.*?(?=Complete)/s, '');
+  const printed = `${stdout}${stderr}`.trim();
   if (/unrecognized|Traceback|HTTP 500|usage:/.test(printed)) return printed;
-  if (says instanceof RegExp) return says.test(printed) ? '' : `${code}: ${printed}`;
+  // `--wait` prints progress only if the operation outlasts its first poll.
+  const result = printed.replace(/^.*Progress: \d+.*?(?=Complete)/s, '');
+  if (says instanceof RegExp) return says.test(result) ? '' : `${code}: ${printed}`;
   if (code !== 0 || stderr !== '') return `${code}: ${printed}`;
   const answer = answerIn(stdout);
   if ('has' in says) return differs(answer, says.has, '');
