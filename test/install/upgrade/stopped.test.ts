@@ -85,8 +85,9 @@ describe.each(releases.slice(0, releases.indexOf(previousRelease)))('from %s', (
     expect(logOf('front')).toMatch(refusalOf('Node z3n1'));
     await write('meanwhile');
     const { devices } = await cluster.command<CloudStatus>('status');
-    // Like any node that has lost its controller, it may go on serving the ring that it has.
     expect(devices.slice(0, 2).map(({ state }) => state)).toEqual(['ok', 'ok']);
+    // A node of 0.3 may go on serving the ring that it has.
+    if (release !== '88e80482') expect(devices[2]?.error).toBeDefined();
   });
 
   test('an API node that was left out is refused, also by the storage nodes', async () => {
