@@ -9,8 +9,8 @@ import type { DataFolder } from '#membership/folder/data-folder';
 import { portBaseMax } from '#membership/ports';
 import { call } from '#server/operator/client';
 import { runnable } from '../hints.ts';
+import { pollController } from '../poll-controller.ts';
 import { waitFor } from '../wait.ts';
-import { pollController } from './members/poll-controller.ts';
 import {
   cloudCommand,
   type DataOptions,
@@ -124,9 +124,9 @@ export function nodeCommand(): Command {
 async function waitUntilRemoved(folder: DataFolder, name: string): Promise<void> {
   try {
     await waitFor(500, async (line) => {
-      const nodes = await pollController(folder, () => call(folder, 'node-list'));
+      const nodes = await pollController(folder, 'node-list');
       if (!nodes.some((node) => node.name === name)) return true;
-      const status = await pollController(folder, () => call(folder, 'ring-status'));
+      const status = await pollController(folder, 'ring-status');
       const { moved_bytes: done, planned_bytes } = status;
       const total = Math.max(done, planned_bytes);
       line.show({ what: `Draining ${name}:`, done, total, unit: 'bytes' });

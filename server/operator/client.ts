@@ -9,7 +9,7 @@ import type { Progress } from '#wire/operator/protocol';
 import type { CallArguments, CallName, CallResult } from './call-table.ts';
 
 /** The values are as the user typed them; the server validates them. */
-type CommandArguments<Name extends CallName> = {
+export type CommandArguments<Name extends CallName> = {
   readonly [Key in keyof CallArguments<Name>]?: unknown;
 };
 

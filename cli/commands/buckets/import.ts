@@ -6,6 +6,7 @@ import type { ImportStatus } from '#objects';
 import { call } from '#server/operator/client';
 import { giveSecretFiles } from '../../drop-root.ts';
 import { runnable } from '../../hints.ts';
+import { pollController } from '../../poll-controller.ts';
 import { waitFor } from '../../wait.ts';
 import { cloudCommand, folderOf, groupCommand, print, sizeArgument } from '../options.ts';
 import { printableLine } from '../printable.ts';
@@ -150,7 +151,9 @@ function follow(first: ImportStatus, options: ReportOptions): Promise<ImportStat
   let [polls, shown] = [0, ''];
   return waitFor(pollMs, async () => {
     const status =
-      polls === 0 ? first : await call(folderOf(options), 'import-show', { account, container });
+      polls === 0
+        ? first
+        : await pollController(folderOf(options), 'import-show', { account, container });
     const keepsFailing = status.failedPasses >= 2 && status.failedPasses !== first.failedPasses;
     if (status.state !== 'active' || keepsFailing) return status;
     const text = renderImport(status);

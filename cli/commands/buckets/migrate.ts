@@ -1,10 +1,12 @@
 /** `pileus migrate …`: moves buckets, their rules and the users from MinIO. */
+
 import { resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import type { MigrationStatus } from '#replicator/foreign/migration/migration-report';
 import { readMigrationVariables } from '#server/interfaces/migration-variables';
 import { call } from '#server/operator/client';
 import { renderMigration } from '../../minio/render-migration.ts';
+import { pollController } from '../../poll-controller.ts';
 import { waitFor } from '../../wait.ts';
 import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
 import { rateArgument } from './import.ts';
@@ -79,7 +81,8 @@ function follow(
 ): Promise<MigrationStatus> {
   let [polls, shown] = [0, ''];
   return waitFor(pollMs, async () => {
-    const status = polls === 0 ? first : await call(folderOf(options), 'migration-status');
+    const status =
+      polls === 0 ? first : await pollController(folderOf(options), 'migration-status');
     if (hasEnded(status)) return status;
     const text = renderMigration(status, { isBrief: true });
     if (++polls % 10 === 0 && text !== shown) {

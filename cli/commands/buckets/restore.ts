@@ -1,4 +1,5 @@
 /** `pileus bucket restore` and `undelete`. The server continues if the command is interrupted. */
+
 import { createInterface } from 'node:readline/promises';
 import { type Command, Option } from 'commander';
 import { renderBytes } from '#common/amounts';
@@ -6,9 +7,9 @@ import { shellWord } from '#common/system/environment';
 import type { RestorePreview, RestoreStatus } from '#proxy';
 import { call } from '#server/operator/client';
 import { runnable } from '../../hints.ts';
+import { pollController } from '../../poll-controller.ts';
 import { progressLine } from '../../progress.ts';
 import { waitFor } from '../../wait.ts';
-import { pollController } from '../members/poll-controller.ts';
 import { cloudCommand, folderOf, instantArgument, print } from '../options.ts';
 import { printableLine } from '../printable.ts';
 import { renderTable } from '../table.ts';
@@ -146,8 +147,8 @@ async function follow(input: Input, first: RestoreStatus): Promise<void> {
     const done = sumOf(status.counts);
     const what = status.error ? `Waiting (${printableLine(status.error)}):` : 'Restoring:';
     line.show({ what, done, total: Math.max(done, status.expected), unit: 'steps' });
-    const read = () => call(folder, 'bucket-restore-show', pathOf(input));
-    status = (await pollController(folder, read)) ?? { ...status, state: 'cancelled' };
+    const current = await pollController(folder, 'bucket-restore-show', pathOf(input));
+    status = current ?? { ...status, state: 'cancelled' };
     return status.state !== 'running';
   });
   if (status.counts.failed > 0 || (status.state === 'cancelled' && !input.cancel))

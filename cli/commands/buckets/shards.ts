@@ -1,7 +1,9 @@
 /** `pileus bucket split` and `merge`: the shards of large buckets. */
+
 import type { Command } from 'commander';
 import type { ShardState } from '#objects';
 import { call } from '#server/operator/client';
+import { pollController } from '../../poll-controller.ts';
 import { waitFor } from '../../wait.ts';
 import { cloudCommand, folderOf, integerArgument, print } from '../options.ts';
 import { type BucketInput, type Naming, pathOf, withInput } from './naming.ts';
@@ -40,7 +42,7 @@ async function reshard(name: 'split' | 'merge', input: Input): Promise<void> {
   let state = await call(folderOf(input), `container-${name}`, { ...path, shards: input.shards });
   if (input.wait === true && state.moving !== undefined)
     state = await waitFor(500, async () => {
-      const current = await call(folderOf(input), 'container-show', path);
+      const current = await pollController(folderOf(input), 'container-show', path);
       return current.moving === undefined && current;
     });
   print(input.json === true ? state : renderShards(state));

@@ -8,6 +8,7 @@ import type { DataFolder } from '#membership/folder/data-folder';
 import type { RingDeviceStatus } from '#membership/status/cloud-status';
 import { call } from '#server/operator/client';
 import { runnable } from '../../hints.ts';
+import { pollController } from '../../poll-controller.ts';
 import { progressLine } from '../../progress.ts';
 import { waitFor } from '../../wait.ts';
 import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
@@ -102,7 +103,7 @@ function replaceCommand(): Command {
 /** The refill continues if this is interrupted. */
 async function waitUntilRefilled(folder: DataFolder, name: string): Promise<void> {
   await waitFor(pollMs, async (line) => {
-    const { devices, lostDevices, blockedRefills = [] } = await call(folder, 'status');
+    const { devices, lostDevices, blockedRefills = [] } = await pollController(folder, 'status');
     const device = devices.find((one) => one.name === name);
     if (device === undefined || lostDevices.includes(name) || hasFailed(device)) {
       const message = `The refill of ${name} cannot finish. See \`${commandName} status\``;

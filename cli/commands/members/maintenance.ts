@@ -6,6 +6,7 @@ import { commandName } from '#common/system/environment';
 import type { MaintenanceStatus } from '#membership/call-types';
 import { call } from '#server/operator/client';
 import { runnable } from '../../hints.ts';
+import { pollController } from '../../poll-controller.ts';
 import { step } from '../../progress.ts';
 import { waitWithin } from '../../wait.ts';
 import {
@@ -19,7 +20,6 @@ import {
   print,
 } from '../options.ts';
 import { printableText } from '../printable.ts';
-import { pollController } from './poll-controller.ts';
 
 interface StartOptions extends OutputOptions {
   readonly reason?: string;
@@ -40,12 +40,11 @@ export function maintenanceCommand(): Command {
     .addOption(jsonOption())
     .action(async (name: string, options: StartOptions) => {
       const { reason, leaveServers } = options;
-      const begin = () =>
-        call(folderOf(options), 'maintenance-start', { name, reason, leaveServers });
-      await begin().catch((error: unknown) => {
+      const request = { name, reason, leaveServers };
+      await call(folderOf(options), 'maintenance-start', request).catch((error: unknown) => {
         // An earlier request for this maintenance has moved the controller meanwhile.
         if (!isFailure(error) || error.code !== 'not-the-controller') throw error;
-        return pollController(folderOf(options), begin);
+        return pollController(folderOf(options), 'maintenance-start', request);
       });
       const maintenance = await waitUntilActive(name, options);
       const text = `${name} is in maintenance and may be stopped. Afterwards, run: ${commandName} maintenance end ${name}`;
@@ -65,11 +64,10 @@ export function maintenanceCommand(): Command {
 /** The controller continues if this is interrupted. */
 async function waitUntilActive(name: string, options: StartOptions): Promise<MaintenanceStatus> {
   const folder = folderOf(options);
-  const show = () => call(folder, 'maintenance-show', { name });
   let pending = '';
   const polling = { everyMs: 1_000, limitMs: options.timeout * 1000 };
   const active = await waitWithin(polling, async (line) => {
-    const maintenance = await pollController(folder, show);
+    const maintenance = await pollController(folder, 'maintenance-show', { name });
     if (maintenance.state === 'active') return maintenance;
     pending = maintenance.pending.join('; ') || 'handing over its roles';
     line.show(step(printableText(`${name}: ${pending},`)));

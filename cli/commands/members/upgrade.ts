@@ -9,6 +9,7 @@ import { findRunningPid } from '#membership/folder/data-folder';
 import { findMemberId } from '#membership/folder/member-id';
 import { call } from '#server/operator/client';
 import { findPlane } from '#server/process/pid-files';
+import { pollController } from '../../poll-controller.ts';
 import { type ProgressLine, progressLine, step } from '../../progress.ts';
 import { waitFor } from '../../wait.ts';
 import {
@@ -21,7 +22,6 @@ import {
 } from '../options.ts';
 import { printableText } from '../printable.ts';
 import { waitUntilHealthy } from '../up.ts';
-import { pollController } from './poll-controller.ts';
 
 interface Options extends OutputOptions {
   readonly timeout: number;
@@ -125,7 +125,7 @@ function follow(options: Options, line: ProgressLine): Promise<UpgradeReport> {
   const folder = folderOf(options);
   let shown = 0;
   return waitFor(1_000, async () => {
-    const report = await pollController(folder, () => call(folder, 'upgrade-status'));
+    const report = await pollController(folder, 'upgrade-status');
     if (report === null || report.state === 'failed') {
       const message = report?.text ?? 'Another command aborted it. Repeat this one to start again';
       throw new Failure('conflict', 'upgrade-stopped', message);

@@ -1,10 +1,12 @@
 /** The `pileus ring` commands that plan, apply and control changes of a running cluster. */
+
 import { resolve } from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
 import { Failure } from '#common/failure';
 import { advice } from '#membership/advice/advice';
 import type { Repeatable, RingPlan, RingProgress } from '#membership/call-types';
 import { call } from '#server/operator/client';
+import { pollController } from '../../poll-controller.ts';
 import { waitFor } from '../../wait.ts';
 import {
   bytesArgument,
@@ -137,7 +139,7 @@ export async function waitForRingChange(
   { isQuiet = false }: { readonly isQuiet?: boolean | undefined } = {},
 ): Promise<void> {
   const final = await waitFor(500, async (line) => {
-    const status = await call(folderOf(options), 'ring-status');
+    const status = await pollController(folderOf(options), 'ring-status');
     const { moved_bytes: done, planned_bytes: planned, waits_for: awaited } = status;
     const waits = awaited.length === 0 ? '' : `, waiting for ${awaited.join(', ')}`;
     line.show({

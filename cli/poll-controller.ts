@@ -3,6 +3,8 @@ import { systemClock } from '#common/clock';
 import { Failure, isFailure, messageOf, systemCodeOf } from '#common/failure';
 import { retry } from '#common/time/retry';
 import { type DataFolder, findRunningPid } from '#membership/folder/data-folder';
+import type { CallName, CallResult } from '#server/operator/call-table';
+import { type CommandArguments, call } from '#server/operator/client';
 
 const silenceMsMax = 600_000;
 const everySecond = { clock: systemClock, firstMs: 1_000, maxMs: 1_000, attemptsMax: Infinity };
@@ -19,12 +21,17 @@ const isTransient = (error: unknown): boolean =>
     ? ['busy', 'unreachable', 'closed'].includes(error.kind) || transientCodes.includes(error.code)
     : systemCodeOf(error) === 'ECONNRESET';
 
-export async function pollController<T>(folder: DataFolder, request: () => Promise<T>): Promise<T> {
+/** Like `call`, for a call that can be repeated. */
+export async function pollController<Name extends CallName>(
+  folder: DataFolder,
+  name: Name,
+  args: CommandArguments<Name> = {},
+): Promise<CallResult<Name>> {
   const endMs = performance.now() + silenceMsMax;
   const isRetryable = (error: unknown) =>
     isTransient(error) && findRunningPid(folder) !== undefined && performance.now() < endMs;
   try {
-    return await retry({ ...everySecond, isRetryable }, request);
+    return await retry({ ...everySecond, isRetryable }, () => call(folder, name, args));
   } catch (error) {
     if (!isTransient(error)) throw error;
     const message = `${messageOf(error)}. See ${folder.path('log')} for the cause, then repeat the command to continue`;
