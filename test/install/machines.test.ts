@@ -107,7 +107,7 @@ test('two machines join a cloud with data, and one leaves it', async () => {
     'replicas: 3 }',
     'replicas: 3, partPower: 6 }',
   );
-  const tokens = [...(await type('first', smaller)).matchAll(/pileus join (\S+)/g)].map(
+  const tokens = [...(await type('first', smaller)).matchAll(/pileus join (\S+) --host/g)].map(
     ([, one]) => one,
   );
   expect(tokens).toHaveLength(2);
