@@ -9,7 +9,6 @@ import { connect } from 'node:net';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { systemClock, unlessLate } from '#common';
 import { ensurePackages } from '#common/system/packages';
 import { until } from '#common/testing/until';
 import type { Json } from '../../cloud/network/testing/test-network.ts';
@@ -23,6 +22,8 @@ import { ProjectClient } from '../support/project-client.ts';
 
 const slowly = { timeoutMs: 300_000 };
 const relayed = { echo: 7_000, web: 7_001, balancer: 7_002 };
+/** Not 80, which `office` also reaches directly: equal source ports would collide (decision 14). */
+const memberPort = 8_080;
 const net = '/network/v2.0';
 const lbaas = '/load-balancer/v2.0/lbaas';
 
@@ -143,7 +144,7 @@ test('guests reach each other through them', async () => {
     security_group_id,
     direction: 'ingress',
   });
-  app = await boot('app', '10.2.0.50', { [relayed.echo]: 'cat' });
+  app = await boot('app', '10.2.0.50', { [relayed.echo]: 'cat', [memberPort]: 'nc 127.0.0.1 80' });
   office = await boot('office', '10.5.0.50', {
     [relayed.echo]: `nc 10.2.0.50 ${relayed.echo}`,
     [relayed.web]: 'nc 10.2.0.50 80',
@@ -232,22 +233,6 @@ async function changeAll(round: number, rule: string): Promise<void> {
   });
 }
 
-/**
- * Whether the connection tracker has a direct connection from `office` to `app` that waits beside
- * a closed one through the listener, from the same source port. It gets no answer (decision 14).
- */
-async function hasPortCollision(): Promise<boolean> {
-  const control = join(cloud.data, 'run/net/h/vswitchd.ctl');
-  const entries = await runOk('ovs-appctl', ['-t', control, 'dpctl/dump-conntrack']);
-  const repliesOf = (destination: string) =>
-    entries
-      .split('\n')
-      .filter((line) => line.includes(`orig=(src=10.5.0.50,dst=${destination},`))
-      .flatMap((line) => /reply=.*,zone=\d+/.exec(line)?.[0] ?? []);
-  const balanced = repliesOf('10.2.0.80');
-  return repliesOf('10.2.0.50').some((reply) => balanced.includes(reply));
-}
-
 test('ten minutes of traffic and changes abort no switch', { timeout: 1_200_000 }, async () => {
   const read = (name: string) =>
     fs.globSync(join(cloud.data, 'run/net/*', name)).map((file) => fs.readFileSync(file, 'utf8'));
@@ -263,25 +248,18 @@ test('ten minutes of traffic and changes abort no switch', { timeout: 1_200_000 
     ['VPN', office.address, relayed.web],
     ['VPN to balancer', office.address, relayed.balancer],
   ] as const;
+  await insertRule('incoming', { destination_port: memberPort });
   for (const [, host, port] of paths)
     await until(async () => expect(await request(host, port)).toBe('200'), slowly);
   const rule = await insertRule('incoming', { action: 'deny', source_ip_address: '192.0.2.0' });
   const outcomes: Record<string, number> = {};
-  let collisions = 0;
   let isRunning = true;
   const traffic = paths.map(async ([name, host, port], at) => {
     for (let count = 0; isRunning; count++) {
       // Reusing a source port after about half a minute provokes the abort of decision 14.
       const localPort = 61_000 + at * 100 + (count % 64);
-      const answer = request(host, port, { localPort });
-      const [early] = await Promise.all([unlessLate(systemClock, 1_000, answer), sleep(500)]);
-      // `office` chooses its own source ports for both of its paths, and so repeats one by chance.
-      const isColliding = early === undefined && name === 'VPN' && (await hasPortCollision());
-      const status = await answer;
-      // A slow guest may not have begun its own connection after a second.
-      const hasFailed = name === 'VPN' && status !== '200';
-      if (hasFailed && (isColliding || (await hasPortCollision()))) collisions++;
-      else outcomes[`${name}: ${status}`] = (outcomes[`${name}: ${status}`] ?? 0) + 1;
+      const [status] = await Promise.all([request(host, port, { localPort }), sleep(500)]);
+      outcomes[`${name}: ${status}`] = (outcomes[`${name}: ${status}`] ?? 0) + 1;
     }
   });
   try {
@@ -290,11 +268,10 @@ test('ten minutes of traffic and changes abort no switch', { timeout: 1_200_000 
   } finally {
     isRunning = false;
     await Promise.all(traffic);
-    console.log(outcomes, { collisions });
+    console.log(outcomes);
   }
   expect(read('vswitchd.log').map((log) => log.match(/assertion .*|.*died.*/g))).toEqual([null]);
   expect(read('vswitchd.pid')).toEqual(pids);
-  expect(collisions).toBeLessThan((outcomes['VPN: 200'] ?? 0) / 50);
   expect(Object.keys(outcomes).sort()).toEqual(paths.map(([name]) => `${name}: 200`).sort());
 });
 

@@ -68,7 +68,7 @@ resource "openstack_lb_member_v2" "web" {
   for_each      = local.listeners
   pool_id       = openstack_lb_pool_v2.web[each.key].id
   address       = "10.2.0.50"
-  protocol_port = 80
+  protocol_port = each.key == "TCP" ? 8080 : 80
 }
 
 resource "openstack_lb_monitor_v2" "web" {
