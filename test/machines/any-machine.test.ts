@@ -1,11 +1,12 @@
 /**
- * Each of three machines in turn fails in each way, while it is the controller and runs the
- * database guest. A case takes about two minutes; `PILEUS_FAULTS='m1 frozen,m2 destroyed'` selects
- * some.
+ * One of three machines fails in each way, while it is the controller and runs the database guest.
+ * A case takes about two minutes. `--thorough` repeats the faults on other machines, and
+ * `PILEUS_FAULTS='m1 frozen,m2 destroyed'` selects some.
  */
 // @needs root failover servers networks guest postgresql iputils-ping libnbd-bin nftables procps
 
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { casesOf } from '#common/testing/cases';
 import type { TestMachine } from '../support/machines/test-machine.ts';
 import type { TestMachines } from '../support/machines/test-machines.ts';
 import {
@@ -30,12 +31,14 @@ import { machineFaults } from './failover/machine-faults.ts';
 import { CloudApi } from './guests/cloud-api.ts';
 import { createRoutedNetwork } from './guests/floating-server.ts';
 
-const cases = process.env.PILEUS_FAULTS?.split(',') ?? [
-  ...['m1 power off', 'm2 frozen', 'm3 cut off', 'm1 cannot receive'],
-  ...['m2 killed', 'm3 frozen', 'm1 cut off', 'm2 cannot send'],
-  ...['m3 power off', 'm1 frozen', 'm2 cut off', 'm3 cannot receive'],
-  'm1 destroyed',
+/** The first seven have each fault once. */
+const allCases = [
+  ...['m3 power off', 'm2 frozen', 'm1 cut off', 'm3 cannot receive'],
+  ...['m2 killed', 'm2 cannot send', 'm1 destroyed'],
+  ...['m1 power off', 'm3 frozen', 'm3 cut off', 'm1 cannot receive', 'm1 frozen', 'm2 cut off'],
 ];
+const cases =
+  process.env.PILEUS_FAULTS?.split(',') ?? allCases.slice(0, casesOf({ usual: 7, all: 13 }));
 
 let machines: TestMachines;
 let load: Load;
