@@ -22,6 +22,8 @@ const folder = scratchFolder('tenants');
 const machine = new Machine(folder);
 const api = new MachineApi(machine, folder);
 const emulated = { timeoutMs: 1_800_000 };
+/** Outside the package's folder, the command does not default to the service's data. */
+const data = '--data /var/lib/pileus';
 const settings = {
   image: { guest: false },
   compute: { hypervisor: 'container' },
@@ -105,10 +107,10 @@ test('each of their processes has limits, which systemd leaves in place', async 
     done`);
     expect(limits, name).toMatch(/^(\d+ \d+ 100000 \d+\n?)+$/);
   }
-  expect((await machine.run('pileus doctor --json')).stdout).not.toContain('bubblewrap');
+  expect((await machine.run(`pileus doctor --json ${data}`)).stdout).not.toContain('bubblewrap');
 });
 
 test('down --all leaves no cgroup of a tenant', async () => {
-  await machine.runOk('pileus down --all');
+  expect(await machine.runOk(`pileus down --all ${data}`)).toMatch(/^Stopped\.$/m);
   expect(await machine.runOk('find /sys/fs/cgroup/pileus-* -mindepth 1 -type d')).toBe('');
 });
