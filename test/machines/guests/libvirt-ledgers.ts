@@ -77,7 +77,8 @@ async function makeRootDisk(folder: string, job: string): Promise<void> {
 
 /** They are not installed, because open-iscsi would bring services onto this machine. */
 async function unpackInitiators(folder: string): Promise<string> {
-  const script = `apt-get -qq -o APT::Sandbox::User=root download nbd-client open-iscsi libopeniscsiusr '~n^libisns0'
+  const script = `apt-get -qq -o APT::Sandbox::User=root download nbd-client libnl-3-200 libnl-genl-3-200 \\
+      open-iscsi libopeniscsiusr '~n^libisns0'
     for file in *.deb; do dpkg-deb -x "$file" initiators; done`;
   await runOk('sh', ['-ec', script], { cwd: folder });
   return join(folder, 'initiators');
