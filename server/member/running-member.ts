@@ -190,7 +190,7 @@ export class RunningMember {
         findOutOfService(shared) === core.mesh.self.name
           ? 'it is in maintenance or being upgraded'
           : core.whyNotServing(),
-      whyNotJoined: () => whyNotJoined(core),
+      whyNotJoined: () => whyNotJoined(core, dataPlane.change),
       runsClusterWork: watchClusterWork(core),
       mayAdopt: (disk) => isCurrentDisk(core.record.value, disk),
       sharedAddress: () => this.address.get(),

@@ -1,6 +1,7 @@
 /** The steps that a new member has not finished, which `pileus join` waits for. */
 
 import type { Progress } from '#wire/operator/protocol';
+import type { RingChange } from '../../ring/ring-change.ts';
 import type { CloudStatus } from '../../status/cloud-status.ts';
 import type { ControllerClient } from '../controller/controller-client.ts';
 import type { MemberCore } from '../member-core.ts';
@@ -21,12 +22,20 @@ interface ProgressCalls {
 }
 
 /**
- * Unlike `followJoin`, this needs no controller, and ignores the ring changes of other members. A
- * predecessor stays in the record until its replicas are rebuilt.
+ * Unlike `followJoin`, this needs no controller, and ignores the ring changes that only rebalance.
+ * A predecessor stays in the record until its replicas are rebuilt.
  */
-export function whyNotJoined({ entry, record, membership }: MemberCore): string | undefined {
+export function whyNotJoined(
+  { entry, record, membership }: MemberCore,
+  change: Pick<RingChange, 'progress'>,
+): string | undefined {
   if (entry?.state !== 'active') return 'it is not an active member';
-  if (membership.map.ring.replicaCount < 2) return 'the data has only one replica';
+  const { replicaCount } = membership.map.ring;
+  if (replicaCount < 2) return 'the data has only one replica';
+  // No member may stop yet. One that is not ready halts a rollout, and leaves the others to serve.
+  const isNewest = record.value.members.at(-1)?.id === entry.id;
+  if (replicaCount < 3 && isNewest && ['running', 'paused'].includes(change.progress().state))
+    return 'the data has only two replicas';
   if (record.value.removed.some((one) => joinAddress(one) === joinAddress(entry)))
     return 'it is being refilled';
   return undefined;

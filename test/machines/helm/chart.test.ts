@@ -164,6 +164,7 @@ describe('three pods', () => {
     expect(await pod(2).stop()).toBe(0);
     await start(1, 2);
     await release.ready();
+    expect(await pod(2).pileus('status').catch(String)).toContain('3 replicas');
     await store(pod(1), 'first');
     await expectStored(release.pods);
     await until(() => pod(2).pileus('status'));

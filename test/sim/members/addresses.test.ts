@@ -113,7 +113,8 @@ test('a peer replaces a dead member at its address, and has joined once it is re
   cluster.start('m3');
   const seen = new Set<string | undefined>();
   const polling = { clock: cluster.scene.clock, everyMs: 50, limitMs: 60_000 };
-  const hasJoined = () => seen.add(whyNotJoined(cluster.get('m3').core)).has(undefined);
+  const { core, data } = cluster.get('m3');
+  const hasJoined = () => seen.add(whyNotJoined(core, data.change)).has(undefined);
   await cluster.run(pollUntil(polling, hasJoined));
   expect([...seen]).toEqual(['it is not an active member', 'it is being refilled', undefined]);
   await cluster.settle();
