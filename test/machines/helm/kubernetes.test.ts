@@ -125,7 +125,10 @@ test('an upgrade is refused while a member is down', async () => {
   const path = join(folder, 'volumes', volume);
   await must('sh', '-c', `mv ${path} ${path}.away && touch ${path}`);
   await must('kubectl', 'delete', 'pod', 'shop-pileus-0');
-  expect((await upgrade('members=3,buckets={uploads,more}')).code).not.toBe(0);
+  expect(await upgrade('members=3,buckets={uploads,more}')).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('pre-upgrade hooks failed'),
+  });
   expect(await must('kubectl', 'logs', 'job/shop-pileus-quorum-check')).toContain(
     'shop-pileus-0 is not ready',
   );
