@@ -18,7 +18,9 @@ export function expectDrillOutput(printed: string): void {
   }
   expect(lost).toMatch(/! 1 volume has fewer copies .* Remedy: .*`\S*pileus region protect/);
   expect(restored).toMatch(/^ordered in paris\nordered in oslo\nON\tAES256$/m);
-  expect(restored).toMatch(/^healthy.*\ncapacity.*\nstored data.*\n(?! {2}!)/m);
+  expect(restored).toMatch(/^healthy, /m);
+  expect(restored).toMatch(/^stored data: .*nothing lost$/m);
+  expect(restored).not.toMatch(/^ {2}! /m);
   expect(restored).toContain('region lyon: connected, lag');
   expect(printed).not.toContain('Pattern verification failed');
   expect(printed.match(/^read \d+\/\d+ bytes/gm)).toHaveLength(3);
