@@ -105,6 +105,11 @@ test('it grows to three members by itself, and is not rolled back to one', async
   await expectServing();
   expect((await onNode('helm', 'rollback', 'shop', '1')).code).not.toBe(0);
   expect(await must('kubectl', 'logs', 'job/shop-pileus-quorum-check')).toContain('Keep members=3');
+  const history: { revision: number; status: string }[] = JSON.parse(
+    await must('helm', 'history', 'shop', '-o', 'json'),
+  );
+  const deployed = history.find((one) => one.status === 'deployed');
+  await must('helm', 'rollback', 'shop', String(deployed?.revision), ...waiting);
   const status = await until(() =>
     must('kubectl', 'exec', 'shop-pileus-1', '--', 'pileus', 'status'),
   );

@@ -2,7 +2,11 @@
 # quorum-check.sh NAME DOMAIN MEMBERS: fails if a change to a revision with MEMBERS pods could take the quorum.
 set -u
 name=$1 domain=$2 members=$3
-refuse() { echo "$* To go on regardless, add --no-hooks." >&2; exit 1; }
+refuse() {
+  echo "$* To go on regardless, add --no-hooks." >&2
+  echo "After a refused rollback, Helm accepts no upgrade until you roll back to the revision that helm history shows as deployed." >&2
+  exit 1
+}
 ask() { curl --silent --noproxy '*' --max-time 5 "http://$name-$1.$domain:8089/health/$2"; }
 
 if [ "$members" = 1 ]; then
