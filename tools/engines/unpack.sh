@@ -11,8 +11,9 @@ umask 022
 [ $# = 2 ] || { echo "usage: unpack.sh FOLDER RELEASE" >&2; exit 1; }
 from=$(apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 'Origin: Debian' 'Component: main' | sed -n 1p)
 [ -n "$from" ] || { echo "unpack.sh: apt has no Debian package lists: run apt-get update" >&2; exit 1; }
-# Other programs that Pileus runs.
-tools=iproute2,nftables,ethtool,procps,kmod,util-linux,openssl,libstdc++6,libatomic1
+# Other programs that Pileus runs. This variant includes no essential package by itself.
+tools=bash,coreutils,diffutils,dpkg,findutils,grep,gzip,hostname,libc-bin,sed,tar
+tools+=,iproute2,nftables,ethtool,procps,kmod,util-linux,openssl,libstdc++6,libatomic1
 mkdir -p "$(dirname "$1")"
 rm -rf "$1.partial"
 mmdebstrap --quiet --variant=extract --include=qemu-system-x86,qemu-utils,ovn-host,ovn-central,openvswitch-switch,$tools \
