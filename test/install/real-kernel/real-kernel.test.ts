@@ -59,7 +59,7 @@ async function prepareUser(): Promise<void> {
 
 async function runTour(): Promise<void> {
   // The machine's clock falls behind, and S3 signatures expire.
-  await machine.runOk(`date -s @${Math.floor(Date.now() / 1000)}`);
+  await machine.runOk(`date -s @${Math.floor(Date.now() / 1000)}; pileus clock confirm`);
   const printed = await asUser(`${tour}\necho $address >address`);
   expect(printed).toContain(greeting);
   expect(printed).toContain('export-size: 1073741824');
