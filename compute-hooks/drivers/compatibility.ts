@@ -77,6 +77,9 @@ export function incompatibility(guest: DeviceLayout, host: HostCapabilities): st
   return `its QEMU does not have the CPU model ${cpu.type}`;
 }
 
+/** No processor was built with it, and guests do not use it. Only older QEMUs emulate it. */
+const withdrawnFeature = 'pcommit';
+
 /** Why the CPU `offered` cannot replace the guest's; undefined if it can. */
 export function cpuMismatch(guest: VirtualCpu, offered: VirtualCpu): string | undefined {
   if (guest.accelerator !== offered.accelerator)
@@ -84,7 +87,9 @@ export function cpuMismatch(guest: VirtualCpu, offered: VirtualCpu): string | un
   const isHardware = guest.accelerator === 'kvm';
   if (isHardware && guest.vendor !== offered.vendor)
     return `its CPU vendor is ${offered.vendor}, and the server's is ${guest.vendor}`;
-  const missing = guest.features.filter((name) => !offered.features.includes(name));
+  const missing = guest.features.filter(
+    (name) => name !== withdrawnFeature && !offered.features.includes(name),
+  );
   if (missing.length > 0) return `its CPU does not have the features ${abridged(missing)}`;
   if (guest.addressBits > offered.addressBits)
     return `its CPU has ${offered.addressBits} physical address bits, and the server's has ${guest.addressBits}`;
