@@ -110,3 +110,8 @@ test('a guest with a PCI bridge cannot move to a host of release 0.3', () => {
   expect(incompatibility(guest, { ...hostWith(), pciBridge: true })).toBeUndefined();
   expect(incompatibility({}, hostWith())).toBeUndefined();
 });
+
+test('a guest continues on a QEMU that has dropped pcommit', () => {
+  const cpu = JSON.stringify({ ...haswell, features: [...haswell.features, 'pcommit'] });
+  expect(incompatibility({ cpu }, hostWith())).toBeUndefined();
+});
