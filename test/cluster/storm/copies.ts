@@ -1,9 +1,11 @@
 /** Reads all devices, and reports replicas that are missing, differ or are misplaced. */
+
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { defaultsOf, isFailure, silentLogger, systemClock, systemRandom } from '#common';
 import { loadMap, viewOf } from '#membership/cluster-map';
+import { waitingDevice } from '#quorum/waiting-device';
 import type { RingView } from '#ring';
 import {
   type BlobInfo,
@@ -56,8 +58,9 @@ async function readCopies(machines: StormMachines): Promise<ReplicaComparison> {
       log: silentLogger,
     });
     for (const id of devices) {
-      await readRows(client.device(id), id, records);
-      await readBlobs(client.device(id), id, records);
+      const device = waitingDevice(client.device(id), () => {});
+      await readRows(device, id, records);
+      await readBlobs(device, id, records);
     }
     await client.close();
   }
