@@ -41,8 +41,8 @@ test('any other failure ends it', async () => {
   await expect(pollController(folder, 'node-list')).rejects.toEqual(withCode('no-such-import'));
 });
 
-test('it ends when the cloud has stopped, and says how to continue', async () => {
+test('it ends when the cloud has stopped', async () => {
   const folder = await folderThatAnswers(hangUp);
   fs.rmSync(occupantPidFile(folder));
-  await expect(pollController(folder, 'node-list')).rejects.toThrow('repeat the command');
+  await expect(pollController(folder, 'node-list')).rejects.toEqual(withCode('cloud-went-away'));
 });

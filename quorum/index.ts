@@ -35,3 +35,4 @@ export { epochInForceOf, InterruptedWrite, isRowFenced } from './rows/row-fences
 export * from './settings.ts';
 export * from './tables.ts';
 export { ownedTables, ownerLagMs } from './threads/owned-tables.ts';
+export { waitingDevice } from './waiting-device.ts';

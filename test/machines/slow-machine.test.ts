@@ -1,4 +1,4 @@
-/** A frozen, half-connected or slow member delays no request, and `status` only until it is down. */
+/** A frozen, half-connected or slow member delays no request, and `status` only briefly. */
 // @needs root namespaces procps nftables
 
 import { randomBytes } from 'node:crypto';

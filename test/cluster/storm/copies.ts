@@ -5,7 +5,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { defaultsOf, isFailure, silentLogger, systemClock, systemRandom } from '#common';
 import { loadMap, viewOf } from '#membership/cluster-map';
-import { waitingDevice } from '#quorum/waiting-device';
+import { waitingDevice } from '#quorum';
 import type { RingView } from '#ring';
 import {
   type BlobInfo,
