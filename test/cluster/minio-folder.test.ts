@@ -36,7 +36,7 @@ test('everything is served at once, and a damaged key holds up only the end', as
   await server.stop('SIGKILL');
   await server.start();
   await server.must('DELETE', '/photos/new/damaged');
-  await until(() => server.output.includes("MinIO's files may now be deleted"));
+  await until(() => server.output.includes('Keep the folder'));
   const { stdout } = await migrate('status');
   expect(stdout).toContain('4 buckets, 2 policies, 4 users, 1 group, 3 service accounts');
   const path = '/minio/admin/v3/user-info?accessKey=departed';
@@ -46,7 +46,7 @@ test('everything is served at once, and a damaged key holds up only the end', as
     stderr: expect.stringContaining('already'),
   });
 
-  await runOk('sh', ['-c', /: (cd .* && rm -r .*)/.exec(stdout)?.[1] ?? 'false']);
-  expect(fs.readdirSync(drive)).toEqual(['.pileus']);
+  for (const name of fs.readdirSync(drive))
+    if (name !== '.pileus') fs.rmSync(join(drive, name), { recursive: true });
   expect(await describeAll(server)).toEqual(served);
 }, 240_000);

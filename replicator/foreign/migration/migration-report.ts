@@ -1,6 +1,5 @@
 /** The status of a migration, and its sentences. Commands load this file, so it stays light. */
 import { renderBytes } from '#common/amounts';
-import { shellWord } from '#common/system/environment';
 import type { ImportStatus } from '#objects';
 import type { Item, Migration } from './migration-records.ts';
 
@@ -73,8 +72,8 @@ function adviceOf({ source, state, folder, items, imports }: MigrationStatus): s
     imports.every((one) => one.state === 'completed');
   if (!isWhole) return [`Keep ${source}, because not every bucket was copied.`];
   if (folder === undefined) return source.startsWith('/') ? [] : ['MinIO may now be stopped.'];
-  const names = ['.minio.sys', ...buckets.map(({ name }) => name)].join(' ');
+  // The comparison reads the folder as the copy does, so it proves nothing about what both skip.
   return [
-    `MinIO's files may now be deleted, after which there is no way back: cd ${shellWord(source)} && rm -r ${names}`,
+    `Only MinIO's objects were copied and compared, and no other files in ${source}. Keep the folder: it is the only way back, and Pileus may have its own data there.`,
   ];
 }

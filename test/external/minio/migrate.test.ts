@@ -120,7 +120,7 @@ test('its folder moves without a change, so MinIO can go back', {
   const server = await create('minio');
   await migrateUnderLoad(server, rootVariables);
   expect(await describeAll(server)).toEqual(expected);
-  await until(() => server.output.includes("MinIO's files may now be deleted"));
+  await until(() => server.output.includes('Keep the folder'));
   await server.stop();
   expect(await fingerprint()).toBe(before);
   await minio.start();
@@ -128,7 +128,7 @@ test('its folder moves without a change, so MinIO can go back', {
   await minio.stop();
   await server.start();
   await until(() => server.output.includes('MinIO has run on'));
-  expect(server.output).not.toContain('may now be deleted');
+  expect(server.output).not.toContain('Keep the folder');
 });
 
 test('the command follows MinIO until it is finished, and names what it leaves', async () => {
