@@ -28,6 +28,8 @@ export * from './expiry-queue.ts';
 export * from './failures.ts';
 export * from './fields.ts';
 export * from './import/import-service.ts';
+export { importedTimeUs, originOf as importOriginOf } from './import/origin.ts';
+export { findAtDestination, mayBeImported, withdrawnAtSource } from './import/send-back.ts';
 export * from './large-objects.ts';
 export * from './object-service.ts';
 export { quotaField } from './quotas/quota-limits.ts';

@@ -5,6 +5,10 @@ import type { ObjectInfo } from '../object-service.ts';
 import type { SourceVersion } from './import-service.ts';
 
 export const originField = 'imported';
+/** When the copy was stored. A version's own time and ID are the source's. */
+const importedAtField = 'imported-at';
+/** The time in the order of every imported version, which ranks it below all others. */
+export const importedOrderUs = 1;
 
 export interface Origin {
   readonly importId: string;
@@ -34,9 +38,16 @@ export function originFor(importId: string, version: SourceVersion, info: Object
 export function withOrigin(
   info: ObjectInfo,
   { importId, listed, content, fields }: Origin,
+  importedUs: number | undefined,
 ): ObjectInfo {
   const mark = [importId, listed, content, fields, info.modifiedUs].join(' ');
-  return { ...info, system: { ...info.system, [originField]: mark } };
+  const time = importedUs === undefined ? {} : { [importedAtField]: String(importedUs) };
+  return { ...info, system: { ...info.system, ...time, [originField]: mark } };
+}
+
+/** Undefined also for a copy that release 0.5 or an earlier one stored. */
+export function importedTimeUs({ system }: ObjectInfo): number | undefined {
+  return system[importedAtField] === undefined ? undefined : Number(system[importedAtField]);
 }
 
 export function originOf({ system, modifiedUs }: ObjectInfo): Origin | undefined {

@@ -18,7 +18,7 @@ import type { ActiveImport } from './active-import.ts';
 import { deletedVersions } from './deletion-records.ts';
 import { download, type Throttle } from './download.ts';
 import { isChangedAtSource, type SourceObject, sourceFailure } from './import-service.ts';
-import { listedDigest, originFor, originOf, withOrigin } from './origin.ts';
+import { importedTimeUs, listedDigest, originFor, originOf, withOrigin } from './origin.ts';
 import {
   findAtSource,
   type History,
@@ -143,6 +143,7 @@ async function reconcileVersion(
 ): Promise<boolean> {
   const { version, old } = pair;
   const { name, versionId, modifiedUs } = version;
+  const { clock } = active.context;
   const before = old && originOf(old.info);
   const isListedAlike = before?.listed === listedDigest(version);
   if (isListedAlike && (version.isDeleteMarker || !options.verifies)) return false;
@@ -151,6 +152,7 @@ async function reconcileVersion(
     const info = withOrigin(
       { ...marker.info, modifiedUs },
       originFor(active.config.id, version, marker.info),
+      clock.latestUs(),
     );
     await swapCopy(active, { name, versionId, old, next: { ...marker, info } });
     return true;
@@ -171,11 +173,13 @@ async function reconcileVersion(
   if (deleteAtS !== undefined)
     await active.host.scheduleExpiry({ container: active.container, name }, deleteAtS);
   if (old && isSameContent) {
-    const info = withOrigin({ ...object.info, modifiedUs: old.info.modifiedUs }, origin);
+    const changed = { ...object.info, modifiedUs: old.info.modifiedUs };
+    const info = withOrigin(changed, origin, importedTimeUs(old.info));
     if (await updateFields(active, old, info)) return true;
   }
   const stored = await download(active, object, options.throttle);
-  const next = { ...stored, info: withOrigin(stored.info, origin), version: rowVersionOf(pair) };
+  const info = withOrigin(stored.info, origin, clock.latestUs());
+  const next = { ...stored, info, version: rowVersionOf(pair) };
   await swapCopy(active, { name, versionId, old, next });
   return true;
 }

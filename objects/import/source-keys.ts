@@ -11,7 +11,7 @@ import {
   type SourceVersion,
   sourceFailure,
 } from './import-service.ts';
-import { listedDigest } from './origin.ts';
+import { importedOrderUs, listedDigest } from './origin.ts';
 
 export interface OrderedVersion extends SourceVersion {
   readonly order: string;
@@ -144,7 +144,10 @@ function toHistory(listed: readonly SourceVersion[]): History {
   let timeUs = 0;
   const ordered = versions.reverse().map((version) => {
     timeUs = Math.max(timeUs + 1, version.modifiedUs);
-    return { ...version, order: orderOf(1, orderOf(timeUs, listedDigest(version).slice(0, 6))) };
+    return {
+      ...version,
+      order: orderOf(importedOrderUs, orderOf(timeUs, listedDigest(version).slice(0, 6))),
+    };
   });
   return ordered.reverse();
 }

@@ -49,6 +49,11 @@ export class VersionCopies {
         yield { info, order: version.order, isDeleteMarker: version.kind === 'marker' };
   }
 
+  async find(ref: VersionedRef): Promise<Omit<ListedVersion, 'order'> | undefined> {
+    const found = await (await readVersions(this.context, ref, false)).find(ref.versionId);
+    return found && { info: found.info, isDeleteMarker: found.version.kind === 'marker' };
+  }
+
   /** Adds system fields to a version or a delete marker, if it still exists. */
   annotate(ref: VersionedRef, fields: Fields): Promise<void> {
     return this.change(ref, async (versions, top) => {

@@ -6,6 +6,7 @@ import {
   type Container,
   type FeedConsumer,
   type FeedDestination,
+  hasImport,
   isAtHome,
   type ScanPage,
   versionTimeUs,
@@ -68,7 +69,8 @@ async function scan(
     nameMarker,
     limit: scanEntries,
   });
-  const sinceUs = Math.min(...selections.map(({ fromUs }) => fromUs));
+  // The ID of an imported version does not tell when it was written here.
+  const sinceUs = hasImport(container) ? 0 : Math.min(...selections.map(({ fromUs }) => fromUs));
   const names = entries.flatMap((entry) =>
     entry.name !== undefined && versionTimeUs(entry.versionId) >= sinceUs ? [entry.name] : [],
   );

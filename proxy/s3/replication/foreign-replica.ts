@@ -6,9 +6,11 @@ import { isTransientStatus, parseRetryAfterMs } from '#common/http/retry-after';
 import { uriEncode } from '#common/http/uri-encode';
 import {
   encryptionField,
+  importOriginOf,
   legalHoldField,
   lockInForce,
   lockUntilField,
+  type ObjectInfo,
   redirectField,
   type StoredObject,
   tagsField,
@@ -22,25 +24,24 @@ import { replicaHeader } from './incoming-replica.ts';
 import type { ReplicaSource, ReplicationParts } from './replica-source.ts';
 
 type Headers = Readonly<Record<string, string>>;
-type Send = (query: string, request: Omit<ForeignRequest, 'path'>) => Promise<ForeignResponse>;
+/** Fails unless the status is a success, or one of `expected`. */
+type Send = (
+  query: string,
+  request: Omit<ForeignRequest, 'path'>,
+  expected?: readonly number[],
+) => Promise<ForeignResponse>;
 
 const pauseMs = 2_000;
 const abortMs = 5_000;
 
 /** Returns the replica's version ID. */
 export async function writeForeignReplica(
-  { objects, clock, foreignStores }: ReplicationParts,
+  parts: ReplicationParts,
   source: ReplicaSource,
 ): Promise<string> {
-  const { ref, rule, replicaId } = source;
-  const store = await foreignStores?.find(ref.container.account, rule.destination);
-  if (store === undefined)
-    throw new Failure(
-      'denied',
-      'replication-refused',
-      `The project may no longer use ${rule.destination.arn}. Check replication-targets.yaml`,
-    );
-  const send = senderTo(store, source);
+  const { objects, clock } = parts;
+  const { ref, replicaId } = source;
+  const send = senderTo(await getStore(parts, source), source);
   if (replicaId !== '') {
     await updateReplica(send, source, clock);
     return replicaId;
@@ -58,12 +59,58 @@ export async function writeForeignReplica(
   return uriEncode(String(headers['x-amz-version-id'] ?? 'null'), false);
 }
 
+/**
+ * Whether the store has the version under the same ID, as the source of an import has. Undefined
+ * if its key may not read.
+ */
+export async function hasForeignVersion(
+  parts: ReplicationParts,
+  source: ReplicaSource,
+): Promise<boolean | undefined> {
+  const { ref, info, isDeleteMarker } = source;
+  const send = senderTo(await getStore(parts, source), source);
+  // 400 is the answer to an ID of another store's form, and 405 that for a delete marker.
+  const head = (query: string) => send(query, { method: 'HEAD' }, [400, 403, 404, 405]);
+  const response = await head(`?versionId=${uriEncode(ref.versionId, false)}`);
+  const { status, headers } = response;
+  if (status === 403) return undefined;
+  const isSameId = (headers['x-amz-version-id'] ?? 'null') === ref.versionId;
+  if (isDeleteMarker)
+    return status === 405 || (isSameId && headers['x-amz-delete-marker'] === 'true');
+  if (ref.versionId !== 'null') return status < 300 && isSameId;
+  if (isSameContent(response, info)) return true;
+  // An import without versions takes the current one, also if the source has versions by now.
+  return importOriginOf(info) !== undefined && isSameContent(await head(''), info);
+}
+
+function isSameContent({ status, headers }: ForeignResponse, info: ObjectInfo): boolean {
+  if (status >= 300) return false;
+  // An import replaces an ETag that is no MD5 sum, and keeps the time.
+  const ageMs = info.modifiedUs / 1000 - Date.parse(String(headers['last-modified']));
+  const isSameTime = Math.abs(ageMs) < 1000 && Number(headers['content-length']) === info.size;
+  const etag = String(headers.etag).replaceAll('"', '');
+  return etag === info.etag || (isSameTime && !/^[0-9a-f]{32}(-\d+)?$/.test(etag));
+}
+
+async function getStore(
+  { foreignStores }: ReplicationParts,
+  { ref, rule }: ReplicaSource,
+): Promise<ForeignStore> {
+  const store = await foreignStores?.find(ref.container.account, rule.destination);
+  if (store !== undefined) return store;
+  throw new Failure(
+    'denied',
+    'replication-refused',
+    `The project may no longer use ${rule.destination.arn}. Check replication-targets.yaml`,
+  );
+}
+
 const fieldOf = ({ body }: ForeignResponse, name: string): string | undefined =>
   new RegExp(`<${name}>([^<]{1,1024})<`).exec(body.toString('utf8', 0, 16_384))?.[1];
 
 function senderTo(store: ForeignStore, { ref, rule, signal }: ReplicaSource): Send {
   const { target, bucket } = rule.destination;
-  return async (query, request) => {
+  return async (query, request, expected = []) => {
     const path = `/${bucket}/${uriEncode(ref.name, true)}${query}`;
     const response = await store({ signal, ...request, path }).catch((cause: unknown) => {
       if (isFailure(cause)) throw cause;
@@ -76,7 +123,7 @@ function senderTo(store: ForeignStore, { ref, rule, signal }: ReplicaSource): Se
     const { status, headers } = response;
     // CompleteMultipartUpload can fail with status 200.
     const code = fieldOf(response, 'Code');
-    if (status < 300 && code === undefined) return response;
+    if (expected.includes(status) || (status < 300 && code === undefined)) return response;
     const isTransient = status < 300 || isTransientStatus(status) || code === 'RequestTimeout';
     const retryAfterMs = [429, 503, 507].includes(status)
       ? (parseRetryAfterMs(headers) ?? pauseMs)

@@ -6,7 +6,9 @@ import {
   defaultLock,
   encryptionField,
   type Fields,
+  importOriginOf,
   keepsLocks,
+  type ListedVersion,
   legalHoldField,
   lockFields,
   lockInForce,
@@ -57,6 +59,23 @@ export async function writeLocalReplica(
   );
   parts.stored?.(target.account);
   return order;
+}
+
+/** Whether the destination has the version under the same ID, as the source of an import has. */
+export async function hasLocalVersion(
+  { objects, clock }: ReplicationParts,
+  { ref, rule, info, isDeleteMarker }: ReplicaSource,
+): Promise<boolean> {
+  const request = { source: ref.container, rule, key: ref.name, clock, isDeleteMarker };
+  const container = await getDestination(objects, request);
+  const isSame = (there: Omit<ListedVersion, 'order'> | undefined) =>
+    there?.isDeleteMarker === isDeleteMarker && there.info.etag === info.etag;
+  if (isSame(await objects.versions.find({ ...ref, container }))) return true;
+  // An import without versions takes the current one.
+  if (ref.versionId === 'null' && importOriginOf(info) !== undefined)
+    for await (const current of objects.versions.list({ ...ref, container }))
+      return isSame(current);
+  return false;
 }
 
 async function fieldsOfReplica(

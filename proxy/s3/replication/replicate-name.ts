@@ -1,14 +1,22 @@
 /** Replicates a key's pending versions to one bucket, oldest first, and records receipts. */
 
-import { isFailure } from '#common';
-import { encryptionField, type ObjectRef } from '#objects';
+import { Failure, isFailure } from '#common';
+import { uriEncode } from '#common/http/uri-encode';
+import {
+  encryptionField,
+  findAtDestination,
+  importOriginOf,
+  mayBeImported,
+  type ObjectRef,
+  withdrawnAtSource,
+} from '#objects';
 import { findAuthorRequest } from '../access/delegation.ts';
 import { replicationDocument } from '../config/replication.ts';
 import { Permit } from '../dispatch/permit.ts';
 import { checkMayReadSource, checkMayWriteForeign } from './author-rights.ts';
 import { checkMayReplicate, getDestination } from './destination-bucket.ts';
-import { writeForeignReplica } from './foreign-replica.ts';
-import { writeLocalReplica } from './local-replica.ts';
+import { hasForeignVersion, writeForeignReplica } from './foreign-replica.ts';
+import { hasLocalVersion, writeLocalReplica } from './local-replica.ts';
 import type { ReplicaSource, ReplicationParts } from './replica-source.ts';
 import { rulesFor } from './selection.ts';
 import { type Receipt, receiptFields, receiptOf } from './status.ts';
@@ -23,7 +31,7 @@ export async function replicateName(
   ref: ObjectRef,
   sending: Sending,
 ): Promise<void> {
-  const sources = await openSources(parts, ref, sending);
+  const { sources, isWaiting } = await openSources(parts, ref, sending);
   const newest = sources.findLast(isReplicable);
   // A store with IDs of its own makes the last upload current, so the newest version is sent again.
   if (newest?.rule.destination.target && !['', newest.order].includes(newest.replicaId))
@@ -32,17 +40,14 @@ export async function replicateName(
       [newest.status, newest.replicaId] = ['PENDING', ''];
     }
   for (const source of sources) if (source.status !== 'COMPLETED') await replicate(parts, source);
+  if (isWaiting) throw withdrawnAtSource(ref.name);
 }
 
 /** Oldest first. Of the versions that have a replica, only the newest is kept in memory. */
-async function openSources(
-  { objects }: ReplicationParts,
-  ref: ObjectRef,
-  { arn, signal }: Sending,
-) {
+async function openSources(parts: ReplicationParts, ref: ObjectRef, { arn, signal }: Sending) {
   const sources = [];
-  let hasNewest = false;
-  for await (const version of objects.versions.list(ref))
+  let [hasNewest, isWaiting, hasNewerOriginal] = [false, false, false];
+  for await (const version of parts.objects.versions.list(ref))
     for (const rule of rulesFor(ref.container, version).toReversed()) {
       if (rule.destination.arn !== arn) continue;
       const source = {
@@ -52,28 +57,82 @@ async function openSources(
         rule,
         signal,
       };
+      if (mayBeImported(ref.container, source.info, source.order) && isReplicable(source)) {
+        const next = await checkImported(parts, source, hasNewerOriginal);
+        isWaiting ||= next === 'wait';
+        if (next !== 'proceed') continue;
+        hasNewerOriginal ||=
+          source.ref.versionId !== 'null' && source.replicaId === ownIdOf(source);
+      }
       const lacksReplica = rule.destination.target !== '' && source.replicaId === '';
       if (!hasNewest || lacksReplica || source.status !== 'COMPLETED') sources.push(source);
       hasNewest ||= isReplicable(source);
     }
-  return sources.reverse();
+  return { sources: sources.reverse(), isWaiting };
 }
 
-async function replicate(parts: ReplicationParts, source: ReplicaSource & Receipt): Promise<void> {
-  const fail = async () => {
-    if (source.status !== 'FAILED') await note(parts, source, { ...source, status: 'FAILED' });
-  };
-  source.signal.throwIfAborted();
-  if (!isReplicable(source)) return await fail();
+type Pending = ReplicaSource & { status: Receipt['status']; replicaId: string };
+
+const ownIdOf = ({ ref }: ReplicaSource) => uriEncode(ref.versionId, false);
+
+/** If the destination has the original of an imported version, that becomes its replica. */
+async function checkImported(
+  parts: ReplicationParts,
+  source: Pending,
+  hasNewerOriginal: boolean,
+): Promise<'proceed' | 'wait' | 'leave'> {
+  if (source.replicaId !== '') return 'proceed';
+  const { ref, info, rule, isDeleteMarker } = source;
+  const { target, bucket, arn } = rule.destination;
+  const has = target === '' ? hasLocalVersion : hasForeignVersion;
+  const found = await asAuthor(parts, source, async () => {
+    const destination = { bucket, hasVersion: () => has(parts, source) };
+    const at = await findAtDestination(parts.objects, { ...ref, info }, destination);
+    if (at !== 'unknown') return at;
+    const message = `${arn} may be the source that ${ref.name} was imported from, and refuses to say which versions it has. Allow the target's key s3:GetObjectVersion and s3:ListBucket`;
+    throw new Failure('denied', 'replication-refused', message);
+  });
+  if (found === 'withdrawn') return 'wait';
+  if (found === 'present') {
+    // The tags and locks of a client follow, but never those that the import has brought.
+    const isChanged = !isDeleteMarker && target !== '' && importOriginOf(info) === undefined;
+    [source.status, source.replicaId] = [isChanged ? 'PENDING' : 'COMPLETED', ownIdOf(source)];
+    await note(parts, source, source);
+    return 'proceed';
+  }
+  // The destination has deleted this version, and would make it current if it came again.
+  if (!hasNewerOriginal) return 'proceed';
+  await fail(parts, source);
+  return 'leave';
+}
+
+async function replicate(parts: ReplicationParts, source: Pending): Promise<void> {
+  if (!isReplicable(source)) return await fail(parts, source);
   const write = source.rule.destination.target === '' ? writeLocalReplica : writeForeignReplica;
+  await asAuthor(parts, source, async () =>
+    note(parts, source, { status: 'COMPLETED', replicaId: await write(parts, source) }),
+  );
+}
+
+/** A refusal marks the version as failed. Undefined if the version was deleted meanwhile. */
+async function asAuthor<T>(
+  parts: ReplicationParts,
+  source: Pending,
+  act: () => Promise<T>,
+): Promise<T | undefined> {
+  source.signal.throwIfAborted();
   try {
     await checkAuthor(parts, source);
-    await note(parts, source, { status: 'COMPLETED', replicaId: await write(parts, source) });
+    return await act();
   } catch (error) {
-    if (isFailure(error) && error.code === 'version-missing') return;
-    if (isFailure(error, 'denied') || isFailure(error, 'invalid')) await fail();
+    if (isFailure(error) && error.code === 'version-missing') return undefined;
+    if (isFailure(error, 'denied') || isFailure(error, 'invalid')) await fail(parts, source);
     throw error;
   }
+}
+
+async function fail(parts: ReplicationParts, source: Pending): Promise<void> {
+  if (source.status !== 'FAILED') await note(parts, source, { ...source, status: 'FAILED' });
 }
 
 /** The rules stop for a version if their author may no longer read it or write its replica. */

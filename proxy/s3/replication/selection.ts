@@ -6,6 +6,7 @@ import {
   byRuleField,
   type Container,
   encryptionField,
+  importedTimeUs,
   type ListedVersion,
   replicaField,
   versionTimeUs,
@@ -107,7 +108,9 @@ export function selectionFields(
 function select(selections: readonly Selection[], { info, isDeleteMarker }: Version): Selection[] {
   const { versionId = 'null', system, name } = info;
   if (system[replicaField] === versionId || system[byRuleField] !== undefined) return [];
-  const [tags, atUs] = [new Map(tagsOf(system)), versionTimeUs(versionId)];
+  const tags = new Map(tagsOf(system));
+  // A client's copy inherits the time of an import, and has a later one of its own.
+  const atUs = Math.max(versionTimeUs(versionId), importedTimeUs(info) ?? 0);
   const matching = selections.filter(
     (one) =>
       name.startsWith(one.prefix) &&

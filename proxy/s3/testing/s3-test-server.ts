@@ -10,7 +10,7 @@ import {
   systemClock,
 } from '#common';
 import type { AuditSink } from '#common/audit/audit-record';
-import { createObjectService, type ObjectService } from '#objects';
+import { createObjectService, type ImportHost, type ObjectService } from '#objects';
 import { feedReplication } from '#replicator/feed/lazy-replication';
 import {
   createMemoryCluster,
@@ -94,6 +94,7 @@ export interface S3TestServerOptions {
   readonly store?: Pick<MemoryCluster, 'tables' | 'blobs'>;
   readonly random?: Random;
   readonly foreignStores?: ForeignStores;
+  readonly importHost?: ImportHost;
   readonly log?: Logger;
   readonly refusals?: Logger;
   readonly audit?: AuditSink;
@@ -108,7 +109,7 @@ export async function startS3TestServer(options: S3TestServerOptions = {}): Prom
   const cluster = createMemoryCluster(seededRandom(1), systemClock);
   const { refusals } = options;
   const shared = { clock: systemClock, log: options.log ?? silentLogger, random, refusals };
-  const { audit } = options;
+  const { audit, importHost } = options;
   const authenticator = { ...testAuthenticator, ...options.authenticator };
   const { tables, blobs } = options.store ?? cluster;
   const objects = createObjectService({
@@ -117,6 +118,7 @@ export async function startS3TestServer(options: S3TestServerOptions = {}): Prom
     ...(options.store === undefined && {
       replication: feedReplication({ open: cluster.openFeed, pollMs: 10 }),
     }),
+    ...(importHost && { importHost: async () => importHost }),
     settings,
     ...shared,
   });

@@ -6,10 +6,14 @@ import { parseRetryAfterMs } from '#common/http/retry-after';
 import { isThrottled, sendToStore } from '#common/http/store-client';
 import {
   type Container,
+  findAtDestination,
+  importOriginOf,
   isDynamic,
   type ObjectInfo,
+  publicEtag,
   readSegments,
   type StoredObject,
+  withdrawnAtSource,
 } from '#objects';
 import { readNote, replaceNote } from '../notes.ts';
 import { objectHeaders } from '../objects/get-object.ts';
@@ -38,6 +42,11 @@ interface Sending {
   readonly body?: Buffer | Readable;
 }
 
+interface Answer {
+  readonly timestamp: number;
+  readonly etag: string;
+}
+
 const sendTimeoutMs = 60_000;
 
 export async function syncName(job: SyncJob, name: string): Promise<void> {
@@ -58,10 +67,7 @@ export async function syncName(job: SyncJob, name: string): Promise<void> {
 async function sendObject(job: SyncJob, stored: StoredObject): Promise<void> {
   const { info } = stored;
   const { name, modifiedUs: timeUs } = info;
-  if (stored.inline === undefined) {
-    const there = await send(job, name, { method: 'HEAD', timeUs });
-    if (there !== undefined && there >= Number(timestamp(timeUs))) return;
-  }
+  if (await isAtTarget(job, stored)) return;
   const isStatic = info.kind === 'slo';
   const manifest = isStatic ? Buffer.from(rawManifest(await readSegments(stored))) : undefined;
   await send(job, name, {
@@ -73,8 +79,25 @@ async function sendObject(job: SyncJob, stored: StoredObject): Promise<void> {
   });
 }
 
-/** Returns the answer's `X-Timestamp`. */
-async function send(job: SyncJob, name: string, what: Sending): Promise<number | undefined> {
+/** A small object is sent without asking, unless the target may be the source of its import. */
+async function isAtTarget(job: SyncJob, { info, inline }: StoredObject): Promise<boolean> {
+  const { objects, container, target } = job;
+  const isImported = importOriginOf(info) !== undefined;
+  const hasVersion = async () => {
+    const there = await send(job, info.name, { method: 'HEAD', timeUs: info.modifiedUs });
+    if (there === undefined) return false;
+    // A source's `Last-Modified` is rounded up to a second.
+    const slack = isImported && there.etag === publicEtag(info) ? 1 : 0;
+    return there.timestamp + slack >= Number(timestamp(info.modifiedUs));
+  };
+  if (!isImported) return inline === undefined && (await hasVersion());
+  const bucket = target.path.slice(target.path.lastIndexOf('/') + 1);
+  const found = await findAtDestination(objects, { container, info }, { bucket, hasVersion });
+  if (found === 'withdrawn') throw withdrawnAtSource(info.name);
+  return found === 'present';
+}
+
+async function send(job: SyncJob, name: string, what: Sending): Promise<Answer | undefined> {
   const { target, realmKey, userKey, signal, pauseMs } = job;
   const { method, query = '', body = null } = what;
   const path = `${target.path}/${encodePercent(name)}`;
@@ -102,7 +125,11 @@ async function send(job: SyncJob, name: string, what: Sending): Promise<number |
   });
   await answer.body.dump();
   const { statusCode, headers } = answer;
-  if (statusCode < 300) return Number(headers['x-timestamp']);
+  if (statusCode < 300)
+    return {
+      timestamp: Number(headers['x-timestamp']),
+      etag: String(headers.etag).replaceAll('"', ''),
+    };
   // A newer object at the target (409), or one already deleted (404), counts as success.
   if (statusCode === 409 || (statusCode === 404 && method === 'DELETE')) return undefined;
   if (method === 'HEAD' && !isThrottled(statusCode)) return undefined;

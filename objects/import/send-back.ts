@@ -1,0 +1,79 @@
+/**
+ * Keeps whatever copies a bucket outwards from writing imported versions back into their source.
+ *
+ * A store may have several addresses, so the decision rests on what the two stores hold:
+ *
+ * 1. A destination that has the version, as the source had it, needs nothing.
+ * 2. If it lacks the version, and the source still has it afterwards, it is another store.
+ * 3. If both lack it, the source has deleted or replaced it, and so will the import.
+ *
+ * Once the import has ended, nothing is read back, and the source may be gone. A destination that
+ * lacks a version then gets it.
+ */
+import { Failure } from '#common';
+import type { Container } from '../containers/container-service.ts';
+import { readContainer } from '../containers/read-container-row.ts';
+import type { ObjectInfo, ObjectService } from '../object-service.ts';
+import { isOrder, orderTimeUs } from '../rows/version-block.ts';
+import { hasImport, isImporting } from './import-service.ts';
+import { importedOrderUs, listedDigest, originOf } from './origin.ts';
+
+export interface Destination {
+  /** The bucket's name there, which is the same at every address of a store. */
+  readonly bucket: string;
+  /** Undefined if the destination refuses to tell. */
+  hasVersion(): Promise<boolean | undefined>;
+}
+
+/**
+ * - `present`: the destination has the version.
+ * - `absent`: it is to be sent.
+ * - `withdrawn`: the source no longer has it, and the destination may be the source.
+ * - `unknown`: the destination may be the source, and does not say what it has.
+ */
+export type AtDestination = 'present' | 'absent' | 'withdrawn' | 'unknown';
+
+/**
+ * A client's change removes the mark of origin, but not a version's order. The `null` version has
+ * no such order if it was imported without versioning, so it may always have been imported.
+ */
+export function mayBeImported(container: Container, info: ObjectInfo, order: string): boolean {
+  if (isOrder(order) && orderTimeUs(order) === importedOrderUs) return true;
+  if (originOf(info) !== undefined) return true;
+  return hasImport(container) && (info.versionId ?? 'null') === 'null';
+}
+
+export async function findAtDestination(
+  { internals }: Pick<ObjectService, 'internals'>,
+  { container: known, info }: { readonly container: Container; readonly info: ObjectInfo },
+  destination: Destination,
+): Promise<AtDestination> {
+  const isThere = await destination.hasVersion();
+  if (isThere === true) return 'present';
+  // The caller may have read the container before the import began.
+  const container = await readContainer(internals.context, known);
+  if (container === undefined || !hasImport(container)) return 'absent';
+  const [{ ActiveImport }, { historyOf }, host] = await Promise.all([
+    import('./active-import.ts'),
+    import('./source-keys.ts'),
+    internals.importHost(),
+  ]);
+  const last = new ActiveImport({ context: internals.context, host }, container);
+  const origin = originOf(info);
+  // A container remembers the source of its last import only.
+  const isOfEarlier = origin !== undefined && origin.importId !== last.config.id;
+  if (!isOfEarlier && destination.bucket !== last.config.bucket) return 'absent';
+  if (isThere === undefined) return 'unknown';
+  if (origin === undefined || isOfEarlier || !isImporting(container)) return 'absent';
+  const history = await last.ifActive(() => historyOf(last, info.name));
+  const isKept = history?.some((version) => listedDigest(version) === origin.listed) ?? true;
+  return isKept ? 'absent' : 'withdrawn';
+}
+
+/** Keeps the name in the backlog. It is reported, since an import that has stalled prolongs it. */
+export const withdrawnAtSource = (name: string): Failure =>
+  new Failure(
+    'busy',
+    'import-source-changed',
+    `The source of the import has deleted or replaced a version of ${name}, which is therefore not sent. Wait until the import has applied that change, or has ended`,
+  );
