@@ -105,10 +105,11 @@ test('after a key rotation old objects stay readable and new ones use the new ke
     return await service.objects.put({ container, name, body: Buffer.from(name), encryption });
   };
   const before = await put('before');
-  expect(await service.keys.rotate('k')).toMatchObject({ name: 'k', version: 2 });
+  const rotated = await service.keys.rotate('k');
   const after = await put('after');
-  expect(before.info.system['sse-key']).toMatch(/^1\./);
-  expect(after.info.system['sse-key']).toMatch(/^2\./);
+  const versions = [before, after].map(({ info }) => info.system['sse-key']?.split('.')[0]);
+  expect(versions).toEqual((await service.keys.list('k')).map(({ version }) => `${version}`));
+  expect(versions[1]).toBe(`${rotated.version}`);
   for (const name of ['before', 'after']) {
     const read = await readAll(await open(6).objects.get({ container, name }));
     expect(read.toString()).toBe(name);

@@ -2,6 +2,9 @@
  * Named, versioned master keys. Each version is a row, wrapped with the cluster secret, which is in
  * no table. New objects use the newest version, and record it so that they stay readable after a
  * rotation.
+ *
+ * The rows of a key can be lost with their devices, and the key then looks as if it had never been
+ * used. A new version is therefore numbered by the clock, so that no object can already name it.
  */
 import { Buffer } from 'node:buffer';
 import { hkdfSync } from 'node:crypto';
@@ -67,10 +70,9 @@ export class KeyStore {
   /** Creates the next version of a key, or its first. */
   async rotate(name: string): Promise<MasterKey> {
     checkName(name);
-    const versions = await this.list(name);
-    const version = (versions.at(-1)?.version ?? 0) + 1;
+    const last = (await this.list(name)).at(-1)?.version;
+    const { key: _, ...master } = await this.create(name, last);
     this.newest.delete(name);
-    const { key: _, ...master } = await this.ensure(name, version);
     return master;
   }
 
@@ -104,7 +106,7 @@ export class KeyStore {
     const known = this.newest.get(name);
     if (known !== undefined && known.untilMs > nowMs) return known.key;
     const version = (await this.list(name)).at(-1)?.version;
-    const key = await this.ensure(name, version ?? 1);
+    const key = await (version === undefined ? this.create(name) : this.versionOf(name, version));
     if (this.newest.size >= knownMax) this.newest.clear();
     this.newest.set(name, { key, untilMs: nowMs + 10_000 });
     return key;
@@ -115,14 +117,16 @@ export class KeyStore {
     if (known !== undefined) return known;
     const row = await this.options.tables.get(refOf(name, version));
     if (row === undefined) {
-      const message = "The object's master key is missing. Check it with `pileus master-key show`";
+      const message = `Version ${version} of the master key ${name} is missing. Check it with \`pileus master-key show ${name}\``;
       throw objectFailure('encryption-key-missing', message, { facts: { name, version } });
     }
     return this.remember(this.decode(name, row));
   }
 
-  /** Creates the version if it is missing. Concurrent callers get the same key. */
-  private async ensure(name: string, version: number): Promise<OpenKey> {
+  /** Callers that choose the same version get the same key. Others add a version each. */
+  private async create(name: string, last = 0): Promise<OpenKey> {
+    const nowS = Math.floor(this.options.clock.nowUs() / 1e6);
+    const version = Math.max(nowS, last + 1, (this.newest.get(name)?.key.version ?? 0) + 1);
     const fresh = this.options.random.bytes(32);
     const wrapped = wrap(this.root, fresh, this.options.random);
     const value = jsonRowValue('k', { createdUs: this.options.clock.nowUs(), sealed: wrapped });
@@ -131,6 +135,8 @@ export class KeyStore {
         present === undefined ? value : 'keep',
       ),
     );
+    // Only the row counts, since other processes cannot open what this one merely remembers.
+    this.known.delete(`${version} ${name}`);
     return await this.versionOf(name, version);
   }
 
