@@ -55,6 +55,7 @@ export { OrphanUploads } from './uploads/orphan-uploads.ts';
 export * from './uploads/stale-uploads.ts';
 export * from './uploads/upload-service.ts';
 export * from './verify/bucket-contents.ts';
+export * from './verify/item-opener.ts';
 export * from './versions/exclusions.ts';
 export { replicaField, replicaOfField } from './versions/put-replica.ts';
 export * from './versions/version-lock.ts';

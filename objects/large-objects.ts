@@ -132,11 +132,14 @@ async function* readManifest(
   length: number,
   depth: number,
 ): AsyncIterable<Buffer> {
-  if (depth > depthMax) {
-    const message = 'Large object manifests are nested too deeply. Flatten them';
-    throw objectFailure('segment-changed', message, { facts: { object: stored.info.name } });
-  }
+  checkDepth(stored, depth);
   yield* readList(options, await readSegments(stored), offset, length, depth);
+}
+
+function checkDepth({ info }: StoredObject, depth: number): void {
+  if (depth <= depthMax) return;
+  const message = 'Large object manifests are nested too deeply. Flatten them';
+  throw objectFailure('segment-changed', message, { facts: { object: info.name } });
 }
 
 async function* readList(
@@ -265,6 +268,30 @@ async function dynamicSegments(
     if (!listed.more) break;
   }
   return { segments, size, etag: etags.digest('hex') };
+}
+
+/** Opens and checks each segment as a read does, and those of nested manifests, but each once. */
+export async function* openSegments(
+  options: AssembleOptions,
+  manifest: StoredObject,
+  { seen, depth } = { seen: new Set<string>(), depth: 1 },
+): AsyncIterable<{ readonly name: string; readonly stored: StoredObject }> {
+  checkDepth(manifest, depth);
+  const segments = isDynamic(manifest.info)
+    ? (await dynamicSegments(options, manifest)).segments
+    : await readSegments(manifest);
+  for (const segment of segments) {
+    const { name, hash, bytes } = segment;
+    const id = `${hash} ${bytes} ${name}`;
+    if (name === undefined || segmentBounds(segment).length === 0 || seen.has(id)) continue;
+    seen.add(id);
+    const { container, object } = splitName(name);
+    const { stored } = await openSegment(options, container, object);
+    checkSegment(segment, stored);
+    yield { name, stored };
+    if (stored.info.kind === 'slo')
+      yield* openSegments(options, stored, { seen, depth: depth + 1 });
+  }
 }
 
 /** The segment objects in order. Undefined if any is a range, inline data or a manifest. */

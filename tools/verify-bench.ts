@@ -18,6 +18,7 @@ import {
   systemDisk,
   systemRandom,
 } from '#common';
+import { createObjectService, objectSettings } from '#objects';
 import { absentDevice, clusterSettings, createCluster, KeyHasher } from '#quorum';
 import { memoryCursors, replicatorSettings } from '#replicator';
 import { Verifier, type VerifyPage } from '#replicator/verify/index';
@@ -140,9 +141,17 @@ const connect = () =>
     metrics: createMetrics(),
   });
 const cluster = connect();
+const service = createObjectService({
+  ...cluster,
+  clock: systemClock,
+  random: systemRandom,
+  log: silentLogger,
+  settings: defaultsOf(objectSettings),
+});
 const verifier = await Verifier.open({
   membership: { view: ring, devices },
   cluster,
+  objects: service,
   openRemains: connect,
   readVolumes: (store) => new VolumeContents(store),
   hasher,
@@ -176,6 +185,7 @@ try {
     `${objects} objects, ${counts.lost} lost: ${time}; peak memory ${Math.round(process.resourceUsage().maxRSS / 1024)} MiB`,
   );
 } finally {
+  await service.close();
   await cluster.close();
   await Promise.all(disks.map((device) => device.close()));
   if (folder) rmSync(folder, { recursive: true });

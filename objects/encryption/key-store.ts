@@ -51,6 +51,11 @@ export class KeyStore {
     this.root = Buffer.from(hkdfSync('sha256', options.secret, '', 'pileus object keys', 32));
   }
 
+  /** The same keys as these tables have them, with nothing cached. */
+  over(tables: Tables): KeyStore {
+    return new KeyStore({ ...this.options, tables });
+  }
+
   /** Not paged, because there are few keys and versions. */
   async list(name: string): Promise<readonly MasterKey[]> {
     const page = await this.options.tables.list({ table, partition: name, limit: 10_000 });
@@ -142,7 +147,7 @@ export class KeyStore {
 
   private decode(name: string, row: StoredRow): OpenKey {
     const values = new JsonRow('k', row.meta);
-    const key = unwrap(this.root, values.text('sealed'));
+    const key = unwrap(this.root, values.text('sealed'), { name });
     return { name, version: Number(row.sort), createdUs: values.number('createdUs'), key };
   }
 
@@ -169,12 +174,12 @@ function wrap(under: Buffer, secret: Buffer, random: Random): string {
   return encryptGcm(under, secret, { nonce }).toString('base64url');
 }
 
-function unwrap(under: Buffer, text: string): Buffer {
+function unwrap(under: Buffer, text: string, facts = {}): Buffer {
   const key = decryptGcm(under, Buffer.from(text, 'base64url'));
   if (key === undefined) {
     const message =
       'A stored key cannot be decrypted. Check that secrets/salt belongs to this cluster';
-    throw objectFailure('encryption-key-missing', message);
+    throw objectFailure('encryption-key-missing', message, { facts });
   }
   return key;
 }

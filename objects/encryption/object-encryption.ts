@@ -80,13 +80,8 @@ export class ObjectEncryption {
    * the same customer key, or the same version of the same master key.
    */
   async forCopy(source: Fields, wanted: WriteKey): Promise<WriteKey | undefined> {
-    const masterOf = (system: Fields) =>
-      [
-        system[encryptionField],
-        system[keyNameField],
-        system[wrappedKeyField]?.split('.')[0],
-      ].join();
-    if (masterOf(source) !== masterOf(wanted.fields) || partIvsField in source) return undefined;
+    if (masterKeyOf(source) !== masterKeyOf(wanted.fields) || partIvsField in source)
+      return undefined;
     const iv = source[ivField] ?? '';
     const isCustomers = source[encryptionField] === 'SSE-C';
     if (isCustomers && proofOf(wanted.key, iv) !== source[customerProofField]) return undefined;
@@ -163,6 +158,10 @@ export class ObjectEncryption {
     return customerKey;
   }
 }
+
+/** Equal for objects whose keys are wrapped with the same version of the same master key. */
+export const masterKeyOf = (system: Fields): string =>
+  [system[encryptionField], system[keyNameField], system[wrappedKeyField]?.split('.')[0]].join();
 
 /** Verifies a customer's key without storing it. */
 function proofOf(key: Buffer, iv: string): string {

@@ -3,6 +3,8 @@
 import { type Clock, isFailure } from '#common';
 import type { ListRequest, RowRef, StoredRow, Tables } from '#quorum';
 import { ContainerFences } from '../epochs/container-fences.ts';
+import type { Fields } from '../fields.ts';
+import type { ObjectInfo } from '../object-service.ts';
 import { decodeContainer } from '../rows/container-row.ts';
 import { listAll } from '../rows/list-all.ts';
 import type { BodyBlob } from '../rows/object-row.ts';
@@ -46,6 +48,10 @@ export type ItemName =
 export interface StoredItem {
   readonly name: ItemName;
   readonly blobs: readonly BodyBlob[];
+  /** Absent for a part. */
+  readonly info?: ObjectInfo;
+  /** For a part, those of its upload. */
+  readonly system: Fields;
   readonly row: StoredRow;
   readonly table: string;
 }
@@ -182,7 +188,7 @@ function versionItem(table: string, { info, version, blobs, stored }: VersionRow
     order: version.order,
     versionId: isUnversioned ? undefined : info.versionId,
   };
-  return [{ name, blobs, table, row: stored }];
+  return [{ name, blobs, info, system: info.system, table, row: stored }];
 }
 
 /** While an upload is being completed, its blobs pass to the object or are deleted. */
@@ -195,6 +201,7 @@ function partsOf(uploadRow: StoredRow, rows: readonly StoredRow[]): StoredItem[]
     return {
       name: { kind: 'part', name, uploadId, part: part.number },
       blobs,
+      system: upload.fields.system ?? {},
       row,
       table: partTable,
     };

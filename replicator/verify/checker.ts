@@ -1,7 +1,7 @@
 /** Runs a check in batches of about a second, each under a new view of the devices. */
 
 import { type Clock, inParallel } from '#common';
-import type { StoredBucket } from '#objects';
+import type { ObjectService, StoredBucket } from '#objects';
 import type { KeyHasher } from '#quorum';
 import type { DeviceService, PartitionName } from '#wire';
 import type { ReplicatorSettings } from '../settings.ts';
@@ -20,6 +20,8 @@ export interface CheckerParts {
     readonly devices: ReadonlyMap<number, DeviceService>;
   };
   readonly cluster: Storage;
+  /** Has the secret of the master keys, and opens the segments of large objects. */
+  readonly objects: ObjectService;
   /** A client that needs no quorum, and reads from the devices that `isLeft` accepts. */
   openRemains(isLeft: (device: number) => boolean): Storage & { close(): Promise<void> };
   /** For forecasts, which must also read the devices that a member without a quorum holds back. */
@@ -88,6 +90,7 @@ export class Checker {
         hasGap ||= found.some(({ subject }) => subject.of === 'cluster');
         for (const name of ['buckets', 'objects', 'volumes', 'snapshots'] as const)
           counts[name] += step.counts[name] ?? 0;
+        if (step.counts.unopened) counts.unopened = (counts.unopened ?? 0) + step.counts.unopened;
         for (const one of found) {
           counts[one.state] += 1;
           damage.push(one);
@@ -125,7 +128,7 @@ export class Checker {
     options: CheckOptions,
     run: (judge: Judge, view: DeviceView) => Promise<T>,
   ): Promise<T> {
-    const { membership, clock, hasher, settings } = this.parts;
+    const { membership, objects, clock, hasher, settings } = this.parts;
     const { assumedLost } = options;
     const whileHeld = assumedLost && this.parts.whileHeld;
     const left = [...membership.devices].filter(([id]) => assumedLost?.has(id) !== true);
@@ -140,7 +143,14 @@ export class Checker {
     const remains = assumedLost && this.parts.openRemains((device) => view.isWhole(device));
     try {
       const store = remains ?? this.parts.cluster;
-      const reading = { store, volumes: this.parts.readVolumes(store), view, hasher, clock };
+      const reading = {
+        store,
+        objects,
+        volumes: this.parts.readVolumes(store),
+        view,
+        hasher,
+        clock,
+      };
       return await run(new Judge({ ...options, ...reading, settleMs: settings.settleMs }), view);
     } finally {
       await remains?.close();

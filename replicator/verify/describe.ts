@@ -1,5 +1,5 @@
 /** Names damage as its owner knows it, with a remedy. */
-import type { ItemName, StoredBucket } from '#objects';
+import type { ItemName, Lack, StoredBucket } from '#objects';
 import type { Damage, Finding, StoredVolume, Subject, VolumePoint } from './findings.ts';
 import { projectOf } from './walk.ts';
 
@@ -26,6 +26,12 @@ const remedies = {
     'repair restores it by itself, once the devices that `pileus status` lists are in service',
 };
 
+/** What to try before the remedy that gives the item up. */
+const firstSteps: Record<Lack['lacks'], string> = {
+  key: "check that secrets/salt is this cluster's. If it is, no other key can decrypt the data:",
+  segment: 'upload the segment again with the same content. Otherwise give up the large object:',
+};
+
 export async function describe(all: readonly Damage[], names: Names): Promise<Finding[]> {
   const projects = new Map<string | undefined, string | undefined>();
   for (const id of new Set(all.map(({ subject }) => projectIdOf(subject))))
@@ -38,7 +44,8 @@ export async function describe(all: readonly Damage[], names: Names): Promise<Fi
     const named = project === serviceProject ? asImage(own, images) : own;
     const isShown = projectId !== undefined && named.kind !== 'image';
     const what = isShown ? `${named.what} of project ${project ?? projectId}` : named.what;
-    const remedy = damage.state === 'lost' ? named.remedy : remedies[damage.state];
+    const ofLoss = damage.lacks ? `${firstSteps[damage.lacks]} ${named.remedy}` : named.remedy;
+    const remedy = damage.state === 'lost' ? ofLoss : remedies[damage.state];
     return { ...damage, ...named, what, remedy, projectId, project };
   });
 }

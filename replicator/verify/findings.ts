@@ -1,6 +1,6 @@
 /** What verification reports. `pileus verify --json` and `status --json` print it. */
 
-import type { ItemName, StoredBucket } from '#objects';
+import type { ItemName, Lack, StoredBucket } from '#objects';
 import type { BlobCondition } from '#quorum';
 
 /**
@@ -35,7 +35,9 @@ export type Subject =
 export interface Damage {
   readonly subject: Subject;
   readonly state: DamageState;
-  /** Why a row could not be read. */
+  /** Set if its own data is there, and it cannot be read without this. */
+  readonly lacks?: Lack['lacks'];
+  /** Which key or segment that is, or why a row could not be read. */
   readonly cause?: string;
   /** Absent if all of it is affected. `bytes` also counts ranges beyond `rangesMax`. */
   readonly ranges?: readonly ByteRange[];
@@ -67,6 +69,7 @@ export interface Finding {
   readonly volume?: string;
   readonly snapshotId?: string;
   readonly imageId?: string | undefined;
+  readonly lacks?: Lack['lacks'];
   readonly cause?: string;
   readonly ranges?: readonly ByteRange[];
   readonly bytes?: number;
@@ -76,6 +79,8 @@ export interface Counts extends Record<DamageState, number> {
   buckets: number;
   /** With versions, and the parts of unfinished uploads. */
   objects: number;
+  /** Those of them with a customer's key (SSE-C). Absent if there are none. */
+  unopened?: number;
   volumes: number;
   snapshots: number;
 }

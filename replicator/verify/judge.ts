@@ -7,7 +7,15 @@
  */
 
 import { type Clock, inParallel, isFailure, messageOf } from '#common';
-import { BucketContents, type ItemName, type StoredBucket, type StoredItem } from '#objects';
+import {
+  BucketContents,
+  hasDependencies,
+  type ItemName,
+  ItemOpener,
+  type ObjectService,
+  type StoredBucket,
+  type StoredItem,
+} from '#objects';
 import { type BlobCondition, type Blobs, type Tables, worseState } from '#quorum';
 import {
   type ByteRange,
@@ -39,6 +47,9 @@ export interface VolumeReader {
 
 export interface JudgeParts extends ProbeParts {
   readonly store: Storage;
+  readonly objects: ObjectService;
+  /** Set for a forecast, whose `store` has only the devices that would be left. */
+  readonly assumedLost?: ReadonlySet<number> | undefined;
   readonly volumes: VolumeReader;
   readonly clock: Clock;
   /** How long the last replica of a write may take. */
@@ -56,19 +67,26 @@ export class Judge {
   readonly buckets: BucketContents;
   readonly volumes: VolumeReader;
   private readonly parts: JudgeParts;
+  private readonly opener: ItemOpener;
   private readonly atOnce: number;
 
   constructor(parts: JudgeParts) {
     this.parts = parts;
     this.buckets = new BucketContents(parts.store.tables, parts.clock);
     this.volumes = parts.volumes;
+    this.opener = new ItemOpener({
+      objects: parts.objects,
+      tables: parts.store.tables,
+      readsSegments: parts.assumedLost === undefined,
+      isReadable: async (id) => ['intact', 'degraded'].includes((await probeBlob(parts, id)).state),
+    });
     this.atOnce = parts.depth === 'bytes' ? 4 : 16;
   }
 
   async items(bucket: StoredBucket, items: readonly StoredItem[]): Promise<Damage[]> {
     const { clock, settleMs, namesDegraded } = this.parts;
     const doubted = new Set<StoredItem>();
-    const stored = items.filter((item) => item.blobs.length > 0 || this.readsRowOf(item));
+    const stored = items.filter((item) => hasDependencies(item) || this.readsRowOf(item));
     await inParallel(stored, this.atOnce, async (item) => {
       const verdict = await this.probeItem(bucket, item);
       if (verdict !== undefined && (namesDegraded || verdict.state !== 'degraded'))
@@ -136,6 +154,17 @@ export class Judge {
   }
 
   private async probeItem(bucket: StoredBucket, item: StoredItem): Promise<Verdict | undefined> {
+    const own = await this.probeData(bucket, item);
+    if (own !== undefined && own.state !== 'degraded') return own;
+    try {
+      const lack = await this.opener.check(bucket, item);
+      return lack ? { state: this.parts.view.isUncertain ? 'unavailable' : 'lost', ...lack } : own;
+    } catch (error) {
+      return unavailableFor(error);
+    }
+  }
+
+  private async probeData(bucket: StoredBucket, item: StoredItem): Promise<Verdict | undefined> {
     const ofRow = this.readsRowOf(item) ? await this.rowState(bucket, item) : 'intact';
     const states: BlobCondition['state'][] = [];
     for (const { id } of item.blobs) states.push((await probeBlob(this.parts, id)).state);
@@ -185,8 +214,12 @@ async function orUnavailable<T>(subject: Subject, run: () => Promise<T>): Promis
 }
 
 export function unavailable(subject: Subject, error: unknown): Damage {
+  return { subject, ...unavailableFor(error) };
+}
+
+function unavailableFor(error: unknown): Verdict {
   if (!isFailure(error) || error.kind === 'bug') throw error;
-  return { subject, state: 'unavailable', cause: messageOf(error) };
+  return { state: 'unavailable', cause: messageOf(error) };
 }
 
 /** An inline body changes with its row. */

@@ -2,7 +2,7 @@
  * Walks from projects to buckets and volumes, and on to what they hold. Only a position is kept
  * between steps, so memory does not grow with the storage, and any process can continue a walk.
  */
-import { BucketContents, type ItemPosition, type StoredBucket } from '#objects';
+import { BucketContents, hasCustomerKey, type ItemPosition, type StoredBucket } from '#objects';
 import type { PartitionName } from '#wire';
 import type { DeviceView } from './device-view.ts';
 import type { Counts, Damage, Subject } from './findings.ts';
@@ -93,7 +93,7 @@ async function* walkBuckets(parts: WalkParts, from: Position): AsyncGenerator<St
         const found = await judge.items(bucket, items);
         yield {
           position: { ...position, item },
-          counts: { objects: items.length },
+          counts: { objects: items.length, unopened: items.filter(hasCustomerKey).length },
           damage: found,
           bucket,
         };

@@ -37,6 +37,7 @@ export async function openVerifier(
   const verifier = await Verifier.open({
     membership,
     cluster: parts.cluster,
+    objects: parts.objects,
     openRemains: (isLeft) => openRemains(parts, context, isLeft),
     whileHeld: readingWhileHeld,
     readVolumes: (store) => new VolumeContents(store),

@@ -97,7 +97,13 @@ function textOutput(): Output {
     add: (findings) => {
       for (const finding of findings) print(renderFinding(finding).join('\n'));
     },
-    end: (counts) => print(runnable(renderCounts(counts))),
+    end: (counts) => {
+      if (counts.unopened)
+        print(
+          `Not opened, because only their clients have the key (SSE-C): ${counts.unopened}. Their stored data was checked.`,
+        );
+      print(runnable(renderCounts(counts)));
+    },
   };
 }
 

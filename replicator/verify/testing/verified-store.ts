@@ -55,6 +55,7 @@ export async function verifiedStore() {
   const parts: VerifierParts = {
     membership: { view: ring, devices },
     cluster,
+    objects,
     openRemains: (isLeft) =>
       createCluster({
         ...{ ...shared, devices, salt, coordinator: 99, metrics: createMetrics() },

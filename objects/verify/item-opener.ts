@@ -1,0 +1,129 @@
+/**
+ * Opens stored items with the code of a GET, to find what they lack besides their own blobs. Each
+ * further thing that an object depends on is one more step of `check`.
+ */
+import { type Failure, isFailure } from '#common';
+import type { Tables } from '#quorum';
+import { openStored } from '../blobs/stored-object.ts';
+import type { ObjectContext } from '../context.ts';
+import { encryptionField, masterKeyOf, ObjectEncryption } from '../encryption/object-encryption.ts';
+import type { Fields } from '../fields.ts';
+import { isDynamic, openSegments } from '../large-objects.ts';
+import type { ObjectInfo, ObjectService } from '../object-service.ts';
+import type { StoredBucket, StoredItem } from './bucket-contents.ts';
+
+/** Why a GET fails although the item's own blobs are there. */
+export interface Lack {
+  readonly lacks: 'key' | 'segment';
+  readonly cause: string;
+}
+
+export interface OpenerParts {
+  readonly objects: ObjectService;
+  /** Where the keys are read. */
+  readonly tables: Tables;
+  /** Off for a forecast, since the object service needs a quorum. */
+  readonly readsSegments: boolean;
+  isReadable(blobId: string): Promise<boolean>;
+}
+
+const failedKeysMax = 10_000;
+
+const isManifest = (info: ObjectInfo | undefined): boolean =>
+  info !== undefined && (info.kind === 'slo' || isDynamic(info));
+
+/** Only the client has its key, so nothing but its stored bytes can be checked. */
+export const hasCustomerKey = ({ system }: Pick<StoredItem, 'system'>): boolean =>
+  system[encryptionField] === 'SSE-C';
+
+/** False for an item that has nothing but its row, so that most small objects cost no more. */
+export const hasDependencies = (item: StoredItem): boolean =>
+  item.blobs.length > 0 || encryptionField in item.system || isManifest(item.info);
+
+/** Lives for one batch, and reads each master key once: a cached key may have lost its row. */
+export class ItemOpener {
+  private readonly parts: OpenerParts;
+  private readonly context: ObjectContext;
+  private readonly failedKeys = new Map<string, Failure>();
+
+  constructor(parts: OpenerParts) {
+    const { keys, internals } = parts.objects;
+    const encryption = new ObjectEncryption(keys.over(parts.tables), internals.context.random);
+    this.parts = parts;
+    this.context = { ...internals.context, encryption };
+  }
+
+  /** Fails if a row that it needs cannot be read. */
+  async check(bucket: StoredBucket, item: StoredItem): Promise<Lack | undefined> {
+    return (await this.checkKey(item)) ?? (await this.checkSegments(bucket, item));
+  }
+
+  private async checkKey(item: Pick<StoredItem, 'system' | 'info'>): Promise<Lack | undefined> {
+    const { system, info } = item;
+    if (!(encryptionField in system) || hasCustomerKey(item)) return undefined;
+    try {
+      await this.unlessKeyFailed(system, () =>
+        info === undefined
+          ? this.context.encryption.keyOf(system, undefined)
+          : openStored(this.context, { info, blobs: [] }, undefined),
+      );
+      return undefined;
+    } catch (error) {
+      if (!isFailure(error) || !['encryption-key-missing', 'row-malformed'].includes(error.code))
+        throw error;
+      return { lacks: 'key', cause: error.sentence };
+    }
+  }
+
+  /** A billion objects may name the same lost key. */
+  private async unlessKeyFailed(system: Fields, open: () => unknown): Promise<void> {
+    const known = this.failedKeys.get(masterKeyOf(system));
+    if (known !== undefined) throw known;
+    try {
+      await open();
+    } catch (error) {
+      const isOfKey = isFailure(error) && (error.kind === 'unreachable' || 'name' in error.facts);
+      if (isOfKey && this.failedKeys.size < failedKeysMax)
+        this.failedKeys.set(masterKeyOf(system), error);
+      throw error;
+    }
+  }
+
+  private async checkSegments(bucket: StoredBucket, item: StoredItem): Promise<Lack | undefined> {
+    const { objects: service, readsSegments, isReadable } = this.parts;
+    if (!readsSegments || !isManifest(item.info)) return undefined;
+    const manifest = await this.findManifest(bucket, item);
+    if (manifest === undefined) return undefined;
+    const lack = (cause: string): Lack => ({ lacks: 'segment', cause });
+    const options = { service, account: bucket.account, mayRead: () => {} };
+    try {
+      for await (const { name, stored } of openSegments(options, manifest)) {
+        const ofKey = await this.checkKey({ info: stored.info, system: stored.info.system });
+        if (ofKey !== undefined) return lack(`The segment ${name} lacks its key. ${ofKey.cause}`);
+        for (const { id } of stored.origin?.blobs ?? [])
+          if (!(await isReadable(id))) return lack(`The segment ${name} lacks some of its data`);
+      }
+      return undefined;
+    } catch (error) {
+      if (!isFailure(error)) throw error;
+      // Only a dynamic large object opens a container by itself.
+      if (error.kind === 'missing') return lack('The container of its segments does not exist');
+      if (error.code !== 'segment-changed' && error.code !== 'row-malformed') throw error;
+      const { container, object, segment = container && `/${container}/${object}` } = error.facts;
+      return lack(segment ? `The segment ${segment} is missing or has changed` : error.sentence);
+    }
+  }
+
+  /** Undefined if it was deleted, or has expired. */
+  private async findManifest({ account, name }: StoredBucket, { name: item }: StoredItem) {
+    const { containers, objects } = this.parts.objects;
+    try {
+      const ref = { container: await containers.open(account, name), name: item.name };
+      const versionId = item.kind === 'part' ? undefined : item.versionId;
+      return await objects.get(ref, versionId === undefined ? {} : { versionId });
+    } catch (error) {
+      if (isFailure(error, 'missing')) return undefined;
+      throw error;
+    }
+  }
+}
