@@ -1,0 +1,42 @@
+/** The collector's verdict on a machine's blobs, by its own referrers and checks. */
+import { volumeReferrers } from '#block-gateway';
+import { OrphanUploads, objectReferrers, sharedBlobCheck } from '#objects';
+import { joinReferrers, type ReferringRow } from '#quorum';
+import { markReferences } from '../../../replicator/devices/reclaim/roots.ts';
+import type { Machine } from './machine.ts';
+
+/** Deletes the garbage among the blobs that are not foreign. */
+export async function collectGarbage(
+  { stores, parts }: Machine,
+  isForeign: (key: string) => boolean,
+): Promise<{ kept: number; freed: number }> {
+  const { contents } = stores.blobStore;
+  const blobs = [...contents.keys()].filter((id) => !isForeign(id));
+  if (blobs.length === 0) return { kept: 0, freed: 0 };
+  const rows = (): ReferringRow[] =>
+    [...stores.cluster.rows].flatMap(([key, partition]) => {
+      const [table = '', ...rest] = key.split('/');
+      const own = [...partition.values()].filter(({ sort }) => !isForeign(`${key}\0${sort}`));
+      return own.map(({ sort, meta }) => ({ table, partition: rest.join('/'), sort, meta }));
+    });
+  await deleteOrphanRows(new OrphanUploads(stores.tables), rows());
+  const marked = new Set<string>();
+  const referrers = joinReferrers(objectReferrers, volumeReferrers(stores));
+  const marker = { referrers, found: (id: string) => void marked.add(id), drain: async () => {} };
+  for (const row of rows()) await markReferences(marker, row);
+  const isShared = sharedBlobCheck(stores.tables, parts.clock);
+  for (const id of blobs)
+    if (!marked.has(id) && !(await isShared(id, parts.clock.nowUs()))) contents.delete(id);
+  const kept = blobs.filter((id) => contents.has(id)).length;
+  return { kept, freed: blobs.length - kept };
+}
+
+async function deleteOrphanRows(orphans: OrphanUploads, rows: readonly ReferringRow[]) {
+  const [found, named] = [new Set<string>(), new Set<string>()];
+  const notes = {
+    found: (key: string) => void found.add(key),
+    named: (key: string) => void named.add(key),
+  };
+  for (const row of rows) orphans.see(row, notes);
+  for (const key of named) if (!found.has(key)) await orphans.sweep(key, async () => undefined);
+}

@@ -1,0 +1,75 @@
+/** The storage jobs that a machine in memory can run. Each returns when it has no work left. */
+import type { BackgroundWork } from '#common';
+import {
+  importWorkKind,
+  indexedContainers,
+  recodeWork,
+  restoreWork,
+  staleUploadsWork,
+} from '#objects';
+import { inventoryWork } from '../../../proxy/s3/inventory/inventory-job.ts';
+import { lifecycleWork } from '../../../proxy/s3/lifecycle/lifecycle-job.ts';
+import { silentNotifier } from '../../../proxy/s3/notify/notifier.ts';
+import { replicationConsumer } from '../../../proxy/s3/replication/consumer.ts';
+import { Reaper } from '../../../proxy/swift/accounts/account-reaper.ts';
+import { Expirer } from '../../../proxy/swift/objects/expirer.ts';
+import { Violation } from '../fixture/fixture.ts';
+import { settings } from './machine.ts';
+import { authenticator, type MemoryCloud } from './memory-cloud.ts';
+
+const stepsMax = 1_000;
+
+const partsOf = ({ machine: { parts, objects } }: MemoryCloud) => ({
+  ...parts,
+  objects,
+  authenticator,
+  notifier: silentNotifier,
+  settings: settings.s3,
+});
+
+/** The work is made once for each machine, so that it meets what a failure left in its memory. */
+function stepping(workOf: (cloud: MemoryCloud) => BackgroundWork) {
+  const works = new WeakMap<MemoryCloud, BackgroundWork>();
+  return async (cloud: MemoryCloud): Promise<void> => {
+    const work = works.get(cloud) ?? workOf(cloud);
+    works.set(cloud, work);
+    const { signal } = new AbortController();
+    for (let steps = 0; (await work.step(signal)) !== 'idle'; steps++)
+      if (steps === stepsMax) throw new Violation(`the job "${work.name}" never ends`);
+  };
+}
+
+export const jobs = {
+  lifecycle: stepping((cloud) => lifecycleWork(partsOf(cloud))),
+  inventory: stepping((cloud) => inventoryWork(partsOf(cloud))),
+  conversion: stepping(({ machine }) => recodeWork(machine.objects)),
+  resharding: stepping(({ machine }) => machine.objects.shards.work),
+  expiry: stepping((cloud) => new Expirer(partsOf(cloud))),
+  reaper: stepping((cloud) => new Reaper(partsOf(cloud))),
+  restore: stepping(({ machine: { objects } }) =>
+    restoreWork({ objects, creating: (_, write) => write(), deleting: (_, remove) => remove() }),
+  ),
+  // The account has only the uploads of the operation.
+  staleUploads: stepping(({ machine }) =>
+    staleUploadsWork({
+      service: machine.objects,
+      accountNames: async () => ['AUTH_red'],
+      ageMs: 1,
+    }),
+  ),
+  import: async (cloud: MemoryCloud) => {
+    for await (const container of indexedContainers(
+      cloud.machine.objects.workIndex,
+      importWorkKind,
+    ))
+      if (container.name.endsWith('-new')) (await cloud.imports()).resume(container);
+    await cloud.machine.drain();
+  },
+  replication: async (cloud: MemoryCloud) => {
+    const stop = cloud.machine.objects.replication.register(replicationConsumer(partsOf(cloud)));
+    await cloud.machine.parts.clock.sleep(45_000);
+    await stop();
+  },
+} satisfies Record<string, (cloud: MemoryCloud) => Promise<void>>;
+
+export type JobName = keyof typeof jobs;

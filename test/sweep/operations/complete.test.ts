@@ -1,0 +1,50 @@
+/** Every route, call and job has an entry. The compiler checks those of Swift and of volumes. */
+// @covers objects proxy replicator block-gateway cloud/volume server/data-plane
+import { globSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { controlRoutes, routes } from '../../../proxy/s3/routes.ts';
+import { callTable } from '../../../server/operator/call-table.ts';
+import { storageCallTable } from '../../../server/operator/storage-call-table.ts';
+import { jobs } from '../machine/jobs.ts';
+import { jobSources, jobStarts } from './jobs.ts';
+import { operatorTable, storageCall } from './operator.ts';
+import { s3Table } from './s3.ts';
+import { operations } from './table.ts';
+
+const root = join(import.meta.dirname, '../../..');
+
+test('each route of S3 that can write has an entry', () => {
+  const writing = [...routes, ...controlRoutes].filter(
+    ({ method, run }) => run !== undefined && !['GET', 'HEAD'].includes(method),
+  );
+  expect(new Set(Object.keys(s3Table))).toEqual(new Set(writing.map((route) => route.operation)));
+});
+
+test("each of the operator's storage calls has an entry", () => {
+  const calls = Object.keys(callTable).filter(
+    (name) => storageCall.test(name) || name in storageCallTable,
+  );
+  expect(new Set(Object.keys(operatorTable))).toEqual(new Set(calls));
+});
+
+test('each storage job has an entry', () => {
+  const started = globSync(jobSources, { cwd: root })
+    .filter((path) => !/\.test\.ts$|\/(testing|bench)\//.test(path))
+    .flatMap((path) => {
+      const text = readFileSync(join(root, path), 'utf8');
+      const count = text.match(/(?<![.\w])(startJob|repeat|repeatPoll)\(/g)?.length;
+      return count === undefined ? [] : [[path, count]];
+    });
+  const entries = Object.entries(jobStarts).map(([path, { length }]) => [path, length]);
+  expect(Object.fromEntries(entries)).toEqual(Object.fromEntries(started));
+});
+
+test('each job that is not exempt completes an operation', () => {
+  const listed = Object.values(jobStarts).flatMap((list) =>
+    list.filter((entry) => typeof entry === 'string'),
+  );
+  const used = [...operations.values()].flatMap(({ job }) => job ?? []);
+  expect(new Set(listed)).toEqual(new Set(Object.keys(jobs)));
+  expect(new Set(used)).toEqual(new Set(listed));
+});
