@@ -101,7 +101,10 @@ export class BlockCache {
     if (this.slots.has(key)) return;
     const slot = this.findSlot();
     const slab = this.slabOf(slot);
-    block.copy(slab, (slot % slabBlocks) * cacheBlockBytes);
+    const start = (slot % slabBlocks) * cacheBlockBytes;
+    const end = start + block.copy(slab, start);
+    // A segment's last block is short, and the rest of the slot holds another volume's data.
+    if (block.length < cacheBlockBytes) slab.fill(0, end, start + cacheBlockBytes);
     this.keys[slot] = key;
     // Only a second read sets the reference bit, so a long scan does not flush the cache.
     this.used[slot] = 0;

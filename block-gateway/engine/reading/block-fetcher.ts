@@ -4,7 +4,7 @@
  * part of a block is read by itself, and relies on the device's checksum as objects do.
  */
 
-import { Gate, giveBack } from '#common';
+import { assert, Gate, giveBack } from '#common';
 import { noteFailedRead } from '#common/work/failed-reads';
 import type { Blobs } from '#quorum';
 import { corruptFormat } from '../encoding.ts';
@@ -28,11 +28,30 @@ export interface BlockFetcherOptions {
  */
 export type Caching = 'likely' | 'all' | 'none' | 'scan';
 
+/** Receives a block's verified data, which is valid only during the call. */
+type Taker = (data: Buffer) => void;
+
+/** One blob read. It owns its takers, because two segments may have the same cache ID. */
 interface Fetch {
-  /** Each receives the block's verified data, which is valid only during the call. */
-  readonly takers: ((data: Buffer) => void)[];
-  /** Shared by all blocks of the same blob read. */
+  readonly firstBlock: number;
+  /** For each of its blocks. */
+  readonly takers: readonly Taker[][];
   readonly read: Promise<void>;
+}
+
+/** A reader's buffer, and how much of its misses it still lacks. */
+class Target {
+  private readonly buffer: Buffer;
+  missingBytes = 0;
+
+  constructor(buffer: Buffer, misses: readonly Miss[]) {
+    this.buffer = buffer;
+    for (const { length } of misses) this.missingBytes += length;
+  }
+
+  readonly fill = ({ at, length }: Miss, data: Buffer, from: number): void => {
+    this.missingBytes -= data.copy(this.buffer, at, from, from + length);
+  };
 }
 
 const keyOf = ({ segment, block }: Miss) => BlockCache.key(segment.cacheId, block);
@@ -56,30 +75,42 @@ export class BlockFetcher {
     });
   }
 
-  /** Starts to copy the misses to `target`, and returns the reads that do so. */
-  read(misses: readonly Miss[], target: Buffer, caching: Caching): Promise<void>[] {
+  /** Copies the misses to `buffer`. After a failure nothing more is copied, so it can be reused. */
+  async read(misses: readonly Miss[], buffer: Buffer, caching: Caching): Promise<void> {
+    const target = new Target(buffer, misses);
+    const coming = this.start(misses, target, caching);
+    await (coming.length > 1 ? allEnded(coming) : coming[0]);
+    // Invariant: a read that succeeds leaves none of the buffer's earlier content.
+    assert(target.missingBytes === 0, 'a read has copied its whole length');
+  }
+
+  private start(misses: readonly Miss[], target: Target, caching: Caching): Promise<void>[] {
     const coming: Promise<void>[] = [];
     const lacking: Miss[] = [];
     const isGuests = caching === 'likely' || caching === 'scan';
     const isKept = caching === 'likely' || caching === 'all';
+    const join = (fetch: Fetch, miss: Miss) => {
+      const takers = fetch.takers[miss.block - fetch.firstBlock];
+      takers?.push((data) => target.fill(miss, data, miss.from));
+      if (fetch.read !== coming.at(-1)) coming.push(fetch.read);
+    };
     for (const miss of misses) {
       const piece = isGuests ? this.prefetched.find(miss, true) : undefined;
-      if (piece?.data !== undefined) copyPiece(piece.data, piece, miss, target);
+      const fetch = this.fetches.get(keyOf(miss));
+      if (piece?.data !== undefined) target.fill(miss, piece.data, miss.from - piece.from);
       else if (piece !== undefined) coming.push(this.awaitPiece(piece, miss, target));
-      else if (this.fetches.has(keyOf(miss))) this.join(miss, target, coming);
+      else if (fetch !== undefined) join(fetch, miss);
       else lacking.push(miss);
     }
     for (const read of planReads(lacking)) {
       const isPartial =
         caching !== 'all' && isSparse(read) && (!isKept || !this.cache.admits(keyOf(read.first)));
       if (isPartial) {
-        const copy = (miss: Miss, stored: Buffer, from: number) =>
-          void stored.copy(target, miss.at, from, from + miss.length);
-        coming.push(this.loadPieces(read, copy));
+        coming.push(this.loadPieces(read, target.fill));
         continue;
       }
-      this.fetchBlocks(read, isKept);
-      for (const miss of read.misses) this.join(miss, target, coming);
+      const fetch = this.fetchBlocks(read, isKept);
+      for (const miss of read.misses) join(fetch, miss);
     }
     return coming;
   }
@@ -94,19 +125,12 @@ export class BlockFetcher {
       else if (caching !== 'scan') this.fetchBlocks(read, true);
   }
 
-  private join(miss: Miss, target: Buffer, coming: Promise<void>[]): void {
-    const { from, length, at } = miss;
-    const fetch = this.fetches.get(keyOf(miss));
-    fetch?.takers.push((data) => data.copy(target, at, from, from + length));
-    if (fetch !== undefined && fetch.read !== coming.at(-1)) coming.push(fetch.read);
-  }
-
-  private async awaitPiece(piece: PrefetchedPiece, miss: Miss, target: Buffer): Promise<void> {
+  private async awaitPiece(piece: PrefetchedPiece, miss: Miss, target: Target): Promise<void> {
     miss.segment.readers++;
     try {
       await piece.arrival;
-      if (piece.data !== undefined) copyPiece(piece.data, piece, miss, target);
-      else await Promise.all(this.read([miss], target, 'none'));
+      if (piece.data !== undefined) target.fill(miss, piece.data, miss.from - piece.from);
+      else await Promise.all(this.start([miss], target, 'none'));
     } finally {
       miss.segment.readers--;
     }
@@ -154,20 +178,24 @@ export class BlockFetcher {
     }
   }
 
-  private fetchBlocks({ first, last }: BlobRead, isKept: boolean): void {
-    const { segment, block: from } = first;
-    const read = this.loadBlocks(segment, { from, until: last.block + 1 }, isKept);
+  private fetchBlocks({ first, last }: BlobRead, isKept: boolean): Fetch {
+    const { segment, block: firstBlock } = first;
+    const takers = Array.from({ length: last.block + 1 - firstBlock }, (): Taker[] => []);
+    const read = this.loadBlocks(segment, { firstBlock, takers }, isKept);
     // A failed read-ahead must not crash the process; readers that await it get the error.
     read.catch(() => undefined);
-    for (let block = from; block <= last.block; block++)
-      this.fetches.set(BlockCache.key(segment.cacheId, block), { takers: [], read });
+    const fetch = { firstBlock, takers, read };
+    for (let block = firstBlock; block <= last.block; block++)
+      this.fetches.set(BlockCache.key(segment.cacheId, block), fetch);
+    return fetch;
   }
 
   private async loadBlocks(
     segment: Segment,
-    { from, until }: { readonly from: number; readonly until: number },
+    { firstBlock: from, takers }: Omit<Fetch, 'read'>,
     isKept: boolean,
   ): Promise<void> {
+    const until = from + takers.length;
     segment.readers++;
     try {
       if (segment.packed) segment.blockEnds ??= await this.readBlockEnds(segment);
@@ -181,9 +209,8 @@ export class BlockFetcher {
         const location = locateBlock(segment, block);
         const piece = stored.subarray(location.offset - first.offset);
         const data = decodeBlock(piece, location, segment, block);
-        const key = BlockCache.key(segment.cacheId, block);
-        if (isKept) this.cache.put(key, data);
-        for (const take of this.fetches.get(key)?.takers ?? []) take(data);
+        if (isKept) this.cache.put(BlockCache.key(segment.cacheId, block), data);
+        for (const take of takers[block - from] ?? []) take(data);
       }
       giveBack(stored);
     } catch (error) {
@@ -207,6 +234,7 @@ export class BlockFetcher {
   }
 }
 
-function copyPiece(data: Buffer, piece: PrefetchedPiece, miss: Miss, target: Buffer): void {
-  data.copy(target, miss.at, miss.from - piece.from, miss.from - piece.from + miss.length);
+async function allEnded(reads: readonly Promise<void>[]): Promise<void> {
+  for (const outcome of await Promise.allSettled(reads))
+    if (outcome.status === 'rejected') throw outcome.reason;
 }

@@ -1,5 +1,9 @@
 import { expect, test } from 'vitest';
+import { seededRandom } from '#common';
 import { AgedVolume, page } from '../../testing/aged-volume.ts';
+import { EngineFixture, volumeId } from '../../testing/engine-fixture.ts';
+import { putCheckpoint, rawCheckpoint, rawContent } from '../map/raw-checkpoint.ts';
+import { ReadOnlyVolume } from './read-only-volume.ts';
 
 const pages = 1024;
 const uncleaned = { reclaimDeadShare: 0.95 };
@@ -75,4 +79,22 @@ test.each([
   for (let at = 0; at < 12; at += row.depth)
     await Promise.all(Array.from({ length: row.depth }, (_, next) => read(at + next)));
   expect(aged.volume.readNow(10 * length, page, Buffer.alloc(page), 0)).toBe(row.isCached);
+});
+
+test('a volume whose object has the same blob several times reads as that object', async () => {
+  const world = new EngineFixture();
+  const { context } = await world.engine();
+  const part = seededRandom(1).bytes(64 * page);
+  const blob = await context.blobs.put([part]);
+  const content = rawContent([blob, blob, blob, blob]);
+  if (content === undefined) throw new Error('The blobs are not whole sectors');
+  const encoded = rawCheckpoint({ id: volumeId, epoch: 1 }, content);
+  await putCheckpoint(context, volumeId, encoded);
+  const sizeBytes = 4 * part.length;
+  const manifest = { checkpoint: encoded.checkpoint, tail: [] };
+  const point = { volumeId, sizeBytes, manifest, encryption: undefined };
+  const volume = await ReadOnlyVolume.open(context, point);
+  const data = Buffer.alloc(sizeBytes, 'stale');
+  await volume.read(0, sizeBytes, data, 0);
+  expect(data.equals(Buffer.concat([part, part, part, part]))).toBe(true);
 });

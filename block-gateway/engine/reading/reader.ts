@@ -51,7 +51,7 @@ export class Reader {
   ): Promise<void> {
     const misses: Miss[] = [];
     this.gather(offset, length, { target, at, misses });
-    return this.fetch(misses, target, caching);
+    return this.context.fetcher.read(misses, target, caching);
   }
 
   /** Reads by position in a segment, whatever the map says, and leaves the cache as it is. */
@@ -59,7 +59,7 @@ export class Reader {
     const misses: Miss[] = [];
     for (const { offset, sectors, at } of ranges)
       this.piece(segment, offset * sectorBytes, sectors * sectorBytes, { target, at, misses });
-    return this.fetch(misses, target, 'none');
+    return this.context.fetcher.read(misses, target, 'none');
   }
 
   /** Starts to prefetch the range. */
@@ -67,11 +67,6 @@ export class Reader {
     const misses: Miss[] = [];
     this.gather(offset, length, { target: undefined, at: 0, misses });
     this.context.fetcher.ahead(misses, caching);
-  }
-
-  private fetch(misses: readonly Miss[], target: Buffer, caching: Caching): Promise<void> {
-    const coming = this.context.fetcher.read(misses, target, caching);
-    return coming.length > 1 ? allEnded(coming) : (coming[0] ?? Promise.resolve());
   }
 
   private gather(offset: number, length: number, into: Gathering): boolean {
@@ -116,10 +111,4 @@ export class Reader {
     }
     return true;
   }
-}
-
-/** The caller may retry with the same target, so nothing may be copied there after a failure. */
-async function allEnded(reads: readonly Promise<void>[]): Promise<void> {
-  for (const outcome of await Promise.allSettled(reads))
-    if (outcome.status === 'rejected') throw outcome.reason;
 }
