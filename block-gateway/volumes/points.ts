@@ -210,6 +210,7 @@ export class Points {
       border,
       ...(checkpoint === undefined ? {} : { checkpoint }),
       tail: closeRuns(head.tail, border),
+      lineage: head.revertedBy ?? '',
     };
   }
 

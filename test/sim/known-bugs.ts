@@ -379,8 +379,8 @@ export const bugs: readonly Bug[] = [
     name: 'an incremental backup takes a cut segment for a whole one',
     only: 'volumes',
     file: 'block-gateway/volumes/backups/changed-ranges.ts',
-    from: 'const same = a.birth === b.birth && this.parts.isWhole(a.birth);',
-    to: 'const same = a.birth === b.birth;',
+    from: 'else if (!this.parts.isOneLineage) yield* this.compareData(earlier, at, bytes);',
+    to: '',
   },
   {
     name: 'a volume that another gateway has open is opened here',

@@ -31,6 +31,11 @@ export interface Pin extends Manifest {
   readonly createdUs: number;
   /** The first segment that the pin does not include. */
   readonly border: number;
+  /**
+   * The ID of the volume's last revert before the pin, or empty. Between pins of one lineage the
+   * volume was only written. A point in time has none, nor has a pin of a release up to 0.5.
+   */
+  readonly lineage?: string;
   /** A client has seen the pin, so its creator must not roll it back after a later failure. */
   readonly isTold?: boolean;
   /** Its data may be deleted already, so it is neither listed nor usable. */
@@ -52,6 +57,7 @@ export function decodePin(meta: Buffer): Pin {
     throw headFailure('format');
   const state = fields.text('state');
   if (state !== 'live' && state !== 'hidden' && state !== 'ending') throw headFailure('state');
+  const lineage = fields.maybeText('lineage');
   const pin: Pin = {
     id: fields.text('id'),
     volume: fields.text('volume'),
@@ -61,6 +67,7 @@ export function decodePin(meta: Buffer): Pin {
     createdUs: fields.whole('createdUs'),
     border: fields.whole('border'),
     ...decodeManifest(fields),
+    ...(lineage === undefined ? {} : { lineage }),
     ...(fields.flag('isTold') ? { isTold: true } : {}),
     ...(fields.flag('isDraft') ? { isDraft: true } : {}),
   };

@@ -169,7 +169,8 @@ export class Pinning {
     await this.settle(border);
     const head = headWriter.now;
     const tail = closeRuns(head.tail, border);
-    return await this.write(request, border, createdUs, { ...checkpointOf(head), tail });
+    const point = { ...checkpointOf(head), tail, lineage: head.revertedBy ?? '' };
+    return await this.write(request, border, createdUs, point);
   }
 
   private async pinInstant(request: PinRequest, atMs: number): Promise<Pin> {
@@ -207,12 +208,12 @@ export class Pinning {
     request: PinRequest,
     border: number,
     createdUs: number,
-    manifest: Manifest,
+    point: Manifest & Pick<Pin, 'lineage'>,
   ): Promise<Pin> {
     const { headWriter, pins } = this.options;
     const { id: volume, sizeBytes } = headWriter.now;
     const { id, name, state } = request;
-    const pin: Pin = { id, volume, name, state, sizeBytes, createdUs, border, ...manifest };
+    const pin: Pin = { id, volume, name, state, sizeBytes, createdUs, border, ...point };
     // Added before the row is written, so that its data is protected if the reply is lost.
     pins.add(pin);
     return await this.store(pin);

@@ -96,6 +96,8 @@ export interface BackupManifest {
   /** Objects are numbered from 1. */
   readonly objects: number;
   readonly dataBytes: number;
+  /** Releases to 0.5 omit it. Their incremental backups could miss changes after a revert. */
+  readonly knowsLineage: boolean;
   readonly encryption?: HeadEncryption;
 }
 
@@ -122,6 +124,7 @@ export function decodeBackupManifest(source: Buffer): BackupManifest {
     createdUs: fields.whole('createdUs'),
     objects: fields.whole('objects'),
     dataBytes: fields.whole('dataBytes'),
+    knowsLineage: fields.flag('knowsLineage'),
     ...(encryption === undefined ? {} : { encryption: decodeEncryption(new Fields(encryption)) }),
   };
 }

@@ -46,7 +46,7 @@ export async function backUp(source: BackupSource, input: BackupRequest): Promis
   }
 }
 
-/** Drops a parent that has missing objects or another key: a chain is restored with one key. */
+/** Drops a parent that lacks objects, may lack changes, or has another key than the volume. */
 async function withSoundParent(head: VolumeHead, request: BackupRequest): Promise<BackupRequest> {
   const { parent: record, ...full } = request;
   if (record === undefined) return request;
@@ -58,7 +58,9 @@ async function withSoundParent(head: VolumeHead, request: BackupRequest): Promis
     );
   const { store, signal } = request;
   const keyId = head.encryption?.keyId ?? null;
-  const fault = await findChainFault({ record, store, keyId, signal });
+  // Release 0.1 did not record its reverts, which need retention.
+  const hadPointsInTime = head.revertedUs !== undefined || (head.retentionS ?? 0) > 0;
+  const fault = await findChainFault({ record, store, keyId, signal }, hadPointsInTime);
   if (fault === undefined) return request;
   request.onFull?.(fault.message);
   return full;
@@ -101,22 +103,9 @@ export function changesOf(
   before: OpenPoint | undefined,
 ): AsyncIterable<ChangedRange> {
   const points = { now: now.volume, before: before?.volume };
-  const isWhole = wholeSegments(head, now, before);
-  return changedRanges({ blobs, volumeId: head.id, ...points, isWhole });
-}
-
-/** A point-in-time revert does not record the segment that it cut, so none counts as whole. */
-function wholeSegments(
-  head: VolumeHead,
-  now: OpenPoint,
-  before: OpenPoint | undefined,
-): (number: number) => boolean {
-  const { revertedUs } = head;
-  if (before === undefined || (revertedUs !== undefined && before.pin.createdUs <= revertedUs))
-    return () => false;
-  const runs = [...now.pin.tail, ...before.pin.tail];
-  const cut = runs.flatMap(({ entries, end = 0 }) => (entries === undefined ? [] : [end - 1]));
-  return (number) => !cut.includes(number);
+  const { lineage } = now.pin;
+  const isOneLineage = lineage !== undefined && lineage === before?.pin.lineage;
+  return changedRanges({ blobs, volumeId: head.id, ...points, isOneLineage });
 }
 
 interface Shipping {
@@ -151,6 +140,7 @@ async function ship(parts: Shipping): Promise<BackupRecord> {
     createdUs: nowUs,
     objects,
     dataBytes: changedBytes,
+    knowsLineage: true,
     ...(head.encryption === undefined ? {} : { encryption: head.encryption }),
   });
   await request.store.put(manifestName(request.prefix), [manifest]);

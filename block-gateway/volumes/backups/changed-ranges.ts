@@ -1,15 +1,14 @@
 /**
  * Finds the ranges that changed between two snapshots from their extent maps. An extent with a new
  * location was written, or moved by the cleaner. Moved data records the segment in which it
- * was first written, and is unchanged if that is the same in both snapshots. This holds only for
- * segments that both contain entirely: a point-in-time snapshot has just the first entries of its
- * last segment, and later entries may overwrite the same range.
+ * was first written: its birth. Equal births prove equal data only within one lineage. A segment
+ * can hold two writes of a sector, and a point in time may include just the first, as does every
+ * state that descends from it. Across lineages, data with equal births is read and compared.
  */
 import type { Blobs } from '#quorum';
 import { differenceOf } from '../../engine/map/difference.ts';
 import type { ExtentLookup } from '../../engine/map/extent-map.ts';
 import type { ReadOnlyVolume } from '../../engine/reading/read-only-volume.ts';
-import type { VolumeState } from '../../engine/reading/reader.ts';
 import { Births } from '../../engine/segments/births.ts';
 import type { Segment } from '../../engine/segments/segments.ts';
 import { sectorBytes } from '../../engine/units.ts';
@@ -27,12 +26,13 @@ export interface ChangedParts {
   readonly now: ReadOnlyVolume;
   /** If undefined, all allocated ranges count as changed. */
   readonly before: ReadOnlyVolume | undefined;
-  /** False for a segment of which either snapshot has only a part. */
-  readonly isWhole: (number: number) => boolean;
+  /** Whether the volume was only written between the two snapshots. */
+  readonly isOneLineage: boolean;
 }
 
 const windowBytes = 64 * 1024 * 1024;
 const runsMax = 4096;
+const comparedBytesMax = 1024 * 1024;
 
 export async function* changedRanges(parts: ChangedParts): AsyncIterable<ChangedRange> {
   const { now, before } = parts;
@@ -47,7 +47,7 @@ export async function* changedRanges(parts: ChangedParts): AsyncIterable<Changed
       continue;
     }
     for (const { bytes, differs } of differenceOf(now.state, before.state, range)) {
-      if (differs) yield* comparison.changed(before.state, at, bytes);
+      if (differs) yield* comparison.changed(before, at, bytes);
       at += bytes;
     }
   }
@@ -63,8 +63,12 @@ class Comparison {
   }
 
   /** The parts of a range that were written, as opposed to only moved. */
-  async *changed(before: VolumeState, offset: number, length: number): AsyncIterable<ChangedRange> {
-    const now = this.parts.now.state;
+  async *changed(
+    earlier: ReadOnlyVolume,
+    offset: number,
+    length: number,
+  ): AsyncIterable<ChangedRange> {
+    const [now, before] = [this.parts.now.state, earlier.state];
     const a: ExtentLookup = { slot: -1, offset: 0, sectors: 0 };
     const b: ExtentLookup = { slot: -1, offset: 0, sectors: 0 };
     for (let at = offset; at < offset + length; ) {
@@ -75,14 +79,29 @@ class Comparison {
       const mine = a.slot < 0 ? undefined : { segment: now.segments.get(a.slot), at: a.offset };
       const theirs =
         b.slot < 0 ? undefined : { segment: before.segments.get(b.slot), at: b.offset };
-      const part = await this.samePart(mine, theirs, sectors);
+      const part = await this.compareBirths(mine, theirs, sectors);
       const bytes = part.sectors * sectorBytes;
       if (!part.same) yield { offset: at, length: bytes, hole: mine === undefined };
+      else if (!this.parts.isOneLineage) yield* this.compareData(earlier, at, bytes);
       at += bytes;
     }
   }
 
-  private async samePart(
+  private async *compareData(
+    before: ReadOnlyVolume,
+    from: number,
+    bytes: number,
+  ): AsyncIterable<ChangedRange> {
+    for (let offset = from; offset < from + bytes; offset += comparedBytesMax) {
+      const length = Math.min(comparedBytesMax, from + bytes - offset);
+      const [mine, theirs] = [Buffer.alloc(length), Buffer.alloc(length)];
+      await this.parts.now.read(offset, length, mine, 0);
+      await before.read(offset, length, theirs, 0);
+      if (!mine.equals(theirs)) yield { offset, length, hole: false };
+    }
+  }
+
+  private async compareBirths(
     mine: Location | undefined,
     theirs: Location | undefined,
     sectors: number,
@@ -93,8 +112,7 @@ class Comparison {
     const isMoved = a.birth !== mine.segment.number;
     if (!isMoved || theirs.segment.raw === true) return { same: false, sectors: a.sectors };
     const b = (await this.births.of(theirs.segment)).at(theirs.at, a.sectors);
-    const same = a.birth === b.birth && this.parts.isWhole(a.birth);
-    return { same, sectors: b.sectors };
+    return { same: a.birth === b.birth, sectors: b.sectors };
   }
 }
 

@@ -26,16 +26,30 @@ export async function checkChain(chain: BackupChain): Promise<void> {
 }
 
 /** Why the backup cannot be a parent, if so. Throws if the backup store is unreachable. */
-export async function findChainFault(chain: BackupChain): Promise<Failure | undefined> {
+export async function findChainFault(
+  chain: BackupChain,
+  hadPointsInTime: boolean,
+): Promise<Failure | undefined> {
   try {
     await checkChain(chain);
-    return undefined;
+    return hadPointsInTime ? await findDoubtfulIncrement(chain) : undefined;
   } catch (error) {
     if (!isFailure(error)) throw error;
     if (error.kind === 'missing' || error.kind === 'corrupt' || error.code === 'backup-key')
       return error;
     throw error;
   }
+}
+
+async function findDoubtfulIncrement(chain: BackupChain): Promise<Failure | undefined> {
+  const { record } = chain;
+  for (const prefix of [...record.chain, record.prefix].slice(1)) {
+    if ((await readManifest(chain, prefix)).knowsLineage) continue;
+    const message =
+      'Its chain has an incremental backup by release 0.5 or earlier, which may lack changes if the volume was reverted to a point in time. Prefer the new backup';
+    return new Failure('corrupt', 'backup-manifest', message, { facts: { prefix } });
+  }
+  return undefined;
 }
 
 export async function readManifest(chain: BackupChain, prefix: string): Promise<BackupManifest> {

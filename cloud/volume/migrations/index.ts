@@ -9,6 +9,7 @@ import { createMirrors } from './0006-mirrors.ts';
 import { addMirrorChecks } from './0007-mirror-checks.ts';
 import { addExports } from './0008-exports.ts';
 import { createTypePeers } from './0009-type-peers.ts';
+import { recheckMirrors } from './0010-recheck-mirrors.ts';
 
 export const volumeMigrations: ModuleMigrations = {
   room: 'volume',
@@ -22,5 +23,6 @@ export const volumeMigrations: ModuleMigrations = {
     { number: 7, name: 'mirror-checks', apply: addMirrorChecks },
     { number: 8, name: 'exports', apply: addExports },
     { number: 9, name: 'type-peers', apply: createTypePeers },
+    { number: 10, name: 'recheck-mirrors', apply: recheckMirrors },
   ],
 };
