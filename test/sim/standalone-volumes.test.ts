@@ -1,6 +1,7 @@
 /** The adoption of what `pileus volume` has left in the real gateway, and the commands on it. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { OperatorVolumes } from '#cloud/volume';
+import { withCode } from '#common/testing/failures';
 import { MemoryStore } from '../../block-gateway/testing/memory-store.ts';
 import type { VolumesOfGateway } from '../../block-gateway/volumes/volumes.ts';
 import type { VolumeTables } from '../../cloud/volume/tables.ts';
@@ -233,5 +234,18 @@ test('usage is measured without opening a closed volume', async () => {
     const { epoch } = await engine.get(id);
     expect(await usedBytes([id, projects.two])).toEqual(new Map([[id, count * 4096]]));
     expect(await engine.get(id)).toMatchObject({ epoch, gateway: '' });
+  }
+});
+
+test('a name that several snapshots have is refused with their IDs, which still work', async () => {
+  const id = await standalone('twice');
+  const older = await engine.snapshot(id, { name: 'good' });
+  expect((await operator.getSnapshot(id, 'good')).id).toBe(older.id);
+  const newer = await engine.snapshot(id, { name: 'good' });
+  for (const snapshot of [older, newer]) {
+    await expect(operator.getSnapshot(id, 'good')).rejects.toThrow(
+      withCode('snapshot-name-ambiguous', `${snapshot.id} (of `),
+    );
+    expect((await operator.getSnapshot(id, snapshot.id)).id).toBe(snapshot.id);
   }
 });

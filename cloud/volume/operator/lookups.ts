@@ -11,6 +11,7 @@ import type { VolumeRow } from '../tables.ts';
 import { readVolumeDetails } from '../volume-details.ts';
 import { commandPinPrefix } from '../workflows/delete-volume.ts';
 import { adopt, adoptIfStandalone } from './adoption.ts';
+import { findOnlyMatch } from './only-match.ts';
 import { type IndexedVolume, indexedVolumes, type Operator } from './parts.ts';
 
 export interface OperatorVolume {
@@ -165,7 +166,11 @@ export async function getSnapshot(
   idOrName: string,
 ): Promise<OperatorSnapshot> {
   const all = await listSnapshots(operator, volume, true);
-  const match = all.find((one) => one.id === idOrName) ?? all.find((one) => one.name === idOrName);
+  const match = findOnlyMatch(all.toReversed(), {
+    kind: 'snapshot',
+    idOrName,
+    describe: ({ createdUs }) => `of ${new Date(createdUs / 1000).toISOString().slice(0, 19)}Z`,
+  });
   if (match !== undefined) return match;
   const message = `There is no snapshot ${idOrName}. List the snapshots with pileus volume snapshots ${volume}`;
   throw new Failure('missing', 'snapshot-missing', message);

@@ -3,7 +3,7 @@
 import type { AdminCredentials, Identity } from '#cloud/identity';
 import type { LocalImages } from '#cloud/image';
 import { unlessMissing } from '#cloud/operations';
-import type { OperatorVolume, OperatorVolumes } from '#cloud/volume';
+import { findOnlyMatch, type OperatorVolume, type OperatorVolumes } from '#cloud/volume';
 import type { ProcessContext } from '#common';
 import { assert, Failure } from '#common';
 import type { Endpoints } from '#membership/endpoints';
@@ -25,15 +25,14 @@ export async function findVolume(
   parts: VolumeCallParts,
   idOrName: string,
 ): Promise<OperatorVolume> {
-  const [volume, ...others] = await parts.records.find(idOrName);
-  if (volume === undefined) {
-    const message = `There is no volume ${idOrName}. List the volumes with pileus volume list, and name those of other projects by ID`;
-    throw new Failure('missing', 'no-such-volume', message);
-  }
-  if (others.length === 0) return volume;
-  const ids = [volume, ...others].slice(0, 5).map(({ id }) => id);
-  const message = `Several volumes are named ${idOrName}. Use an ID: ${ids.join(', ')}`;
-  throw new Failure('conflict', 'volume-name-ambiguous', message);
+  const volume = findOnlyMatch(await parts.records.find(idOrName), {
+    kind: 'volume',
+    idOrName,
+    describe: ({ state }) => state,
+  });
+  if (volume !== undefined) return volume;
+  const message = `There is no volume ${idOrName}. List the volumes with pileus volume list, and name those of other projects by ID`;
+  throw new Failure('missing', 'no-such-volume', message);
 }
 
 /** The rows of `volume list`. */

@@ -1,0 +1,25 @@
+/** Resolves a name that need not be unique. A command never guesses among several matches. */
+import { Failure } from '#common';
+
+export interface Naming<T> {
+  readonly kind: 'volume' | 'snapshot';
+  readonly idOrName: string;
+  /** What tells a match from the others, besides its ID. */
+  readonly describe: (match: T) => string;
+}
+
+const listedMax = 10;
+
+/** An ID takes precedence over names. Fails with `conflict` if several have the name. */
+export function findOnlyMatch<T extends { readonly id: string; readonly name: string }>(
+  candidates: readonly T[],
+  { kind, idOrName, describe }: Naming<T>,
+): T | undefined {
+  const byId = candidates.find(({ id }) => id === idOrName);
+  const named = candidates.filter(({ name }) => name === idOrName);
+  if (byId !== undefined || named.length < 2) return byId ?? named[0];
+  const listed = named.slice(0, listedMax).map((one) => `${one.id} (${describe(one)})`);
+  const more = named.length > listedMax ? ` and ${named.length - listedMax} more` : '';
+  const message = `Several ${kind}s are named ${idOrName}. Use an ID: ${listed.join(', ')}${more}`;
+  throw new Failure('conflict', `${kind}-name-ambiguous`, message);
+}
