@@ -13,6 +13,7 @@ import type {
   StoredRow,
   Tables,
 } from '#quorum';
+import { findWrongDeletion } from './deletion-check.ts';
 
 export type StoreHook = (operation: string) => Promise<void>;
 
@@ -28,6 +29,8 @@ export class MemoryStore {
   hook: StoreHook = () => Promise.resolve();
   /** The value that `put` passes to `onReleased`. */
   release: ChunkRelease = 'free';
+  /** An unhandled rejection fails the test, whereas the engine would log a thrown error. */
+  onWrongDeletion: (error: Error) => void = (error) => void Promise.reject(error);
   private time = 1;
 
   survivors(): MemoryStore {
@@ -90,10 +93,7 @@ export class MemoryStore {
         const content = this.contents.get(id);
         return content === undefined ? undefined : { id, length: content.length };
       }),
-    delete: (id) =>
-      this.around('delete-blob', () => {
-        this.contents.delete(id);
-      }),
+    delete: (id) => this.around('delete-blob', () => this.deleteBlob(id)),
     raiseFence: ({ scope, epoch }) =>
       this.around('raise-fence', () => {
         const inForce = this.fences.get(scope) ?? 0;
@@ -117,6 +117,19 @@ export class MemoryStore {
         }),
     },
   };
+
+  /** Every deletion is checked. A test that loses a blob on purpose removes it from `contents`. */
+  deleteBlob(id: string): void {
+    const { contents } = this;
+    if (!contents.has(id)) return;
+    const rows = [...this.rows.values()].map(({ ref, row }) => ({
+      table: ref.table,
+      meta: row.meta,
+    }));
+    const error = findWrongDeletion(id, { rows, contents });
+    if (error !== undefined) this.onWrongDeletion(error);
+    contents.delete(id);
+  }
 
   private recordsOf(journal: string): string[] {
     const ids: string[] = [];

@@ -22,6 +22,6 @@ export async function orphansOf(
 
 export async function reclaim(store: MemoryStore, reading: Reading = store): Promise<number> {
   const orphans = await orphansOf(store, reading);
-  for (const id of orphans) store.contents.delete(id);
+  for (const id of orphans) store.deleteBlob(id);
   return orphans.size;
 }

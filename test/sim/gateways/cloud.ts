@@ -6,6 +6,7 @@ import { Machine } from '../simulation/machine.ts';
 import { Network } from '../simulation/network.ts';
 import type { SimulationOptions } from '../simulation/simulation.ts';
 import { Content, Moments } from '../volumes/content.ts';
+import { DeletionWatch } from '../volumes/deletion-watch.ts';
 import { Gateway } from '../volumes/gateway.ts';
 import { gatewayNode, ringOfZones } from '../volumes/gateway-cluster.ts';
 import { settingsOf } from '../volumes/settings.ts';
@@ -46,13 +47,16 @@ export class Cloud {
       writeBackMs: 10_000,
       closeTimeoutMs: 30_000,
     };
+    const fail = (error: unknown) => network.fail(error);
+    const deletions = new DeletionWatch(fail);
     this.gateways = ['g1', 'g2', 'g3'].map((name) => {
       const gateway: Gateway = new Gateway({
         front: gatewayNode({ name, time, random, network, map, machines }),
         time,
         random,
         settings,
-        fail: (error) => network.fail(error),
+        fail,
+        deletions,
         cluster: { hasSeveralMachines: () => true },
         onStart: (started) => this.mesh.join(gateway, started),
       });

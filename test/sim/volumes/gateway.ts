@@ -23,6 +23,7 @@ import {
 import type { ApiNode } from '../simulation/api-node.ts';
 import { SlowDisk } from '../simulation/slow-disk.ts';
 import { checkingCheckpoints } from './checkpoint-check.ts';
+import type { DeletionWatch } from './deletion-watch.ts';
 import { diskOf } from './process-disk.ts';
 import { MemoryNet, type SimProcess } from './wire.ts';
 
@@ -37,6 +38,7 @@ export interface GatewayParts {
   readonly random: Random;
   readonly settings: BlockGatewaySettings;
   readonly fail: (error: unknown) => void;
+  readonly deletions: DeletionWatch;
   readonly cluster?: ClusterTraits;
   readonly onStart?: (started: Started) => void;
 }
@@ -109,8 +111,10 @@ export class Gateway {
           ...(this.parts.cluster && { cluster: this.parts.cluster }),
           folder: '/gateway',
           metrics: createMetrics(),
-          tables: cluster.tables,
-          blobs: checkingCheckpoints(cluster.blobs, fail),
+          ...this.parts.deletions.over({
+            tables: cluster.tables,
+            blobs: checkingCheckpoints(cluster.blobs, fail),
+          }),
           gateway: `cloud/${this.name}`,
           secret: Buffer.alloc(32, 5),
           compress: async (line) => zstdCompressSync(line),

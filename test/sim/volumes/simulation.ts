@@ -10,6 +10,7 @@ import type { SimulationOptions, SimulationReport } from '../simulation/simulati
 import { Trace } from '../simulation/trace.ts';
 import { workerCountsOf } from '../simulation/workers.ts';
 import { Moments } from './content.ts';
+import { DeletionWatch } from './deletion-watch.ts';
 import { Gateway } from './gateway.ts';
 import { gatewayNode, ringOfZones } from './gateway-cluster.ts';
 import { settingsOf } from './settings.ts';
@@ -57,9 +58,10 @@ class VolumeSimulation {
     this.machines = [...machines.values()];
     const settings = settingsOf(random());
     const fail = (error: unknown) => network.fail(error);
+    const deletions = new DeletionWatch(fail);
     this.gateways = gatewayNames.map((name) => {
       const front = gatewayNode({ name, time, random: random(), network, map, machines });
-      return new Gateway({ front, time, random: random(), settings, fail });
+      return new Gateway({ front, time, random: random(), settings, fail, deletions });
     });
     const { note, report } = this.trace;
     const { gateways } = this;
