@@ -48,7 +48,11 @@ function project(name: ReturnType<typeof projectOf>, own: readonly TestFile[]) {
       name,
       include: own.map(({ path }) => path),
       setupFiles: ['cli/testing/set-up.ts'],
-      env: name === 'postgresql' ? { PILEUS_TEST_ENGINE: 'postgres' } : {},
+      env: {
+        ...(name === 'postgresql' && { PILEUS_TEST_ENGINE: 'postgres' }),
+        // Poisoning returned buffers would distort what release tests measure.
+        ...(!isOnRequest && { PILEUS_TEST_POISON: '1' }),
+      },
       provide: { run: { sharesProcess, isFirstTier, mayWatch: run === undefined } },
       pool: 'forks' as const,
       // Node.js loads the sources as it does for the product.

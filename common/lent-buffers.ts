@@ -12,6 +12,7 @@
 
 import { Buffer } from 'node:buffer';
 import { assert } from './failure.ts';
+import { poison } from './memory/poison.ts';
 import { shrinkWhenIdle } from './work/idle-caches.ts';
 
 export interface Lender {
@@ -78,6 +79,7 @@ export class LentBuffers implements Lender {
       letGo(memory);
       return;
     }
+    poison(memory);
     const same = this.free.get(size);
     if (same === undefined) this.free.set(size, [memory]);
     else same.push(memory);

@@ -1,8 +1,20 @@
-/** Batches a connection's replies into one write per event loop iteration. */
+/**
+ * Batches a connection's replies into one write per event loop iteration. All connections share the
+ * buffers, so a reply's memory is given out with canaries, and is not sent while one is left.
+ */
 
 import { nextTick } from 'node:process';
 import type { Duplex } from 'node:stream';
-import { giveBack, lendForeign, shrinkWhenIdle } from '#common';
+import {
+  assert,
+  Failure,
+  giveBack,
+  hasCanaries,
+  lendForeign,
+  plantCanaries,
+  poison,
+  shrinkWhenIdle,
+} from '#common';
 import type { StatusRun } from './exports.ts';
 import { chunk, replyFlagDone, simpleReplyMagic, structuredReplyMagic } from './protocol.ts';
 
@@ -36,10 +48,13 @@ export class IoBuffers {
     return this.take().subarray(0, bytes);
   }
 
-  /** The caller must not use the buffer afterwards. */
+  /** Takes any view of a buffer: the part that was used. It must not be used afterwards. */
   giveBack(buffer: Buffer): void {
     if (buffer.buffer.byteLength !== bufferBytes) giveBack(buffer);
-    else if (this.spares.length < sparesMax) this.spares.push(Buffer.from(buffer.buffer));
+    else if (this.spares.length < sparesMax) {
+      poison(buffer);
+      this.spares.push(Buffer.from(buffer.buffer));
+    }
   }
 }
 
@@ -70,11 +85,14 @@ export class ReplyWriter {
     if (bytes > bufferBytes) return undefined;
     if (this.current !== undefined && this.used + bytes > bufferBytes) this.flush();
     this.current ??= this.buffers.take();
+    plantCanaries(this.current, this.used, this.used + bytes);
     return { buffer: this.current, at: this.used };
   }
 
   /** Queues the reply that was written into the last reservation. */
   commit(bytes: number): void {
+    assert(this.current !== undefined, 'a reply was reserved');
+    checkFilled(this.current, this.used, this.used + bytes);
     this.used += bytes;
     this.unsentBytes += bytes;
     this.schedule();
@@ -135,8 +153,15 @@ export class ReplyWriter {
     this.commit(bytes);
   }
 
-  /** A reply in its own pooled buffer. */
+  /** Space for a reply that is filled later, and then passed to `own`. */
+  reserveOwn(bytes: number): Buffer {
+    const buffer = this.buffers.takeExactly(bytes);
+    plantCanaries(buffer, 0, bytes);
+    return buffer;
+  }
+
   own(bytes: Buffer): void {
+    checkFilled(bytes, 0, bytes.length);
     const slot = bytes.length <= copiedBytesMax ? this.reserve(bytes.length) : undefined;
     if (slot !== undefined) {
       this.commit(bytes.copy(slot.buffer, slot.at));
@@ -145,7 +170,7 @@ export class ReplyWriter {
     }
     this.flush();
     this.unsentBytes += bytes.length;
-    this.write(bytes, bytes);
+    this.write(bytes);
   }
 
   flush(): void {
@@ -153,15 +178,15 @@ export class ReplyWriter {
     if (current === undefined) return;
     this.current = undefined;
     this.used = 0;
-    if (used === 0) this.buffers.giveBack(current);
-    else this.write(current.subarray(0, used), current);
+    if (used === 0) this.buffers.giveBack(current.subarray(0, 0));
+    else this.write(current.subarray(0, used));
   }
 
-  private write(bytes: Buffer, pooled: Buffer): void {
+  private write(bytes: Buffer): void {
     this.socket.write(bytes, (error) => {
       this.unsentBytes -= bytes.length;
       // After an error the kernel may still read the buffer, so it is not reused.
-      if (error === null || error === undefined) this.buffers.giveBack(pooled);
+      if (error === null || error === undefined) this.buffers.giveBack(bytes);
       this.sent();
     });
   }
@@ -175,6 +200,13 @@ export class ReplyWriter {
       this.flush();
     });
   }
+}
+
+/** It fails one request. An assertion would let that request stop all volumes of the gateway. */
+function checkFilled(buffer: Buffer, from: number, until: number): void {
+  if (!hasCanaries(buffer, from, until)) return;
+  const message = 'A volume read left a part of its reply unwritten. Report this as a bug';
+  throw new Failure('corrupt', 'reply-unfilled', message);
 }
 
 export function writeChunkHeader(

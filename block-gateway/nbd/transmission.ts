@@ -308,12 +308,16 @@ export class Transmission {
       return;
     }
     // After a failed read the buffer is not reused, in case part of the read still writes to it.
-    const own = this.options.buffers.takeExactly(head + length);
+    const own = this.replies.reserveOwn(head + length);
     const sinceMs = this.hold(length);
     this.device.read(offset, length, own, head).then(
       () => {
         this.writeReadHead(request, own, 0);
-        this.replies.own(own);
+        try {
+          this.replies.own(own);
+        } catch (error) {
+          this.refuse(request, this.numberOf(error));
+        }
         this.letGo(request, length, sinceMs);
       },
       (error: unknown) => {

@@ -16,6 +16,7 @@ import {
   hugePageBytes,
   type Region,
 } from './aligned-region.ts';
+import { poison } from './poison.ts';
 
 interface Slab {
   readonly region: Region;
@@ -43,8 +44,6 @@ const alignedBuffers = new WeakSet<ArrayBufferLike>();
 export class AlignedPool implements IdleCache {
   /** Of all slabs that are in use or waiting for the garbage collector. */
   allocatedBytes = 0;
-  /** For tests: overwrites returned pieces, so that a use after return shows at once. */
-  poisons = false;
   private readonly bytesMax: number;
   private readonly allocate: AllocateRegion;
   /** By size. The last one returned is reused first, while the processor still caches it. */
@@ -89,7 +88,7 @@ export class AlignedPool implements IdleCache {
 
   private keep(piece: Piece): void {
     const { slab } = piece;
-    if (this.poisons) piece.memory.fill(0xdb);
+    poison(piece.memory);
     slab.lentCount -= 1;
     if (!slab.isRetired) this.freeOf(slab.pieceBytes).push(piece);
     if (slab.lentCount > 0) return;

@@ -7,6 +7,7 @@
  */
 import { Buffer } from 'node:buffer';
 import type { Duplex } from 'node:stream';
+import { poison } from './poison.ts';
 
 export interface SocketReader {
   /** Bytes that were not read into a target. They are valid only during the call. */
@@ -45,8 +46,11 @@ export function readInto(socket: Duplex, reader: SocketReader): () => void {
     next: () => (takesTargets && isDirect() ? reader.target?.() : undefined) ?? scratch,
     callback: (bytes, memory) => {
       if (memory !== scratch) reader.filled?.(bytes);
-      else if (isDirect() && !socket.isPaused()) reader.received(scratch.subarray(0, bytes));
-      else return socket.push(Buffer.from(scratch.subarray(0, bytes)));
+      else if (isDirect() && !socket.isPaused()) {
+        const arrived = scratch.subarray(0, bytes);
+        reader.received(arrived);
+        poison(arrived);
+      } else return socket.push(Buffer.from(scratch.subarray(0, bytes)));
       return !socket.isPaused();
     },
   });

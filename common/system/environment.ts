@@ -17,6 +17,9 @@ export const commandName = shellWord(process.env.PILEUS_COMMAND ?? './pileus');
 export const absoluteCommandName =
   commandName === 'pileus' ? commandName : shellWord(process.env.PILEUS_LAUNCHER ?? 'pileus');
 
+/** Set by the tests, and inherited by their threads and clouds. See `memory/poison.ts`. */
+export const poisonsBuffers = process.env.PILEUS_TEST_POISON === '1';
+
 /** In our container image, where a container's engine starts and stops the cloud. */
 export const isInImage = (): boolean => process.env.PILEUS_IMAGE === 'yes';
 

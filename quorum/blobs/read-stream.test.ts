@@ -1,4 +1,4 @@
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { alignedPool, giveBack, seededRandom } from '#common';
 import type { Blobs } from '../blobs.ts';
 import { TestReplicas } from '../testing/world.ts';
@@ -97,10 +97,6 @@ test.each([
   const { k, m, remotes } = row;
   alignedPool.shrink();
   const before = alignedPool.allocatedBytes;
-  alignedPool.poisons = true;
-  onTestFinished(() => {
-    alignedPool.poisons = false;
-  });
   const world = new TestReplicas({ devices: k + m, fragments: k + m });
   for (const at of remotes) world.device(at).service.contact = remote;
   const { blobs } = world.cluster();

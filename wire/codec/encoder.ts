@@ -32,6 +32,7 @@ export class Encoder {
   /** `headBytes` are left blank before the message. */
   constructor(sizeBytes = 4096, headBytes = 0) {
     this.buffer = Buffer.allocUnsafe(sizeBytes + headBytes);
+    for (let at = 0; at < headBytes; at++) this.buffer[at] = 0;
     this.at = headBytes;
     this.headBytes = headBytes;
   }

@@ -1,5 +1,5 @@
 /** The segment buffers that all volumes share. After upload, one serves reads until reused. */
-import { assert, type Clock, shrinkWhenIdle, type Timer } from '#common';
+import { assert, type Clock, poison, shrinkWhenIdle, type Timer } from '#common';
 import type { Segment } from './segments.ts';
 
 /** A volume that can seal its open segment early when the pool runs out. */
@@ -120,7 +120,9 @@ export class BufferPool {
     if (spare !== undefined) return spare;
     // Grow to `keptMax` before reusing buffers, so that recent writes are read from memory.
     const early = this.allocated < this.keptMax ? this.make() : undefined;
-    const buffer = early ?? this.takeReusable() ?? this.make();
+    const reused = early === undefined ? this.takeReusable() : undefined;
+    if (reused !== undefined) poison(reused);
+    const buffer = early ?? reused ?? this.make();
     if (buffer !== undefined) return buffer;
     for (const other of this.owners) if (other !== owner) other.yieldBuffer();
     return undefined;
@@ -137,6 +139,7 @@ export class BufferPool {
 
   giveBack(buffer: Buffer): void {
     assert(!this.free.includes(buffer), 'a segment buffer returns to its pool once');
+    poison(buffer);
     this.free.push(buffer);
     this.trimLater();
     this.wake();
