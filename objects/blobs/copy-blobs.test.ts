@@ -10,7 +10,7 @@ import type { CopyObject, ObjectRef, StoredObject } from '../object-service.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
 
-const blobBytes = 4096;
+const blobBytes = 65_536;
 const settings = {
   ...defaultsOf(objectSettings),
   inlineBytesMax: 100,
@@ -43,7 +43,7 @@ async function start(own: Partial<typeof settings> = {}) {
     for (const [index, end] of ends.entries()) {
       const offset = ends[index - 1] ?? 0;
       const range = { body: object.read(offset, end - offset), length: end - offset };
-      const part = { ...target, uploadId, number: index + 1, copyOf: { object, offset } };
+      const part = { ...target, uploadId, number: index + 1 };
       parts.push(await uploads.putPart({ ...part, ...range }));
     }
     return { ...target, uploadId, parts };
@@ -105,7 +105,7 @@ test('a source that is deleted after it was opened is copied as bytes', async ()
   expect((await read(at('b'))).equals(body)).toBe(true);
 });
 
-test('a copied part shares the blobs within its range, and stores its ends', async () => {
+test('a copied part has blobs of its own, which outlive its source', async () => {
   const { objects, uploads, at, copy, copyParts, read, settled } = await start();
   await objects.put({ ...at('a'), body });
   const source = await objects.get(at('a'));

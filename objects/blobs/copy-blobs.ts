@@ -4,8 +4,8 @@
  */
 import { Buffer } from 'node:buffer';
 import { createHash } from 'node:crypto';
-import { assert, giveBack, isFailure, messageOf } from '#common';
-import type { BlobRef, Code } from '#quorum';
+import { giveBack, isFailure, messageOf } from '#common';
+import type { BlobRef } from '#quorum';
 import type { ObjectContext } from '../context.ts';
 import { discardUnwritten } from '../discard-replaced.ts';
 import { encryptionField, type WriteKey } from '../encryption/object-encryption.ts';
@@ -15,7 +15,6 @@ import { regionsOf } from '../regions/bucket-regions.ts';
 import type { BodyBlob } from '../rows/object-row.ts';
 import { held } from '../rows/object-value.ts';
 import { objectRef } from '../rows/tables.ts';
-import type { PutPart } from '../uploads/upload-service.ts';
 import { BlobShares, type Holder, linkClaim, newCopyClaim } from './blob-shares.ts';
 import { checkBody, noBody, type StoredBody, uploadDeadline } from './body-writer.ts';
 import { hasCode } from './coding-policies.ts';
@@ -78,70 +77,9 @@ export async function shareObject(
   }
 }
 
-/**
- * For an unencrypted upload. `store` writes the ends of the range that fill no whole blob. All
- * parts have their upload's claim, which is released only when the upload has ended.
- */
-export async function sharePart(
-  context: ObjectContext,
-  request: PutPart,
-  code: Code | undefined,
-  store: (body: AsyncIterable<Buffer>, length: number) => Promise<StoredBody>,
-): Promise<StoredBody | undefined> {
-  const { copyOf, length: size } = request;
-  const origin = copyOf && lendable(copyOf.object);
-  if (copyOf === undefined || origin === undefined || size === undefined) return undefined;
-  const { object, offset } = copyOf;
-  const inner = blobsWithin(origin.blobs, offset, offset + size);
-  if (inner.blobs.length === 0 || encryptionField in object.info.system) return undefined;
-  if (!inner.blobs.every((blob) => hasCode(blob, code))) return undefined;
-  await request.quota?.cover(size);
-  const checkDeadline = uploadDeadline(context.clock, context.settings);
-  const { uploadId } = request;
-  const row = objectRef(request.container, request.name);
-  const copy = async (from: number, to: number) =>
-    from === to ? [] : (await store(object.read(from, to - from), to - from)).blobs;
-  let own: readonly BodyBlob[] = [];
-  let isStored = false;
-  try {
-    const shared = await borrow(context, origin, inner.blobs, { ...row, claim: uploadId });
-    if (shared === undefined) return undefined;
-    const md5 = await md5Of(request.body);
-    const head = await copy(offset, inner.from);
-    own = head;
-    const tail = await copy(inner.to, offset + size);
-    own = [...head, ...tail];
-    const blobs = [...head, ...shared, ...tail];
-    assert(blobs.reduce((sum, blob) => sum + blob.length, 0) === size, 'a part is copied in full');
-    checkDeadline();
-    isStored = true;
-    return { size, md5, blobs, inline: noBody };
-  } finally {
-    if (!isStored) {
-      context.garbage.add(undefined, own);
-      // Another part of the upload may hold the same blobs.
-      context.garbage.add(row, inner.blobs, { uploadId, claim: uploadId, waits: true });
-    }
-  }
-}
-
 function lendable({ origin, info }: StoredObject): BlobOrigin | undefined {
   const hasBytes = info.kind === 'plain' || info.kind === 'multipart';
   return hasBytes && origin?.claim !== linkClaim ? origin : undefined;
-}
-
-/** The blobs that lie wholly between two offsets, and the offsets at which they begin and end. */
-function blobsWithin(all: readonly BlobRef[], start: number, end: number) {
-  const blobs: BlobRef[] = [];
-  let [at, from, to] = [0, start, start];
-  for (const blob of all) {
-    if (at >= start && at + blob.length <= end) {
-      if (blobs.push(blob) === 1) from = at;
-      to = at + blob.length;
-    }
-    at += blob.length;
-  }
-  return { blobs, from, to };
 }
 
 /** Steps 1 and 2. Undefined if the source is gone or lost, or if a share row cannot be written. */

@@ -28,8 +28,8 @@ const Entry = Type.Object({
       object: Ref,
       /** Its row was deleted so long ago that no completion is still in progress. */
       hasEnded: Type.Boolean(),
-      /** No part lists the blobs, so the end of the upload will not queue them again. */
-      waits: Type.Optional(Type.Boolean()),
+      /** Makes the entry invalid: release 0.5 set it when it queued the source of a part copy. */
+      waits: Type.Optional(Type.Never()),
     }),
   ),
   failures: Type.Optional(Type.Number()),

@@ -13,9 +13,10 @@ import {
   VirtualClock,
 } from '#common';
 import { createObjectService } from '../create-service.ts';
-import { objectRef, partRef } from '../rows/tables.ts';
+import { objectRef, partRef, uploadOf } from '../rows/tables.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster, type MemoryCluster } from '../testing/memory-cluster.ts';
+import { DeletionJournal } from './deletion-journal.ts';
 import { DeletionQueue } from './deletion-queue.ts';
 
 const settings = { ...defaultsOf(objectSettings), inlineBytesMax: 0, partBytesMin: 1 };
@@ -152,6 +153,25 @@ test('a stale queue keeps blobs that an object, a noncurrent version or a part r
   createObjectService(parts());
   await clock.advance(200_000);
   expect(cluster.stored.size).toBe(4);
+});
+
+test("an entry in which release 0.5 queued a part copy's source deletes nothing", async () => {
+  const { service, ref } = await withObjects();
+  await service.objects.put({ ...ref, name: 'source', body: Buffer.alloc(9) });
+  const object = objectRef(ref.container, 'copy');
+  const upload = { row: uploadOf(object, 'u1'), object, hasEnded: false, waits: true };
+  const entry = { blobs: [...cluster.stored.keys()], refs: [object], isShared: true, claim: 'u1' };
+  const options = { folder: { disk, path }, clock, log: silentLogger, worker: 0 };
+  const idle = { recoveryDelayMs: () => 1e9, handle: async () => {}, onBacklog: () => {} };
+  const journal = new DeletionJournal({ ...options, ...idle, startId: 'a'.repeat(16) });
+  journal.record(JSON.stringify({ ...entry, upload }));
+  await clock.advance(6_000);
+  restartWith(disk.survivors());
+  expect((await disk.list(path)).some(({ name }) => name.includes('aaaa'))).toBe(true);
+  const queue = queueOf();
+  await clock.advance(300_000);
+  await queue.close();
+  expect([cluster.stored.size, await disk.list(path)]).toEqual([1, []]);
 });
 
 test('the golden file of version 1 is read up to a torn end', async () => {

@@ -39,7 +39,6 @@ interface Origin {
   readonly borrower?: RowRef | undefined;
   readonly claim?: string | undefined;
   readonly uploadId?: string | undefined;
-  readonly waits?: true;
 }
 
 export interface DeletionQueueOptions {
@@ -116,12 +115,11 @@ export class DeletionQueue {
    * - `borrower`: the row that shared them with another object.
    * - `claim`: see `blob-shares.ts`. Without it, blobs that copies share are left alone.
    * - `uploadId`: they were parts, and stay while that upload can be completed.
-   * - `waits`: the entry stays queued until that upload ends.
    */
   add(
     refs: RowRef | readonly RowRef[] | undefined,
     blobs: readonly BodyBlob[],
-    { own, borrower, claim, uploadId, waits }: Origin = {},
+    { own, borrower, claim, uploadId }: Origin = {},
   ): void {
     if (blobs.length === 0) return;
     // Invariant: several rows refer to an upload's blobs, so they never get the short delay.
@@ -133,7 +131,6 @@ export class DeletionQueue {
     if (claim !== undefined) entry.claim = claim;
     if (object !== undefined && uploadId !== undefined)
       entry.upload = { row: storedRef(uploadOf(object, uploadId)), object, hasEnded: false };
-    if (entry.upload !== undefined && waits) entry.upload.waits = true;
     const bytes = object === undefined ? 0 : sumOf(blobs.map(({ length }) => length));
     this.queue(own === true && this.isSoleProcess ? this.soon : this.late, entry, bytes);
     this.reportProgress();
@@ -192,7 +189,7 @@ export class DeletionQueue {
       handle: async (line, isRecovered) => {
         const entry = parseEntry(line, isRecovered);
         if (entry !== undefined) await this.handle(this.late, entry);
-        else log.warn('an unknown entry of the deletion queue is left to garbage collection');
+        else log.warn('an invalid entry of the deletion queue is left to garbage collection');
       },
       onBacklog: () => this.reportProgress(),
     });
@@ -266,10 +263,7 @@ export class DeletionQueue {
     const { upload } = entry;
     if (upload === undefined) return true;
     if (!upload.hasEnded) {
-      if ((await tables.get(upload.row)) !== undefined) {
-        if (upload.waits === true) this.queue(this.ended, entry);
-        return false;
-      }
+      if ((await tables.get(upload.row)) !== undefined) return false;
       if (!sole.isActive) {
         this.queue(this.ended, { ...entry, upload: { ...upload, hasEnded: true } });
         return false;

@@ -6,7 +6,6 @@ import type {
   ObjectRef,
   PutOutcome,
   ReceivedBody,
-  StoredObject,
   WriteConditions,
 } from '../object-service.ts';
 import type { QuotaClaim } from '../quotas/quota-service.ts';
@@ -39,8 +38,6 @@ export interface PutPart extends UploadRef {
   readonly number: number;
   readonly body: Buffer | AsyncIterable<Buffer>;
   readonly length?: number;
-  /** What `body` reads. Blobs that lie within the range are shared where possible. */
-  readonly copyOf?: { readonly object: StoredObject; readonly offset: number };
   readonly expectedMd5?: string;
   /** As for `PutObject`. */
   readonly quota?: QuotaClaim;

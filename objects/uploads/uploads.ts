@@ -10,7 +10,6 @@
 import { afterPrefix, isFailure, randomHex } from '#common';
 import type { RowRef } from '#quorum';
 import { storeBody } from '../blobs/body-writer.ts';
-import { sharePart, whileCopying } from '../blobs/copy-blobs.ts';
 import type { Container } from '../containers/container-service.ts';
 import { containerChanged, withCurrentContainer } from '../containers/current-container.ts';
 import { fetchSuccessor, readInContainer } from '../containers/read-container.ts';
@@ -55,8 +54,7 @@ export function createUploads(context: ObjectContext): UploadService {
   return {
     create: (ref, fields) => createUpload(context, ref, fields),
     get: async (ref) => (await inSuccessor(context, ref, getUpload)).upload,
-    putPart: (request) =>
-      whileCopying(context, request.copyOf?.object, () => inSuccessor(context, request, putPart)),
+    putPart: (request) => inSuccessor(context, request, putPart),
     listParts: async (ref, request) => {
       await inSuccessor(context, ref, getUpload);
       const { marker = 0, limit } = request;
@@ -156,13 +154,7 @@ async function putPart(context: ObjectContext, request: PutPart): Promise<Upload
   const settings = { ...context.settings, inlineBytesMax: -1 };
   const code = context.coding.codeFor(request.container.policy, upload.fields.system);
   const body = key === undefined ? request.body : encryptBody(key, request.body);
-  const { container } = request;
-  const storeEnd = (end: AsyncIterable<Buffer>, length: number) =>
-    storeBody(context, settings, { container, body: end, length, code }, discard);
-  const mayShare = request.copyOf !== undefined && key === undefined;
-  const stored =
-    (mayShare ? await sharePart(context, request, code, storeEnd) : undefined) ??
-    (await storeBody(context, settings, { ...request, body, code }, discard));
+  const stored = await storeBody(context, settings, { ...request, body, code }, discard);
   let row: PartRow;
   try {
     const { size, md5 } = stored;

@@ -34,7 +34,6 @@ export const uploadPartCopy: Operation<Copy> = async (request, services, { conta
     number,
     body: summed.body,
     length: range.length,
-    copyOf: { object, offset: range.offset },
     onBodyEnd: () => ({ checksums: summed.checksums() }),
     ...(customerKey === undefined ? {} : { customerKey }),
   });
