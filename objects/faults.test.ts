@@ -126,7 +126,7 @@ describe('a read', () => {
     await putLarge();
     const stored = await service.objects.get({ container, name: 'o' });
     const [, second] = [...cluster.stored.keys()];
-    if (second !== undefined) await cluster.blobs.delete(second);
+    if (second !== undefined) cluster.lose(second);
     const read = async () => {
       for await (const _ of stored.read(0, 300_000));
     };

@@ -15,6 +15,7 @@ import type {
   Tables,
 } from '#quorum';
 import { compareVersions, epochOf, type Fence, inEpoch, type Version } from '#wire';
+import { findLiveReference, type PlacedRow } from './live-references.ts';
 import { MemoryFeed } from './memory-feed.ts';
 
 export interface MemoryCluster {
@@ -23,6 +24,15 @@ export interface MemoryCluster {
   readonly openFeed: MemoryFeed['open'];
   readonly rows: ReadonlyMap<string, ReadonlyMap<string, StoredRow>>;
   readonly stored: ReadonlyMap<string, Buffer>;
+  /** The blobs that a reader outside the rows needs, as a volume does, by the name of its pin. */
+  readonly pinned: Map<string, readonly BlobRef[]>;
+  /** Removes a blob as a failure of its disks would, although rows name it. */
+  lose(id: string): void;
+  /**
+   * Called when a blob is deleted that a live row or a pin names. By default it fails the test run
+   * with an uncaught error, since the deletion queue would only log one that is thrown to it.
+   */
+  onLoss: (message: string) => void;
   /** Called before each operation; throws to make it fail. */
   fault: Fault;
 }
@@ -42,12 +52,34 @@ export function createMemoryCluster(random: Random = systemRandom, clock?: Clock
       feed,
       clock,
     ),
-    blobs: createBlobs(stored, random, (operation, what) => cluster.fault(operation, what)),
+    blobs: createBlobs(stored, random, (operation, what) => {
+      cluster.fault(operation, what);
+      if (operation === 'delete-blob' && stored.has(what)) checkUnreferenced(cluster, what);
+    }),
     rows: partitions,
     stored,
+    pinned: new Map(),
+    lose: (id) => stored.delete(id),
+    onLoss: (message) =>
+      queueMicrotask(() => {
+        throw new Error(message);
+      }),
     fault: () => undefined,
   };
   return cluster;
+}
+
+function checkUnreferenced(cluster: MemoryCluster, id: string): void {
+  function* rows(): Iterable<PlacedRow> {
+    for (const [key, partition] of cluster.rows) {
+      const cut = key.indexOf('/');
+      const place = { table: key.slice(0, cut), partition: key.slice(cut + 1) };
+      for (const row of partition.values()) yield { ...place, row };
+    }
+  }
+  const pin = [...cluster.pinned].find(([, blobs]) => blobs.some((blob) => blob.id === id));
+  const holder = pin === undefined ? findLiveReference(id, rows) : `the pin ${pin[0]}`;
+  if (holder !== undefined) cluster.onLoss(`Blob ${id} was deleted while ${holder} names it`);
 }
 
 type Fault = (operation: string, what: string) => void;
