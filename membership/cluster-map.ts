@@ -28,6 +28,7 @@ export const MapFile = Type.Object({
   ring: Type.String(),
   next: Type.Optional(Type.String()),
   nodes: Type.Array(Node),
+  lossEpoch: Type.Optional(Type.Integer({ minimum: 1 })),
   /** Set on a cluster of members: the map's issuer, and every member's cluster port. */
   term: Type.Optional(Type.Integer({ minimum: 1 })),
   controller: Type.Optional(Name),
@@ -45,7 +46,15 @@ export interface ClusterMap extends Readonly<Issuer> {
   readonly next?: Ring;
   /** Storage nodes and members. A cloud without members does not list its own machine. */
   readonly nodes: readonly ClusterNode[];
+  /** The epoch in which the loss of rows was last accepted. */
+  readonly lossEpoch?: number;
 }
+
+/** For the next map. No earlier statement on who holds a blob then permits its deletion. */
+export const withAcceptedLoss = (map: ClusterMap): ClusterMap => ({
+  ...map,
+  lossEpoch: map.epoch + 1,
+});
 
 /** The placement that reads and writes use. */
 export function viewOf({ ring, next }: ClusterMap): RingView {
@@ -60,6 +69,7 @@ export function encodeMap(map: ClusterMap): MapFile {
     epoch,
     nodes: [...nodes],
     ...issuerOf(map),
+    ...(map.lossEpoch === undefined ? {} : { lossEpoch: map.lossEpoch }),
     ring: encodeRingFile(map.ring).toString('base64'),
     ...(map.next === undefined ? {} : { next: encodeRingFile(map.next).toString('base64') }),
   };
@@ -70,13 +80,14 @@ export function decodeMap(document: unknown, where: string): ClusterMap {
     const message = 'The cluster map is corrupt. Copy it from another node or restore a backup';
     throw new Failure('corrupt', 'map-damaged', message, { facts: { where } });
   }
-  const { clusterId, epoch, nodes, next } = document;
+  const { clusterId, epoch, nodes, next, lossEpoch } = document;
   const ringIn = (text: string) => decodeRingFile(Buffer.from(text, 'base64'));
   return {
     clusterId,
     epoch,
     nodes,
     ...issuerOf(document),
+    ...(lossEpoch === undefined ? {} : { lossEpoch }),
     ring: ringIn(document.ring),
     ...(next === undefined ? {} : { next: ringIn(next) }),
   };

@@ -25,6 +25,8 @@ export interface ObjectContext {
   readonly blobs: Blobs;
   readonly clock: Clock;
   readonly referenceClock: ReferenceClock;
+  /** Changes whenever the loss of rows is accepted (`blobs/DESIGN.md`). */
+  readonly lossEpoch: () => number;
   readonly random: Random;
   readonly log: Logger;
   readonly settings: ObjectSettings;

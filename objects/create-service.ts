@@ -58,6 +58,8 @@ export interface ObjectServiceOptions
   readonly secret?: Buffer;
   /** The number of devices. Without it, erasure-coded policies are refused. */
   readonly deviceCount?: () => number;
+  /** That of the cluster map. Defaults to 0. */
+  readonly lossEpoch?: () => number;
   /** Set if each worker has a service. The main thread's outlives the others. */
   readonly workers?: ObjectWorkers | undefined;
   /** The folder of the deletion queues. Without it, a stop loses them. */
@@ -100,6 +102,7 @@ export function createObjectService(input: ObjectServiceOptions): ObjectService 
     ...input,
     sole,
     referenceClock,
+    lossEpoch: input.lossEpoch ?? (() => 0),
     tables: new ShardedTables(referenceClock.observing(input.tables), shardMaps, {
       onWrite: shards.noteWrite,
       onWritten: (id) => changed.noteWritten(id),

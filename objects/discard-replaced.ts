@@ -1,9 +1,9 @@
 /** Disposes of the object that a write replaced. */
 import type { RowRef, StoredRow } from '#quorum';
-import { borrowedField, claimOf } from './blobs/blob-shares.ts';
+import { claimOf, referencesOf } from './blobs/blob-shares.ts';
 import type { ObjectContext } from './context.ts';
 import { isExpired } from './live-rows.ts';
-import { type BodyBlob, decodeObjectRow, type ObjectRow } from './rows/object-row.ts';
+import { decodeObjectRow, type ObjectRow } from './rows/object-row.ts';
 
 /** Queues the replaced object's blobs for deletion. True if that object was live. */
 export function discardReplaced(
@@ -27,21 +27,9 @@ export function discardBlobs(
   old: ObjectRow,
   others: readonly RowRef[] = [],
 ): void {
-  context.garbage.add([ref, ...others], old.blobs, {
+  context.garbage.add([ref, ...others], referencesOf(old), {
     own: old.uploadId === undefined,
     uploadId: old.uploadId,
-    borrower: borrowedField in old.info.system ? ref : undefined,
     claim: claimOf(old),
   });
-}
-
-/** For a row that was certainly not written. A copy passes its claim. */
-export function discardUnwritten(
-  context: ObjectContext,
-  ref: RowRef,
-  blobs: readonly BodyBlob[],
-  claim: string | undefined,
-): void {
-  const borrower = claim === undefined ? undefined : ref;
-  context.garbage.add(undefined, blobs, { own: true, borrower, claim });
 }

@@ -34,7 +34,7 @@ export { reconcileKey } from './import/reconcile-key.ts';
 export { type SourceKey, sourceKeys } from './import/source-keys.ts';
 export { checkName, infoOf } from './live-rows.ts';
 export { rewriteBlobs } from './move-object.ts';
-export { createObjects, writeRow, writeRowLocally } from './objects.ts';
+export { createObjects } from './objects.ts';
 export {
   type BucketRegions,
   checkCreated,
@@ -122,3 +122,4 @@ export {
   type VersionRow,
 } from './versions/version-rows.ts';
 export { writePending } from './versions/version-table.ts';
+export { writeRow, writeRowLocally } from './write-row.ts';

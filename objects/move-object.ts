@@ -89,7 +89,8 @@ export async function rewriteBlobs<T>(
   let release = () => {};
   let isUsed = false;
   try {
-    for (const blob of blobs) written.push(await rewriteOne(context, blob, code));
+    for (const blob of blobs)
+      written.push({ ...(await rewriteOne(context, blob, code)), soleIn: context.lossEpoch() });
     checkDeadline();
     release = context.garbage.hold(written);
     isUsed = true;

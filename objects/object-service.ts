@@ -156,15 +156,14 @@ export interface StoredObject {
   readonly origin?: BlobOrigin;
 }
 
-/** What a copy needs to share an object's blobs (`blobs/copy-blobs.ts`). */
+/** What `blobs/share-blobs.ts` needs to share an object's blobs. */
 export interface BlobOrigin {
-  readonly row: RowRef;
-  readonly claim: string;
+  readonly holder: RowRef & { readonly claim: string };
   readonly blobs: readonly BlobRef[];
   /** When the row was read, by the monotonic clock. */
   readonly openedMs: number;
-  /** Reads the row again from a quorum. */
-  isUnchanged(): Promise<boolean>;
+  /** Fails unless the row still has the blobs. Afterwards it states that they are shared. */
+  confirm(frees: boolean): Promise<void>;
 }
 
 export interface CopiedBytes {

@@ -4,31 +4,27 @@
  * its row by compare-and-set.
  */
 
-import { copyIfLent, giveBack } from '#common';
-import type { WriteOptions } from '#quorum';
-import { borrowedField, claimOf } from './blobs/blob-shares.ts';
+import { giveBack } from '#common';
+import { borrowedField } from './blobs/blob-shares.ts';
 import { type StoredBody, storeBody } from './blobs/body-writer.ts';
-import { shareObject, whileCopying } from './blobs/copy-blobs.ts';
-import { holdBlobs } from './blobs/hold-blobs.ts';
+import { planSharedCopy } from './blobs/copy-blobs.ts';
+import { lendObject } from './blobs/lend-object.ts';
 import { linkObject } from './blobs/link-object.ts';
-import { shareBlobs } from './blobs/share-blobs.ts';
+import { holdBlobs } from './blobs/pins.ts';
+import { originOf, shareBlobs, whileCopying } from './blobs/share-blobs.ts';
 import { openStored } from './blobs/stored-object.ts';
 import { checkConditions } from './conditions.ts';
-import { type CurrentContainer, withCurrentContainer } from './containers/current-container.ts';
+import { withCurrentContainer } from './containers/current-container.ts';
 import { readInContainer } from './containers/read-container.ts';
 import type { ObjectContext } from './context.ts';
 import { deleteObject } from './delete-object.ts';
-import { discardReplaced, discardUnwritten } from './discard-replaced.ts';
 import { encryptBody } from './encryption/body-cipher.ts';
 import { type WriteKey, withoutEncryption } from './encryption/object-encryption.ts';
-import { isRefusal } from './failures.ts';
 import { type Fields, noFields } from './fields.ts';
 import { checkName, findLive, infoOf, isRemovedByExpiry, missing } from './live-rows.ts';
 import { moveObject } from './move-object.ts';
 import type {
-  BlobOrigin,
   CopyObject,
-  DeleteOptions,
   ObjectFields,
   ObjectInfo,
   ObjectOperations,
@@ -38,29 +34,27 @@ import type {
   VersionChoice,
   WriteConditions,
 } from './object-service.ts';
-import { queueUnlessCoded } from './recoding/recode-object.ts';
 import { regionsOf } from './regions/bucket-regions.ts';
 import { stampFields } from './regions/stamps/stamp.ts';
-import { replaceUnversioned } from './replace-unversioned.ts';
-import { type ObjectRow, sameBlobs } from './rows/object-row.ts';
-import { objectValue } from './rows/object-value.ts';
+import type { ObjectRow } from './rows/object-row.ts';
 import { objectRef } from './rows/tables.ts';
 import { updateObject } from './update-object.ts';
 import { findVersion, readVersions, versionMissing } from './versions/find-version.ts';
-import { putReplica, replicaOfField } from './versions/put-replica.ts';
-import { putVersion, restoreVersion } from './versions/put-version.ts';
-import { defaultLock, keepsLocks, lockUntilField } from './versions/version-lock.ts';
+import { restoreVersion } from './versions/put-version.ts';
 import { versioningOf } from './versions/versioning.ts';
+import { writeRow } from './write-row.ts';
 
 export function createObjects(context: ObjectContext): ObjectOperations {
   return {
     put: (request) =>
-      whileCopying(context, request.copyOf?.object, () => putObject(context, request)),
+      request.copyOf === undefined
+        ? putObject(context, request)
+        : whileCopying(context, [request.copyOf.object.origin], () => putObject(context, request)),
     get: async (ref, choice) => {
       const found = await findObject(context, ref, choice, true);
       const object = openStored(context, found.row, found.body, choice?.customerKey);
       if (found.row.blobs.length === 0) return object;
-      const origin = originOf(context, found);
+      const origin = originOf(context, found.ref, found.row);
       return { ...(await object), origin };
     },
     head: async (ref, choice) => {
@@ -80,9 +74,10 @@ export function createObjects(context: ObjectContext): ObjectOperations {
         );
       });
     },
-    copy: (request) => whileCopying(context, request.source, () => copyObject(context, request)),
+    copy: (request) =>
+      whileCopying(context, [request.source.origin], () => copyObject(context, request)),
     link: (source, target) => linkObject(context, source, target),
-    lend: (request) => shareBlobs(context, request),
+    lend: async (request) => (await lendObject(context, request))?.info,
     hold: (request) => holdBlobs(context, request),
   };
 }
@@ -128,20 +123,6 @@ async function readObject(
   return { ref, row, body: stored?.body };
 }
 
-export function originOf(context: ObjectContext, { ref, row }: LiveObject): BlobOrigin {
-  const claim = claimOf(row);
-  return {
-    row: objectRef(ref.container, ref.name),
-    claim,
-    blobs: row.blobs,
-    openedMs: context.clock.monotonicMs(),
-    isUnchanged: async () => {
-      const { row: now } = await readObject(context, ref, row.info, false);
-      return claimOf(now) === claim && sameBlobs(now.blobs, row.blobs);
-    },
-  };
-}
-
 async function putObject(context: ObjectContext, request: PutObject): Promise<PutOutcome> {
   checkName(request.name);
   const { name, conditions } = request;
@@ -149,41 +130,52 @@ async function putObject(context: ObjectContext, request: PutObject): Promise<Pu
     await readInContainer(context, request.container, (container) =>
       checkEarly(context, { container, name }, conditions),
     );
-  const shared = request.copyOf && (await shareObject(context, request));
-  const stored = shared ?? (await storeObjectBody(context, request));
-  const { encryption } = shared ?? request;
+  const copy = request.copyOf && (await planSharedCopy(context, request));
+  if (copy === undefined) return await putBody(context, request);
+  // The share rows have their space. Refusing the object's row would leave a holder too many.
+  return await shareBlobs(
+    context,
+    { ...request, frees: true },
+    {
+      sources: [copy.origin],
+      describe: async () => describeBody(context, request, await copy.check(), copy.encryption),
+      otherwise: () => putBody(context, request),
+    },
+  );
+}
+
+async function putBody(context: ObjectContext, request: PutObject): Promise<PutOutcome> {
+  const stored = await storeObjectBody(context, request);
   let info: ObjectInfo;
   try {
-    const later = request.onBodyEnd?.({ size: stored.size, md5: stored.md5 });
-    const own = withStorage(request, encryption, shared?.claim);
-    const fields = later === undefined ? own : mergeFields(own, later);
-    const body = { size: stored.size, etag: stored.md5, kind: request.kind ?? 'plain' };
-    info = infoOf(request.name, body, fields, request.modifiedUs ?? context.clock.latestUs());
-    if (encryption?.encryptsMetadata === true)
-      info = context.encryption.encryptFields(info, encryption.key);
+    info = describeBody(context, request, stored, request.encryption);
   } catch (error) {
-    discardUnwritten(context, objectRef(request.container, name), stored.blobs, shared?.claim);
+    context.garbage.add(undefined, stored.blobs, { own: true });
     giveBack(stored.inline);
     throw error;
   }
-  const row: ObjectRow = { info, blobs: stored.blobs };
   try {
     // The blobs have their space. Refusing their row would leave them to garbage collection.
     const write = stored.blobs.length > 0 ? { ...request, frees: true } : request;
-    return await writeRow(context, write, row, stored.inline);
+    return await writeRow(context, write, { info, blobs: stored.blobs }, stored.inline);
   } finally {
     giveBack(stored.inline);
   }
 }
 
-function withStorage(
+/** Throws if the API's own checks refuse the body. */
+function describeBody(
+  context: ObjectContext,
   request: PutObject,
+  { size, md5 }: StoredBody,
   key: WriteKey | undefined,
-  claim: string | undefined,
-): ObjectFields {
-  if (key === undefined && claim === undefined) return request;
-  const borrowed = claim === undefined ? {} : { [borrowedField]: claim };
-  return { ...request, system: { ...request.system, ...key?.fields, ...borrowed } };
+): ObjectInfo {
+  const later = request.onBodyEnd?.({ size, md5 });
+  const own = key ? { ...request, system: { ...request.system, ...key.fields } } : request;
+  const fields = later === undefined ? own : mergeFields(own, later);
+  const body = { size, etag: md5, kind: request.kind ?? 'plain' };
+  const info = infoOf(request.name, body, fields, request.modifiedUs ?? context.clock.latestUs());
+  return key?.encryptsMetadata === true ? context.encryption.encryptFields(info, key.key) : info;
 }
 
 async function storeObjectBody(context: ObjectContext, request: PutObject): Promise<StoredBody> {
@@ -218,105 +210,6 @@ function mergeFields(fields: ObjectFields, later: ObjectFields): ObjectFields {
     system: { ...fields.system, ...later.system },
     checksums: { ...fields.checksums, ...later.checksums },
   };
-}
-
-export interface RowWriteRequest extends ObjectRef, WriteOptions, Pick<DeleteOptions, 'ifCurrent'> {
-  readonly conditions?: WriteConditions;
-  /** An earlier completion of the same upload may have taken effect. */
-  readonly isRepeat?: boolean;
-}
-
-/** Makes the object visible. Only a definite refusal discards its blobs. */
-export function writeRow(
-  context: ObjectContext,
-  request: RowWriteRequest,
-  row: ObjectRow,
-  inline: Buffer,
-): Promise<PutOutcome> {
-  const { container, conditions } = request;
-  if (conditions === undefined || regionsOf(container) === undefined)
-    return writeRowLocally(context, request, row, inline);
-  return context.regions.of(container).propose({
-    ...request,
-    conditions,
-    row: withDefaultLock(context, container, row),
-    inline: copyIfLent(inline),
-  });
-}
-
-/** Every new version without a retention of its own gets its container's default retention. */
-function withDefaultLock(
-  { clock }: ObjectContext,
-  container: ObjectRef['container'],
-  row: ObjectRow,
-): ObjectRow {
-  const { info } = row;
-  if (!keepsLocks(container.system) || lockUntilField in info.system) return row;
-  return {
-    ...row,
-    info: { ...info, system: { ...info.system, ...defaultLock(container, clock) } },
-  };
-}
-
-/** Like `writeRow`, without involving the bucket's home region. */
-export async function writeRowLocally(
-  context: ObjectContext,
-  request: RowWriteRequest,
-  row: ObjectRow,
-  inline: Buffer,
-): Promise<PutOutcome> {
-  // Until its outcome is known, the put may be retried and win over a later write.
-  const release = context.garbage.hold(row.blobs);
-  try {
-    const target = { container: request.container, followsName: row.uploadId === undefined };
-    const outcome = await withCurrentContainer(context, target, (present) => {
-      const now = { ...request, ...present };
-      return context.cache.writing(now.container, () =>
-        versioningOf(now.container) === 'off'
-          ? writeOnly(context, now, row, inline)
-          : (replicaOfField in row.info.system ? putReplica : putVersion)(
-              context,
-              now,
-              withDefaultLock(context, now.container, row),
-              inline,
-            ),
-      );
-    });
-    const { blobs } = row;
-    if (blobs.length > 0)
-      await queueUnlessCoded(context, request.container, { info: outcome.info, blobs });
-    return outcome;
-  } catch (error) {
-    const ref = objectRef(request.container, request.name);
-    if (isRefusal(error) && row.uploadId === undefined)
-      discardUnwritten(context, ref, row.blobs, row.info.system[borrowedField]);
-    throw error;
-  } finally {
-    release();
-  }
-}
-
-type RowWrite = RowWriteRequest & CurrentContainer;
-
-/** Writes the single row of an unversioned object. */
-async function writeOnly(
-  context: ObjectContext,
-  request: RowWrite,
-  row: ObjectRow,
-  inline: Buffer,
-): Promise<PutOutcome> {
-  const ref = objectRef(request.container, request.name);
-  const value = objectValue(row, inline);
-  // A completion uses compare-and-set, so that another process can supersede a failed one whatever
-  // its clock shows.
-  const isConditional =
-    request.conditions !== undefined || (row.uploadId !== undefined && !context.sole.isActive);
-  const write = isConditional ? { ...request, isConditional } : request;
-  const { previous } = await replaceUnversioned(context, write, ref, (live) => {
-    if (request.conditions !== undefined) checkConditions(request.conditions, live?.info);
-    return value;
-  });
-  return { info: row.info, replaced: discardReplaced(context, ref, previous, row) };
 }
 
 /** Drops the fields that describe how the source's bytes are stored. */

@@ -17,6 +17,7 @@ import { stampRevision } from './regions/stamps/local-writes.ts';
 import { type BodyBlob, decodeRowVersion, type ObjectRow, sameBlobs } from './rows/object-row.ts';
 import { objectValue } from './rows/object-value.ts';
 import { objectRef } from './rows/tables.ts';
+import type { VersionChange } from './versions/change-versions.ts';
 import { overrideOf } from './versions/check-locks.ts';
 import { changeVersion, versionMissing } from './versions/find-version.ts';
 import { versioningOf } from './versions/versioning.ts';
@@ -77,12 +78,34 @@ export async function updateObject(
       blobs: blobs?.to ?? old.blobs,
     };
   };
+  const takeLocked = () => {
+    const current = locked;
+    locked = undefined;
+    return current;
+  };
+  const choice = { versionId, frees, override: overrideOf(options) };
+  await withCachedKey(context, () => changeRow(context, ref, choice, decide), takeLocked);
+  if (info === undefined) throw missing(ref);
+  return info;
+}
+
+interface RowChoice extends Pick<VersionChange, 'override'> {
+  readonly versionId: string | undefined;
+  readonly frees: boolean;
+}
+
+/** Changes an object or a version by compare-and-set. `decide` may run again. */
+export function changeRow(
+  context: ObjectContext,
+  ref: ObjectRef,
+  choice: RowChoice,
+  decide: (old: ObjectRow, container: ObjectRef['container'], isCurrent?: boolean) => ObjectRow,
+): Promise<void> {
+  const { versionId, frees } = choice;
   const write = async ({ container, isPresent }: CurrentContainer) => {
     if (versioningOf(container) !== 'off')
-      return await changeVersion(
-        context,
-        { container, name: ref.name, versionId, frees, override: overrideOf(options) },
-        (old, isCurrent) => decide(old, container, isCurrent),
+      return await changeVersion(context, { container, name: ref.name, ...choice }, (old, isTop) =>
+        decide(old, container, isTop),
       );
     if (versionId !== undefined && versionId !== 'null')
       throw versionMissing({ ...ref, versionId });
@@ -94,23 +117,14 @@ export async function updateObject(
     };
     await context.tables.update(objectRef(container, ref.name), decideRow, { body: true, frees });
   };
-  const takeLocked = () => {
-    const current = locked;
-    locked = undefined;
-    return current;
-  };
   const target = {
     container: ref.container,
     followsName: true,
     needsVersions: versionId !== undefined,
   };
-  await withCurrentContainer(context, target, (present) =>
-    context.cache.writing(present.container, () =>
-      withCachedKey(context, () => write(present), takeLocked),
-    ),
+  return withCurrentContainer(context, target, (present) =>
+    context.cache.writing(present.container, () => write(present)),
   );
-  if (info === undefined) throw missing(ref);
-  return info;
 }
 
 /** Unchanged metadata keeps its ciphertext, so that the row shows that it is unchanged. */

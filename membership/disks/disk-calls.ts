@@ -15,6 +15,7 @@ import { Failure, KeyedLocks, timeoutSignal, unlessLate } from '#common';
 import type { Progress } from '#wire/operator/protocol';
 import { advice } from '../advice/advice.ts';
 import type { MembershipArguments, MembershipHandlers, MembershipResult } from '../call-table.ts';
+import { type ClusterMap, withAcceptedLoss } from '../cluster-map.ts';
 import { deviceName } from '../folder/device-name.ts';
 import { nodeName, noSuchDevice } from '../membership.ts';
 import { removedDevices } from '../removed-devices.ts';
@@ -192,10 +193,13 @@ async function checkUnshared(
   throw new Failure('invalid', 'not-mounted', message);
 }
 
-async function raiseEpoch({ membership, closing }: DiskCallsParts): Promise<void> {
+async function raiseEpoch(
+  { membership, closing }: DiskCallsParts,
+  change = (map: ClusterMap) => map,
+): Promise<void> {
   const late = timeoutSignal(membership.clock, mapMsMax);
   try {
-    await membership.change((map) => map, AbortSignal.any([closing, late]));
+    await membership.change(change, AbortSignal.any([closing, late]));
   } catch (cause) {
     if (!late.aborted) throw cause;
     const message = `The cluster map does not reach ${membership.waitsFor.join(', ')}. Bring them back, then check the device with \`pileus status\``;
@@ -219,6 +223,7 @@ async function acceptLoss(
       'Repair is off, so the surviving data cannot be copied. Set replicator.enabled and restart the cloud';
     throw new Failure('conflict', 'repair-disabled', message);
   }
+  await raiseEpoch(parts, withAcceptedLoss);
   log.warn(plan, 'the operator accepted the loss of devices');
   const ids = plan.devices.map((name) => getDevice(state, name)[0]);
   try {

@@ -9,7 +9,7 @@
  */
 import { Failure } from '#common';
 import { machineOf, Ring, type RingDevice, type RingView, removedMark } from '#ring';
-import { type ClusterMap, viewOf } from '../cluster-map.ts';
+import { type ClusterMap, viewOf, withAcceptedLoss } from '../cluster-map.ts';
 import type { Damage } from '../status/loss-verdict.ts';
 import { exposureOf } from '../status/ring-exposure.ts';
 
@@ -27,7 +27,7 @@ export function forceRing(
   map: ClusterMap,
   { away, refilling }: Pick<Damage, 'away' | 'refilling'>,
 ): ClusterMap {
-  const { next: _, ...rest } = map;
+  const { next: _, ...rest } = withAcceptedLoss(map);
   const [{ ring }, view] = [map, viewOf(map)];
   const isIntact = ({ id }: RingDevice) => !away.has(id) && !refilling.has(id);
   const weighted = view.devices.flatMap((one) => (one !== undefined && one.weight > 0 ? one : []));

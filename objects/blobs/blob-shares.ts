@@ -1,45 +1,38 @@
 /**
- * Reference tracking for shared blobs. A `blob-share` row lists the *holders* of a blob, and the
- * holder that empties it deletes the blob. A holder is an object's name and a *claim*, which
- * distinguishes that name's writes. A set rather than a count makes every step repeatable.
+ * Who holds a blob. A *holder* is an object's name and a *claim*, which distinguishes that name's
+ * writes. A `blob-share` row lists the holders of a shared blob, as a set, so that every step can
+ * be repeated.
  *
- * To share blobs:
- * 1. Add the new holder to the share row of every blob.
- * 2. Read the source's row again from a quorum. It must still refer to the blobs.
- * 3. Write the new row. (`share-blobs.ts` writes it first, and deletes it if step 2 fails.)
- *
- * Invariant: a holder leaves only after its row is gone, and reads the share row after that. So if
- * step 2 saw the source, every later deletion sees step 1. No claim is used twice, so a delayed or
- * repeated release cannot remove a later holder. A borrower never deletes a blob without a share
- * row. A crash can leak a blob to garbage collection, but cannot delete one that is referenced.
+ * Invariant: the deletion queue deletes a blob only on a statement of the present loss epoch: that
+ * of a reference, that its row is the sole holder, or that of a share row, that it lists them all.
  */
 import { Buffer } from 'node:buffer';
-import { inParallel, type Random, randomHex } from '#common';
+import { inParallel } from '#common';
 import type { RowRef, Tables } from '#quorum';
 import { objectFailure } from '../failures.ts';
 import { encodeJsonRow, JsonRow } from '../rows/json-row.ts';
-import { type BodyBlob, blobsOf, type ObjectRow } from '../rows/object-row.ts';
+import { type BodyBlob, blobsOf, noEpoch, type ObjectRow, soleInOf } from '../rows/object-row.ts';
 import { containerAt, firstPartition } from '../shards/shard-map.ts';
 
 /** The system field that marks an object whose blobs another object wrote. It holds the claim. */
 export const borrowedField = 'borrowed';
-/** The claim of links and images. It is used repeatedly, so they lend no blobs to copies. */
-export const linkClaim = '1';
-
-const copyPrefix = 'copy-';
-export const newCopyClaim = (random: Random): string => copyPrefix + randomHex(random, 12);
+/** The claim of all links and images before release 0.6. */
+export const oldLinkClaim = '1';
 
 /** An object that wrote its own blobs in one request has the empty claim. */
 export const claimOf = ({ info, uploadId }: ObjectRow): string =>
   info.system[borrowedField] ?? uploadId ?? '';
 
-export interface Holder extends RowRef {
-  /** Defaults to `linkClaim`. */
-  readonly claim?: string | undefined;
-}
+/** The row's blobs. A borrower of an earlier release does not say that they are shared. */
+export const referencesOf = ({ info, blobs }: ObjectRow): readonly BodyBlob[] =>
+  borrowedField in info.system ? asShared(blobs) : blobs;
 
-const isBorrower = ({ claim = linkClaim }: Holder) =>
-  claim === linkClaim || claim.startsWith(copyPrefix);
+export const asShared = (blobs: readonly BodyBlob[]): BodyBlob[] =>
+  blobs.map(({ id, length }) => ({ id, length, soleIn: noEpoch }));
+
+export interface Holder extends RowRef {
+  readonly claim: string;
+}
 
 const table = 'blob-share';
 /** Every change rewrites the row. Further copies of so popular a blob get blobs of their own. */
@@ -48,12 +41,10 @@ const rowBytesMax = 16_384;
 export const sharesInFlightMax = 32;
 
 interface Share {
-  /** Unless this is set, the object that wrote the blob holds it without being listed. */
-  readonly ownerGone: boolean;
-  readonly borrowers: ReadonlySet<string>;
+  readonly holders: ReadonlySet<string>;
+  /** The loss epoch in which they are known to be all, or `noEpoch`. */
+  readonly completeIn: number;
 }
-
-const unshared: Share = { ownerGone: false, borrowers: new Set() };
 
 export class BlobShares {
   private readonly tables: Tables;
@@ -62,42 +53,52 @@ export class BlobShares {
     this.tables = tables;
   }
 
-  async note(blobs: readonly BodyBlob[], borrower: RowRef): Promise<void> {
-    for (const { id } of blobs)
-      await this.change(id, ({ ownerGone, borrowers }) => ({
-        ownerGone,
-        borrowers: new Set([...borrowers, keyOf(borrower)]),
-      }));
-  }
-
-  /** Lists the source too, so that from now on only a named holder can release the blobs. */
-  async noteCopy(blobs: readonly BodyBlob[], source: Holder, copy: Holder): Promise<void> {
-    const add = ({ borrowers }: Share): Share => {
-      const next = {
-        ownerGone: true,
-        borrowers: new Set([...borrowers, keyOf(source), keyOf(copy)]),
-      };
-      if (encode(next).length <= rowBytesMax) return next;
+  /** Lists `lender` too. `frees` lets full devices accept the rows, and lifts their size limit. */
+  async add(
+    blobs: readonly BodyBlob[],
+    { lender, borrower, frees }: { lender: Holder; borrower: Holder; frees: boolean },
+  ): Promise<void> {
+    const [from, to, soleIn] = [keyOf(lender), keyOf(borrower), soleInOf(blobs)];
+    const add = (present: Share | undefined): Share => {
+      // A row that misses the lender may miss others.
+      const known = present?.holders.has(from) === true ? present.completeIn : noEpoch;
+      const holders = new Set([...(present?.holders ?? []), from, to]);
+      const next = { holders, completeIn: present === undefined ? soleIn : known };
+      if (frees || encode(next).length <= rowBytesMax) return next;
       throw objectFailure('metadata-too-large', 'Too many objects share a blob. Copy its bytes');
     };
-    const ids = [...new Set(blobs.map(({ id }) => id))];
-    await inParallel(ids, sharesInFlightMax, (id) => this.change(id, add, false));
+    await inParallel(idsOf(blobs), sharesInFlightMax, (id) => this.change(id, add, frees));
   }
 
-  /** Drops a reference, by default the unlisted one. True if the blob must be deleted. */
-  async release(id: string, holder: Holder | undefined): Promise<boolean> {
-    const mayOwn = holder === undefined || !isBorrower(holder);
-    // Nearly every blob is unshared.
-    if ((await this.tables.get(refOf(id))) === undefined) return mayOwn;
-    let isLast = false;
-    await this.change(id, (now) => {
-      const borrowers = new Set(now.borrowers);
-      if (holder !== undefined) borrowers.delete(keyOf(holder));
-      const ownerGone = now.ownerGone || mayOwn;
-      isLast = ownerGone && borrowers.size === 0;
-      return { ownerGone, borrowers };
+  /** Lists a holder again whose share rows were lost. True if one was. */
+  async restore(blobs: readonly BodyBlob[], holder: Holder): Promise<boolean> {
+    const key = keyOf(holder);
+    let wasLost = false;
+    await inParallel(idsOf(blobs), sharesInFlightMax, async (id) => {
+      const row = await this.tables.get(refOf(id));
+      if (row !== undefined && decode(row.meta).holders.has(key)) return;
+      wasLost = true;
+      await this.change(id, (present) => ({
+        holders: new Set([...(present?.holders ?? []), key]),
+        completeIn: noEpoch,
+      }));
     });
-    return isLast;
+    return wasLost;
+  }
+
+  /** Removes a holder. Returns the loss epoch in which it was the only or the last one. */
+  async release(id: string, holder: Holder | undefined, soleIn: number): Promise<number> {
+    // Nearly every blob is unshared.
+    if ((await this.tables.get(refOf(id))) === undefined) return soleIn;
+    if (holder === undefined) return noEpoch;
+    let lastIn = noEpoch;
+    await this.change(id, (present) => {
+      const holders = new Set(present?.holders);
+      const completeIn = present?.completeIn ?? noEpoch;
+      lastIn = holders.delete(keyOf(holder)) && holders.size === 0 ? completeIn : noEpoch;
+      return { holders, completeIn };
+    });
+    return lastIn;
   }
 
   /**
@@ -110,7 +111,7 @@ export class BlobShares {
     const note = await this.tables.get(refOf(id));
     if (note === undefined) return false;
     if (note.version.timeUs >= fenceUs) return true;
-    for (const key of decode(note.meta).borrowers) {
+    for (const key of decode(note.meta).holders) {
       const row = await this.tables.get(refAt(key));
       if (row !== undefined && blobsOf(row).some((blob) => blob.id === id)) return true;
     }
@@ -119,12 +120,12 @@ export class BlobShares {
   }
 
   /** An empty share row is deleted. */
-  private async change(id: string, change: (present: Share) => Share, frees = true): Promise<void> {
+  private async change(id: string, change: (present?: Share) => Share, frees = true) {
     await this.tables.update(
       refOf(id),
       (row) => {
-        const next = change(row === undefined ? unshared : decode(row.meta));
-        if (next.borrowers.size === 0) return row === undefined ? 'keep' : 'delete';
+        const next = change(row && decode(row.meta));
+        if (next.holders.size === 0) return row === undefined ? 'keep' : 'delete';
         return { meta: encode(next), bytes: 0, body: Buffer.alloc(0) };
       },
       { frees },
@@ -132,10 +133,12 @@ export class BlobShares {
   }
 }
 
+const idsOf = (blobs: readonly BodyBlob[]) => [...new Set(blobs.map(({ id }) => id))];
+
 const refOf = (id: string): RowRef => ({ table, partition: id, sort: '' });
 
-const keyOf = ({ table: of, partition, sort, claim = linkClaim }: Holder) =>
-  JSON.stringify([of, firstPartition(partition), sort, ...(claim === linkClaim ? [] : [claim])]);
+const keyOf = ({ table: of, partition, sort, claim }: Holder) =>
+  JSON.stringify([of, firstPartition(partition), sort, ...(claim === oldLinkClaim ? [] : [claim])]);
 
 function refAt(key: string): RowRef {
   const parts: unknown = JSON.parse(key);
@@ -147,14 +150,16 @@ function refAt(key: string): RowRef {
   return { table: of, partition: containerAt(partition), sort };
 }
 
-const encode = ({ ownerGone, borrowers }: Share): Buffer =>
+/** `owner` tells a member of release 0.5 that there may be an unlisted holder. */
+const encode = ({ holders, completeIn }: Share): Buffer =>
   encodeJsonRow('s', {
-    owner: ownerGone ? 0 : 1,
-    borrowers: Object.fromEntries([...borrowers].map((key) => [key, ''])),
+    owner: completeIn === noEpoch ? 1 : 0,
+    borrowers: Object.fromEntries([...holders].map((key) => [key, ''])),
+    completeIn,
   });
 
 function decode(meta: Buffer): Share {
   const row = new JsonRow('s', meta);
-  const borrowers = new Set(Object.keys(row.fields('borrowers')));
-  return { ownerGone: row.number('owner') === 0, borrowers };
+  const holders = new Set(Object.keys(row.fields('borrowers')));
+  return { holders, completeIn: row.has('completeIn') ? row.number('completeIn') : noEpoch };
 }

@@ -71,6 +71,7 @@ export interface BodyParts {
   readonly blobs: Blobs;
   readonly clock: Clock;
   readonly referenceClock: ReferenceClock;
+  readonly lossEpoch?: () => number;
   readonly spareBodyMemory: Shares;
   readonly garbage?: { explainFull(error: unknown, wantedBytes?: number): unknown };
 }
@@ -84,7 +85,7 @@ const wideFactor = 4;
 
 /** `discard` receives blobs that were stored but will never be referenced. */
 export async function storeBody(
-  { blobs, clock, referenceClock, spareBodyMemory, garbage }: BodyParts,
+  { blobs, clock, referenceClock, lossEpoch, spareBodyMemory, garbage }: BodyParts,
   settings: BodySettings,
   request: BodyRequest,
   discard: (blobs: readonly BodyBlob[]) => void,
@@ -101,10 +102,11 @@ export async function storeBody(
     assert(blobBytes + stored.inline.length === stored.size, 'a body is stored in full');
     checkBody(request, stored);
     checkDeadline();
-    return stored.blobs.length === 0 ? stored : { ...stored, blobs: held(stored.blobs, sinceUs) };
+    if (stored.blobs.length === 0) return stored;
+    return { ...stored, blobs: held(stored.blobs, sinceUs, lossEpoch?.()) };
   } catch (error) {
     if (!Buffer.isBuffer(request.body)) request.body.abandon?.();
-    discard(await writer.abandon());
+    discard(held(await writer.abandon(), sinceUs, lossEpoch?.()));
     throw garbage?.explainFull(error, request.length) ?? error;
   } finally {
     writer.close();

@@ -165,51 +165,56 @@ test('a share row stays small however often a blob is copied', async () => {
   expect(await settled()).toBe(0);
 });
 
-test.for([1, 2, 3, 4])('concurrent operations keep every version, seed %i', async (seed) => {
-  const { service, objects, uploads, cluster, make, at, copy, copyParts, read, settled } =
-    await start();
-  const random = seededRandom(seed);
-  const hasFaults = seed > 2;
-  const versioned = await make('versioned', { system: { versioning: 'enabled' } });
-  const refs = [at('a'), at('b'), at('a', versioned), at('b', versioned)];
-  const pick = <T>(items: readonly T[]) => items[random.below(items.length)] as T;
-  const versionsOf = async (ref: ObjectRef) => {
-    const versions = [];
-    for await (const version of service.versions.list(ref)) versions.push(version);
-    return versions;
-  };
-  const dropVersion = (ref: ObjectRef, { info: { versionId } }: { info: { versionId?: string } }) =>
-    objects.delete(ref, versionId === undefined ? {} : { versionId });
-  const steps = [
-    () => objects.put({ ...pick(refs), body }),
-    () => copy(pick(refs), pick(refs)),
-    () => copy(pick(refs), pick(refs)),
-    async () => {
-      const ends = [pick([10, blobBytes]), body.length];
-      await uploads.complete(await copyParts(await objects.get(pick(refs)), pick(refs), ends));
-    },
-    async (ref = pick(refs)) => {
-      const versions = await versionsOf(ref);
-      if (versions.length > 0) await dropVersion(ref, pick(versions));
-    },
-  ];
-  for (let round = 0; round < 25; round++) {
-    cluster.fault = () => {
-      if (hasFaults && random.below(60) === 0)
-        throw new Failure('unreachable', 'no-quorum', 'Down');
+test.for([1, 2, 3, 4, 24, 40])(
+  'concurrent operations keep every version, seed %i',
+  async (seed) => {
+    const { service, objects, uploads, cluster, make, at, copy, copyParts, read, settled } =
+      await start();
+    const random = seededRandom(seed);
+    const hasFaults = seed > 2;
+    const versioned = await make('versioned', { system: { versioning: 'enabled' } });
+    const refs = [at('a'), at('b'), at('a', versioned), at('b', versioned)];
+    const pick = <T>(items: readonly T[]) => items[random.below(items.length)] as T;
+    const versionsOf = async (ref: ObjectRef) => {
+      const versions = [];
+      for await (const version of service.versions.list(ref)) versions.push(version);
+      return versions;
     };
-    const step = () =>
-      pick(steps)().catch((error: unknown) => {
-        if (!isFailure(error, hasFaults ? undefined : 'missing')) throw error;
-      });
-    await Promise.all([step(), step(), step()]);
-    await settled();
-    cluster.fault = () => undefined;
+    const dropVersion = (
+      ref: ObjectRef,
+      { info: { versionId } }: { info: { versionId?: string } },
+    ) => objects.delete(ref, versionId === undefined ? {} : { versionId });
+    const steps = [
+      () => objects.put({ ...pick(refs), body }),
+      () => copy(pick(refs), pick(refs)),
+      () => copy(pick(refs), pick(refs)),
+      async () => {
+        const ends = [pick([10, blobBytes]), body.length];
+        await uploads.complete(await copyParts(await objects.get(pick(refs)), pick(refs), ends));
+      },
+      async (ref = pick(refs)) => {
+        const versions = await versionsOf(ref);
+        if (versions.length > 0) await dropVersion(ref, pick(versions));
+      },
+    ];
+    for (let round = 0; round < 25; round++) {
+      cluster.fault = () => {
+        if (hasFaults && random.below(60) === 0)
+          throw new Failure('unreachable', 'no-quorum', 'Down');
+      };
+      const step = () =>
+        pick(steps)().catch((error: unknown) => {
+          if (!isFailure(error, hasFaults ? undefined : 'missing')) throw error;
+        });
+      await Promise.all([step(), step(), step()]);
+      await settled();
+      cluster.fault = () => undefined;
+      for (const ref of refs)
+        for (const { info } of await versionsOf(ref))
+          expect((await read(ref, { versionId: info.versionId })).equals(body)).toBe(true);
+    }
     for (const ref of refs)
-      for (const { info } of await versionsOf(ref))
-        expect((await read(ref, { versionId: info.versionId })).equals(body)).toBe(true);
-  }
-  for (const ref of refs)
-    for (const version of await versionsOf(ref)) await dropVersion(ref, version);
-  if (!hasFaults) expect(await settled()).toBe(0);
-});
+      for (const version of await versionsOf(ref)) await dropVersion(ref, version);
+    if (!hasFaults) expect(await settled()).toBe(0);
+  },
+);

@@ -2,6 +2,8 @@
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import type { RowRef } from '#quorum';
+import { noEpoch } from '../rows/object-row.ts';
+import { oldLinkClaim } from './blob-shares.ts';
 
 const Ref = Type.Object({
   table: Type.String(),
@@ -16,10 +18,12 @@ const Entry = Type.Object({
   refs: Type.Array(Ref),
   /** Any version of the same objects may refer to them too. */
   isShared: Type.Boolean(),
-  /** The row that shared the blobs with their owner. */
+  /** Before release 0.6: the row that had borrowed the blobs. */
   borrower: Type.Optional(Ref),
-  /** The claim under which `borrower`, or else the first of `refs`, held them. */
+  /** The claim under which the first of `refs` held them. */
   claim: Type.Optional(Type.String()),
+  /** As in `BodyBlob`. */
+  soleIn: Type.Optional(Type.Number()),
   /** The multipart upload whose parts they were. */
   upload: Type.Optional(
     Type.Object({
@@ -45,8 +49,14 @@ export function storedRef({ table, partition, sort, epoch }: RowRef): Static<typ
 
 /** Undefined for an invalid line. A recovered entry may be stale, so it is checked again. */
 export function parseEntry(line: string, isRecovered: boolean): DeletionEntry | undefined {
-  const entry: unknown = JSON.parse(line);
-  if (!Value.Check(Entry, entry)) return undefined;
+  const parsed: unknown = JSON.parse(line);
+  if (!Value.Check(Entry, parsed)) return undefined;
+  const { borrower, ...entry }: DeletionEntry = parsed;
+  if (borrower !== undefined) {
+    entry.refs = [borrower, ...entry.refs];
+    entry.claim ??= oldLinkClaim;
+    entry.soleIn = noEpoch;
+  }
   if (!isRecovered) return entry;
   const upload = entry.upload && { upload: { ...entry.upload, hasEnded: false } };
   return { ...entry, ...upload, isShared: true, isRecovered };

@@ -22,7 +22,14 @@ import type { WorkFolder } from '#common/work/line-file';
 import type { Blobs, RowRef, StoredRow, Tables } from '#quorum';
 import type { SoleCoordinator } from '../containers/sole-coordinator.ts';
 import { listAll } from '../rows/list-all.ts';
-import { type BodyBlob, blobsOf, decodeObjectRow, holdsObject } from '../rows/object-row.ts';
+import {
+  type BodyBlob,
+  blobsOf,
+  decodeObjectRow,
+  holdsObject,
+  noEpoch,
+  soleInOf,
+} from '../rows/object-row.ts';
 import { rewriteRow } from '../rows/rewrite-row.ts';
 import { claimLifeUs, objectTable, partTable, uploadOf, versionTable } from '../rows/tables.ts';
 import type { ObjectSettings } from '../settings.ts';
@@ -36,7 +43,6 @@ import { isLeased } from './read-leases.ts';
 
 interface Origin {
   readonly own?: boolean;
-  readonly borrower?: RowRef | undefined;
   readonly claim?: string | undefined;
   readonly uploadId?: string | undefined;
 }
@@ -51,6 +57,7 @@ export interface DeletionQueueOptions {
   /** Active if no other process uses these rows, so `holds` is complete. Defaults to `sole`. */
   readonly soleProcess?: Pick<SoleCoordinator, 'isActive'> | undefined;
   readonly holds?: BlobHolds | undefined;
+  readonly lossEpoch?: () => number;
   /** The journal's folder; needs `random`. Without it, lost entries are garbage collected. */
   readonly deletions?: WorkFolder | undefined;
   readonly random?: Random;
@@ -112,26 +119,27 @@ export class DeletionQueue {
   /**
    * - `refs`: the rows that may refer to the blobs; empty if none ever did.
    * - `own`: only one row and its put used them, so a sole coordinator needs only a short delay.
-   * - `borrower`: the row that shared them with another object.
-   * - `claim`: see `blob-shares.ts`. Without it, blobs that copies share are left alone.
+   * - `claim`: that of the first of `refs`. Without it, shared blobs are left alone.
    * - `uploadId`: they were parts, and stay while that upload can be completed.
    */
   add(
     refs: RowRef | readonly RowRef[] | undefined,
     blobs: readonly BodyBlob[],
-    { own, borrower, claim, uploadId }: Origin = {},
+    { own, claim, uploadId }: Origin = {},
   ): void {
-    if (blobs.length === 0) return;
+    const soleIn = soleInOf(blobs);
+    if (blobs.length === 0 || (soleIn === noEpoch && claim === undefined)) return;
     // Invariant: several rows refer to an upload's blobs, so they never get the short delay.
     assert(own !== true || uploadId === undefined, 'no single row owns the blobs of an upload');
     const rows = (refs === undefined ? [] : 'table' in refs ? [refs] : refs).map(storedRef);
     const [object] = rows;
     const entry: DeletionEntry = { blobs: blobs.map(idOf), refs: rows, isShared: own !== true };
-    if (borrower !== undefined) entry.borrower = storedRef(borrower);
+    if (soleIn !== 0) entry.soleIn = soleIn;
     if (claim !== undefined) entry.claim = claim;
     if (object !== undefined && uploadId !== undefined)
       entry.upload = { row: storedRef(uploadOf(object, uploadId)), object, hasEnded: false };
-    const bytes = object === undefined ? 0 : sumOf(blobs.map(({ length }) => length));
+    const isFreed = object !== undefined && soleIn === this.lossEpoch;
+    const bytes = isFreed ? sumOf(blobs.map(({ length }) => length)) : 0;
     this.queue(own === true && this.isSoleProcess ? this.soon : this.late, entry, bytes);
     this.reportProgress();
   }
@@ -163,6 +171,10 @@ export class DeletionQueue {
 
   private get isSoleProcess(): boolean {
     return (this.options.soleProcess ?? this.options.sole).isActive;
+  }
+
+  private get lossEpoch(): number {
+    return this.options.lossEpoch?.() ?? 0;
   }
 
   private openQueue(delayMs: number): DelayQueue<Waiting> {
@@ -237,12 +249,12 @@ export class DeletionQueue {
 
   private async deleteBlobs(entry: DeletionEntry): Promise<void> {
     const { held, referred } = await this.referredTo(entry);
-    const { claim } = entry;
-    const row = entry.borrower ?? (claim === undefined ? undefined : entry.refs[0]);
-    const holder = row && { ...row, claim };
+    const { claim, refs, soleIn = 0 } = entry;
+    const holder = refs[0] && claim !== undefined ? { ...refs[0], claim } : undefined;
     const release = async (id: string) => {
-      if (!held.has(id) && (await this.shares.release(id, holder)) && !referred.has(id))
-        await this.options.blobs.delete(id);
+      if (held.has(id)) return;
+      const lastIn = await this.shares.release(id, holder, soleIn);
+      if (lastIn === this.lossEpoch && !referred.has(id)) await this.options.blobs.delete(id);
     };
     for (let at = 0; at < entry.blobs.length; at += sharesInFlightMax) {
       // An object may have 10,000 parts, and a stop does not wait for them.

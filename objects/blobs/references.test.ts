@@ -218,7 +218,7 @@ test.each(Array.from({ length: 25 }, (_, at) => at + 1))(
   },
 );
 
-test('a blob counts as shared until its last borrower is deleted', async () => {
+test('a blob counts as shared until its last holder is deleted', async () => {
   const story = new Story(1);
   await story.begin();
   const { service, cluster } = story;
@@ -245,7 +245,7 @@ test('a blob counts as shared until its last borrower is deleted', async () => {
   expect(await sharedBlobCheck(passing, new VirtualClock())(id, Infinity)).toBe(true);
   const rowOf = (name: string) => locateRow(objectRef(container, name), unshardedMap);
   expect(await cluster.tables.get(rowOf('one'))).toBe(undefined);
-  await cluster.tables.delete(rowOf('two'));
+  for (const name of ['owner', 'two']) await cluster.tables.delete(rowOf(name));
   expect(await isLent(id, Infinity)).toBe(false);
   // A borrower that registered since the reference fence may still write its row.
   expect(await isLent(id, 0)).toBe(true);

@@ -1,6 +1,4 @@
 /** Shared blobs live exactly as long as a reference, and a crash can only leak one. */
-import * as fs from 'node:fs';
-import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
 import type { Container } from '../containers/container-service.ts';
@@ -9,7 +7,6 @@ import { patterned, readAll } from '../object-service.contract.ts';
 import type { ObjectService } from '../object-service.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster, type MemoryCluster } from '../testing/memory-cluster.ts';
-import { BlobShares } from './blob-shares.ts';
 
 const settings = {
   ...defaultsOf(objectSettings),
@@ -182,21 +179,4 @@ test('if the source is deleted during sharing, the target is either absent or co
     await drop(borrowed, target.name);
   }
   expect(await settled()).toBe(0);
-});
-
-test('the share row matches its golden file', async () => {
-  const golden = fs.readFileSync(join(import.meta.dirname, '../rows/golden/blob-share-v1.bin'));
-  const id = '00112233445566778899aabbccddeeff';
-  const ref = { table: 'blob-share', partition: id, sort: '' };
-  const borrower = (sort: string) => ({ table: 'object', partition: 'c0ffee', sort });
-  const blob = { id, length: 1 };
-  const shares = new BlobShares(cluster.tables);
-  for (const sort of ['one', 'zwei "2"']) await shares.note([blob], borrower(sort));
-  expect(await shares.release(id, undefined)).toBe(false);
-  expect((await cluster.tables.get(ref))?.meta.equals(golden)).toBe(true);
-
-  await cluster.tables.put(ref, { meta: golden, bytes: 0, body: Buffer.alloc(0) });
-  expect(await shares.release(id, borrower('one'))).toBe(false);
-  expect(await shares.release(id, borrower('zwei "2"'))).toBe(true);
-  expect(await cluster.tables.get(ref)).toBeUndefined();
 });

@@ -1,103 +1,104 @@
-/** Creates an object that shares the blobs of others (`blob-shares.ts`). */
-import { Buffer } from 'node:buffer';
-import { isFailure } from '#common';
-import { withCurrentContainer } from '../containers/current-container.ts';
+/**
+ * The one way to write a row that refers to the blobs of other rows.
+ *
+ * 1. Add the new holder, under a new claim, and the lender to the share row of every blob.
+ * 2. Confirm that the lender still has the blobs. If its row states that it is their sole holder,
+ *    that is a compare-and-set which withdraws the statement, and otherwise a quorum read.
+ * 3. Write the new row.
+ *
+ * Invariant: a holder leaves only after its row is gone, and reads the share row after that. So if
+ * step 2 saw the lender, every later deletion sees step 1. No claim is used twice, so a delayed or
+ * repeated release removes no later holder. A failure can only leave a holder too many.
+ */
+import { type Failure, isFailure, messageOf, randomHex } from '#common';
 import type { ObjectContext } from '../context.ts';
-import { deleteObject } from '../delete-object.ts';
-import { encryptionField, encryptionFields } from '../encryption/object-encryption.ts';
-import { objectFailure } from '../failures.ts';
-import type { Fields } from '../fields.ts';
-import { findLive, infoOf, missing } from '../live-rows.ts';
-import type { ObjectInfo, ObjectRef, ShareBlobs } from '../object-service.ts';
-import { replaceUnversioned } from '../replace-unversioned.ts';
-import { type BodyBlob, type ObjectRow, sameBlobs } from '../rows/object-row.ts';
-import { objectValue } from '../rows/object-value.ts';
+import { isRefusal, objectFailure } from '../failures.ts';
+import { findRow } from '../move-object.ts';
+import type { BlobOrigin, ObjectInfo, ObjectRef, PutOutcome } from '../object-service.ts';
+import { noEpoch, type ObjectRow, sameBlobs, soleInOf } from '../rows/object-row.ts';
+import { held } from '../rows/object-value.ts';
 import { objectRef } from '../rows/tables.ts';
-import { versioningOf } from '../versions/versioning.ts';
-import { BlobShares, borrowedField, linkClaim } from './blob-shares.ts';
+import { changeRow } from '../update-object.ts';
+import { type RowWriteRequest, writeRowLocally } from '../write-row.ts';
+import { asShared, BlobShares, borrowedField, claimOf, referencesOf } from './blob-shares.ts';
+import { noBody } from './body-writer.ts';
+import { probeBlobs } from './probe-blobs.ts';
 
-export async function shareBlobs(
+export interface Sharing<T> {
+  /** The new row has all their blobs, in this order. */
+  readonly sources: readonly BlobOrigin[];
+  /** Lets full devices accept steps 1 and 2. */
+  readonly frees?: boolean;
+  /** The fields of the new row. Called before step 3, and throws to refuse. */
+  describe(): ObjectInfo | Promise<ObjectInfo>;
+  /** Called instead if a source is gone or lost, or if step 1 or 2 fails. */
+  otherwise(cause: Failure): Promise<T>;
+}
+
+export async function shareBlobs<T>(
   context: ObjectContext,
-  { sources, target }: ShareBlobs,
-): Promise<ObjectInfo | undefined> {
-  const rows = await Promise.all(sources.map((source) => currentRow(context, source)));
-  const borrowed = borrow(target.name, rows, context.clock.latestUs());
-  if (borrowed === undefined) return undefined;
-  const { info, blobs } = borrowed;
-  const ref = objectRef(target.container, target.name);
-  const value = objectValue(borrowed, Buffer.alloc(0));
-  let isKept = true;
-  try {
-    await withCurrentContainer(context, target, async (present) => {
-      isKept = versioningOf(present.container) === 'off';
-      const now = { ...target, ...present };
-      if (isKept)
-        await context.cache.writing(now.container, () =>
-          replaceUnversioned(context, now, ref, () => value),
-        );
-    });
-  } catch (error) {
-    // The list of blobs does not fit in one row.
-    if (isFailure(error) && error.code === 'row-too-large') return undefined;
-    throw error;
-  }
-  if (!isKept) return undefined;
-  try {
-    await new BlobShares(context.tables).note(blobs, ref);
-    for (const [at, source] of sources.entries())
-      await checkSourceUnchanged(context, source, rows[at]?.blobs ?? []);
-  } catch (error) {
-    await deleteObject(context, target, {});
-    throw error;
-  }
-  return info;
-}
-
-async function currentRow(context: ObjectContext, ref: ObjectRef): Promise<ObjectRow> {
-  const stored = await context.tables.get(objectRef(ref.container, ref.name));
-  const row = findLive(context, stored);
-  if (row === undefined) throw missing(ref);
-  return row;
-}
-
-/** Undefined for inline bodies, customer keys, and sources with different keys. */
-function borrow(name: string, rows: readonly ObjectRow[], nowUs: number): ObjectRow | undefined {
-  const [first] = rows;
-  if (first === undefined || !rows.every(isLendable)) return undefined;
-  const own = { [borrowedField]: linkClaim };
-  if (rows.length === 1) {
-    const { size, etag, parts, system, kind } = first.info;
-    const fields = { system: { ...keysOf(system), ...own } };
-    const info = infoOf(name, { size, etag, kind }, fields, nowUs);
-    return { info: parts === undefined ? info : { ...info, parts }, blobs: first.blobs };
-  }
-  if (rows.some(({ info }) => info.system[encryptionField] !== undefined)) return undefined;
-  const size = rows.reduce((sum, { info }) => sum + info.size, 0);
-  // The MD5 of the concatenation is unknown, and no caller uses it.
-  const body = { size, etag: '0'.repeat(32), kind: 'plain' as const };
-  return {
-    info: infoOf(name, body, { system: own }, nowUs),
-    blobs: rows.flatMap(({ blobs }) => blobs),
-  };
-}
-
-function isLendable({ info, blobs }: ObjectRow): boolean {
-  const isPlain = info.kind === 'plain' || info.kind === 'multipart';
-  return isPlain && blobs.length > 0 && info.system[encryptionField] !== 'SSE-C';
-}
-
-const keysOf = (system: Fields): Fields =>
-  Object.fromEntries(Object.entries(system).filter(([name]) => encryptionFields.includes(name)));
-
-/** Step 3 of `blob-shares.ts`: a quorum read after the share rows were written. */
-export async function checkSourceUnchanged(
-  context: ObjectContext,
-  source: ObjectRef,
-  blobs: readonly BodyBlob[],
-): Promise<void> {
-  if (sameBlobs((await currentRow(context, source)).blobs, blobs)) return;
-  const message = 'The source object was replaced while it was being linked. Retry the request';
-  throw objectFailure('segment-changed', message, {
-    facts: { container: source.container.name, object: source.name },
+  request: RowWriteRequest,
+  { sources, frees = false, describe, otherwise }: Sharing<T>,
+): Promise<PutOutcome | T> {
+  const target = objectRef(request.container, request.name);
+  // Release 0.5 recognizes a borrower by this prefix.
+  const claim = `copy-${randomHex(context.random, 12)}`;
+  const shared = asShared(sources.flatMap(({ blobs }) => blobs));
+  const blobs = held(shared, context.referenceClock.heldSinceUs());
+  let step: 'registering' | 'describing' | 'writing' = 'registering';
+  return await whileCopying(context, sources, async () => {
+    try {
+      // Otherwise a client would be told that it has a good copy of a lost object.
+      await probeBlobs(context.blobs, blobs);
+      for (const { holder: lender, blobs: lent, confirm } of sources) {
+        const borrower = { ...target, claim };
+        await new BlobShares(context.tables).add(lent, { lender, borrower, frees });
+        await confirm(frees);
+      }
+      step = 'describing';
+      const fields = await describe();
+      const info = { ...fields, system: { ...fields.system, [borrowedField]: claim } };
+      step = 'writing';
+      return await writeRowLocally(context, request, { info, blobs }, noBody);
+    } catch (error) {
+      if (step !== 'writing' || isRefusal(error))
+        context.garbage.add(target, blobs, { own: true, claim });
+      if (step !== 'registering' || !isFailure(error)) throw error;
+      context.log.debug({ reason: messageOf(error) }, 'the blobs of an object cannot be shared');
+      return await otherwise(error);
+    }
   });
+}
+
+/** Keeps the sources readable throughout `copy`, as a running download does. */
+export function whileCopying<T>(
+  { reads }: ObjectContext,
+  sources: readonly (BlobOrigin | undefined)[],
+  copy: () => Promise<T>,
+): Promise<T> {
+  const releases = sources.flatMap((one) => (one ? reads.begin(one.blobs, one.openedMs) : []));
+  return copy().finally(() => {
+    for (const release of releases) release();
+  });
+}
+
+/** For a row that has just been read, and has blobs. */
+export function originOf(context: ObjectContext, ref: ObjectRef, row: ObjectRow): BlobOrigin {
+  const [claim, blobs, { versionId }] = [claimOf(row), referencesOf(row), row.info];
+  const lent = (now: ObjectRow): ObjectRow => {
+    if (claimOf(now) === claim && sameBlobs(now.blobs, blobs))
+      return { ...now, blobs: asShared(now.blobs) };
+    const message = 'The source object was replaced while it was being linked. Retry the request';
+    const facts = { container: ref.container.name, object: ref.name };
+    throw objectFailure('segment-changed', message, { facts });
+  };
+  return {
+    holder: { ...objectRef(ref.container, ref.name), claim },
+    blobs,
+    openedMs: context.clock.monotonicMs(),
+    confirm: async (frees) => {
+      if (soleInOf(blobs) === noEpoch) lent(await findRow(context, ref, versionId));
+      else await changeRow(context, ref, { versionId, frees }, lent);
+    },
+  };
 }

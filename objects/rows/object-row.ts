@@ -28,6 +28,20 @@ export interface BodyBlob {
   readonly length: number;
   /** Not stored: since when this process has held the reference without a row's protection. */
   readonly heldSinceUs?: number;
+  /**
+   * The loss epoch in which this reference is known to be the blob's only one, or `noEpoch` if the
+   * blob is shared. A row stores the lowest of its blobs. The default is 0, the epoch of a cluster
+   * that has accepted no loss.
+   */
+  readonly soleIn?: number | undefined;
+}
+
+export const noEpoch = -1;
+
+export function soleInOf(blobs: readonly BodyBlob[]): number {
+  let lowest: number | undefined;
+  for (const { soleIn = 0 } of blobs) lowest = Math.min(lowest ?? soleIn, soleIn);
+  return lowest ?? 0;
 }
 
 /** A fully decoded object row. */
@@ -84,6 +98,7 @@ interface Tail {
   readonly r?: string;
   readonly i?: string;
   readonly v?: string | undefined;
+  readonly o?: number | undefined;
 }
 
 function isEmpty(fields: Fields): boolean {
@@ -93,7 +108,9 @@ function isEmpty(fields: Fields): boolean {
 
 function tailOf(row: ObjectRow): string {
   const { metadata, headers, system, checksums } = row.info;
+  const soleIn = soleInOf(row.blobs);
   if (
+    soleIn === 0 &&
     row.uploadId === undefined &&
     row.pending === undefined &&
     row.version?.foreignId === undefined &&
@@ -113,6 +130,7 @@ function tailOf(row: ObjectRow): string {
     ...(row.pending?.replaced === undefined ? {} : { r: row.pending.replaced.toString('base64') }),
     ...(row.pending?.insertedBody && { i: row.pending.insertedBody.toString('base64') }),
     v: row.version?.foreignId,
+    o: soleIn === 0 ? undefined : soleIn,
   };
   return JSON.stringify(tail);
 }
@@ -395,7 +413,7 @@ export function decodeObjectRow(row: StoredRow): ObjectRow {
       ...(deleteAtS === 0 ? {} : { deleteAtS }),
       ...(version === undefined ? {} : { versionId: publicVersionId(version) }),
     },
-    blobs,
+    blobs: tail.o === undefined ? blobs : blobs.map((blob) => ({ ...blob, soleIn: tail.o })),
     ...(tail.u === undefined ? {} : { uploadId: tail.u }),
     ...(version === undefined ? {} : { version }),
     ...(tail.d === undefined ? {} : { pending: pendingOf(tail.d, tail) }),
@@ -425,13 +443,14 @@ function parseTail(row: StoredRow, text: string): Tail {
     throw malformed(row, 'tail', cause);
   }
   if (typeof tail !== 'object' || tail === null) throw malformed(row, 'tail');
-  const { m, h, s, c, u, d, r, i, v }: { readonly [Name in keyof Tail]?: unknown } = tail;
+  const { m, h, s, c, u, d, r, i, v, o }: { readonly [Name in keyof Tail]?: unknown } = tail;
   const fields = {
     m: fieldsOf(row, m),
     h: fieldsOf(row, h),
     s: fieldsOf(row, s),
     c: fieldsOf(row, c),
     v: typeof v === 'string' ? v : undefined,
+    o: o === undefined || typeof o === 'number' ? o : noEpoch,
   };
   const known = typeof u === 'string' ? { ...fields, u } : fields;
   if (d === undefined) return known;

@@ -7,9 +7,16 @@ export function objectValue(row: ObjectRow, body: Buffer): RowValue {
   return { meta: encodeObjectRow(row), bytes: row.info.size, body, heldSinceUs };
 }
 
-/** Take `heldSinceUs` before the blobs are stored, or before their references are read. */
-export function held(blobs: readonly BodyBlob[], heldSinceUs: number): BodyBlob[] {
-  return blobs.map(({ id, length }) => ({ id, length, heldSinceUs }));
+/**
+ * Take `heldSinceUs` before the blobs are stored, or before their references are read. The writer
+ * of new blobs passes the present `lossEpoch`.
+ */
+export function held(
+  blobs: readonly BodyBlob[],
+  heldSinceUs: number,
+  lossEpoch?: number,
+): BodyBlob[] {
+  return blobs.map(({ id, length, soleIn = lossEpoch }) => ({ id, length, heldSinceUs, soleIn }));
 }
 
 /** Undefined if stored rows protect all of the blobs. */

@@ -22,13 +22,13 @@ import { isRefusal, objectFailure } from '../failures.ts';
 import { noFields } from '../fields.ts';
 import { infoOf } from '../live-rows.ts';
 import type { PutOutcome } from '../object-service.ts';
-import { writeRow } from '../objects.ts';
 import { decodeObjectRow, type ObjectRow } from '../rows/object-row.ts';
 import { held } from '../rows/object-value.ts';
 import { rewriteRow } from '../rows/rewrite-row.ts';
 import { claimLifeUs, objectRef, partRef, uploadRef } from '../rows/tables.ts';
 import { orderTimeUs } from '../rows/version-block.ts';
 import { readVersions } from '../versions/find-version.ts';
+import { writeRow } from '../write-row.ts';
 import { chooseParts, combinedEtag } from './upload-parts.ts';
 import {
   allParts,

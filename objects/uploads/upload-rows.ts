@@ -5,7 +5,7 @@ import type { ObjectContext } from '../context.ts';
 import { objectFailure } from '../failures.ts';
 import type { Fields } from '../fields.ts';
 import { JsonRow, jsonRowValue } from '../rows/json-row.ts';
-import type { BodyBlob } from '../rows/object-row.ts';
+import { type BodyBlob, soleInOf } from '../rows/object-row.ts';
 import { heldSince } from '../rows/object-value.ts';
 import { partTable, uploadRef } from '../rows/tables.ts';
 import type { Upload, UploadedPart, UploadRef } from './upload-service.ts';
@@ -94,14 +94,17 @@ export function decodePart(row: StoredRow): PartRow {
 }
 
 export function partBlobs(meta: Buffer): readonly BodyBlob[] {
-  return new JsonRow('p', meta).pairs('blobs').map(([id, length]) => ({ id, length }));
+  const values = new JsonRow('p', meta);
+  const soleIn = values.has('soleIn') ? values.number('soleIn') : undefined;
+  return values.pairs('blobs').map(([id, length]) => ({ id, length, soleIn }));
 }
 
 export function encodePart({ part, blobs, iv }: PartRow): RowValue {
   const { size, etag, modifiedUs, checksums } = part;
   const pairs = blobs.map((blob) => [blob.id, blob.length]);
   const encryption = iv === undefined ? {} : { encryption: { iv } };
-  const fields = { size, etag, modifiedUs, checksums, blobs: pairs, ...encryption };
+  const soleIn = soleInOf(blobs) || undefined;
+  const fields = { size, etag, modifiedUs, checksums, blobs: pairs, soleIn, ...encryption };
   return { ...jsonRowValue('p', fields, size), heldSinceUs: heldSince(blobs) };
 }
 

@@ -5,7 +5,7 @@ import type { RowValue, StoredRow } from '#quorum';
 import { noFields } from '../fields.ts';
 import type { ObjectInfo } from '../object-service.ts';
 import { impliedOrder } from '../regions/stamps/stamp.ts';
-import { decodeObjectRow, type ObjectRow } from '../rows/object-row.ts';
+import { decodeObjectRow, type ObjectRow, soleInOf } from '../rows/object-row.ts';
 import { objectValue } from '../rows/object-value.ts';
 import { orderTimeUs, publicVersionId, type RowVersion } from '../rows/version-block.ts';
 
@@ -58,8 +58,9 @@ export function applyPendingChange(
 /** Encodes a noncurrent version's new fields for `pending`, without what its row retains. */
 export function asReplacement(before: Entry, next: Entry): RowValue {
   const { parts: _, ...info } = next.info;
-  const blobs = next.blobs[0]?.id === before.blobs[0]?.id ? [] : next.blobs;
-  return noncurrentValue({ ...next, info, blobs });
+  const isSame =
+    next.blobs[0]?.id === before.blobs[0]?.id && soleInOf(next.blobs) === soleInOf(before.blobs);
+  return noncurrentValue({ ...next, info, blobs: isSame ? [] : next.blobs });
 }
 
 export function rowValue(entry: Entry): RowValue {

@@ -92,6 +92,7 @@ export function createObjects(
     },
     settings: settings.proxy,
     secret: salt,
+    lossEpoch: () => membership.map.lossEpoch ?? 0,
     deviceCount: () => weightedDevices(membership.view),
     clock,
     random,

@@ -289,8 +289,8 @@ export const bugs: readonly Bug[] = [
     name: 'bytes that were lent go with their owner',
     only: 'objects',
     file: 'objects/blobs/blob-shares.ts',
-    from: 'isLast = ownerGone && borrowers.size === 0;',
-    to: 'isLast = ownerGone;',
+    from: ' && holders.size === 0 ? completeIn',
+    to: ' ? completeIn',
   },
   {
     name: 'a lifecycle rule deletes what it listed, whatever that is by now',

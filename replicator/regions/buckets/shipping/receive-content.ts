@@ -62,13 +62,14 @@ export async function receiveBytes(
   return { blobs: held(blobs, sinceUs), body: noBytes };
 }
 
-function storeBlob(
-  { blobs, coding }: ObjectContext,
+async function storeBlob(
+  { blobs, coding, lossEpoch }: ObjectContext,
   { policy }: Container,
   system: Fields,
   bytes: Buffer,
 ): Promise<BodyBlob> {
-  return blobs.put([bytes], { code: codeForLength(coding.codeFor(policy, system), bytes.length) });
+  const code = codeForLength(coding.codeFor(policy, system), bytes.length);
+  return { ...(await blobs.put([bytes], { code })), soleIn: lossEpoch() };
 }
 
 /** Each piece is a blob with its own row, so a transfer can resume on any member. */
