@@ -27,11 +27,11 @@ export async function deleteObject(
   options: DeleteOptions,
 ): Promise<DeleteOutcome> {
   checkName(target.name);
-  const { container } = target;
+  const { container, isOwner } = target;
   const needsVersions = options.versionId !== undefined;
   return await withCurrentContainer(
     context,
-    { container, followsName: true, needsVersions },
+    { container, followsName: true, needsVersions, isOwner },
     async (present) => {
       const now = { ...target, ...present };
       if (versioningOf(now.container) === 'off') return await deleteOnly(context, now, options);

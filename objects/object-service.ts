@@ -21,6 +21,8 @@ import type { WorkIndex } from './work-index.ts';
 export interface ObjectRef {
   readonly container: Container;
   readonly name: string;
+  /** For a put, a deletion or a lending by the service that owns an internal container. */
+  readonly isOwner?: boolean;
 }
 
 /**
@@ -312,13 +314,14 @@ export interface ObjectOperations {
   link(source: ObjectRef, target: ObjectRef): Promise<boolean>;
   /**
    * Creates the target by sharing the sources' blobs, which then outlive the sources. Only for
-   * unversioned containers. Undefined for inline or SSE-C sources. Fails `object-missing`, or
+   * an unversioned target. Undefined for inline or SSE-C sources. Fails `object-missing`, or
    * `segment-changed` if a source is replaced meanwhile.
    */
   lend(request: ShareBlobs): Promise<ObjectInfo | undefined>;
   /**
-   * Like `lend`, but returns the blobs for direct reading. They stay until the target is deleted.
-   * Also undefined for encrypted or erasure-coded sources.
+   * Like `lend`, but the target is a pin, whose blobs are returned for direct reading. They stay
+   * until it is deleted. Also undefined for encrypted or erasure-coded sources. The target's
+   * container becomes internal.
    */
   hold(request: ShareBlobs): Promise<readonly BlobRef[] | undefined>;
 }

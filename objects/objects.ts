@@ -8,9 +8,8 @@ import { giveBack } from '#common';
 import { borrowedField } from './blobs/blob-shares.ts';
 import { type StoredBody, storeBody } from './blobs/body-writer.ts';
 import { planSharedCopy } from './blobs/copy-blobs.ts';
-import { lendObject } from './blobs/lend-object.ts';
+import { createPin, lendObject } from './blobs/lend-object.ts';
 import { linkObject } from './blobs/link-object.ts';
-import { holdBlobs } from './blobs/pins.ts';
 import { originOf, shareBlobs, whileCopying } from './blobs/share-blobs.ts';
 import { openStored } from './blobs/stored-object.ts';
 import { checkConditions } from './conditions.ts';
@@ -78,7 +77,7 @@ export function createObjects(context: ObjectContext): ObjectOperations {
       whileCopying(context, [request.source.origin], () => copyObject(context, request)),
     link: (source, target) => linkObject(context, source, target),
     lend: async (request) => (await lendObject(context, request))?.info,
-    hold: (request) => holdBlobs(context, request),
+    hold: (request) => createPin(context, request),
   };
 }
 

@@ -67,7 +67,8 @@ export async function writeRowLocally(
   // Until its outcome is known, the put may be retried and win over a later write.
   const release = context.garbage.hold(row.blobs);
   try {
-    const target = { container: request.container, followsName: row.uploadId === undefined };
+    const { container, isOwner } = request;
+    const target = { container, isOwner, followsName: row.uploadId === undefined };
     const outcome = await withCurrentContainer(context, target, (present) => {
       const now = { ...request, ...present };
       return context.cache.writing(now.container, () =>

@@ -1,19 +1,20 @@
 /** Creates an object from the blobs of others: the data of an image, or a pin. */
 import { isFailure } from '#common';
+import { type BlobRef, codeOfId } from '#quorum';
+import { makeInternal } from '../containers/change-container.ts';
 import type { ObjectContext } from '../context.ts';
 import { encryptionField, encryptionFields } from '../encryption/object-encryption.ts';
 import { infoOf } from '../live-rows.ts';
 import { findRow } from '../move-object.ts';
-import type { BlobOrigin, ObjectInfo, ObjectRef } from '../object-service.ts';
+import type { BlobOrigin, ObjectInfo, ShareBlobs } from '../object-service.ts';
 import type { ObjectRow } from '../rows/object-row.ts';
 import { versioningOf } from '../versions/versioning.ts';
-import type { RowWriteRequest } from '../write-row.ts';
 import { originOf, shareBlobs } from './share-blobs.ts';
 
 /** Undefined if the caller must copy the bytes, as for a source that `accepts` refuses. */
 export async function lendObject(
   context: ObjectContext,
-  request: { readonly sources: readonly ObjectRef[]; readonly target: RowWriteRequest },
+  request: ShareBlobs,
   accepts: (source: ObjectRow) => boolean = () => true,
 ): Promise<ObjectRow | undefined> {
   const { target } = request;
@@ -35,6 +36,18 @@ export async function lendObject(
     throw error;
   }
   return { info, blobs: rows.flatMap(({ blobs }) => blobs) };
+}
+
+/** Direct readers support neither encrypted nor erasure-coded blobs. */
+export async function createPin(
+  context: ObjectContext,
+  { sources, target }: ShareBlobs,
+): Promise<readonly BlobRef[] | undefined> {
+  await makeInternal(context, target.container);
+  const isPlain = ({ info, blobs }: ObjectRow) =>
+    !(encryptionField in info.system) && blobs.every(({ id }) => codeOfId(id) === undefined);
+  const pin = await lendObject(context, { sources, target: { ...target, isOwner: true } }, isPlain);
+  return pin?.blobs.map(({ id, length }) => ({ id, length }));
 }
 
 function isLendable({ info, blobs }: ObjectRow): boolean {

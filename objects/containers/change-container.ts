@@ -10,6 +10,7 @@
  * expire.
  */
 
+import { isFailure } from '#common';
 import type { ObjectContext } from '../context.ts';
 import { nextEpoch } from '../epochs/row-epoch.ts';
 import { objectFailure } from '../failures.ts';
@@ -18,6 +19,7 @@ import { containerRef } from '../rows/tables.ts';
 import { versioningOf } from '../versions/versioning.ts';
 import { containerLeaseMs } from './container-cache.ts';
 import type { Container, ContainerService } from './container-service.ts';
+import { internalField, isInternal, refuseInternal } from './internal-container.ts';
 
 /** The margin covers the drift between the monotonic clocks of processes. */
 export const leaseWaitMs: number = containerLeaseMs + 100;
@@ -50,6 +52,18 @@ export async function changeContainer(
   return step.next;
 }
 
+export async function makeInternal(context: ObjectContext, container: Container): Promise<void> {
+  if (isInternal(container)) return;
+  const target = { account: container.account, name: container.name, frees: true };
+  const mark: Change = ({ system }) => ({ system: { ...system, [internalField]: '1' } });
+  try {
+    await context.sole.within(() => changeContainer(context, target, mark));
+  } catch (error) {
+    // Another process has just done it.
+    if (!isFailure(error) || error.code !== 'container-internal') throw error;
+  }
+}
+
 async function writeRow(
   context: ObjectContext,
   { account, name, frees = false }: Target,
@@ -62,6 +76,7 @@ async function writeRow(
     (present) => {
       if (present === undefined) throw containerMissing(account, name);
       const container = decodeContainer(account, present);
+      refuseInternal(container);
       const { setsVersioning = false, isBinding: _, ...fields } = change(container);
       const changed = { ...container, ...fields, modifiedUs: context.clock.latestUs() };
       const [before, after] = [versioningOf(container), versioningOf(changed)];

@@ -182,6 +182,8 @@ export interface ContainerService {
   listVersions(container: Container, request: ListVersions): Promise<Page<VersionListEntry>>;
   /** Removes one container from the cache, or all of them. */
   forget(account?: string, name?: string): void;
+  /** From now on, changes fail `container-internal`, except those of `ObjectRef.isOwner`. */
+  makeInternal(container: Container): Promise<void>;
 }
 
 /** S3 writes in `strict` mode, and Swift in `available` mode. */

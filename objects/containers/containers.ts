@@ -9,7 +9,7 @@ import { retryUnknownOutcome } from '../rows/retry-unknown-outcome.ts';
 import { containerRef } from '../rows/tables.ts';
 import { listVersions } from '../versions/list-versions.ts';
 import { createNames, type NameRegistry } from './bucket-names.ts';
-import { changeContainer, containerMissing } from './change-container.ts';
+import { changeContainer, containerMissing, makeInternal } from './change-container.ts';
 import type { Container, ContainerService, CreateContainer } from './container-service.ts';
 import { countContainer } from './count-container.ts';
 import { deleteContainer } from './delete-container.ts';
@@ -40,6 +40,7 @@ export function createContainers(context: ObjectContext): ContainerService {
     create: (request) => createContainer(context, names, request),
     update: (account, name, change, options) =>
       context.sole.within(() => changeContainer(context, { account, name, ...options }, change)),
+    makeInternal: (container) => makeInternal(context, container),
     delete: (account, name) =>
       context.sole.within(() => deleteContainer(context, names, account, name)),
     list: (container, request) =>

@@ -19,6 +19,7 @@ import { containerRef } from '../rows/tables.ts';
 import { isStarting, versioningOf } from '../versions/versioning.ts';
 import { type CachedContainer, type CacheReadStart, containerLeaseMs } from './container-cache.ts';
 import type { Container } from './container-service.ts';
+import { refuseInternal } from './internal-container.ts';
 import {
   containerDeletedError,
   containerTriesMax,
@@ -35,6 +36,8 @@ interface Target {
   readonly followsName?: boolean;
   /** As in `readInContainer`. */
   readonly needsVersions?: boolean;
+  /** As in `ObjectRef`. */
+  readonly isOwner?: boolean | undefined;
 }
 
 export interface CurrentContainer {
@@ -72,6 +75,7 @@ export async function withCurrentContainer<T>(
   let slowSinceMs: number | undefined;
   for (let tries = 1; tries <= containerTriesMax; tries++) {
     const { container } = found;
+    if (target.isOwner !== true) refuseInternal(container);
     let written: T;
     try {
       written = await (slowSinceMs === undefined ? write(found) : renewing(context, found, write));

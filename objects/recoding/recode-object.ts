@@ -3,6 +3,7 @@ import { Failure } from '#common';
 import { type Code, codeOfId } from '#quorum';
 import { hasCode } from '../blobs/coding-policies.ts';
 import type { Container } from '../containers/container-service.ts';
+import { isInternal } from '../containers/internal-container.ts';
 import type { ObjectContext } from '../context.ts';
 import { objectFailure } from '../failures.ts';
 import { findRow, replaceBlobs } from '../move-object.ts';
@@ -16,7 +17,8 @@ export function findMissingCode(
   container: Container,
   { info, blobs }: Pick<ObjectRow, 'info' | 'blobs'>,
 ): Code | undefined {
-  const code = blobs.length === 0 ? undefined : coding.findCodeFor(container.policy, info.system);
+  if (blobs.length === 0 || isInternal(container)) return undefined;
+  const code = coding.findCodeFor(container.policy, info.system);
   return code && !blobs.every((blob) => hasCode(blob, code)) ? code : undefined;
 }
 

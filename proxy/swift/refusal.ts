@@ -42,6 +42,7 @@ const statuses: Readonly<Record<SwiftCode | ObjectFailureCode | ClusterFailureCo
   'encryption-key-missing': 500,
   'delete-marker': 404,
   'version-locked': 403,
+  'container-internal': 403,
   'manifest-not-lockable': 409,
   'version-contended': 503,
   'container-exists': 202,
@@ -199,7 +200,8 @@ export function renderFailure(error: unknown): Reply {
   if (error instanceof RenderedFailure) return error.reply;
   if (isFailure(error) && error.code === 'quota-exceeded')
     return textReply(413, 'Upload exceeds quota.');
-  if (isFailure(error) && ['version-locked', 'manifest-not-lockable'].includes(error.code))
+  const explained = ['version-locked', 'manifest-not-lockable', 'container-internal'];
+  if (isFailure(error) && explained.includes(error.code))
     return textReply(statusOf(error), `${error.message}.`);
   if (error instanceof SwiftRefusal && error.text !== '')
     return {

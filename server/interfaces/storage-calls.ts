@@ -58,7 +58,7 @@ export function objectCalls(
     iamUsers: iamUserAdmin({ ...rules, records: service.records }),
     access: bucketAccess({ ...rules, objects: service }),
     accounts: methodsOf(accounts, ['usage', 'listContainers']),
-    containers: methodsOf(containers, ['open', 'resolve', 'create', 'list']),
+    containers: methodsOf(containers, ['open', 'resolve', 'create', 'list', 'makeInternal']),
     workIndex: methodsOf(workIndex, ['readCursor', 'writeCursor']),
     objects: methodsOf(objects, ['get', 'put', 'delete', 'lend', 'hold']),
     keys: methodsOf(keys, ['makeKey', 'openKey']),
@@ -98,5 +98,6 @@ function methodsOf<Name extends string, Owner extends Record<Name, (...all: neve
   return Object.fromEntries(bound);
 }
 
-/** The container of the objects that hold volumes' blobs. */
+/** The internal containers of the `service` project: the pins of volumes, and the data of images. */
 export const holdContainer = 'volumes';
+export const imageContainer = 'images';

@@ -17,6 +17,7 @@ const ofService: Readonly<Record<ObjectFailureCode | ClusterFailureCode, S3Code>
   'version-missing': 'NoSuchVersion',
   'delete-marker': 'MethodNotAllowed',
   'version-locked': 'AccessDenied',
+  'container-internal': 'AccessDenied',
   'manifest-not-lockable': 'InvalidRequest',
   'version-contended': 'SlowDown',
   'encryption-key-needed': 'InvalidRequest',
@@ -109,7 +110,8 @@ function ownMessageOf(thrown: unknown): string | undefined {
     return thrown.facts.isOutOfOrder
       ? `${thrown.sentence}.`
       : 'The bucket is being imported, and its source cannot serve this request. The operator sees the cause in `pileus bucket import status`.';
-  if (thrown.code === 'manifest-not-lockable') return `${thrown.message}.`;
+  if (['manifest-not-lockable', 'container-internal'].includes(thrown.code))
+    return `${thrown.message}.`;
   return thrown.code === 'version-locked'
     ? 'Access Denied because object protected by object lock.'
     : undefined;

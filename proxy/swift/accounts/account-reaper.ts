@@ -136,7 +136,7 @@ export class Reaper implements BackgroundWork {
       } catch (error) {
         if (
           isFailure(error) &&
-          (error.code === 'condition-failed' || error.code === 'version-locked')
+          ['condition-failed', 'version-locked', 'container-internal'].includes(error.code)
         )
           isEmpty = false;
         else if (!isFailure(error, 'missing')) throw error;

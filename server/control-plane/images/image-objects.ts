@@ -39,11 +39,12 @@ export function userObjects(parts: UserObjectsParts): UserObjects {
     share: async (source, name) => {
       const { objects, imageAccount, imageContainer } = parts;
       const stored = await openSource(objects, source);
-      const container = await containerFor(objects, imageAccount, imageContainer);
+      const container = await ensureContainer(objects, imageAccount, imageContainer);
+      await objects.containers.makeInternal(container);
       const sources = await piecesOf(objects, source, stored);
       if (sources === undefined) return false;
-      const lent = await objects.objects.lend({ sources, target: { container, name } });
-      return lent !== undefined;
+      const target = { container, name, isOwner: true };
+      return (await objects.objects.lend({ sources, target })) !== undefined;
     },
     open: (source) => openObject(parts.objects, source),
   };
@@ -186,22 +187,14 @@ export async function piecesOf(
   return [{ container, name: source.object }];
 }
 
-export async function containerFor(
-  objects: ObjectStore,
-  account: string,
-  name: string,
-): Promise<Container> {
-  return (await objects.containers.create({ account, name })).container;
-}
-
-/** Like `containerFor`, but only reads if the container exists. */
+/** Only reads if the container exists. */
 export async function ensureContainer(
-  objects: ObjectStore,
+  { containers }: ObjectStore,
   account: string,
   name: string,
 ): Promise<Container> {
-  const existing = await unlessMissing(objects.containers.open(account, name));
-  return existing ?? (await containerFor(objects, account, name));
+  const existing = await unlessMissing(containers.open(account, name));
+  return existing ?? (await containers.create({ account, name })).container;
 }
 
 /** A copy of the first `bytesMax` bytes. */

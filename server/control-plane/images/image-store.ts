@@ -8,10 +8,9 @@ import type { ContentStore } from '#cloud/image';
 import { unlessMissing } from '#cloud/operations';
 import type { StoredObject } from '#objects';
 import { accountOf } from '#proxy/authenticator';
-import type { ObjectStore } from '../../interfaces/storage-calls.ts';
+import { imageContainer, type ObjectStore } from '../../interfaces/storage-calls.ts';
 import { ensureContainer } from './image-objects.ts';
 
-export const imageContainer = 'images';
 const piecesMax = 4_096;
 
 export function imageStore(
@@ -25,10 +24,12 @@ export function imageStore(
   return {
     put: async (name, body, lengthBytes) => {
       const at = await container();
+      await objects.containers.makeInternal(at);
       if (lengthBytes !== undefined && lengthBytes <= pieceBytes) {
         const { info } = await objects.objects.put({
           container: at,
           name,
+          isOwner: true,
           body,
           length: lengthBytes,
         });
@@ -40,6 +41,7 @@ export function imageStore(
         await objects.objects.put({
           container: at,
           name: pieceName(name, piece),
+          isOwner: true,
           body: source.take(pieceBytes),
         });
       return { md5: md5.digest('hex') };
@@ -66,8 +68,8 @@ export function imageStore(
       });
       for (const entry of entries)
         if (entry.prefix === undefined)
-          await objects.objects.delete({ container: at, name: entry.name });
-      await objects.objects.delete({ container: at, name });
+          await objects.objects.delete({ container: at, name: entry.name, isOwner: true });
+      await objects.objects.delete({ container: at, name, isOwner: true });
     },
   };
 }

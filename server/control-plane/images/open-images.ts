@@ -10,12 +10,16 @@ import type { Endpoints } from '#membership/endpoints';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { accountOf } from '#proxy/authenticator';
 import { hostPackagesWorkflow } from '../../host/host-packages.ts';
-import type { GatewayCalls, ObjectStore } from '../../interfaces/storage-calls.ts';
+import {
+  type GatewayCalls,
+  imageContainer,
+  type ObjectStore,
+} from '../../interfaces/storage-calls.ts';
 import type { ServerContext } from '../../process/context.ts';
 import type { ControlCore } from '../core.ts';
 import { serviceProject } from '../service-project.ts';
 import { userObjects } from './image-objects.ts';
-import { imageContainer, imageStore } from './image-store.ts';
+import { imageStore } from './image-store.ts';
 
 export interface ImagesParts
   extends Pick<ControlCore, 'state' | 'operations' | 'quotas' | 'events' | 'policies'> {

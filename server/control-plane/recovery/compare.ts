@@ -10,8 +10,11 @@ import { isFailure } from '#common';
 import type { Compute } from '#compute-hooks';
 import { accountOf } from '#proxy/authenticator';
 import type { Rows } from '#quorum';
-import type { GatewayCalls, ObjectStore } from '../../interfaces/storage-calls.ts';
-import { imageContainer } from '../images/image-store.ts';
+import {
+  type GatewayCalls,
+  imageContainer,
+  type ObjectStore,
+} from '../../interfaces/storage-calls.ts';
 import { serviceProject } from '../service-project.ts';
 import { backupCatalog } from './backup-catalog.ts';
 

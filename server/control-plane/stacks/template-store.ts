@@ -5,10 +5,9 @@ import type { TemplateReader, TemplateStore } from '#cloud/orchestration';
 import { Failure, isFailure } from '#common';
 import { readBody } from '#common/http/store-client';
 import { accountOf } from '#proxy/authenticator';
-import type { ObjectStore } from '../../interfaces/storage-calls.ts';
+import { imageContainer, type ObjectStore } from '../../interfaces/storage-calls.ts';
 import type { ServerContext } from '../../process/context.ts';
 import { type UserObjectsParts, userObjects } from '../images/image-objects.ts';
-import { imageContainer } from '../images/image-store.ts';
 import { serviceProject } from '../service-project.ts';
 
 export type TemplateStoreParts = Pick<UserObjectsParts, 'objects' | 'identity' | 'endpoints'>;

@@ -19,11 +19,14 @@ import type { BackupTargets } from '#common/http/s3-targets';
 import type { Endpoints } from '#membership/endpoints';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { accountOf } from '#proxy/authenticator';
-import type { GatewayCalls, ObjectStore } from '../../interfaces/storage-calls.ts';
+import {
+  type GatewayCalls,
+  imageContainer,
+  type ObjectStore,
+} from '../../interfaces/storage-calls.ts';
 import type { ServerContext } from '../../process/context.ts';
 import type { ControlCore } from '../core.ts';
 import { ensureContainer } from '../images/image-objects.ts';
-import { imageContainer } from '../images/image-store.ts';
 import { serviceProject } from '../service-project.ts';
 import { poolSpace } from '../usable-space.ts';
 import { isFound } from './container-backups.ts';

@@ -7,7 +7,7 @@ import type { SourceObject } from '#cloud/image';
 import type { VolumeObjects } from '#cloud/volume';
 import { holdContainer } from '../../interfaces/storage-calls.ts';
 import {
-  containerFor,
+  ensureContainer,
   openObject,
   openSource,
   piecesOf,
@@ -37,7 +37,7 @@ export function storedBytes(
     hold: async (name) => {
       const sources = await piecesOf(objects, source, await openSource(objects, source));
       if (sources === undefined) return undefined;
-      const container = await containerFor(objects, imageAccount, holdContainer);
+      const container = await ensureContainer(objects, imageAccount, holdContainer);
       return await objects.objects.hold({ sources, target: { container, name } });
     },
     async *read() {

@@ -9,7 +9,7 @@ import type { ServerContext } from '../../process/context.ts';
 import type { Objects } from '../objects.ts';
 import type { DataPlaneParts } from '../parts.ts';
 import type { Storage } from '../storage.ts';
-import { blobHolds } from './blob-holds.ts';
+import { blobHolds, markInternalContainers } from './blob-holds.ts';
 import { gatewayClusterTraits } from './cluster-traits.ts';
 import { exportAccess } from './export-access.ts';
 import { openGateway } from './gateway.ts';
@@ -35,6 +35,8 @@ export async function openVolumes(
   };
   const gateway = await openGateway(gatewayParts, context, opened);
   membership.followedBy([cluster, workers, replicator, gateway]);
+  const { serviceProject } = control;
+  markInternalContainers({ objects: parts.objects, serviceProject }, context, opened);
   return gateway;
 }
 

@@ -10,8 +10,9 @@ import {
   type UserObjectsParts,
   userObjects,
 } from '../../../server/control-plane/images/image-objects.ts';
-import { imageContainer, imageStore } from '../../../server/control-plane/images/image-store.ts';
+import { imageStore } from '../../../server/control-plane/images/image-store.ts';
 import { storedBytes } from '../../../server/control-plane/volumes/volume-objects.ts';
+import { imageContainer } from '../../../server/interfaces/storage-calls.ts';
 import type { CloudImages, CloudVolumes, ListedVolume, ObjectName } from '../fixture/cloud.ts';
 import type { MemoryCloud } from './memory-cloud.ts';
 
