@@ -14,6 +14,8 @@ import { objectValue } from './rows/object-value.ts';
 import { objectRef } from './rows/tables.ts';
 import { objectSettings } from './settings.ts';
 import { createMemoryCluster } from './testing/memory-cluster.ts';
+import { BucketContents, type StoredItem } from './verify/bucket-contents.ts';
+import { ItemOpener } from './verify/item-opener.ts';
 
 const settings = { ...defaultsOf(objectSettings), inlineBytesMax: 100, partBytesMin: 1 };
 const body = patterned(200, 3);
@@ -47,6 +49,17 @@ async function start(system = {}) {
     read: async (name: string) => await readAll(await objects.get(at(name))),
     loseShareRows: () =>
       Promise.all([...cluster.stored.keys()].map((id) => cluster.tables.delete(shareOf(id)))),
+    verify: async (meanwhile?: () => Promise<unknown>) => {
+      const { tables } = cluster;
+      const isReadable = async () => true;
+      const opener = new ItemOpener({ objects: service, tables, readsSegments: true, isReadable });
+      const items: StoredItem[] = [];
+      const all = { after: undefined, limit: 9 };
+      for await (const page of new BucketContents(tables, clock).pages(container, all))
+        items.push(...page.items);
+      await meanwhile?.();
+      for (const item of items) await opener.check(container, item);
+    },
     /** Rewrites the row as earlier releases wrote it. */
     age: async (name: string) => {
       const ref = objectRef(container, name);
@@ -171,17 +184,23 @@ test('a share row of release 0.5 may miss the owner, so its last holder deletes 
   expect(await w.read('source')).toEqual(body);
 });
 
-test('a restored holder keeps the blob from a source of an earlier release', async () => {
+test("verification restores the holder that keeps a blob from an earlier release's source", async () => {
   const w = await start();
   await w.put('source');
   await w.copy('source', 'other');
   await w.age('source');
-  const { blobs = [], holder } = (await w.objects.get(w.at('other'))).origin ?? {};
-  const restore = () => holder && new BlobShares(w.context.tables).restore(blobs, holder);
-  expect(await restore()).toBe(false);
   await w.loseShareRows();
-  expect([await restore(), await restore()]).toEqual([true, false]);
+  await w.verify();
   expect(await w.drop('source')).toBe(1);
+});
+
+test('verification changes no intact share row, and restores no deleted holder', async () => {
+  const w = await start();
+  await w.put('source');
+  await w.copy('source', 'other');
+  await w.verify();
+  await w.verify(() => w.drop('other'));
+  expect(await w.drop('source')).toBe(0);
 });
 
 test('share rows match their golden files', async () => {

@@ -70,20 +70,22 @@ export class BlobShares {
     await inParallel(idsOf(blobs), sharesInFlightMax, (id) => this.change(id, add, frees));
   }
 
-  /** Lists a holder again whose share rows were lost. True if one was. */
-  async restore(blobs: readonly BodyBlob[], holder: Holder): Promise<boolean> {
-    const key = keyOf(holder);
-    let wasLost = false;
+  /** The blobs whose share rows do not list the holder. */
+  async findUnlisted(blobs: readonly BodyBlob[], holder: Holder): Promise<string[]> {
+    const unlisted: string[] = [];
     await inParallel(idsOf(blobs), sharesInFlightMax, async (id) => {
       const row = await this.tables.get(refOf(id));
-      if (row !== undefined && decode(row.meta).holders.has(key)) return;
-      wasLost = true;
-      await this.change(id, (present) => ({
-        holders: new Set([...(present?.holders ?? []), key]),
-        completeIn: noEpoch,
-      }));
+      if (row === undefined || !decode(row.meta).holders.has(keyOf(holder))) unlisted.push(id);
     });
-    return wasLost;
+    return unlisted;
+  }
+
+  /** Lists a holder again after a loss, which may have hit other holders too. */
+  restore(id: string, holder: Holder): Promise<void> {
+    return this.change(id, (present) => ({
+      holders: new Set([...(present?.holders ?? []), keyOf(holder)]),
+      completeIn: noEpoch,
+    }));
   }
 
   /** Removes a holder. Returns the loss epoch in which it was the only or the last one. */

@@ -11,6 +11,7 @@ import type { Fields } from '../fields.ts';
 import { isDynamic, openSegments } from '../large-objects.ts';
 import type { ObjectInfo, ObjectService } from '../object-service.ts';
 import type { StoredBucket, StoredItem } from './bucket-contents.ts';
+import { restoreHolder } from './restore-holder.ts';
 
 /** Why a GET fails although the item's own blobs are there. */
 export interface Lack {
@@ -55,6 +56,7 @@ export class ItemOpener {
 
   /** Fails if a row that it needs cannot be read. */
   async check(bucket: StoredBucket, item: StoredItem): Promise<Lack | undefined> {
+    if (this.parts.readsSegments) await restoreHolder(this.parts.objects, bucket, item);
     return (await this.checkKey(item)) ?? (await this.checkSegments(bucket, item));
   }
 

@@ -1,0 +1,40 @@
+/**
+ * Lists an object again in the share rows that a loss has taken. A source of release 0.5 or earlier
+ * does not state that it has lent its blobs, so only those rows keep its deletion from freeing them.
+ */
+import { isFailure, messageOf } from '#common';
+import { BlobShares, claimOf, referencesOf } from '../blobs/blob-shares.ts';
+import { findRow } from '../move-object.ts';
+import type { ObjectService } from '../object-service.ts';
+import { noEpoch, sameBlobs, soleInOf } from '../rows/object-row.ts';
+import { objectRef } from '../rows/tables.ts';
+import { toVersionRow } from '../versions/version-rows.ts';
+import type { StoredBucket, StoredItem } from './bucket-contents.ts';
+
+export async function restoreHolder(
+  { containers, internals: { context } }: Pick<ObjectService, 'containers' | 'internals'>,
+  bucket: StoredBucket,
+  { name: item, blobs, row: stored }: StoredItem,
+): Promise<void> {
+  if (item.kind === 'part' || blobs.length === 0) return;
+  const row = toVersionRow(stored);
+  if (soleInOf(referencesOf(row)) !== noEpoch) return;
+  const shares = new BlobShares(context.tables);
+  const facts = { account: bucket.account, container: bucket.name, object: item.name };
+  try {
+    const ref = { container: await containers.open(bucket.account, bucket.name), name: item.name };
+    const holder = { ...objectRef(ref.container, ref.name), claim: claimOf(row) };
+    const unlisted = await shares.findUnlisted(blobs, holder);
+    if (unlisted.length === 0) return;
+    // A holder leaves after its row, so one that still has its row was lost.
+    const now = await findRow(context, ref, item.versionId);
+    if (claimOf(now) !== holder.claim || !sameBlobs(now.blobs, blobs)) return;
+    for (const id of unlisted) await shares.restore(id, holder);
+    context.log.warn(facts, 'the share rows of an object were lost, and have been restored');
+  } catch (error) {
+    if (!isFailure(error)) throw error;
+    // A GET needs no share row, and the deletion queue cannot read this one either.
+    if (error.kind !== 'missing')
+      context.log.info({ ...facts, reason: messageOf(error) }, 'share rows cannot be checked');
+  }
+}
