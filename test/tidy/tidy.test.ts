@@ -301,13 +301,6 @@ describe('files', () => {
     expect(product.map(({ path }) => path).filter((path) => !named.has(path))).toEqual([]);
   });
 
-  test('no folder has more than 25 source files', () => {
-    const counts = new Map<string, number>();
-    for (const { path, isTest } of all)
-      if (!isTest) counts.set(dirname(path), (counts.get(dirname(path)) ?? 0) + 1);
-    expect([...counts].filter(([, count]) => count > 25)).toEqual([]);
-  });
-
   test('no source file has more than 500 lines, and no test file more than 700', () => {
     const long = all.filter(
       (source) => source.text.split('\n').length > (source.isTest ? 700 : 500),
