@@ -1,4 +1,4 @@
-/** The deletion queue deletes a blob only on a statement that its holder was the only or last one. */
+/** A blob is deleted promptly only on a statement that its holder was the only or last one. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';

@@ -1,6 +1,6 @@
 /**
  * Lists an object again in the share rows that a loss has taken. A source of release 0.5 or earlier
- * does not state that it has lent its blobs, so only those rows keep its deletion from freeing them.
+ * does not state that it has lent its blobs, so only those rows protect them from its deletion.
  */
 import { isFailure, messageOf } from '#common';
 import { BlobShares, claimOf, referencesOf } from '../blobs/blob-shares.ts';

@@ -98,6 +98,6 @@ function methodsOf<Name extends string, Owner extends Record<Name, (...all: neve
   return Object.fromEntries(bound);
 }
 
-/** The internal containers of the `service` project: the pins of volumes, and the data of images. */
+/** The internal containers of the `service` project: volumes' pins, and the data of images. */
 export const holdContainer = 'volumes';
 export const imageContainer = 'images';
