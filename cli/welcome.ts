@@ -8,82 +8,128 @@ import type { CloudStatus, MissingRequirement } from '#membership/status/cloud-s
 import { downServices, outageText } from '#membership/status/service-problems';
 import { catalogAt } from '#server/interfaces/endpoints';
 import type { CloudInfo } from '#server/operator/call-results';
+import type { LastBackup } from './backup/last-backup.ts';
 import { printableLine } from './commands/printable.ts';
 import { runnable } from './hints.ts';
+import { backupText, capacityText, survivalLines } from './status-summary.ts';
 
 export interface WelcomeOptions {
   /** Whether to print secrets. Output that goes to a file or a journal may be read by others. */
   readonly secrets: boolean;
+  readonly isVerbose?: boolean;
   readonly notes?: readonly string[];
+  readonly backup?: LastBackup | undefined;
 }
 
-type ServiceStatus = Pick<CloudStatus, 'lacks' | 'services'> &
-  Partial<Pick<CloudStatus, 'redundancy' | 'problems'>>;
+type ServiceStatus = Pick<CloudStatus, 'lacks' | 'services'> & Partial<CloudStatus>;
 
 export function renderWelcome(
   info: CloudInfo,
   status: ServiceStatus,
-  { secrets, notes = [] }: WelcomeOptions,
+  { secrets, isVerbose = false, notes = [], backup }: WelcomeOptions,
 ): string {
   const { lacks } = status;
-  const { endpoints, admin, s3, data } = info;
   const isStorage = info.only === 'storage';
-  const outages = renderOutages(status);
-  const line = (label: string, url: string | undefined) =>
-    url === undefined ? [] : [`  ${label.padEnd(12)}${url}`];
   const head = [
     `Pileus is up${isStorage ? ' (storage only)' : ''}${caveatOf(status)}.`,
-    ...outages.map((outage) => `  ! ${outage}`),
-    '',
+    ...renderOutages(status).map((outage) => `  ! ${outage}`),
   ];
-  if (isInImage())
-    return [...head, ...renderInContainer(info), ...notes, ...renderMissing(lacks)].join('\n');
+  const untested = `Servers and networks are untested on ${distribution.name}: see docs/operator/supported-systems.md`;
+  const sections = isInImage()
+    ? [renderInContainer(info), notes, renderMissing(lacks)]
+    : [
+        renderEndpoints(info, isVerbose),
+        renderLogin(info, secrets),
+        renderTrust(info),
+        isVerbose ? renderAllSteps(info, lacks) : renderFirstSteps(info),
+        notes,
+        [...(isStorage || distribution.isTested ? [] : [untested]), ...renderMissing(lacks)],
+        isVerbose
+          ? renderClosing(info)
+          : [runnable('More: pileus status --verbose. Stop: pileus down')],
+      ];
+  return [head, renderSummary(status, backup), ...sections]
+    .map((lines) => lines.join('\n').trimEnd())
+    .filter((text) => text !== '')
+    .join('\n\n');
+}
+
+const field = (label: string, text: string | undefined): string[] =>
+  text === undefined ? [] : [`  ${label.padEnd(12)}${text}`];
+
+function renderSummary(status: ServiceStatus, backup: LastBackup | undefined): string[] {
+  const unhealthy = 'NOT HEALTHY. For the causes and remedies: pileus status';
   return [
-    ...head,
-    `  Dashboard   ${endpoints.dashboard ? `${endpoints.dashboard}   (in a browser)` : 'off (api.dashboard)'}`,
-    '',
-    `  S3          ${endpoints.s3}`,
-    `  Swift v1    ${endpoints.swift_auth_v1}   (user ${admin.project}:${admin.username})`,
-    `  Keystone    ${endpoints.identity}`,
-    ...line('Nova', endpoints.compute),
-    ...line('Neutron', endpoints.network),
-    `  Cinder      ${endpoints.volume}`,
-    ...line('Glance', endpoints.image),
-    `  Barbican    ${endpoints.key_manager}`,
-    `  all APIs    ${endpoints.api}   (${paths(info)})`,
-    `  NBD         ${endpoints.nbd}`,
-    `  Metrics     ${endpoints.metrics}`,
-    '',
+    ...field('Health', status.healthy === true ? 'healthy' : unhealthy),
+    ...field('Capacity', capacityText(status)),
+    ...survivalLines(status).flatMap((line, at) => field(at === 0 ? 'Survives' : '', line)),
+    ...field('Backup', backupText(backup, Date.now())),
+  ].map(runnable);
+}
+
+function renderEndpoints(info: CloudInfo, isVerbose: boolean): string[] {
+  const { endpoints, admin } = info;
+  const { dashboard } = endpoints;
+  const main = [
+    ...field('Dashboard', dashboard ? `${dashboard}   (in a browser)` : 'off (api.dashboard)'),
+    ...field('S3', endpoints.s3),
+  ];
+  if (!isVerbose) return main;
+  return [
+    ...main,
+    ...field('Swift v1', `${endpoints.swift_auth_v1}   (user ${admin.project}:${admin.username})`),
+    ...field('Keystone', endpoints.identity),
+    ...field('Nova', endpoints.compute),
+    ...field('Neutron', endpoints.network),
+    ...field('Cinder', endpoints.volume),
+    ...field('Glance', endpoints.image),
+    ...field('Barbican', endpoints.key_manager),
+    ...field('all APIs', `${endpoints.api}   (${paths(info)})`),
+    ...field('NBD', endpoints.nbd),
+    ...field('Metrics', endpoints.metrics),
+  ];
+}
+
+function renderLogin(info: CloudInfo, secrets: boolean): string[] {
+  const { admin, s3, data } = info;
+  return [
     `  user ${admin.username}, project ${admin.project}, domain ${admin.domain}${secrets && admin.password !== '' ? `, password ${admin.password}` : ''}`,
     ...(secrets && s3.access_key !== ''
       ? [`  S3 access key ${s3.access_key}, secret key ${s3.secret_key}`]
       : []),
     ...(secrets ? [] : [`  The password and the S3 keys are in ${data}/openrc`]),
     ...renderReplaced(info),
-    '',
-    ...renderTrust(info),
-    'Next steps:',
-    `  . ${shellWord(`${data}/openrc`)}`,
-    `  echo hello > hello.txt && swift upload first hello.txt && aws --endpoint-url ${shellWord(endpoints.s3)} s3 ls s3://first`,
-    `  ${commandName} volume create --name disk --size 1GiB --export --data ${shellWord(data)}`,
-    ...(isStorage ? [] : [firstInCloud(lacks)]),
-    '',
-    ...(notes.length === 0 ? [] : [...notes, '']),
-    ...(isStorage || distribution.isTested
-      ? []
-      : [
-          `Servers and networks are untested on ${distribution.name}: see docs/operator/supported-systems.md`,
-        ]),
-    ...(lacks.length === 0 ? [] : [...renderMissing(lacks), '']),
-    ...(isStorage
-      ? [
-          `To add servers, networks and the other services: ${commandName} down --data ${shellWord(data)} && ${commandName} up --only all --data ${shellWord(data)}`,
-          '',
-        ]
-      : []),
-    `Configuration for clients: ${data}/openrc (shell), ${data}/clouds.yaml (openstack). Stop: ${commandName} down --data ${shellWord(data)}`,
-  ].join('\n');
+  ];
 }
+
+/** The names differ from those of the guides, whose commands may follow. */
+const renderFirstSteps = ({ data }: CloudInfo): string[] => [
+  'Next steps:',
+  `  . ${shellWord(`${data}/openrc`)}`,
+  runnable('  pileus bucket create bucket1'),
+  runnable('  pileus volume create disk1 --size 1GiB --export'),
+];
+
+const renderAllSteps = (
+  { data, endpoints, only }: CloudInfo,
+  lacks: readonly MissingRequirement[],
+): string[] => [
+  'Next steps:',
+  `  . ${shellWord(`${data}/openrc`)}`,
+  `  echo hello > hello.txt && swift upload first hello.txt && aws --endpoint-url ${shellWord(endpoints.s3)} s3 ls s3://first`,
+  `  ${commandName} volume create --name disk --size 1GiB --export --data ${shellWord(data)}`,
+  ...(only === 'storage' ? [] : [firstInCloud(lacks)]),
+];
+
+const renderClosing = ({ data, only }: CloudInfo): string[] => [
+  ...(only === 'storage'
+    ? [
+        `To add servers, networks and the other services: ${commandName} down --data ${shellWord(data)} && ${commandName} up --only all --data ${shellWord(data)}`,
+        '',
+      ]
+    : []),
+  `Configuration for clients: ${data}/openrc (shell), ${data}/clouds.yaml (openstack). Stop: ${commandName} down --data ${shellWord(data)}`,
+];
 
 /** Its own addresses mean nothing outside, so it names ports unless a public address is set. */
 function renderInContainer(info: CloudInfo): string[] {

@@ -1,10 +1,12 @@
-/** `pileus status`: health, version, capacity and what to do, and on request the internals. */
+/** `pileus status`: health, capacity, redundancy and what to do, and on request the internals. */
 import { Command, Option } from 'commander';
 import { renderBytes } from '#common/amounts';
 import type { CloudStatus, ProcessStatus, RepairSummary } from '#membership/status/cloud-status';
 import { call } from '#server/operator/client';
+import { findLastBackup, type LastBackup } from '../backup/last-backup.ts';
 import { renderMachines } from '../doctor/machines.ts';
 import { runnable } from '../hints.ts';
+import { backupText, capacityText, isOnOneDisk, survivalLines } from '../status-summary.ts';
 import { renderMissing } from '../welcome.ts';
 import { renderShards } from './buckets/shards.ts';
 import { needsAttention, renderDeviceCounts, renderDisks } from './disks/disk-text.ts';
@@ -21,11 +23,16 @@ interface Detail {
   readonly all?: boolean;
 }
 
+interface StatusOptions extends Detail {
+  readonly backup?: LastBackup | undefined;
+}
+
 /** Longer lists are cut short without `--all`. */
 const linesMax = 24;
 
 export function statusCommand(): Command {
-  const internals = 'also processes, every device, background jobs, repair and all endpoints';
+  const internals =
+    'also the use of space, processes, every device, background jobs, repair and all endpoints';
   return new Command('status')
     .summary('show health, version, capacity and what to do')
     .description('show the health of the cloud; exits 1 when it is not healthy')
@@ -34,14 +41,17 @@ export function statusCommand(): Command {
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (options: OutputOptions & Detail) => {
-      const status = await call(folderOf(options), 'status');
-      print(options.json === true ? status : runnable(renderStatus(status, options)));
+      const folder = folderOf(options);
+      const status = await call(folder, 'status');
+      if (options.json === true) print(status);
+      else print(runnable(renderStatus(status, { ...options, backup: findLastBackup(folder) })));
       if (!status.healthy) process.exitCode = 1;
     });
 }
 
 /** Scripts rely on the first word, and on the lines of `--verbose`, which release 0.3 had. */
-export function renderStatus(status: CloudStatus, { all = false, verbose }: Detail = {}): string {
+export function renderStatus(status: CloudStatus, options: StatusOptions = {}): string {
+  const { all = false, verbose, backup } = options;
   const isVerbose = all || verbose === true;
   const shownMax = all ? Number.POSITIVE_INFINITY : linesMax;
   const listed = (mark: string, what: string, texts: readonly string[]) => [
@@ -55,13 +65,17 @@ export function renderStatus(status: CloudStatus, { all = false, verbose }: Deta
     ({ what, name, device, reason }) => `${what} ${name} on ${device}: ${reason}`,
   );
   const hasTrouble = ({ state, restarts }: ProcessStatus) => state !== 'running' || restarts > 0;
+  // A cluster has the table of its machines instead.
+  const survival = status.diskLoss === undefined ? [] : survivalLines(status);
   const sections = [
     [
       renderHealth(status, isVerbose),
-      ...renderCapacity(status),
-      ...renderSpace(status),
+      ...renderCapacity(status, isVerbose),
+      ...(isVerbose ? renderSpace(status) : []),
+      ...survival.map((line, at) => (at === 0 ? `survives: ${line}` : `  ${line}`)),
+      `backup: ${backupText(backup, Date.now())}`,
       ...(verification ? [renderVerification(verification, Date.now())] : []),
-      ...renderScrub(copies),
+      ...(isVerbose ? renderScrub(copies) : []),
       ...listed('!', 'problems', [...status.problems, ...irreparable]),
       ...listed('repaired:', 'repairs', status.mended),
       ...processes.filter((one) => isVerbose || hasTrouble(one)).map(renderProcess),
@@ -69,7 +83,7 @@ export function renderStatus(status: CloudStatus, { all = false, verbose }: Deta
       ...renderRegionSummary(status.joinedRegions),
     ],
     (verification?.findings ?? []).flatMap(renderFinding),
-    renderMachines(status),
+    isVerbose || survival.length === 0 ? renderMachines(status) : [],
     renderDevices(status, { shownMax, isVerbose }),
     renderJobs(
       jobs.filter(({ state }) => isVerbose || state === 'paused'),
@@ -81,7 +95,7 @@ export function renderStatus(status: CloudStatus, { all = false, verbose }: Deta
       ...status.containers.map((each) => `container ${renderShards(each)}`),
     ],
     renderMissing(status.lacks),
-    status.notes,
+    status.notes.filter((note) => isVerbose || !isInSummary(note, status)),
     isVerbose ? renderAllEndpoints(status) : renderEndpoints(status),
   ];
   return sections
@@ -99,23 +113,23 @@ function renderHealth(status: CloudStatus, isVerbose: boolean): string {
   return [healthy ? 'healthy' : 'NOT HEALTHY', ...facts].join(', ');
 }
 
-/** Release 0.1 reports no capacity. */
-function renderCapacity({ capacity, replicas }: Partial<CloudStatus>): string[] {
-  if (capacity === undefined) return [];
-  const { usedBytes, freeBytes, rawUsedBytes, rawFreeBytes } = capacity;
-  const raw = `${replicas} replica${replicas === 1 ? '' : 's'} on ${renderBytes(rawUsedBytes + rawFreeBytes)} raw`;
-  return [
-    `capacity: ${renderBytes(usedBytes)} used, ${renderBytes(freeBytes)} free of ${renderBytes(usedBytes + freeBytes)} (${raw})`,
-    ...renderPolicies(capacity),
-  ];
-}
+const isInSummary = (note: string, status: CloudStatus): boolean =>
+  isOnOneDisk(status) && status.diskLoss?.notes.includes(note) === true && !hasUnusedDevice(status);
 
-function renderPolicies({ policies = [] }: CloudStatus['capacity']): string[] {
-  const parts = policies.map(
-    ({ code, freeBytes, limitedBy }) =>
-      `${renderBytes(freeBytes)} as ${code ?? 'replicas'}${limitedBy.length > 0 ? `, until ${limitedBy.join('/')} is full` : ''}`,
-  );
-  return parts.length === 0 ? [] : [`still fits: ${parts.join('; ')}`];
+const hasUnusedDevice = ({ devices }: CloudStatus): boolean =>
+  devices.some(({ weight }) => weight === 0);
+
+/** Release 0.1 reports no capacity. With one policy, the first line already says what fits. */
+function renderCapacity(status: Partial<CloudStatus>, isVerbose: boolean): string[] {
+  const text = capacityText(status);
+  const parts = (status.capacity?.policies ?? []).map(({ code, freeBytes, limitedBy }) => {
+    const limit = isVerbose && limitedBy.length > 0 ? `, until ${limitedBy.join('/')} is full` : '';
+    return `${renderBytes(freeBytes)} as ${code ?? 'replicas'}${limit}`;
+  });
+  return [
+    ...(text === undefined ? [] : [`capacity: ${text}`]),
+    ...(parts.length > (isVerbose ? 0 : 1) ? [`still fits: ${parts.join('; ')}`] : []),
+  ];
 }
 
 const spaceParts = [
@@ -170,7 +184,9 @@ function renderDevices(
   const listsAll = isVerbose && devices.length <= shownMax;
   const listed = listsAll ? devices : devices.filter(needsAttention);
   const shown = listed.slice(0, shownMax);
-  const counts = listsAll ? [] : [`${renderDeviceCounts(devices)}. For all: pileus disk list`];
+  const isUniform = !isVerbose && devices.every(({ condition }) => condition === 'ok');
+  const counts =
+    listsAll || isUniform ? [] : [`${renderDeviceCounts(devices)}. For all: pileus disk list`];
   if (shown.length === 0) return counts;
   const isCluster = new Set(devices.map(({ node }) => node)).size > 1;
   const shared = (capacity?.sharedFileSystems ?? [])

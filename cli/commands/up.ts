@@ -35,6 +35,7 @@ import { call } from '#server/operator/client';
 import { starterFileOf } from '#server/process/pid-files';
 import { becomeSupervisor, supervisedCommand, takeSupervisor } from '#server/process/supervisor';
 import { lastStep, notifySystemdReady } from '#server/start/start-steps';
+import { findLastBackup } from '../backup/last-backup.ts';
 import { runDetached } from '../detached.ts';
 import { dropRoot } from '../drop-root.ts';
 import { failureOf } from '../exit-codes.ts';
@@ -73,6 +74,7 @@ interface UpOptions extends OutputOptions {
   readonly device?: readonly string[];
   readonly masterKey?: string;
   readonly foreground?: boolean;
+  readonly verbose?: boolean;
   /** For `server --quiet` and `--json`, whose output is a log and so has no secrets. */
   readonly summary?: 'none' | 'json';
 }
@@ -145,6 +147,7 @@ export function upCommand(
         'bring back a cluster that has lost all system disks, from the disks of --device; prints how the other machines join',
       )
       .addOption(regionOption('1; first start only'))
+      .addOption(new Option('-v, --verbose', 'also print every endpoint').env('PILEUS_VERBOSE'))
       // The name that other tools use, and a prefix of `--port-base`.
       .addOption(new Option('--port <n>').argParser(portArgument).hideHelp())
       .addOption(new Option('--summary <form>').choices(['none', 'json']).hideHelp())
@@ -276,7 +279,10 @@ function showing(options: UpOptions, firstStart: FirstStartOptions) {
       // A container's terminal is its log, and a user who passed a key already has it.
       const { secretKey, password } = firstStart.admin;
       const secrets = process.stdout.isTTY === true && (secretKey ?? password) === undefined;
-      print(renderWelcome(info, status, { secrets, notes: sharedDriveNote(folder, status) }));
+      const isVerbose = options.verbose === true;
+      const notes = isVerbose ? sharedDriveNote(folder, status) : [];
+      const backup = findLastBackup(folder);
+      print(renderWelcome(info, status, { secrets, isVerbose, notes, backup }));
       if (invitation !== undefined) print(`\n${renderInvitation(invitation)}`);
       await showMigration(folder);
     }

@@ -181,6 +181,13 @@ export interface CloudStatus {
   /** The ring's regions. Their `ifLost` covers stored data. */
   readonly regions: readonly RingRegionStatus[];
   readonly redundancy: RedundancyStatus;
+  /** Only of a cloud with one machine. Releases up to 0.5 omit it. */
+  readonly diskLoss?: {
+    /** All data stays available after the loss of any one drive that holds devices. */
+    readonly survives: boolean;
+    /** Those of `notes` that name the drives with several replicas, or the unused devices. */
+    readonly notes: readonly string[];
+  };
   readonly capacity: CapacityStatus;
   /** Absent while it is unknown, and before release 0.5. */
   readonly space?: SpaceStatus | undefined;

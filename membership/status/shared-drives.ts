@@ -8,6 +8,7 @@ import { type DeviceDisks, type DriveOf, drivesOf } from '../ring/hardware.ts';
 import { majorityMachineOf, targetOf } from '../ring/ring-plan.ts';
 import type { RingDeviceStatus } from './cloud-status.ts';
 import { exposureOf } from './ring-exposure.ts';
+import { type StorageState, storageConsequences } from './storage-loss.ts';
 
 type Lines = ReadonlyMap<number, RingDeviceStatus>;
 
@@ -30,6 +31,11 @@ export function driveGroupsOf(lines: Lines): number[][] {
 
 export const sharedDrivesOf = (lines: Lines): string[][] =>
   driveGroupsOf(lines).flatMap((ids) => (ids.length > 1 ? [ids.map(deviceName)] : []));
+
+export const survivesAnyDrive = (storage: StorageState, lines: Lines): boolean =>
+  driveGroupsOf(lines)
+    .flatMap((ids) => storageConsequences(storage, { of: 'disk', devices: new Set(ids) }))
+    .every(({ severity }) => severity === 'degraded');
 
 /** A line for each drive that holds two replicas of a partition. */
 export function sharedDriveNotes(map: ClusterMap, lines: Lines): string[] {

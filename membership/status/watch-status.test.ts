@@ -151,6 +151,22 @@ function cloudWithDisk(report: () => Promise<Partial<DeviceStatus>>) {
   return cloud;
 }
 
+test.each([
+  ['four drives', 3, ['a', 'b', 'c', 'd'], true],
+  ['one drive', 3, ['a', 'a', 'a', 'a'], false],
+  ['two drives', 3, ['a', 'a', 'b', 'b'], false],
+  ['four drives with two replicas', 2, ['a', 'b', 'c', 'd'], false],
+])('whether a machine with %s survives the loss of one', async (_, replicas, drives, survives) => {
+  const cloud = cloudWith([], 4, replicas);
+  for (const [id, device] of cloud.devices) {
+    const path = `/dev/sd${drives[id]}`;
+    const own = { ...disk, health: 'healthy', blockDevice: path, drives: [{ path }] } as const;
+    const status = async () => ({ ...(await device.status()), disk: own });
+    cloud.devices.set(id, { ...device, status });
+  }
+  expect((await cloud.status()).diskLoss?.survives).toBe(survives);
+});
+
 test('a disk that is set aside is named with its serial number, and a load balancer keeps the node', async () => {
   const hung = { ...disk, health: 'hung', isSetAside: true } as const;
   const { status, ask } = cloudWithDisk(async () => ({ state: 'failed', disk: hung }));

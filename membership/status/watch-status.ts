@@ -43,12 +43,12 @@ import {
 import { corruptRecordsOf, lostDataProblems, uncheckedLossProblems } from './lost-data.ts';
 import { findLostDevices, isAcceptable, type RingState } from './lost-devices.ts';
 import { machineProblems, placementProblems, removalProblems } from './machine-problems.ts';
-import { type MachinesSummary, machineStatus } from './machine-status.ts';
+import { type MachinesSummary, machineStatus, storageStateOf } from './machine-status.ts';
 import type { FileSystems } from './machine-types.ts';
 import type { NodeJob, NodeWork } from './peer-work.ts';
 import { exposureOf } from './ring-exposure.ts';
 import { downServices, outageText } from './service-problems.ts';
-import { sharedDriveNotes, sharedDrivesOf } from './shared-drives.ts';
+import { sharedDriveNotes, sharedDrivesOf, survivesAnyDrive } from './shared-drives.ts';
 import { sharedFileSystemsOf } from './shared-file-systems.ts';
 import type { ControlStatus } from './status-parts.ts';
 
@@ -154,6 +154,9 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
     const isImpaired =
       storage.length + narrow.length + outages.length > 0 ||
       failingWork.some((work) => work.dependsOnProject !== true);
+    const placement = placementNotes(parts, lines);
+    const survivesDiskLoss = () =>
+      survivesAnyDrive(storageStateOf({ membership, devices: lines, codes }), lines);
     return {
       healthy: problems.length === 0 && !isImpaired,
       degraded: problems.length === 0 && isServing && isImpaired,
@@ -172,13 +175,16 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       replicas: membership.map.ring.replicaCount,
       repaired,
       mended: repaired,
-      notes: [...control.notes, ...parts.notes(), ...placementNotes(parts, lines)],
+      notes: [...control.notes, ...parts.notes(), ...placement],
       uptimeSeconds: Math.round((clock.monotonicMs() - startedMs) / 100) / 10,
       pid: parts.supervisor?.pid ?? process.pid,
       processes: [ownLine(control, parts.supervisor), ...control.processes],
       version,
       commit,
       ...machineReport,
+      ...(machineReport.machines.length === 1 && {
+        diskLoss: { survives: survivesDiskLoss(), notes: placement },
+      }),
       capacity: {
         ...capacityOf(map.ring, lines, { sharedFileSystems: shared, codes }),
         sharedDrives: sharedDrivesOf(lines),

@@ -204,7 +204,7 @@ test('a storage-only cloud encrypts volumes, explains missing services, is resto
     command('image', 'list'),
     command('host', 'list'),
     command('doctor'),
-    command('up'),
+    command('up', '--verbose'),
     command('up', '--only', 'all'),
     cloud.pileus(['backup', file], { input }),
   ]);
@@ -212,6 +212,7 @@ test('a storage-only cloud encrypts volumes, explains missing services, is resto
   expect(doctor.stdout).not.toMatch(/service|Unavailable/);
   expect(up.stdout).toMatch(/All 3 copies of the data are on one disk: 1 GiB takes 3 GiB/);
   expect(all.stderr).toMatch(/runs with --only storage: stop it first/);
+  expect((await command('status')).stdout).toMatch(/^backup: .* ago, to \//m);
 
   await cloud.down();
   await cloud.pileus(['restore', file], { input });

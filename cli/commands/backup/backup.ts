@@ -1,10 +1,11 @@
 /** `pileus backup …`: the control plane's state in one encrypted file. */
 import * as fs from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { Command } from 'commander';
-import { Failure } from '#common/failure';
+import { Failure, messageOf } from '#common/failure';
 import { commandName, shellWord } from '#common/system/environment';
 import { type DataFolder, dataFolder, findOccupant } from '#membership/folder/data-folder';
+import { recordBackup } from '../../backup/last-backup.ts';
 import { readPassphrases, readPassword } from '../../password-input.ts';
 import { type DataOptions, dataOption, folderOf, groupCommand, print } from '../options.ts';
 import { reviewCommand } from './review.ts';
@@ -69,7 +70,17 @@ function createCommand(): Command {
       );
       if (!hasDatabase)
         print('The database is in PostgreSQL and is not included: back it up with pg_dump.');
+      noteForStatus(folder, address.startsWith('s3://') ? address : resolve(address));
     });
+}
+
+/** The backup is complete, so a full or read-only data folder must not fail the command. */
+function noteForStatus(folder: DataFolder, place: string): void {
+  try {
+    recordBackup(folder, { atMs: Date.now(), place });
+  } catch (error) {
+    print(`Warning: status will not show this backup: ${messageOf(error)}`);
+  }
 }
 
 export function restoreCommand(): Command {

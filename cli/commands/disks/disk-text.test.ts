@@ -64,9 +64,10 @@ test('of 1,200 devices, status lists the one that needs attention', () => {
 
 test('status leads with health, version, capacity and problems, and has no internals', () => {
   const text = renderStatus(statusOf([deviceOf(0), deviceOf(700)]));
-  expect(text.split('\n').slice(0, 3)).toEqual([
+  expect(text.split('\n').slice(0, 4)).toEqual([
     'NOT HEALTHY, version 0.4.0 (1a2b3c4d), up for 2 h',
     'capacity: 1 GiB used, 3 GiB free of 4 GiB (3 replicas on 12 GiB raw)',
+    expect.stringMatching(/^backup: none recorded/),
     '  ! device d1 is full',
   ]);
   expect(text.match(/^d\d+ /gm)).toEqual(['d701 ']);

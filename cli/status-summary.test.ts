@@ -1,0 +1,128 @@
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { dataFolder } from '#membership/folder/data-folder';
+import type { CloudStatus } from '#membership/status/cloud-status';
+import type { CloudInfo } from '#server/operator/call-results';
+import { findLastBackup, recordBackup } from './backup/last-backup.ts';
+import { renderStatus } from './commands/status.ts';
+import { backupText, survivalLines } from './status-summary.ts';
+import { renderWelcome } from './welcome.ts';
+
+const gib = 2 ** 30;
+const names = ['d1', 'd2', 'd3', 'd4'];
+const note = 'Devices d1, d2, d3, d4 are on one disk, with 1024 of 1024 partitions';
+const replicated = { code: null, freeBytes: 3 * gib, limitedBy: names };
+const capacity = {
+  ...{ usedBytes: gib, freeBytes: 3 * gib, rawUsedBytes: 3 * gib, rawFreeBytes: 9 * gib },
+  policies: [replicated],
+  sharedDrives: [names],
+  sharedFileSystems: [names],
+};
+const device = { weight: 100, state: 'ok', condition: 'ok', usedBytes: 0, freeBytes: 0 };
+const endpoints = { s3: 'http://here:8081', identity: 'http://here:8082/v3', api: 'http://here' };
+
+/** A healthy new cloud, but for `changes`. */
+const statusOf = (changes: object = {}) =>
+  ({
+    ...{ healthy: true, problems: [], mended: [], containers: [], lacks: [], services: [] },
+    ...{ version: '0.5.0', commit: null, uptimeSeconds: 7_200, replicas: 3, capacity, endpoints },
+    ...{ notes: [note], diskLoss: { survives: false, notes: [note] }, ring: { state: 'none' } },
+    machines: [{ ifLost: { survives: false } }],
+    redundancy: { unavailable: 0 },
+    devices: names.map((name) => ({ ...device, name })),
+    copies: {
+      copiedBytes: 0,
+      scrubbedAt: null,
+      fragments: {},
+      reclaim: { mode: 'off' },
+      irreparable: [],
+    },
+    ...changes,
+  }) as unknown as CloudStatus;
+
+const info = {
+  only: 'storage',
+  data: '/srv/pileus',
+  endpoints: { ...endpoints, swift: 'http://here:8080/v1', volume: 'http://here/volume/v3' },
+  admin: { username: 'admin', project: 'admin', domain: 'Default', password: 'secret' },
+  s3: { access_key: 'key' },
+} as unknown as CloudInfo;
+
+test('status of a healthy new cloud has no partitions or device names', () => {
+  expect(renderStatus(statusOf()).split('\n')).toEqual([
+    'healthy, version 0.5.0, up for 2 h',
+    'capacity: 1 GiB used, 3 GiB free of 4 GiB (3 replicas on 12 GiB raw)',
+    'survives: no disk failure, because all data is on one disk',
+    '  It takes three disks to survive one: mount an empty disk, and run `pileus disk add MOUNT_POINT --wait`',
+    'backup: none recorded on this machine. To save the users and keys: pileus backup create FILE',
+    '',
+    'S3         http://here:8081',
+    'details    pileus status --verbose',
+  ]);
+});
+
+test('status --verbose also has the internals', () => {
+  const text = renderStatus(statusOf(), { verbose: true });
+  for (const part of [note, 'until d1/d2/d3/d4 is full', 'scrub: ', 'its only machine'])
+    expect(text).toContain(part);
+});
+
+test('other notes, and what fits with each erasure code, need no --verbose', () => {
+  const policies = [replicated, { ...replicated, code: '2+2', freeBytes: 4 * gib }];
+  const notes = [note, 'The certificate expires'];
+  const text = renderStatus(statusOf({ notes, capacity: { ...capacity, policies } }));
+  expect(text).toContain('\nstill fits: 3 GiB as replicas; 4 GiB as 2+2\n');
+  expect(text).toContain('\nThe certificate expires\n');
+});
+
+test.each([
+  ['only some devices share a disk', { capacity: { ...capacity, sharedDrives: [['d1', 'd2']] } }],
+  ['a device is unused', { devices: names.map((name, weight) => ({ ...device, name, weight })) }],
+  ['an older release is running', { diskLoss: undefined }],
+])('the note on placement is shown if %s', (_, changes) => {
+  expect(renderStatus(statusOf(changes))).toContain(note);
+});
+
+test('only a cloud that survives the loss of a disk or a machine is said to', () => {
+  const apart = { capacity: { ...capacity, sharedDrives: [] } };
+  const cluster = (...verdicts: boolean[]) =>
+    survivalLines(statusOf({ machines: verdicts.map((survives) => ({ ifLost: { survives } })) }));
+  expect(survivalLines(statusOf({ ...apart, diskLoss: { survives: true } }))).toEqual([
+    'the loss of any one data disk, but not of this machine or its data folder',
+  ]);
+  expect(survivalLines(statusOf({ ...apart, replicas: 1 }))).toEqual([
+    expect.stringMatching(/^neither /),
+    expect.stringContaining('pileus ring apply --replicas 3'),
+  ]);
+  expect(cluster(true, true, true)).toEqual(['the loss of any one machine']);
+  expect(cluster(false, true)).toEqual([expect.stringMatching(/^not every /)]);
+});
+
+test('up has the same summary, and the other endpoints with --verbose', () => {
+  const text = renderWelcome(info, statusOf(), { secrets: false });
+  expect(text).toMatch(
+    /Health +healthy\n +Capacity +1 GiB used.*\n +Survives +no disk failure.*\n.*\n +Backup +none/,
+  );
+  expect(text).not.toMatch(/Keystone|partition|d1/);
+  expect(renderWelcome(info, statusOf(), { secrets: false, isVerbose: true })).toContain(
+    '  Keystone    http://here:8082/v3',
+  );
+  expect(renderWelcome(info, statusOf({ healthy: false }), { secrets: false })).toMatch(
+    /Health +NOT HEALTHY.* pileus status/,
+  );
+});
+
+test('the latest backup is shown with its age, and a cut record counts as none', () => {
+  const folder = dataFolder(fs.mkdtempSync(join(tmpdir(), 'pileus-last-backup-')));
+  onTestFinished(() => fs.rmSync(folder.root, { recursive: true }));
+  expect(findLastBackup(folder)).toBeUndefined();
+  recordBackup(folder, { atMs: 0, place: '/mnt/old' });
+  recordBackup(folder, { atMs: 3_600_000, place: '/mnt/my usb/new' });
+  expect(backupText(findLastBackup(folder), 3 * 3_600_000)).toBe(
+    '2 h ago, to /mnt/my usb/new (users, keys and settings, but no objects or volumes)',
+  );
+  fs.truncateSync(folder.path('log', 'last-backup'), 30);
+  expect(findLastBackup(folder)).toBeUndefined();
+});
