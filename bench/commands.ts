@@ -2,6 +2,7 @@
 
 import { Command, Option } from 'commander';
 import { agingCommand } from './aging/aging-command.ts';
+import { readChartRows, writeCharts } from './cluster/charts.ts';
 import { clusterCommand } from './cluster/cluster-command.ts';
 import { compareRows, renderComparison } from './compare.ts';
 import { type MeasureOptions, measure } from './measure.ts';
@@ -134,6 +135,15 @@ export function benchProgram(print: (text: string) => void, log: (line: string) 
   program.addCommand(scaleCommand(print, log));
   program.addCommand(transfersCommand(print, log));
   program.addCommand(clusterCommand(print, log));
+  program.addCommand(
+    new Command('charts')
+      .description('draw a saved result of `cluster` as SVG charts')
+      .argument('<result>', 'a file written with --json')
+      .argument('<folder>', 'folder for the charts')
+      .action((result: string, folder: string) =>
+        print(writeCharts(readChartRows(result), folder).join('\n')),
+      ),
+  );
   program.addCommand(agingCommand(print, log));
   program.addCommand(
     new Command('show')
