@@ -50,8 +50,7 @@ export async function expireVersions(
   const versions = page.entries.flatMap((entry) => (entry.prefix === undefined ? [entry] : []));
   const visits: Visit[] = [];
   for (const [at, entry] of versions.entries()) {
-    const next = versions[at + 1];
-    const isLast = next === undefined ? !page.more : next.name !== entry.name;
+    const isLast = versions[at + 1]?.name !== entry.name;
     const { name, modifiedUs, isLatest } = entry;
     const before = run?.name === name ? run : { name, supersededUs: modifiedUs, older: 0 };
     visits.push({ entry, rules: acting, before, isLast });
@@ -72,7 +71,7 @@ interface Visit {
   readonly rules: readonly LifecycleRule[];
   /** The versions of the name that were listed before it. */
   readonly before: Run;
-  /** No older version of the name follows. */
+  /** No older version of the name follows on this page. The deletion checks the others. */
   readonly isLast: boolean;
 }
 

@@ -29,7 +29,7 @@ const archives: ReadonlySet<string> = new Set(['GLACIER', 'DEEP_ARCHIVE']);
 
 /** Small objects are not transitioned, unless the rule has a size filter or predates that. */
 export function mayTransition(
-  { system }: Container,
+  { system }: Pick<Container, 'system'>,
   { filter }: LifecycleRule,
   { size, to }: { readonly size: number; readonly to: string },
 ): boolean {
