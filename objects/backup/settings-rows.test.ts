@@ -81,3 +81,18 @@ test('an interrupted import is completed, and keeps what was changed meanwhile',
   await empty.load(lines);
   expect(await empty.service.records.find(user)).toBe('newer');
 });
+
+test('an import does not revive what was deleted meanwhile', async () => {
+  const empty = start();
+  const lines = await (await filled()).save();
+  await expect(empty.load([...lines, '{'])).rejects.toThrow(withCode('backup-damaged'));
+  await empty.service.records.delete(user);
+  expect(await empty.load(lines)).toBe(0);
+  expect(await empty.service.records.find(user)).toBeUndefined();
+});
+
+test('a backup without its header, or with a foreign line, is refused', async () => {
+  const [header = '', ...rows] = await (await filled()).save();
+  for (const lines of [[], rows, [header, '{"table":"account"}']])
+    await expect(start().load(lines)).rejects.toThrow(withCode('backup-damaged'));
+});

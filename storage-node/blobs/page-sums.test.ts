@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
 import { seededRandom } from '#common';
 import { SimulatedDevice } from '../testing/simulated-device.ts';
+import { blockBytes, sumsOf } from './block-sums.ts';
+import { PageSums } from './page-sums.ts';
 
 const key = { id: 'a'.repeat(32), hash: 1 };
 const content = seededRandom(2).bytes(300_001);
@@ -31,4 +33,30 @@ test('a known block is read by its pages, and damage in one of them is still fou
   expect(await isRight(80_000, 4096)).toBe(true);
   await expect(isRight(99_000, 4096)).rejects.toMatchObject({ kind: 'corrupt' });
   await device.close();
+});
+
+const blob = { id: key.id, table: sumsOf(key.id, [content]) };
+
+test('damage in any page of a range is found', () => {
+  const sums = new PageSums(2 ** 20);
+  sums.learn(blob, 0, content);
+  const known = sums.find(blob, blockBytes - 5000, blockBytes + 9000);
+  const pages = content.subarray(known?.from, known?.until);
+  expect(known?.verify(pages)).toEqual(content.subarray(blockBytes - 5000, blockBytes + 9000));
+  for (let at = 4095; at < pages.length; at += 4096) {
+    const damaged = Buffer.from(pages);
+    damaged.writeUInt8(damaged.readUInt8(at) ^ 1, at);
+    expect(known?.verify(damaged)).toBeUndefined();
+  }
+});
+
+test('a range is known only if each of its blocks was verified with its present checksum', () => {
+  const sums = new PageSums(2 ** 20);
+  sums.learn(blob, 0, content.subarray(0, blockBytes));
+  expect(sums.find(blob, 0, blockBytes)).toBeDefined();
+  expect(sums.find(blob, 0, blockBytes + 1)).toBeUndefined();
+  expect(sums.find({ ...blob, table: Buffer.alloc(blob.table.length, 1) }, 0, 1)).toBeUndefined();
+  // The complement of this checksum is the mark of an unknown block.
+  const ones = { ...blob, table: Buffer.alloc(blob.table.length, 0xff) };
+  expect(sums.find(ones, blockBytes, blockBytes + 1)).toBeUndefined();
 });
