@@ -3,11 +3,13 @@ import { expect, test } from 'vitest';
 import { defaultsOf, seededRandom, silentLogger } from '#common';
 import { dayUs, JumpingClock } from '#common/testing/jumping-clock';
 import { createObjectService } from '../create-service.ts';
-import { isDynamic } from '../large-objects.ts';
+import { isDynamic, manifestField } from '../large-objects.ts';
 import type { ObjectFields, ObjectInfo } from '../object-service.ts';
+import { receiptPrefix } from '../rows/s3-fields.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
-import { findLockViolation } from './check-locks.ts';
+import { findLockViolation, type LockOverride } from './check-locks.ts';
+import { containerLockField, defaultLock, lockInForce } from './version-lock.ts';
 import { withVersioning } from './versioning.ts';
 
 const compliance = { 'lock-mode': 'COMPLIANCE', 'lock-until': '4000000000' };
@@ -81,4 +83,88 @@ test('another region cannot delete, replace or redirect a version under complian
   const posted = { ...info, system: { ...info.system, 'x-object-manifest': 'c/other' } };
   expect([isRefused(info, posted), isDynamic(posted)]).toEqual([false, false]);
   await service.close();
+});
+
+const plain: ObjectInfo = {
+  name: 'o',
+  kind: 'plain',
+  size: 1,
+  etag: 'e',
+  contentType: '',
+  modifiedUs: 0,
+  metadata: {},
+  headers: {},
+  system: {},
+  checksums: {},
+};
+const governance = { ...compliance, 'lock-mode': 'GOVERNANCE' };
+const held = { 'legal-hold': 'ON' };
+const violationOf = (before?: ObjectInfo, after?: ObjectInfo, override?: LockOverride) =>
+  findLockViolation(before, after, { clock: new JumpingClock(), override })?.code;
+
+// Each column lists who is refused: a plain caller, one who bypasses governance, and a region.
+test.each([
+  // lock, deleting, replacing, removing the lock
+  [{}, '', '', ''],
+  [{ 'legal-hold': 'OFF' }, '', '', ''],
+  [{ ...compliance, 'lock-until': '1' }, '', '', ''],
+  [{ ...compliance, 'lock-mode': 'OTHER' }, '', '', ''],
+  [held, 'pb', 'pb', ''],
+  [governance, 'p', 'pb', 'p'],
+  [{ ...governance, ...held }, 'pb', 'pb', 'p'],
+  [compliance, 'pbr', 'pbr', 'pbr'],
+])('who may delete, replace and unlock a version with %j', (system, ...refused) => {
+  const before = { ...plain, system };
+  const callers = Object.entries({ p: undefined, b: 'governance', r: 'region' } as const);
+  const refusedFor = (after: ObjectInfo | undefined) =>
+    callers
+      .flatMap(([who, override]) => (violationOf(before, after, override) ? who : []))
+      .join('');
+  expect([undefined, { ...before, etag: 'other' }, plain].map(refusedFor)).toEqual(refused);
+});
+
+test('a locked version may lose its expiry time, and get a receipt', () => {
+  const before = { ...plain, system: compliance };
+  expect(violationOf({ ...before, deleteAtS: 5 }, before)).toBeUndefined();
+  const system = { ...compliance, [`${receiptPrefix}1`]: 'sent' };
+  expect(violationOf(before, { ...before, system })).toBeUndefined();
+});
+
+test.each<Partial<ObjectInfo>>([{ kind: 'slo' }, { system: { [manifestField]: 'c/p' } }])(
+  'a manifest (%j) gets no new lock, but keeps that of an earlier release',
+  (fields) => {
+    const manifest = { ...plain, ...fields };
+    expect(violationOf(undefined, manifest)).toBeUndefined();
+    for (const lock of [held, compliance]) {
+      const locked = { ...manifest, system: { ...manifest.system, ...lock } };
+      expect(violationOf(undefined, locked)).toBe('manifest-not-lockable');
+      expect(violationOf(manifest, locked)).toBe('manifest-not-lockable');
+      expect(violationOf(locked, locked)).toBeUndefined();
+      expect(violationOf(undefined, locked, 'region')).toBeUndefined();
+    }
+  },
+);
+
+test('a retention ends at its second, and not when the clock jumps there', async () => {
+  const clock = new JumpingClock();
+  const untilS = Math.ceil(clock.nowUs() / 1_000_000) + 1;
+  const info = { ...plain, system: { ...compliance, 'lock-until': String(untilS) } };
+  const unknownMode = { ...info, system: { ...info.system, 'lock-mode': 'OTHER' } };
+  expect(lockInForce(unknownMode, clock)).toBeUndefined();
+  clock.jumpUs = dayUs;
+  expect(lockInForce(info, clock)).toBe('COMPLIANCE');
+  clock.jumpUs = 0;
+  await clock.advance(untilS * 1000 - clock.nowUs() / 1000 - 1);
+  expect(lockInForce(info, clock)).toBe('COMPLIANCE');
+  await clock.advance(1);
+  expect(lockInForce(info, clock)).toBeUndefined();
+});
+
+test('a default retention counts days or years from now', () => {
+  const clock = new JumpingClock();
+  const lockOf = (rule: string) => defaultLock({ system: { [containerLockField]: rule } }, clock);
+  const after = (days: number) => String(Math.ceil((clock.nowUs() + days * dayUs) / 1_000_000));
+  expect(lockOf('')).toEqual({});
+  expect(lockOf('<Mode>COMPLIANCE</Mode><Days>2</Days>')['lock-until']).toBe(after(2));
+  expect(lockOf('<Mode>GOVERNANCE</Mode><Years>2</Years>')['lock-until']).toBe(after(730));
 });

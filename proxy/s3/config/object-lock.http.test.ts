@@ -1,9 +1,11 @@
 /** Object Lock applies to both S3 and Swift. */
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { withCode } from '#common/testing/failures';
 import { fetch } from '#common/testing/http';
 import { type S3TestServer, startS3TestServer } from '../testing/s3-test-server.ts';
-import { type Call, send } from '../testing/signed-client.ts';
+import { type Call, send, texts } from '../testing/signed-client.ts';
+import { lockHeaders, untilSeconds } from './object-lock.ts';
 
 let world: S3TestServer;
 beforeAll(async () => {
@@ -103,4 +105,69 @@ test('a Swift POST does not turn a locked version into a manifest', async () => 
   const read = await s3('GET', `/posted/ledger?versionId=${put.headers['x-amz-version-id']}`);
   expect(read.text).toBe('balance 100');
   expect(read.headers['x-amz-object-lock-mode']).toBe('COMPLIANCE');
+});
+
+const configuration = (inner = '') =>
+  `<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled>${inner}</ObjectLockConfiguration>`;
+
+test('only a bucket that keeps all versions can get Object Lock', async () => {
+  const enable = async (versioning: string) => {
+    const body = `<VersioningConfiguration>${versioning}</VersioningConfiguration>`;
+    await s3('PUT', '/late?versioning', { body });
+    return (await s3('PUT', '/late?object-lock', { body: configuration() })).code;
+  };
+  await s3('PUT', '/late');
+  await s3('PUT', '/late/o', { body: 'x' });
+  for (const headers of [lock(), { 'x-amz-object-lock-legal-hold': 'ON' }])
+    expect((await s3('PUT', '/late/o', { body: 'x', headers })).code).toBe('InvalidRequest');
+  expect((await s3('GET', '/late/o?retention')).code).toBe('InvalidRequest');
+  expect(await enable('<Status>Suspended</Status>')).toBe('InvalidBucketState');
+  const enabled = '<Status>Enabled</Status>';
+  expect(await enable(`${enabled}<ExcludeFolders>true</ExcludeFolders>`)).toBe(
+    'InvalidBucketState',
+  );
+  expect(await enable(enabled)).toBeUndefined();
+  expect((await s3('GET', '/late?object-lock')).text).not.toContain('Rule');
+});
+
+test('a default retention has one period, from a day to a century', async () => {
+  await s3('PUT', '/periods', { headers: { 'x-amz-bucket-object-lock-enabled': 'true' } });
+  for (const [period, code] of [
+    ['', 'MalformedXML'],
+    ['<Days>1</Days><Years>1</Years>', 'MalformedXML'],
+    ['<Days>0</Days>', 'InvalidRetentionPeriod'],
+    ['<Years>101</Years>', 'InvalidRetentionPeriod'],
+    ['<Years>100</Years>', undefined],
+  ]) {
+    const rule = `<Rule><DefaultRetention><Mode>GOVERNANCE</Mode>${period}</DefaultRetention></Rule>`;
+    expect((await s3('PUT', '/periods?object-lock', { body: configuration(rule) })).code).toBe(
+      code,
+    );
+  }
+});
+
+test('a write with an incomplete or malformed lock is refused, and names the header', async () => {
+  await s3('PUT', '/headers', { headers: { 'x-amz-bucket-object-lock-enabled': 'true' } });
+  const [mode = '', until = ''] = Object.keys(lock());
+  const hold = 'x-amz-object-lock-legal-hold';
+  for (const [headers, name] of [
+    [{ [mode]: 'COMPLIANCE' }, until],
+    [{ [until]: later() }, mode],
+    [{ ...lock(), [mode]: 'compliance' }, mode],
+    [{ ...lock(), [until]: '2199-01-01' }, until],
+    [{ ...lock(), [until]: '2001-01-01T00:00:00Z' }, until],
+    [{ [hold]: 'on' }, hold],
+  ] as const)
+    expect(texts(await s3('PUT', '/headers/o', { headers }), 'ArgumentName')).toEqual([name]);
+  for (const state of ['ON', 'OFF']) {
+    await s3('PUT', '/headers/o', { headers: { [hold]: state } });
+    expect((await s3('HEAD', '/headers/o')).headers[hold]).toBe(state);
+  }
+});
+
+test('a retention must end after now, and only complete fields become headers', () => {
+  const date = '2030-01-01T00:00:00Z';
+  expect(() => untilSeconds(date, Date.parse(date))).toThrow(withCode('s3-invalid-argument'));
+  expect(lockHeaders({ 'lock-mode': 'COMPLIANCE' })).toStrictEqual({});
+  expect(lockHeaders({ 'lock-until': '1' })).toStrictEqual({});
 });
