@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { type DiskFile, Gate, MemoryDisk } from '#common';
 import { BlockReader } from './block-reader.ts';
 import { blockBytes, sumsOf } from './block-sums.ts';
@@ -46,4 +46,31 @@ test('a reader that hits only the page cache yields to the event loop', async ()
   for (let count = 0; count < 3; count++)
     await reader.read(file, blocks, Buffer.alloc(content.length));
   expect(hadTurn).toBe(true);
+});
+
+test('only what the page cache lacks goes to a thread, and all of a cold read', async () => {
+  const threadBytes = async (cachedBytes: number, isCold: boolean) => {
+    const file = await fileOf(content, cachedBytes);
+    const read = vi.spyOn(file, 'read');
+    await new BlockReader(gate).read(file, { ...blocks, isCold }, Buffer.alloc(content.length));
+    return read.mock.calls.map(([target]) => target.length);
+  };
+  expect(await threadBytes(Number.POSITIVE_INFINITY, false)).toEqual([]);
+  expect(await threadBytes(600_000, false)).toEqual([content.length - 8 * blockBytes]);
+  expect(await threadBytes(Number.POSITIVE_INFINITY, true)).toEqual([content.length]);
+});
+
+test('a reader yields after every 2 MiB', () => {
+  const reader = new BlockReader(gate);
+  const yields = [2 ** 21, 1, 1].map((bytes) => reader.pace(bytes) !== undefined);
+  expect(yields).toEqual([false, true, false]);
+});
+
+test.each([0, 20])('a raw read with %i bytes cached detects a short file', async (cachedBytes) => {
+  const file = await fileOf(content.subarray(0, 12), cachedBytes);
+  const read = vi.spyOn(file, 'read');
+  const [reader, target] = [new BlockReader(gate), Buffer.alloc(12)];
+  expect([await reader.readRaw(file, 8, target), target]).toEqual([true, content.subarray(0, 12)]);
+  expect(read).toHaveBeenCalledTimes(cachedBytes === 0 ? 1 : 0);
+  expect(await reader.readRaw(file, 9, target)).toBe(false);
 });

@@ -54,3 +54,30 @@ test("a blob's CRC is derived from the CRCs of its blocks", () => {
   }
   expect(combineBlockSums(Buffer.alloc(0), 0)).toBe(0);
 });
+
+test('checksums are shared only for the same chunks, at the same place in the same blob', () => {
+  const [one, two] = [Buffer.alloc(10, 'one'), Buffer.alloc(10, 'two')];
+  /** The first chunk of the list changes in place, so shared checksums differ from fresh ones. */
+  const shares = (leads: readonly Buffer[], change: (list: Buffer[]) => unknown, other = id) => {
+    const list = [Buffer.from(one), two];
+    const replicas = [new BlockSums(id), new BlockSums(other)];
+    for (const [at, sums] of replicas.entries()) sums.addAll(leads.slice(at, at + 1));
+    replicas[0]?.addAll(list);
+    list[0]?.fill('changed');
+    change(list);
+    replicas[1]?.addAll(list);
+    return !replicas[1]?.finish().equals(plainTable([...leads.slice(1), ...list]));
+  };
+  const same = () => undefined;
+  expect(shares([one, one], same)).toBe(true);
+  expect(shares([one, one], same, 'b'.repeat(32))).toBe(false);
+  expect(shares([one, two], same)).toBe(false);
+  expect(shares([Buffer.alloc(0), Buffer.alloc(blockBytes)], same)).toBe(false);
+  expect(shares([], (list) => list.push(one))).toBe(false);
+  expect(shares([], (list) => list.splice(1, 1, one))).toBe(false);
+});
+
+test.each([[[0]], [[blockBytes]], [[10, 20]], [[]]])('the table of the chunks %j', (lengths) => {
+  const chunks = lengths.map((length) => Buffer.alloc(length, 'x'));
+  expect(sumsOf(id, chunks)).toEqual(plainTable(chunks));
+});
