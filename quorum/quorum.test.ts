@@ -1,7 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Failure } from '#common';
-import { Quorum, quorumFailure, thresholdsOf } from './quorum.ts';
+import { withCode } from '#common/testing/failures';
+import { isReclaimingSpace, Quorum, quorumFailure, thresholdsOf } from './quorum.ts';
 
 describe('thresholds', () => {
   it('give the majority and the blocking count for each number of replicas', () => {
@@ -116,4 +117,68 @@ describe('quorumFailure', () => {
     ]);
     expect(one).toMatchObject({ kind: 'denied', code: 'fenced' });
   });
+});
+
+const errors: Readonly<Record<string, unknown>> = {
+  x: new Failure('unreachable', 'lost', 'Lost'),
+  f: new Failure('busy', 'device-full', 'Full'),
+  r: new Failure('busy', 'device-full', 'Full', { facts: { isReclaiming: true } }),
+  b: new Failure('busy', 'too-many-waiting', 'Busy'),
+  d: new Failure('denied', 'row-fenced', 'Fenced'),
+  i: new Failure('invalid', 'row-too-large', 'Too large'),
+  // Only a `Failure` says what happened, whatever fields another error has.
+  D: { kind: 'denied', code: 'row-fenced' },
+  F: { kind: 'busy', code: 'device-full', facts: { isReclaiming: true } },
+};
+
+/** `y` accepts, `n` rejects, `-` is pending, and the other letters are `errors`. */
+function quorumOf(replies: string, patient = false): Quorum<number> {
+  const quorum = new Quorum<number>(replies.length, { patient });
+  for (const [device, reply] of [...replies].entries())
+    if (reply in errors) quorum.failed(device, errors[reply]);
+    else if (reply !== '-') feed(quorum, device, reply === 'y' ? 'yes' : 'no');
+  return quorum;
+}
+
+it.each([
+  // replies, impatient, patient
+  ['xx-', 'indeterminate', 'indeterminate'],
+  ['ff-', 'indeterminate', 'wait'],
+  ['fff', 'indeterminate', 'indeterminate'],
+  ['ddd', 'indeterminate', 'refused'],
+  ['yd', 'indeterminate', 'indeterminate'],
+  ['dd-', 'indeterminate', 'wait'],
+  ['Dff', 'indeterminate', 'indeterminate'],
+  ['DD-', 'indeterminate', 'indeterminate'],
+  ['bbb', 'indeterminate', 'indeterminate'],
+  ['nii', 'indeterminate', 'refused'],
+  ['nnF', 'refused', 'indeterminate'],
+  ['nx-', 'indeterminate', 'wait'],
+  ['nny', 'refused', 'indeterminate'],
+])('the replies %s are %s, and %s when patient', (replies, ...verdicts) => {
+  expect([false, true].map((patient) => quorumOf(replies, patient).verdict())).toEqual(verdicts);
+});
+
+it('a fenced request counts as a reply, and other failures do not', () => {
+  const replied = ['yd-', 'yx-', 'yD-'].map((replies) => quorumOf(replies).hasMajorityReplied);
+  expect(replied).toEqual([true, false, false]);
+});
+
+it('a quorum is full only if every reply says so', () => {
+  const full = ['ff-', '---', 'ffy', 'ffb', 'ffF'].filter((replies) => quorumOf(replies).isFull);
+  expect(full).toEqual(['ff-']);
+});
+
+it.each([
+  ['ff', 'device-full', 'Delete data', false],
+  ['fr', 'device-full', 'Retry later', true],
+  ['bb', 'too-many-waiting', 'rejected', false],
+  ['fd', 'row-fenced', 'rejected', false],
+  ['fb', 'no-quorum', 'No quorum', false],
+  ['fF', 'no-quorum', 'No quorum', false],
+])('the failures %s are reported as %s', (replies, code, words, isReclaiming) => {
+  const failure = quorumFailure('write', quorumOf(replies).failures);
+  expect(failure).toEqual(withCode(code, words));
+  expect(failure.facts.isReclaiming).toBe(isReclaiming || undefined);
+  expect(isReclaimingSpace(errors.F)).toBe(false);
 });

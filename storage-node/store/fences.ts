@@ -11,6 +11,9 @@ import type { RecordHeads } from '../log/record-heads.ts';
 import type { Committer, Effect } from './committer.ts';
 import type { Ledger } from './ledger.ts';
 
+type LiveBytes = Pick<Ledger, 'addLive' | 'dropLive'>;
+type Appender = Pick<Committer, 'append' | 'checkSpace'>;
+
 interface FenceState {
   readonly epoch: number;
   file: number;
@@ -51,13 +54,13 @@ export function fenceRecord(
 
 export class Fences {
   private readonly index: BufferedIndex;
-  private readonly ledger: Ledger;
+  private readonly ledger: LiveBytes;
   private readonly pending = new Map<string, FenceChange>();
   /** Caches the current epochs, which saves an index lookup for each fenced request. */
   private readonly epochs = new Map<string, number>();
   private forgotten: number | undefined;
 
-  constructor(index: BufferedIndex, ledger: Ledger) {
+  constructor(index: BufferedIndex, ledger: LiveBytes) {
     this.index = index;
     this.ledger = ledger;
   }
@@ -118,7 +121,7 @@ export class Fences {
     return epoch;
   }
 
-  async raise(fence: Fence, committer: Committer): Promise<number> {
+  async raise(fence: Fence, committer: Appender): Promise<number> {
     const { scope, epoch } = fence;
     const raise = async () => {
       const current = this.current(scope);
@@ -133,7 +136,7 @@ export class Fences {
     return await this.index.decide('client', () => [fenceKey(scope)], raise);
   }
 
-  private append(scope: string, epoch: number, committer: Committer): Promise<void> {
+  private append(scope: string, epoch: number, committer: Appender): Promise<void> {
     const change = this.change(scope, epoch);
     change.done = committer.append(fieldsOf(scope, epoch), () => change);
     return change.done;
@@ -167,7 +170,10 @@ export class Fences {
   async verify(
     scope: string,
     text: string,
-    { heads, committer }: { readonly heads: RecordHeads; readonly committer: Committer },
+    {
+      heads,
+      committer,
+    }: { readonly heads: Pick<RecordHeads, 'isGood'>; readonly committer: Appender },
   ): Promise<boolean> {
     const record = fenceRecord(scope, text);
     if (await heads.isGood(record, record.length)) return true;
@@ -187,7 +193,7 @@ export class Fences {
   copy(
     scope: string,
     position: LogPosition,
-    committer: Committer,
+    committer: Appender,
   ): Decided<Promise<void> | undefined> {
     const copy = () => {
       const current = this.current(scope);
@@ -205,7 +211,7 @@ export class Fences {
 
 interface FenceParts {
   readonly pending: Map<string, FenceChange>;
-  readonly ledger: Ledger;
+  readonly ledger: LiveBytes;
 }
 
 export class FenceChange implements Effect {
