@@ -35,6 +35,22 @@ export function testCommand(): Command {
         'like --changed, but for the changes since this commit',
       ).implies({ changed: true }),
     )
+    .addOption(
+      new Option(
+        '--mutate',
+        'break each guard of the product in turn, and list those that no test needs: in the changed lines with --changed or --base, otherwise in the sources or subjects (such as deletion) that the filters name, or in all guard files; --list prints the mutants, and --thorough lifts the limits and reuses no verdict',
+      ).conflicts([
+        'all',
+        'rest',
+        'release',
+        'jobs',
+        'kind',
+        'name',
+        'seed',
+        'minutes',
+        'skipPackages',
+      ]),
+    )
     .option(
       '--kind <kind>',
       'only one kind: tidy, unit, formats, sim, end-to-end, cluster, conformance, release, install (the last two run only when they are named)',

@@ -54,3 +54,21 @@ export const changedSince = ({ commit }: Base): string[] => [
 
 export const findTextAt = ({ commit }: Base, path: string): string | undefined =>
   tryGit('show', `${commit}:${path}`);
+
+/** The lines that were added or changed, and those before a deletion. Undefined for a new file. */
+export function changedLines(base: Base, path: string): number[] | undefined {
+  if (findTextAt(base, path) === undefined) return undefined;
+  const diff = tryGit(
+    'diff',
+    '--unified=0',
+    '--no-color',
+    '--no-ext-diff',
+    base.commit,
+    '--',
+    path,
+  );
+  const hunks = [...(diff ?? '').matchAll(/^@@ \S+ \+(\d+)(?:,(\d+))?/gm)];
+  return hunks.flatMap(([, first, count = '1']) =>
+    Array.from({ length: Math.max(1, Number(count)) }, (_, at) => Number(first) + at),
+  );
+}

@@ -28,10 +28,16 @@ export interface TestOptions {
   readonly minutes?: number;
   readonly jobs?: number;
   readonly thorough?: boolean;
+  readonly mutate?: boolean;
 }
 
 /** Returns whether they passed. */
 export async function runTests(filters: readonly string[], options: TestOptions): Promise<boolean> {
+  if (options.mutate === true) {
+    // Its parser takes a while to load.
+    const { runMutation } = await import('./mutation/run-mutation.ts');
+    return runMutation({ ...options, filters });
+  }
   const {
     all,
     rest,

@@ -24,6 +24,8 @@ const forAllTests =
 const testCode =
   /^(test|bench|docs)\/|\.(test|contract)\.ts$|\.md$|\/(testing|bench|conformance|golden)[/.]/;
 
+export const isTestCode = (path: string): boolean => testCode.test(path);
+
 /** A service of `cloud/` and a folder of `test/` count as modules. */
 export const moduleOf = (path: string): string =>
   /^(cloud|test)\/[^/]+(?=\/)|^[^/]+/.exec(path)?.[0] ?? path;
@@ -35,7 +37,7 @@ export function findAffectedTests(files: readonly TestFile[], change: Change): A
   const common = changed.find((path) => forAllTests.test(path));
   // A program may compute the path of a data file.
   const data = changed.filter((path) => !isSource(path) && !path.endsWith('.md'));
-  const product = changed.filter((path) => path.includes('/') && !testCode.test(path));
+  const product = changed.filter((path) => path.includes('/') && !isTestCode(path));
 
   const reasonOf = ({ path, kind }: TestFile): string | undefined => {
     if (change.changed.includes(path)) return 'were changed';

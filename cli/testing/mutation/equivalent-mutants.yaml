@@ -1,0 +1,125 @@
+# Mutants that give the same results as the original, by file and name, each with its reason.
+# "Shortcut" means that the condition only saves work, and "Type" that only the compiler needs it.
+
+quorum/quorum.ts:
+  'thresholdsOf: known !== undefined -> false': Shortcut. The table holds the values of the formula.
+  'no: compareVersions(by, newest) > 0 -> >=': It replaces a version with an equal one.
+  'verdict: open > 0 -> >=': Too few have accepted, so the first operand implies it.
+  'verdict: open > 0 -> true': Too few have accepted, so the first operand implies it.
+quorum/failure-domains.ts:
+  'constructor: count(this.rackOf) < this.machines -> <=': Racks of one machine each are the same domains as the machines.
+  'constructor: count(this.rackOf) < this.machines -> true': Racks of one machine each are the same domains as the machines.
+quorum/rows/row-register.ts:
+  'settle: present === undefined -> false': Type. If no reply has a row, a majority agrees, so it is settled.
+  'stabilize: present === undefined -> false': If no reply has a row, a majority agrees, so it is settled.
+  'checkSpace: isFailure(error) -> true': Type. Only a Failure has this code.
+  "checkNotRefilling: reply.outcome !== 'ok' -> false": Type. A rejection has no field `refilling`.
+  'isNewer: compareVersions(version, than) > 0 -> >=': The caller has found that no attempt has this version.
+quorum/rows/row-reader.ts:
+  'attempt: body -> true': Shortcut. Replies without a body have nothing to give back.
+  'attempt: body -> false': The garbage collector frees a buffer that does not return to its pool.
+  'giveBackBody: row?.body !== undefined -> false': The garbage collector frees a buffer that does not return to its pool.
+  'attempt: first.unused.length > 0 -> true': Shortcut. Asking no further replica adds no reply.
+  'complete: newest.bodyLength === 0 -> false': Shortcut. An empty row counts as whole, so nothing is fetched.
+  'writeBack: isFailure(error) -> true': Type. Only a Failure has this code.
+  'repairLater: seen.holders === seen.answers.length -> false': Shortcut. The loop then finds no stale reply.
+  'tally: isWhole(value) -> true': Shortcut. `fetchBody` looks for the whole reply again.
+  'tally: isWhole(value) -> false': Shortcut. `fetchBody` looks for the whole reply again.
+quorum/erasure/put-fragments.ts:
+  'store: frees === true -> true': Type. A device treats an absent and a false `frees` alike.
+storage-node/register.ts:
+  'decideAccept: order < 0 -> <=': The line before returns for 0.
+  'newer: compareVersions(a, b) >= 0 -> >': It chooses between equal versions.
+
+quorum/fences.ts:
+  'raise: this.cover?.placement !== placement -> true': Shortcut. The same placement has the same cover.
+quorum/rows/held-references.ts:
+  'put: value.heldSinceUs === undefined -> false': Shortcut. A write without references is never late.
+  'checkNotLate: isFailure(error) -> true': Type. Only a Failure has this code.
+quorum/blobs/fenced-lookup.ts:
+  'decide: !waiting.delete(replica) -> false': Shortcut. The promise is already resolved, with a copy of the replies.
+objects/epochs/container-fences.ts:
+  'hasRisen: this.tick > sinceTick -> >=': Shortcut. No slot has learned its epoch after the present tick.
+  'hasRisen: this.tick > sinceTick -> true': Shortcut. No slot has learned its epoch after the present tick.
+  'atLeast: decodeCounter(present) < epoch -> <=': It writes the counter's own value.
+
+proxy/s3/config/object-lock.ts:
+  'lockOfWrite: mode !== undefined -> true': Type. `checkBoth` has refused a date without a mode.
+  'lockOfWrite: until !== undefined -> true': Type. `checkBoth` has refused a mode without a date.
+
+storage-node/blobs/block-sums.ts:
+  'add: chunk.length >= 2 * blockBytes -> >': Shortcut. The loop computes the same checksums.
+  'add: chunk.length >= 2 * blockBytes -> true': Shortcut. The loop computes the same checksums.
+  'add: this.filled === 0 && chunk.length >= 2 * blockBytes -> false': Shortcut. The loop computes the same checksums.
+  'sumsOf: chunks.length === 1 -> false': Shortcut. `BlockSums` builds the same table.
+  'sumsOf: only.length < sharedBytesMin -> <=': Shortcut. `BlockSums` builds the same table.
+  'sumsOf: only !== undefined && only.length > 0 && only.length < sharedBytesMin -> false': Shortcut. `BlockSums` builds the same table.
+  'combineBlockSums: at === 0 -> false': Shortcut. The product with a sum of 0 is 0.
+  'combineBlockSums: left >= blockBytes -> >': Shortcut. `pastBlock` is that power.
+  'product: left < 0 -> <=': The loop ends at 0.
+storage-node/blobs/block-reader.ts:
+  'read: isCold -> false': Shortcut. A cold read yields anyway.
+  'read: turn !== undefined -> true': Shortcut. It saves a microtask.
+  'read: at < bytes -> <=': The further piece is empty.
+  'read: at >= bytes -> >': The further read is empty.
+storage-node/blobs/is-intact.ts:
+  'isIntact: at < length -> <=': The further piece is empty.
+  'isIntact: at === 0 -> true': Later pieces are read with some bytes before them, which are not used.
+storage-node/log/record.ts:
+  'encodeRecord: last?.fields === fields -> false': Shortcut. The same fields give the same header.
+  'sumOf: bytes.length === 0 -> false': Shortcut. The CRC of nothing is 0.
+proxy/s3/body/open-body.ts:
+  'openBody: length !== undefined -> true': Type. An undefined length is not greater than the limit.
+  "openBody: payload.kind === 'chunked' -> true (2)": Type. Other payloads have no field `trailers`.
+  "openBody: payload.kind === 'sha256' -> true": Type. Other payloads have no field `hash`.
+  'compare: running === undefined -> false': Type. There is then neither a declared checksum nor a fallback.
+  'compare: fallback !== undefined -> true': Type. A checksum runs only for one of the two.
+
+proxy/access/decide.ts:
+  'decideAs: hasPolicies(identity, resource) -> true': Shortcut. A search of no policies finds nothing.
+  'decideSigned: hasPolicies(undefined, resource) -> true': Shortcut. A search of no policies finds nothing.
+  'hasPolicies: !isUnrestricted(identity) || trust !== undefined || (bucket !== undefi -> true': Shortcut. A search of no policies finds nothing.
+  'hasPolicies: rightsOf(bucket).policy.length > 0 -> true': Shortcut. A search of no policies finds nothing.
+  'keepsPolicy: bucket !== undefined -> true': Type. Only a bucket's policy can deny these actions to an unrestricted caller.
+  'decideSigned: signer -> true': Type. Without a signer, `ofSigner` is undefined too.
+proxy/access/acl-grants.ts:
+  'whyNoAclGrant: limits.ignoresPublic -> true': Shortcut. It repeats the search that has just failed.
+  'whyNoAclGrant: limits.hasVersions -> true': Shortcut. It repeats the search that has just failed.
+  'findS3Grant: !isActionSet(set) -> false': Type. An unknown set includes no action.
+proxy/access/entries.ts:
+  'findReferrerEntry: referer !== undefined -> true': Type. "undefined" is no URL.
+proxy/s3/access/evaluate-policy.ts:
+  'named: ofAccount === undefined -> false': Shortcut. No number matches an undefined project.
+  "substitute: !text.includes('${') -> false": Shortcut. There is nothing to replace.
+  'substitute: question.effort.spend(filled.length) -> true': Shortcut. A spent budget denies, whatever the text is.
+
+replicator/devices/reclaim/roots.ts:
+  'openPartition: from === undefined -> false': Type. A device treats an absent and an undefined `from` alike.
+replicator/devices/reclaim/suspects.ts:
+  'hasAnyWaited: sinceMs !== undefined -> true': Type. The time since undefined is NaN, which has not waited.
+replicator/devices/reclaim/orphan-rows.ts:
+  'findDeletedOwners: last.named !== key -> true': '`mergeLines` yields no line twice.'
+replicator/devices/reclaim/pass.ts:
+  'mark: marking !== undefined -> true': Shortcut. It saves a microtask.
+  'mark: page.tombstones.length > 0 -> true': Shortcut. An empty page queues nothing.
+  'free: for (const peer of layout.peersOf([device])) -> once': One device has at most one peer.
+objects/versions/deletion-rule.ts:
+  'checkDeletionRule: !isLatest -> true': Shortcut. No version is newer than the latest.
+  'checkDeletionRule: isLatest -> true': Shortcut. The search would find the latest version.
+proxy/s3/lifecycle/rule-match.ts:
+  'matchesObject: sizeAbove !== undefined -> true': Type. A comparison with undefined is false.
+  'matchesObject: sizeBelow !== undefined -> true': Type. A comparison with undefined is false.
+  'matchesObject: tags.length === 0 -> false': Shortcut. Every one of no tags matches.
+  'commonPrefix: characters.length === 0 -> false': Every name has the empty prefix.
+proxy/s3/lifecycle/expire-objects.ts:
+  'expireObjects: after === undefined -> false': Type. A listing treats an absent and an undefined marker alike.
+  'expireObjects: entry.name === undefined -> false': Type. A listing without a delimiter has no prefixes.
+  'expireObjects: last !== undefined -> true': Type. A page that has a successor is not empty.
+proxy/s3/lifecycle/expire-versions.ts:
+  'expireVersions: name === undefined -> false': Type. No entry continues a run without a name.
+  'expireVersions: name === undefined -> false (2)': Type. A listing treats an absent and an undefined marker alike.
+  'expireVersions: position === undefined -> false': Type. A listing treats an absent and an undefined marker alike.
+  'expireVersions: entry.prefix === undefined -> true': Type. A listing without a delimiter has no prefixes.
+  'expireVersions: last === undefined -> false': Type. A page that has a successor is not empty.
+  'expireVersions: run === undefined -> false': Type. A page that has a successor is not empty.
+  'isExpired: noncurrentSinceUs !== undefined -> true': Type. Undefined gives a due time of NaN, which has not passed.

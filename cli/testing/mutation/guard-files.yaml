@@ -1,0 +1,119 @@
+# The files that decide each subject, for `pileus test --mutate`. A file's mutants are tried against
+# the test file of its own name, and then against those of its group, which lack `.test.ts` here.
+
+- subject: quorums
+  files:
+    - quorum/quorum.ts
+    - quorum/failure-domains.ts
+    - quorum/rows/row-register.ts
+    - quorum/rows/row-reader.ts
+    - quorum/blobs/blob-writer.ts
+    - quorum/erasure/put-fragments.ts
+    - storage-node/register.ts
+  tests:
+    - quorum/tables
+    - quorum/blobs
+    - quorum/rows/row-fences
+    - quorum/erasure/erasure-blobs
+    - quorum/machines
+    - quorum/spread/row-mover
+    - storage-node/memory/memory-device
+
+- subject: fences
+  files:
+    - quorum/fences.ts
+    - quorum/rows/row-fences.ts
+    - quorum/rows/held-references.ts
+    - quorum/blobs/fenced-lookup.ts
+  tests:
+    - quorum/fences
+    - quorum/rows/row-fences
+    - quorum/blobs/replicated-fenced-blobs
+    - quorum/tables
+- subject: fences
+  files:
+    - storage-node/store/fences.ts
+  tests:
+    - storage-node/store/device-store
+- subject: fences
+  files:
+    - block-gateway/engine/head/lease.ts
+    - block-gateway/engine/head/raise-epoch.ts
+    - objects/epochs/container-fences.ts
+  tests:
+    - block-gateway/engine/head/holder
+    - objects/epochs/fence-counter
+
+- subject: locks
+  files:
+    - objects/versions/check-locks.ts
+    - objects/versions/version-lock.ts
+    - proxy/s3/config/object-lock.ts
+  tests:
+    - objects/versions/check-locks
+    - proxy/s3/config/object-lock.http
+
+- subject: checksums
+  files:
+    - storage-node/blobs/block-sums.ts
+    - storage-node/blobs/block-reader.ts
+    - storage-node/blobs/page-sums.ts
+    - storage-node/blobs/is-intact.ts
+    - storage-node/log/record.ts
+  tests:
+    - storage-node/store/damage
+- subject: checksums
+  files:
+    - quorum/erasure/trailer.ts
+  tests:
+    - quorum/erasure/erasure-blobs
+- subject: checksums
+  files:
+    - proxy/s3/body/open-body.ts
+  tests:
+    - proxy/s3/checksums.http
+    - proxy/s3/bodies.http
+
+- subject: access
+  files:
+    - proxy/access/decide.ts
+    - proxy/access/acl-grants.ts
+    - proxy/access/entries.ts
+    - proxy/access/token-rules.ts
+    - proxy/s3/access/evaluate-policy.ts
+    - proxy/s3/dispatch/permit.ts
+  tests:
+    - proxy/access/decide
+    - proxy/s3/access/policies
+    - proxy/s3/access/minio-rules
+    - proxy/access/decide.http
+    - proxy/s3/access/both-dialects.http
+    - proxy/swift/access/access.http
+    - proxy/access/explain/explain.http
+    - proxy/s3/header-permissions.http
+
+- subject: deletion
+  files:
+    - replicator/devices/reclaim/begin-pass.ts
+    - replicator/devices/reclaim/devices.ts
+    - replicator/devices/reclaim/roots.ts
+    - replicator/devices/reclaim/suspects.ts
+    - replicator/devices/reclaim/orphan-rows.ts
+    - replicator/devices/reclaim/tombstones.ts
+    - replicator/devices/reclaim/pass.ts
+  tests:
+    - replicator/devices/reclaim/steps
+    - replicator/devices/reclaim/checkpoints
+    - replicator/devices/reclaim/pass
+    - replicator/devices/reclaim/scale
+    - replicator/devices/jobs/reclaim
+    - replicator/devices/change-marks
+- subject: deletion
+  files:
+    - objects/versions/deletion-rule.ts
+    - proxy/s3/lifecycle/rule-match.ts
+    - proxy/s3/lifecycle/expire-objects.ts
+    - proxy/s3/lifecycle/expire-versions.ts
+  tests:
+    - proxy/s3/lifecycle/expiry
+    - proxy/s3/lifecycle/stale-listing
