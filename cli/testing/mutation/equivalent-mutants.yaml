@@ -27,6 +27,7 @@ quorum/rows/row-reader.ts:
   'tally: isWhole(value) -> false': Shortcut. `fetchBody` looks for the whole reply again.
 quorum/erasure/put-fragments.ts:
   'store: frees === true -> true': Type. A device treats an absent and a false `frees` alike.
+  'store: !mayWait -> true': A spare has just been chosen because it is not suspended.
 storage-node/register.ts:
   'decideAccept: order < 0 -> <=': The line before returns for 0.
   'newer: compareVersions(a, b) >= 0 -> >': It chooses between equal versions.

@@ -1,7 +1,7 @@
 /** The program of `TrialProcess`. It loads the mutated code in place of the files on disk. */
 import { flushCompileCache, registerHooks, stripTypeScriptTypes } from 'node:module';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import '../../../common/testing/poison-memory.ts';
+import '../../../common/testing/deferred-hashes.ts';
 import '../compare-bytes.ts';
 import '../properties.ts';
 import { loadModulesDirectly } from '../load-modules.ts';
