@@ -252,7 +252,7 @@ test("a token's access rules apply to every object but the one that the request 
   const outcomes = [{}, { account: 'a' }, { container: 'c' }, { object: 'o' }].map((other) => {
     const exchange = {
       headers: {},
-      peer: '',
+      peer: {},
       secure: false,
       trace: {},
       addressed: { ...named, ...other },

@@ -117,3 +117,34 @@
   tests:
     - proxy/s3/lifecycle/expiry
     - proxy/s3/lifecycle/stale-listing
+- subject: deletion
+  files:
+    - objects/blobs/container-rows.ts
+    - objects/blobs/deletion-queue.ts
+    - objects/blobs/deletion-entry.ts
+    - objects/blobs/read-leases.ts
+    - objects/blobs/references.ts
+    - objects/discard-replaced.ts
+  tests:
+    - objects/deletion-evidence
+    - objects/blobs/deletion-journal
+    - objects/blobs/read-leases
+    - objects/blobs/copy-blobs
+    - objects/uploads/complete-upload
+- subject: deletion
+  files:
+    - block-gateway/volumes/references.ts
+    - block-gateway/engine/segments/deletion.ts
+  tests: []
+
+- subject: sharing
+  files:
+    - objects/blobs/blob-shares.ts
+    - objects/blobs/share-blobs.ts
+    - objects/blobs/copy-blobs.ts
+    - objects/blobs/lend-object.ts
+    - objects/blobs/link-object.ts
+  tests:
+    - objects/blobs/copy-blobs
+    - objects/blobs/share-blobs
+    - objects/deletion-evidence

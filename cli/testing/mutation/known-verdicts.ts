@@ -1,4 +1,4 @@
-/** The verdicts of earlier runs. Each holds while its source file and its test file are unchanged. */
+/** The verdicts of earlier runs. Each holds until its source file or its test file changes. */
 import { hash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';

@@ -1,4 +1,4 @@
-/** What each rule deletes and moves, and that it asks for nothing else. Listings have tiny pages. */
+/** What each rule deletes and moves, and that it asks for nothing else. Pages are tiny. */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { defaultsOf, Failure, Gate, seededRandom, silentLogger, VirtualClock } from '#common';
 import { withCode } from '#common/testing/failures';
