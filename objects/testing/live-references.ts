@@ -1,5 +1,6 @@
 /** Finds a live row that names a blob. Fixtures and the simulator ask at every deletion of one. */
 import type { StoredRow } from '#quorum';
+import { noVersion } from '#wire';
 import { blobsOf } from '../rows/object-row.ts';
 import { heldTable, objectTable, partTable, uploadTable, versionTable } from '../rows/tables.ts';
 import { partBlobs } from '../uploads/upload-rows.ts';
@@ -11,23 +12,29 @@ export interface PlacedRow {
 }
 
 const referring = new Set([objectTable, versionTable, heldTable, partTable]);
+const none = new Set<string>();
 const named = new WeakMap<Buffer, ReadonlySet<string>>();
 
 /** Describes the first such row. A part is live while its upload's row exists. */
 export function findLiveReference(id: string, rows: () => Iterable<PlacedRow>): string | undefined {
   for (const { table, partition, row } of rows()) {
-    if (!referring.has(table) || !idsOf(table, row).has(id)) continue;
+    if (!blobsNamedBy(table, row).has(id)) continue;
     if (table !== partTable || hasUpload(partition, rows()))
       return `${table} ${partition} ${JSON.stringify(row.sort)}`;
   }
   return undefined;
 }
 
-function idsOf(table: string, row: StoredRow): ReadonlySet<string> {
+export function blobsNamedBy(
+  table: string,
+  { sort, meta }: Pick<StoredRow, 'sort' | 'meta'>,
+): ReadonlySet<string> {
+  if (!referring.has(table)) return none;
+  const row = { sort, meta, version: noVersion, bytes: 0, bodyLength: 0 };
   const ids =
-    named.get(row.meta) ??
-    new Set((table === partTable ? partBlobs(row.meta) : blobsOf(row)).map(({ id }) => id));
-  named.set(row.meta, ids);
+    named.get(meta) ??
+    new Set((table === partTable ? partBlobs(meta) : blobsOf(row)).map(({ id }) => id));
+  named.set(meta, ids);
   return ids;
 }
 

@@ -9,6 +9,7 @@ import { drive } from '../simulation/drive.ts';
 import { Faults } from '../simulation/faults.ts';
 import { type Machine, machinesOf } from '../simulation/machine.ts';
 import { Network } from '../simulation/network.ts';
+import { checkObjectDeletions } from '../simulation/object-deletions.ts';
 import {
   type SimulationOptions,
   type SimulationReport,
@@ -53,7 +54,8 @@ const containerKnownMs = 5_000;
 const freshNames = ['a', 'Файл '.repeat(20)];
 
 export async function simulateObjects(options: SimulationOptions): Promise<SimulationReport> {
-  return await new ObjectSimulation(options).run();
+  const simulation = new ObjectSimulation(options);
+  return await simulation.run().finally(checkObjectDeletions(simulation.trace.report));
 }
 
 class ObjectSimulation {
@@ -61,7 +63,7 @@ class ObjectSimulation {
   private readonly profile: ClusterProfile;
   private readonly time = new VirtualClock();
   private readonly contents = new Contents(this.time);
-  private readonly trace: Trace;
+  readonly trace: Trace;
   private readonly machines: Map<number, Machine>;
   private readonly network: Network;
   private readonly fronts: readonly ObjectApiNode[];

@@ -6,6 +6,7 @@ import * as fs from 'node:fs';
 import { Server, Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { checkObjectDeletions } from '../simulation/object-deletions.ts';
 import type { SimulationOptions, SimulationReport } from '../simulation/simulation.ts';
 import { drawBlueprint, type Restrictions } from './blueprint.ts';
 import { imports } from './dynamic-imports.ts';
@@ -31,6 +32,7 @@ export async function simulateProduct(
   const chosen = [...features].filter((name) => !(name in values));
   world.note(`${chosen.join(' ')}\n${JSON.stringify(hosts)}\n${JSON.stringify(values)}`);
   const restore = isolate(world);
+  const endChecks = checkObjectDeletions((violation) => world.report('data', violation));
   const removeFolder = () => fs.rmSync(folder, { recursive: true, force: true });
   process.once('exit', removeFolder);
   await drive(world, () => live(world, options.days));
@@ -47,6 +49,7 @@ export async function simulateProduct(
   process.off('exit', removeFolder);
   removeFolder();
   restore();
+  endChecks();
   return report;
 }
 
