@@ -185,7 +185,7 @@ export type DisabledServiceRow = {
   readonly since_us: number;
 };
 
-/** One end of a volume's mirror, with the volume's ID. DESIGN.md has the roles. */
+/** One end of a volume's mirror, with the volume's ID. mirrors/DESIGN.md has the roles. */
 export type MirrorRow = {
   readonly id: string;
   readonly role: 'primary' | 'demoting' | 'yielding' | 'secondary' | 'promoting' | 'ended';
