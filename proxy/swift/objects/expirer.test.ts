@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
 import { createObjectService, objectSettings } from '#objects';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
@@ -48,4 +48,47 @@ test('a round resumes after a restart, and empty hours are stored once a day', a
     stored.add(await readNote(objects, 'expirer', 'hour'));
   }
   expect([...stored]).toEqual([1, 25, 49].map((later) => String(hour + later)));
+});
+
+async function idleExpirer() {
+  const [clock, random] = [new VirtualClock(), seededRandom(1)];
+  const parts = { clock, random, log: silentLogger };
+  const settings = defaultsOf(objectSettings);
+  const objects = createObjectService({
+    ...createMemoryCluster(random, clock),
+    ...parts,
+    settings,
+  });
+  const expirer = new Expirer({ ...parts, objects });
+  const runRound = async () => {
+    while ((await expirer.step()) === 'busy');
+  };
+  await runRound();
+  return { clock, objects, runRound };
+}
+
+test('an empty hour is listed once', async () => {
+  const { clock, objects, runRound } = await idleExpirer();
+  const list = vi.spyOn(objects.records, 'list');
+  await clock.advance(48 * 3_600_000);
+  await runRound();
+  expect(list).toHaveBeenCalledTimes(49);
+});
+
+test('an hour that ends during its listing is listed again', async () => {
+  const { clock, objects, runRound } = await idleExpirer();
+  const { container } = await objects.containers.create({ account: 'a', name: 'c' });
+  const { list } = objects.records;
+  vi.spyOn(objects.records, 'list').mockImplementationOnce(async (...request) => {
+    const page = await list(...request);
+    const deleteAtS = clock.nowUs() / 1_000_000 + 1;
+    const address = { account: 'a', container: 'c', object: 'late' };
+    await queueExpiry({ objects, clock }, address, deleteAtS, { frees: false });
+    await objects.objects.put({ container, name: 'late', body: Buffer.alloc(1), deleteAtS });
+    await clock.advance(3_600_000);
+    return page;
+  });
+  await runRound();
+  await runRound();
+  expect((await objects.containers.usage(container)).objects).toBe(0);
 });

@@ -96,6 +96,7 @@ export class Expirer implements BackgroundWork {
     const { round } = this;
     if (round === undefined) return 'idle';
     const range = { after: round.after, limit: pageMax };
+    const coversPassedHour = round.after === '' && round.hour < this.passedHour();
     const { entries, more } = await listNotes(objects, expirySet(round.hour), range);
     const due = entries.filter((note) => this.isDue(note));
     await inParallel(due, inFlightMax, (note) => this.expire(round, note));
@@ -106,7 +107,7 @@ export class Expirer implements BackgroundWork {
       return 'busy';
     }
     if (round.hour < this.passedHour()) {
-      await this.leaveHour(round);
+      await this.leaveHour(round, coversPassedHour && entries.length === 0);
       return 'busy';
     }
     await this.save(round, '');
@@ -159,11 +160,11 @@ export class Expirer implements BackgroundWork {
   }
 
   /** An object that cannot be deleted keeps `firstHour` at its hour, and holds up no other. */
-  private async leaveHour(round: Round): Promise<void> {
+  private async leaveHour(round: Round, wasEmpty: boolean): Promise<void> {
     const { hour } = round;
     if (hour === round.firstHour) {
-      const left = await listNotes(this.services.objects, expirySet(hour), { limit: 1 });
-      if (left.entries.length === 0) {
+      const listRest = () => listNotes(this.services.objects, expirySet(hour), { limit: 1 });
+      if (wasEmpty || (await listRest()).entries.length === 0) {
         const stored = this.cursor?.stored ?? 0;
         if (round.notesRead > 0 || hour + 1 - stored >= unstoredHoursMax)
           await this.storeCursor(hour + 1);
