@@ -7,7 +7,7 @@ import type { ControllerMember } from '#membership/members/member-interfaces';
 import type { Rows } from '#quorum';
 import { sqlitePathIn } from './database/sqlite-file.ts';
 import type { FailoverContext } from './election/failover-member.ts';
-import { openSqliteLog } from './ring-log/sqlite-log.ts';
+import { openSqliteLog, type SqliteAccess } from './ring-log/sqlite-log.ts';
 
 interface AccessParts {
   readonly folder: DataFolder;
@@ -18,7 +18,7 @@ interface AccessParts {
 
 export async function databaseAccess(
   { folder, salt, member, tables }: AccessParts,
-  { settings, clock, random, log }: FailoverContext,
+  { settings, clock, random, log, machine }: FailoverContext & { readonly machine: SqliteAccess },
   opened: Undo,
 ): Promise<Partial<StateOptions>> {
   const url = member.databaseUrl;
@@ -32,5 +32,6 @@ export async function databaseAccess(
   const isRestored = folder.files.existsSync(restoreMarkerPath(folder));
   const path = sqlitePathIn(folder);
   const parts = { path, tables, secret: salt, clock, random, log, term: member.term, isRestored };
-  return { commitLog: await openSqliteLog(parts, opened) };
+  const { openSqlite, sqliteImages } = machine;
+  return { commitLog: await openSqliteLog({ ...parts, openSqlite, sqliteImages }, opened) };
 }

@@ -37,7 +37,7 @@ async function loadX509(): Promise<typeof import('@peculiar/x509')> {
 
 export async function createCa(parts: CaParts): Promise<CertificateAndKey> {
   const x509 = await loadX509();
-  const keys = await makeKeys();
+  const keys = await makeKeys(parts.random);
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
     serialNumber: serialNumber(parts.random),
     name: [{ O: ['Pileus'] }, { CN: [`cluster ${parts.cluster}`] }],
@@ -60,7 +60,7 @@ export async function createCa(parts: CaParts): Promise<CertificateAndKey> {
 export async function issueCertificate(parts: IssueParts): Promise<CertificateAndKey> {
   const x509 = await loadX509();
   const ca = new x509.X509Certificate(parts.authority.certificate);
-  const keys = await makeKeys();
+  const keys = await makeKeys(parts.random);
   const certificate = await x509.X509CertificateGenerator.create({
     serialNumber: serialNumber(parts.random),
     subject: [{ O: ['Pileus'] }, { CN: [parts.name] }],
@@ -194,8 +194,13 @@ export async function issueLogonCertificate(parts: {
   return { certificate: certificate.toString('pem'), key: await pemOf(keys.privateKey) };
 }
 
-function makeKeys() {
-  return webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
+async function makeKeys(random?: Random): Promise<webcrypto.CryptoKeyPair> {
+  const pair = random?.keyPair?.();
+  if (pair === undefined) return webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
+  return {
+    privateKey: pair.privateKey.toCryptoKey(algorithm, true, ['sign']),
+    publicKey: pair.publicKey.toCryptoKey(algorithm, true, ['verify']),
+  };
 }
 
 async function pemOf(key: webcrypto.CryptoKey): Promise<string> {

@@ -2,9 +2,13 @@
 
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
-import { pipeline } from 'node:stream/promises';
-import { createGunzip, createGzip } from 'node:zlib';
-import { type CommitLog, type LoggedStatement, readLogPosition, replayLog } from '#cloud/state';
+import {
+  type CommitLog,
+  type LoggedStatement,
+  type OpenSqlite,
+  readLogPosition,
+  replayLog,
+} from '#cloud/state';
 import {
   type Clock,
   Failure,
@@ -15,11 +19,19 @@ import {
   type Undo,
 } from '#common';
 import { syncFolder } from '#membership/folder/data-folder';
-import { removeSqlite, retireSqlite, snapshotSqlite } from '../database/sqlite-file.ts';
+import { removeSqlite, retireSqlite } from '../database/sqlite-file.ts';
 import { LogRows, type LogRowsParts } from './log-rows.ts';
 import { type LocalCopy, type OpenOptions, RingLog } from './ring-log.ts';
+import { type SqliteImages, systemImages } from './sqlite-images.ts';
 
-export interface SqliteLogParts extends LogRowsParts, OpenOptions {
+/** What a simulated machine replaces. */
+export interface SqliteAccess {
+  /** Replaces SQLite's thread. */
+  readonly openSqlite?: OpenSqlite | undefined;
+  readonly sqliteImages?: SqliteImages | undefined;
+}
+
+export interface SqliteLogParts extends LogRowsParts, OpenOptions, SqliteAccess {
   readonly path: string;
   readonly clock: Clock;
   readonly log: Logger;
@@ -69,36 +81,32 @@ function asUnavailable(error: unknown): never {
   );
 }
 
-function sqliteCopy({ path, log }: SqliteLogParts): LocalCopy {
+function sqliteCopy(parts: SqliteLogParts): LocalCopy {
+  const { path, log, openSqlite, sqliteImages = systemImages } = parts;
   const draft = `${path}.draft`;
   return {
     position: async () => {
       try {
-        return fs.existsSync(path) ? await readLogPosition(path) : undefined;
+        return fs.existsSync(path) ? await readLogPosition({ path, openSqlite }) : undefined;
       } catch (error) {
         if (!isFailure(error, 'corrupt')) throw error;
         log.error({ err: error }, 'the database file is damaged');
         return undefined;
       }
     },
-    setPosition: (position) => replayLog(path, [], position),
+    setPosition: (position) => replayLog({ path, openSqlite }, [], position),
     snapshot: async (store) => {
       try {
-        await snapshotSqlite({ from: path, to: draft });
-        await pipeline(fs.createReadStream(draft), createGzip({ level: 1 }), store);
-        return await readLogPosition(draft);
+        await sqliteImages.save({ from: path, to: draft }, store);
+        return await readLogPosition({ path: draft, openSqlite });
       } finally {
         removeSqlite(draft);
       }
     },
     rebuild: async (snapshot, entries, position) => {
       removeSqlite(draft);
-      await pipeline(
-        snapshot,
-        createGunzip(),
-        fs.createWriteStream(draft, { mode: 0o600, flush: true }),
-      );
-      await replayLog(draft, entries.flatMap(decode), position);
+      await sqliteImages.restore(snapshot, draft);
+      await replayLog({ path: draft, openSqlite }, entries.flatMap(decode), position);
       // SQLite leaves the write-ahead log behind when the final checkpoint fails.
       if (fs.existsSync(`${draft}-wal`))
         throw new Failure(

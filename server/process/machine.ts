@@ -3,7 +3,6 @@
  * the real one, and the simulator passes its own (test/sim/product/DESIGN.md).
  */
 import type { MachineLoad } from '#cloud/dashboard/history/machine-load';
-import type { OpenSqlite } from '#cloud/state';
 import type {
   Address,
   KeptMemory,
@@ -19,13 +18,17 @@ import type { Mapping } from '#common/memory/aligned-region';
 import type { MachineTime } from '#common/system/machine-time';
 import type { ThreadTransport } from '#common/threads/thread-calls';
 import type { CheckedTime } from '#common/time/timeline';
+import type { SqliteAccess } from '#failover/ring-log/sqlite-log';
 import type { InventoryParts } from '#membership/disks/disk-inventory';
 import type { FolderAccess } from '#membership/folder/data-folder';
 import type { IndexStorage } from '#storage-node';
 import type { Settings } from '../settings.ts';
 import type { SharedCounters } from './context.ts';
 
-export interface Machine extends FolderAccess, Pick<InventoryParts, 'findBlockDevices'> {
+export interface Machine
+  extends FolderAccess,
+    SqliteAccess,
+    Pick<InventoryParts, 'findBlockDevices'> {
   readonly random: Random;
   readonly net: Net;
   readonly hostname: string;
@@ -34,8 +37,6 @@ export interface Machine extends FolderAccess, Pick<InventoryParts, 'findBlockDe
   readonly time: MachineTime;
   /** The time of `clock`, whose timeline the process sets. */
   readonly processTime: CheckedTime;
-  /** Replaces SQLite's thread. */
-  readonly openSqlite?: OpenSqlite | undefined;
   /** Replaces LevelDB for the store in this folder. */
   indexOf?(folder: string): IndexStorage;
   /** How long this thread's event loop has been busy since it started. */

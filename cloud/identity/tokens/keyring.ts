@@ -170,7 +170,7 @@ export class Keyring {
 
   private generate(labels: KeyLabels): TokenKeyRow {
     const { clock, random, sealer } = this.options;
-    const pair = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+    const pair = random.keyPair?.() ?? generateKeyPairSync('ec', { namedCurve: 'P-256' });
     const kid = random.bytes(9).toString('base64url');
     const secret = JSON.stringify(pair.privateKey.export({ format: 'jwk' }));
     const sealed = sealer.seal(purposeOf(kid), secret);

@@ -1,10 +1,18 @@
 /** Reads the log position of a closed, replicated SQLite file, and replays statements into it. */
 import { Failure } from '#common';
-import { SqliteClient } from './client.ts';
+import { type OpenSqlite, SqliteClient } from './client.ts';
 import { changesOf, isDataChange, type LoggedStatement, positionTable } from './commit-log.ts';
 
-async function withFile<T>(path: string, work: (client: SqliteClient) => Promise<T>): Promise<T> {
-  const client = await SqliteClient.start({ path, busyTimeoutMs: 5_000, statementsMax: 500 }, 1);
+interface LoggedFile {
+  readonly path: string;
+  readonly openSqlite?: OpenSqlite | undefined;
+}
+
+async function withFile<T>(
+  { path, openSqlite = SqliteClient.start }: LoggedFile,
+  work: (client: Pick<SqliteClient, 'execute'>) => Promise<T>,
+): Promise<T> {
+  const client = await openSqlite({ path, busyTimeoutMs: 5_000, statementsMax: 500 }, 1);
   try {
     await client.execute(
       'write',
@@ -18,19 +26,19 @@ async function withFile<T>(path: string, work: (client: SqliteClient) => Promise
 }
 
 /** Empty for a file that was never replicated. */
-export const readLogPosition = (path: string): Promise<string> =>
-  withFile(path, async (client) => {
+export const readLogPosition = (file: LoggedFile): Promise<string> =>
+  withFile(file, async (client) => {
     const { rows } = await client.execute('read', `select position from ${positionTable}`, []);
     return String(rows[0]?.position);
   });
 
 /** Applies the statements and sets the position, in one transaction. */
 export const replayLog = (
-  path: string,
+  file: LoggedFile,
   statements: Iterable<LoggedStatement>,
   position: string,
 ): Promise<void> =>
-  withFile(path, async (client) => {
+  withFile(file, async (client) => {
     await client.execute('write', 'begin immediate', []);
     for (const { sql, parameters, changes } of statements) {
       const replayed = changesOf(await client.execute('write', sql, parameters));
