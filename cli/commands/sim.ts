@@ -22,33 +22,40 @@ interface SimOptions {
   readonly workers?: number;
   readonly only?: string;
   readonly without?: string;
+  readonly twice?: boolean;
   readonly events?: boolean;
   readonly jobs?: number;
 }
 
-/** Runs one process and prints its output, except the last line with the simulated days. */
-async function simulate(args: readonly string[]): Promise<{ days: number; status: number }> {
+interface Outcome {
+  readonly days: number;
+  readonly finished: number;
+  readonly status: number;
+}
+
+/** Runs one process and prints its output, except the last line with the totals. */
+async function simulate(args: readonly string[]): Promise<Outcome> {
   // A simulation allocates fast, and a larger young generation saves most collections.
   const flags = [...process.execArgv, '--min-semi-space-size=64', '--max-semi-space-size=64'];
   const child = spawn(process.execPath, [...flags, runner, ...args], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   const ended = new Promise<number>((resolve) => child.on('exit', (code) => resolve(code ?? 1)));
-  let days = 0;
+  let [days, finished] = [0, 0];
   for await (const line of createInterface({ input: child.stdout })) {
-    const total = /^([\d.]+) cluster-days, /.exec(line);
+    const total = /^([\d.]+) cluster-days, .*; (\d+) seeds finished/.exec(line);
     if (total === null) print(line);
-    else days = Number(total[1]);
+    else [days, finished] = [Number(total[1]), Number(total[2])];
   }
-  return { days, status: await ended };
+  return { days, finished, status: await ended };
 }
 
 const exploring = { only: 'product', shrinkMinutes: '10' };
 
 function argumentsOf(options: SimOptions): string[] {
-  const { days, minutes, profile, ring, workers, only, without, events } = options;
+  const { days, minutes, profile, ring, workers, only, without, twice, events } = options;
   const flags = {
-    ...{ days, minutes, profile, ring, workers, only, without, events },
+    ...{ days, minutes, profile, ring, workers, only, without, twice, events },
     ...{ 'shrink-minutes': options.shrinkMinutes, 'keep-going': options.keepGoing },
   };
   return Object.entries(flags).flatMap(([name, value]) => {
@@ -106,6 +113,7 @@ export function simCommand(): Command {
       'worker threads of each process in product, cluster, quorums, objects and volumes (default: varies by seed)',
       integerArgument(1, slicesMax),
     )
+    .option('--twice', 'run each seed twice, and fail if the two runs differ')
     .option('--events', 'print every fault and check')
     .action(async (options: SimOptions) => {
       const explores = options.minutes !== undefined && options.seeds === undefined;
@@ -130,6 +138,8 @@ export function simCommand(): Command {
       const all = runs.reduce((sum, run) => sum + run.days, 0);
       const took = (performance.now() - startedMs) / 60_000;
       print(`${all.toFixed(1)} cluster-days, ${(all / took).toFixed(1)} a minute`);
+      if (runs.some(({ finished }) => finished === 0) && options.minutes !== undefined)
+        print('A job finished no seed. Allow more --minutes, or run fewer --jobs');
       process.exitCode = Math.max(...runs.map(({ status }) => status));
     });
 }

@@ -4,6 +4,7 @@ import * as fs from 'node:fs';
 import { parseArgs } from 'node:util';
 import { setFlagsFromString } from 'node:v8';
 import './product/dynamic-imports.ts';
+import './product/pure-functions.ts';
 import { shrink } from './product/shrink.ts';
 import type { ProductReport } from './product/simulation.ts';
 import type { RebuildOptions } from './rebuilds/simulation.ts';
@@ -61,8 +62,10 @@ const { values } = parseArgs({
     /** Kinds of fault and of operation to exclude. */
     without: { type: 'string', default: '' },
     events: { type: 'boolean', default: false },
-    /** The days, the milliseconds and the exit status of the process that this one replaces. */
-    resume: { type: 'string', default: '0,0,0' },
+    /** Runs each seed again, which must take the same course. */
+    twice: { type: 'boolean', default: false },
+    /** The days, milliseconds, exit status and runs of the process that this one replaces. */
+    resume: { type: 'string', default: '0,0,0,0' },
   },
 });
 // The product simulation builds its own rings.
@@ -76,15 +79,17 @@ if (values.profile !== undefined)
 const first = Number(values.seed);
 const daysOf = (world: World) => Number(values.days ?? (world === 'product' ? 90 : 1));
 const [seeds, step] = [Number(values.seeds), Number(values.step)];
-const residentBytesMax = 1.5 * 2 ** 30;
+const residentBytesMax = 2 * 2 ** 30;
 const limitMs = Number(values.minutes ?? Number.POSITIVE_INFINITY) * 60_000;
 const processorMsMax = Number(values['processor-minutes'] ?? Number.POSITIVE_INFINITY) * 60_000;
 const ring =
   values.ring === undefined ? {} : { ring: decodeRingFile(fs.readFileSync(values.ring)) };
 const workers = values.workers === undefined ? {} : { workers: Number(values.workers) };
-const [daysBefore = 0, msBefore = 0, statusBefore = 0] = values.resume.split(',').map(Number);
+const [daysBefore = 0, msBefore = 0, statusBefore = 0, runsBefore = 0] = values.resume
+  .split(',')
+  .map(Number);
 const startMs = performance.now() - msBefore;
-let daysDone = daysBefore;
+let [daysDone, runsDone] = [daysBefore, runsBefore];
 process.exitCode = statusBefore;
 let isShrinking = false;
 const verdicts = new Verdicts();
@@ -118,12 +123,14 @@ async function run(world: World, seed: number): Promise<boolean> {
   brokenInvariants.subscribe(noteBroken);
   const options = { seed, days: daysOf(world), profile: values.profile, ...ring, ...workers };
   const report = await simulate({ ...options, without, ...onEvent });
+  const tookS = ((processorMs() - beganMs) / 1000).toFixed(1);
+  const replay = values.twice ? await simulate({ ...options, without }) : report;
   process.off('uncaughtExceptionMonitor', reportCrash);
   brokenInvariants.unsubscribe(noteBroken);
-  const violations = [...broken, ...report.violations];
+  const violations = [...broken, ...report.violations, ...findDivergence(report, replay)];
+  runsDone += 1;
   daysDone += report.days;
   verdicts.add(report.verdicts);
-  const tookS = ((processorMs() - beganMs) / 1000).toFixed(1);
   console.log(
     `seed ${seed}: ${world}, ${report.days.toFixed(2)} days in ${tookS} s, ${report.operations} operations, ${report.faults} faults, ${report.messages} messages, trace ${report.trace}`,
   );
@@ -152,6 +159,17 @@ async function run(world: World, seed: number): Promise<boolean> {
   return false;
 }
 
+function findDivergence(run: SimulationReport, replay: SimulationReport): string[] {
+  if (run.trace === replay.trace) return [];
+  const notesOf = (report: SimulationReport | ProductReport) =>
+    'notes' in report ? report.notes : [];
+  const [one, other] = [notesOf(run), notesOf(replay)];
+  const at = one.findIndex((note, at) => note !== other[at]);
+  const where =
+    at < 0 ? '' : `. After\n    ${one[at - 1]}\n  they differ:\n    ${one[at]}\n    ${other[at]}`;
+  return [`replay: the second run has the trace ${replay.trace}${where}`];
+}
+
 const isShrinkable = (report: SimulationReport): report is ProductReport =>
   'features' in report && report.violations.length > 0;
 
@@ -174,11 +192,12 @@ function summary(): string {
   const minutes = (performance.now() - startMs) / 60_000;
   const perMinute = (daysDone / minutes).toFixed(1);
   const processorS = (processorMs() / 1000).toFixed(0);
-  return `${daysDone.toFixed(1)} cluster-days, ${perMinute} a minute; ${verdicts}; processor time ${processorS} s`;
+  return `${daysDone.toFixed(1)} cluster-days, ${perMinute} a minute; ${runsDone} seeds finished; ${verdicts}; processor time ${processorS} s`;
 }
 
 process.on('exit', () => {
   if (verdicts.isVague) process.exitCode = 1;
+  if (runsDone === 0) process.exitCode ||= 1;
   console.log(summary());
 });
 // A single seed may outlast the time limit.
@@ -189,7 +208,7 @@ setInterval(() => {
 /** The product's modules keep parts of each cloud, and twenty would fill the heap. */
 function continueInNewProcess(done: number): void {
   const { execPath, execArgv, argv, exitCode } = process;
-  const state = [daysDone, performance.now() - startMs, verdicts.isVague ? 1 : exitCode];
+  const state = [daysDone, performance.now() - startMs, verdicts.isVague ? 1 : exitCode, runsDone];
   const rest = [`--seed=${first + done * step}`, `--seeds=${seeds - done}`, `--resume=${state}`];
   process.execve?.(execPath, [execPath, ...execArgv, ...argv.slice(1), ...rest]);
 }

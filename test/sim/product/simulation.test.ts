@@ -10,6 +10,12 @@ test('a single machine meets every guarantee for months', async () => {
   expect(run?.faults).toBeGreaterThan(0);
 }, 300_000);
 
+test('a run that ends before its first seed fails', async () => {
+  await expect(runSeeds('--minutes=0')).rejects.toThrow(
+    expect.objectContaining({ message: expect.stringContaining('0 seeds finished') }),
+  );
+});
+
 test('shrinking keeps exactly the features that the same failure needs', async () => {
   const features = [
     'swift',

@@ -11,11 +11,13 @@ import type { SimulationOptions, SimulationReport } from '../simulation/simulati
 import { drawBlueprint, type Restrictions } from './blueprint.ts';
 import { imports } from './dynamic-imports.ts';
 import { live } from './life.ts';
+import { watchRealWork } from './real-work.ts';
 import { dayMs, World } from './world.ts';
 
 export interface ProductReport extends SimulationReport {
   /** What `without` could remove. */
   readonly features: readonly string[];
+  readonly notes: readonly string[];
 }
 
 /** A seed that needs more has hung. Most take a tenth of it. */
@@ -38,6 +40,7 @@ export async function simulateProduct(
   await drive(world, () => live(world, options.days));
   const report = {
     ...{ seed, features: [...features], violations: [...world.violations], trace: world.digest() },
+    notes: world.notes,
     days: world.nowMs / dayMs,
     operations: world.counts.get('operations') ?? 0,
     faults: world.counts.get('faults') ?? 0,
@@ -46,6 +49,8 @@ export async function simulateProduct(
     verdicts: world.verdicts,
   };
   for (const host of world.hosts) host.process?.end('exit');
+  // Node.js and the product's modules keep references to some dead processes.
+  for (const host of world.hosts) for (const drive of host.drives) drive.discard();
   process.off('exit', removeFolder);
   removeFolder();
   restore();
@@ -54,8 +59,8 @@ export async function simulateProduct(
 }
 
 /**
- * Fires one timer whenever the event loop is empty. It is empty only when all real work has ended,
- * such as a signature or an import, so the speed of this machine decides nothing.
+ * Fires one timer whenever the event loop is empty. It is empty only when all callbacks of the last
+ * timer have run, so the speed of this machine decides nothing.
  */
 function drive(world: World, work: () => Promise<void>): Promise<void> {
   let [events, isOver] = [0, false];
@@ -86,7 +91,7 @@ class NeverFinalized extends FinalizationRegistry<unknown> {
   }
 }
 
-/** Nothing may reach the real network, follow the real time, or take settings from variables. */
+/** Nothing may reach the real network or thread pool, follow the real time, or read variables. */
 function isolate(world: World): () => void {
   const { settle } = imports;
   imports.settle = () => world.time.sleep(0);
@@ -105,7 +110,11 @@ function isolate(world: World): () => void {
   });
   for (const name of Object.keys(process.env))
     if (name.startsWith('PILEUS_')) delete process.env[name];
+  const unwatch = watchRealWork((what) =>
+    world.report('replay', `work ran on the real machine: ${what}`),
+  );
   return () => {
+    unwatch();
     imports.settle = settle;
     Object.assign(globalThis, { FinalizationRegistry: realRegistry });
     Object.assign(Server.prototype, { listen });

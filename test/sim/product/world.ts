@@ -10,6 +10,7 @@ import { SimulatedNet } from './machine/sockets.ts';
 /** The guarantee that was violated. A shrunk replay must violate the same one. */
 export type Check =
   | 'crash'
+  | 'replay'
   | 'data'
   | 'availability'
   | 'full disk'
@@ -39,7 +40,10 @@ export class World {
   readonly violations: string[] = [];
   /** Since when no fault has been in effect, and `status` has been healthy. */
   calmSinceMs = Number.POSITIVE_INFINITY;
+  /** Each note, with the time and a hash of the times and links of all messages before it. */
+  readonly notes: string[] = [];
   private readonly trace = createHash('sha256');
+  private messageHash = 0;
   private readonly onEvent: ((line: string) => void) | undefined;
   private readonly streams = new Map<string, number>();
   /** Set while all processes are paused for a leap. */
@@ -51,9 +55,11 @@ export class World {
     this.folder = folder;
     this.onEvent = onEvent;
     this.logLevel = onEvent === undefined ? 'warn' : 'info';
-    this.network = new Network(this.time, this.randomFor('network'));
+    this.network = new Network(this.time, (link) => this.randomFor(link));
     this.network.latencyMs = blueprint.latencyMs;
-    this.network.onMessage = (from, to) => void this.trace.update(`${this.nowMs}${from}${to}`);
+    this.network.onMessage = (link) => {
+      this.messageHash = Math.imul(this.messageHash ^ link ^ (this.nowMs * 1e5), 0x01000193);
+    };
     this.net = new SimulatedNet(this.network, this.clients, false);
   }
 
@@ -89,7 +95,9 @@ export class World {
   }
 
   note(what: string): void {
-    this.trace.update(`${this.nowMs}`);
+    const moment = `${this.nowMs} ${this.messageHash}`;
+    this.trace.update(moment);
+    this.notes.push(`${moment} ${what}`);
     this.onEvent?.(`${new Date(this.time.nowUs() / 1000).toISOString().slice(5, -1)}  ${what}`);
   }
 

@@ -93,6 +93,11 @@ export class Drive {
     }
   }
 
+  /** Frees the memory of its files, when the run has ended. */
+  discard(): void {
+    for (const [, file] of filesIn(this.root)) file.content = new Inode();
+  }
+
   /** Unsynced writes, directory entries and index batches are each kept, torn or lost. */
   losePower(random: Random): void {
     const seen = new Set<Entry>();

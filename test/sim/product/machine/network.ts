@@ -96,7 +96,8 @@ export class Endpoint {
   vanish(): void {
     this.sent.length = 0;
     this.isClosed = true;
-    this.network.time.after(5000 + this.network.random.below(30_000), () => this.peer.fail());
+    const { random } = this.network.linkOf(this.host, this.peer.host);
+    this.network.time.after(5000 + random.below(30_000), () => this.peer.fail());
   }
 
   fail(): void {
@@ -137,9 +138,17 @@ export class Endpoint {
   }
 }
 
+/** One direction between two machines. Its delays do not depend on the traffic of other links. */
+interface Link {
+  readonly number: number;
+  readonly random: Random;
+  isCut: boolean;
+  /** What was sent while it is cut. */
+  readonly held: (() => void)[];
+}
+
 export class Network {
   readonly time: VirtualClock;
-  readonly random: Random;
   /** By `listenerKey`. */
   readonly listeners = new Map<string, (endpoint: Endpoint) => void>();
   readonly poweredOff = new Set<string>();
@@ -149,13 +158,24 @@ export class Network {
   messages = 0;
   inFlight = 0;
   /** Called with each delivery, for the trace. */
-  onMessage: (from: string, to: string) => void = () => {};
-  private readonly cuts = new Set<string>();
-  private held: (() => void)[] = [];
+  onMessage: (link: number) => void = () => {};
+  private readonly links = new Map<string, Map<string, Link>>();
+  private readonly randomFor: (purpose: string) => Random;
+  private linkCount = 0;
 
-  constructor(time: VirtualClock, random: Random) {
+  constructor(time: VirtualClock, randomFor: (purpose: string) => Random) {
     this.time = time;
-    this.random = random;
+    this.randomFor = randomFor;
+  }
+
+  linkOf(from: string, to: string): Link {
+    const outgoing = this.links.get(from) ?? new Map<string, Link>();
+    const known = outgoing.get(to);
+    if (known !== undefined) return known;
+    const random = this.randomFor(`link from ${from} to ${to}`);
+    const link = { number: ++this.linkCount, random, isCut: false, held: [] };
+    this.links.set(from, outgoing.set(to, link));
+    return link;
   }
 
   isOn(host: string): boolean {
@@ -181,25 +201,26 @@ export class Network {
   carry(from: string, to: string, arrive: () => void): void {
     const extraMs = (this.delaysMs.get(from) ?? 0) + (this.delaysMs.get(to) ?? 0);
     const usualMs = from === to ? 0.02 : this.latencyMs + extraMs;
-    const isLate = this.random.below(64) === 0;
+    const link = this.linkOf(from, to);
+    const isLate = link.random.below(64) === 0;
     this.inFlight += 1;
-    this.time.after(usualMs * (0.5 + this.random.unit()) + (isLate ? 5 : 0), () => {
+    this.time.after(usualMs * (0.5 + link.random.unit()) + (isLate ? 5 : 0), () => {
       this.inFlight -= 1;
-      if (this.cuts.size > 0 && this.cuts.has(`${from} ${to}`))
-        return void this.held.push(() => this.carry(from, to, arrive));
+      if (link.isCut) return void link.held.push(() => this.carry(from, to, arrive));
       this.messages += 1;
-      this.onMessage(from, to);
+      this.onMessage(link.number);
       arrive();
     });
   }
 
   /** In one direction, until the result is called. */
   cut(from: string, to: string): () => void {
-    this.cuts.add(`${from} ${to}`);
+    const link = this.linkOf(from, to);
+    link.isCut = true;
     return () => {
-      this.cuts.delete(`${from} ${to}`);
+      link.isCut = false;
       // Each connection retransmits at a time of its own.
-      for (const resend of this.held.splice(0)) this.time.after(this.random.below(1000), resend);
+      for (const resend of link.held.splice(0)) this.time.after(link.random.below(1000), resend);
     };
   }
 }

@@ -14,9 +14,10 @@ import type { Machine } from '#server/process/machine';
 import { simulatedDisk, simulatedIndex } from './disk.ts';
 import { simulatedFiles } from './files.ts';
 import type { Host } from './host.ts';
+import { seededKeyPair } from './keys.ts';
 import type { Endpoint, Owner } from './network.ts';
 import { SimulatedNet } from './sockets.ts';
-import { simulatedSqlite } from './sqlite.ts';
+import { simulatedImages, simulatedSqlite } from './sqlite.ts';
 import { simulatedThreads } from './threads.ts';
 
 export class Process {
@@ -122,13 +123,15 @@ function machineOf(process: Process, thread: Thread, random: Random): Machine {
   const memoryBytes = 32 * 1024 ** 3;
   const stream = { write: (line: string) => world.logged(hostname, line) };
   return {
-    ...{ hostname, cores, memoryBytes, time, processTime, random },
+    ...{ hostname, cores, memoryBytes, time, processTime },
+    random: { ...random, keyPair: () => seededKeyPair(random) },
     clock: thread,
     net: thread.net,
     disk: simulatedDisk(parts),
     files: simulatedFiles(parts),
     indexOf: (folder) => simulatedIndex(parts, folder, world.blueprint.scanMs),
     openSqlite: simulatedSqlite(parts, process.atExit),
+    sqliteImages: simulatedImages(parts),
     openThreads: (count) => simulatedThreads(process, count, () => new Thread(process)),
     openMemory: async () => host.memory,
     joinMemory: undefined,

@@ -1,9 +1,14 @@
 /** The real SQLite on a real file, in this thread. Each result arrives by a timer. */
+import * as fs from 'node:fs';
+import { DatabaseSync } from 'node:sqlite';
+import { gunzipSync, gzipSync } from 'node:zlib';
 import type { OpenSqlite } from '#cloud/state';
 import { Failure } from '#common';
 import { sqliteFailure } from '../../../../cloud/state/sqlite/failures.ts';
 import type { ThreadRequest } from '../../../../cloud/state/sqlite/protocol.ts';
 import { serveSqliteFile } from '../../../../cloud/state/sqlite/sqlite-file.ts';
+import { removeSqlite } from '../../../../failover/database/sqlite-file.ts';
+import type { SqliteImages } from '../../../../failover/ring-log/sqlite-images.ts';
 import type { DiskParts } from './disk.ts';
 
 const statementMsMax = 0.4;
@@ -33,5 +38,26 @@ export function simulatedSqlite(
       execute: (connection, sql, parameters) => send({ id: 0, connection, sql, parameters }),
       close: async () => close(),
     };
+  };
+}
+
+export function simulatedImages({ clock }: Pick<DiskParts, 'clock'>): SqliteImages {
+  return {
+    save: async ({ from, to }, store) => {
+      await clock.sleep(statementMsMax);
+      removeSqlite(to);
+      // No statement runs meanwhile, and the checkpoint omits an open transaction.
+      for (const suffix of ['', '-wal'])
+        if (fs.existsSync(from + suffix)) fs.copyFileSync(from + suffix, to + suffix);
+      const copy = new DatabaseSync(to);
+      copy.exec('pragma synchronous = off; pragma wal_checkpoint(truncate)');
+      copy.close();
+      await store([gzipSync(fs.readFileSync(to), { level: 1 })]);
+    },
+    restore: async (image, path) => {
+      const chunks: Buffer[] = [];
+      for await (const chunk of image) chunks.push(chunk);
+      fs.writeFileSync(path, gunzipSync(Buffer.concat(chunks)));
+    },
   };
 }
