@@ -72,6 +72,18 @@ export function simulatedDisk(parts: DiskParts): Disk {
   };
 }
 
+/** Most written bytes are the zeros ahead of logs. Files share these pages, which never change. */
+const zeros = Buffer.alloc(16 * 1024 ** 2);
+
+function copyOf(chunks: readonly Uint8Array[]): Buffer {
+  const bytes = chunks.reduce((sum, { length }) => sum + length, 0);
+  const isZero = (chunk: Uint8Array) =>
+    zeros.compare(chunk, 0, chunk.length, 0, chunk.length) === 0;
+  return bytes <= zeros.length && chunks.every(isZero)
+    ? zeros.subarray(0, bytes)
+    : Buffer.concat(chunks);
+}
+
 function openFile(parts: DiskParts, path: string, file: File): DiskFile {
   const { system, random } = parts;
   const drive = system.driveOf(path);
@@ -84,7 +96,7 @@ function openFile(parts: DiskParts, path: string, file: File): DiskFile {
   // The bytes are taken late, so that a caller who reuses them too early writes wrong ones.
   const write = async (chunks: readonly Uint8Array[], at: number, isDirect: boolean) => {
     system.touch(file);
-    return await call(() => drive.write(file, at, Buffer.concat(chunks), isDirect));
+    return await call(() => drive.write(file, at, copyOf(chunks), isDirect));
   };
   const syncOne = (change: ReturnType<Drive['write']>) =>
     onDrive(parts, { drive, path, syncs: true }, () => file.content.syncOne(change)).catch(
