@@ -20,6 +20,9 @@ export const workloads = [
   ...['emptying', 'disaster', 'slow-scans'],
 ] as const;
 
+/** The share of all seeds that has each of these. Those with runs take twice as long. */
+const commonWorkloads = { operations: 0.75, runs: 0.5 };
+
 export interface Blueprint {
   readonly seed: number;
   readonly hosts: readonly HostPlan[];
@@ -71,6 +74,9 @@ export function drawBlueprint(seed: number, { without = [], ...fixed }: Restrict
     ...workloads.filter(() => random.unit() < (required ? share : 0.6)),
     ...faultKinds.filter(() => random.unit() < share),
     ...Array.from({ length: 2 + random.below(2) }, (_, at) => `episode-${at + 1}`),
+    ...Object.entries(commonWorkloads).flatMap(([name, share]) =>
+      streamOf(seed, name).unit() < 1 - share ? [] : name,
+    ),
     ...(required ?? []),
   ];
   const { scaled, hasDefaultLimits } = drawSettings(streamOf(seed, 'settings'));
@@ -79,7 +85,10 @@ export function drawBlueprint(seed: number, { without = [], ...fixed }: Restrict
   const values: SettingValues = {
     ...Object.fromEntries(Object.entries(scaled).filter(([name]) => isKept(name))),
     ...layoutSettings(random, hosts, features),
+    // An upload of two parts would otherwise cost as much as fifty other requests.
+    ...(features.has('operations') && { 'proxy.partBytesMin': 100_000 }),
     ...(fixed.workers !== undefined && { 'cloud.workers': fixed.workers }),
+    'identity.passwordCostLog2': 10,
     // gRPC's library has timers of its own, and discovery uses multicast.
     'wire.transport': 'framed',
     'cloud.memberDiscovery': false,

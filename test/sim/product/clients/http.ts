@@ -6,7 +6,7 @@ import type { World } from '../world.ts';
 export interface Request {
   readonly method: string;
   readonly path: string;
-  readonly headers?: Readonly<Record<string, string>>;
+  readonly headers?: Readonly<Record<string, string>> | undefined;
   readonly body?: Buffer | string | undefined;
   /** The pause after each piece of either body. */
   readonly pauseMs?: number | undefined;

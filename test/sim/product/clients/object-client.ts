@@ -151,6 +151,22 @@ export class ObjectClient {
     }
   }
 
+  /** Aborts the uploads, and deletes all versions. Returns the paths of those that a lock keeps. */
+  async empty(bucket: string): Promise<string[]> {
+    const { body } = await this.insist({ method: 'GET', path: `/${bucket}?uploads` });
+    for (const [upload] of String(body).matchAll(/<Upload>.*?<\/Upload>/gs)) {
+      const path = `/${bucket}/${tagOf(upload, 'Key')}?uploadId=${tagOf(upload, 'UploadId')}`;
+      await this.insist({ method: 'DELETE', path });
+    }
+    const headers = { 'X-Amz-Bypass-Governance-Retention': 'true' };
+    const left: string[] = [];
+    for (const { key, versionId } of await this.list(bucket)) {
+      const path = `/${bucket}/${encodeURI(key)}?versionId=${versionId}`;
+      if (!isOk(await this.insist({ method: 'DELETE', path, headers }))) left.push(path);
+    }
+    return left;
+  }
+
   close(): void {
     this.http.close();
   }

@@ -2,16 +2,20 @@
 import { type Random, unlessLate } from '#common';
 import { Contents } from '../../objects/contents.ts';
 import type { Operator } from '../operator/operator.ts';
-import { between, type World } from '../world.ts';
+import { between, pick, type World } from '../world.ts';
 import { Archive, expiryDays } from './archive.ts';
 import type { Request } from './http.ts';
-import { type Account, describe, isOk, ObjectClient, tagOf } from './object-client.ts';
+import { type Account, describe, isOk, ObjectClient } from './object-client.ts';
 import { type SharedBucket, SharedKeys } from './shared-keys.ts';
+import { contentsFor } from './subject-cloud.ts';
+import { Subjects } from './subjects.ts';
 import { VolumeUsers } from './volume-users.ts';
 
 const rulesOf = (action: string) =>
   `<LifecycleConfiguration><Rule><ID>rule</ID><Status>Enabled</Status><Filter/>${action}</Rule></LifecycleConfiguration>`;
 const transition = '<Transition><Days>1</Days><StorageClass>GLACIER_IR</StorageClass></Transition>';
+/** After each pause, a client sends up to so many requests in a row. */
+const runsMax = [4, 8, 12];
 /** A request that has not ended by then in a healthy cloud never will. */
 const answerMsMax = 600_000;
 
@@ -24,6 +28,7 @@ export class Users {
   readonly volumes: VolumeUsers | undefined;
   private readonly world: World;
   private readonly shared: SharedKeys | undefined;
+  private readonly subjects: Subjects | undefined;
 
   private constructor(world: World, operator: Operator, account: Account, accountName: string) {
     const { features } = world.blueprint;
@@ -44,7 +49,17 @@ export class Users {
     this.shared = features.has('shared-keys')
       ? new SharedKeys(world, this.contents, boxes)
       : undefined;
-    this.volumes = features.has('volumes') ? new VolumeUsers(world, operator) : undefined;
+    this.volumes = features.has('volumes')
+      ? new VolumeUsers(world, operator, this.client)
+      : undefined;
+    this.subjects = features.has('operations')
+      ? new Subjects({
+          world,
+          operator,
+          account: accountName,
+          contents: contentsFor(world.blueprint),
+        })
+      : undefined;
   }
 
   static async create(world: World, operator: Operator): Promise<Users> {
@@ -56,21 +71,40 @@ export class Users {
     const name = await operator.must('user-account', { project: admin.project });
     const users = new Users(world, operator, account, name);
     await users.createBuckets();
-    for (let count = 0; count < 2; count++) await users.volumes?.create();
+    await users.volumes?.create();
+    await users.volumes?.create(world.blueprint.features.has('operations') ? 'plain' : undefined);
+    // The user to whom operations grant access.
+    const guest = {
+      project: 'guests',
+      name: 'guest',
+      password: admin.password,
+      role: 'member',
+    } as const;
+    if (users.subjects !== undefined) await operator.must('user-create', guest);
     return users;
   }
 
   /** The result ends the load, and resolves when the last request has. */
   start(random: Random): () => Promise<void> {
-    const { archive, shared, volumes, world } = this;
+    const { archive, shared, subjects, volumes, world } = this;
     const thinkMs = between(random, 250, 2000);
+    const runMax = world.blueprint.features.has('runs') ? pick(random, runsMax) : 1;
     let isOver = false;
     const loops = (count: number, act: (client: ObjectClient) => Promise<void>, meanMs = thinkMs) =>
-      Array.from({ length: count }, () => this.loop(act, meanMs, () => isOver));
+      Array.from({ length: count }, () => this.loop(act, { meanMs, runMax }, () => isOver));
     const all = Promise.all([
       ...loops(2, (client) => archive.act(client)),
       ...(shared === undefined ? [] : loops(4, (client) => shared.act(client))),
       ...(volumes === undefined ? [] : loops(3, () => volumes.act(), thinkMs / 4)),
+      ...(subjects === undefined
+        ? []
+        : [
+            this.loop(
+              (client) => subjects.act(client),
+              { meanMs: 1500, runMax: 1 },
+              () => isOver,
+            ),
+          ]),
     ]);
     return async () => {
       isOver = true;
@@ -97,7 +131,9 @@ export class Users {
       void (await (random.below(2) === 0 ? archive.act(client) : archive.put(client, 100)));
     world.setLoad(0.95);
     await Promise.all(
-      Array.from({ length: 14 }, () => this.loop(act, 120, () => world.nowMs > untilMs)),
+      Array.from({ length: 14 }, () =>
+        this.loop(act, { meanMs: 120, runMax: 1 }, () => world.nowMs > untilMs),
+      ),
     );
     world.setLoad(0.05);
   }
@@ -122,12 +158,13 @@ export class Users {
   async settle(readShare: number): Promise<void> {
     await this.shared?.settle(this.client);
     await this.archive.settle(this.client, readShare);
+    await this.subjects?.settle(this.client, readShare);
     await this.volumes?.settle();
   }
 
   /** All versions, and at most what the volumes and their snapshots hold. */
   async liveBytes(): Promise<number> {
-    let bytes = this.volumes?.liveBytes ?? 0;
+    let bytes = (this.volumes?.liveBytes ?? 0) + (this.subjects?.liveBytes ?? 0);
     for (const bucket of [...this.buckets, 'backups'])
       for (const { size } of await this.client.list(bucket)) bytes += size;
     return bytes;
@@ -135,32 +172,27 @@ export class Users {
 
   /** Aborts the uploads, and deletes all versions that no lock keeps. Returns how many are left. */
   async deleteAll(): Promise<number> {
-    const { client } = this;
+    const { client, subjects } = this;
     await this.volumes?.deleteAll();
-    let left = 0;
-    for (const bucket of [...this.buckets, 'backups']) {
-      const { body } = await client.insist({ method: 'GET', path: `/${bucket}?uploads` });
-      for (const [upload] of String(body).matchAll(/<Upload>.*?<\/Upload>/gs)) {
-        const path = `/${bucket}/${tagOf(upload, 'Key')}?uploadId=${tagOf(upload, 'UploadId')}`;
-        await client.insist({ method: 'DELETE', path });
-      }
-      for (const { key, versionId } of await client.list(bucket)) {
-        const path = `/${bucket}/${key}?versionId=${versionId}`;
-        if (!isOk(await client.insist({ method: 'DELETE', path }))) left += 1;
-      }
-    }
+    await subjects?.settle(client, 1);
+    let left = subjects?.count ?? 0;
+    for (const bucket of [...this.buckets, 'backups']) left += (await client.empty(bucket)).length;
     return left;
   }
 
   private async loop(
     act: (client: ObjectClient) => Promise<void>,
-    meanMs: number,
+    { meanMs, runMax }: { readonly meanMs: number; readonly runMax: number },
     isOver: () => boolean,
   ) {
     const client = new ObjectClient(this.world, this.client.account);
     // Its pauses stop during a leap, like those of the processes.
     const pause = () => this.world.awake(2 * meanMs * client.random.unit());
-    for (await pause(); !isOver(); await pause()) await act(client);
+    for (await pause(); !isOver(); await pause())
+      for (let left = 1 + client.random.below(runMax); left > 0 && !isOver(); left--) {
+        await act(client);
+        await this.world.leaping;
+      }
     client.close();
   }
 

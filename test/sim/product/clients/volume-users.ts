@@ -7,6 +7,7 @@ import { sectorBytes, stamped, stampOf, stampsIn } from '../../volumes/stamps.ts
 import { portBase } from '../machine/host.ts';
 import type { Operator } from '../operator/operator.ts';
 import { pick, type World } from '../world.ts';
+import { describe, isOk, type ObjectClient } from './object-client.ts';
 
 const sectors = 4096;
 const readSectors = 512;
@@ -14,8 +15,8 @@ const readSectors = 512;
 interface Volume {
   readonly name: string;
   readonly number: number;
-  readonly content: Content;
-  readonly exportName: string;
+  content: Content;
+  exportName: string;
   /** The first sectors of the 32 KiB ranges with a write in flight. */
   readonly writing: Set<number>;
   disk: NbdDisk | undefined;
@@ -32,13 +33,17 @@ interface Point {
 export class VolumeUsers {
   private readonly world: World;
   private readonly operator: Operator;
+  private readonly client: ObjectClient;
   private readonly random: Random;
   private readonly moments: Moments;
   private readonly volumes: Volume[] = [];
   private points: Point[] = [];
+  /** The objects whose blobs volumes share. */
+  private readonly sources: string[] = [];
   private isTakingPoint = false;
 
-  constructor(world: World, operator: Operator) {
+  constructor(world: World, operator: Operator, client: ObjectClient) {
+    this.client = client;
     this.world = world;
     this.operator = operator;
     this.random = world.randomFor('volumes');
@@ -50,13 +55,15 @@ export class VolumeUsers {
     return (this.volumes.length + this.points.length) * sectors * sectorBytes;
   }
 
-  async create(): Promise<void> {
+  /** With a bucket, the volume is made from a new object in it. */
+  async create(bucket?: string): Promise<void> {
     const number = this.world.count('volumes');
     const name = `volume-${number}`;
     const encryption = this.random.below(3) === 0 && { encrypt: 'key' };
-    await this.operator.must('volume-create', { name, size: sectors * sectorBytes, ...encryption });
-    const exportName = await this.export(name);
     const [content, writing] = [new Content(sectors), new Set<number>()];
+    const from = bucket === undefined ? encryption : await this.putSource(bucket, number, content);
+    await this.operator.must('volume-create', { name, size: sectors * sectorBytes, ...from });
+    const exportName = await this.export(name);
     this.volumes.push({ name, number, content, exportName, writing, disk: undefined });
   }
 
@@ -100,6 +107,8 @@ export class VolumeUsers {
       volume.disk = undefined;
       await this.compare(volume.name, volume, { from: moments.next(), until: Infinity });
     }
+    const path = random.below(2) === 0 ? this.sources.pop() : undefined;
+    if (path !== undefined) await this.client.insist({ method: 'DELETE', path });
     const { points } = this;
     this.points = [];
     for (const point of points) {
@@ -114,6 +123,7 @@ export class VolumeUsers {
         bounds,
       );
       await this.delete(name);
+      if ('snapshot' in source && random.below(3) === 0) await this.revert(volume, source, content);
       if (random.below(2) === 0) this.points.push(point);
       else if ('snapshot' in source)
         await operator.must('volume-snapshot-delete', { ...source, volume: volume.name });
@@ -123,6 +133,35 @@ export class VolumeUsers {
   async deleteAll(): Promise<void> {
     for (const { name } of this.volumes.splice(0)) await this.delete(name);
     this.points = [];
+  }
+
+  private async putSource(bucket: string, number: number, content: Content) {
+    const [object, stamp] = [
+      `${bucket}/disk-${number}`,
+      stampOf(number, this.world.count('volume writes')),
+    ];
+    const path = `/${object}`;
+    const response = await this.client.insist({
+      method: 'PUT',
+      path,
+      body: stamped(stamp, 0, sectors),
+    });
+    if (!isOk(response)) this.world.report('availability', `PUT ${path}: ${describe(response)}`);
+    content.write(0, sectors, {
+      stamp,
+      requested: this.moments.next(),
+      answered: this.moments.next(),
+    });
+    this.sources.push(path);
+    return { object };
+  }
+
+  private async revert(volume: Volume, source: { readonly snapshot: string }, content: Content) {
+    const { operator } = this;
+    await operator.must('volume-detach', { volume: volume.name, attachment: 'nbd', force: true });
+    await operator.must('volume-revert', { ...source, volume: volume.name });
+    volume.exportName = await this.export(volume.name);
+    volume.content = content.copy();
   }
 
   private async delete(volume: string): Promise<void> {
