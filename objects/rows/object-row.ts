@@ -168,7 +168,7 @@ export function encodeObjectRow(row: ObjectRow): Buffer {
   meta.writeUIntBE(info.size, atSize, 6);
   meta.writeDoubleBE(info.modifiedUs, atModified);
   meta.writeUIntBE(info.deleteAtS ?? 0, atDeleteAt, 6);
-  meta.write(info.etag, atEtag, 16, 'hex');
+  writeMd5(meta, atEtag, info.etag);
   meta.writeUInt16BE(info.etag.length > 33 ? Number(info.etag.slice(33)) : 0, atEtagParts);
   meta.writeUInt16BE(typeBytes, atContentType);
   if (!isFirst) writeVersionBlock(meta, fixedBytesV1, row.version);
@@ -192,11 +192,17 @@ export function encodeObjectRow(row: ObjectRow): Buffer {
   for (const part of parts) {
     meta.writeUInt16BE(part.number, at);
     meta.writeUIntBE(part.size, at + 2, 6);
-    meta.write(part.etag, at + 8, 16, 'hex');
+    writeMd5(meta, at + 8, part.etag);
     at += partBytes;
   }
   meta.write(tail, at);
   return meta;
+}
+
+/** The buffer is not cleared, and a text that is not hexadecimal would fill only a part of it. */
+function writeMd5(meta: Buffer, at: number, hex: string): void {
+  const written = meta.write(hex, at, 16, 'hex');
+  if (written < 16) meta.fill(0, at + written, at + 16);
 }
 
 function writeCode(meta: Buffer, at: number, id: string): number {
