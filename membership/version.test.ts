@@ -1,5 +1,12 @@
 import { expect, test } from 'vitest';
-import { acceptsVersion, isOlder, releaseMismatch, version, worksWith } from './version.ts';
+import {
+  acceptsVersion,
+  isOlder,
+  releaseMismatch,
+  releaseWarnings,
+  version,
+  worksWith,
+} from './version.ts';
 
 test('versions one step apart work together, others do not', () => {
   expect(worksWith(version, version)).toBe(true);
@@ -23,4 +30,13 @@ test('the version in a join request of release 0.4 is accepted', () => {
 
 test('versions are ordered by their numbers', () => {
   expect([isOlder('0.9.0', '0.10.0'), isOlder('0.5.0', '0.5.0')]).toEqual([true, false]);
+});
+
+test('the members whose part copies can delete their source are named', () => {
+  const members = ['0.5.0', version, '0.4.0', '0.5.0'].map((one, at) => ({
+    name: `m${at}`,
+    version: one,
+  }));
+  expect(releaseWarnings(members)).toEqual([expect.stringContaining('runs on m0, m3, where')]);
+  expect(releaseWarnings(members.slice(1, 3))).toEqual([]);
 });

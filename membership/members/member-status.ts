@@ -10,6 +10,7 @@ import type { CloudStatus } from '../status/cloud-status.ts';
 import { remoteWaitMs } from '../status/device-status.ts';
 import type { NodeJob, NodeWork } from '../status/peer-work.ts';
 import { type ControlStatus, joinStatus } from '../status/status-parts.ts';
+import { releaseWarnings } from '../version.ts';
 import type { ControllerClient } from './controller/controller-client.ts';
 import { linkProblems } from './liveness/link-report.ts';
 import { brokenLinksOf, stateIn } from './liveness/verdict.ts';
@@ -173,6 +174,7 @@ export class MemberStatus {
     if (isRingBlocked())
       notes.push(`${tooFewDevices}. Remedy: ${advice('unblock-ring', { machine })}`);
     const verdict = core.mesh.verdict();
+    notes.push(...releaseWarnings(verdict.members));
     const machines = core.mesh.list().map(({ name, host }) => ({
       name,
       kind: 'member' as const,
