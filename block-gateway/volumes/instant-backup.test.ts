@@ -104,7 +104,7 @@ it.each([
 
 it.each([
   ['this release', false],
-  ['release 0.5', true],
+  ['release 0.5.0', true],
 ])('backups and mirrors follow an undone revert, with pins of %s', async (_name, isOld) => {
   const { cluster, volumes, id, atMs, backUp, moveFirstBlock, restoredByte } = await writtenTwice();
   await moveFirstBlock();
@@ -149,5 +149,5 @@ it('a backup of a reverted volume does not build on an incremental one of releas
   const full = await backUp('s3', doubtful);
   const next = await backUp('s4', full);
   expect([doubtful.chain, full.chain, next.chain]).toEqual([['v/s1'], [], ['v/s3']]);
-  expect(reasons).toEqual([expect.stringContaining('release 0.5 or earlier')]);
+  expect(reasons).toEqual([expect.stringContaining('release 0.5.0 or earlier')]);
 });

@@ -16,7 +16,7 @@ import { containerAt, firstPartition } from '../shards/shard-map.ts';
 
 /** The system field that marks an object whose blobs another object wrote. It holds the claim. */
 export const borrowedField = 'borrowed';
-/** The claim of all links and images before release 0.6. */
+/** The claim of all links and images before release 0.5.1. */
 export const oldLinkClaim = '1';
 
 /** An object that wrote its own blobs in one request has the empty claim. */
@@ -152,7 +152,7 @@ function refAt(key: string): RowRef {
   return { table: of, partition: containerAt(partition), sort };
 }
 
-/** `owner` tells a member of release 0.5 that there may be an unlisted holder. */
+/** `owner` tells a member of release 0.5.0 that there may be an unlisted holder. */
 const encode = ({ holders, completeIn }: Share): Buffer =>
   encodeJsonRow('s', {
     owner: completeIn === noEpoch ? 1 : 0,

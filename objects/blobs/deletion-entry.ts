@@ -18,7 +18,7 @@ const Entry = Type.Object({
   refs: Type.Array(Ref),
   /** Any version of the same objects may refer to them too. */
   isShared: Type.Boolean(),
-  /** Before release 0.6: the row that had borrowed the blobs. */
+  /** Before release 0.5.1: the row that had borrowed the blobs. */
   borrower: Type.Optional(Ref),
   /** The claim under which the first of `refs` held them. */
   claim: Type.Optional(Type.String()),
@@ -32,7 +32,7 @@ const Entry = Type.Object({
       object: Ref,
       /** Its row was deleted so long ago that no completion is still in progress. */
       hasEnded: Type.Boolean(),
-      /** Makes the entry invalid: release 0.5 set it when it queued the source of a part copy. */
+      /** Makes the entry invalid: release 0.5.0 set it when it queued the source of a part copy. */
       waits: Type.Optional(Type.Never()),
     }),
   ),

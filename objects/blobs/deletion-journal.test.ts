@@ -155,7 +155,7 @@ test('a stale queue keeps blobs that an object, a noncurrent version or a part r
   expect(cluster.stored.size).toBe(4);
 });
 
-test("an entry in which release 0.5 queued a part copy's source deletes nothing", async () => {
+test("an entry in which release 0.5.0 queued a part copy's source deletes nothing", async () => {
   const { service, ref } = await withObjects();
   await service.objects.put({ ...ref, name: 'source', body: Buffer.alloc(9) });
   const object = objectRef(ref.container, 'copy');

@@ -41,7 +41,7 @@ export async function shareBlobs<T>(
   { sources, frees = false, describe, otherwise }: Sharing<T>,
 ): Promise<PutOutcome | T> {
   const target = objectRef(request.container, request.name);
-  // Release 0.5 recognizes a borrower by this prefix.
+  // Release 0.5.0 recognizes a borrower by this prefix.
   const claim = `copy-${randomHex(context.random, 12)}`;
   const shared = asShared(sources.flatMap(({ blobs }) => blobs));
   const blobs = held(shared, context.referenceClock.heldSinceUs());

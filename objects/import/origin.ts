@@ -45,7 +45,7 @@ export function withOrigin(
   return { ...info, system: { ...info.system, ...time, [originField]: mark } };
 }
 
-/** Undefined also for a copy that release 0.5 or an earlier one stored. */
+/** Undefined also for a copy that release 0.5.0 or an earlier one stored. */
 export function importedTimeUs({ system }: ObjectInfo): number | undefined {
   return system[importedAtField] === undefined ? undefined : Number(system[importedAtField]);
 }

@@ -120,7 +120,7 @@ export interface VolumeHead extends Manifest, BorrowedData {
   readonly writeBack?: string;
   /** When `checkpoint` and `tail` became the volume's base. */
   readonly sinceUs?: number;
-  /** Time of the last revert to a point in time, which releases to 0.5 could back up wrongly. */
+  /** Time of the last revert to a point in time, which releases to 0.5.0 could back up wrongly. */
   readonly revertedUs?: number;
   /** The ID of the last revert, which makes its retries idempotent. */
   readonly revertedBy?: string;

@@ -33,7 +33,7 @@ export interface Pin extends Manifest {
   readonly border: number;
   /**
    * The ID of the volume's last revert before the pin, or empty. Between pins of one lineage the
-   * volume was only written. A point in time has none, nor has a pin of a release up to 0.5.
+   * volume was only written. A point in time has none, nor has a pin of a release up to 0.5.0.
    */
   readonly lineage?: string;
   /** A client has seen the pin, so its creator must not roll it back after a later failure. */

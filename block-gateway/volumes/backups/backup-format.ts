@@ -96,7 +96,7 @@ export interface BackupManifest {
   /** Objects are numbered from 1. */
   readonly objects: number;
   readonly dataBytes: number;
-  /** Releases to 0.5 omit it. Their incremental backups could miss changes after a revert. */
+  /** Releases to 0.5.0 omit it. Their incremental backups could miss changes after a revert. */
   readonly knowsLineage: boolean;
   readonly encryption?: HeadEncryption;
 }

@@ -1,5 +1,5 @@
 /**
- * Releases to 0.5 could leave changes out of a mirror's update after a revert. This makes the
+ * Releases to 0.5.0 could leave changes out of a mirror's update after a revert. This makes the
  * regular comparison of content due for every mirror, and that repairs what differs.
  */
 import { sql } from 'kysely';

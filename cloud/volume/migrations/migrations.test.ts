@@ -6,7 +6,7 @@ import { engines, TestDatabase } from '../../state/testing/engines.ts';
 import type { VolumeTables } from '../tables.ts';
 import { volumeMigrations as now } from './index.ts';
 
-test.each(engines)('a mirror of release 0.5 is compared anew, on %s', async (engine) => {
+test.each(engines)('a mirror of release 0.5.0 is compared anew, on %s', async (engine) => {
   const database = new TestDatabase(engine);
   try {
     const before = await database.open([{ ...now, steps: now.steps.slice(0, 9) }]);
