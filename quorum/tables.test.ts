@@ -283,8 +283,8 @@ describe('update', () => {
     let decisions = 0;
     const change = () => {
       decisions += 1;
-      // Decision 1 follows the read. Decision 2 reaches one device, which decision 3 does not see.
-      // Decision 3 reaches none.
+      // The first decision follows the read. The second reaches one device, which the third does
+      // not see. The third reaches none.
       if (decisions === 2) {
         reach(0);
         world.clock.after(0, () => reach(1, 2));

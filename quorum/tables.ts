@@ -14,7 +14,7 @@ export interface RowRef {
 }
 
 /**
- * The steps of a row move (decision 11). Processes may be at most one step apart.
+ * The steps of a row move (objects/shards/DESIGN.md). Processes may be at most one step apart.
  *
  * - `detect`: writes go to the old shard, by compare-and-set, which detects a moved row.
  * - `seal`: before a write to the new shard, the old row is marked, even if it does not exist.

@@ -1,6 +1,6 @@
 /**
- * Fences abandoned iSCSI sessions (docs/decisions/0105-nbd-sessions.md). A login with a new ISID
- * may be a reconnection or a further path, and only the older sessions can show which:
+ * Fences abandoned iSCSI sessions (../nbd/DESIGN.md). A login with a new ISID may be a reconnection
+ * or a further path, and only the older sessions can show which:
  *   1. A completed login puts the target's other sessions on probation, which holds their commands.
  *   2. A probation ends with the answer to a ping that was sent at or after that login.
  *   3. A session that answers no ping is closed, and its held commands are dropped.

@@ -1,4 +1,4 @@
-/** System calls for mapped memory, through koffi (docs/decisions/0012-shared-memory.md). */
+/** System calls for mapped memory, through koffi (block-gateway/engine/DESIGN.md). */
 import { markAligned } from '../memory/aligned-pool.ts';
 import { hugePageBytes, unmap, unmapWhenCollected } from '../memory/aligned-region.ts';
 import { loadKoffi } from './koffi.ts';

@@ -1,5 +1,5 @@
 /**
- * Replaces the database's CA in a rotation of the cluster's CA (decision 110).
+ * Replaces the database's CA in a rotation of the cluster's CA (membership/tls/DESIGN.md).
  *
  *  1. The controller stops its control plane, commits a plan with a new CA, and resigns.
  *  2. Each member that learns of the plan restarts its engines with new certificates.

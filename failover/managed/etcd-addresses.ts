@@ -1,6 +1,7 @@
 /**
- * etcd's peer URLs after members have moved (decision 108). The URLs are part of its Raft state, so
- * only a quorum can change them. Until then, `peer-proxy.ts` leads each to its member's address.
+ * etcd's peer URLs after members have moved (membership/members/DESIGN.md). The URLs are part of
+ * its Raft state, so only a quorum can change them. Until then, `peer-proxy.ts` leads each to its
+ * member's address.
  */
 import {
   type AddressedMember,

@@ -1,6 +1,6 @@
 /**
- * Replaces the cluster CA while the cluster serves (decision 110). The controller starts a phase
- * only when every machine has loaded the one before:
+ * Replaces the cluster CA while the cluster serves (DESIGN.md). The controller starts a phase only
+ * when every machine has loaded the one before:
  *
  *  1. `trust`: both CAs are trusted, and the old one signs.
  *  2. `issue`: every machine gets a new key and a certificate of the new CA.

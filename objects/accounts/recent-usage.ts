@@ -1,7 +1,7 @@
 /**
- * Account usage at a constant cost per request
- * (docs/decisions/0096-work-that-grows-with-the-data.md). A small account is counted each time. For
- * a large one, the main thread keeps a ledger and collects the changes of all workers.
+ * Account usage at a constant cost per request (../quotas/DESIGN.md). A small account is counted
+ * each time. For a large one, the main thread keeps a ledger and collects the changes of all
+ * workers.
  */
 import type { ThreadCalls } from '#common';
 import type { CountedContainer } from '../containers/container-holdings.ts';

@@ -1,5 +1,5 @@
 /**
- * Admits writes under one quota (docs/decisions/0125-quotas-count-what-is-stored.md).
+ * Admits writes under one quota (DESIGN.md).
  *
  * Invariant: usage is at most the last count, plus the claims that had not ended when that count
  * began, plus the claims admitted since.

@@ -1,6 +1,5 @@
 /**
- * A container's shard count and resharding progress (docs/decisions/0011-container-shards.md,
- * docs/formats/object-row.md).
+ * A container's shard count and resharding progress (DESIGN.md, docs/formats/object-row.md).
  *
  * Invariant: generations never share a partition key, so leftovers in an old shard cannot pass for
  * rows.

@@ -1,5 +1,5 @@
 /**
- * Changes a name in a versioned container (docs/decisions/0026-version-heads.md):
+ * Changes a name in a versioned container (DESIGN.md):
  *
  * 1. Read the head, and the rows of the version table that the decision needs. Check the change
  *    against Object Lock.

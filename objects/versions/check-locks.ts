@@ -1,7 +1,6 @@
 /**
  * Enforces Object Lock. `changeVersions` checks every change of a version here before it commits,
- * whichever API, background job or region the change comes from
- * (docs/decisions/0146-object-lock-at-the-row.md).
+ * whichever API, background job or region the change comes from (DESIGN.md).
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock, Failure } from '#common';

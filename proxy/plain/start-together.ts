@@ -1,8 +1,8 @@
 /**
  * Starts the requests of one turn of the event loop together, after all sockets were read. They
  * then pass each `await` side by side, so that every stage runs many times in a row from warm
- * caches, and their responses leave back to back. That halves the cost of a small read (decision
- * 87).
+ * caches, and their responses leave back to back. That halves the cost of a small read
+ * (../DESIGN.md).
  */
 
 /** Requests without I/O finish within their batch, so bursts stay below `requestsInFlightMax`. */

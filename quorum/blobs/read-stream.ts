@@ -1,6 +1,6 @@
 /**
  * Streams a range of a blob, with one read ahead. A read costs the same calls whatever its size, so
- * a limited number of streams read 4 MiB at a time, and the others 1 MiB (decision 135).
+ * a limited number of streams read 4 MiB at a time, and the others 1 MiB (../DESIGN.md).
  */
 import { giveBack, shareLoan } from '#common';
 import { type BlobKey, blobReadBytesMax, type DeviceService, localBlobReadBytesMax } from '#wire';

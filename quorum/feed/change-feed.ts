@@ -1,4 +1,6 @@
-/** The merged change feed of all devices. It has one reader at a time (decision 68). */
+/**
+ * The merged change feed of all devices. It has one reader at a time (replicator/feed/DESIGN.md).
+ */
 import type { RowRef } from '../tables.ts';
 
 /** By device ID. */

@@ -1,4 +1,7 @@
-/** Row fences: a device rejects reads and writes below the current epoch (decision 67). */
+/**
+ * Row fences: a device rejects reads and writes below the current epoch
+ * (objects/containers/DESIGN.md).
+ */
 import { Failure, isFailure } from '#common';
 import type { Fence } from '#wire';
 import type { Core } from '../core.ts';

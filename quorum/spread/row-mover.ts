@@ -1,5 +1,5 @@
 /**
- * Reads and writes rows while they move between shards (decision 11).
+ * Reads and writes rows while they move between shards (objects/shards/DESIGN.md).
  *
  * A row's value is the newer of its two copies, ignoring the moved marker. Reads check the old
  * shard first, so a moving row is never missed. Before a write to the new shard:

@@ -20,16 +20,20 @@ export const isKnownV8 = process.versions.v8.startsWith('13.6.');
  * only a full mark frees them. In a larger one they die young.
  */
 export const dataPlaneFlags = ['--min-semi-space-size=16', '--max-semi-space-size=32'];
-/** Otherwise every 64 MiB of new buffers triggers a full mark (decision 25). */
+/** Otherwise every 64 MiB of new buffers triggers a full mark (../DESIGN.md). */
 export const bufferFlags = isKnownV8 ? ['--external-memory-accounted-in-global-limit'] : [];
 dataPlaneFlags.push(...bufferFlags);
-/** Writes survive a scavenge, after which V8 would pretenure every request (decision 39). */
+/** Writes survive a scavenge, after which V8 would pretenure every request (../DESIGN.md). */
 if (isKnownV8) dataPlaneFlags.push('--no-allocation-site-pretenuring');
-/** Once idle, V8 allows 10 % growth, so a few MiB of pooled memory trigger a mark (decision 25). */
+/**
+ * Once idle, V8 allows 10 % growth, so a few MiB of pooled memory trigger a mark (../DESIGN.md).
+ */
 if (isKnownV8) dataPlaneFlags.push('--heap-growing-percent=150');
-/** Otherwise a small heap is marked as soon as its young generation could fill it (decision 25). */
+/**
+ * Otherwise a small heap is marked as soon as its young generation could fill it (../DESIGN.md).
+ */
 if (isKnownV8) dataPlaneFlags.push('--initial-old-space-size=128');
-/** It discards optimized code in every pause. `IdleMemory` waits longer (decision 138). */
+/** It discards optimized code in every pause. `IdleMemory` waits longer (../DESIGN.md). */
 if (isKnownV8) dataPlaneFlags.push('--no-memory-reducer');
 /** V8 has four helper threads for all workers by default. 0 sizes the pool by the cores. */
 if (availableParallelism() > 8) dataPlaneFlags.push('--v8-pool-size=0');

@@ -1,6 +1,6 @@
 /**
- * Follows the load with the workers (docs/decisions/0137-workers-on-demand.md). The workers in
- * each state are those below a number, and each state includes the next:
+ * Follows the load with the workers (decision 90). The workers in each state are those below a
+ * number, and each state includes the next:
  *
  * - running: its thread exists and has every role;
  * - active: it owns slices, and has their stores;

@@ -1,4 +1,4 @@
-/** Direct I/O for blob files, with one aligned copy for all local replicas (decision 21). */
+/** Direct I/O for blob files, with one aligned copy for all local replicas (DESIGN.md). */
 import { assert, type DiskFile } from '#common';
 import { totalLength } from '../checks.ts';
 import { BlockImage } from './block-image.ts';

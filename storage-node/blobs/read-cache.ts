@@ -1,5 +1,5 @@
 /**
- * Caches large, repeated blob reads, which saves the copy from the page cache (decision 86). One
+ * Caches large, repeated blob reads, which saves the copy from the page cache (DESIGN.md). One
  * cache serves all stores of a thread.
  *
  * 1. The first read of a range records only its name, so data that is read once evicts nothing.

@@ -1,5 +1,5 @@
 /**
- * Makes LevelDB read its tables with `pread` instead of mapping them (decision 92). Through a
+ * Makes LevelDB read its tables with `pread` instead of mapping them (DESIGN.md). Through a
  * mapping, a read error ends the process, and a lookup with a cold page cache reads the Bloom
  * filter of every table that it probes. The binding has no option for this, but exports LevelDB's
  * own switches.

@@ -1,6 +1,6 @@
 /**
- * Synced writes at the end of the log, with direct I/O where the file system allows it (decision
- * 86).
+ * Synced writes at the end of the log, with direct I/O where the file system allows it
+ * (../DESIGN.md).
  *
  * A direct write covers whole blocks, so it repeats the acknowledged bytes of the last partial
  * block, as the page cache does. Each sector of that block holds the same acknowledged bytes before

@@ -10,7 +10,7 @@
  * 4. Tell every worker where the slice is, and then that it may be written.
  *
  * A store moves to another worker as in a restart: it is closed, and opened again. A move only
- * gains speed, so it waits for as long as another replica does not serve (decision 142).
+ * gains speed, so it waits for as long as another replica does not serve (quorum/DESIGN.md).
  */
 import { assert, type Disk, Failure, isFailure, joinPath, type Logger, messageOf } from '#common';
 import type { DeviceService } from '#wire';

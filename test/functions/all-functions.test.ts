@@ -22,7 +22,10 @@ import { ProjectClient } from '../support/project-client.ts';
 
 const slowly = { timeoutMs: 300_000 };
 const relayed = { echo: 7_000, web: 7_001, balancer: 7_002 };
-/** Not 80, which `office` also reaches directly: equal source ports would collide (decision 14). */
+/**
+ * Not 80, which `office` also reaches directly: equal source ports would collide
+ * (cloud/network/host/DESIGN.md).
+ */
 const memberPort = 8_080;
 const net = '/network/v2.0';
 const lbaas = '/load-balancer/v2.0/lbaas';
@@ -256,7 +259,8 @@ test('ten minutes of traffic and changes abort no switch', { timeout: 1_200_000 
   let isRunning = true;
   const traffic = paths.map(async ([name, host, port], at) => {
     for (let count = 0; isRunning; count++) {
-      // Reusing a source port after about half a minute provokes the abort of decision 14.
+      // Reusing a source port after about half a minute provokes the abort
+      // (cloud/network/host/DESIGN.md).
       const localPort = 61_000 + at * 100 + (count % 64);
       const [status] = await Promise.all([request(host, port, { localPort }), sleep(500)]);
       outcomes[`${name}: ${status}`] = (outcomes[`${name}: ${status}`] ?? 0) + 1;

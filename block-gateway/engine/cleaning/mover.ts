@@ -1,6 +1,6 @@
 /**
  * Moves stored data by rewriting it as ordinary writes. Checking that a sector has not moved and
- * appending its copy are one synchronous step, so the copy needs no special ordering (decision 5).
+ * appending its copy are one synchronous step, so the copy needs no special ordering (DESIGN.md).
  */
 import { alignedPool, giveBack, inParallel, isFailure } from '#common';
 import type { EngineContext } from '../context.ts';

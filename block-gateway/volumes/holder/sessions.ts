@@ -1,6 +1,6 @@
 /**
- * Fences the late writes of abandoned NBD connections (docs/decisions/0105-nbd-sessions.md). NBD
- * has no session ID, so the holder infers the sessions of each attachment:
+ * Fences the late writes of abandoned NBD connections (../../nbd/DESIGN.md). NBD has no session ID,
+ * so the holder infers the sessions of each attachment:
  *   1. Connections that are opened together, before any of them has read or written, form one.
  *   2. A session's first write supersedes all earlier connections. Readers supersede nothing.
  *   3. A superseded connection that was in use and came through another gateway may not write.

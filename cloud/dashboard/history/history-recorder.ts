@@ -1,4 +1,4 @@
-/** Records the cluster's traffic on every member, filling gaps from the others (decision 74). */
+/** Records the cluster's traffic on every member, filling gaps from the others (../DESIGN.md). */
 import { type Clock, type Disk, type Logger, readWhole, replaceWhole } from '#common';
 import {
   addCounts,

@@ -1,5 +1,5 @@
 /**
- * Plans what the home does with a region that has changes which it lacks (decision 114).
+ * Plans what the home does with a region that has changes which it lacks (DESIGN.md).
  *
  *  1. The branches tell why: the home was rolled back or restored, or the region is a former home.
  *  2. The rows are merged. Revocations of both sides survive, except after a restore.

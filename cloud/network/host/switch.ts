@@ -198,8 +198,8 @@ export class HostSwitch {
   /**
    * Where the switch reports support for it, OVN commits allowed connections with a NAT to their
    * own address. Up to Open vSwitch 3.2 the userspace switch aborts on such connections
-   * (docs/decisions/0014-userspace-tracker.md), so that capability is hidden. The switch publishes
-   * it only when its settings change, so the marker differs for each process.
+   * (DESIGN.md), so that capability is hidden. The switch publishes it only when its settings
+   * change, so the marker differs for each process.
    */
   private async disableZeroSnat(): Promise<void> {
     if (this.datapath !== 'netdev') return;

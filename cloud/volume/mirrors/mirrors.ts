@@ -1,4 +1,4 @@
-/** The volume mirrors (decisions 71 and 116). Their state is stored, so restarts resume. */
+/** The volume mirrors (DESIGN.md). Their state is stored, so restarts resume. */
 import { pollUntil } from '#common';
 import type { VolumeCore } from '../core.ts';
 import { describeEnds } from './check-primary.ts';

@@ -1,5 +1,5 @@
 /**
- * How members find each other after a change of address (decision 108).
+ * How members find each other after a change of address (../DESIGN.md).
  *
  *  1. A hint says where a missing member may be: its beacon, another member, or the operator.
  *  2. Both ends connect with mutual TLS, and each states its own address and those that it knows.

@@ -1,5 +1,5 @@
 /**
- * How the machines of `cloud.peers` form a cluster without an operator (decision 133). One with an
+ * How the machines of `cloud.peers` form a cluster without an operator (../DESIGN.md). One with an
  * empty data folder asks all others for a signed statement, until it can act:
  *
  * 1. If any peer has a cloud, it joins that.

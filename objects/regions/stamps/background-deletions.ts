@@ -1,7 +1,7 @@
 /**
  * Deletions by lifecycle rules and by expiry in an asynchronous bucket. Each ranks directly after
  * the state that it judged, so any client's write that it has not seen outranks it
- * (docs/decisions/0113-concurrent-changes-and-background-decisions.md).
+ * (replicator/regions/buckets/DESIGN.md).
  */
 import { randomHex } from '#common';
 import { checkDeletion } from '../../conditions.ts';

@@ -1,6 +1,6 @@
 /**
  * Merges concurrent updates of one write, register by register. Pure
- * (docs/decisions/0113-concurrent-changes-and-background-decisions.md).
+ * (replicator/regions/buckets/DESIGN.md).
  *
  * A register with a `stricter` rule is a multi-value register: it keeps each author's last change,
  * and the value of those that no later change has seen. Other registers keep the latest change.

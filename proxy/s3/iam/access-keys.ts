@@ -1,5 +1,5 @@
 /**
- * Access keys whose names and secrets the caller chooses (decision 132). Such a key has a random ID
+ * Access keys whose names and secrets the caller chooses (DESIGN.md). Such a key has a random ID
  * like any other, and an index leads from its name to that ID. A new secret is a new key.
  *
  *  1. The key's ID is added to the index, and its record is written.

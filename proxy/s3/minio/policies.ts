@@ -1,6 +1,6 @@
 /**
  * The stored form of a policy that was written for MinIO. Its `Id` says so, and the evaluator then
- * follows MinIO's rules (docs/decisions/0147-policies-as-written.md).
+ * follows MinIO's rules (../access/DESIGN.md).
  */
 import { repeatedKey } from '../../repeated-key.ts';
 import { isImplied, isObject, minioId } from '../access/policy-document.ts';

@@ -1,5 +1,5 @@
 /**
- * Sends bucket notifications at least once (decision 129). For each rule that may match a change:
+ * Sends bucket notifications at least once (../DESIGN.md). For each rule that may match a change:
  *
  * 1. Store an intent in the queue of the project and the target, or refuse if it is full.
  * 2. Make the change.

@@ -1,5 +1,5 @@
 /**
- * Moves everything from a MinIO (decision 163):
+ * Moves everything from a MinIO (cli/DESIGN.md):
  *
  * 1. `configuring` creates the buckets with their rules and the IAM, and starts an import for each
  *    bucket. From then on clients can switch.

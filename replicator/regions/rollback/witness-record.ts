@@ -1,5 +1,5 @@
 /**
- * What a region stores to notice that it or a peer was rolled back (decision 111). Pure.
+ * What a region stores to notice that it or a peer was rolled back (../DESIGN.md). Pure.
  *
  * Each pair of regions has a lineage in each direction, and each side stores the positions that it
  * has seen of the other. A region that lacks one of them begins a new epoch. Its refill with each

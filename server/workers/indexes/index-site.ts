@@ -1,4 +1,7 @@
-/** Where a store's index is kept, and which process runs LevelDB for it (decision 92). */
+/**
+ * Where a store's index is kept, and which process runs LevelDB for it
+ * (storage-node/index/DESIGN.md).
+ */
 import { stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { diskFailure, type Logger, type Random, type ThreadCalls } from '#common';

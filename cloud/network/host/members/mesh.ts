@@ -1,7 +1,7 @@
 /**
  * Extends a Linux bridge to the other members with a VXLAN device on the machine's own address. The
  * switch is in a namespace without that address, so this serves both datapaths and needs neither a
- * spare NIC nor IP forwarding (docs/decisions/0061-member-networks.md).
+ * spare NIC nor IP forwarding (../DESIGN.md).
  */
 import { createHash } from 'node:crypto';
 import { isIPv6, SocketAddress } from 'node:net';

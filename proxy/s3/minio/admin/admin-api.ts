@@ -1,4 +1,7 @@
-/** MinIO's admin API on the IAM of the caller's project (decision 132). It is loaded on demand. */
+/**
+ * MinIO's admin API on the IAM of the caller's project (../../iam/DESIGN.md). It is loaded on
+ * demand.
+ */
 
 import type { Static, TSchema } from 'typebox';
 import { Value } from 'typebox/value';
