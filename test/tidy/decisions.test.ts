@@ -1,4 +1,4 @@
-/** Decision records have one shape and are in the index; design pages stay short. */
+/** Decision records have one shape, what is cited exists, and design pages stay short. */
 import * as fs from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -42,6 +42,35 @@ test('the index has one line for each decision record', () => {
   const lines = read(join(folder, 'README.md')).matchAll(/^\| \[(\d+)\]\((.+?)\) \|/gm);
   const listed = [...lines].map(([, number, name]) => `${name} as ${number}`);
   expect(listed.sort()).toEqual(records.map((name) => `${name} as ${numberOf(name)}`));
+});
+
+const texts = files.filter((path) => /\.(tsx?|md|sh|c|proto|ya?ml)$/.test(path));
+
+test('every decision that a comment, a message or a page cites has a record', () => {
+  const numbers = new Set(records.map(numberOf));
+  // A comment may wrap between the word and its number.
+  const citation = /\bdecisions?[\s*/]+(\d+(?:(?:, | and )\d+)*)/gi;
+  const wrong = texts.flatMap((path) =>
+    [...read(path).matchAll(citation)]
+      .flatMap(([, list = '']) => list.split(/\D+/).map(Number))
+      .filter((number) => !numbers.has(number))
+      .map((number) => `${path}: ${number}`),
+  );
+  expect(wrong).toEqual([]);
+});
+
+test('every page that a comment names exists, from its file or from the root', () => {
+  const pages = new Set(files);
+  const comment = /^\s*(?:\/\/|\/?\*|#).*/gm;
+  const page = /[\w./-]*(?:\bdocs\/[\w/-]+|\/DESIGN)\.md\b/g;
+  const wrong = texts
+    .filter((path) => !path.endsWith('.md'))
+    .flatMap((path) =>
+      [...(read(path).match(comment) ?? []).join('\n').matchAll(page)]
+        .filter(([name]) => !pages.has(name) && !pages.has(join(dirname(path), name)))
+        .map(([name]) => `${path}: ${name}`),
+    );
+  expect(wrong).toEqual([]);
 });
 
 test('no DESIGN.md has more than 1,500 words, which take ten minutes to read', () => {
