@@ -160,7 +160,10 @@ export class ObjectClient {
     }
     const headers = { 'X-Amz-Bypass-Governance-Retention': 'true' };
     const left: string[] = [];
-    for (const { key, versionId } of await this.list(bucket)) {
+    // A manifest goes before its segments.
+    const rank = ({ key }: Listed) => Number(key.startsWith('segment/'));
+    const listed = (await this.list(bucket)).sort((one, other) => rank(one) - rank(other));
+    for (const { key, versionId } of listed) {
       const path = `/${bucket}/${encodeURI(key)}?versionId=${versionId}`;
       if (!isOk(await this.insist({ method: 'DELETE', path, headers }))) left.push(path);
     }

@@ -63,8 +63,7 @@ export class Subjects {
     const { random } = client;
     if (this.stored.length >= storedMax) return;
     const [name, operation] = pick(random, random.below(3) > 0 ? onData : subjectOperations);
-    const { on } = operation;
-    const suited = usableKinds.filter(([one]) => typeof on === 'string' || on.includes(one));
+    const suited = usableKinds.filter(([one]) => suits(operation, one));
     const [kindName, kind] = pick(random, suited);
     const at = subjectOf(`${kindName}${world.count('subjects')}`, kind);
     const subject: Stored = { kind, at, name, operation, kept: [] };
@@ -80,6 +79,8 @@ export class Subjects {
       if (client.random.unit() >= share) continue;
       const uploads = (await this.check(subject, cloud)).flatMap(({ complete }) => complete ?? []);
       subject.kept = [];
+      // A completion may replace a segment.
+      if (makesManifest(subject)) uploads.length = 0;
       for (const complete of uploads) await refusalOf(complete());
       if (uploads.length > 0) await this.check(subject, cloud);
       // A job may still add objects, so this is tried again later.
@@ -104,7 +105,8 @@ export class Subjects {
       subject.kept = versionsIn(view);
     }
     // A manifest or a symlink needs its neighbours.
-    const removable = kind.api === 'swift' ? [] : view.filter(({ level = 0 }) => level === 0);
+    const hasLinks = kind.api === 'swift' || makesManifest(subject);
+    const removable = hasLinks ? [] : view.filter(({ level = 0 }) => level === 0);
     if (removable.length > 0 && client.random.below(3) > 0) {
       const doomed = pick(client.random, removable);
       subject.kept = subject.kept.filter(({ id }) => id !== doomed.id);
@@ -146,6 +148,12 @@ export class Subjects {
         report(id, 'has bytes that nobody wrote');
   }
 }
+
+/** `verify` and `status` rightly report a manifest without its segments, so none is left so. */
+const suits = ({ on, changes }: Stored['operation'], kind: string): boolean =>
+  typeof on === 'string' ? kind !== 'slo' || !changes.includes('object') : on.includes(kind);
+
+const makesManifest = ({ name }: Stored): boolean => name === 'swift PutObject manifest';
 
 /** Uploads are left out, since they expire. */
 const versionsIn = (view: View): View => view.filter(({ unit }) => unit.startsWith('object '));
