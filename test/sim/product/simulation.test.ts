@@ -4,7 +4,8 @@ import { runSeeds } from './run-seeds.ts';
 import { shrink } from './shrink.ts';
 
 test('a single machine meets every guarantee for months', async () => {
-  const [run] = await runSeeds('--profile=one-machine', '--seed=1');
+  // `slow-seeds.test.ts` runs this seed with the sweep's operations.
+  const [run] = await runSeeds('--profile=one-machine', '--seed=1', '--without=operations');
   expect(run?.days).toBeGreaterThan(90);
   expect(run?.operations).toBeGreaterThan(100);
   expect(run?.faults).toBeGreaterThan(0);
