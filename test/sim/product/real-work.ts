@@ -4,9 +4,9 @@
  */
 import { createHook } from 'node:async_hooks';
 
-/** The event loop's own queues, and the streams and parsers that the simulated network drives. */
+/** The event loop's queues, blobs in memory, and the streams and parsers of the simulated network. */
 const harmless =
-  /^(Immediate|Microtask|JSSTREAM|TLSWRAP|WRITEWRAP|SHUTDOWNWRAP|HTTP\w+|STREAM_END_OF_STREAM|(Pending|Queued)Request)$/;
+  /^(Immediate|Microtask|BLOBREADER|JSSTREAM|TLSWRAP|WRITEWRAP|SHUTDOWNWRAP|HTTP\w+|STREAM_END_OF_STREAM|(Pending|Queued)Request)$/;
 /** Node.js's HTTP server refreshes its `Date` header, and looks for timeouts that are all off. */
 const ownTimers = /\((node:internal\/http|node:_http_server):/;
 
