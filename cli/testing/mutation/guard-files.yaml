@@ -126,16 +126,18 @@
     - objects/blobs/references.ts
     - objects/discard-replaced.ts
   tests:
+    - objects/blobs/deletion-rules
+    - objects/blobs/sharing-rules
     - objects/deletion-evidence
     - objects/blobs/deletion-journal
     - objects/blobs/read-leases
     - objects/blobs/copy-blobs
-    - objects/uploads/complete-upload
 - subject: deletion
   files:
     - block-gateway/volumes/references.ts
     - block-gateway/engine/segments/deletion.ts
-  tests: []
+  tests:
+    - block-gateway/volumes/named-blobs
 
 - subject: sharing
   files:
@@ -145,6 +147,7 @@
     - objects/blobs/lend-object.ts
     - objects/blobs/link-object.ts
   tests:
+    - objects/blobs/sharing-rules
     - objects/blobs/copy-blobs
     - objects/blobs/share-blobs
     - objects/deletion-evidence
