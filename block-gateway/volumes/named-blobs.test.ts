@@ -274,6 +274,8 @@ describe('deletion', () => {
       history,
       retired: [checkpointOf(4)],
     });
+    // A stray checkpoint of its own has the same serial as the parent's.
+    checkpointOf(1);
     expect(await run()).toBe(true);
     const segments = [200, 201, 202, 3, 2, 9].map((number) => segment(number));
     expect(deleted).toEqual([

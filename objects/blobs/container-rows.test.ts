@@ -63,6 +63,12 @@ test('each range of keys is read in all shards, and a cursor continues after it'
   expect(rests).toEqual(['f e c', 'c', '']);
 });
 
+test('the last range has no end', async () => {
+  const { put, read } = start();
+  await put(0, '\u{10ffff}');
+  expect(await read()).toBe('\u{10ffff}');
+});
+
 test("only a container's row names a scope", () => {
   const row = { partition: 'a', sort: 'c', meta: encodeJsonRow('c', { id }) };
   const scopes = [containerTable, objectTable].map((table) =>

@@ -7,6 +7,7 @@ import { partRef, versionTable } from '../rows/tables.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
 import { blobOf, objectRowOf, putObjectRow, rowRefOf } from '../testing/stored-rows.ts';
 import { encodePart } from '../uploads/upload-rows.ts';
+import { sharedHolds } from './blob-holds.ts';
 import { BlobShares, oldLinkClaim } from './blob-shares.ts';
 import { parseEntry, storedRef } from './deletion-entry.ts';
 import { DeletionQueue, type DeletionQueueOptions } from './deletion-queue.ts';
@@ -48,7 +49,7 @@ function start(options: Partial<DeletionQueueOptions> = {}) {
 }
 
 test('only the own blobs of a sole process get the short delay, and none while held', async () => {
-  const { queue, deletedIn } = start();
+  const { queue, deletedIn } = start({ holds: sharedHolds(new Int32Array(64)) });
   const release = queue.hold(blobsOf(3));
   queue.hold([])();
   queue.add(ref, blobsOf(1), { own: true });

@@ -124,3 +124,17 @@ proxy/s3/lifecycle/expire-versions.ts:
   'expireVersions: last === undefined -> false': Type. A page that has a successor is not empty.
   'expireVersions: run === undefined -> false': Type. A page that has a successor is not empty.
   'isExpired: noncurrentSinceUs !== undefined -> true': Type. Undefined gives a due time of NaN, which has not passed.
+objects/blobs/container-rows.ts:
+  'readRange: for (const set of sets) -> once': Shortcut. The outer loop reads the map again, and continues with the next set.
+  'readRange: after === undefined -> false': Type. A listing treats an absent and an undefined marker alike.
+objects/blobs/deletion-queue.ts:
+  'add: soleIn !== 0 -> true': Shortcut. An entry without the field means 0.
+  'add: claim !== undefined -> true': Type. An undefined claim is read and stored as none.
+  'note: holdsObject(row) -> true': Shortcut. A delete marker has no blobs of its own.
+objects/blobs/read-leases.ts:
+  'isLeased: row === undefined -> false': Deleting a missing row writes nothing.
+
+objects/blobs/blob-shares.ts:
+  'change: row === undefined -> false': Deleting a missing row writes nothing.
+  'refAt: of === undefined -> false': Type. The third part is then missing too.
+  'refAt: partition === undefined -> false': Type. The third part is then missing too.

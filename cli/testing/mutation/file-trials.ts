@@ -70,7 +70,10 @@ export class FileTrials {
   }
 
   private async kills(test: TestTrace, mutant: number): Promise<boolean> {
-    if ((await this.run(test, mutant)).failure === undefined) return false;
+    let first = await this.run(test, mutant);
+    // Such an error may come from what an earlier mutant left running.
+    if (first.failure === 'unhandled') first = await this.run(test, mutant);
+    if (first.failure === undefined) return false;
     if ((await this.run(test)).failure === undefined) return true;
     // Either the process is ruined, by this mutant or an earlier one, or the test is dependent.
     this.process.stop();

@@ -31,7 +31,7 @@ export interface TestTrace {
 }
 
 export interface TrialResult {
-  /** The first error, or `hung`, `looped` or `endless`. */
+  /** The first error, or `hung`, `looped`, `endless` or `unhandled`. */
   readonly failure: string | undefined;
   readonly cost: Cost;
   /** Those that passed. */

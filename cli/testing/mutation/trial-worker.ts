@@ -1,5 +1,6 @@
 /** The program of `TrialProcess`. It loads the mutated code in place of the files on disk. */
 import { flushCompileCache, registerHooks, stripTypeScriptTypes } from 'node:module';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import '../../../common/testing/deferred-hashes.ts';
 import '../compare-bytes.ts';
@@ -15,8 +16,10 @@ const checkEveryMs = 100;
 const mutants = new MutantSwitch();
 Object.assign(globalThis, { $mutants: mutants });
 
-// An error that no test awaits may come from what an earlier mutant left running, so it kills none.
-process.on('uncaughtException', () => undefined);
+let hasUnhandled = false;
+process.on('uncaughtException', () => {
+  hasUnhandled = true;
+});
 process.on('disconnect', () => process.exit());
 
 process.once('message', (scripts: Map<string, string>) => {
@@ -55,6 +58,7 @@ function costSince(start?: Cost): Cost {
 
 async function runBounded(trial: Trial): Promise<TrialResult> {
   const start = costSince();
+  hasUnhandled = false;
   const exceeded = Promise.withResolvers<Omit<TrialResult, 'cost'>>();
   const timer = setInterval(() => {
     const { processorMs, idleMs } = costSince(start);
@@ -64,7 +68,10 @@ async function runBounded(trial: Trial): Promise<TrialResult> {
   }, checkEveryMs);
   const result = await Promise.race([run(trial), exceeded.promise]);
   clearInterval(timer);
-  const failure = result.failure ?? (mutants.hasLooped ? 'looped' : undefined);
+  // Node.js reports unhandled rejections after the microtasks.
+  await nextTurn();
+  const unhandled = hasUnhandled ? 'unhandled' : undefined;
+  const failure = result.failure ?? (mutants.hasLooped ? 'looped' : unhandled);
   mutants.activate(undefined, 0);
   // This process ends by a signal.
   if (trial.only === undefined) flushCompileCache();
