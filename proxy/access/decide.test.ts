@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { withCode, withMessage } from '#common/testing/failures';
 import { type Container, encodeAcl, type Fields, type ObjectInfo } from '#objects';
 import { type Identity, memberOf } from '../authenticator.ts';
+import { MatchBudget } from '../s3/access/glob.ts';
 import { Permit } from '../s3/dispatch/permit.ts';
 import { requestOf } from '../s3/testing/request-of.ts';
 import type { Action } from './action-table.ts';
@@ -63,12 +64,25 @@ interface Asked extends Partial<Resource> {
   readonly action?: Action;
   readonly api?: Principal['api'];
   readonly caller?: Partial<Caller>;
+  readonly principal?: Partial<Principal>;
 }
 
 function decisionOf(identity: Identity | undefined, asked: Asked) {
-  const { system = {}, action = 's3:GetObject', api = 's3', caller, ...resource } = asked;
+  const {
+    system = {},
+    action = 's3:GetObject',
+    api = 's3',
+    caller,
+    principal,
+    ...resource
+  } = asked;
   return decide(
-    { caller: { identity, referer: undefined, ...caller }, api, conditions: () => () => undefined },
+    {
+      caller: { identity, referer: undefined, ...caller },
+      api,
+      conditions: () => () => undefined,
+      ...principal,
+    },
     action,
     { account, bucket: bucketOf(system), object: { key: 'k' }, ...resource },
   );
@@ -303,4 +317,107 @@ test('a role that trusts everybody is not open to a token without a project', ()
   expect(ask(admin, { trust, action: 'sts:AssumeRole', bucket: undefined })).toBe(
     'none delegation',
   );
+});
+
+describe('the search of policies', () => {
+  const ann = { ...owner, userName: 'ann' };
+  const annArn = 'arn:aws:iam::blue:user/ann';
+  const bucketPolicy = (...statements: object[]) => {
+    const Statement = statements.map((more) => ({ Action: 's3:*', Resource: everything, ...more }));
+    return { 's3-policy': JSON.stringify({ Version: '2012-10-17', Statement }) };
+  };
+  const denyingAnn = (more = {}) =>
+    bucketPolicy({ Effect: 'Deny', Principal: { AWS: annArn }, ...more });
+  const noPolicy = 'none no-identity-policy';
+
+  test("takes the request's conditions, and for an origin only its own names", () => {
+    const principal = { conditions: () => () => ['asked'] };
+    const on = (key: string) => ({ Condition: { StringEquals: { [key]: 'asked' } } });
+    const system = bucketPolicy({ Effect: 'Deny', Principal: '*', ...on('aws:username') });
+    for (const caller of [{}, { grant: { account } }])
+      expect(ask(owner, { principal, system, caller })).toBe('deny statement');
+    const derived = (key: string) => ({ ...owner, parent: iam(owner, policy('Allow', on(key))) });
+    expect(ask(derived('aws:useragent'), { principal })).toBe('allow project owner');
+    expect(ask(derived('aws:username'), { principal })).toBe(noPolicy);
+  });
+
+  test('finds every Allow by how it names the caller, and the first Deny', () => {
+    const toProject = { Effect: 'Allow', Principal: { AWS: 'arn:aws:iam::blue:root' } };
+    const both = bucketPolicy(toProject, { Effect: 'Allow', Principal: { AWS: annArn } });
+    expect(ask(iam(ann), { system: both })).toBe('allow statement');
+    for (const named of [{ Principal: { AWS: [annArn, '*'] } }, { NotPrincipal: { AWS: annArn } }])
+      expect(ask(undefined, { system: bucketPolicy({ Effect: 'Allow', ...named }) })).toBe(
+        'allow statement',
+      );
+    const deny = { Effect: 'Deny', Principal: '*' };
+    const { reason } = decisionOf(owner, { system: bucketPolicy(deny, deny) });
+    expect(reason).toMatchObject({ statement: { position: 1 } });
+  });
+
+  test("lets no wildcard allow the actions of Swift or MinIO, but an equivalent's Deny refuse them", () => {
+    const all = iam(owner, policy('Allow', { Action: '*', Resource: '*' }));
+    expect(ask(all, { action: 'swift:GetContainerAcl' })).toBe(noPolicy);
+    expect(ask(owner, { action: 'swift:GetContainerAcl', system: denying })).toBe('deny statement');
+    const others = iam(
+      owner,
+      policy('Allow', { Action: undefined, NotAction: 'iam:*', Resource: '*' }),
+    );
+    expect(ask(others, { action: 'admin:ServerInfo', bucket: undefined })).toBe(noPolicy);
+  });
+
+  test("counts only a new object's tags as its upload, in a policy for MinIO", () => {
+    const minio = JSON.stringify({
+      ...JSON.parse(policy('Allow', { Action: 's3:PutObject' })),
+      Id: 'MinIO:',
+    });
+    const outcomes = [true, false].map((isNew) =>
+      ask(iam(owner, minio), { action: 's3:PutObjectTagging', isNew }),
+    );
+    expect(outcomes).toEqual(['allow statement', noPolicy]);
+  });
+
+  test('trusts an OpenID provider only by its name', () => {
+    const trusting = (Principal: unknown) => {
+      const action = 'sts:AssumeRoleWithWebIdentity';
+      const trust = JSON.stringify({
+        Version: '2012-10-17',
+        Statement: { Effect: 'Allow', Action: action, Principal },
+      });
+      return ask(undefined, {
+        trust,
+        action,
+        bucket: undefined,
+        principal: { issuer: 'idp.example' },
+      });
+    };
+    expect(trusting('*')).toBe('none not-trusted');
+    expect(trusting({ Federated: 'arn:aws:iam::blue:oidc-provider/idp.example' })).toBe(
+      'allow statement',
+    );
+  });
+
+  test('withholds a signing key from a user with a Deny, whose signatures it also refuses', () => {
+    const action = 'swift:GetSigningKey';
+    for (const more of [
+      { Action: 's3:ListBucket', Resource: everything[0] },
+      { Action: 's3:GetObject', Resource: 'arn:aws:s3:::b/k' },
+    ])
+      expect(ask(ann, { action, object: undefined, system: denyingAnn(more) })).toBe(
+        'deny statement',
+      );
+    expect(ask(iam(ann), { action, bucket: undefined })).toBe(noPolicy);
+    const caller = { grant: { account, signer: 'any user' } } as const;
+    expect(ask(undefined, { caller, system: denyingAnn() })).toBe('deny statement');
+  });
+
+  test('denies when its budget is spent, a signing key only if there is a Deny', () => {
+    const spent = new MatchBudget();
+    spent.spend(Number.MAX_SAFE_INTEGER);
+    const principal = { budget: () => spent };
+    expect(ask(owner, { principal, system: allowing('*') })).toBe('deny too-costly');
+    const outcomes = [denying, allowing('*')].map((system) =>
+      ask(owner, { principal, system, action: 'swift:GetSigningKey' }),
+    );
+    expect(outcomes).toEqual(['deny statement', 'allow project owner']);
+  });
 });

@@ -25,6 +25,9 @@ quorum/rows/row-reader.ts:
   'repairLater: seen.holders === seen.answers.length -> false': Shortcut. The loop then finds no stale reply.
   'tally: isWhole(value) -> true': Shortcut. `fetchBody` looks for the whole reply again.
   'tally: isWhole(value) -> false': Shortcut. `fetchBody` looks for the whole reply again.
+quorum/rows/row-writer.ts:
+  "isFenceUnchecked: value.outcome === 'ok' -> true": Type. A quorum's answers are acceptances.
+  "replacedBy: value.outcome === 'ok' -> true": Type. A quorum's answers are acceptances.
 quorum/erasure/put-fragments.ts:
   'store: frees === true -> true': Type. A device treats an absent and a false `frees` alike.
   'store: !mayWait -> true': A spare has just been chosen because it is not suspended.
@@ -83,6 +86,11 @@ proxy/access/decide.ts:
   'hasPolicies: rightsOf(bucket).policy.length > 0 -> true': Shortcut. A search of no policies finds nothing.
   'keepsPolicy: bucket !== undefined -> true': Type. Only a bucket's policy can deny these actions to an unrestricted caller.
   'decideSigned: signer -> true': Type. Without a signer, `ofSigner` is undefined too.
+proxy/access/caller.ts:
+  'ownPrefix: !account.endsWith(projectId) -> false': Shortcut. The next line compares the whole name.
+proxy/access/policy-search.ts:
+  'findSignerDeny: bucket === undefined -> false': Type. A signed request meets a policy only on a bucket.
+  'searchResourcePolicy: !principals.inverted -> true': An inverted statement does not apply to those whom it names.
 proxy/access/acl-grants.ts:
   'whyNoAclGrant: limits.ignoresPublic -> true': Shortcut. It repeats the search that has just failed.
   'whyNoAclGrant: limits.hasVersions -> true': Shortcut. It repeats the search that has just failed.
@@ -107,6 +115,8 @@ replicator/devices/reclaim/pass.ts:
 objects/versions/deletion-rule.ts:
   'checkDeletionRule: !isLatest -> true': Shortcut. No version is newer than the latest.
   'checkDeletionRule: isLatest -> true': Shortcut. The search would find the latest version.
+objects/versions/delete-version.ts:
+  'deleteVersion: top !== undefined -> true': Type. A name that has a version has a top.
 proxy/s3/lifecycle/rule-match.ts:
   'matchesObject: sizeAbove !== undefined -> true': Type. A comparison with undefined is false.
   'matchesObject: sizeBelow !== undefined -> true': Type. A comparison with undefined is false.

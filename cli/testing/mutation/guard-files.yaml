@@ -7,10 +7,13 @@
     - quorum/failure-domains.ts
     - quorum/rows/row-register.ts
     - quorum/rows/row-reader.ts
+    - quorum/rows/row-writer.ts
     - quorum/blobs/blob-writer.ts
     - quorum/erasure/put-fragments.ts
     - storage-node/register.ts
   tests:
+    - quorum/fences
+    - quorum/rows/body-readers
     - quorum/tables
     - quorum/blobs
     - quorum/rows/row-fences
@@ -77,6 +80,8 @@
 - subject: access
   files:
     - proxy/access/decide.ts
+    - proxy/access/caller.ts
+    - proxy/access/policy-search.ts
     - proxy/access/acl-grants.ts
     - proxy/access/entries.ts
     - proxy/access/token-rules.ts
@@ -138,6 +143,13 @@
     - block-gateway/engine/segments/deletion.ts
   tests:
     - block-gateway/volumes/named-blobs
+- subject: deletion
+  files:
+    - objects/versions/delete-version.ts
+  tests:
+    - objects/versions/check-locks
+    - objects/versions/versions
+    - proxy/s3/lifecycle/expiry
 
 - subject: sharing
   files:

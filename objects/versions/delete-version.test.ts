@@ -1,0 +1,93 @@
+/** Deletions of versions, and Swift's deletions that leave no delete marker. */
+import { expect, onTestFinished, test } from 'vitest';
+import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
+import { withCode } from '#common/testing/failures';
+import { createObjectService } from '../create-service.ts';
+import { importField } from '../import/import-service.ts';
+import type { DeleteOptions, ObjectFields } from '../object-service.ts';
+import { objectSettings } from '../settings.ts';
+import { createMemoryCluster } from '../testing/memory-cluster.ts';
+import { deleteVersion } from './delete-version.ts';
+
+const hide = { leaves: 'nothing' } as const;
+
+async function start(versioning: 'enabled' | 'suspended') {
+  const [clock, random] = [new VirtualClock(), seededRandom(1)];
+  const cluster = createMemoryCluster(random, clock);
+  const settings = defaultsOf(objectSettings);
+  const service = createObjectService({ ...cluster, clock, random, settings, log: silentLogger });
+  onTestFinished(service.close);
+  const { container } = await service.containers.create({
+    account: 'a',
+    name: 'c',
+    system: { versioning },
+  });
+  const ref = { container, name: 'k' };
+  return {
+    clock,
+    service,
+    put: async (fields: ObjectFields = {}) =>
+      (await service.objects.put({ ...ref, ...fields, body: Buffer.from('x') })).info.versionId ??
+      '',
+    remove: (options: DeleteOptions = {}) => service.objects.delete(ref, options),
+    isCurrent: () =>
+      service.objects.head(ref).then(
+        () => true,
+        () => false,
+      ),
+    /** Of objects and versions. */
+    rowCount: () =>
+      [...cluster.rows]
+        .filter(([key]) => /^object(-version)?\//.test(key))
+        .flatMap(([, rows]) => [...rows]).length,
+  };
+}
+
+test('a deletion whose condition fails changes nothing', async () => {
+  const { put, remove, isCurrent } = await start('enabled');
+  for (const options of [{ versionId: await put() }, hide])
+    await expect(remove({ ...options, conditions: { ifMatch: ['other'] } })).rejects.toThrow(
+      withCode('condition-failed'),
+    );
+  expect(await isCurrent()).toBe(true);
+});
+
+test('a hidden name stays hidden while it has versions, and then leaves no row', async () => {
+  const { put, remove, isCurrent, rowCount } = await start('enabled');
+  const [first, second] = [await put(), await put()];
+  expect(await remove(hide)).toStrictEqual({ existed: true });
+  await remove({ versionId: second });
+  expect(await isCurrent()).toBe(false);
+  await remove({ versionId: first });
+  expect(rowCount()).toBe(0);
+});
+
+test('Swift deletes a null delete marker by its ID', async () => {
+  const { remove, rowCount } = await start('suspended');
+  await remove();
+  await remove({ ...hide, versionId: 'null' });
+  expect(rowCount()).toBe(0);
+});
+
+test.each([true, false])(
+  'an expired null version is kept only if it is locked (%s)',
+  async (isLocked) => {
+    const { clock, put, remove, rowCount } = await start('suspended');
+    const system = isLocked ? { 'legal-hold': 'ON' } : {};
+    await put({ system, deleteAtS: Math.ceil(clock.nowUs() / 1_000_000) + 1 });
+    if (isLocked) await expect(remove(hide)).rejects.toThrow(withCode('version-locked'));
+    await clock.advance(5000);
+    await remove({ ...hide, versionId: 'null' });
+    expect(rowCount() > 0).toBe(isLocked);
+  },
+);
+
+test('a deletion without an ID removes no delete marker of a bucket that is imported', async () => {
+  const { service, remove, rowCount } = await start('enabled');
+  await remove();
+  const container = await service.containers.update('a', 'c', ({ system }) => ({
+    system: { ...system, [importField]: 'done' },
+  }));
+  await deleteVersion(service.internals.context, { container, name: 'k' }, hide);
+  expect(rowCount()).toBe(1);
+});
