@@ -4,7 +4,7 @@
  */
 import { createHook } from 'node:async_hooks';
 
-/** The event loop's queues, blobs in memory, and the streams and parsers of the simulated network. */
+/** The event loop's queues, blobs in memory, and the simulated network's streams and parsers. */
 const harmless =
   /^(Immediate|Microtask|BLOBREADER|JSSTREAM|TLSWRAP|WRITEWRAP|SHUTDOWNWRAP|HTTP\w+|STREAM_END_OF_STREAM|(Pending|Queued)Request)$/;
 /** Node.js's HTTP server refreshes its `Date` header, and looks for timeouts that are all off. */

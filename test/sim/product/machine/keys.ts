@@ -1,4 +1,4 @@
-/** P-256 keys and signatures that follow from the seed. OpenSSL draws both from its own generator. */
+/** P-256 keys and signatures that follow from the seed, and not from OpenSSL's generator. */
 import {
   createECDH,
   createHash,
