@@ -63,8 +63,7 @@ test.each(['0.1', '0.2', '0.3', '0.4'])('volumes, snapshots and backups of %s', 
   await cluster.ended(volumes.snapshot(id, { id: 'last' }));
   const next = { id: 'last', volume: id, snapshot: 'last', prefix: 'last', store };
   expect(await restored(records.second)).toBe(digests.second);
-  expect(await restored(await volumes.backup({ ...next, parent: records.second }))).toBe(
-    digests.last,
-  );
+  const last = await volumes.backup({ ...next, parent: records.second });
+  expect([last.chain, await restored(last)]).toEqual([[], digests.last]);
   await cluster.ended(volumes.close());
 });

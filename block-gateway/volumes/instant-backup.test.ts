@@ -135,17 +135,16 @@ it('data that was only moved is no change, also after a revert', async () => {
   expect(batch?.extents[0]).toBe(blockBytes);
 });
 
-it('a backup of a reverted volume does not build on an incremental one of release 0.5', async () => {
-  const { volumes, id, atMs, store, reasons, backUp } = await writtenTwice();
-  await volumes.revert(id, { atMs });
+it.each([
+  ['its full backup', 'v/s1'],
+  ['its incremental backup', 'v/s2'],
+])('a backup does not build on a chain if release 0.5.0 made %s', async (_name, prefix) => {
+  const { volumes, id, store, reasons, backUp } = await writtenTwice();
   for (const snapshot of ['s1', 's2', 's3', 's4']) await volumes.snapshot(id, { id: snapshot });
-  const asOld = (record: BackupRecord) => {
-    const name = `${record.prefix}/manifest`;
-    const { knowsLineage: _unknown, ...old } = JSON.parse(String(store.objects.get(name)));
-    store.objects.set(name, Buffer.from(JSON.stringify(old)));
-    return record;
-  };
-  const doubtful = asOld(await backUp('s2', asOld(await backUp('s1'))));
+  const doubtful = await backUp('s2', await backUp('s1'));
+  const name = `${prefix}/manifest`;
+  const { mayBeParent: _unknown, ...old } = JSON.parse(String(store.objects.get(name)));
+  store.objects.set(name, Buffer.from(JSON.stringify(old)));
   const full = await backUp('s3', doubtful);
   const next = await backUp('s4', full);
   expect([doubtful.chain, full.chain, next.chain]).toEqual([['v/s1'], [], ['v/s3']]);

@@ -96,8 +96,8 @@ export interface BackupManifest {
   /** Objects are numbered from 1. */
   readonly objects: number;
   readonly dataBytes: number;
-  /** Releases to 0.5.0 omit it. Their incremental backups could miss changes after a revert. */
-  readonly knowsLineage: boolean;
+  /** Releases to 0.5.0 omit it. Their backups can lack changes or hold stale memory. */
+  readonly mayBeParent: boolean;
   readonly encryption?: HeadEncryption;
 }
 
@@ -124,7 +124,7 @@ export function decodeBackupManifest(source: Buffer): BackupManifest {
     createdUs: fields.whole('createdUs'),
     objects: fields.whole('objects'),
     dataBytes: fields.whole('dataBytes'),
-    knowsLineage: fields.flag('knowsLineage'),
+    mayBeParent: fields.flag('mayBeParent'),
     ...(encryption === undefined ? {} : { encryption: decodeEncryption(new Fields(encryption)) }),
   };
 }

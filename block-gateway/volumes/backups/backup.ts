@@ -46,7 +46,7 @@ export async function backUp(source: BackupSource, input: BackupRequest): Promis
   }
 }
 
-/** Drops a parent that lacks objects, may lack changes, or has another key than the volume. */
+/** Drops a parent that lacks objects, may be wrong, or has another key than the volume. */
 async function withSoundParent(head: VolumeHead, request: BackupRequest): Promise<BackupRequest> {
   const { parent: record, ...full } = request;
   if (record === undefined) return request;
@@ -58,9 +58,7 @@ async function withSoundParent(head: VolumeHead, request: BackupRequest): Promis
     );
   const { store, signal } = request;
   const keyId = head.encryption?.keyId ?? null;
-  // Release 0.1 did not record its reverts, which need retention.
-  const hadPointsInTime = head.revertedUs !== undefined || (head.retentionS ?? 0) > 0;
-  const fault = await findChainFault({ record, store, keyId, signal }, hadPointsInTime);
+  const fault = await findChainFault({ record, store, keyId, signal });
   if (fault === undefined) return request;
   request.onFull?.(fault.message);
   return full;
@@ -140,7 +138,7 @@ async function ship(parts: Shipping): Promise<BackupRecord> {
     createdUs: nowUs,
     objects,
     dataBytes: changedBytes,
-    knowsLineage: true,
+    mayBeParent: true,
     ...(head.encryption === undefined ? {} : { encryption: head.encryption }),
   });
   await request.store.put(manifestName(request.prefix), [manifest]);

@@ -26,13 +26,11 @@ export async function checkChain(chain: BackupChain): Promise<void> {
 }
 
 /** Why the backup cannot be a parent, if so. Throws if the backup store is unreachable. */
-export async function findChainFault(
-  chain: BackupChain,
-  hadPointsInTime: boolean,
-): Promise<Failure | undefined> {
+export async function findChainFault(chain: BackupChain): Promise<Failure | undefined> {
   try {
-    await checkChain(chain);
-    return hadPointsInTime ? await findDoubtfulIncrement(chain) : undefined;
+    const fault = await findDoubtfulBackup(chain);
+    if (fault === undefined) await checkChain(chain);
+    return fault;
   } catch (error) {
     if (!isFailure(error)) throw error;
     if (error.kind === 'missing' || error.kind === 'corrupt' || error.code === 'backup-key')
@@ -41,12 +39,12 @@ export async function findChainFault(
   }
 }
 
-async function findDoubtfulIncrement(chain: BackupChain): Promise<Failure | undefined> {
+async function findDoubtfulBackup(chain: BackupChain): Promise<Failure | undefined> {
   const { record } = chain;
-  for (const prefix of [...record.chain, record.prefix].slice(1)) {
-    if ((await readManifest(chain, prefix)).knowsLineage) continue;
+  for (const prefix of [record.prefix, ...record.chain]) {
+    if ((await readManifest(chain, prefix)).mayBeParent) continue;
     const message =
-      'Its chain has an incremental backup by release 0.5 or earlier, which may lack changes if the volume was reverted to a point in time. Prefer the new backup';
+      'The earlier backup, or one that it builds on, is by release 0.5.0 or earlier and may hold wrong data. Prefer the new backup';
     return new Failure('corrupt', 'backup-manifest', message, { facts: { prefix } });
   }
   return undefined;

@@ -137,13 +137,15 @@ describe.each(releases)('a data folder of %s', (release) => {
     ]);
   });
 
-  test('the snapshot of a backup is listed, and the next backup is incremental', async () => {
+  test('the snapshot of a backup is listed, and only the next backup is a full one', async () => {
     const names = async () =>
       (await command('volume', 'snapshots', 'kept')).map(({ name }: { name: string }) => name);
     const before = await names();
     expect(before).toEqual(['before', expect.stringMatching(/^backup /)]);
-    const { id, chain } = await command('volume', 'backup', 'kept', '--container', 'x-backups');
-    expect(chain.at(-1)).toContain(before[1].slice('backup '.length));
+    const backUp = () => command('volume', 'backup', 'kept', '--container', 'x-backups');
+    const full = await backUp();
+    const { id, chain } = await backUp();
+    expect([full.chain, chain]).toEqual([[], [full.prefix]]);
     expect(await names()).toEqual(['before', `backup ${id}`]);
   });
 
