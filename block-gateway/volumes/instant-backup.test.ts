@@ -1,6 +1,13 @@
 /** Incremental backups of a point in time inside a segment that garbage collection rewrites. */
 import { expect, it, onTestFinished } from 'vitest';
-import { createMetrics, MemoryDisk, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  createMetrics,
+  Failure,
+  MemoryDisk,
+  seededRandom,
+  silentLogger,
+  VirtualClock,
+} from '#common';
 import { changePin } from '../engine/points/pin-rows.ts';
 import { compressSync, smallSettings } from '../testing/engine-fixture.ts';
 import { MemoryBackups } from '../testing/memory-backups.ts';
@@ -53,9 +60,15 @@ async function writtenTwice() {
     atMs,
     store,
     reasons,
-    backUp: (snapshot: string, parent?: BackupRecord) => {
+    backUp: (snapshot: string, parent?: BackupRecord, signal?: AbortSignal) => {
       const names = { id: snapshot, volume: id, snapshot, prefix: `v/${snapshot}` };
-      return volumes.backup({ ...names, store, onFull, ...(parent && { parent }) });
+      return volumes.backup({
+        ...names,
+        store,
+        onFull,
+        ...(parent && { parent }),
+        ...(signal && { signal }),
+      });
     },
     /** Overwriting its neighbors makes the cleaner move block 0. */
     async moveFirstBlock() {
@@ -149,4 +162,47 @@ it.each([
   const next = await backUp('s4', full);
   expect([doubtful.chain, full.chain, next.chain]).toEqual([['v/s1'], [], ['v/s3']]);
   expect(reasons).toEqual([expect.stringContaining('release 0.5.0 or earlier')]);
+});
+
+/** Block 0 is equal in `s1` and `s2`, which only a comparison of its data shows. */
+async function movedAfterRevert() {
+  const world = await writtenTwice();
+  const { cluster, volumes, id, backUp, moveFirstBlock } = world;
+  await volumes.snapshot(id, { id: 's1' });
+  const earlier = new Set(cluster.contents.keys());
+  const parent = await backUp('s1');
+  await volumes.revert(id, { snapshot: 's1' });
+  await moveFirstBlock();
+  await volumes.snapshot(id, { id: 's2' });
+  return { ...world, earlier, parent };
+}
+
+it.each([
+  ['corrupt', 'blob-corrupt'],
+  ['missing', 'blob-missing'],
+] as const)('data that is %s in the earlier snapshot counts as changed', async (kind, code) => {
+  const { cluster, volumes, id, earlier, parent, backUp, restoredByte } = await movedAfterRevert();
+  const { read } = cluster.blobs;
+  cluster.blobs.read = (blob, offset, length) =>
+    earlier.has(blob) && offset > 0
+      ? Promise.reject(new Failure(kind, code, 'The blob is damaged'))
+      : read(blob, offset, length);
+  const record = await backUp('s2', parent);
+  expect([record.chain, await restoredByte(record)]).toEqual([[parent.prefix], 0x22]);
+  const batch = await firstChanges(volumes, id);
+  expect([batch?.extents[0], batch?.data[0]]).toEqual([0, 0x22]);
+});
+
+it('a cancelled backup compares no more data', async () => {
+  const { cluster, earlier, parent, backUp } = await movedAfterRevert();
+  const cancellation = new AbortController();
+  const compared: string[] = [];
+  const { read } = cluster.blobs;
+  cluster.blobs.read = (blob, offset, length) => {
+    cancellation.abort();
+    if (earlier.has(blob) && offset > 0) compared.push(blob);
+    return read(blob, offset, length);
+  };
+  await expect(backUp('s2', parent, cancellation.signal)).rejects.toThrow('backup was cancelled');
+  expect(compared).toEqual([]);
 });

@@ -18,7 +18,7 @@ import {
   objectName,
 } from './backup-format.ts';
 import type { BackupRecord, BackupRequest } from './backup-types.ts';
-import { type ChangedRange, changedRanges } from './changed-ranges.ts';
+import { type ChangedRange, changedRanges, checkNotCancelled } from './changed-ranges.ts';
 import { findChainFault } from './check-chain.ts';
 
 export interface BackupSource {
@@ -72,7 +72,7 @@ async function shipPoint(
 ): Promise<BackupRecord> {
   const { context, head } = source;
   const { keys, clock } = context;
-  const ranges = changesOf(source, now, before);
+  const ranges = changesOf(source, now, before, request.signal);
   const ciphers = await Ciphers.open(keys, head.encryption);
   const { pin, volume: point } = now;
   return await ship({ request, head, pin, point, ciphers, ranges, nowUs: clock.nowUs() });
@@ -99,11 +99,12 @@ export function changesOf(
   { context: { blobs }, head }: BackupSource,
   now: OpenPoint,
   before: OpenPoint | undefined,
+  signal?: AbortSignal,
 ): AsyncIterable<ChangedRange> {
   const points = { now: now.volume, before: before?.volume };
   const { lineage } = now.pin;
   const isOneLineage = lineage !== undefined && lineage === before?.pin.lineage;
-  return changedRanges({ blobs, volumeId: head.id, ...points, isOneLineage });
+  return changedRanges({ blobs, volumeId: head.id, ...points, isOneLineage, signal });
 }
 
 interface Shipping {
@@ -122,12 +123,7 @@ async function ship(parts: Shipping): Promise<BackupRecord> {
   const { request, head, pin, nowUs } = parts;
   const shipment = new Shipment(parts);
   for await (const range of parts.ranges) {
-    if (request.signal?.aborted === true)
-      throw new Failure(
-        'closed',
-        'backup-cancelled',
-        'The backup was cancelled. Start it again if it is still needed',
-      );
+    checkNotCancelled(request.signal);
     await shipment.add(range);
   }
   await shipment.send();

@@ -4,7 +4,9 @@
  * was first written: its birth. Equal births prove equal data only within one lineage. A segment
  * can hold two writes of a sector, and a point in time may include just the first, as does every
  * state that descends from it. Across lineages, data with equal births is read and compared.
+ * What is corrupt or missing in the earlier snapshot counts as changed.
  */
+import { Failure, isFailure } from '#common';
 import type { Blobs } from '#quorum';
 import { differenceOf } from '../../engine/map/difference.ts';
 import type { ExtentLookup } from '../../engine/map/extent-map.ts';
@@ -28,6 +30,7 @@ export interface ChangedParts {
   readonly before: ReadOnlyVolume | undefined;
   /** Whether the volume was only written between the two snapshots. */
   readonly isOneLineage: boolean;
+  readonly signal: AbortSignal | undefined;
 }
 
 const windowBytes = 64 * 1024 * 1024;
@@ -93,11 +96,14 @@ class Comparison {
     bytes: number,
   ): AsyncIterable<ChangedRange> {
     for (let offset = from; offset < from + bytes; offset += comparedBytesMax) {
+      checkNotCancelled(this.parts.signal);
       const length = Math.min(comparedBytesMax, from + bytes - offset);
       const [mine, theirs] = [Buffer.alloc(length), Buffer.alloc(length)];
       await this.parts.now.read(offset, length, mine, 0);
-      await before.read(offset, length, theirs, 0);
-      if (!mine.equals(theirs)) yield { offset, length, hole: false };
+      const isSame = await unlessDamaged(
+        before.read(offset, length, theirs, 0).then(() => mine.equals(theirs)),
+      );
+      if (isSame !== true) yield { offset, length, hole: false };
     }
   }
 
@@ -111,7 +117,8 @@ class Comparison {
     const a = (await this.births.of(mine.segment)).at(mine.at, sectors);
     const isMoved = a.birth !== mine.segment.number;
     if (!isMoved || theirs.segment.raw === true) return { same: false, sectors: a.sectors };
-    const b = (await this.births.of(theirs.segment)).at(theirs.at, a.sectors);
+    const b = (await unlessDamaged(this.births.of(theirs.segment)))?.at(theirs.at, a.sectors);
+    if (b === undefined) return { same: false, sectors: a.sectors };
     return { same: a.birth === b.birth, sectors: b.sectors };
   }
 }
@@ -119,4 +126,19 @@ class Comparison {
 interface Location {
   readonly segment: Segment;
   readonly at: number;
+}
+
+async function unlessDamaged<T>(reading: Promise<T>): Promise<T | undefined> {
+  try {
+    return await reading;
+  } catch (error) {
+    if (isFailure(error, 'corrupt') || isFailure(error, 'missing')) return undefined;
+    throw error;
+  }
+}
+
+export function checkNotCancelled(signal: AbortSignal | undefined): void {
+  if (signal?.aborted !== true) return;
+  const message = 'The backup was cancelled. Start it again if it is still needed';
+  throw new Failure('closed', 'backup-cancelled', message);
 }
