@@ -15,7 +15,6 @@ import {
   poison,
   shrinkWhenIdle,
 } from '#common';
-import { pageBytes, sectorBytes } from '../engine/units.ts';
 import type { StatusRun } from './exports.ts';
 import { chunk, replyFlagDone, simpleReplyMagic, structuredReplyMagic } from './protocol.ts';
 
@@ -23,11 +22,6 @@ const bufferBytes = 1024 * 1024 + 4096;
 const sparesMax = 24;
 /** Copying a reply up to this size into the batch costs less than a write of its own. */
 const copiedBytesMax = 33 * 1024;
-/**
- * A batched reply is filled in order and at once, from memory. In a long one, a canary in each
- * sector would add a seventh to the time of that copy, so it gets one in each page.
- */
-const batchedStride = (bytes: number) => (bytes <= copiedBytesMax ? sectorBytes : pageBytes);
 
 /** Pooled buffers for replies and payloads, which save a 1 MiB allocation per request. */
 export class IoBuffers {
@@ -91,15 +85,14 @@ export class ReplyWriter {
     if (bytes > bufferBytes) return undefined;
     if (this.current !== undefined && this.used + bytes > bufferBytes) this.flush();
     this.current ??= this.buffers.take();
-    plantCanaries(this.current, this.used, this.used + bytes, batchedStride(bytes));
+    plantCanaries(this.current, this.used, this.used + bytes);
     return { buffer: this.current, at: this.used };
   }
 
   /** Queues the reply that was written into the last reservation. */
   commit(bytes: number): void {
     assert(this.current !== undefined, 'a reply was reserved');
-    if (hasCanaries(this.current, this.used, this.used + bytes, batchedStride(bytes)))
-      throw unfilled();
+    checkFilled(this.current, this.used, this.used + bytes);
     this.used += bytes;
     this.unsentBytes += bytes;
     this.schedule();
@@ -163,12 +156,12 @@ export class ReplyWriter {
   /** Space for a reply that is filled later, and then passed to `own`. */
   reserveOwn(bytes: number): Buffer {
     const buffer = this.buffers.takeExactly(bytes);
-    plantCanaries(buffer, 0, bytes, sectorBytes);
+    plantCanaries(buffer, 0, bytes);
     return buffer;
   }
 
   own(bytes: Buffer): void {
-    if (hasCanaries(bytes, 0, bytes.length, sectorBytes)) throw unfilled();
+    checkFilled(bytes, 0, bytes.length);
     const slot = bytes.length <= copiedBytesMax ? this.reserve(bytes.length) : undefined;
     if (slot !== undefined) {
       this.commit(bytes.copy(slot.buffer, slot.at));
@@ -210,9 +203,10 @@ export class ReplyWriter {
 }
 
 /** It fails one request. An assertion would let that request stop all volumes of the gateway. */
-function unfilled(): Failure {
+function checkFilled(buffer: Buffer, from: number, until: number): void {
+  if (!hasCanaries(buffer, from, until)) return;
   const message = 'A volume read left a part of its reply unwritten. Report this as a bug';
-  return new Failure('corrupt', 'reply-unfilled', message);
+  throw new Failure('corrupt', 'reply-unfilled', message);
 }
 
 export function writeChunkHeader(

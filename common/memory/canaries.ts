@@ -1,22 +1,18 @@
 /**
  * Proves that other code has filled reused memory, where no cursor counts the bytes. A secret
- * number is written to it at intervals beforehand, and one that is still there marks a gap.
+ * number is written to each sector beforehand, and one that is still there marks a gap.
  *
  * The number is random, or a tenant could store data that fails every read of it.
  */
 import { systemRandom } from '../random.ts';
 
+/** Counted from the end, so each sector of data that follows a header has a canary. */
+const strideBytes = 512;
 const canaryBytes = 8;
 const secret = Uint8Array.from(systemRandom.bytes(canaryBytes));
 const [a = 0, b = 0, c = 0, d = 0, e = 0, f = 0, g = 0, h = 0] = secret;
 
-/** Strides count from the end, so they match the sectors of data that follows a header. */
-export function plantCanaries(
-  memory: Uint8Array,
-  from: number,
-  until: number,
-  strideBytes: number,
-): void {
+export function plantCanaries(memory: Uint8Array, from: number, until: number): void {
   // Single bytes, because a `DataView` would be allocated for each reply.
   for (let at = until - canaryBytes; at >= from; at -= strideBytes) {
     memory[at] = a;
@@ -30,13 +26,8 @@ export function plantCanaries(
   }
 }
 
-/** Takes the arguments that were given to `plantCanaries`. */
-export function hasCanaries(
-  memory: Uint8Array,
-  from: number,
-  until: number,
-  strideBytes: number,
-): boolean {
+/** Takes the range that was given to `plantCanaries`. */
+export function hasCanaries(memory: Uint8Array, from: number, until: number): boolean {
   for (let at = until - canaryBytes; at >= from; at -= strideBytes)
     if (memory[at] === a && isCanary(memory, at)) return true;
   return false;
