@@ -32,7 +32,7 @@ export async function* readVolume(
         bytes = volume.allocation(from, sectorsEnd - from, 1)[0]?.bytes ?? bytes;
         yield Math.min(from + bytes, end) - Math.max(from, offset);
       } else {
-        const chunk = Buffer.allocUnsafe(bytes);
+        const chunk = Buffer.alloc(bytes);
         await volume.read(from, bytes, chunk, 0);
         yield chunk.subarray(Math.max(0, offset - from), Math.min(bytes, end - from));
       }

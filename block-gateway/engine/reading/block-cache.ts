@@ -82,19 +82,18 @@ export class BlockCache {
     return false;
   }
 
-  /** Copies part of a cache block to `target`. False on a miss. */
-  copy(key: number, from: number, length: number, target: Buffer, at: number): boolean {
+  /** Copies part of a cache block to `target`. Returns the bytes copied, or nothing on a miss. */
+  copy(key: number, from: number, length: number, target: Buffer, at: number): number | undefined {
     const slot = this.slots.get(key);
     if (slot === undefined) {
       this.misses++;
-      return false;
+      return undefined;
     }
     this.hits++;
     this.used[slot] = 1;
     const slab = this.slabs[Math.floor(slot / slabBlocks)];
     const start = (slot % slabBlocks) * cacheBlockBytes + from;
-    slab?.copy(target, at, start, start + length);
-    return true;
+    return slab?.copy(target, at, start, start + length) ?? 0;
   }
 
   put(key: number, block: Buffer): void {

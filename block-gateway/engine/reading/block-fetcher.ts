@@ -142,8 +142,7 @@ export class BlockFetcher {
     const keep = ({ length }: Miss, stored: Buffer, from: number) => {
       const piece = pieces[arrived++];
       if (piece === undefined) return;
-      piece.data = Buffer.allocUnsafe(length);
-      stored.copy(piece.data, 0, from, from + length);
+      piece.data = Buffer.from(stored.subarray(from, from + length));
     };
     // A reader that finds no data reads the piece itself, and so gets the error.
     const arrival = this.loadPieces(read, keep).catch(() => undefined);

@@ -98,3 +98,20 @@ test('a volume whose object has the same blob several times reads as that object
   await volume.read(0, sizeBytes, data, 0);
   expect(data.equals(Buffer.concat([part, part, part, part]))).toBe(true);
 });
+
+test('a read fails if the write buffer, the cache or a fetch copies one byte too few', async () => {
+  const aged = await AgedVolume.filled(pages, uncleaned);
+  await reopened(aged);
+  const { volume } = aged;
+  const [whole, short] = [Buffer.alloc(16 * page), Buffer.alloc(16 * page - 1)];
+  const { length } = whole;
+  await expect(volume.read(0, length, short, 0)).rejects.toThrow('whole length');
+
+  for (let turn = 0; turn < 2; turn++) await volume.read(0, length, whole, 0);
+  expect(volume.readNow(0, length, whole, 0)).toBe(true);
+  expect(() => volume.readNow(0, length, short, 0)).toThrow('whole length');
+  await expect(volume.read(0, length, short, 0)).rejects.toThrow('whole length');
+
+  await volume.write(0, whole, 0, page);
+  expect(() => volume.readNow(0, page, short.subarray(0, page - 1), 0)).toThrow('whole length');
+});

@@ -1,4 +1,11 @@
-/** Volume reads. Data in memory is copied synchronously, and the rest is fetched by segment. */
+/**
+ * Volume reads. Data in memory is copied synchronously, and the rest is fetched by segment.
+ *
+ * Invariant: a read that succeeds leaves none of the target's earlier content, which may be another
+ * tenant's. Each copy reports the bytes that it wrote, and with the misses they make up the length.
+ * The fetcher counts its copies of the misses likewise.
+ */
+import { assert } from '#common';
 import type { EngineContext } from '../context.ts';
 import type { ExtentLookup, ExtentMap } from '../map/extent-map.ts';
 import { copyFromBlocks } from '../segments/segment-buffer.ts';
@@ -25,6 +32,7 @@ interface Gathering {
   readonly target: Buffer | undefined;
   readonly misses: Miss[] | undefined;
   at: number;
+  writtenBytes: number;
 }
 
 export class Reader {
@@ -39,7 +47,7 @@ export class Reader {
 
   /** False if any data is not in memory. The content of `target` is then undefined. */
   readNow(offset: number, length: number, target: Buffer, at: number): boolean {
-    return this.gather(offset, length, { target, at, misses: undefined });
+    return this.gather(offset, length, { target, at, misses: undefined, writtenBytes: 0 });
   }
 
   read(
@@ -50,22 +58,28 @@ export class Reader {
     caching: Caching = 'likely',
   ): Promise<void> {
     const misses: Miss[] = [];
-    this.gather(offset, length, { target, at, misses });
+    this.gather(offset, length, { target, at, misses, writtenBytes: 0 });
     return this.context.fetcher.read(misses, target, caching);
   }
 
   /** Reads by position in a segment, whatever the map says, and leaves the cache as it is. */
   readStored(segment: Segment, ranges: readonly StoredRange[], target: Buffer): Promise<void> {
     const misses: Miss[] = [];
-    for (const { offset, sectors, at } of ranges)
-      this.piece(segment, offset * sectorBytes, sectors * sectorBytes, { target, at, misses });
+    const into = { target, at: 0, misses, writtenBytes: 0 };
+    let length = 0;
+    for (const { offset, sectors, at } of ranges) {
+      into.at = at;
+      this.piece(segment, offset * sectorBytes, sectors * sectorBytes, into);
+      length += sectors * sectorBytes;
+    }
+    assertWhole(into, length);
     return this.context.fetcher.read(misses, target, 'none');
   }
 
   /** Starts to prefetch the range. */
   ahead(offset: number, length: number, caching?: Caching): void {
     const misses: Miss[] = [];
-    this.gather(offset, length, { target: undefined, at: 0, misses });
+    this.gather(offset, length, { target: undefined, at: 0, misses, writtenBytes: 0 });
     this.context.fetcher.ahead(misses, caching);
   }
 
@@ -76,14 +90,18 @@ export class Reader {
       state.map.locate(sector, extent);
       const sectors = Math.min(extent.sectors, end - sector);
       const bytes = sectors * sectorBytes;
-      if (extent.slot < 0) into.target?.fill(0, into.at, into.at + bytes);
-      else {
+      if (extent.slot < 0) {
+        // Unlike `copy`, `fill` throws if the target is too short.
+        into.target?.fill(0, into.at, into.at + bytes);
+        into.writtenBytes += bytes;
+      } else {
         const segment = state.segments.get(extent.slot);
         if (!this.piece(segment, extent.offset * sectorBytes, bytes, into)) return false;
       }
       into.at += bytes;
       sector += sectors;
     }
+    if (into.target !== undefined) assertWhole(into, length);
     return true;
   }
 
@@ -93,7 +111,11 @@ export class Reader {
     const { target, at, misses } = into;
     if (segment.buffer !== undefined) {
       if (target !== undefined)
-        copyFromBlocks(segment.buffer, start, { buffer: target, at, length: bytes });
+        into.writtenBytes += copyFromBlocks(segment.buffer, start, {
+          buffer: target,
+          at,
+          length: bytes,
+        });
       return true;
     }
     for (let done = 0; done < bytes; ) {
@@ -101,9 +123,9 @@ export class Reader {
       const from = (start + done) % cacheBlockBytes;
       const length = Math.min(cacheBlockBytes - from, bytes - done);
       const key = BlockCache.key(segment.cacheId, block);
-      const isCached =
-        target === undefined ? cache.has(key) : cache.copy(key, from, length, target, at + done);
-      if (!isCached) {
+      const copied = target && cache.copy(key, from, length, target, at + done);
+      if (copied !== undefined) into.writtenBytes += copied;
+      else if (target !== undefined || !cache.has(key)) {
         if (misses === undefined) return false;
         misses.push({ segment, block, from, length, at: at + done });
       }
@@ -111,4 +133,10 @@ export class Reader {
     }
     return true;
   }
+}
+
+function assertWhole({ writtenBytes, misses }: Gathering, length: number): void {
+  let bytes = writtenBytes;
+  if (misses !== undefined) for (const miss of misses) bytes += miss.length;
+  assert(bytes === length, 'a read has copied its whole length');
 }

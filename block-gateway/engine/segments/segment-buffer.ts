@@ -39,13 +39,19 @@ export function copyToBlocks(memory: Buffer, offset: number, { buffer, at, lengt
   }
 }
 
-export function copyFromBlocks(memory: Buffer, offset: number, { buffer, at, length }: Span): void {
+export function copyFromBlocks(
+  memory: Buffer,
+  offset: number,
+  { buffer, at, length }: Span,
+): number {
+  let copiedBytes = 0;
   for (let done = 0; done < length; ) {
     const count = Math.min(restOfBlock(offset + done), length - done);
     const position = positionOf(offset + done);
-    memory.copy(buffer, at + done, position, position + count);
+    copiedBytes += memory.copy(buffer, at + done, position, position + count);
     done += count;
   }
+  return copiedBytes;
 }
 
 /** A new segment buffer that holds exactly this data. */

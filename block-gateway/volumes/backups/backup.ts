@@ -180,7 +180,7 @@ class Shipment {
         continue;
       }
       const bytes = Math.min(length - done, freeBytes, pieceBytes);
-      this.data ??= Buffer.allocUnsafeSlow(backupDataBytesMax);
+      this.data ??= Buffer.alloc(backupDataBytesMax);
       await this.parts.point.read(offset + done, bytes, this.data, this.used);
       this.entries.add((offset + done) / sectorBytes, bytes / sectorBytes, dataEntry);
       this.used += bytes;
