@@ -5,27 +5,28 @@ import { compressSync, smallSettings } from './engine-fixture.ts';
 import { MemoryStore } from './memory-store.ts';
 
 const sizeBytes = 256 * 1024;
+const random = seededRandom(1);
+
+const gatewayOver = async ({ tables, blobs }: MemoryStore) => {
+  const volumes = await createVolumes({
+    tables,
+    blobs,
+    disk: new MemoryDisk(),
+    folder: '/log',
+    clock: new VirtualClock(),
+    random,
+    settings: smallSettings,
+    log: silentLogger,
+    metrics: createMetrics(),
+    gateway: 'gateway-1',
+    compress: compressSync,
+  });
+  onTestFinished(() => volumes.close());
+  return volumes;
+};
 
 test('the deletion of any blob that a volume, snapshot or clone reads is reported', async () => {
   const store = new MemoryStore();
-  const random = seededRandom(1);
-  const gatewayOver = async ({ tables, blobs }: MemoryStore) => {
-    const volumes = await createVolumes({
-      tables,
-      blobs,
-      disk: new MemoryDisk(),
-      folder: '/log',
-      clock: new VirtualClock(),
-      random,
-      settings: smallSettings,
-      log: silentLogger,
-      metrics: createMetrics(),
-      gateway: 'gateway-1',
-      compress: compressSync,
-    });
-    onTestFinished(() => volumes.close());
-    return volumes;
-  };
   const volumes = await gatewayOver(store);
   const create = async (from?: { volume: string }) =>
     (await volumes.create({ name: 'v', project: 'p', sizeBytes, ...(from && { from }) })).id;
@@ -61,4 +62,23 @@ test('the deletion of any blob that a volume, snapshot or clone reads is reporte
     await copy.blobs.delete(blob);
     expect(errors).toEqual([expect.stringContaining(blob)]);
   }
+});
+
+test('the deletion of the journal that alone holds a flushed write is reported', async () => {
+  const store = new MemoryStore();
+  const volumes = await gatewayOver(store);
+  const request = { name: 'v', project: 'p', sizeBytes, durability: 'replicated' } as const;
+  const { volume, release } = await volumes.open((await volumes.create(request)).id);
+  await volume.write(0, random.bytes(4096), 0, 4096);
+  await volume.flush();
+  const [record = '', ...others] = store.contents.keys();
+  expect([record.slice(-2), others]).toEqual(['.0', []]);
+  const [deleted, trimmed] = [store.survivors(), store.survivors()];
+  release();
+  const errors: string[] = [];
+  for (const copy of [deleted, trimmed])
+    copy.onWrongDeletion = ({ message }) => errors.push(message);
+  await deleted.blobs.delete(record);
+  await trimmed.blobs.fenced.trim(record.slice(0, -2));
+  expect(errors).toEqual([expect.stringContaining(record), expect.stringContaining(record)]);
 });

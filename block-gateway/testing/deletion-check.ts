@@ -1,6 +1,7 @@
 /**
  * Checks that nothing names a blob when it is deleted: no head of a ready volume with its history,
- * no confirmed pin, and no checkpoint of these. A clone's head names its parent's blobs.
+ * no confirmed pin, and no checkpoint of these. A clone's head names its parent's blobs, and
+ * an open run names the journals of its segments until those are stored.
  *
  * It works from stored rows alone. It shares no decision with the engine, nor with
  * `volumes/references.ts`, which lists more than is needed.
@@ -105,10 +106,20 @@ function mappedBlobs(volumeId: string, { epoch, serial }: CheckpointRef, parts: 
 function isInOpenRun(id: string, { volume, openRun }: Holder, contents: Contents): boolean {
   if (openRun === undefined) return false;
   for (let number = openRun.first; ; number++) {
-    const stored = segmentBlobId(segmentOfRun(volume, openRun, number));
-    if (!contents.has(stored)) return false;
-    if (stored === id) return true;
+    const segment = segmentBlobId(segmentOfRun(volume, openRun, number));
+    const needed = contents.has(segment) ? [segment] : journalRecords(segment, contents);
+    if (needed.length === 0) return false;
+    if (needed.includes(id)) return true;
   }
+}
+
+export const journalRecordId = (journal: string, index: number) => `${journal}.${index}`;
+
+export function journalRecords(journal: string, contents: Contents): string[] {
+  const ids: string[] = [];
+  while (contents.has(journalRecordId(journal, ids.length)))
+    ids.push(journalRecordId(journal, ids.length));
+  return ids;
 }
 
 /** Tests damage rows and checkpoints on purpose, and those name nothing. */

@@ -13,7 +13,7 @@ import type {
   StoredRow,
   Tables,
 } from '#quorum';
-import { findWrongDeletion } from './deletion-check.ts';
+import { findWrongDeletion, journalRecordId, journalRecords } from './deletion-check.ts';
 
 export type StoreHook = (operation: string) => Promise<void>;
 
@@ -106,14 +106,16 @@ export class MemoryStore {
     fenced: {
       exists: (id) => this.around('stat', () => this.contents.has(id)),
       append: async (journal, index, record, fence) => {
-        await this.blobs.put([record], { id: `${journal}.${index}`, fence });
+        await this.blobs.put([record], { id: journalRecordId(journal, index), fence });
       },
       readJournal: (journal) =>
-        this.around('read', () => this.recordsOf(journal).map((id) => this.content(id))),
-      journalBlobs: (journal) => this.around('stat', () => this.recordsOf(journal)),
+        this.around('read', () =>
+          journalRecords(journal, this.contents).map((id) => this.content(id)),
+        ),
+      journalBlobs: (journal) => this.around('stat', () => journalRecords(journal, this.contents)),
       trim: (journal) =>
         this.around('delete-blob', () => {
-          for (const id of this.recordsOf(journal)) this.contents.delete(id);
+          for (const id of journalRecords(journal, this.contents)) this.deleteBlob(id);
         }),
     },
   };
@@ -129,12 +131,6 @@ export class MemoryStore {
     const error = findWrongDeletion(id, { rows, contents });
     if (error !== undefined) this.onWrongDeletion(error);
     contents.delete(id);
-  }
-
-  private recordsOf(journal: string): string[] {
-    const ids: string[] = [];
-    while (this.contents.has(`${journal}.${ids.length}`)) ids.push(`${journal}.${ids.length}`);
-    return ids;
   }
 
   private async around<T>(operation: string, effect: () => T): Promise<T> {

@@ -5,7 +5,12 @@
  */
 import type { Blobs, RowChange, RowRef, Tables, UpdateOutcome } from '#quorum';
 import { compareVersions } from '#wire';
-import { findWrongDeletion, holderTables } from '../../../block-gateway/testing/deletion-check.ts';
+import {
+  findWrongDeletion,
+  holderTables,
+  journalRecordId,
+  journalRecords,
+} from '../../../block-gateway/testing/deletion-check.ts';
 
 interface Storage {
   readonly tables: Tables;
@@ -51,9 +56,19 @@ export class DeletionWatch {
       this.check(id);
       return blobs.delete(id, ...rest);
     };
+    const fenced = replacing(blobs.fenced, {
+      append: async (journal, index, ...rest) => {
+        await blobs.fenced.append(journal, index, ...rest);
+        this.contents.set(journalRecordId(journal, index), Buffer.alloc(0));
+      },
+      trim: (journal, ...rest) => {
+        for (const id of journalRecords(journal, this.contents)) this.check(id);
+        return blobs.fenced.trim(journal, ...rest);
+      },
+    });
     return {
       tables: replacing(tables, { update }),
-      blobs: replacing(blobs, { put, delete: remove }),
+      blobs: replacing(blobs, { put, delete: remove, fenced }),
     };
   }
 
