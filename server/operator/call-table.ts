@@ -291,6 +291,8 @@ export const callTable = {
   }).returns<answers.VolumeExportInfo>(),
   'volume-attachments': takes({ volume }).returns<readonly answers.AttachmentSummary[]>(),
   'volume-detach': takes({ volume, attachment: name, force: flag }).returns<void>(),
-  'volume-backup': takes({ volume, full: flag, ...backupTarget }).returns<BackupRecord>(),
+  'volume-backup': takes({ volume, full: flag, ...backupTarget }).returns<
+    BackupRecord & { fullReason?: string }
+  >(),
   'volume-restore': takes({ backup: name, name, ...backupTarget }).returns<answers.VolumeSummary>(),
 };

@@ -305,7 +305,10 @@ function backupCommand(): Command {
     );
 }
 
-function printBackup(created: BackupRecord, json: boolean | undefined): void {
+function printBackup(
+  created: BackupRecord & { fullReason?: string },
+  json: boolean | undefined,
+): void {
   if (json === true) {
     print(created);
     return;
@@ -314,6 +317,7 @@ function printBackup(created: BackupRecord, json: boolean | undefined): void {
     created.chain.length === 0 ? 'full' : `incremental, number ${created.chain.length + 1}`;
   print(`${created.volume}/${created.id}  ${kind}`);
   print(`changed ${renderBytes(created.changedBytes)}, sent ${renderBytes(created.shippedBytes)}`);
+  if (created.fullReason !== undefined) print(`Not incremental: ${created.fullReason}`);
 }
 
 function restoreCommand(): Command {

@@ -147,7 +147,7 @@ async function backUp(
   info: OperatorVolume,
   request: CallArguments<'volume-backup'>,
   report: (progress: Progress) => void,
-): Promise<BackupRecord> {
+): Promise<BackupRecord & { fullReason?: string }> {
   const { volumes } = parts.gateway;
   const store = await storeOf(parts, request);
   const parent = request.full === true ? undefined : await latest(parts, store, info.id);
@@ -155,6 +155,7 @@ async function backUp(
   const snapshot = `${commandPinPrefix}${id}`;
   await volumes.snapshot(info.id, { id: snapshot, name: `backup ${id}` });
   const prefix = `${info.id}/${id}`;
+  let fullReason: string | undefined;
   const record = await volumes.backup({
     id,
     volume: info.id,
@@ -162,6 +163,9 @@ async function backUp(
     store,
     prefix,
     ...(parent === undefined ? {} : { parent }),
+    onFull: (reason) => {
+      fullReason = reason;
+    },
     onProgress: ({ doneBytes }) =>
       report({ what: 'Backing up changed blocks', done: doneBytes, total: 0, unit: 'bytes' }),
   });
@@ -169,7 +173,7 @@ async function backUp(
   await store.put(recordOf(prefix), text);
   await store.put(`${info.id}/latest`, text);
   if (parent !== undefined) await volumes.deleteSnapshot(info.id, parent.snapshot);
-  return record;
+  return fullReason === undefined ? record : { ...record, fullReason };
 }
 
 async function latest(

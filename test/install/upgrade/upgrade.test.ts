@@ -145,6 +145,7 @@ describe.each(releases)('a data folder of %s', (release) => {
     const backUp = () => command('volume', 'backup', 'kept', '--container', 'x-backups');
     const full = await backUp();
     const { id, chain } = await backUp();
+    expect(full.fullReason).toContain('release 0.5.0 or earlier');
     expect([full.chain, chain]).toEqual([[], [full.prefix]]);
     expect(await names()).toEqual(['before', `backup ${id}`]);
   });
