@@ -24,6 +24,7 @@ export * from './lent-buffers.ts';
 export * from './log.ts';
 export { AlignedPool, alignedPool, isAligned } from './memory/aligned-pool.ts';
 export * from './memory/canaries.ts';
+export * from './memory/filling.ts';
 export * from './memory/in-flight-map.ts';
 export * from './memory/memoize-weakly.ts';
 export * from './memory/poison.ts';

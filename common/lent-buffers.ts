@@ -55,7 +55,7 @@ export class LentBuffers implements Lender {
     return this.freeBytes;
   }
 
-  /** Returns uninitialized memory of at least `bytes`. */
+  /** Returns at least `bytes` of old data. To send it, use `Filling.spare` instead. */
   take(bytes: number): Buffer {
     if (bytes < pooledBytesMin) return Buffer.allocUnsafeSlow(bytes);
     const size = sizeFor(bytes);
@@ -67,6 +67,11 @@ export class LentBuffers implements Lender {
     const view = memory.subarray(start, end);
     if (memory.length >= pooledBytesMin) loans.set(view, { lender: this, memory, views: 1 });
     return view;
+  }
+
+  /** Lends exactly this view. Its memory must come from this pool, and have no other user. */
+  lendView({ buffer, byteOffset, length }: Buffer): Buffer {
+    return this.lend(Buffer.from(buffer), byteOffset, byteOffset + length);
   }
 
   /** Returns memory that has no loan and no writer to the pool, or frees it if that is full. */

@@ -1,26 +1,24 @@
 /** Assembles one chunk of a request body in pooled, aligned memory, without its framing. */
 import type { Buffer } from 'node:buffer';
-import { alignedPool, giveBack, shareLoan } from '#common';
+import { alignedPool, assert, Filling } from '#common';
 import type { BodyFraming } from '#objects';
 
 export class ChunkFiller {
-  private readonly memory: Buffer;
+  private readonly memory: Filling;
   private readonly framing: BodyFraming | undefined;
-  private filledBytes = 0;
 
   constructor(bytes: number, framing: BodyFraming | undefined) {
-    this.memory = alignedPool.take(bytes);
+    this.memory = Filling.aligned(alignedPool, bytes);
     this.framing = framing;
   }
 
   get roomBytes(): number {
-    return this.memory.length - this.filledBytes;
+    return this.memory.roomBytes;
   }
 
   /** Lends the unfilled space for a socket read. The bytes read must be passed to `add`. */
   lendSpace(bytesMax: number): Buffer {
-    const { memory, filledBytes } = this;
-    return shareLoan(memory, filledBytes, Math.min(memory.length, filledBytes + bytesMax));
+    return this.memory.lendSpace(bytesMax);
   }
 
   /** Returns the number of input bytes consumed. Framing errors propagate. */
@@ -40,24 +38,17 @@ export class ChunkFiller {
     return used;
   }
 
-  /** Lends only the filled part, never the stale bytes after it. */
   finish(): Buffer {
-    if (this.roomBytes === 0) return this.memory;
-    const filled = shareLoan(this.memory, 0, this.filledBytes);
-    this.drop();
-    return filled;
+    return this.memory.finish();
   }
 
   drop(): void {
-    giveBack(this.memory);
+    this.memory.drop();
   }
 
   /** Data read into the lent space is already in place, or is moved over the framing before it. */
   private append(data: Buffer): void {
-    const { memory, filledBytes } = this;
-    const isInPlace =
-      data.byteOffset === memory.byteOffset + filledBytes && data.buffer === memory.buffer;
-    if (!isInPlace) memory.set(data, filledBytes);
-    this.filledBytes += data.length;
+    const count = this.memory.append(data);
+    assert(count === data.length, 'the data of a part fits');
   }
 }

@@ -8,7 +8,15 @@
  * authorization, and after `provenBytesMin` have arrived.
  */
 import { Buffer } from 'node:buffer';
-import { AlignedPool, alignedPool, copyIfLent, giveBack, lendForeign, shareLoan } from '#common';
+import {
+  AlignedPool,
+  alignedPool,
+  copyIfLent,
+  Filling,
+  giveBack,
+  lendForeign,
+  shareLoan,
+} from '#common';
 import type { BodyFraming } from '#objects';
 import { objectFailure } from '#objects/failures';
 import { ChunkFiller } from './chunk-filler.ts';
@@ -99,9 +107,12 @@ export abstract class HeldBody implements ExchangeBody {
     const used = this.pour(bytes);
     if (used < bytes.length) {
       const length = bytes.length - used;
-      const copy = length > unpooledBytesMax ? this.pool.take(length) : Buffer.allocUnsafe(length);
-      copy.set(used === 0 ? bytes : bytes.subarray(used));
-      this.held.push(copy);
+      const copy =
+        length > unpooledBytesMax
+          ? Filling.aligned(this.pool, length)
+          : new Filling(Buffer.allocUnsafe(length));
+      copy.append(bytes, used);
+      this.held.push(copy.finish());
       this.heldBytes += length;
     }
     this.noteArrival();

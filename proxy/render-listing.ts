@@ -3,7 +3,7 @@
  * a time: flattening one string of all costs twice as much.
  */
 import { Buffer } from 'node:buffer';
-import { type Clock, LentBuffers, visitInLongLoop } from '#common';
+import { type Clock, Filling, giveBack, LentBuffers, visitInLongLoop } from '#common';
 
 export interface ListingFrame {
   readonly open: string;
@@ -38,27 +38,26 @@ export async function renderListing<T>(
 }
 
 class GrowingText {
-  private memory: Buffer;
-  private bytes = 0;
+  private memory: Filling;
 
   constructor(expectedBytes: number) {
-    this.memory = buffers.take(expectedBytes);
+    this.memory = Filling.spare(buffers, expectedBytes);
   }
 
   add(text: string): void {
-    const { memory, bytes } = this;
+    const { roomBytes } = this.memory;
     // UTF-8 has at most three bytes for a code unit, so most pieces need not be measured.
-    const endMax = bytes + 3 * text.length;
-    const end = endMax <= memory.length ? endMax : bytes + Buffer.byteLength(text);
-    if (end > memory.length) {
-      this.memory = buffers.take(2 * end);
-      memory.copy(this.memory, 0, 0, bytes);
-      buffers.keep(memory);
+    const bytesMax = 3 * text.length <= roomBytes ? roomBytes : Buffer.byteLength(text);
+    if (bytesMax > roomBytes) {
+      const earlier = this.lend();
+      this.memory = Filling.spare(buffers, 2 * (earlier.length + bytesMax));
+      this.memory.append(earlier);
+      giveBack(earlier);
     }
-    this.bytes += this.memory.write(text, bytes);
+    this.memory.appendText(text);
   }
 
   lend(): Buffer {
-    return buffers.lend(this.memory, 0, this.bytes);
+    return buffers.lendView(this.memory.finish());
   }
 }

@@ -7,6 +7,5 @@ export const lentBytesMin = 65_536;
 /** Wraps `data` as a loan of `buffers`. Its memory must come from there, and be unshared. */
 export function lentView(data: Buffer, buffers: LentBuffers | undefined): Buffer {
   if (buffers === undefined || data.length < lentBytesMin) return data;
-  const { buffer, byteOffset, length } = data;
-  return buffers.lend(Buffer.from(buffer), byteOffset, byteOffset + length);
+  return buffers.lendView(data);
 }

@@ -1,7 +1,7 @@
 /**
  * Reused memory that is aligned for direct I/O. Each thread has one pool of slabs, and a slab is
  * divided into pieces of one size. Pieces are lent as in `lent-buffers.ts`, and contain old data of
- * any tenant until they are overwritten.
+ * any tenant until they are overwritten. Code that sends them uses `Filling.aligned`.
  *
  * Invariant: a piece is reused only after `giveBack`. The pool refers to a slab only through its
  * free pieces, so a slab whose pieces are never returned is garbage-collected and stops counting

@@ -6,6 +6,7 @@
 import { Buffer } from 'node:buffer';
 import type { MessagePort } from 'node:worker_threads';
 import { giveBack, isLent, LentBuffers } from '../lent-buffers.ts';
+import { Filling } from '../memory/filling.ts';
 import { findKoffi, type Koffi } from '../system/koffi.ts';
 import { type AddressLoan, AddressLoans } from './address-loans.ts';
 import { createInboxMemory, Inbox } from './inbox.ts';
@@ -151,9 +152,9 @@ export class SharedTransport implements ThreadTransport {
   };
 
   private copyOf(buffer: Buffer): Buffer {
-    const memory = this.spare.take(buffer.length);
-    memory.set(buffer);
-    return this.spare.lend(memory, 0, buffer.length);
+    const copy = Filling.spare(this.spare, buffer.length);
+    copy.append(buffer);
+    return this.spare.lendView(copy.finish());
   }
 
   private transfer(

@@ -238,7 +238,8 @@ class SegmentRead {
       present,
       absent,
       this.until - this.from,
-      takeFragmentMemory,
+      // These bytes go to a client, and no count or checksum shows that the kernel wrote them all.
+      (bytes) => takeFragmentMemory(bytes).fill(0),
     );
     this.loans.push(...recovered);
     for (const { index, offset, length } of missing) {

@@ -6,7 +6,7 @@
  * A request's payload goes into aligned memory, from which a device writes it without a copy. To
  * locate it, the prefix of a large message is buffered before its memory is chosen.
  */
-import { alignedPool, giveBack, type LentBuffers } from '#common';
+import { alignedPool, Filling, type LentBuffers } from '#common';
 import { badMessage } from '../codec/decoder.ts';
 import { findPayload, payloadBytesMin } from '../codec/payload.ts';
 
@@ -33,9 +33,9 @@ export class MessageReader {
   private readonly prefix = Buffer.alloc(prefixBytes);
   private messageBytes = 0;
   /** The buffer being filled: the prefix, a whole message, or a payload. */
-  private message: Buffer | undefined;
+  private message: Filling | undefined;
+  private isInPrefix = false;
   private beforePayload: Buffer | undefined;
-  private filled = 0;
   private stopped = false;
 
   constructor(parts: MessageReaderParts) {
@@ -48,10 +48,10 @@ export class MessageReader {
 
   /** The rest of a large message, if it is worth a read of its own. `grow` reports that read. */
   findTarget(): Buffer | undefined {
-    const { message, filled } = this;
-    if (message === undefined || this.stopped || message.length - filled < directBytesMin)
+    const { message } = this;
+    if (message === undefined || this.stopped || message.roomBytes < directBytesMin)
       return undefined;
-    return message.subarray(filled);
+    return message.space();
   }
 
   /** Call after `count` bytes were read into `target`, the buffer that the reader offered. */
@@ -67,9 +67,8 @@ export class MessageReader {
         at += this.readHead(bytes, at);
         continue;
       }
-      const count = bytes.copy(this.message, this.filled, at);
-      at += count;
-      this.grow(count);
+      at += this.message.append(bytes, at);
+      this.endIfFull(this.message);
     }
   }
 
@@ -81,7 +80,7 @@ export class MessageReader {
   /** Call only once the socket is closed, and can no longer write into the buffer. */
   close(): void {
     this.stop();
-    if (this.message !== undefined) giveBack(this.message);
+    this.message?.drop();
     this.message = undefined;
   }
 
@@ -98,29 +97,34 @@ export class MessageReader {
   private begin(length: number): void {
     if (length === 0) return;
     if (length > this.parts.bytesMax) throw badMessage('exceeds the size limit');
-    this.filled = 0;
     this.messageBytes = length;
-    this.message = length > payloadBytesMin ? this.prefix : this.memoryFor(length);
+    this.isInPrefix = length > payloadBytesMin;
+    this.message = this.isInPrefix ? new Filling(this.prefix) : this.memoryFor(length);
   }
 
-  private memoryFor(length: number): Buffer {
-    if (length < ownMemoryMin) return Buffer.allocUnsafe(length);
-    return this.parts.buffers.take(length).subarray(0, length);
+  private memoryFor(length: number): Filling {
+    if (length < ownMemoryMin) return new Filling(Buffer.allocUnsafe(length));
+    return Filling.spare(this.parts.buffers, length);
   }
 
   grow(count: number): void {
-    const { message, beforePayload } = this;
+    const { message } = this;
     if (message === undefined || this.stopped) return;
-    this.filled += count;
-    if (this.filled < message.length) return;
-    if (message === this.prefix) {
+    message.noteRead(count);
+    this.endIfFull(message);
+  }
+
+  private endIfFull(message: Filling): void {
+    if (message.roomBytes > 0) return;
+    if (this.isInPrefix) {
       this.leavePrefix();
       return;
     }
+    const { beforePayload } = this;
     this.message = undefined;
     this.beforePayload = undefined;
-    if (beforePayload === undefined) this.parts.take(message);
-    else this.parts.take(beforePayload, message);
+    if (beforePayload === undefined) this.parts.take(message.finish());
+    else this.parts.take(beforePayload, message.finish());
   }
 
   private leavePrefix(): void {
@@ -129,8 +133,9 @@ export class MessageReader {
     if (start === undefined) this.message = this.memoryFor(messageBytes);
     else {
       this.beforePayload = Buffer.from(prefix.subarray(0, start));
-      this.message = alignedPool.take(messageBytes - start);
+      this.message = Filling.aligned(alignedPool, messageBytes - start);
     }
-    this.filled = prefix.copy(this.message, 0, start);
+    this.isInPrefix = false;
+    this.message.append(prefix, start);
   }
 }
