@@ -8,6 +8,7 @@ import {
   silentLogger,
   VirtualClock,
 } from '#common';
+import { withCode } from '#common/testing/failures';
 import { changePin } from '../engine/points/pin-rows.ts';
 import { compressSync, smallSettings } from '../testing/engine-fixture.ts';
 import { MemoryBackups } from '../testing/memory-backups.ts';
@@ -203,6 +204,8 @@ it('a cancelled backup compares no more data', async () => {
     if (earlier.has(blob) && offset > 0) compared.push(blob);
     return read(blob, offset, length);
   };
-  await expect(backUp('s2', parent, cancellation.signal)).rejects.toThrow('backup was cancelled');
+  await expect(backUp('s2', parent, cancellation.signal)).rejects.toThrow(
+    withCode('backup-cancelled'),
+  );
   expect(compared).toEqual([]);
 });

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { giveBack, isLent, LentBuffers } from '../lent-buffers.ts';
+import { withCode } from '../testing/failures.ts';
 import { AlignedPool } from './aligned-pool.ts';
 import { Filling } from './filling.ts';
 
@@ -22,7 +23,7 @@ test.each([
 
 test('the count never passes the end of the memory', () => {
   const filling = new Filling(Buffer.alloc(4));
-  expect(() => filling.noteRead(5)).toThrow('within its space');
+  expect(() => filling.noteRead(5)).toThrow(withCode('invariant-broken'));
   expect([filling.append(Buffer.from('abcdef')), String(filling.finish())]).toEqual([4, 'abcd']);
 });
 

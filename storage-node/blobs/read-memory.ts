@@ -1,4 +1,4 @@
-/** Buffers that reads of rows and blobs fill and lend to their caller, once their checksums match. */
+/** Buffers that reads of rows and blobs fill, verify and lend to their caller. */
 import { alignedPool, directBlockBytes, giveBack, LentBuffers, shareLoan } from '#common';
 
 /** Up to this size, a loan costs more than an allocation. */

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { seededRandom } from '#common';
+import { withCode } from '#common/testing/failures';
 import { AgedVolume, page } from '../../testing/aged-volume.ts';
 import { EngineFixture, volumeId } from '../../testing/engine-fixture.ts';
 import { putCheckpoint, rawCheckpoint, rawContent } from '../map/raw-checkpoint.ts';
@@ -105,13 +106,21 @@ test('a read fails if the write buffer, the cache or a fetch copies one byte too
   const { volume } = aged;
   const [whole, short] = [Buffer.alloc(16 * page), Buffer.alloc(16 * page - 1)];
   const { length } = whole;
-  await expect(volume.read(0, length, short, 0)).rejects.toThrow('whole length');
+  await expect(volume.read(0, length, short, 0)).rejects.toThrow(
+    withCode('invariant-broken', 'whole length'),
+  );
 
   for (let turn = 0; turn < 2; turn++) await volume.read(0, length, whole, 0);
   expect(volume.readNow(0, length, whole, 0)).toBe(true);
-  expect(() => volume.readNow(0, length, short, 0)).toThrow('whole length');
-  await expect(volume.read(0, length, short, 0)).rejects.toThrow('whole length');
+  expect(() => volume.readNow(0, length, short, 0)).toThrow(
+    withCode('invariant-broken', 'whole length'),
+  );
+  await expect(volume.read(0, length, short, 0)).rejects.toThrow(
+    withCode('invariant-broken', 'whole length'),
+  );
 
   await volume.write(0, whole, 0, page);
-  expect(() => volume.readNow(0, page, short.subarray(0, page - 1), 0)).toThrow('whole length');
+  expect(() => volume.readNow(0, page, short.subarray(0, page - 1), 0)).toThrow(
+    withCode('invariant-broken', 'whole length'),
+  );
 });
