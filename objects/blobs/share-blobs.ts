@@ -2,8 +2,8 @@
  * The one way to write a row that refers to the blobs of other rows.
  *
  * 1. Add the new holder, under a new claim, and the lender to the share row of every blob.
- * 2. Confirm that the lender still has the blobs. If its row states that it is their sole holder,
- *    that is a compare-and-set which withdraws the statement, and otherwise a quorum read.
+ * 2. Confirm that the lender still has the blobs: by a quorum read, or by the compare-and-set that
+ *    withdraws its statement that it is their sole holder.
  * 3. Write the new row.
  *
  * Invariant: a holder leaves only after its row is gone, and reads the share row after that. So if
@@ -11,6 +11,7 @@
  * repeated release removes no later holder. A failure can only leave a holder too many.
  */
 import { type Failure, isFailure, messageOf, randomHex } from '#common';
+import { readContainer } from '../containers/read-container-row.ts';
 import type { ObjectContext } from '../context.ts';
 import { isRefusal, objectFailure } from '../failures.ts';
 import { findRow } from '../move-object.ts';
@@ -97,8 +98,18 @@ export function originOf(context: ObjectContext, ref: ObjectRef, row: ObjectRow)
     blobs,
     openedMs: context.clock.monotonicMs(),
     confirm: async (frees) => {
-      if (soleInOf(blobs) === noEpoch) lent(await findRow(context, ref, versionId));
-      else await changeRow(context, ref, { versionId, frees }, lent);
+      if (soleInOf(blobs) !== noEpoch && (await mayRewrite(context, ref, row)))
+        await changeRow(context, ref, { versionId, frees }, lent);
+      else lent(await findRow(context, ref, versionId));
     },
   };
+}
+
+/**
+ * Handoff devices may have acknowledged a Swift write that the primaries have yet to get. The row
+ * that it replaced would win over it, if that were written again.
+ */
+async function mayRewrite(context: ObjectContext, ref: ObjectRef, row: ObjectRow) {
+  if (row.version !== undefined && row.version.legacy !== true) return true;
+  return (await readContainer(context, ref.container))?.strictOnly === true;
 }
