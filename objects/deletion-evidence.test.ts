@@ -52,7 +52,13 @@ async function start(system = {}) {
     verify: async (meanwhile?: () => Promise<unknown>) => {
       const { tables } = cluster;
       const isReadable = async () => true;
-      const opener = new ItemOpener({ objects: service, tables, readsSegments: true, isReadable });
+      const opener = new ItemOpener({
+        objects: service,
+        tables,
+        isForecast: false,
+        readsSegments: true,
+        isReadable,
+      });
       const items: StoredItem[] = [];
       const all = { after: undefined, limit: 9 };
       for await (const page of new BucketContents(tables, clock).pages(container, all))

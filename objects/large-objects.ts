@@ -270,17 +270,14 @@ async function dynamicSegments(
   return { segments, size, etag: etags.digest('hex') };
 }
 
-/** Opens and checks each segment as a read does, and those of nested manifests, but each once. */
+/** Opens and checks the segments of a static manifest, and nested ones, each once. */
 export async function* openSegments(
   options: AssembleOptions,
   manifest: StoredObject,
   { seen, depth } = { seen: new Set<string>(), depth: 1 },
 ): AsyncIterable<{ readonly name: string; readonly stored: StoredObject }> {
   checkDepth(manifest, depth);
-  const segments = isDynamic(manifest.info)
-    ? (await dynamicSegments(options, manifest)).segments
-    : await readSegments(manifest);
-  for (const segment of segments) {
+  for (const segment of await readSegments(manifest)) {
     const { name, hash, bytes } = segment;
     const id = `${hash} ${bytes} ${name}`;
     if (name === undefined || segmentBounds(segment).length === 0 || seen.has(id)) continue;

@@ -23,15 +23,17 @@ export interface OpenerParts {
   readonly objects: ObjectService;
   /** Where the keys are read. */
   readonly tables: Tables;
-  /** Off for a forecast, since the object service needs a quorum. */
+  /** A forecast does without the object service, which needs a quorum. */
+  readonly isForecast: boolean;
   readonly readsSegments: boolean;
   isReadable(blobId: string): Promise<boolean>;
 }
 
 const failedKeysMax = 10_000;
 
+/** A dynamic large object has whatever segments are listed, and the walk checks each of those. */
 const isManifest = (info: ObjectInfo | undefined): boolean =>
-  info !== undefined && (info.kind === 'slo' || isDynamic(info));
+  info?.kind === 'slo' && !isDynamic(info);
 
 /** Only the client has its key, so nothing but its stored bytes can be checked. */
 export const hasCustomerKey = ({ system }: Pick<StoredItem, 'system'>): boolean =>
@@ -56,7 +58,7 @@ export class ItemOpener {
 
   /** Fails if a row that it needs cannot be read. */
   async check(bucket: StoredBucket, item: StoredItem): Promise<Lack | undefined> {
-    if (this.parts.readsSegments) await restoreHolder(this.parts.objects, bucket, item);
+    if (!this.parts.isForecast) await restoreHolder(this.parts.objects, bucket, item);
     return (await this.checkKey(item)) ?? (await this.checkSegments(bucket, item));
   }
 
@@ -92,8 +94,8 @@ export class ItemOpener {
   }
 
   private async checkSegments(bucket: StoredBucket, item: StoredItem): Promise<Lack | undefined> {
-    const { objects: service, readsSegments, isReadable } = this.parts;
-    if (!readsSegments || !isManifest(item.info)) return undefined;
+    const { objects: service, isForecast, readsSegments, isReadable } = this.parts;
+    if (isForecast || !readsSegments || !isManifest(item.info)) return undefined;
     const manifest = await this.findManifest(bucket, item);
     if (manifest === undefined) return undefined;
     const lack = (cause: string): Lack => ({ lacks: 'segment', cause });
@@ -108,8 +110,6 @@ export class ItemOpener {
       return undefined;
     } catch (error) {
       if (!isFailure(error)) throw error;
-      // Only a dynamic large object opens a container by itself.
-      if (error.kind === 'missing') return lack('The container of its segments does not exist');
       if (error.code !== 'segment-changed' && error.code !== 'row-malformed') throw error;
       const { container, object, segment = container && `/${container}/${object}` } = error.facts;
       return lack(segment ? `The segment ${segment} is missing or has changed` : error.sentence);

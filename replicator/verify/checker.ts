@@ -39,6 +39,7 @@ export interface CheckOptions extends Pick<WalkParts, 'skipsRest'> {
   readonly scope: Scope;
   readonly depth: Depth;
   readonly namesDegraded: boolean;
+  readonly skipsSegments?: boolean;
   /** Judges as if the devices that are away, and these, were lost for good. */
   readonly assumedLost?: ReadonlySet<number> | undefined;
   readonly onRead?: (bytes: number) => void;
@@ -93,6 +94,8 @@ export class Checker {
         if (step.counts.unopened) counts.unopened = (counts.unopened ?? 0) + step.counts.unopened;
         for (const one of found) {
           counts[one.state] += 1;
+          if (one.state === 'lost' && one.lacks === 'segment')
+            counts.withoutSegment = (counts.withoutSegment ?? 0) + 1;
           damage.push(one);
         }
         options.onStep?.(step);

@@ -81,6 +81,8 @@ export interface Counts extends Record<DamageState, number> {
   objects: number;
   /** Those of them with a customer's key (SSE-C). Absent if there are none. */
   unopened?: number;
+  /** Those of `lost` that are large objects and lack a segment. Absent if there are none. */
+  withoutSegment?: number;
   volumes: number;
   snapshots: number;
 }

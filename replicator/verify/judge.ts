@@ -56,6 +56,7 @@ export interface JudgeParts extends ProbeParts {
   readonly settleMs: number;
   /** Otherwise degraded objects are left to repair, and not read again. */
   readonly namesDegraded: boolean;
+  readonly skipsSegments?: boolean;
 }
 
 type Verdict = Omit<Damage, 'subject'>;
@@ -77,7 +78,8 @@ export class Judge {
     this.opener = new ItemOpener({
       objects: parts.objects,
       tables: parts.store.tables,
-      readsSegments: parts.assumedLost === undefined,
+      isForecast: parts.assumedLost !== undefined,
+      readsSegments: parts.skipsSegments !== true,
       isReadable: async (id) => ['intact', 'degraded'].includes((await probeBlob(parts, id)).state),
     });
     this.atOnce = parts.depth === 'bytes' ? 4 : 16;

@@ -161,7 +161,10 @@ export class Verifier implements BackgroundWork {
     const from = ledger.run ?? this.newRun();
     ledger.run = from;
     const options = { scope: {}, depth: 'index', namesDegraded: false, signal } as const;
-    const { run, batch } = await this.advance(from, options);
+    const { run, batch } = await this.advance(from, {
+      ...options,
+      skipsSegments: !this.countsSegments,
+    });
     const lost = batch.damage.filter(({ state }) => state === 'lost');
     const hasNews = this.record(lost, await describe(lost, this.parts.names), run);
     if (hasNews) pace.noteNews();
@@ -186,6 +189,18 @@ export class Verifier implements BackgroundWork {
     if (!this.pace.hasStoodByLong()) return;
     this.ledger.last = undefined;
     this.ledger.run = undefined;
+  }
+
+  /**
+   * Any tenant can delete a segment and keep its manifest, so that is a loss of the cloud's only
+   * when it follows an accepted one. A damaged segment counts as an object of its own.
+   */
+  private get countsSegments(): boolean {
+    return this.ledger.lossCause !== undefined;
+  }
+
+  private lostOf({ lost, withoutSegment = 0 }: Counts): number {
+    return this.countsSegments ? lost : lost - withoutSegment;
   }
 
   private newRun(): Run {
@@ -222,7 +237,7 @@ export class Verifier implements BackgroundWork {
   }): Promise<void> {
     const { run, batch, findings, isWhole } = checked;
     if (this.parts.isPaused()) {
-      if (batch.isDone && run.counts.lost > 0) this.parts.raiseSuspicion();
+      if (batch.isDone && this.lostOf(run.counts) > 0) this.parts.raiseSuspicion();
       return;
     }
     const hasNews = this.record(batch.damage, findings, run);
@@ -238,13 +253,14 @@ export class Verifier implements BackgroundWork {
     const { irreparableMax } = this.parts.settings;
     const known = new Set(ledger.lost.map(({ subject }) => keyOf(subject)));
     const before = ledger.lost.length + ledger.unlisted;
-    for (const [at, { subject, state }] of damage.entries()) {
+    for (const [at, { subject, state, lacks }] of damage.entries()) {
       const finding = findings[at];
-      const isNew = state === 'lost' && !known.has(keyOf(subject));
+      const isLoss = state === 'lost' && (lacks !== 'segment' || this.countsSegments);
+      const isNew = isLoss && !known.has(keyOf(subject));
       if (isNew && finding && ledger.lost.length < irreparableMax)
         ledger.lost.push(entryOf(subject, finding));
     }
-    ledger.unlisted = Math.max(ledger.unlisted, run.counts.lost - irreparableMax);
+    ledger.unlisted = Math.max(ledger.unlisted, this.lostOf(run.counts) - irreparableMax);
     return ledger.lost.length + ledger.unlisted > before;
   }
 
@@ -252,7 +268,7 @@ export class Verifier implements BackgroundWork {
     const { ledger, parts } = this;
     ledger.last = { counts, causes, workMs, endedUs: parts.clock.nowUs() };
     ledger.run = undefined;
-    ledger.unlisted = Math.max(0, counts.lost - parts.settings.irreparableMax);
+    ledger.unlisted = Math.max(0, this.lostOf(counts) - parts.settings.irreparableMax);
     // What could not be judged is tried again.
     if (counts.unavailable > 0) ledger.causes += 1;
     else if (causes >= (ledger.lossCause ?? 0)) ledger.lossCause = undefined;
