@@ -60,7 +60,7 @@ function start() {
       { meta, bytes: 0, body: none },
     );
   };
-  /** Stores two parts. Each lists two segments, from `100 * serial` on; the last is the parent's. */
+  /** Stores two parts of two segments each, from `100 * serial` on. The last is the parent's. */
   const checkpointOf = (serial: number, volume?: string): CheckpointRef => {
     for (const at of [0, 1]) {
       const segments = [2 * at, 2 * at + 1].map((slot) => {
