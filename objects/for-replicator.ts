@@ -32,6 +32,7 @@ export {
 } from './import/import-rows.ts';
 export { reconcileKey } from './import/reconcile-key.ts';
 export { type SourceKey, sourceKeys } from './import/source-keys.ts';
+export { sourcePages, walkedPages } from './import/source-pages.ts';
 export { checkName, infoOf } from './live-rows.ts';
 export { rewriteBlobs } from './move-object.ts';
 export { createObjects } from './objects.ts';

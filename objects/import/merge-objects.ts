@@ -7,7 +7,8 @@ import type { ActiveImport } from './active-import.ts';
 import { namesWithDeletions } from './deletion-records.ts';
 import { findUncopied, readLocal } from './find-uncopied.ts';
 import { type SourceEntry, type SourceRange, sourceFailure } from './import-service.ts';
-import { inSourceOrder, keyOf, sourcePages } from './source-keys.ts';
+import { inSourceOrder } from './source-keys.ts';
+import { keyOf, sourcePages } from './source-pages.ts';
 
 /** S3 has no reverse listing, so the range is read forward. */
 const reverseEntriesMax = 100_000;
@@ -79,7 +80,7 @@ async function listRemote(
 
 async function* visible(active: ActiveImport, range: SourceRange): AsyncIterable<SourceEntry> {
   let lastKey: string | undefined;
-  for await (const page of sourcePages(active, range)) {
+  for await (const page of sourcePages(active.source, range)) {
     const touched = await namesWithDeletions(active, page.map(keyOf), range);
     for (const entry of page) {
       // A collapsed prefix can end one page and begin the next.

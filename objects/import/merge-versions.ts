@@ -12,7 +12,8 @@ import { deletedVersions, namesWithDeletions } from './deletion-records.ts';
 import type { SourceRange } from './import-service.ts';
 import { hasAnyEntry } from './merge-objects.ts';
 import { localVersions } from './reconcile-key.ts';
-import { type History, historyOf, inSourceOrder, keyOf, sourceKeys } from './source-keys.ts';
+import { type History, historyOf, inSourceOrder, sourceKeys } from './source-keys.ts';
+import { keyOf } from './source-pages.ts';
 
 type OnMisplaced = (key: string) => void;
 type ListLocal = (request: ListVersions) => Promise<Page<VersionListEntry>>;

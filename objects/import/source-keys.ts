@@ -1,17 +1,16 @@
 /** Groups a source's listing into keys with their version histories. */
-import { compareUtf8 } from '#common';
 import type { PrefixEntry } from '../containers/container-service.ts';
 import type { Page } from '../fields.ts';
 import { orderOf } from '../rows/version-block.ts';
 import type { ActiveImport } from './active-import.ts';
 import {
-  type SourceEntry,
   type SourceObject,
   type SourceRange,
   type SourceVersion,
   sourceFailure,
 } from './import-service.ts';
 import { importedOrderUs, listedDigest } from './origin.ts';
+import { listedPages, sourcePages } from './source-pages.ts';
 
 export interface OrderedVersion extends SourceVersion {
   readonly order: string;
@@ -27,33 +26,6 @@ export interface SourceKey {
 }
 
 const historyMax = 100_000;
-
-export const keyOf = (
-  entry: { readonly name: string; readonly prefix?: never } | PrefixEntry,
-): string => (entry.prefix === undefined ? entry.name : entry.prefix);
-
-/** Exactly the entries of the range. */
-export async function* sourcePages(
-  { source }: ActiveImport,
-  range: SourceRange,
-): AsyncIterable<readonly SourceEntry[]> {
-  const { prefix, marker } = range;
-  const isBeyond = (key: string) => !key.startsWith(prefix) && compareUtf8(key, prefix) > 0;
-  const isInRange = (entry: SourceEntry) => {
-    const key = keyOf(entry);
-    const holdsMarker = entry.prefix !== undefined && marker !== key && marker.startsWith(key);
-    return key.startsWith(prefix) && (holdsMarker || compareUtf8(key, marker) > 0);
-  };
-  if (isBeyond(marker)) return;
-  // MinIO refuses a marker outside the prefix.
-  for await (const page of source.list({
-    ...range,
-    marker: marker.startsWith(prefix) ? marker : '',
-  })) {
-    yield page.filter(isInRange);
-    if (page.some((entry) => isBeyond(keyOf(entry)))) return;
-  }
-}
 
 /**
  * Runs a client's listing. A source in another order, such as directory by directory, skips keys
@@ -79,6 +51,7 @@ export async function inSourceOrder<T>(
 export async function* sourceKeys(
   active: ActiveImport,
   range: Omit<SourceRange, 'versions'>,
+  list = sourcePages,
 ): AsyncIterable<readonly (SourceKey | PrefixEntry)[]> {
   let open: SourceVersion[] = [];
   const close = (): SourceKey[] => {
@@ -86,7 +59,7 @@ export async function* sourceKeys(
     open = [];
     return versions[0] ? [{ name: versions[0].name, history: toHistory(versions) }] : [];
   };
-  for await (const page of sourcePages(active, { ...range, versions: active.config.hasVersions })) {
+  for await (const page of list(active.source, { ...range, versions: active.config.hasVersions })) {
     const keys: (SourceKey | PrefixEntry)[] = [];
     for (const entry of page) {
       if (entry.name !== open[0]?.name) keys.push(...close());
@@ -113,7 +86,7 @@ async function listKey(active: ActiveImport, name: string): Promise<SourceVersio
   const versions = active.config.hasVersions;
   const found: SourceVersion[] = [];
   const range = { prefix: name, delimiter: '', marker: '', versions, limit: versions ? 20 : 1 };
-  for await (const page of sourcePages(active, range))
+  for await (const page of listedPages(active.source, range))
     for (const entry of page) {
       if (entry.prefix !== undefined || entry.name !== name) return found;
       addVersion(found, entry);

@@ -21,6 +21,8 @@ export class MemorySource implements ImportSource {
   /** Newest first. All have the same time. */
   readonly keys = new Map<string, Held[]>();
   before: (request: 'inspect' | 'list' | 'find' | 'read') => unknown = () => undefined;
+  /** Whether a listing omits a key that the source serves. */
+  hides: (name: string, range: SourceRange) => boolean = () => false;
   private readonly versioning: 'off' | 'enabled';
   private written = 0;
 
@@ -53,10 +55,12 @@ export class MemorySource implements ImportSource {
     return { versioning: this.versioning, metadata: {}, system: {} };
   }
 
-  async *list({ prefix, delimiter, marker, versions }: SourceRange): AsyncIterable<SourceEntry[]> {
+  async *list(range: SourceRange): AsyncIterable<SourceEntry[]> {
+    const { prefix, delimiter, marker, versions } = range;
     const entries: SourceEntry[] = [];
     for (const [name, held] of [...this.keys].sort(([a], [b]) => compareUtf8(a, b))) {
       if (!name.startsWith(prefix) || compareUtf8(name, marker) <= 0) continue;
+      if (this.hides(name, range)) continue;
       if (!versions && held[0]?.isDeleteMarker) continue;
       const collapsed = delimiter && name.slice(0, name.indexOf(delimiter, prefix.length) + 1);
       if (collapsed === '')
@@ -78,12 +82,15 @@ export class MemorySource implements ImportSource {
     if (held === undefined || held.isDeleteMarker) return undefined;
     const beforeRead = () => this.before('read');
     return {
-      info: infoOf(
-        name,
-        { ...held, kind: 'plain' },
-        { system: { tags: held.tags, ...held.lock } },
-        held.modifiedUs,
-      ),
+      info: {
+        ...infoOf(
+          name,
+          { ...held, kind: 'plain' },
+          { system: { tags: held.tags, ...held.lock } },
+          held.modifiedUs,
+        ),
+        versionId: held.versionId,
+      },
       isEncrypted: false,
       hasMd5Etag: true,
       async *read(offset, length) {

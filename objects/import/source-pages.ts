@@ -1,0 +1,161 @@
+/**
+ * Lists a range of a source, which is not trusted to list as Amazon does:
+ *
+ * 1. A source that goes folder by folder has `a/` behind it at the marker `a-b`. If a listing
+ *    passes such a folder without showing it, the folder is listed by its prefix.
+ * 2. MinIO ends a listing early when it has skipped many entries, which are expired or precede the
+ *    marker. So an end is confirmed in each folder of the last key, with the delimiter `/`.
+ */
+import { compareUtf8 } from '#common';
+import type { PrefixEntry } from '../containers/container-service.ts';
+import type { ImportSource, SourceEntry, SourceRange } from './import-service.ts';
+
+type Pages = AsyncIterable<readonly SourceEntry[]>;
+type List = (source: ImportSource, range: SourceRange) => Pages;
+
+/** After every character that a key is likely to have. */
+const lastCharacter = '\u{10fffd}';
+
+export const keyOf = (
+  entry: { readonly name: string; readonly prefix?: never } | PrefixEntry,
+): string => (entry.prefix === undefined ? entry.name : entry.prefix);
+
+/** The entries of the range. Its end costs one request for each folder of the last key. */
+export async function* sourcePages(source: ImportSource, range: SourceRange): Pages {
+  if (range.delimiter === '/') return yield* folderPages(source, range);
+  let reached = range.marker;
+  for await (const page of withSkippedFolders(source, range)) {
+    for (const entry of page) {
+      const end = entry.prefix === undefined ? entry.name : entry.prefix + lastCharacter;
+      if (compareUtf8(end, reached) > 0) reached = end;
+    }
+    yield page;
+  }
+  const rest = { ...range, delimiter: '', marker: reached };
+  for await (const page of byFolder(source, rest, sourcePages)) yield collapsed(page, range);
+}
+
+/** The keys of the range, from one listing for each folder. It is a witness of `sourcePages`. */
+export function walkedPages(source: ImportSource, range: SourceRange): Pages {
+  return byFolder(source, range, walkedPages);
+}
+
+/** What the source itself lists in the range. */
+export async function* listedPages(source: ImportSource, range: SourceRange): Pages {
+  const { prefix, marker } = range;
+  const isBeyond = (key: string) => !key.startsWith(prefix) && compareUtf8(key, prefix) > 0;
+  if (isBeyond(marker)) return;
+  // MinIO refuses a marker outside the prefix.
+  for await (const page of source.list({
+    ...range,
+    marker: marker.startsWith(prefix) ? marker : '',
+  })) {
+    yield page.filter((entry) => isInRange(entry, range));
+    if (page.some((entry) => isBeyond(keyOf(entry)))) return;
+  }
+}
+
+function isInRange(entry: SourceEntry, range: SourceRange): boolean {
+  const key = keyOf(entry);
+  return (
+    key.startsWith(range.prefix) &&
+    (holdsMarker(entry, range) || compareUtf8(key, range.marker) > 0)
+  );
+}
+
+const holdsMarker = ({ prefix }: SourceEntry, { marker }: SourceRange): boolean =>
+  prefix !== undefined && marker !== prefix && marker.startsWith(prefix);
+
+/** The subfolder of the prefix that has the marker, if there is one. */
+function markerFolder({ prefix, marker }: SourceRange): string | undefined {
+  const end = marker.startsWith(prefix) ? marker.indexOf('/', prefix.length) : -1;
+  return end < 0 ? undefined : marker.slice(0, end + 1);
+}
+
+/** A listing with the delimiter `/`. Stores differ on whether it has the marker's own folder. */
+async function* folderPages(source: ImportSource, range: SourceRange): Pages {
+  const folder = markerFolder(range);
+  if (folder !== undefined && folder !== range.marker)
+    for await (const page of sourcePages(source, { ...range, prefix: folder, delimiter: '' }))
+      if (page.length > 0) {
+        yield [{ prefix: folder }];
+        break;
+      }
+  yield* afterMarkerFolder(source, range);
+}
+
+/** For a marker in `a/`, MinIO counts `a-1`, `a-2` … against its limit. So this starts at `a`. */
+async function* afterMarkerFolder(source: ImportSource, range: SourceRange): Pages {
+  const folder = markerFolder(range);
+  const marker = folder?.slice(0, -1) ?? range.marker;
+  for await (const page of withSkippedFolders(source, { ...range, delimiter: '/', marker }))
+    yield page.filter((entry) => compareUtf8(keyOf(entry), folder ?? marker) > 0);
+}
+
+/** Lists one level, and each of its subfolders with `list`. */
+async function* byFolder(source: ImportSource, range: SourceRange, list: List): Pages {
+  const own = markerFolder(range);
+  if (own !== undefined) yield* byFolder(source, { ...range, prefix: own }, list);
+  let last = own;
+  for await (const page of afterMarkerFolder(source, range)) {
+    let keys: SourceEntry[] = [];
+    for (const entry of page) {
+      if (entry.prefix === undefined) keys.push(entry);
+      // A folder can end one page and begin the next, and some stores list it within itself.
+      else if (entry.prefix !== last && entry.prefix !== range.prefix) {
+        yield keys;
+        [keys, last] = [[], entry.prefix];
+        yield* list(source, { ...range, prefix: entry.prefix, marker: '' });
+      }
+    }
+    yield keys;
+  }
+}
+
+async function* withSkippedFolders(source: ImportSource, range: SourceRange): Pages {
+  const folders = foldersAfterMarker(range);
+  const list = async function* (prefix: string): Pages {
+    for await (const page of listedPages(source, { ...range, prefix, delimiter: '', marker: '' })) {
+      yield collapsed(page, range);
+      if (page.length > 0 && commonPrefixOf(prefix, range) !== undefined) return;
+    }
+  };
+  for await (const page of listedPages(source, range)) {
+    let from = 0;
+    for (const [at, entry] of page.entries())
+      for (let next = folders[0]; next && compareUtf8(keyOf(entry), next) >= 0; next = folders[0]) {
+        folders.shift();
+        if (keyOf(entry).startsWith(next)) continue;
+        yield page.slice(from, at);
+        from = at;
+        yield* list(next);
+      }
+    yield page.slice(from);
+  }
+  for (const folder of folders) yield* list(folder);
+}
+
+/** In the order of keys: for the marker `a-b.c`, `a-b/` and `a/`. */
+function foldersAfterMarker(range: SourceRange): string[] {
+  const { prefix, marker } = range;
+  if (!marker.startsWith(prefix)) return [];
+  const folders: string[] = [];
+  for (let at = marker.length - 1; at >= Math.max(prefix.length, 1); at--)
+    if (marker.charAt(at) < '/' && marker[at - 1] !== '/') folders.push(`${marker.slice(0, at)}/`);
+  return folders.filter((folder) => commonPrefixOf(folder.slice(0, -1), range) === undefined);
+}
+
+function commonPrefixOf(key: string, { prefix, delimiter }: SourceRange): string | undefined {
+  const cut = delimiter === '' ? -1 : key.indexOf(delimiter, prefix.length);
+  return cut < 0 ? undefined : key.slice(0, cut + delimiter.length);
+}
+
+function collapsed(page: readonly SourceEntry[], range: SourceRange): SourceEntry[] {
+  const entries: SourceEntry[] = [];
+  for (const entry of page) {
+    const prefix = commonPrefixOf(keyOf(entry), range);
+    if (prefix === undefined) entries.push(entry);
+    else if (prefix !== entries.at(-1)?.prefix) entries.push({ prefix });
+  }
+  return entries;
+}
