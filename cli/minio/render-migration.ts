@@ -2,6 +2,7 @@
 import {
   type MigrationStatus,
   renderOutcome,
+  unprovenOf,
 } from '#replicator/foreign/migration/migration-report';
 import { printableLine } from '../commands/printable.ts';
 import { runnable } from '../hints.ts';
@@ -20,8 +21,9 @@ export function renderMigration(status: MigrationStatus, { isBrief = false } = {
   const left = status.items.flatMap(({ kind, name, state, notes }) =>
     notes.map((note) => `  ${kind} ${name}${state === 'left' ? ', not taken' : ''}: ${note}`),
   );
+  left.push(...unprovenOf(status).map((line) => `  ${line}`));
   const lines = isBrief
-    ? outcome.filter((line) => /^(Objects|It is stalled)/.test(line))
+    ? outcome.filter((line) => /^(Objects|It is stalled|It stays open| {2}bucket)/.test(line))
     : outcome.flatMap((line) => (line.startsWith('Left,') ? ['Left:', ...left] : line));
   return [...lines, ...troubles].map(printableLine).join('\n');
 }

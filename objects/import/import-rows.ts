@@ -21,6 +21,9 @@ const Config = Type.Object({
 export type ImportConfig = Static<typeof Config>;
 
 const PassCounts = Type.Object({
+  /** Release 0.5 stored neither this nor `keys`. */
+  startedUs: Type.Optional(Type.Number()),
+  keys: Type.Optional(Type.Number()),
   /** The source's objects, versions and delete markers. */
   objects: Type.Number(),
   bytes: Type.Number(),
@@ -43,6 +46,8 @@ const Progress = Type.Object({
   cursor: Type.String(),
   pass: PassCounts,
   lastPass: PassCounts,
+  /** In a migration: since when both sides are verified and have not differed. */
+  verifiedUs: Type.Optional(Type.Number()),
   /** Consecutive passes in which a key failed. */
   failedPasses: Type.Number(),
   transferredBytes: Type.Number(),

@@ -39,6 +39,8 @@ export interface ReconcileOptions {
 }
 
 interface Outcome {
+  /** What the source has, which may be more than it listed. */
+  readonly history: History;
   readonly differences: number;
   readonly superseded: number;
 }
@@ -96,7 +98,7 @@ async function reconcileOnce(
       if (differed === 'locked') superseded += 1;
       else if (differed) differences += 1;
     }
-    if (version.versionId === options.through) return { differences, superseded };
+    if (version.versionId === options.through) return { history, differences, superseded };
   }
   const retained = new Set([...history.map(({ versionId }) => versionId), ...deleted]);
   for (const [versionId, old] of outdated(active, local, history)) {
@@ -104,7 +106,7 @@ async function reconcileOnce(
     const removal = swapCopy(active, { name, versionId, old, next: undefined });
     if ((await unlessLocked(removal)) !== 'locked') differences += 1;
   }
-  return { differences, superseded };
+  return { history, differences, superseded };
 }
 
 /** A locked copy stays as it is, whatever has happened to it at the source. */

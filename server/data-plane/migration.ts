@@ -64,12 +64,12 @@ export function openMigration(
     }
     wanted = undefined;
   };
-  const step = async () => {
+  const step = async (signal: AbortSignal) => {
     await startWanted();
     if (!folder.files.existsSync(folder.path(migrationSourceFile))) return 'idle' as const;
     const migrations = await load();
     // As a warning, it reaches the output of a container.
-    if (await migrations.advance()) context.log.warn(await migrations.summary());
+    if (await migrations.advance(signal)) context.log.warn(await migrations.summary());
     return 'idle' as const;
   };
   let wake = () => {};
@@ -104,7 +104,8 @@ export function openMigration(
         return await status();
       },
       'migration-status': status,
-      'migration-finish': () => change({ follows: false }),
+      'migration-finish': ({ acceptsCounts }) =>
+        change({ follows: false, ...(acceptsCounts && { acceptsCounts }) }),
       'migration-cancel': () => change({ state: 'cancelled' }),
     },
   };

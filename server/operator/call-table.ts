@@ -136,7 +136,7 @@ export const callTable = {
     caFile: optional(path),
   }).returns<MigrationStatus>(),
   'migration-status': takes({}).returns<MigrationStatus>(),
-  'migration-finish': takes({}).returns<MigrationStatus>(),
+  'migration-finish': takes({ acceptsCounts: flag }).returns<MigrationStatus>(),
   'migration-cancel': takes({}).returns<MigrationStatus>(),
   'key-show': takes({ key: text(256) }).returns<answers.KeyVersion[]>(),
   'key-rotate': takes({ key: text(256) }).returns<answers.KeyVersion[]>(),

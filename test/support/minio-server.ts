@@ -51,7 +51,12 @@ export class MinioServer {
             PILEUS_CLOUD_PART_POWER: '6',
             PILEUS_IDENTITY_PASSWORD_COST_LOG2: '10',
           }
-        : { MINIO_UPDATE: 'off', MINIO_BROWSER: 'off', MINIO_CI_CD: 'on' }),
+        : {
+            MINIO_UPDATE: 'off',
+            MINIO_BROWSER: 'off',
+            MINIO_CI_CD: 'on',
+            MINIO_SCANNER_SPEED: 'fastest',
+          }),
     };
     const address = ['--address', `127.0.0.1:${portBase + 14}`];
     const child = spawn(this.program, ['server', this.folder, ...address], { env, detached: true });

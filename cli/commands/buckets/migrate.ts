@@ -2,7 +2,7 @@
 
 import { resolve } from 'node:path';
 import { type Command, Option } from 'commander';
-import type { MigrationStatus } from '#replicator/foreign/migration/migration-report';
+import { hasUnlisted, type MigrationStatus } from '#replicator/foreign/migration/migration-report';
 import { readMigrationVariables } from '#server/interfaces/migration-variables';
 import { call } from '#server/operator/client';
 import { renderMigration } from '../../minio/render-migration.ts';
@@ -32,7 +32,7 @@ const waitOption = () =>
   new Option('--wait', 'show progress until the migration ends; exit 1 unless it completes');
 
 export function migrateCommand(): Command {
-  const asking = (name: 'status' | 'finish' | 'cancel', about: string) =>
+  const asking = (name: 'status' | 'cancel', about: string) =>
     cloudCommand(name, about).action(async (options: Options) =>
       report(await call(folderOf(options), `migration-${name}`), options),
     );
@@ -44,9 +44,16 @@ export function migrateCommand(): Command {
     .addOption(waitOption())
     .addHelpText('after', environmentHelp)
     .action(startMigration);
+  const finish = cloudCommand('finish', 'let a migration that follows MinIO complete')
+    .option('--accept-counts', "complete even if MinIO's counts differ from its listings")
+    .addOption(waitOption())
+    .action(async (options: Options & { readonly acceptCounts?: boolean }) => {
+      const request = { acceptsCounts: options.acceptCounts };
+      await report(await call(folderOf(options), 'migration-finish', request), options);
+    });
   return groupCommand('migrate', 'move all buckets, their rules and the users from MinIO', [
     asking('status', 'show the progress, and what was left').addOption(waitOption()),
-    asking('finish', 'let a migration that follows MinIO complete').addOption(waitOption()),
+    finish,
     asking('cancel', 'stop; objects that were not copied are no longer served'),
   ]).addCommand(start.exitOverride(), { isDefault: true });
 }
@@ -62,11 +69,15 @@ async function startMigration(source: string, options: StartOptions): Promise<vo
   if (status.state === 'configuring' && !options.wait) process.exitCode = 1;
 }
 
-/** Waiting also ends once keys have failed in two passes, because those need the operator. */
+/** Waiting also ends once keys have failed in two passes or are not listed: both need the operator. */
 async function report(first: MigrationStatus, options: Options): Promise<void> {
-  const hasEnded = ({ state, imports }: MigrationStatus) => {
-    const running = imports.filter((one) => one.state === 'active');
-    const isStuck = running.length > 0 && running.every(({ failedPasses }) => failedPasses >= 2);
+  const hasEnded = (status: MigrationStatus) => {
+    const { state, imports, acceptsCounts } = status;
+    const running = imports.filter((one) => one.state === 'active' && one.verifiedUs === undefined);
+    const isStuck =
+      running.length > 0
+        ? running.every(({ failedPasses }) => failedPasses >= 2)
+        : hasUnlisted(status) && !acceptsCounts;
     return state === 'completed' || state === 'cancelled' || isStuck;
   };
   const status = options.wait ? await follow(first, options, hasEnded) : first;

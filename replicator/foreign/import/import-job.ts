@@ -5,8 +5,9 @@
  * 2. `copying` copies what is not here.
  * 3. `comparing` compares both listings and corrects the copies. It repeats until it finds no
  *    difference.
- * 4. `verifying` also compares each object's fields. A difference leads back to step 3; without one
- *    the import is completed.
+ * 4. `verifying` lists folder by folder, and also compares each object's fields. A difference leads
+ *    back to step 3; without one the import is completed.
+ * 5. The import of a migration is not, and goes on `comparing` until the migration completes it.
  *
  * The progress row is also the lease that selects one process for the job.
  */
@@ -38,6 +39,7 @@ import {
   readContainer,
 } from '#objects/for-replicator';
 import { leaseInRow, RowLease, whileLeased } from '../../lease/row-lease.ts';
+import { migrationSource } from '../migration/migration-source.ts';
 import { changeConfig } from './import-config.ts';
 import { pauseMsMax, runPass } from './run-pass.ts';
 
@@ -161,13 +163,18 @@ export class ImportJob {
         continue;
       }
       const { phase, pass } = progress;
-      const { follows } = configOf(this.container);
-      const isEqual = pass.differences + pass.failed === 0 && !follows;
-      progress.phase = nextPhase(progress, follows);
+      const { follows, source } = configOf(this.container);
+      // A pass that release 0.5 began has no start, and used only one listing.
+      const isEqual = pass.differences + pass.failed === 0 && !follows && 'startedUs' in pass;
+      if (!isEqual) delete progress.verifiedUs;
+      else if (phase === 'verifying' && source === migrationSource)
+        progress.verifiedUs = clock.nowUs();
+      const isHeld = progress.verifiedUs !== undefined;
+      progress.phase = nextPhase(progress, follows || isHeld);
       progress.failedPasses = pass.failed > 0 ? progress.failedPasses + 1 : 0;
       Object.assign(progress, { cursor: '', lastPass: pass, pass: emptyPassCounts() });
-      if (phase === 'verifying' && isEqual) return await this.complete();
-      if (!isEqual && phase !== 'counting' && phase !== 'copying')
+      if (phase === 'verifying' && isEqual && !isHeld) return await this.complete();
+      if (isHeld ? phase === 'comparing' : !isEqual && phase !== 'counting' && phase !== 'copying')
         await this.pause(clock.monotonicMs() - startedMs, signal);
     }
   }

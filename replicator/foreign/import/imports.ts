@@ -113,7 +113,7 @@ export class Imports {
 
   async change(
     target: ContainerName,
-    options: ImportOptions & { readonly state?: 'cancelled' },
+    options: ImportOptions & { readonly state?: 'cancelled' | 'completed' },
   ): Promise<ImportStatus> {
     return await this.statusOf(
       await changeConfig(this.containers, target, (config) => ({ ...config, ...options })),

@@ -10,7 +10,9 @@ import {
   reconcileKey,
   type SourceKey,
   sourceKeys,
+  sourcePages,
   type Throttle,
+  walkedPages,
 } from '#objects/for-replicator';
 
 export interface Pass {
@@ -30,12 +32,18 @@ const failuresMax = 10;
 const textMax = 1_024;
 
 export async function runPass(pass: Pass): Promise<void> {
-  const range = { prefix: '', delimiter: '', marker: pass.progress.cursor, limit: pageMax };
-  for await (const page of sourceKeys(pass.active, range)) {
-    const keys = page.filter((key) => key.prefix === undefined);
-    for (let at = 0; at < keys.length; at += batchMax)
-      await runBatch(pass, keys.slice(at, at + batchMax));
+  const { active, progress } = pass;
+  if (progress.cursor === '') progress.pass.startedUs = active.context.clock.nowUs();
+  const range = { prefix: '', delimiter: '', marker: progress.cursor, limit: pageMax };
+  // A walk has a page for each folder, which may be too small to fill the slots.
+  const [list, batchMin] =
+    progress.phase === 'verifying' ? [walkedPages, batchMax] : [sourcePages, 1];
+  const keys: SourceKey[] = [];
+  for await (const page of sourceKeys(active, range, list)) {
+    keys.push(...page.filter((key) => key.prefix === undefined));
+    while (keys.length >= batchMin) await runBatch(pass, keys.splice(0, batchMax));
   }
+  if (keys.length > 0) await runBatch(pass, keys);
   await runBatch(pass, []);
 }
 
@@ -46,17 +54,20 @@ async function runBatch(pass: Pass, keys: readonly SourceKey[]): Promise<void> {
   const reconcile = (some: readonly SourceKey[]) =>
     inParallel(some, inFlightMax, (key) => slots.within(() => reconcileInto(pass, key, tally)));
   signal.throwIfAborted();
-  if (progress.phase !== 'counting') await reconcile(keys);
+  if (progress.phase === 'counting') for (const { history } of keys) count(tally, history);
+  else await reconcile(keys);
   if (progress.phase === 'comparing' || progress.phase === 'verifying')
     for await (const names of onlyLocal(pass, keys))
       await reconcile(names.map((name) => ({ name, history: [] })));
-  for (const { size } of keys.flatMap(({ history }) => history)) {
-    tally.objects += 1;
-    tally.bytes += size;
-  }
   progress.pass = tally;
   progress.cursor = keys.at(-1)?.name ?? progress.cursor;
   progress.error = '';
+}
+
+function count(tally: PassCounts, history: SourceKey['history']): void {
+  tally.keys = (tally.keys ?? 0) + Math.min(history.length, 1);
+  tally.objects += history.length;
+  for (const { size } of history) tally.bytes += size;
 }
 
 async function* onlyLocal(
@@ -90,6 +101,7 @@ async function reconcileInto(
       throttle,
       verifies: progress.phase === 'verifying',
     });
+    count(tally, outcome.history);
     tally.differences += outcome.differences;
     tally.superseded += outcome.superseded;
   } catch (error) {
@@ -114,6 +126,7 @@ async function reconcileInto(
       { container: active.container.name, object: failure.name, reason: failure.reason },
       'cannot import an object',
     );
+    count(tally, key.history);
     tally.failed += 1;
     if (tally.failures.length < failuresMax) tally.failures.push(failure);
   }

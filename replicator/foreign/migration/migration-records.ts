@@ -4,6 +4,24 @@ import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import type { ObjectService } from '#objects';
 
+/** The last comparison of the imports with the source's own counts. */
+const Comparison = Type.Object({
+  /** When the common last pass began. */
+  lastPassUs: Type.Number(),
+  /** The number of buckets that differ, of which `differences` has the first. */
+  differing: Type.Number(),
+  differences: Type.Array(
+    Type.Object({
+      bucket: Type.String(),
+      unit: Type.Enum(['keys', 'versions']),
+      listed: Type.Number(),
+      counted: Type.Optional(Type.Number()),
+    }),
+  ),
+  others: Type.Optional(Type.Object({ count: Type.Number(), examples: Type.Array(Type.String()) })),
+});
+export type Comparison = Static<typeof Comparison>;
+
 const Migration = Type.Object({
   version: Type.Literal(1),
   id: Type.String(),
@@ -17,6 +35,11 @@ const Migration = Type.Object({
   startedUs: Type.Number(),
   /** Why it is stalled; empty if it is not. */
   error: Type.String(),
+  comparison: Type.Optional(Comparison),
+  /** The operator lets it complete although the counts differ. */
+  acceptsCounts: Type.Optional(Type.Boolean()),
+  /** The decision to complete, which precedes the end of the first import. */
+  isDecided: Type.Optional(Type.Boolean()),
 });
 export type Migration = Static<typeof Migration>;
 

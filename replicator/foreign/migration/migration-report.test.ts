@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { type MigrationStatus, renderOutcome } from './migration-report.ts';
+import { type MigrationStatus, renderOutcome, unprovenOf } from './migration-report.ts';
 
-test('a complete migration from a folder advises no deletion, and says what it has not compared', () => {
+test('a complete migration from a folder advises no deletion, and names the other files', () => {
   const status: MigrationStatus = {
     id: 'one',
     source: '/data',
@@ -13,9 +13,16 @@ test('a complete migration from a folder advises no deletion, and says what it h
     error: '',
     items: [{ kind: 'bucket', name: 'postgres', state: 'taken', notes: [] }],
     imports: [],
+    comparison: {
+      lastPassUs: 1,
+      differing: 0,
+      differences: [],
+      others: { count: 3, examples: ['postgres/base'] },
+    },
     folder: { hasMinioRunSince: false },
   };
   const lines = renderOutcome(status);
-  expect(lines.join('\n')).not.toMatch(/\brm\b|be deleted/);
-  expect(lines.at(-1)).toMatch(/no other files in \/data\. Keep the folder/);
+  expect(lines.join('\n')).not.toMatch(/\brm\b|be deleted|Nothing was left/);
+  expect(lines.at(-1)).toMatch(/^Keep the folder/);
+  expect(unprovenOf(status)).toEqual([expect.stringContaining('postgres/base and 2 more')]);
 });

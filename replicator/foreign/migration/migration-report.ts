@@ -1,7 +1,7 @@
 /** The status of a migration, and its sentences. Commands load this file, so it stays light. */
 import { renderBytes } from '#common/amounts';
 import type { ImportStatus } from '#objects';
-import type { Item, Migration } from './migration-records.ts';
+import type { Comparison, Item, Migration } from './migration-records.ts';
 
 export interface MigrationStatus extends Omit<Migration, 'version'> {
   readonly items: readonly Omit<Item, 'digest'>[];
@@ -25,17 +25,96 @@ export function renderOutcome(status: MigrationStatus): string[] {
     const { length } = items.filter((item) => item.kind === kind && item.state === 'taken');
     return length === 0 ? [] : `${length} ${length === 1 ? kind : plural}`;
   });
-  const noted = items.filter(({ notes }) => notes.length > 0).length;
+  const noted = items.filter(({ notes }) => notes.length > 0).length + unprovenOf(status).length;
   return [
     `The migration from ${source} ${stateOf(status)}.`,
     ...(error === '' || state === 'cancelled' ? [] : [`It is stalled, and retries: ${error}.`]),
     ...(taken.length === 0 ? [] : [`Taken: ${taken.join(', ')}.`]),
     ...(state === 'configuring' || state === 'cancelled' ? [] : [objectsOf(status)]),
+    ...(state === 'importing' ? waitingOf(status) : []),
+    ...(state === 'completed' ? proofOf(status) : []),
     ...(noted > 0
       ? [`Left, wholly or in part: ${noted}, as \`pileus migrate status\` lists.`]
       : []),
-    ...(state === 'completed' && noted === 0 ? ['Nothing was left.'] : []),
+    ...(state === 'completed' && noted === 0 && isProven(status)
+      ? [
+          source.startsWith('/')
+            ? 'Nothing was left.'
+            : 'Nothing was left that MinIO lists or counts.',
+        ]
+      : []),
     ...adviceOf(status),
+  ];
+}
+
+/** The lines under "Left" that concern objects and files. */
+export function unprovenOf({ state, source, comparison, imports }: MigrationStatus): string[] {
+  if (state !== 'completed' || comparison === undefined) return [];
+  const { count = 0, examples = [] } = comparison.others ?? {};
+  const more = count > examples.length ? ` and ${count - examples.length} more` : '';
+  return [
+    ...differencesOf(comparison),
+    ...imports
+      .filter(isUnwitnessed)
+      .map(
+        ({ bucket }) =>
+          `bucket ${bucket}: Release 0.5 completed it early, by one listing. It lacks later writes.`,
+      ),
+    ...(count > 0
+      ? [`entries of ${source} that are not MinIO's objects: ${examples.join(', ')}${more}`]
+      : []),
+  ];
+}
+
+/** Whether the source counts objects that no listing has shown. */
+export const hasUnlisted = ({ comparison }: MigrationStatus): boolean =>
+  comparison?.differences.some(({ counted = 0, listed }) => counted > listed) === true;
+
+const isUnwitnessed = ({ state, verifiedUs }: ImportStatus): boolean =>
+  state === 'completed' && verifiedUs === undefined;
+
+const isProven = ({ comparison, imports }: MigrationStatus): boolean =>
+  comparison?.differing === 0 &&
+  imports.every((one) => one.state === 'completed' && !isUnwitnessed(one));
+
+function differencesOf({ differences, differing }: Comparison): string[] {
+  const lines = differences.map(({ bucket, unit, listed, counted }) =>
+    counted === undefined
+      ? `bucket ${bucket}: The source has not counted it yet.`
+      : `bucket ${bucket}: The source counts ${counted} ${unit}, and lists ${listed}.`,
+  );
+  const more = differing - differences.length;
+  return more > 0 ? [...lines, `The counts of ${more} more buckets differ.`] : lines;
+}
+
+function waitingOf(status: MigrationStatus): string[] {
+  const { comparison, source, acceptsCounts } = status;
+  if (!comparison?.differing || acceptsCounts) return [];
+  const lag = "MinIO's scanner updates its counts within minutes, or hours in a large store.";
+  const hidden =
+    'A count that stays higher means keys that it does not list, such as a/b beside an object a.';
+  return [
+    'It stays open until the counts of the source agree with its listings:',
+    ...differencesOf(comparison).map((line) => `  ${line}`),
+    ...(source.startsWith('/') ? [] : [hasUnlisted(status) ? `${lag} ${hidden}` : lag]),
+    'To complete it without what is not listed, run `pileus migrate finish --accept-counts`.',
+  ];
+}
+
+function proofOf(status: MigrationStatus): string[] {
+  const { source, comparison } = status;
+  if (comparison === undefined)
+    return ['Release 0.5 completed it by one listing, which cannot show what that listing omits.'];
+  if (source.startsWith('/'))
+    return isProven(status)
+      ? ['A second walk over every entry of the folder found the same objects.']
+      : [];
+  const time = new Date(comparison.lastPassUs / 1_000).toISOString().replace(/\.\d+/, '');
+  return [
+    ...(isProven(status)
+      ? ["A walk by folder and MinIO's own counts agree with its listings."]
+      : []),
+    `Pileus may lack what was written to MinIO after ${time}, and keys below the name of an object, such as a/b beside a: MinIO lists none of those, and counts them only on a single drive.`,
   ];
 }
 
@@ -47,19 +126,21 @@ function stateOf({ state, follows }: MigrationStatus): string {
   return `${doing}, and applications can use Pileus now`;
 }
 
-function objectsOf({ state, imports }: MigrationStatus): string {
+function objectsOf(status: MigrationStatus): string {
+  const { state, imports } = status;
   const sum = (of: (one: ImportStatus) => number) => imports.reduce((all, one) => all + of(one), 0);
   const known = (one: ImportStatus) => (one.phase === 'counting' ? one.pass : one.lastPass);
   const versions = `${sum((one) => known(one).objects)} versions (${renderBytes(sum((one) => known(one).bytes))})`;
   if (state === 'completed')
-    return `Compared with the source: ${versions}, no differences; ${sum((one) => one.lastPass.superseded)} were changed or deleted in Pileus.`;
+    return `Compared with the source: ${versions}${isProven(status) ? ', no differences' : ''}; ${sum((one) => one.lastPass.superseded)} were changed or deleted in Pileus.`;
   if (imports.some((one) => one.phase === 'counting'))
     return `Objects: ${versions} counted so far.`;
-  const done = imports.filter((one) => one.state === 'completed').length;
+  const done = imports.filter((one) => one.state === 'completed' || one.verifiedUs).length;
   return `Objects: ${renderBytes(sum((one) => one.transferredBytes))} copied of ${versions}; ${done} of ${imports.length} buckets are compared.`;
 }
 
-function adviceOf({ source, state, folder, items, imports }: MigrationStatus): string[] {
+function adviceOf(status: MigrationStatus): string[] {
+  const { source, state, folder, items, imports } = status;
   if (state === 'cancelled') return [];
   if (folder?.hasMinioRunSince)
     return [
@@ -71,9 +152,10 @@ function adviceOf({ source, state, folder, items, imports }: MigrationStatus): s
     buckets.every((one) => one.state === 'taken') &&
     imports.every((one) => one.state === 'completed');
   if (!isWhole) return [`Keep ${source}, because not every bucket was copied.`];
-  if (folder === undefined) return source.startsWith('/') ? [] : ['MinIO may now be stopped.'];
-  // The comparison reads the folder as the copy does, so it proves nothing about what both skip.
-  return [
-    `Only MinIO's objects were copied and compared, and no other files in ${source}. Keep the folder: it is the only way back, and Pileus may have its own data there.`,
-  ];
+  if (folder === undefined && source.startsWith('/')) return [];
+  if (!isProven(status))
+    return [`Keep ${source}, because it may have objects that were not copied.`];
+  if (folder === undefined)
+    return ['MinIO may now be stopped. Keep its drives until you have checked your applications.'];
+  return ['Keep the folder: it is the only way back, and Pileus may have its own data there.'];
 }

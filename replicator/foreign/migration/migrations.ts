@@ -3,8 +3,12 @@
  *
  * 1. `configuring` creates the buckets with their rules and the IAM, and starts an import for each
  *    bucket. From then on clients can switch.
- * 2. `importing` waits until every import has compared its copies with the source.
- * 3. The configuration is read once more. What is new is taken, and what has changed is reported.
+ * 2. `importing` waits until every import is verified, and then for a pass over all of them that
+ *    finds no difference. Until the end, all follow the source.
+ * 3. What they listed is compared with the source's own counts. A difference leads back to step 2.
+ * 4. The configuration is read once more. What has changed is reported, and what is new is taken. A
+ *    new bucket leads back to step 2.
+ * 5. The decision is stored, and the imports are completed.
  */
 
 import {
@@ -23,6 +27,7 @@ import type { Imports } from '../import/imports.ts';
 import { checkFolder, lastRunOf } from '../minio-folder/check-folder.ts';
 import { Drive } from '../minio-folder/drive.ts';
 import { folderConfiguration } from '../minio-folder/folder-configuration.ts';
+import { compareCounts, lastPassUsOf } from './completion.ts';
 import { ItemLedger } from './item-ledger.ts';
 import { isActive, type Migration, MigrationRecords } from './migration-records.ts';
 import { type MigrationStatus, renderOutcome } from './migration-report.ts';
@@ -59,7 +64,10 @@ export class Migrations {
   private readonly parts: MigrationParts;
   private readonly records: MigrationRecords;
 
-  constructor(parts: MigrationParts) {
+  private readonly open: (source: MigrationSource) => MinioConfiguration;
+
+  constructor(parts: MigrationParts, open = (source: MigrationSource) => openMinio(source, parts)) {
+    this.open = open;
     this.parts = parts;
     this.records = new MigrationRecords(parts.objects.records, parts.secret);
   }
@@ -112,11 +120,14 @@ export class Migrations {
     return { ...source, ...(region !== undefined && { region }) };
   }
 
-  async change(options: ImportOptions & { readonly state?: 'cancelled' }): Promise<void> {
+  async change(
+    change: ImportOptions & { readonly state?: 'cancelled'; readonly acceptsCounts?: boolean },
+  ): Promise<void> {
     await this.records.update((present) => {
-      if (present !== undefined && isActive(present)) return { ...present, ...options };
+      if (present !== undefined && isActive(present)) return { ...present, ...change };
       throw importRefused('No migration is running. See: pileus migrate status');
     });
+    const { acceptsCounts: _, ...options } = change;
     await this.applyOptions(options);
   }
 
@@ -152,7 +163,7 @@ export class Migrations {
   }
 
   /** One process of a cloud calls this, again and again. True if it completed the migration. */
-  async advance(): Promise<boolean> {
+  async advance(signal?: AbortSignal): Promise<boolean> {
     const source = this.parts.readSource();
     const migration = source && (await this.find());
     if (migration === undefined || source === undefined) return false;
@@ -163,12 +174,9 @@ export class Migrations {
       this.parts.writeSource(undefined);
       return false;
     }
-    const update = (change: Partial<Migration>) =>
-      this.records.update((now) =>
-        now?.id === migration.id && isActive(now) ? { ...now, ...change } : now,
-      );
+    const update = (change: Partial<Migration>) => this.update(migration, change);
     try {
-      const state = await this.nextState(migration, source);
+      const state = await this.nextState(migration, source, signal);
       if (state !== migration.state || migration.error !== '') await update({ state, error: '' });
       return state === 'completed';
     } catch (error) {
@@ -177,26 +185,50 @@ export class Migrations {
     }
   }
 
-  private async nextState(migration: Migration, source: MigrationSource) {
+  private update({ id }: Migration, change: Partial<Migration>): Promise<void> {
+    return this.records.update((now) =>
+      now?.id === id && isActive(now) ? { ...now, ...change } : now,
+    );
+  }
+
+  private async nextState(migration: Migration, source: MigrationSource, signal?: AbortSignal) {
     if (migration.state === 'configuring') {
       await this.configure(migration, source);
       return 'importing';
     }
-    const running = async () => (await this.ownImports()).filter(({ state }) => state === 'active');
-    if (migration.follows) return 'importing';
-    const imports = await running();
+    if (!migration.isDecided && !(await this.decide(migration, source, signal))) return 'importing';
+    await this.applyOptions({ state: 'completed' });
+    return 'completed';
+  }
+
+  /** Steps 2 to 5, without the end of the imports. */
+  private async decide(migration: Migration, source: MigrationSource, signal?: AbortSignal) {
+    if (migration.follows) return false;
+    const { clock } = this.parts;
+    const imports = await this.ownImports();
     // `finish` may have come while a bucket was being started, or may have been interrupted.
-    if (imports.some(({ follows }) => follows)) await this.applyOptions({ follows: false });
-    if (imports.length > 0) return 'importing';
+    if (imports.some(({ state, follows }) => state === 'active' && follows))
+      await this.applyOptions({ follows: false });
+    const lastPassUs = lastPassUsOf(imports, clock.nowUs());
+    if (lastPassUs === undefined) return false;
+    let { comparison } = migration;
+    // A census of a folder costs as much as a pass, so it is taken at most once for each.
+    if (comparison?.lastPassUs !== lastPassUs || !('folder' in source)) {
+      const minio = this.open(source);
+      const census = await minio.census(await minio.buckets(), signal);
+      comparison = compareCounts(imports, census, lastPassUs);
+      await this.update(migration, { comparison });
+    }
+    if (comparison.differing > 0 && !migration.acceptsCounts) return false;
     await this.configure(migration, source);
-    return (await running()).length > 0 ? 'importing' : 'completed';
+    const now = await this.ownImports();
+    if (now.length > imports.length || lastPassUsOf(now, clock.nowUs()) === undefined) return false;
+    await this.update(migration, { isDecided: true });
+    return (await this.find())?.isDecided === true;
   }
 
   private async configure(migration: Migration, source: MigrationSource): Promise<void> {
-    const minio: MinioConfiguration =
-      'folder' in source
-        ? folderConfiguration(new Drive(source.folder))
-        : new ServerConfiguration(source, this.parts);
+    const minio = this.open(source);
     const admin = await this.parts.administrator();
     const ledger = new ItemLedger(this.records, migration, await this.records.items(migration));
     const api = new OwnApi(admin.send);
@@ -235,6 +267,11 @@ export class Migrations {
     return `Pileus already has objects in a bucket of this name. To merge the two, use: pileus bucket import`;
   }
 }
+
+const openMinio = (source: MigrationSource, parts: MigrationParts): MinioConfiguration =>
+  'folder' in source
+    ? folderConfiguration(new Drive(source.folder))
+    : new ServerConfiguration(source, parts);
 
 /** Applications that use MinIO's root key keep it, as a service account of the administrator. */
 function withRootKey(iam: IamExport, source: MigrationSource, admin: Administrator): IamExport {

@@ -40,7 +40,21 @@ export interface IamExport {
   readonly external: readonly string[];
 }
 
+export interface BucketCount {
+  keys: number;
+  versions: number;
+}
+
+/** What the source has, by a count that depends on no listing of an import. */
+export interface Census {
+  /** A server omits the buckets that it has not counted yet. */
+  readonly buckets: ReadonlyMap<string, BucketCount>;
+  /** The entries of a folder that belong neither to an object nor to MinIO. */
+  readonly others?: { readonly count: number; readonly examples: string[] };
+}
+
 export interface MinioConfiguration {
+  census(buckets: readonly string[], signal?: AbortSignal): Promise<Census>;
   buckets(): Promise<readonly string[]>;
   documents(bucket: string): Promise<BucketDocuments>;
   /** Undefined for a release that cannot export it. */

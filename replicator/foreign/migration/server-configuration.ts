@@ -8,6 +8,8 @@ import { SourceHttp } from '../sources/source-http.ts';
 import {
   type BucketDocuments,
   bucketDocumentNames,
+  type Census,
+  jsonObject,
   type MinioConfiguration,
   parseIamExport,
 } from './minio-configuration.ts';
@@ -70,6 +72,19 @@ export class ServerConfiguration implements MinioConfiguration {
         JSON.parse(content.toString()),
       ]);
       return parseIamExport(Object.fromEntries(files));
+    });
+  }
+
+  /** The counts of MinIO's scanner, which reads the drives by itself. */
+  async census(): Promise<Census> {
+    return await this.http.document(await this.get(`${adminPath}/datausageinfo`), (body) => {
+      const usage = jsonObject(jsonObject(JSON.parse(body.toString())).bucketsUsageInfo);
+      const counts = Object.entries(usage).map(([bucket, value]) => {
+        const { objectsCount: keys, versionsCount: versions = 0 } = jsonObject(value);
+        assert(typeof keys === 'number' && typeof versions === 'number');
+        return [bucket, { keys, versions }] as const;
+      });
+      return { buckets: new Map(counts) };
     });
   }
 

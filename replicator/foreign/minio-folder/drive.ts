@@ -9,7 +9,7 @@ import { decodeXlMeta, type XlObject, type XlVersion } from './xl-meta.ts';
 export const systemBucket = '.minio.sys';
 
 /** 10,000 versions with the largest inline data that MinIO keeps for a version fit in it. */
-const metaBytesMax = 192 * 2 ** 20;
+export const metaBytesMax = 192 * 2 ** 20;
 const entriesMax = 5_000_000;
 const cachedEntriesMax = 1_000_000;
 const hashBytes = 32;

@@ -11,6 +11,7 @@ import {
 } from '../migration/minio-configuration.ts';
 import { type Drive, systemBucket } from './drive.ts';
 import { asBytes, asMap, Malformed, MessagePack } from './message-pack.ts';
+import { takeCensus } from './take-census.ts';
 
 const documentBytesMax = 16 * 2 ** 20;
 
@@ -55,6 +56,7 @@ export function folderConfiguration(drive: Drive): MinioConfiguration {
     },
     documents: (bucket) => readBucketDocuments(drive, bucket),
     iam: () => readIam(drive),
+    census: (buckets, signal) => takeCensus(drive, buckets, signal),
   };
 }
 

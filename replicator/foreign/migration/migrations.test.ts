@@ -1,0 +1,133 @@
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
+import { createObjectService } from '#objects';
+import { objectSettings } from '#objects/settings';
+import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
+import { MemorySource } from '../../../objects/testing/memory-source.ts';
+import { startImports } from '../import/lazy-imports.ts';
+import { MigrationRecords } from './migration-records.ts';
+import { renderOutcome, unprovenOf } from './migration-report.ts';
+import { Migrations } from './migrations.ts';
+import { type MinioConfiguration, parseIamExport } from './minio-configuration.ts';
+
+const account = 'AUTH_a';
+const source = { endpoint: 'http://old', accessKey: 'root', secretKey: 'secret' };
+const allDone = /no differences|Nothing was left|may now be stopped/;
+
+/** Its record is that of release 0.5.0. */
+async function migrating(versioning: 'off' | 'enabled' = 'off') {
+  const [clock, random, log] = [new VirtualClock(), seededRandom(1), silentLogger];
+  const old = { small: new MemorySource(versioning), large: new MemorySource(versioning) };
+  for (const key of ['a', 'b/c', 'b/d']) for (const one of Object.values(old)) one.put(key, key);
+  const objects = createObjectService({
+    ...{ ...createMemoryCluster(random, clock), clock, random, log },
+    settings: { ...defaultsOf(objectSettings), containerCacheMs: 0 },
+    importHost: async () => ({
+      open: ({ bucket }) => (bucket === 'small' ? old.small : old.large),
+      defaultEncryption: () => undefined,
+      scheduleExpiry: async () => undefined,
+    }),
+  });
+  const jobs = startImports(objects);
+  onTestFinished(() => jobs.close().then(() => objects.close()));
+  const scanner = { hasCounted: true };
+  const counts = () =>
+    Object.entries(old).map(([name, { keys }]) => {
+      return [name, { keys: keys.size, versions: [...keys.values()].flat().length }] as const;
+    });
+  const minio: MinioConfiguration = {
+    buckets: async () => Object.keys(old),
+    documents: async () => ({}),
+    iam: async () => parseIamExport({}),
+    census: async () => ({ buckets: new Map(scanner.hasCounted ? counts() : []) }),
+  };
+  const [secret, imports] = [Buffer.alloc(32), await jobs.load()];
+  const send = async () => ({ status: 200, body: '', code: '', message: '' });
+  const migrations = new Migrations(
+    {
+      ...{ objects, imports, clock, random, log, secret },
+      administrator: async () => ({ account, accessKey: source.accessKey, send }),
+      roomBytes: async () => Infinity,
+      readSource: () => source,
+      writeSource: () => undefined,
+    },
+    () => minio,
+  );
+  await new MigrationRecords(objects.records, secret).update(() => ({
+    ...{ version: 1, id: 'one', source: source.endpoint, account, state: 'configuring' },
+    ...{ follows: false, bytesPerSecond: 0, startedUs: 1, error: '' },
+  }));
+  const run = async (polls = 15) => {
+    for (let n = 0; n < polls; n++) await Promise.all([migrations.advance(), clock.advance(3_000)]);
+    const status = await migrations.status();
+    return { ...status, report: [...renderOutcome(status), ...unprovenOf(status)].join('\n') };
+  };
+  const has = async (bucket: string, name: string) => {
+    const container = await objects.containers.open(account, bucket);
+    return (await objects.objects.get({ container, name }, {})).info.size > 0;
+  };
+  return { old, scanner, migrations, imports, run, has };
+}
+
+test('a small bucket follows its source until the large one is copied', async () => {
+  const { old, run, has } = await migrating();
+  const copying = Promise.withResolvers<void>();
+  old.large.before = (request) => request === 'read' && copying.promise;
+  expect((await run()).imports.map(({ state }) => state)).toEqual(['active', 'active']);
+  old.small.put('late', 'late');
+  copying.resolve();
+  const { report, imports } = await run();
+  expect(report).toMatch(/7 versions.*no differences[\s\S]*Nothing was left[\s\S]*be stopped/);
+  expect(imports.map(({ state }) => state)).toEqual(['completed', 'completed']);
+  expect(await has('small', 'late')).toBe(true);
+});
+
+describe.each(['off', 'enabled'] as const)('with versioning %s, an object', (versioning) => {
+  test('that only a listing by folder shows is copied', async () => {
+    const { old, run, has } = await migrating(versioning);
+    old.large.hides = (name, { delimiter }) => name === 'b/c' && delimiter === '';
+    expect((await run()).report).toContain('Nothing was left');
+    expect(await has('large', 'b/c')).toBe(true);
+  });
+
+  test('that no listing shows keeps the migration open until a read copies it', async () => {
+    const { old, run, has } = await migrating(versioning);
+    old.large.hides = (name) => name === 'b/c';
+    const { report } = await run();
+    expect(report).toContain('bucket large: The source counts 3 keys, and lists 2');
+    expect(report).not.toMatch(allDone);
+    expect(await has('large', 'b/c')).toBe(true);
+    expect((await run()).report).toContain('Nothing was left');
+  });
+
+  test('that is listed and not served keeps the migration open', async () => {
+    const { old, run } = await migrating(versioning);
+    const find = old.large.find.bind(old.large);
+    old.large.find = async (name, id) => (name === 'b/c' ? undefined : await find(name, id));
+    const { state, report } = await run();
+    expect([state, allDone.test(report)]).toEqual(['importing', false]);
+  });
+});
+
+test('counts that the operator accepts are reported as left', async () => {
+  const { scanner, migrations, run } = await migrating();
+  scanner.hasCounted = false;
+  expect((await run()).state).toBe('importing');
+  await migrations.change({ follows: false, acceptsCounts: true });
+  const { state, report } = await run(2);
+  expect([state, allDone.test(report)]).toEqual(['completed', false]);
+  expect(report).toMatch(/Keep http:\/\/old[\s\S]*bucket small: The source has not counted/);
+});
+
+test('a bucket that release 0.5.0 completed early is reported as left', async () => {
+  const { old, imports, run } = await migrating();
+  const held = Promise.withResolvers<void>();
+  old.small.before = (request) => request === 'list' && held.promise;
+  await run(1);
+  await imports.change({ account, name: 'small' }, { state: 'completed' });
+  await run(1);
+  held.resolve();
+  const { state, report } = await run();
+  expect([state, allDone.test(report)]).toEqual(['completed', false]);
+  expect(report).toContain('bucket small: Release 0.5 completed it early');
+});
