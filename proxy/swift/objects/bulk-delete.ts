@@ -101,6 +101,10 @@ export class DeleteTally {
     return this.errors.length;
   }
 
+  get hasServerError(): boolean {
+    return this.worst >= 500;
+  }
+
   count(wasThere: boolean): void {
     if (wasThere) this.deleted += 1;
     else this.notFound += 1;

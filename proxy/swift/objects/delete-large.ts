@@ -27,8 +27,9 @@ interface Deletion {
   readonly request: ObjectRequest;
   readonly services: SwiftServices;
   readonly tally: DeleteTally;
-  /** Depth first, each manifest after what it refers to. */
-  readonly order: Target[];
+  readonly segments: Target[];
+  /** Depth first, each after those that it refers to. */
+  readonly manifests: Target[];
 }
 
 /** `DELETE …?multipart-manifest=delete`: all segments, also nested ones, then the manifest. */
@@ -40,10 +41,13 @@ export async function deleteLarge(
   if (isTrue(request.query.get('async'))) return await deleteLater(request, next, services);
   const tally = new DeleteTally();
   const { container, object } = request.path;
-  const deletion: Deletion = { request, services, tally, order: [] };
+  const deletion: Deletion = { request, services, tally, segments: [], manifests: [] };
   try {
     await collect(deletion, `${container}/${object}`);
-    await deleteAll(request, next, deletion.order, tally);
+    await deleteAll(request, next, deletion.segments, tally);
+    // After a server error the manifests stay, since a retry finds the segments only through them.
+    for (const manifest of deletion.manifests)
+      if (!tally.hasServerError) await deleteAll(request, next, [manifest], tally);
     return tally.report(request);
   } catch (error) {
     return tally.stopped(request, error);
@@ -115,8 +119,8 @@ function ofVersion(version: string | undefined): Pick<Target, 'query'> {
 
 /** `nested`: the entry by which another manifest refers to this one. */
 async function collect(deletion: Deletion, path: string, nested?: ManifestSegment): Promise<void> {
-  const { request, services, order, tally } = deletion;
-  if (order.length > segmentsBufferedMax)
+  const { request, services, segments, manifests, tally } = deletion;
+  if (segments.length + manifests.length > segmentsBufferedMax)
     throw refusal('bad-request', 'Too many buffered slo segments to delete.');
   const version = nested === undefined ? request.query.get('version-id') : undefined;
   let manifest: Manifest;
@@ -132,10 +136,10 @@ async function collect(deletion: Deletion, path: string, nested?: ManifestSegmen
     if (segment.name === undefined) continue;
     const name = segment.name.replace(/^\/+/, '');
     if (segment.sub_slo === true) await collect(deletion, name, segment);
-    else order.push({ name: encodePercent(`/${name}`), path: name, ifMatch: etagsOf(segment) });
+    else segments.push({ name: encodePercent(`/${name}`), path: name, ifMatch: etagsOf(segment) });
   }
   const ifMatch = [manifest.etag];
-  order.push({ name: encodePercent(`/${path}`), path, ifMatch, ...ofVersion(version) });
+  manifests.push({ name: encodePercent(`/${path}`), path, ifMatch, ...ofVersion(version) });
 }
 
 function problemOf(error: unknown): string {
