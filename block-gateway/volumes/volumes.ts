@@ -231,6 +231,7 @@ export class VolumesOfGateway implements Volumes {
     if (head === undefined || head.state === 'gone') {
       // An interrupted deletion, or a replacement without a first content, may have left rows.
       await this.replacements.deleteSpares(id);
+      if (head !== undefined) await this.points.purge(head).then(() => settleIndex(tables, head));
       await this.replacements.forget(id);
       throw missingVolume(id);
     }
