@@ -78,7 +78,10 @@ async function ofVolume(store: Storage, volume: string, found: Visit): Promise<v
   await settled(
     () => findHead(tables, volume),
     async (head) => {
-      const walk = { volume, epoch: head.epoch, found, isGoing: head.state === 'deleting' };
+      // A volume over an object records its checkpoint first. That names only blobs of its hold.
+      const isSharing = head.state === 'creating' && head.hold !== undefined;
+      const isGoing = head.state === 'deleting' || isSharing;
+      const walk = { volume, epoch: head.epoch, found, isGoing };
       const manifests = [head, ...(head.abandoned ?? []), ...(head.history ?? [])];
       for (const manifest of manifests) await walkRuns(store, walk, manifest);
       if (positionOf(await findHead(tables, volume)) !== positionOf(head)) return false;
