@@ -24,25 +24,36 @@ export class PointReader {
   }
 
   async open(head: VolumeHead, at: PointName): Promise<OpenPoint> {
+    const { pin, release } = await this.hold(head, at);
+    try {
+      const { sizeBytes } = pin;
+      const point = { volumeId: head.id, sizeBytes, manifest: pin, encryption: head.encryption };
+      const volume = await ReadOnlyVolume.open(this.context, point);
+      const close = async () => {
+        volume.close();
+        await release();
+      };
+      return { volume, pin, release: close };
+    } catch (error) {
+      await release();
+      throw error;
+    }
+  }
+
+  /** Keeps the point's data until it is released, or this gateway restarts. */
+  async hold(head: VolumeHead, at: PointName): Promise<Omit<OpenPoint, 'volume'>> {
     const user = `reader-${randomUuid(this.random)}`;
     const id = at !== undefined && 'snapshot' in at ? at.snapshot : user;
+    const release = () => this.release(user, head.id, id);
     await this.note(user, head.id, id);
     try {
       if (at === undefined || !('snapshot' in at)) {
         const when = at === undefined ? {} : { atMs: at.atMs };
         await this.points.pin(head, { id, name: '', state: 'hidden', ...when });
       }
-      const pin = await this.points.use(head.id, id, user);
-      const { sizeBytes } = pin;
-      const point = { volumeId: head.id, sizeBytes, manifest: pin, encryption: head.encryption };
-      const volume = await ReadOnlyVolume.open(this.context, point);
-      const release = async () => {
-        volume.close();
-        await this.release(user, head.id, id);
-      };
-      return { volume, pin, release };
+      return { pin: await this.points.use(head.id, id, user), release };
     } catch (error) {
-      await this.release(user, head.id, id);
+      await release();
       throw error;
     }
   }

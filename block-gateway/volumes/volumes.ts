@@ -125,7 +125,8 @@ export class VolumesOfGateway implements Volumes {
       },
     });
     const { held, points } = this;
-    this.heads = new ContentHeads(options, { held, points, router });
+    this.reader = new PointReader(context, points, random);
+    this.heads = new ContentHeads(options, { held, reader: this.reader, router });
     const parts = { context, held, points, heads: this.heads, traffic: new Traffic(clock) };
     const local = holderCalls({
       ...parts,
@@ -142,7 +143,6 @@ export class VolumesOfGateway implements Volumes {
     this.routerParts = { ...parts, local };
     this.router = soleRouter(this.routerParts, this.threads !== undefined);
     this.report = volumeReports(context, router);
-    this.reader = new PointReader(context, this.points, random);
     const attempts = new Attempts(options, this.points);
     const onLeft = (id: string) => this.left.closeLater(id);
     this.creator = new VolumeCreator({ options, engine, points: this.points, attempts, onLeft });

@@ -6,27 +6,28 @@ import { raiseEpoch } from '../../engine/head/raise-epoch.ts';
 import type { Router } from '../holder/router.ts';
 import { badVolume } from '../new-volume.ts';
 import type { OpenVolumes } from '../open-volumes.ts';
-import { checkReady, type Points, requireHead } from '../points.ts';
+import type { PointReader } from '../point-reader.ts';
+import { checkReady, requireHead } from '../points.ts';
 import { afterRevert, revertsOf } from '../revert.ts';
 import type { VolumesOptions } from '../volumes.ts';
 
 interface HeadsParts {
   readonly held: OpenVolumes;
-  readonly points: Points;
+  readonly reader: PointReader;
   readonly router: () => Router;
 }
 
 export class ContentHeads {
   private readonly options: VolumesOptions;
   private readonly held: OpenVolumes;
-  private readonly points: Points;
+  private readonly reader: PointReader;
   private readonly router: () => Router;
 
-  constructor(options: VolumesOptions, { held, points, router }: HeadsParts) {
+  constructor(options: VolumesOptions, { held, reader, router }: HeadsParts) {
     this.router = router;
     this.options = options;
     this.held = held;
-    this.points = points;
+    this.reader = reader;
   }
 
   async get(content: string): Promise<VolumeHead> {
@@ -113,19 +114,15 @@ export class ContentHeads {
     revertId: string | undefined,
   ): Promise<VolumeHead> {
     const { random, tables, clock } = this.options;
-    const user = `revert-${randomUuid(random)}`;
     const { id } = before;
     this.held.checkUnused(id);
     checkReady(before);
     if (before.sealed === true)
       throw badVolume('A read-only volume cannot be changed. Clone it first');
     if (revertId !== undefined && revertsOf(before).includes(revertId)) return before;
-    const name = 'snapshot' in to ? to.snapshot : user;
-    if ('atMs' in to)
-      await this.points.pin(before, { id: name, name: '', state: 'hidden', atMs: to.atMs });
-    const pin = await this.points.use(id, name, user);
+    const { pin, release } = await this.reader.hold(before, to);
     try {
-      const revert = { id: revertId ?? user, pin, before };
+      const revert = { id: revertId ?? `revert-${randomUuid(random)}`, pin, before };
       return await this.atRest(before, (closed) =>
         changeHead(tables, id, (present) =>
           afterRevert(present, {
@@ -137,7 +134,7 @@ export class ContentHeads {
         ),
       );
     } finally {
-      await this.points.stopUsing(id, name, user);
+      await release();
     }
   }
 }
