@@ -320,7 +320,18 @@ export class Points {
       await releaseCheckpoint(context, head, new PinSet(others), pin);
     }
     await deletePinRow(context.tables, pin);
-    if (head?.state !== 'gone') return;
+    if (head?.state === 'gone') await this.purgeAgain(head);
+  }
+
+  /** An earlier attempt may have ended the pin of a deleted parent, and failed in its purge. */
+  private async resumePurge(id: string): Promise<void> {
+    const { tables } = this.options.context;
+    const head = await findHead(tables, id);
+    const isUnused = head?.state === 'gone' && (await listPins(tables, id)).length === 0;
+    if (head?.state === 'deleting' || isUnused) await this.purgeAgain(head);
+  }
+
+  private async purgeAgain(head: VolumeHead): Promise<void> {
     // The running purge, which may be our caller, checks again.
     const running = this.purging.get(keyOf(head));
     if (running === undefined) await this.purge(head);
@@ -392,7 +403,9 @@ export class Points {
     for (const lent of [head, ...(head.former ?? [])]) {
       await this.options.ended(lent);
       const { parent } = lent;
-      if (parent !== undefined) await this.stopUsing(parent.volume, parent.pin, parent.user ?? id);
+      if (parent === undefined) continue;
+      await this.stopUsing(parent.volume, parent.pin, parent.user ?? id);
+      await this.resumePurge(parent.volume);
     }
     await deleteBootSet(tables, id);
     // Update the index first: once the head is deleted, no retry would remove its row.
