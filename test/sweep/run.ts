@@ -23,7 +23,7 @@ for (const name of operations.keys()) {
   const tally = await sweep(snapshot, name, selection);
   [scenes, runs, faults] = [scenes + tally.scenes, runs + tally.runs, faults + tally.faults.length];
   if (tally.scenes === 0) continue;
-  const refused = tally.hasSucceeded ? '' : ', without effect';
+  const refused = tally.hasEffect ? '' : ', without effect';
   console.log(
     `${name}: ${tally.scenes} scenes, ${tally.runs} runs, ${secondsSince(start)} s${refused}`,
   );

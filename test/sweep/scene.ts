@@ -47,6 +47,8 @@ interface Setting {
   readonly isThorough: boolean;
 }
 
+/** All attempts end at this time, so that their retries store the same rows. */
+const attemptMs = 3 * 3_600_000;
 const shownUnit = 'what the operation shows';
 
 export class Scene {
@@ -100,8 +102,8 @@ export class Scene {
     checkSame('it changed more than its target', others(this.old), others(this.once));
     if (operation.isRefused && answer === 'done') throw new Violation('it was not refused');
     const mustFree = answer === 'done' || operation.isResumed !== true;
-    this.views.set(`${await this.digestOf(image)} ${mustFree}`, this.once);
     await this.checkStored(image, this.once, mustFree ? 'at once' : undefined);
+    this.views.set(`${await this.digestOf(image)} ${mustFree}`, this.once);
   }
 
   /** Whether the run without faults did what the operation is there for. */
@@ -124,16 +126,18 @@ export class Scene {
     const mustFree = answer === 'done' || this.setting.operation.isResumed !== true;
     // After an unknown outcome, caches may differ from the stored state.
     const mayBeStale = plan.mode === 'after' || this.setting.isThorough;
+    if (answer !== 'done' && this.answer === 'done' && this.setting.operation.isPiecewise)
+      return await this.retry(cloud);
     const { seen, digest } = await this.observe(cloud, { mustFree, mayBeStale });
     if (answer === 'done') return checkSame('after a success', this.once, seen);
     checkEither(`after ${answer}`, [this.old, this.once], seen);
     if (this.answer !== 'done' || (answer === 'crashed' && this.restarts.has(digest))) return;
     if (answer === 'crashed') this.restarts.add(digest);
-    await this.retry(cloud, mayBeStale);
+    await this.retry(cloud);
   }
 
   /** If the first attempt had its effect, the retry is like a second run without faults. */
-  private async retry(cloud: MemoryCloud, mayBeStale: boolean): Promise<void> {
+  private async retry(cloud: MemoryCloud): Promise<void> {
     const answer = await this.repeat(cloud);
     if (this.twice === undefined) {
       const clean = (await this.attempt(undefined)).cloud;
@@ -142,7 +146,10 @@ export class Scene {
     }
     if (answer !== 'done' && answer !== this.twice.answer)
       throw new Violation(`the retry answers ${answer}`);
-    const { seen } = await this.observe(cloud, { mustFree: true, mayBeStale });
+    const { seen } = await this.observe(cloud, {
+      mustFree: true,
+      mayBeStale: this.setting.isThorough,
+    });
     checkEither('after the retry', [this.once, this.twice.units], seen);
   }
 
@@ -169,7 +176,10 @@ export class Scene {
     if (result?.status === 'rejected') throw result.reason;
     if (result === undefined)
       cloud = await snapshot.start(await machine.stores.image(seededRandom(plan?.at ?? 0)));
-    await cloud.machine.run(finish(cloud, operation));
+    // A job may first end the round that failed, or wait for the lease of a machine that crashed.
+    await cloud.machine.run(finish(cloud, operation).then(() => finish(cloud, operation)));
+    const { clock } = cloud.machine.parts;
+    await cloud.machine.run(clock.sleep((this.image.nowUs - clock.nowUs()) / 1000 + attemptMs));
     return { cloud, answer, calls: machine.faults.calls };
   }
 
@@ -218,7 +228,9 @@ export class Scene {
         throw new Violation('although no call failed, only the collector frees everything');
       return hasOtherOrder;
     };
-    if (await snapshot.on(image, (cloud) => erase(cloud, false)))
+    const takesTurns = !this.setting.isThorough && this.views.size > 0;
+    const isReversed = takesTurns && this.views.size % 2 === 1;
+    if ((await snapshot.on(image, (cloud) => erase(cloud, isReversed))) && !takesTurns)
       await snapshot.on(image, (cloud) => erase(cloud, true));
   }
 }

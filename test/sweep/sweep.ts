@@ -10,7 +10,7 @@ import type { Snapshot, SnapshotKind } from './snapshot.ts';
 export interface Selection {
   /** Whether to run a scene, by its name: `s3 CopyObject new on plain`. */
   selects(scene: string): boolean;
-  /** Also fails the calls of a kind whose run without faults is like that of an earlier kind. */
+  /** Leaves out nothing that is like an earlier run; see `DESIGN.md`. */
   readonly isThorough: boolean;
 }
 
@@ -20,7 +20,7 @@ export interface Tally {
   /** One line for each scene and rule that it breaks. */
   readonly faults: string[];
   /** It has had its effect on some kind. */
-  hasSucceeded: boolean;
+  hasEffect: boolean;
 }
 
 export async function sweep(
@@ -28,7 +28,7 @@ export async function sweep(
   name: string,
   selection: Selection,
 ): Promise<Tally> {
-  const tally: Tally = { scenes: 0, runs: 0, faults: [], hasSucceeded: false };
+  const tally: Tally = { scenes: 0, runs: 0, faults: [], hasEffect: false };
   const operation = operations.get(name);
   if (operation === undefined) throw new Error(`There is no operation ${name}`);
   const { isThorough } = selection;
@@ -55,7 +55,7 @@ export async function sweep(
       if (scene === undefined) continue;
       tally.scenes += 1;
       await check('without a fault', scene.runClean());
-      tally.hasSucceeded ||= scene.hasEffect;
+      tally.hasEffect ||= scene.hasEffect;
       for (const plan of found.size === 0 ? plansOf(scene.calls) : []) {
         const point = pointOf(scene.calls, plan);
         if (tried.has(point) && !isThorough) continue;
@@ -85,8 +85,21 @@ function plansOf(calls: readonly Call[]): Plan[] {
   });
 }
 
-/** Equal for two kinds whose calls to that store have had the same outcomes up to the fault. */
+/**
+ * Equal for faults that are alike: the same call after the same two writes to its store. Of a
+ * series of equal calls, only the first and the last are told apart from the rest.
+ */
 function pointOf(calls: readonly Call[], { at, mode }: Plan): string {
-  const path = calls.slice(0, at + 1).filter(({ store }) => store === calls[at]?.store);
-  return `${mode} ${path.map(({ name, outcome }) => `${name} ${outcome}`)}`;
+  const own = calls.filter(({ store }) => store === calls[at]?.store);
+  const index = calls.slice(0, at).filter((call) => own.includes(call)).length;
+  const textOf = (call: Call | undefined) => `${call?.name} ${call?.outcome}`;
+  const text = textOf(own[index]);
+  if (mode === 'outage') return text;
+  const writes = own
+    .slice(0, index)
+    .filter((call) => call.writes)
+    .map(textOf);
+  const path = writes.filter((one, n) => one !== writes[n - 1]).slice(-2);
+  const [before, after] = [textOf(own[index - 1]), textOf(own[index + 1])];
+  return `${mode} ${text} ${path} ${before === text} ${after === text}`;
 }

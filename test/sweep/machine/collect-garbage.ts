@@ -14,11 +14,11 @@ export async function collectGarbage(
   const blobs = [...contents.keys()].filter((id) => !isForeign(id));
   if (blobs.length === 0) return { kept: 0, freed: 0 };
   const rows = (): ReferringRow[] =>
-    [...stores.cluster.rows].flatMap(([key, partition]) => {
-      const [table = '', ...rest] = key.split('/');
-      const own = [...partition.values()].filter(({ sort }) => !isForeign(`${key}\0${sort}`));
-      return own.map(({ sort, meta }) => ({ table, partition: rest.join('/'), sort, meta }));
-    });
+    stores
+      .rows()
+      .flatMap(({ table, partition, row: { sort, meta } }) =>
+        isForeign(`${table}/${partition}\0${sort}`) ? [] : { table, partition, sort, meta },
+      );
   await deleteOrphanRows(new OrphanUploads(stores.tables), rows());
   const marked = new Set<string>();
   const referrers = joinReferrers(objectReferrers, volumeReferrers(stores));

@@ -134,6 +134,8 @@ export class Machine {
     for (let [quiet, realWaits] = [0, 0]; ; ) {
       const { activity } = faults;
       await nextTurn();
+      const [lost] = this.stores.losses;
+      if (lost !== undefined) throw new Violation(`${lost} was deleted`);
       if (faults.hasCrashed) return undefined;
       if (result !== undefined) return result;
       quiet = faults.activity === activity ? quiet + 1 : 0;
@@ -164,7 +166,12 @@ export class Machine {
       open: ({ bucket }) => {
         const source = new MemorySource('off');
         for (const [name, body] of Object.entries(this.options.sources.get(bucket) ?? {}))
-          Object.assign(source.put(name, ''), { body, size: body.length, etag: hash('md5', body) });
+          Object.assign(source.put(name, ''), {
+            body,
+            size: body.length,
+            etag: hash('md5', body),
+            modifiedUs: 1e15,
+          });
         source.before = (name) =>
           this.faults.call({ store: 'foreign', name, writes: false }, { run: () => {}, failure });
         return source;

@@ -13,9 +13,11 @@ import {
 } from '#common';
 import type { BlobOptions, Blobs, RowRef, StoredRow, Tables } from '#quorum';
 import type { Version } from '#wire';
+import { findWrongDeletion } from '../../../block-gateway/testing/deletion-check.ts';
 import { MemoryBackups } from '../../../block-gateway/testing/memory-backups.ts';
 import { MemoryStore } from '../../../block-gateway/testing/memory-store.ts';
 import { systemError } from '../../../common/errno.ts';
+import { findLiveReference, type PlacedRow } from '../../../objects/testing/live-references.ts';
 import {
   createMemoryCluster,
   type MemoryCluster,
@@ -52,6 +54,8 @@ export class Stores {
   readonly cluster: MemoryCluster;
   /** The volumes' fake has fences and journals, which the cluster's lacks. */
   readonly blobStore = new MemoryStore();
+  /** The deletions of blobs that a live row named. */
+  readonly losses: string[] = [];
   private readonly rawDisk: MemoryDisk;
   private readonly rawBackups = new MemoryBackups();
   private readonly written = new Map<string, RowRef>();
@@ -109,6 +113,16 @@ export class Stores {
     };
   }
 
+  rows(): PlacedRow[] {
+    const rows: PlacedRow[] = [];
+    for (const [key, sorted] of this.cluster.rows) {
+      const cut = key.indexOf('/');
+      const [table, partition] = [key.slice(0, cut), key.slice(cut + 1)];
+      for (const row of sorted.values()) rows.push({ table, partition, row });
+    }
+    return rows;
+  }
+
   /** Routes the named methods through `Faults`. */
   private wrap<T extends object>(
     target: T,
@@ -163,7 +177,12 @@ export class Stores {
       const id = options.id ?? newBlobId({ random, blobSlice: () => 0 });
       return { ...options, id: options.code === undefined ? id : codedId(id, options.code) };
     };
-    const { stream: _, fenced, ...plain } = raw;
+    const { fenced } = raw;
+    const remove = (id: string) => {
+      this.checkDeletion(id);
+      return raw.delete(id);
+    };
+    const plain = { ...raw, delete: remove };
     const calls = this.wrap(
       plain,
       'cluster',
@@ -194,6 +213,16 @@ export class Stores {
         yield await calls.read(id, offset, length);
       },
     };
+  }
+
+  private checkDeletion(id: string): void {
+    const { contents } = this.blobStore;
+    if (!contents.has(id)) return;
+    const rows = this.rows();
+    const holder = findLiveReference(id, () => rows);
+    const metas = rows.map(({ table, row }) => ({ table, meta: row.meta }));
+    if (holder !== undefined) this.losses.push(`a blob of a live ${holder.split(' ')[0]} row`);
+    else if (findWrongDeletion(id, { rows: metas, contents })) this.losses.push("a volume's blob");
   }
 
   private faultyDisk(raw: MemoryDisk): Disk {

@@ -129,7 +129,7 @@ export const jobTable: Readonly<Record<string, Entry<MemoryCloud>>> = {
     on: 'object',
     changes: [],
     job: 'reaper',
-    isResumed: true,
+    isPiecewise: 'The account is hidden first. It is queued for the reaper by a second write.',
     prepare: copyToOther,
     act: (cloud) => swift(inOther(cloud), 'DELETE '),
     shows: async (cloud) => (await inOther(cloud).swift({ method: 'HEAD', path: '' })).status,

@@ -24,6 +24,8 @@ export interface Operation<Needs extends ObjectCloud = Cloud> {
   readonly job?: JobName;
   /** It must be refused, whichever call fails. */
   readonly isRefused?: boolean;
+  /** Why a failure may leave its target half done. Only the retry is judged then. */
+  readonly isPiecewise?: string;
   /** Its caller repeats it until it succeeds, so space must be freed only then. */
   readonly isResumed?: boolean;
 }

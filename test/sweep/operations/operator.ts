@@ -78,7 +78,10 @@ const expiring = (args: CommandArguments<'bucket-set'>, shown: string): Operatio
 
 const ofImport = (name: 'import-change' | 'import-cancel', args: object): Operation => ({
   on: ['importing'],
-  changes: name === 'import-cancel' ? ['object'] : [],
+  changes: [],
+  // A view reads both objects, which stores them. A cancellation would hide the others.
+  prepare: (cloud, { bucket }) =>
+    Promise.all(['source', 'neighbour'].map((key) => s3(cloud, `GET /${bucket}/${key}`))),
   act: (cloud, at) => cloud.operator(name, { ...containerOf(cloud, at), ...args }),
   shows: async (cloud, at) => {
     const { state, bytesPerSecond } = await cloud.operator('import-show', containerOf(cloud, at));

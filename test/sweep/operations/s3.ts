@@ -2,6 +2,7 @@
 import type { ObjectCloud } from '../fixture/cloud.ts';
 import { copyHeaders, type Subject, versioningOf } from '../fixture/kinds.ts';
 import { beginUpload, completionOf, listParts, s3, tagsOf } from '../fixture/requests.ts';
+import { readBuckets } from '../fixture/view.ts';
 import type { Entry, Operation } from './operation.ts';
 
 type S3Operation = Operation<ObjectCloud>;
@@ -90,7 +91,10 @@ export const replication: S3Operation = {
     ({ kind }) =>
       `<ReplicationConfiguration><Role>role</Role><Rule><ID>all</ID><Status>Enabled</Status><Priority>1</Priority><Filter/><DeleteMarkerReplication><Status>Enabled</Status></DeleteMarkerReplication><Destination><Bucket>${arnOf(`${kind}-replica`)}</Bucket></Destination></Rule></ReplicationConfiguration>`,
   ),
-  prepare: async (cloud, { kind, bucket }) => {
+  prepare: async (cloud, at) => {
+    const { kind, bucket } = at;
+    // Reading stores the objects of an import. After the rule, they would be replicated too.
+    await readBuckets(cloud, { has: ['object'] }, at);
     await s3(cloud, `PUT /${kind}-replica`);
     for (const name of [bucket, `${kind}-replica`])
       await s3(cloud, `PUT /${name}?versioning`, { body: versioningOf('Enabled') });
@@ -318,7 +322,11 @@ export const s3Table: Readonly<Record<string, Entry<ObjectCloud>>> = {
   PutPublicAccessBlock: publicAccess,
   DeletePublicAccessBlock: deleting('publicAccessBlock', publicAccess),
   PutBucketReplication: replication,
-  DeleteBucketReplication: deleting('replication', replication),
+  // Versions that were pending show the status FAILED afterwards.
+  DeleteBucketReplication: {
+    ...deleting('replication', replication),
+    changes: ['bucket', 'object'],
+  },
   PutBucketRequestPayment: {
     ...putting(
       'requestPayment',

@@ -143,6 +143,7 @@ export const swiftTable: Readonly<Record<RouteName, Entry<ObjectCloud>>> = {
       segments: {
         ...sending('source', ({ source }) => [`DELETE ${source}?multipart-manifest=delete`]),
         changes: ['object'],
+        isPiecewise: 'The manifest is deleted last, and is unreadable without its segments.',
       },
     },
   },

@@ -1,0 +1,5 @@
+/** Fails each call of the operations of S3, Swift and the operator. */
+// @slow
+import { testOperations } from './sweep-tests.ts';
+
+testOperations(/^(?!volume|job)/);
