@@ -83,6 +83,11 @@ export interface AccountsOptions extends TokenKeys {
 const idLetters = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567';
 const cacheMs = 2_000;
 const cacheMax = 10_000;
+/** As in MinIO, a disabled group locks its members out. Skipping it would lift its Deny. */
+const denyAll = JSON.stringify({
+  Version: '2012-10-17',
+  Statement: [{ Effect: 'Deny', Action: '*', Resource: '*' }],
+});
 
 export class Accounts implements AccountKeys {
   readonly store: IamStore;
@@ -386,9 +391,11 @@ export class Accounts implements AccountKeys {
     const grants = await this.grantsOf(account, user);
     for (const name of user.groups ?? []) {
       const group = await this.store.groups.find(account, name);
-      if (group === undefined || group.disabled === true) continue;
+      if (group === undefined) continue;
       const grounds = { ...groundsIn(user, `group/${group.id}`), ...groundsIn(group, 'disabled') };
-      grants.push(...(await this.grantsOf(account, group, grounds)));
+      if (group.disabled === true)
+        grants.push({ name: `the disabled group ${group.name}`, text: denyAll, grounds });
+      else grants.push(...(await this.grantsOf(account, group, grounds)));
     }
     const { id: userId, name: userName, path: userPath } = user;
     const permissions = {

@@ -58,7 +58,7 @@ export const termsOf = ({ name, description, expiresMs, policy }: KeyTerms): Key
   policy,
 });
 
-/** A disabled user's keys are refused, and a disabled group's policies do not apply. */
+/** A disabled user's keys are refused, and a disabled group's members are denied everything. */
 const disabled = Type.Optional(Type.Boolean());
 
 const UserDocument = Type.Object({
