@@ -96,10 +96,12 @@ function gapsIn(container: Container, atMs: number, nowMs: number): string[] {
   const { versioningSinceUs = 0, createdUs } = container;
   const rules = documentOf(lifecycleDocument, container) ?? [];
   const days = Math.min(...rules.flatMap((rule) => (rule.enabled && rule.noncurrentDays) || []));
+  const keepsFew = rules.some((rule) => rule.enabled && rule.noncurrentDays === 0);
   const causes = [
     versioningSinceUs > Math.max(atMs * 1000, createdUs) &&
       `Versioning was enabled at ${timeOf(versioningSinceUs / 1000)}`,
     nowMs - atMs > days * 86_400_000 && `A lifecycle rule deletes old versions after ${days} days`,
+    keepsFew && 'A lifecycle rule keeps only the newest versions',
   ];
   const effect = 'so some versions of that time may be gone. Their objects would be deleted.';
   return causes.flatMap((cause) => (cause ? `${cause}, ${effect}` : []));

@@ -43,6 +43,7 @@ export interface LifecycleRule {
   readonly shown: string;
   readonly expiration: LifecycleSchedule | undefined;
   readonly expiredMarkers: boolean;
+  /** 0 for MinIO's rule that only limits the number of noncurrent versions. */
   readonly noncurrentDays: number | undefined;
   readonly newerNoncurrent: number | undefined;
   readonly abortDays: number | undefined;
@@ -56,6 +57,9 @@ export interface LifecycleRule {
 }
 
 const rulesMax = 1_000;
+
+/** The stored form of no `NoncurrentDays`. Earlier releases need the element, and wait a day. */
+const withoutDays = '<NoncurrentDays>1</NoncurrentDays><WithoutDays>true</WithoutDays>';
 
 /** Which small objects are not transitioned by a rule without a size filter. */
 export const transitionMinimum = {
@@ -86,6 +90,7 @@ export const lifecycleDocument: BucketDocument<readonly LifecycleRule[]> = {
     return rules;
   },
   render: (rules) => rules.map(renderRule).join(''),
+  shown: (stored) => stored.replaceAll(withoutDays, ''),
   check: async (rules, { delegate, services }) => {
     for (const rule of rules) checkSense(rule);
     for (const rule of rules.filter(({ enabled }) => enabled))
@@ -163,10 +168,7 @@ function parseRule(node: XmlNode): LifecycleRule {
         : renderFilter(filter, filterNode),
     expiration: expiration === undefined ? undefined : parseExpiration(expiration),
     expiredMarkers: isTrue(expiration?.childText('ExpiredObjectDeleteMarker')),
-    noncurrentDays:
-      noncurrent === undefined
-        ? undefined
-        : positiveDays(noncurrent, 'NoncurrentDays', 'NoncurrentVersionExpiration'),
+    noncurrentDays: noncurrent === undefined ? undefined : parseNoncurrentDays(noncurrent),
     newerNoncurrent: optionalNumber(noncurrent, 'NewerNoncurrentVersions'),
     abortDays:
       abort === undefined
@@ -236,6 +238,15 @@ function positiveDays(node: XmlNode, name: string, action: string): number {
   return days;
 }
 
+function parseNoncurrentDays(node: XmlNode): number {
+  if (node.child('NoncurrentDays') !== undefined && node.child('WithoutDays') === undefined)
+    return positiveDays(node, 'NoncurrentDays', 'NoncurrentVersionExpiration');
+  if (optionalNumber(node, 'NewerNoncurrentVersions')) return 0;
+  throw malformedXml(
+    'NoncurrentVersionExpiration needs NoncurrentDays, or NewerNoncurrentVersions of at least 1',
+  );
+}
+
 function parseExpiration(node: XmlNode): LifecycleSchedule | undefined {
   const days = node.childText('Days');
   const date = node.childText('Date');
@@ -302,7 +313,7 @@ function renderRule(rule: LifecycleRule): string {
       ? ''
       : wrap(
           'NoncurrentVersionExpiration',
-          element('NoncurrentDays', rule.noncurrentDays) +
+          (rule.noncurrentDays ? element('NoncurrentDays', rule.noncurrentDays) : withoutDays) +
             optionalElement('NewerNoncurrentVersions', rule.newerNoncurrent),
         );
   const abort =

@@ -149,6 +149,7 @@ describe('versions', () => {
     // A version is noncurrent since the next write of its name.
     ['a a a b b', [ruleOf({ noncurrentDays: 4 })], 'a a b b', '3 Da'],
     ['a a a a', [ruleOf({ noncurrentDays: 1, newerNoncurrent: 2 })], 'a a a', '2 Da'],
+    ['a a a a', [ruleOf({ noncurrentDays: 0, newerNoncurrent: 1 })], 'a a', '2 Da Da'],
     ['a b b', [ruleOf({ noncurrentDays: 1, newerNoncurrent: 1 })], 'a b b', '2'],
     ['a* a a', [ruleOf({ noncurrentDays: 1 }, tagged)], 'a a', '2 Da Da'],
     ['a a b b', [ruleOf({ noncurrentDays: 1 }, { prefix: 'b' }), ruleOf(markers)], 'a a b', '2 Db'],

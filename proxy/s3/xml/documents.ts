@@ -48,7 +48,7 @@ const lifecycleRule = group({
     ExpiredObjectAllVersions: notImplemented('false'),
   }),
   Transition: repeated(group({ Date: text, Days: text, StorageClass: required(text) })),
-  NoncurrentVersionExpiration: group(noncurrent),
+  NoncurrentVersionExpiration: group({ ...noncurrent, NoncurrentDays: text }),
   NoncurrentVersionTransition: repeated(group({ ...noncurrent, StorageClass: required(text) })),
   AbortIncompleteMultipartUpload: group({ DaysAfterInitiation: required(text) }),
   // MinIO.
