@@ -18,7 +18,7 @@ export async function download(
   object: SourceObject,
   throttle?: Throttle,
 ): Promise<Omit<Entry, 'version'>> {
-  const { size, etag, name, kind, system } = object.info;
+  const { size, etag, kind, system } = object.info;
   const encryptionRequest =
     host.defaultEncryption(container) ??
     (object.isEncrypted ? { kind: 'AES256' as const } : undefined);
@@ -51,12 +51,11 @@ export async function download(
   const isMultipart = kind === 'multipart';
   const computed = isMultipart ? sizes && combinedEtag(parts) : md5;
   const isStorable = storableEtag.test(etag);
-  if (object.hasMd5Etag && isStorable && computed !== undefined && computed !== etag) {
-    discard(blobs);
-    throw sourceFailure(
-      `The content of ${name} does not match its ETag. Repair it at the source, or set verifyEtags: false if the source's ETags are not MD5 sums`,
-    );
-  }
+  if (object.hasMd5Etag && isStorable && computed !== undefined && computed !== etag)
+    await confirmBody(object, md5).catch((error: unknown) => {
+      discard(blobs);
+      throw error;
+    });
   const info = {
     ...object.info,
     etag: isStorable ? etag : md5,
@@ -68,4 +67,17 @@ export async function download(
     blobs,
     body: inline,
   };
+}
+
+/** An ETag that differs may be random, as those of MinIO with `--no-compat` are. */
+async function confirmBody(object: SourceObject, md5: string): Promise<void> {
+  const { name } = object.info;
+  if (object.readVerified === undefined)
+    throw sourceFailure(
+      `The content of ${name} does not match its ETag. Repair it at the source, or set verifyEtags: false if the source's ETags are not MD5 sums`,
+    );
+  const verified = createHash('md5');
+  for await (const chunk of object.readVerified()) verified.update(chunk);
+  if (verified.digest('hex') !== md5)
+    throw sourceFailure(`Two reads of ${name} differ. Check the source's disk and network`);
 }

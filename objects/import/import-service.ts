@@ -58,6 +58,8 @@ export interface SourceObject {
   partSizes?(isExact: boolean): Promise<readonly number[] | undefined>;
   /** Fails with the fact `hasChanged` if the object has been replaced or deleted. */
   read(offset: number, length: number): AsyncIterable<Buffer>;
+  /** The whole body, checked by the source's own checksums. It decides if the ETag differs. */
+  readVerified?(): AsyncIterable<Buffer>;
 }
 
 export interface SourceBucket {
@@ -98,6 +100,8 @@ export interface StartImportRequest extends ContainerName, ImportOptions {
   readonly bucket: string;
   /** Allows an import into a container that was imported before. */
   readonly again?: boolean;
+  /** The bucket has versions even if its versioning is off, and then counts as suspended. */
+  readonly hasVersions?: boolean;
 }
 
 export type ImportStatus = ImportConfig & Omit<ImportProgress, 'holder'>;

@@ -3,6 +3,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { compareUtf8, type Failure, isFailure, messageOf, systemCodeOf } from '#common';
 import { sourceFailure } from '#objects';
+import { highwayHash } from './highway-hash.ts';
 import { Malformed } from './message-pack.ts';
 import { decodeXlMeta, type XlObject, type XlVersion } from './xl-meta.ts';
 
@@ -23,6 +24,14 @@ export interface KeyRange {
   readonly marker: string;
   /** Asked before each key or folder. */
   readonly skips?: (key: string) => boolean;
+}
+
+interface ObjectRead {
+  readonly bucket: string;
+  readonly key: string;
+  readonly object: XlObject;
+  /** Checks each block against its hash. The range must consist of whole blocks. */
+  readonly verifies?: boolean;
 }
 
 export class Drive {
@@ -134,7 +143,7 @@ export class Drive {
 
   /** The bytes of an object from `offset` on. */
   async *read(
-    { bucket, key, object }: { bucket: string; key: string; object: XlObject },
+    { bucket, key, object, verifies = false }: ObjectRead,
     offset: number,
     length: number,
   ): AsyncIterable<Buffer> {
@@ -146,7 +155,7 @@ export class Drive {
       const name = object.inline ? 'xl.meta' : join(object.dataFolder, `part.${number}`);
       const path = join(folderOf(bucket, key), name);
       try {
-        yield* this.readPart(path, object, { from, to });
+        yield* this.readPart(path, object, { from, to, verifies });
       } catch (error) {
         throw this.unreadable(path, error);
       }
@@ -156,18 +165,23 @@ export class Drive {
   private async *readPart(
     path: string,
     { inline, blockBytes }: XlObject,
-    { from, to }: { readonly from: number; readonly to: number },
+    { from, to, verifies }: { from: number; to: number; verifies: boolean },
   ): AsyncIterable<Buffer> {
     const file = inline ? undefined : await this.open(path);
+    const bytesAt = async (position: number, length: number) =>
+      file ? await readAt(file, position, length) : inline?.subarray(position, position + length);
     try {
       for (let at = from; at < to; ) {
         const block = Math.floor(at / blockBytes);
         const length = Math.min(to, (block + 1) * blockBytes) - at;
         const position = at + (block + 1) * hashBytes;
-        const chunk = file
-          ? await readAt(file, position, length)
-          : inline?.subarray(position, position + length);
+        const chunk = await bytesAt(position, length);
         if (chunk?.length !== length) throw new Malformed('it ends too early');
+        if (
+          verifies &&
+          !(await bytesAt(position - hashBytes, hashBytes))?.equals(highwayHash(chunk))
+        )
+          throw new Malformed('a block does not match its hash');
         at += length;
         yield chunk;
       }

@@ -116,6 +116,7 @@ export class FolderSource implements ImportSource {
         partSizes: async () => object.parts.map(({ size }) => size),
       }),
       read: (offset, length) => drive.read({ bucket, key, object }, offset, length),
+      readVerified: () => drive.read({ bucket, key, object, verifies: true }, 0, object.size),
     };
   }
 }

@@ -1,4 +1,5 @@
 /** Reads MessagePack from a file that may be damaged. Its depth and size are bounded. */
+import { textOfHeader } from '#common/http/header-text';
 
 const depthMax = 16;
 /** A version of 10,000 parts has about 50,000. */
@@ -28,17 +29,22 @@ export class MessagePack {
     if (type < 0x80) return type;
     if (type < 0x90) return this.map(type - 0x80, depth);
     if (type < 0xa0) return this.array(type - 0x90, depth);
-    if (type < 0xc0) return this.take(type - 0xa0).toString();
+    if (type < 0xc0) return this.text(type - 0xa0);
     if (type >= 0xe0) return type - 0x100;
     if (type >= 0xde) return this.map(this.unsigned(2 << (type - 0xde)), depth);
     if (type >= 0xdc) return this.array(this.unsigned(2 << (type - 0xdc)), depth);
-    if (type >= 0xd9) return this.take(this.unsigned(1 << (type - 0xd9))).toString();
+    if (type >= 0xd9) return this.text(this.unsigned(1 << (type - 0xd9)));
     if (type >= 0xd4) return this.take(1 + (1 << (type - 0xd4)));
     if (type >= 0xca) return this.number(type);
     if (type >= 0xc7) return this.take(1 + this.unsigned(1 << (type - 0xc7)));
     if (type >= 0xc4) return this.take(this.unsigned(1 << (type - 0xc4)));
     if (type === 0xc1) throw new Malformed('it has a value of an unknown type');
     return type === 0xc0 ? undefined : type === 0xc3;
+  }
+
+  /** Go's strings hold the bytes of headers, which need not be UTF-8. */
+  private text(length: number): string {
+    return textOfHeader(this.take(length).toString('latin1'));
   }
 
   private number(type: number): number | bigint {

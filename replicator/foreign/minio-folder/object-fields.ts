@@ -2,7 +2,7 @@
 
 import type { Fields, ObjectInfo } from '#objects';
 import { s3SystemFields } from '../sources/s3-source.ts';
-import { contentFields, etagOf } from '../sources/source-fields.ts';
+import { contentFields, etagOf, minioMetadataOf } from '../sources/source-fields.ts';
 import { Malformed } from './message-pack.ts';
 import type { XlObject, XlVersion } from './xl-meta.ts';
 
@@ -58,7 +58,7 @@ export function objectInfoOf(name: string, version: XlVersion, object: XlObject)
     etag,
     modifiedUs: version.modifiedUs,
     versionId: version.id,
-    metadata: Object.fromEntries(metadata),
+    metadata: { ...minioMetadataOf(fields), ...Object.fromEntries(metadata) },
     system: s3SystemFields(locks, tags),
     checksums: checksumsOf(object),
   };

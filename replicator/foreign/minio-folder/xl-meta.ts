@@ -76,7 +76,7 @@ function inlineData(bytes: Buffer): ReadonlyMap<unknown, unknown> {
   return asMap(bytes.length > 1 ? new MessagePack(bytes.subarray(1)).next() : undefined, 'data');
 }
 
-/** Undefined for the record of a tiered copy that MinIO has yet to delete. */
+/** Undefined for what was deleted, and is kept until a tier or a replica has deleted it too. */
 function versionOf(
   entry: ReadonlyMap<unknown, unknown>,
   inline: ReadonlyMap<unknown, unknown>,
@@ -93,6 +93,7 @@ function versionOf(
     lowerCased(record.get('MetaSys')).map(([name, value]) => [name, asBytes(value, 'metadata')]),
   );
   if (internal.has('x-minio-internal-free-version')) return undefined;
+  if (internal.get('x-minio-internal-purgestatus')?.length) return undefined;
   if (type === markerType) return { id, modifiedUs };
   const data = inline.get(id);
   const object = {

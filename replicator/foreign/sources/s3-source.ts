@@ -17,6 +17,7 @@ import {
   type SourceRange,
   tagsField,
 } from '#objects';
+import { migrationSource } from '../migration/migration-source.ts';
 import {
   parseListing,
   parseObjectLock,
@@ -27,6 +28,7 @@ import {
 import {
   definedFields,
   fieldsUnder,
+  minioMetadataOf,
   pageMax,
   pathOf,
   plainInfo,
@@ -135,9 +137,11 @@ export class S3Source implements ImportSource {
       http.check(part);
       return wholeNumber(part.headers['content-length'], 'part size');
     };
+    const read = http.reader((range) => this.send('GET', name, { versionId }, range), plain);
     return {
       info: {
         ...plain,
+        metadata: { ...minioMetadataOf(fieldsUnder(headers, '')), ...plain.metadata },
         kind: isMultipart ? 'multipart' : 'plain',
         versionId: headers['x-amz-version-id'] ?? 'null',
         system: s3SystemFields(headers, tags),
@@ -150,7 +154,9 @@ export class S3Source implements ImportSource {
       ...(isMultipart && {
         partSizes: (isExact: boolean) => partSizes(partSize, { count, size: plain.size, isExact }),
       }),
-      read: http.reader((range) => this.send('GET', name, { versionId }, range), plain),
+      read,
+      // MinIO checks the hash of each block that it sends.
+      ...(http.name === migrationSource && { readVerified: () => read(0, plain.size) }),
     };
   }
 

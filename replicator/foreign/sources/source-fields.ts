@@ -54,6 +54,10 @@ export const fieldsUnder = (headers: Fields, prefix: string): Fields =>
       .map(([name, value]) => [name.slice(prefix.length), textOfHeader(value)]),
   );
 
+/** MinIO's second kind of user metadata. It keeps the header's whole name. */
+export const minioMetadataOf = (text: Fields): Fields =>
+  Object.fromEntries(Object.entries(text).filter(([name]) => name.startsWith('x-minio-meta-')));
+
 export const contentFields = (text: Fields): Pick<ObjectInfo, 'contentType' | 'headers'> => ({
   contentType: text['content-type'] ?? 'application/octet-stream',
   headers: definedFields(Object.fromEntries(contentHeaders.map((name) => [name, text[name]]))),
