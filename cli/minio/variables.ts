@@ -119,11 +119,17 @@ export function translateVariables(minio: MinioVariables, isFirstStart: boolean)
   const dashboardUrl = urlOf('MINIO_BROWSER_REDIRECT_URL');
   if (s3Url !== undefined && s3Url === dashboardUrl)
     warnings.push('MINIO_BROWSER_REDIRECT_URL is ignored, because it is also MINIO_SERVER_URL.');
+  const rootAccess = switchOf(minio, 'MINIO_API_ROOT_ACCESS');
+  if (rootAccess === false)
+    warnings.push(
+      "MINIO_API_ROOT_ACCESS turns off only the migrated service accounts of MinIO's root user. The root user is the administrator, and works.",
+    );
   const buckets = minio.get('MINIO_DEFAULT_BUCKETS');
   bucketsOf('MINIO_DEFAULT_BUCKETS', buckets ?? '');
   const variables = {
     ...rootOf(minio, isFirstStart, warnings),
     PILEUS_BUCKETS: buckets,
+    PILEUS_MIGRATE_ROOT_ACCESS: rootAccess === false ? 'off' : undefined,
     PILEUS_S3_BASE_DOMAINS: minio.get('MINIO_DOMAIN'),
     PILEUS_S3_REGION: minio.get('MINIO_SITE_REGION', 'MINIO_REGION', 'MINIO_REGION_NAME'),
     PILEUS_S3_CORS_ORIGINS: minio.get('MINIO_API_CORS_ALLOW_ORIGIN') ?? '*',

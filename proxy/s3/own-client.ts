@@ -3,7 +3,7 @@ import { type Clock, type Random, randomHex } from '#common';
 import { signedHeaders } from '#common/http/s3-client';
 import type { Handler } from '../exchange.ts';
 import { SubRequestBody } from '../sub-request-body.ts';
-import { encryptBody } from './minio/admin/encrypted-body.ts';
+import { decryptBody, encryptBody } from './minio/admin/encrypted-body.ts';
 
 interface OwnClientParts {
   readonly handler: Handler;
@@ -13,10 +13,11 @@ interface OwnClientParts {
 }
 
 interface OwnRequest {
-  readonly method: 'GET' | 'PUT' | 'POST';
+  readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE';
   readonly path: string;
   readonly body?: string;
   readonly encrypts?: boolean;
+  readonly decrypts?: boolean;
 }
 
 /** No base domain or website domain can match it. */
@@ -53,7 +54,9 @@ export async function sendToOwnS3(parts: OwnClientParts, request: OwnRequest) {
     peer: { remoteAddress: host },
     secure: true,
   });
-  const text = String(reply.body ?? '');
+  const sealed =
+    request.decrypts && reply.status < 300 && Buffer.isBuffer(reply.body) && reply.body;
+  const text = String(sealed ? await decryptBody(sealed, key.secretKey) : (reply.body ?? ''));
   return { status: reply.status, body: text, ...errorIn(reply.status < 300 ? '' : text) };
 }
 

@@ -127,6 +127,8 @@ async function loadMigrations(parts: Parts, context: ServerContext, handler: Han
   const path = folder.path(migrationSourceFile);
   return new Migrations({
     ...{ ...context, objects, secret },
+    hasTrustedProxies: context.settings.api.trustedProxies !== '',
+    isRootOff: process.env.PILEUS_MIGRATE_ROOT_ACCESS === 'off',
     imports: await parts.imports.load(),
     roomBytes: async () => (await parts.status()).capacity.freeBytes,
     readSource: () => sources.readMigrationSource(path),

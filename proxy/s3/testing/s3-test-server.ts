@@ -17,6 +17,7 @@ import {
   type MemoryCluster,
 } from '../../../objects/testing/memory-cluster.ts';
 import type { AccessKey, Authenticator, Identity } from '../../authenticator.ts';
+import type { Handler } from '../../exchange.ts';
 import { createS3Server, createSwiftServer } from '../../server.ts';
 import { type ProxySettings, proxySettings } from '../../settings.ts';
 import { type SwiftSettings, swiftSettings } from '../../swift/settings.ts';
@@ -99,6 +100,7 @@ export interface S3TestServerOptions {
   readonly refusals?: Logger;
   readonly audit?: AuditSink;
   readonly sessionKey?: () => string | undefined;
+  readonly prepare?: (handler: Handler) => Promise<void>;
   /** Overrides of the test authenticator. */
   readonly authenticator?: Partial<Authenticator>;
 }
@@ -136,6 +138,7 @@ export async function startS3TestServer(options: S3TestServerOptions = {}): Prom
     metrics: createMetrics(),
     secret: Buffer.alloc(32, 5),
     sessionKey: () => options.sessionKey?.(),
+    ...(options.prepare && { prepare: options.prepare }),
     ...shared,
   });
   const swift = await createSwiftServer({

@@ -35,7 +35,11 @@ export function planStart(
   present: Container,
   request: StartImportRequest & { readonly found: SourceBucket },
 ): ContainerChange {
-  const { name, source, bucket, found } = request;
+  const { name, source, bucket } = request;
+  const isUndeclared = request.hasVersions === true && request.found.versioning === 'off';
+  const found: SourceBucket = isUndeclared
+    ? { ...request.found, versioning: 'suspended' }
+    : request.found;
   const last = hasImport(present) ? configOf(present) : undefined;
   const running = isImporting(present) ? last : undefined;
   if (regionsOf(present) !== undefined)

@@ -5,14 +5,18 @@ import { readSecretFile } from '#common/documents/secret-file';
 /** Its name in imports. No source of `import-sources.yaml` can have it. */
 export const migrationSource = '@minio';
 
+/** The buckets that were found to have versions, as one may whose configuration was lost. */
+const versioned = Type.Optional(Type.Array(Type.String()));
+
 const Source = Type.Union([
-  Type.Object({ folder: Type.String() }),
+  Type.Object({ folder: Type.String(), versioned }),
   Type.Object({
     endpoint: Type.String(),
     accessKey: Type.String(),
     secretKey: Type.String(),
     region: Type.Optional(Type.String()),
     caFile: Type.Optional(Type.String()),
+    versioned,
   }),
 ]);
 export type MigrationSource = Static<typeof Source>;

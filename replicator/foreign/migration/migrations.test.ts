@@ -47,6 +47,8 @@ async function migrating(versioning: 'off' | 'enabled' = 'off') {
     {
       ...{ objects, imports, clock, random, log, secret },
       administrator: async () => ({ account, accessKey: source.accessKey, send }),
+      hasTrustedProxies: false,
+      isRootOff: false,
       roomBytes: async () => Infinity,
       readSource: () => source,
       writeSource: () => undefined,

@@ -22,11 +22,11 @@ import {
   randomHex,
 } from '#common';
 import { type ImportOptions, type ImportStatus, importRefused, type ObjectService } from '#objects';
-import { countContainer, isEmpty, readContainer } from '#objects/for-replicator';
 import type { Imports } from '../import/imports.ts';
 import { checkFolder, lastRunOf } from '../minio-folder/check-folder.ts';
 import { Drive } from '../minio-folder/drive.ts';
 import { folderConfiguration } from '../minio-folder/folder-configuration.ts';
+import { findBucketConflict, refuseCollisions } from './collisions.ts';
 import { compareCounts, lastPassUsOf } from './completion.ts';
 import { ItemLedger } from './item-ledger.ts';
 import { isActive, type Migration, MigrationRecords } from './migration-records.ts';
@@ -35,7 +35,7 @@ import { addressOf, type MigrationSource, migrationSource } from './migration-so
 import type { IamExport, MinioConfiguration } from './minio-configuration.ts';
 import { OwnApi, type OwnRequest, type OwnResponse } from './own-api.ts';
 import { ServerConfiguration } from './server-configuration.ts';
-import { comparable, takeBucket } from './take-bucket.ts';
+import { comparable, readDocuments, takeBucket } from './take-bucket.ts';
 import { takeIam } from './take-iam.ts';
 
 export interface Administrator {
@@ -51,6 +51,9 @@ export interface MigrationParts {
   readonly random: Random;
   readonly log: Logger;
   readonly secret: Buffer;
+  readonly hasTrustedProxies: boolean;
+  /** MinIO's environment had `MINIO_API_ROOT_ACCESS=off`, which its folder does not show. */
+  readonly isRootOff: boolean;
   administrator(): Promise<Administrator>;
   /** The size of the objects that the cloud can still store. */
   roomBytes(): Promise<number>;
@@ -86,9 +89,10 @@ export class Migrations {
         throw importRefused(
           `A migration from ${last.source} is running. Wait for it, or cancel it`,
         );
+      const first = 'folder' in given ? 'Run MinIO on the folder, and copy' : 'Copy';
       if (!isActive(last) && last.source === address)
         throw importRefused(
-          `The migration from ${address} was already ${last.state}, and another would restore what was deleted since. Copy single buckets with: pileus bucket import --again`,
+          `The migration from ${address} was already ${last.state}, and another would restore what was deleted since. ${first} single buckets with: pileus bucket import --again`,
         );
       return isActive(last);
     };
@@ -108,16 +112,23 @@ export class Migrations {
     await this.change(options);
   }
 
+  /** Refuses a source before anything is changed, and adds what was learnt about it. */
   private async examine(source: MigrationSource, isResumed: boolean): Promise<MigrationSource> {
-    if ('folder' in source) {
-      const { roomBytes, clock } = this.parts;
-      if (!isResumed) await checkFolder(new Drive(source.folder), await roomBytes(), clock);
-      return source;
-    }
-    const server = new ServerConfiguration(source, this.parts);
-    await server.iam();
-    const region = await server.findRegion();
-    return { ...source, ...(region !== undefined && { region }) };
+    const { administrator, objects, readSource, roomBytes } = this.parts;
+    const server = 'folder' in source ? undefined : new ServerConfiguration(source, this.parts);
+    const minio = this.open(source);
+    const iam = await minio.iam();
+    const region = await server?.findRegion();
+    const located = { ...source, ...(region !== undefined && { region }) };
+    if (isResumed) return { ...located, versioned: readSource()?.versioned ?? [] };
+    const { account, send } = await administrator();
+    const own = { api: new OwnApi(send), context: objects.internals.context, account };
+    await refuseCollisions(own, await minio.buckets(), iam);
+    const versioned =
+      'folder' in located
+        ? await checkFolder(new Drive(located.folder), await roomBytes())
+        : await new ServerConfiguration(located, this.parts).findVersioned();
+    return { ...located, versioned };
   }
 
   async change(
@@ -229,21 +240,24 @@ export class Migrations {
 
   private async configure(migration: Migration, source: MigrationSource): Promise<void> {
     const minio = this.open(source);
+    const { hasTrustedProxies, isRootOff, objects } = this.parts;
     const admin = await this.parts.administrator();
     const ledger = new ItemLedger(this.records, migration, await this.records.items(migration));
     const api = new OwnApi(admin.send);
     const { account, follows, bytesPerSecond } = migration;
     await inParallel(await minio.buckets(), bucketsInFlightMax, async (name) => {
-      const documents = await minio.documents(name);
-      const request = { account, name, source: migrationSource, bucket: name };
+      const documents = await readDocuments(minio, name);
+      if (typeof documents === 'string') return await ledger.leave('bucket', name, documents);
+      const hasVersions = source.versioned?.includes(name) === true;
+      const request = { account, name, source: migrationSource, bucket: name, hasVersions };
       const startImport = async () => {
         const started = (await this.parts.imports.find(request))?.source === migrationSource;
         if (!started) await this.parts.imports.start({ ...request, follows, bytesPerSecond });
       };
       await ledger.take({
         ...{ kind: 'bucket', name, content: comparable(documents) },
-        findConflict: () => this.findBucketConflict(request),
-        apply: () => takeBucket({ api, startImport }, name, documents),
+        findConflict: () => findBucketConflict(objects.internals.context, request),
+        apply: () => takeBucket({ api, hasTrustedProxies, startImport }, name, documents),
       });
     });
     const iam = await minio.iam();
@@ -254,17 +268,11 @@ export class Migrations {
         '*',
         'This release of MinIO cannot export users. Create them again.',
       );
-    else await takeIam({ api, ledger, rootKey, iam: withRootKey(iam, source, admin) });
+    else {
+      const all = { ...withRootKey(iam, source, admin), ...(isRootOff && { isRootOff }) };
+      await takeIam({ api, ledger, rootKey, hasTrustedProxies, iam: all });
+    }
     await ledger.noteDeletions();
-  }
-
-  private async findBucketConflict(bucket: { account: string; name: string }) {
-    const { context } = this.parts.objects.internals;
-    const container = await readContainer(context, bucket);
-    if (container === undefined) return undefined;
-    if (await isEmpty(context, container, await countContainer(context, container)))
-      return undefined;
-    return `Pileus already has objects in a bucket of this name. To merge the two, use: pileus bucket import`;
   }
 }
 
@@ -275,8 +283,7 @@ const openMinio = (source: MigrationSource, parts: MigrationParts): MinioConfigu
 
 /** Applications that use MinIO's root key keep it, as a service account of the administrator. */
 function withRootKey(iam: IamExport, source: MigrationSource, admin: Administrator): IamExport {
-  if ('folder' in source || source.accessKey === admin.accessKey || iam.users.has(source.accessKey))
-    return iam;
+  if ('folder' in source || source.accessKey === admin.accessKey) return iam;
   const { accessKey, secretKey } = source;
   const terms = { name: '', description: "MinIO's root user", expiration: '', policy: '' };
   const root = { ...terms, parent: accessKey, secretKey, isEnabled: true };

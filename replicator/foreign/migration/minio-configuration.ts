@@ -27,7 +27,7 @@ export interface MinioServiceAccount {
   readonly name: string;
   readonly description: string;
   readonly expiration: string;
-  /** Empty if it has its parent's rights. */
+  /** Empty if it has its parent's rights. It has none if the policy has no statement. */
   readonly policy: string;
 }
 
@@ -38,6 +38,8 @@ export interface IamExport {
   readonly serviceAccounts: ReadonlyMap<string, MinioServiceAccount>;
   /** Users and groups of LDAP that have policies. */
   readonly external: readonly string[];
+  /** `api root_access=off`, with which MinIO refuses its root user and root's service accounts. */
+  readonly isRootOff?: boolean;
 }
 
 export interface BucketCount {
@@ -53,6 +55,20 @@ export interface Census {
   readonly others?: { readonly count: number; readonly examples: string[] };
 }
 
+export const builtInPolicies = [
+  'readonly',
+  'readwrite',
+  'writeonly',
+  'diagnostics',
+  'consoleAdmin',
+];
+/** The key with which the sites of MinIO's site replication call each other. */
+export const replicatorKey = 'site-replicator-0';
+
+/** MinIO lists every folder of its drive, but serves only those with such a name. */
+export const isServedBucket = (name: string): boolean =>
+  /^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/.test(name) && !/\.[.-]|-\.|^(\d+\.){3}\d+$/.test(name);
+
 export interface MinioConfiguration {
   census(buckets: readonly string[], signal?: AbortSignal): Promise<Census>;
   buckets(): Promise<readonly string[]>;
@@ -65,6 +81,16 @@ type Json = Readonly<Record<string, unknown>>;
 
 export const jsonObject = (value: unknown): Json =>
   typeof value === 'object' && !Array.isArray(value) ? { ...value } : {};
+
+/** Text that is not JSON has no properties. */
+export function parseJson(text: string): Json {
+  try {
+    return jsonObject(JSON.parse(text));
+  } catch (error) {
+    if (error instanceof SyntaxError) return {};
+    throw error;
+  }
+}
 
 const textOf = (value: unknown): string => (typeof value === 'string' ? value : '');
 const isEnabled = ({ status }: Json): boolean => status !== 'off' && status !== 'disabled';
@@ -108,10 +134,19 @@ export function parseIamExport(files: Json): IamExport {
       name: textOf(json.name),
       description: textOf(json.description),
       expiration: textOf(json.expiration),
-      policy: Buffer.from(textOf(jsonObject(json.claims).sessionPolicy), 'base64').toString(),
+      policy: ownPolicyOf(json),
     })),
     external: external.map(([name]) => name),
   };
+}
+
+/** Older consoles sent `null` for no policy. MinIO takes it so, but not an empty list. */
+function ownPolicyOf({ claims }: Json): string {
+  const text = Buffer.from(textOf(jsonObject(claims).sessionPolicy), 'base64').toString();
+  const isUnset = /^(null|\{(,?"(Version|ID|Statement)":(""|null))*\})$/.test(
+    text.replace(/\s/g, ''),
+  );
+  return isUnset ? '' : text;
 }
 
 /** MinIO writes the actions and resources of a statement in a new order each time. */

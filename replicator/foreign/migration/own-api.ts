@@ -6,11 +6,12 @@ import { Failure } from '#common';
 import { uriEncode } from '#common/http/uri-encode';
 
 export interface OwnRequest {
-  readonly method: 'GET' | 'PUT' | 'POST';
+  readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE';
   readonly path: string;
   readonly body?: string;
   /** The admin API encrypts bodies that hold secrets. */
   readonly encrypts?: boolean;
+  readonly decrypts?: boolean;
 }
 
 export interface OwnResponse {
@@ -40,20 +41,34 @@ export class OwnApi {
     return status < 300 ? body : undefined;
   }
 
+  /** A JSON document that must exist. */
+  async read(request: Pick<OwnRequest, 'path' | 'decrypts'>): Promise<unknown> {
+    const whole = { ...request, method: 'GET' } as const;
+    const response = await this.send(whole);
+    if (response.status >= 300) throw stalled(whole, response);
+    return JSON.parse(response.body);
+  }
+
   /** Throws for a response that says nothing about the request itself. */
   private async decide(request: OwnRequest): Promise<OwnResponse> {
     const response = await this.send(request);
-    const { status, code, message } = response;
+    const { status, code } = response;
     const isPassing =
       (status >= 500 && status !== 501) ||
       /^(OperationAborted|InvalidAccessKeyId|SignatureDoesNotMatch|RequestTimeTooSkewed)$/.test(
         code,
       );
     if (!isPassing) return response;
-    const why = `Pileus answered ${request.method} ${request.path} with ${code}: ${message}`;
-    throw new Failure('busy', 'migration-stalled', why);
+    throw stalled(request, response);
   }
 }
+
+const stalled = ({ method, path }: OwnRequest, { code, message }: OwnResponse): Failure =>
+  new Failure(
+    'busy',
+    'migration-stalled',
+    `Pileus answered ${method} ${path} with ${code}: ${message}`,
+  );
 
 export const adminPath = (operation: string, query: Readonly<Record<string, string>> = {}) =>
   `/minio/admin/v3/${operation}?${Object.entries(query)

@@ -4,14 +4,17 @@ import { basename } from 'node:path';
 import { Failure } from '#common';
 import { type S3Endpoint, signedHeaders } from '#common/http/s3-client';
 import type { RetryTiming } from '#common/http/store-client';
+import { importRefused } from '#objects';
 import { SourceHttp } from '../sources/source-http.ts';
 import {
   type BucketDocuments,
   bucketDocumentNames,
   type Census,
+  isServedBucket,
   jsonObject,
   type MinioConfiguration,
   parseIamExport,
+  replicatorKey,
 } from './minio-configuration.ts';
 import { readZip } from './read-zip.ts';
 
@@ -29,7 +32,7 @@ export class ServerConfiguration implements MinioConfiguration {
 
   /** MinIO refuses signatures for another region, and names its own. */
   async findRegion(): Promise<string | undefined> {
-    const [bucket] = await this.buckets();
+    const bucket = (await this.buckets()).find(isServedBucket);
     if (bucket === undefined) return undefined;
     const text = await this.http.document(await this.get(`/${bucket}?location=`), String);
     return /<LocationConstraint[^>]*>([\w-]+)</.exec(text)?.[1];
@@ -39,8 +42,18 @@ export class ServerConfiguration implements MinioConfiguration {
     return await this.http.document(await this.get('/'), (body) => {
       const text = body.toString();
       assert(text.includes('</ListAllMyBucketsResult>'));
-      return [...text.matchAll(/<Bucket>.*?<Name>([\w.-]+)</gs)].map(([, name = '']) => name);
+      return [...text.matchAll(/<Bucket>.*?<Name>([^<]+)</gs)].map(([, name = '']) => name);
     });
+  }
+
+  /** The buckets with version IDs on their first page. To list them all could take hours. */
+  async findVersioned(): Promise<string[]> {
+    const found: string[] = [];
+    for (const bucket of (await this.buckets()).filter(isServedBucket)) {
+      const page = await this.http.document(await this.get(`/${bucket}?versions=`), String);
+      if (/<VersionId>[0-9a-f-]{36}</.test(page)) found.push(bucket);
+    }
+    return found;
   }
 
   async documents(bucket: string): Promise<BucketDocuments> {
@@ -66,13 +79,24 @@ export class ServerConfiguration implements MinioConfiguration {
           ? `${this.target.endpoint} refuses to export its users to the key ${this.target.accessKey}. Give MinIO's root user and password`
           : `${this.target.endpoint} does not serve MinIO's admin API. Give the address of MinIO's S3 port. For another store, use: pileus bucket import`,
       );
-    return await this.http.document(response, (archive) => {
+    const iam = await this.http.document(response, (archive) => {
       const files = [...readZip(archive)].map(([path, content]) => [
         basename(path, '.json'),
         JSON.parse(content.toString()),
       ]);
       return parseIamExport(Object.fromEntries(files));
     });
+    // MinIO hides buckets and locks from any other key, and its service accounts are not root's.
+    const { endpoint, accessKey } = this.target;
+    if (
+      iam.users.has(accessKey) ||
+      iam.serviceAccounts.has(accessKey) ||
+      accessKey === replicatorKey
+    )
+      throw importRefused(
+        `The key ${accessKey} is not the root user of ${endpoint}, and may not see everything. Give MinIO's root user and password`,
+      );
+    return iam;
   }
 
   /** The counts of MinIO's scanner, which reads the drives by itself. */

@@ -1,19 +1,39 @@
 /** Creates a bucket of MinIO with its rules, and starts the import of its objects. */
 import { isFailure } from '#common';
-import { type BucketDocuments, jsonObject } from './minio-configuration.ts';
+import {
+  type BucketDocuments,
+  isServedBucket,
+  jsonObject,
+  type MinioConfiguration,
+  parseJson,
+} from './minio-configuration.ts';
 import { adminPath, type OwnApi } from './own-api.ts';
+import { takenPolicy } from './source-address.ts';
 
 export interface BucketParts {
   readonly api: OwnApi;
+  readonly hasTrustedProxies: boolean;
   startImport(): Promise<void>;
 }
 
 const ownKeyEncryption =
   '<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault><SSEAlgorithm>AES256</SSEAlgorithm></ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>';
 
+/** A text is the reason why the bucket is left. Without its rules, it would lose its locks. */
+export async function readDocuments(
+  minio: Pick<MinioConfiguration, 'documents'>,
+  bucket: string,
+): Promise<BucketDocuments | string> {
+  if (!isServedBucket(bucket)) return 'It is a folder whose name is not that of a bucket.';
+  return await minio.documents(bucket).catch((error: unknown) => {
+    if (isFailure(error) && error.facts.isDamaged === true) return `${error.sentence}.`;
+    throw error;
+  });
+}
+
 /** Returns why the bucket was left, or the rules that were. */
 export async function takeBucket(
-  { api, startImport }: BucketParts,
+  { api, hasTrustedProxies, startImport }: BucketParts,
   bucket: string,
   documents: BucketDocuments,
 ): Promise<string | string[]> {
@@ -28,6 +48,14 @@ export async function takeBucket(
     if (why !== undefined) notes.push(`Its ${name} configuration was left. ${why}`);
   };
   const { encryption, versioning, policy, lifecycle, tagging, notification, quota } = documents;
+  // A default bucket may be public here, and was made private in MinIO.
+  const path = `/${bucket}?policy=`;
+  if ((await api.find(path)) !== undefined) {
+    const why = await api.change({ method: 'DELETE', path });
+    if (why !== undefined) return `Its policy in Pileus would apply to the objects. ${why}`;
+    if (policy === undefined)
+      notes.push('The policy that it had in Pileus was removed, because it has none in MinIO.');
+  }
   // It applies to the copies, so it comes before the import.
   await put('encryption', encryption && ownKeyEncryption);
   if (encryption?.includes('aws:kms')) notes.push("It is encrypted with SSE-S3, not a KMS's key.");
@@ -38,7 +66,10 @@ export async function takeBucket(
     throw error;
   }
   await put('versioning', versioning?.includes('<Status>') ? versioning : undefined);
-  await put('policy', policy && policyForAnonymous(policy, notes));
+  const anonymous = policy && policyForAnonymous(policy, notes);
+  const taken = anonymous ? takenPolicy(anonymous, hasTrustedProxies) : undefined;
+  notes.push(...(taken?.notes ?? []));
+  await put('policy', taken?.text);
   await put('tagging', tagging?.includes('<Tag>') ? tagging : undefined);
   await put('notification', notification?.includes('<Event>') ? notification : undefined);
   await put('quota', quota && quotaOf(quota), adminPath('set-bucket-quota', { bucket }));
@@ -65,16 +96,6 @@ function quotaOf(text: string): string | undefined {
   return size || quota ? JSON.stringify({ size: size || quota }) : undefined;
 }
 
-/** Text that is not JSON has no properties. */
-function parseJson(text: string): ReturnType<typeof jsonObject> {
-  try {
-    return jsonObject(JSON.parse(text));
-  } catch (error) {
-    if (error instanceof SyntaxError) return {};
-    throw error;
-  }
-}
-
 /** A rule that Pileus refuses, such as a transition to a tier, does not keep out the others. */
 async function takeLifecycle(api: OwnApi, bucket: string, document: string): Promise<string[]> {
   const put = (rules: readonly string[]) => {
@@ -82,6 +103,8 @@ async function takeLifecycle(api: OwnApi, bucket: string, document: string): Pro
     return api.change({ method: 'PUT', path: `/${bucket}?lifecycle=`, body });
   };
   const rules = document
+    // The name in older releases.
+    .replace(/(<\/?)Max(NoncurrentVersions>)/g, '$1Newer$2')
     .split('<Rule>')
     .slice(1)
     .map((rest) => `<Rule>${rest.split('</Rule>')[0]}</Rule>`);

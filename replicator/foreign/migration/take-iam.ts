@@ -2,11 +2,26 @@
  * Creates MinIO's policies, groups, users and service accounts through the admin API.
  *
  * Invariant: no key ever has more rights than it had in MinIO. A user is enabled last, and stays
- * disabled if one of its policies with a Deny was left.
+ * disabled if one of its policies with a Deny, or a disabled group, was left.
  */
+import {
+  findGroupConflict,
+  findKeyConflict,
+  findPolicy,
+  findPolicyConflict,
+  findUserConflict,
+} from './collisions.ts';
 import type { ItemLedger } from './item-ledger.ts';
-import type { IamExport, MinioServiceAccount, MinioUser } from './minio-configuration.ts';
+import {
+  builtInPolicies,
+  type IamExport,
+  type MinioServiceAccount,
+  type MinioUser,
+  parseJson,
+  replicatorKey,
+} from './minio-configuration.ts';
 import { adminPath, type OwnApi } from './own-api.ts';
+import { takenPolicy } from './source-address.ts';
 
 export interface IamParts {
   readonly iam: IamExport;
@@ -14,62 +29,63 @@ export interface IamParts {
   readonly api: OwnApi;
   /** The access key of MinIO's root user, whose service accounts become the administrator's. */
   readonly rootKey: string;
+  readonly hasTrustedProxies: boolean;
 }
 
-/** The key with which the sites of MinIO's site replication call each other. */
-const replicatorKey = 'site-replicator-0';
-const builtIn = ['readonly', 'readwrite', 'writeonly', 'diagnostics', 'consoleAdmin'];
-const inUse = (kind: string) => `Pileus already has a ${kind} of this name, which was not changed.`;
+/** A key's policy only narrows its owner's rights, so this one leaves none. */
+const noRights = JSON.stringify({
+  Version: '2012-10-17',
+  Statement: [{ Effect: 'Deny', Action: ['s3:*'], Resource: ['arn:aws:s3:::*'] }],
+});
+const rootOffNote =
+  "MinIO refuses its root user (root_access=off). The administrator's key of Pileus cannot be turned off, so give it a new secret if it has root's.";
 
 export async function takeIam(parts: IamParts): Promise<void> {
   const { iam, ledger, api } = parts;
-  const conflictOf = (kind: string, path: string) => async () =>
-    (await api.find(path)) === undefined ? undefined : inUse(kind);
   for (const [name, text] of iam.policies) await takePolicy(parts, name, text);
   for (const [name, group] of iam.groups)
     await ledger.take({
       ...{ kind: 'group', name, content: { ...group, members: [] } },
-      findConflict: conflictOf('group', adminPath('group', { group: name })),
+      findConflict: () => findGroupConflict(api, name),
       apply: () => takeGroup(parts, name),
     });
   for (const [name, user] of iam.users)
     await ledger.take({
       ...{ kind: 'user', name, content: [user, groupsOf(iam, name).map(([group]) => group)] },
-      findConflict: conflictOf('user', adminPath('user-info', { accessKey: name })),
+      findConflict: () => findUserConflict(api, name),
       apply: () => takeUser(parts, name, user),
     });
   for (const [name, account] of iam.serviceAccounts) {
     if (name === replicatorKey) continue;
     await ledger.take({
       ...{ kind: 'service account', name, content: account },
-      findConflict: conflictOf('key', adminPath('info-service-account', { accessKey: name })),
+      findConflict: () => findKeyConflict(api, name),
       apply: () => takeServiceAccount(parts, name, account),
     });
   }
   for (const name of iam.external)
     await ledger.leave('user', name, 'It is a user or group of LDAP, which Pileus does not ask.');
+  if (iam.isRootOff) await ledger.leave('user', '(root)', rootOffNote);
 }
 
 const groupsOf = ({ groups }: IamExport, user: string) =>
   [...groups].filter(([, { members }]) => members.includes(user));
 
-async function takePolicy({ api, ledger }: IamParts, name: string, text: string): Promise<void> {
-  const present = await api.find(adminPath('info-canned-policy', { name, v: '2' }));
-  const { Policy, CreateDate } = JSON.parse(present ?? '{}');
-  const isEqual = present !== undefined && termsOf(JSON.stringify(Policy)) === termsOf(text);
-  const path = adminPath('add-canned-policy', { name });
+async function takePolicy(parts: IamParts, name: string, source: string): Promise<void> {
+  const { api, ledger, hasTrustedProxies } = parts;
   await ledger.take({
-    ...{ kind: 'policy', name, content: text },
-    // Only a built-in policy has no date. MinIO lets it be replaced.
-    findConflict: async () => (CreateDate === undefined ? undefined : inUse('policy')),
-    apply: async () =>
-      isEqual ? [] : ((await api.change({ method: 'PUT', path, body: text })) ?? []),
+    ...{ kind: 'policy', name, content: source },
+    findConflict: () => findPolicyConflict(api, name, source),
+    apply: async () => {
+      const { text, notes } = takenPolicy(source, hasTrustedProxies);
+      if (text === undefined) return notes.join(' ');
+      const present = await findPolicy(api, name);
+      if (present?.isBuiltIn && present.equals(text)) return notes;
+      const path = adminPath('add-canned-policy', { name });
+      return (await api.change({ method: 'PUT', path, body: text })) ?? notes;
+    },
   });
 }
-
-/** Enough to tell a built-in policy from one that was changed. */
-const termsOf = (text: string): string =>
-  [...new Set(text.match(/"(Allow|Deny|Not\w+|Condition|\w+:[^"]*)"/g))].sort().join();
 
 const denies = ({ iam }: IamParts, policy: string): boolean =>
   /"Effect":"Deny"/i.test(iam.policies.get(policy) ?? '');
@@ -88,7 +104,12 @@ async function attach(
       continue;
     }
     // MinIO's folder lacks the built-in policies, and MinIO ignores any other that is missing.
-    if (!isStored && !builtIn.includes(policy)) continue;
+    if (!isStored && !builtInPolicies.includes(policy)) continue;
+    const conflict = isStored ? undefined : await findPolicyConflict(parts.api, policy, undefined);
+    if (conflict !== undefined) {
+      left.set(policy, conflict);
+      continue;
+    }
     const body = JSON.stringify({ ...holder, policies: [policy] });
     const path = adminPath('idp/builtin/policy/attach');
     const request = { method: 'POST', path, body, encrypts: true } as const;
@@ -130,16 +151,17 @@ async function takeUser(parts: IamParts, accessKey: string, user: MinioUser) {
   if (refusal !== undefined) return refusal;
   const left = await attach(parts, { user: accessKey }, user.policies);
   const notes = lacking(left);
-  const missed = [...left.keys()];
-  for (const [group, { policies }] of groupsOf(iam, accessKey)) {
+  let lacksDeny = [...left.keys()].some((policy) => denies(parts, policy));
+  for (const [group, { policies, isEnabled }] of groupsOf(iam, accessKey)) {
     const why = ledger.isTaken('group', group)
       ? await addMembers(api, group, [accessKey])
       : 'That group was left.';
     if (why === undefined) continue;
     notes.push(`It is not in the group ${group}. ${why}`);
-    missed.push(...policies);
+    // A disabled group denies everything.
+    lacksDeny ||= !isEnabled || policies.some((policy) => denies(parts, policy));
   }
-  if (missed.some((policy) => denies(parts, policy)))
+  if (lacksDeny)
     return [...notes, 'It is disabled, because it would lack a Deny. Correct that, and enable it.'];
   if (!user.isEnabled) return notes;
   const enabling = adminPath('set-user-status', { accessKey, status: 'enabled' });
@@ -147,23 +169,28 @@ async function takeUser(parts: IamParts, accessKey: string, user: MinioUser) {
 }
 
 async function takeServiceAccount(
-  { api, ledger, rootKey }: IamParts,
+  { api, iam, ledger, rootKey, hasTrustedProxies }: IamParts,
   accessKey: string,
   { parent, isEnabled, policy, ...terms }: MinioServiceAccount,
-): Promise<string | string[]> {
-  const isOfRoot = parent === rootKey;
+): Promise<string | readonly string[]> {
+  // For a folder, the administrator's key stands for root's, and may have the name of a user.
+  const isOfRoot = parent === rootKey && !iam.users.has(parent);
   if (!isOfRoot && !ledger.isTaken('user', parent))
     return `Its owner ${parent} is neither the root user nor a user that was taken.`;
+  const { text, notes: ofPolicy } = takenPolicy(policy, hasTrustedProxies);
+  const hasStatements = [parseJson(text ?? '').Statement ?? []].flat().length > 0;
+  const isLockedOut = isOfRoot && isEnabled && iam.isRootOff === true;
+  const notes = [...ofPolicy, ...(isLockedOut ? ['It is off, as root_access was in MinIO.'] : [])];
   const body = JSON.stringify({
     ...terms,
     accessKey,
     ...(!isOfRoot && { targetUser: parent }),
-    ...(policy !== '' && { policy }),
-    ...(!isEnabled && { status: 'off' }),
+    ...(policy !== '' && { policy: hasStatements ? text : noRights }),
+    ...((!isEnabled || isLockedOut) && { status: 'off' }),
   });
   const info = adminPath('info-service-account', { accessKey });
   // An interrupted attempt may have created it.
-  if ((await api.find(info)) !== undefined) return [];
+  if ((await api.find(info)) !== undefined) return notes;
   const path = adminPath('add-service-account');
-  return (await api.change({ method: 'PUT', path, body, encrypts: true })) ?? [];
+  return (await api.change({ method: 'PUT', path, body, encrypts: true })) ?? notes;
 }

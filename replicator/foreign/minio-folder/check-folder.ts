@@ -1,31 +1,41 @@
 /** Decides, before anything is changed, whether MinIO's folder can be migrated. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { type Clock, Failure, isFailure } from '#common';
+import { Failure, inParallel, isFailure } from '#common';
 import { renderBytes } from '#common/amounts';
 import { type Drive, systemBucket } from './drive.ts';
 import { folderConfiguration, needsMinio } from './folder-configuration.ts';
 import { findObstacle } from './object-fields.ts';
 
-/** Clients wait for the check, so it ends after this time if even the whole disk's data fits. */
-const scanMsMax = 15_000;
+const keysInFlightMax = 16;
+const keysPerBatch = 1_000;
 /** The row of a version, in the log and in the index. */
 const rowBytes = 1_024;
 
-/** `roomBytes` is the size of the objects that Pileus can still store. */
-export async function checkFolder(drive: Drive, roomBytes: number, clock: Clock): Promise<void> {
+/**
+ * Reads every `xl.meta`, and returns the buckets that have version IDs. `roomBytes` is the size of
+ * the objects that Pileus can still store.
+ */
+export async function checkFolder(drive: Drive, roomBytes: number): Promise<string[]> {
   const configuration = folderConfiguration(drive);
   const buckets = await configuration.buckets();
   await configuration.iam();
-  const { blocks, bfree, bsize } = await fs.promises.statfs(drive.root);
-  const endMs = (blocks - bfree) * bsize <= roomBytes ? clock.monotonicMs() + scanMsMax : Infinity;
+  const versioned = new Set<string>();
   let bytes = 0;
-  for (const bucket of buckets)
-    for await (const key of drive.keys(bucket, { prefix: '', marker: '' })) {
-      if (clock.monotonicMs() > endMs) return;
-      bytes += await sizeOf(drive, bucket, key);
-    }
-  if (bytes <= roomBytes) return;
+  for (const bucket of buckets) {
+    const check = async (key: string) => {
+      for (const { id, object } of await checkedVersions(drive, bucket, key)) {
+        bytes += rowBytes + (object?.size ?? 0);
+        if (id !== 'null') versioned.add(bucket);
+      }
+    };
+    const batch: string[] = [];
+    for await (const key of drive.keys(bucket, { prefix: '', marker: '' }))
+      if (batch.push(key) === keysPerBatch)
+        await inParallel(batch.splice(0), keysInFlightMax, check);
+    await inParallel(batch, keysInFlightMax, check);
+  }
+  if (bytes <= roomBytes) return [...versioned];
   throw new Failure(
     'busy',
     'disk-full',
@@ -33,20 +43,18 @@ export async function checkFolder(drive: Drive, roomBytes: number, clock: Clock)
   );
 }
 
-async function sizeOf(drive: Drive, bucket: string, key: string): Promise<number> {
+async function checkedVersions(drive: Drive, bucket: string, key: string) {
   const versions = await drive.versions(bucket, key).catch((error: unknown) => {
     // The import names a damaged key, and copies the others.
     if (isFailure(error) && error.facts.isDamaged === true) return [];
     throw error;
   });
-  let bytes = 0;
   for (const { object } of versions) {
     const obstacle = object && findObstacle(object);
     if (obstacle?.isServedByMinio)
       throw needsMinio(drive, `has the object ${bucket}/${key} that ${obstacle.what}`);
-    bytes += rowBytes + (object?.size ?? 0);
   }
-  return bytes;
+  return versions;
 }
 
 /** MinIO makes its temporary folder anew at each start. Undefined without MinIO's files. */

@@ -90,8 +90,7 @@ async function readIam(drive: Drive): Promise<IamExport> {
       if (!key.endsWith(suffix)) continue;
       await decoded(drive, join(systemBucket, key), async () => {
         const file = await readSystemObject(drive, key);
-        // The version of the KMS's envelope, and the length of its header.
-        if (file?.[0] === 1 && file[5] === '{'.charCodeAt(0))
+        if (file && isOfKms(file))
           throw needsMinio(drive, 'has users that are encrypted with a key of the KMS');
         if (file) found.set(key.slice(prefix.length, -suffix.length), jsonOf(file));
       });
@@ -100,7 +99,7 @@ async function readIam(drive: Drive): Promise<IamExport> {
   };
   const each = async (folder: string, suffix: string, map = (json: Json): unknown => json) =>
     Object.fromEntries([...(await readAll(folder, suffix))].map(([n, json]) => [n, map(json)]));
-  return parseIamExport({
+  const iam = parseIamExport({
     policies: await each('policies', '/policy.json', (json) => json.Policy ?? json),
     users: await each('users', '/identity.json', (json) => json.credentials),
     groups: await each('groups', '/members.json'),
@@ -109,7 +108,22 @@ async function readIam(drive: Drive): Promise<IamExport> {
     group_mappings: await each('policydb/groups', '.json'),
     stsuser_mappings: await each('policydb/sts-users', '.json'),
   });
+  return { ...iam, isRootOff: await isRootOff(drive) };
 }
+
+function isRootOff(drive: Drive): Promise<boolean> {
+  const key = 'config/config.json';
+  return decoded(drive, join(systemBucket, key), async () => {
+    const file = await readSystemObject(drive, key);
+    // With a KMS, a folder that has service accounts is refused.
+    if (file === undefined || isOfKms(file)) return false;
+    const settings = [jsonObject(jsonOf(file).api)._].flat().map(jsonObject);
+    return settings.some(({ key, value }) => key === 'root_access' && value && value !== 'on');
+  });
+}
+
+/** The version of the KMS's envelope, and the length of its header. */
+const isOfKms = (file: Buffer): boolean => file[0] === 1 && file[5] === '{'.charCodeAt(0);
 
 type Json = Readonly<Record<string, unknown>>;
 

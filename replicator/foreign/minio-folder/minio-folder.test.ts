@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, assert, expect, test } from 'vitest';
-import { compareUtf8, type Random, seededRandom, systemClock } from '#common';
+import { compareUtf8, type Random, seededRandom } from '#common';
+import { headerOfText } from '#common/http/header-text';
 import { casesOf } from '#common/testing/cases';
 import { withCode } from '#common/testing/failures';
 import type { SourceRange } from '#objects';
@@ -80,10 +81,58 @@ test('a folder that has lost its bucket does not list it as empty', async () => 
 });
 
 test('a folder that does not fit is refused', async () => {
-  await expect(checkFolder(new Drive(root), 2 ** 24, systemClock)).rejects.toThrow(
-    withCode('disk-full'),
+  await expect(checkFolder(new Drive(root), 2 ** 24)).rejects.toThrow(withCode('disk-full'));
+});
+
+test('the check names the buckets that have versions, whatever their configuration says', async () => {
+  fs.cpSync(join(root, 'backups'), join(root, 'moved'), { recursive: true });
+  expect((await sourceOf('moved').inspect())?.versioning).toBe('off');
+  expect(await checkFolder(new Drive(root), 2 ** 26)).toEqual(['archive', 'backups', 'moved']);
+});
+
+test('a verified read accepts the blocks that MinIO wrote, and refuses a changed bit', async () => {
+  const verified = async (bucket: string, key: string) =>
+    buffer((await sourceOf(bucket).find(key))?.readVerified?.() ?? assert.fail());
+  for (const bucket of ['photos', 'site'])
+    for (const key of await list(bucket))
+      expect((await verified(bucket, key)).length).toBe(
+        (await sourceOf(bucket).find(key))?.info.size,
+      );
+  fs.cpSync(join(root, 'site/film'), join(root, 'rotten/film'), { recursive: true });
+  const [part = ''] = fs.globSync(join(root, 'rotten/film/*/part.1'));
+  const bytes = fs.readFileSync(part);
+  bytes.writeUInt8(bytes.readUInt8(2 ** 20 + 99) ^ 1, 2 ** 20 + 99);
+  fs.writeFileSync(part, bytes);
+  await expect(verified('rotten', 'film')).rejects.toThrow(
+    withCode('import-source-failed', 'does not match its hash'),
   );
-  await checkFolder(new Drive(root), 2 ** 25, systemClock);
+});
+
+/** A golden `xl.meta` with bytes of its index replaced by as many others. */
+function edited(key: string, from: string, to: string): Buffer {
+  const file = fs.readFileSync(join(root, key, 'xl.meta'));
+  const end = 13 + file.readUInt32BE(9);
+  expect([file.includes(from), to.length]).toEqual([true, from.length]);
+  file.write(to, file.indexOf(from), 'latin1');
+  file.writeUInt32BE(checksumOf(file.subarray(13, end)), end + 1);
+  return file;
+}
+
+test('a deleted version that waits for its replica is no version', () => {
+  const inline = 'x-minio-internal-inline-data';
+  expect(decodeXlMeta(edited('site/index.html', inline, inline))).toHaveLength(1);
+  expect(decodeXlMeta(edited('site/index.html', inline, 'x-minio-internal-purgestatus'))).toEqual(
+    [],
+  );
+});
+
+test('x-minio-meta-* and bytes that are not UTF-8 are kept', () => {
+  const [version] = decodeXlMeta(edited('site/index.html', 'text/html', 'text/h\xe9ml'));
+  assert(version?.object !== undefined);
+  const fields = { ...version.object.fields, 'x-minio-meta-by': 'ann' };
+  const { contentType, metadata } = objectInfoOf('key', version, { ...version.object, fields });
+  expect(headerOfText(contentType)).toContain('text/h\xe9ml');
+  expect(metadata).toMatchObject({ 'x-minio-meta-by': 'ann' });
 });
 
 test.each([
