@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import type { MigrationStatus } from '#replicator/foreign/migration/migration-report';
+import { checksumOf } from '../../../replicator/foreign/minio-folder/xl-meta.ts';
 import { pileus, runOk, scratchFolder } from '../../support/cloud.ts';
 import {
   applications,
@@ -137,7 +138,8 @@ test('the command follows MinIO until it is finished, and names what it leaves',
   await server.start({ MINIO_ROOT_USER: 'another', MINIO_ROOT_PASSWORD: 'another secret' });
   const own = server.client({ access_key: 'another', secret_key: 'another secret' });
   for (const path of ['/taken', '/taken/own']) await own.send({ method: 'PUT', path, body: '' });
-  for (const path of ['/first', '/taken']) await old.must('PUT', path);
+  await old.must('PUT', '/first');
+  fs.mkdirSync(join(old.folder, 'My_Files'));
   const Statement = [
     { Effect: 'Allow', Action: ['s3:*'], Resource: ['arn:aws:s3:::*'] },
     {
@@ -160,12 +162,22 @@ test('the command follows MinIO until it is finished, and names what it leaves',
     PILEUS_MIGRATE_SECRET_KEY: rootKeys.secret_key,
   };
   expect((await migrate(server, [server.url])).stderr).toContain("not serve MinIO's admin API");
+  await old.admin(
+    'set-user-or-group-policy?policyName=consoleAdmin&userOrGroup=fickle&isGroup=false',
+  );
+  const ofUser = { PILEUS_MIGRATE_ACCESS_KEY: 'fickle', PILEUS_MIGRATE_SECRET_KEY: 'first-secret' };
+  expect((await migrate(server, [old.url], ofUser)).stderr).toContain('is not the root user');
+  await old.must('PUT', '/taken');
+  expect((await migrate(server, [old.url], key)).stderr).toContain('the other: bucket taken.');
+  await old.must('DELETE', '/taken');
   expect(await migrate(server, [old.url, '--follow'], key)).toMatchObject({ code: 0 });
-  for (const path of ['/first/late', '/second', '/second/late']) await old.must('PUT', path);
+  for (const path of ['/first/late', '/second', '/second/late', '/taken'])
+    await old.must('PUT', path);
   await addUser('fickle', 'second-secret');
   const { code, stdout } = await migrate(server, ['finish', '--wait']);
   expect(code).toBe(0);
   expect(stdout).toMatch(/bucket taken, not taken: Pileus already has objects/);
+  expect(stdout).toMatch(/bucket My_Files, not taken: It is a folder/);
   expect(stdout).toMatch(/policy odd, not taken: .*aws:groups/);
   expect(stdout).toMatch(/user wary: It is disabled/);
   expect(stdout).toMatch(/user fickle: It changed at the source/);
@@ -176,6 +188,38 @@ test('the command follows MinIO until it is finished, and names what it leaves',
   const wary = server.client({ access_key: 'wary', secret_key: 'wary-secret' });
   expect((await wary.send({ method: 'GET', path: '/first/late' })).status).toBe(403);
 }, 300_000);
+
+test('random ETags, odd metadata and undeclared versions arrive by both ways', async () => {
+  const old = await create('odd', program);
+  await old.start();
+  await old.must('PUT', '/odd');
+  const enabled = '<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>';
+  await old.must('PUT', '/odd?versioning', enabled);
+  const headers = { 'x-minio-meta-by': 'ann' };
+  const first = (await old.must('PUT', '/odd/a', 'one', headers)).headers['x-amz-version-id'];
+  await old.must('PUT', '/odd/a', 'two');
+  await old.stop();
+  // As after a copy of the buckets alone, which `--no-compat` had written.
+  fs.rmSync(join(old.folder, '.minio.sys'), { recursive: true });
+  const path = join(old.folder, 'odd/a/xl.meta');
+  const file = fs.readFileSync(path);
+  const [end, etag] = [13 + file.readUInt32BE(9), 'ab'.repeat(16)];
+  file.write(etag, file.indexOf(hash('md5', 'one')));
+  file.writeUInt32BE(checksumOf(file.subarray(13, end)), end + 1);
+  fs.writeFileSync(path, file);
+  await old.start();
+  const check = async (server: MinioServer, variables: NodeJS.ProcessEnv) => {
+    await server.start({ ...rootVariables, ...variables });
+    expect(await migrate(server, ['status', '--wait'])).toMatchObject({ code: 0 });
+    await old.stop();
+    const { body, headers } = await server.must('GET', `/odd/a?versionId=${first}`);
+    expect([String(body), headers.etag]).toEqual(['one', `"${etag}"`]);
+    expect(headers['x-amz-meta-x-minio-meta-by']).toBe('ann');
+    await server.stop();
+  };
+  await check(await create('odd-beside'), { PILEUS_MIGRATE_FROM: old.url });
+  await check(await create('odd'), {});
+}, 600_000);
 
 const kms = { MINIO_KMS_SECRET_KEY: `key:${Buffer.alloc(32, 1).toString('base64')}` };
 

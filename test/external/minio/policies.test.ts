@@ -86,6 +86,9 @@ function ask({ world }: Server, { body = '', ...call }: Call) {
 const admin = (server: Server, target: string, body: string | Buffer = '') =>
   ask(server, { method: 'PUT', path: `/minio/admin/v3/${target}`, body });
 
+const sealed = (json: object) =>
+  encryptBody(Buffer.from(JSON.stringify(json)), blueKey.secret, seededRandom(1), 'pbkdf2Aes');
+
 const store = (server: Server, statements: readonly RandomStatement[]) =>
   admin(server, 'add-canned-policy?name=random', policyOf(...statements));
 
@@ -108,8 +111,7 @@ async function fill(server: Server): Promise<void> {
       );
     }
   }
-  const secret = Buffer.from(JSON.stringify({ secretKey: userKey.secret, status: 'enabled' }));
-  const body = await encryptBody(secret, blueKey.secret, seededRandom(1), 'pbkdf2Aes');
+  const body = await sealed({ secretKey: userKey.secret, status: 'enabled' });
   await put(`/minio/admin/v3/add-user?accessKey=${user}`, { body });
   await store(server, [{ Effect: 'Allow', Action: ['s3:*'], Resource: ['arn:aws:s3:::*'] }]);
   await put(
@@ -158,6 +160,54 @@ const stricterCases: Readonly<Record<string, (one: RandomStatement, probe: Probe
 test('the manual lists every stricter answer', () => {
   const manual = fs.readFileSync(join(root, 'docs/user/from-minio.md'), 'utf8');
   for (const row of Object.keys(stricterCases)) expect(manual).toContain(`| ${row}`);
+});
+
+/** For each state of a user and its two groups: what its key and its service account may do. */
+async function decisionsByState(server: Server): Promise<string[]> {
+  const must = async (target: string, body?: string | Buffer) => {
+    const { status, text } = await admin(server, target, body);
+    expect(status, text).toBe(200);
+  };
+  const attach = (holder: string, policy: string) =>
+    must(
+      `set-user-or-group-policy?isGroup=${holder !== 'bob'}&policyName=${policy}&userOrGroup=${holder}`,
+    );
+  const { secret } = userKey;
+  await must('add-user?accessKey=bob', await sealed({ secretKey: secret, status: 'enabled' }));
+  const account = { targetUser: 'bob', accessKey: 'bob-app', secretKey: secret };
+  await must('add-service-account', await sealed(account));
+  const closed = { Effect: 'Deny', Action: ['s3:*'], Resource: [`arn:aws:s3:::${buckets[0]}/*`] };
+  await must('add-canned-policy?name=closed', policyOf(closed));
+  await attach('bob', 'readonly');
+  for (const [group, policy] of Object.entries({ writers: 'writeonly', guests: 'closed' })) {
+    await must('update-group-members', JSON.stringify({ group, members: ['bob'] }));
+    await attach(group, policy);
+  }
+  const holders = [
+    'user-status?accessKey=bob',
+    'group-status?group=writers',
+    'group-status?group=guests',
+  ];
+  const lines: string[] = [];
+  // The last state enables all again.
+  for (let state = 0; state <= 2 ** holders.length; state++) {
+    for (const [at, holder] of holders.entries())
+      await must(`set-${holder}&status=${(state >> at) & 1 ? 'disabled' : 'enabled'}`);
+    for (const accessKey of ['bob', 'bob-app'])
+      for (const bucket of buckets)
+        for (const method of ['GET', 'PUT']) {
+          const key = { ...userKey, accessKey };
+          const { status } = await ask(server, { method, path: `/${bucket}/plain`, key });
+          lines.push(`${state} ${accessKey} ${method} ${bucket} ${status}`);
+        }
+  }
+  return lines;
+}
+
+test('disabled users and groups decide as on MinIO', { timeout: 300_000 }, async () => {
+  const theirs = await decisionsByState(minio);
+  expect(await decisionsByState(pileus)).toEqual(theirs);
+  expect(new Set(theirs.map((line) => line.slice(-3)))).toEqual(new Set(['200', '403']));
 });
 
 test.for(seedsOf({ usual: 1, all: 5 }))(
