@@ -42,7 +42,9 @@ async function migrating(versioning: 'off' | 'enabled' = 'off') {
     census: async () => ({ buckets: new Map(scanner.hasCounted ? counts() : []) }),
   };
   const [secret, imports] = [Buffer.alloc(32), await jobs.load()];
-  const send = async () => ({ status: 200, body: '', code: '', message: '' });
+  const send = async ({ method }: { method: string }) => {
+    return { status: method === 'GET' ? 404 : 200, body: '', code: '', message: '' };
+  };
   const migrations = new Migrations(
     {
       ...{ objects, imports, clock, random, log, secret },
