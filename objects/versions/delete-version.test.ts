@@ -1,6 +1,6 @@
 /** Deletions of versions, and Swift's deletions that leave no delete marker. */
 import { expect, onTestFinished, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
+import { defaultsOf, Failure, seededRandom, silentLogger, VirtualClock } from '#common';
 import { withCode } from '#common/testing/failures';
 import { createObjectService } from '../create-service.ts';
 import { importField } from '../import/import-service.ts';
@@ -25,6 +25,7 @@ async function start(versioning: 'enabled' | 'suspended') {
   const ref = { container, name: 'k' };
   return {
     clock,
+    cluster,
     service,
     put: async (fields: ObjectFields = {}) =>
       (await service.objects.put({ ...ref, ...fields, body: Buffer.from('x') })).info.versionId ??
@@ -62,12 +63,20 @@ test('a hidden name stays hidden while it has versions, and then leaves no row',
   expect(rowCount()).toBe(0);
 });
 
-test('Swift deletes a null delete marker by its ID', async () => {
-  const { remove, rowCount } = await start('suspended');
-  await remove();
-  await remove({ ...hide, versionId: 'null' });
-  expect(rowCount()).toBe(0);
-});
+test.each([false, true])(
+  'Swift deletes a null marker by its ID (still the head: %s)',
+  async (isHead) => {
+    const { cluster, remove, rowCount } = await start('suspended');
+    cluster.fault = (operation, what) => {
+      if (isHead && what.startsWith('object-version') && !['get', 'list'].includes(operation))
+        throw new Failure('unreachable', 'no-quorum', 'Down');
+    };
+    await remove();
+    cluster.fault = () => undefined;
+    await remove({ ...hide, versionId: 'null' });
+    expect(rowCount()).toBe(0);
+  },
+);
 
 test.each([true, false])(
   'an expired null version is kept only if it is locked (%s)',

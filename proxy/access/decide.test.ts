@@ -407,7 +407,10 @@ describe('the search of policies', () => {
       );
     expect(ask(iam(ann), { action, bucket: undefined })).toBe(noPolicy);
     const caller = { grant: { account, signer: 'any user' } } as const;
-    expect(ask(undefined, { caller, system: denyingAnn() })).toBe('deny statement');
+    for (const AWS of [annArn, 'arn:aws:iam::blue:root'])
+      expect(ask(undefined, { caller, system: denyingAnn({ Principal: { AWS } }) })).toBe(
+        'deny statement',
+      );
   });
 
   test('denies when its budget is spent, a signing key only if there is a Deny', () => {

@@ -82,3 +82,12 @@ test('rows whose keys differ only at the end are read from different replicas', 
     await world.run(reader.read({ ...key, sort }, false));
   expect(world.callsOf('readRow')).toEqual([2, 2, 2]);
 });
+
+test('a slow replica is replaced, and its late reply is dropped', async () => {
+  const { world, read } = await start('222');
+  const late = Promise.withResolvers<undefined>();
+  vi.spyOn(world.device(1).memory, 'readRow').mockReturnValue(late.promise);
+  expect([await read(), world.callsOf('readRow')]).toEqual(['2', [1, 1, 1]]);
+  late.resolve(undefined);
+  await world.clock.advance(0);
+});

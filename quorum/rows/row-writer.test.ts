@@ -61,7 +61,7 @@ test.each([
   ['....', fenced, undefined],
   ['rr..', fenced, true],
   ['.xx.', fenced, true],
-  ['rr..', key, undefined],
+  ['rrrr', key, undefined],
 ])(
   'an available write with the replies %s may have missed its fence, case %#',
   async (accepts, of, may) => {
