@@ -114,9 +114,14 @@ test('up has the same summary, and the other endpoints with --verbose', () => {
   );
 });
 
-test('the latest backup is shown with its age, and a cut record counts as none', () => {
+function emptyFolder() {
   const folder = dataFolder(fs.mkdtempSync(join(tmpdir(), 'pileus-last-backup-')));
   onTestFinished(() => fs.rmSync(folder.root, { recursive: true }));
+  return folder;
+}
+
+test('the latest backup is shown with its age, and a cut record counts as none', () => {
+  const folder = emptyFolder();
   expect(findLastBackup(folder)).toBeUndefined();
   recordBackup(folder, { atMs: 0, place: '/mnt/old' });
   recordBackup(folder, { atMs: 3_600_000, place: '/mnt/my usb/new' });
@@ -125,4 +130,18 @@ test('the latest backup is shown with its age, and a cut record counts as none',
   );
   fs.truncateSync(folder.path('log', 'last-backup'), 30);
   expect(findLastBackup(folder)).toBeUndefined();
+});
+
+test('the record of a backup is readable under any umask, and an unreadable one is reported', () => {
+  const folder = emptyFolder();
+  const path = folder.path('log', 'last-backup');
+  const umask = process.umask(0o077);
+  onTestFinished(() => void process.umask(umask));
+  recordBackup(folder, { atMs: 0, place: '/mnt/old' });
+  expect(fs.statSync(path).mode & 0o777).toBe(0o644);
+  fs.rmSync(path);
+  fs.mkdirSync(path);
+  expect(backupText(findLastBackup(folder), 0)).toBe(
+    'unknown, because log/last-backup cannot be read (EISDIR)',
+  );
 });

@@ -51,6 +51,8 @@ export function survivalLines(status: Reported): string[] {
 export function backupText(backup: LastBackup | undefined, nowMs: number): string {
   if (backup === undefined)
     return 'none recorded on this machine. To save the users and keys: pileus backup create FILE';
+  if ('unreadable' in backup)
+    return `unknown, because log/last-backup cannot be read (${backup.unreadable})`;
   const age = renderSpan(Math.max(0, nowMs - backup.atMs));
   return `${age} ago, to ${printableLine(backup.place)} (users, keys and settings, but no objects or volumes)`;
 }
