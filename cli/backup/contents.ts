@@ -64,7 +64,8 @@ export async function* packFolder(
   const links = findDeviceLinks(folder);
   if (Object.keys(links).length > 0) {
     const path = join(scratch, 'device-links.json');
-    fs.writeFileSync(path, JSON.stringify(links));
+    // Root must not follow a link that the folder's owner has placed there.
+    fs.writeFileSync(path, JSON.stringify(links), { flag: 'wx' });
     files.push({ name: deviceLinksFile, path });
   }
   const tar = pack();

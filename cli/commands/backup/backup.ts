@@ -1,11 +1,12 @@
 /** `pileus backup …`: the control plane's state in one encrypted file. */
 import * as fs from 'node:fs';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { Command } from 'commander';
 import { Failure, messageOf } from '#common/failure';
 import { commandName, shellWord } from '#common/system/environment';
 import { type DataFolder, dataFolder, findOccupant } from '#membership/folder/data-folder';
 import { recordBackup } from '../../backup/last-backup.ts';
+import { withScratch, withSharedScratch } from '../../backup/scratch.ts';
 import { readPassphrases, readPassword } from '../../password-input.ts';
 import { type DataOptions, dataOption, folderOf, groupCommand, print } from '../options.ts';
 import { reviewCommand } from './review.ts';
@@ -54,7 +55,7 @@ function createCommand(): Command {
         await refuseOwnEndpoint(endpointFrom(process.env).endpoint, folder, cluster);
       }
       const passphrase = await readPassword(process.stdin, process.stderr, { twice: true });
-      const { hasDatabase, obstacle } = await withScratch(folder, async (scratch) => {
+      const { hasDatabase, obstacle } = await withSharedScratch(folder, async (scratch) => {
         const obstacle = await exportSettings(folder, scratch);
         await to.write(encrypt(packFolder(folder, scratch), { passphrase, random: systemRandom }));
         return { hasDatabase: fs.existsSync(snapshotIn(scratch)), obstacle };
@@ -129,17 +130,3 @@ const noCloud = (folder: DataFolder): Failure =>
     'no-cloud',
     `There is no cloud in ${folder.root}. Specify its data folder with --data`,
   );
-
-/** A private temporary folder next to the target, on the same file system. */
-async function withScratch<T>(
-  folder: DataFolder,
-  work: (scratch: string) => Promise<T>,
-): Promise<T> {
-  fs.mkdirSync(folder.path('run'), { recursive: true, mode: 0o700 });
-  const scratch = fs.mkdtempSync(join(folder.path('run'), 'backup-'));
-  try {
-    return await work(scratch);
-  } finally {
-    fs.rmSync(scratch, { recursive: true, force: true });
-  }
-}
