@@ -123,10 +123,10 @@ function emptyFolder() {
 test('the latest backup is shown with its age, and a cut record counts as none', () => {
   const folder = emptyFolder();
   expect(findLastBackup(folder)).toBeUndefined();
-  recordBackup(folder, { atMs: 0, place: '/mnt/old' });
-  recordBackup(folder, { atMs: 3_600_000, place: '/mnt/my usb/new' });
+  recordBackup(folder, { atMs: 0, place: '/mnt/old', flags: [] });
+  recordBackup(folder, { atMs: 3_600_000, place: '/mnt/my usb/new', flags: [] });
   expect(backupText(findLastBackup(folder), 3 * 3_600_000)).toBe(
-    '2 h ago, to /mnt/my usb/new (users, keys and settings, but no objects or volumes)',
+    'last made 2 h ago, to /mnt/my usb/new (users, keys and settings, but no objects or volumes)',
   );
   fs.truncateSync(folder.path('log', 'last-backup'), 30);
   expect(findLastBackup(folder)).toBeUndefined();
@@ -137,11 +137,30 @@ test('the record of a backup is readable under any umask, and an unreadable one 
   const path = folder.path('log', 'last-backup');
   const umask = process.umask(0o077);
   onTestFinished(() => void process.umask(umask));
-  recordBackup(folder, { atMs: 0, place: '/mnt/old' });
+  recordBackup(folder, { atMs: 0, place: '/mnt/old', flags: [] });
   expect(fs.statSync(path).mode & 0o777).toBe(0o644);
   fs.rmSync(path);
   fs.mkdirSync(path);
   expect(backupText(findLastBackup(folder), 0)).toBe(
     'unknown, because log/last-backup cannot be read (EISDIR)',
   );
+});
+
+test.each([
+  ['no-settings', '(incomplete: without IAM users and the settings of buckets)'],
+  ['no-database', '(incomplete: without the database, which is in PostgreSQL)'],
+] as const)('a backup with %s is not shown as complete', (flag, text) => {
+  const folder = emptyFolder();
+  recordBackup(folder, { atMs: 0, place: '/mnt/file', flags: [flag] });
+  expect(backupText(findLastBackup(folder), 0)).toContain(`/mnt/file ${text}`);
+});
+
+test('a local backup that was deleted is said to be gone', () => {
+  const folder = emptyFolder();
+  const place = folder.path('backup');
+  fs.writeFileSync(place, '');
+  recordBackup(folder, { atMs: 0, place, flags: ['local'] });
+  expect(backupText(findLastBackup(folder), 0)).toContain('(users, keys and settings');
+  fs.rmSync(place);
+  expect(backupText(findLastBackup(folder), 0)).toMatch(/backup, but that file is gone$/);
 });

@@ -2,7 +2,7 @@
 import { renderBytes } from '#common/amounts';
 import { advice } from '#membership/advice/advice';
 import type { CloudStatus } from '#membership/status/cloud-status';
-import type { LastBackup } from './backup/last-backup.ts';
+import type { BackupRecord, LastBackup } from './backup/last-backup.ts';
 import { renderSpan } from './commands/disks/job-text.ts';
 import { printableLine } from './commands/printable.ts';
 
@@ -54,5 +54,16 @@ export function backupText(backup: LastBackup | undefined, nowMs: number): strin
   if ('unreadable' in backup)
     return `unknown, because log/last-backup cannot be read (${backup.unreadable})`;
   const age = renderSpan(Math.max(0, nowMs - backup.atMs));
-  return `${age} ago, to ${printableLine(backup.place)} (users, keys and settings, but no objects or volumes)`;
+  const made = `last made ${age} ago, to ${printableLine(backup.place)}`;
+  return backup.isGone ? `${made}, but that file is gone` : `${made} (${contentsText(backup)})`;
+}
+
+function contentsText({ flags }: BackupRecord): string {
+  const lacking = [
+    ...(flags.includes('no-settings') ? ['IAM users and the settings of buckets'] : []),
+    ...(flags.includes('no-database') ? ['the database, which is in PostgreSQL'] : []),
+  ];
+  return lacking.length === 0
+    ? 'users, keys and settings, but no objects or volumes'
+    : `incomplete: without ${lacking.join(', and without ')}`;
 }

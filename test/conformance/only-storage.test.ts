@@ -212,7 +212,9 @@ test('a storage-only cloud encrypts volumes, explains missing services, is resto
   expect(doctor.stdout).not.toMatch(/service|Unavailable/);
   expect(up.stdout).toMatch(/All 3 copies of the data are on one disk: 1 GiB takes 3 GiB/);
   expect(all.stderr).toMatch(/runs with --only storage: stop it first/);
-  expect((await command('status')).stdout).toMatch(/^backup: .* ago, to \//m);
+  expect((await command('status')).stdout).toMatch(
+    /^backup: last made .* ago, to \/.* \(users, keys/m,
+  );
 
   await cloud.down();
   await cloud.pileus(['restore', file], { input });

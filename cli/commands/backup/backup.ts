@@ -5,7 +5,7 @@ import { Command } from 'commander';
 import { Failure, messageOf } from '#common/failure';
 import { commandName, shellWord } from '#common/system/environment';
 import { type DataFolder, dataFolder, findOccupant } from '#membership/folder/data-folder';
-import { recordBackup } from '../../backup/last-backup.ts';
+import { type BackupFlag, recordBackup } from '../../backup/last-backup.ts';
 import { withScratch, withSharedScratch } from '../../backup/scratch.ts';
 import { readPassphrases, readPassword } from '../../password-input.ts';
 import { type DataOptions, dataOption, folderOf, groupCommand, print } from '../options.ts';
@@ -71,14 +71,24 @@ function createCommand(): Command {
       );
       if (!hasDatabase)
         print('The database is in PostgreSQL and is not included: back it up with pg_dump.');
-      noteForStatus(folder, address.startsWith('s3://') ? address : resolve(address));
+      const flags: BackupFlag[] = [];
+      if (obstacle !== undefined) flags.push('no-settings');
+      if (!hasDatabase) flags.push('no-database');
+      const isFile = !address.startsWith('s3://');
+      if (isFile && fs.statSync(address).dev === fs.statSync(folder.root).dev) {
+        flags.push('local');
+        print(
+          'Warning: the file is on the same file system as the data folder, and would be lost with it. Copy it to another machine.',
+        );
+      }
+      noteForStatus(folder, isFile ? resolve(address) : address, flags);
     });
 }
 
 /** The backup is complete, so a full or read-only data folder must not fail the command. */
-function noteForStatus(folder: DataFolder, place: string): void {
+function noteForStatus(folder: DataFolder, place: string, flags: readonly BackupFlag[]): void {
   try {
-    recordBackup(folder, { atMs: Date.now(), place });
+    recordBackup(folder, { atMs: Date.now(), place, flags });
   } catch (error) {
     print(`Warning: status will not show this backup: ${messageOf(error)}`);
   }
