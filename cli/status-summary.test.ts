@@ -96,6 +96,9 @@ test('only a cloud that survives the loss of a disk or a machine is said to', ()
     expect.stringMatching(/^neither /),
     expect.stringContaining('pileus ring apply --replicas 3'),
   ]);
+  expect(survivalLines(statusOf({ ...apart, diskLoss: { isUnknown: true } }))).toEqual([
+    expect.stringMatching(/^unknown, because /),
+  ]);
   expect(cluster(true, true, true)).toEqual(['the loss of any one machine']);
   expect(cluster(false, true)).toEqual([expect.stringMatching(/^not every /)]);
 });

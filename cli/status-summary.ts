@@ -30,6 +30,8 @@ export function survivalLines(status: Reported): string[] {
       ? ['the loss of any one machine']
       : ['not every failure of one machine. For which: pileus status'];
   if (diskLoss === undefined) return [];
+  if (diskLoss.isUnknown)
+    return ['unknown, because Pileus cannot see the disks behind the folders of its devices'];
   if (diskLoss.survives)
     return ['the loss of any one data disk, but not of this machine or its data folder'];
   const remedies = [

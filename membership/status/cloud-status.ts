@@ -185,6 +185,8 @@ export interface CloudStatus {
   readonly diskLoss?: {
     /** All data stays available after the loss of any one drive that holds devices. */
     readonly survives: boolean;
+    /** `survives` is false only because the drives behind some devices cannot be seen. */
+    readonly isUnknown: boolean;
     /** Those of `notes` that name the drives with several replicas, or the unused devices. */
     readonly notes: readonly string[];
   };

@@ -32,10 +32,18 @@ export function driveGroupsOf(lines: Lines): number[][] {
 export const sharedDrivesOf = (lines: Lines): string[][] =>
   driveGroupsOf(lines).flatMap((ids) => (ids.length > 1 ? [ids.map(deviceName)] : []));
 
-export const survivesAnyDrive = (storage: StorageState, lines: Lines): boolean =>
-  driveGroupsOf(lines)
-    .flatMap((ids) => storageConsequences(storage, { of: 'disk', devices: new Set(ids) }))
-    .every(({ severity }) => severity === 'degraded');
+/** Folders whose drives are unknown may all be on one, as the shares of a server or a laptop. */
+export function diskLossOf(storage: StorageState, lines: Lines) {
+  const losses = driveGroupsOf(lines)
+    .map((ids) => storageConsequences(storage, { of: 'disk', devices: new Set(ids) }))
+    .map((all) => all.filter(({ severity }) => severity !== 'degraded'))
+    .filter((severe) => severe.length > 0);
+  const hasUnknownDrives = [...disksIn(lines).values()].some(({ disk }) => !disk?.drives.length);
+  return {
+    survives: losses.length === 0 && !hasUnknownDrives,
+    isUnknown: losses.length === 0 && hasUnknownDrives,
+  };
+}
 
 /** A line for each drive that holds two replicas of a partition. */
 export function sharedDriveNotes(map: ClusterMap, lines: Lines): string[] {

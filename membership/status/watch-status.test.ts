@@ -167,6 +167,17 @@ test.each([
   expect((await cloud.status()).diskLoss?.survives).toBe(survives);
 });
 
+test('file systems whose drives are unknown are not taken for separate drives', async () => {
+  const cloud = cloudWith([], 4, 3);
+  for (const [id, device] of cloud.devices) {
+    const { blockDevice: _, ...share } = { ...disk, mountPoint: `/shares/${id}`, drives: [] };
+    const own = { ...share, health: 'healthy' } as const;
+    const status = async () => ({ ...(await device.status()), disk: own });
+    cloud.devices.set(id, { ...device, status });
+  }
+  expect((await cloud.status()).diskLoss).toMatchObject({ survives: false, isUnknown: true });
+});
+
 test('a disk that is set aside is named with its serial number, and a load balancer keeps the node', async () => {
   const hung = { ...disk, health: 'hung', isSetAside: true } as const;
   const { status, ask } = cloudWithDisk(async () => ({ state: 'failed', disk: hung }));

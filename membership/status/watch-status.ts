@@ -48,7 +48,7 @@ import type { FileSystems } from './machine-types.ts';
 import type { NodeJob, NodeWork } from './peer-work.ts';
 import { exposureOf } from './ring-exposure.ts';
 import { downServices, outageText } from './service-problems.ts';
-import { sharedDriveNotes, sharedDrivesOf, survivesAnyDrive } from './shared-drives.ts';
+import { diskLossOf, sharedDriveNotes, sharedDrivesOf } from './shared-drives.ts';
 import { sharedFileSystemsOf } from './shared-file-systems.ts';
 import type { ControlStatus } from './status-parts.ts';
 
@@ -155,8 +155,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       storage.length + narrow.length + outages.length > 0 ||
       failingWork.some((work) => work.dependsOnProject !== true);
     const placement = placementNotes(parts, lines);
-    const survivesDiskLoss = () =>
-      survivesAnyDrive(storageStateOf({ membership, devices: lines, codes }), lines);
+    const diskLoss = () => diskLossOf(storageStateOf({ membership, devices: lines, codes }), lines);
     return {
       healthy: problems.length === 0 && !isImpaired,
       degraded: problems.length === 0 && isServing && isImpaired,
@@ -183,7 +182,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       commit,
       ...machineReport,
       ...(machineReport.machines.length === 1 && {
-        diskLoss: { survives: survivesDiskLoss(), notes: placement },
+        diskLoss: { ...diskLoss(), notes: placement },
       }),
       capacity: {
         ...capacityOf(map.ring, lines, { sharedFileSystems: shared, codes }),
