@@ -28,7 +28,11 @@ const statusOf = (changes: object = {}) =>
   ({
     ...{ healthy: true, problems: [], mended: [], containers: [], lacks: [], services: [] },
     ...{ version: '0.5.0', commit: null, uptimeSeconds: 7_200, replicas: 3, capacity, endpoints },
-    ...{ notes: [note], diskLoss: { survives: false, notes: [note] }, ring: { state: 'none' } },
+    ...{
+      notes: [note],
+      diskLoss: { survives: false, consequences: [], notes: [note] },
+      ring: { state: 'none' },
+    },
     machines: [{ ifLost: { survives: false } }],
     redundancy: { unavailable: 0 },
     devices: names.map((name) => ({ ...device, name })),
@@ -54,7 +58,7 @@ test('status of a healthy new cloud has no partitions or device names', () => {
   expect(renderStatus(statusOf()).split('\n')).toEqual([
     'healthy, version 0.5.0, up for 2 h',
     'capacity: 1 GiB used, 3 GiB free of 4 GiB (3 replicas on 12 GiB raw)',
-    'survives: no disk failure, because all data is on one disk',
+    'resilience: would not survive the loss of its disk, which holds all data',
     '  It takes three disks to survive one: mount an empty disk, and run `pileus disk add MOUNT_POINT --wait`',
     'backup: none recorded on this machine. To save the users and keys: pileus backup create FILE',
     '',
@@ -90,23 +94,42 @@ test('only a cloud that survives the loss of a disk or a machine is said to', ()
   const cluster = (...verdicts: boolean[]) =>
     survivalLines(statusOf({ machines: verdicts.map((survives) => ({ ifLost: { survives } })) }));
   expect(survivalLines(statusOf({ ...apart, diskLoss: { survives: true } }))).toEqual([
-    'the loss of any one data disk, but not of this machine or its data folder',
+    'would survive the loss of any one data disk, but not of this machine or the disk of its data folder',
   ]);
   expect(survivalLines(statusOf({ ...apart, replicas: 1 }))).toEqual([
-    expect.stringMatching(/^neither /),
+    expect.stringMatching(/^would not survive /),
     expect.stringContaining('pileus ring apply --replicas 3'),
   ]);
   expect(survivalLines(statusOf({ ...apart, diskLoss: { isUnknown: true } }))).toEqual([
     expect.stringMatching(/^unknown, because /),
   ]);
-  expect(cluster(true, true, true)).toEqual(['the loss of any one machine']);
-  expect(cluster(false, true)).toEqual([expect.stringMatching(/^not every /)]);
+  expect(cluster(true, true, true)).toEqual(['would survive the loss of any one machine']);
+  expect(cluster(false, true)).toEqual([expect.stringMatching(/^would not survive /)]);
+});
+
+test('a disk whose loss would not be survived comes with the cause and the remedy', () => {
+  const consequences = [{ text: 'new objects would be refused', remedy: 'use another code' }];
+  const changes = { capacity: { ...capacity, sharedDrives: [] }, diskLoss: { consequences } };
+  expect(survivalLines(statusOf(changes))).toEqual([
+    'would not survive the loss of this machine, or of one of its disks',
+    'If that disk failed, new objects would be refused. Remedy: use another code',
+  ]);
+});
+
+test('a device that did not open leaves the verdict on a cloud with one disk as it is', () => {
+  const devices = names.map((name) => ({
+    ...device,
+    name,
+    state: name === 'd2' ? 'failed' : 'ok',
+  }));
+  const changes = { devices, capacity: { ...capacity, sharedDrives: [['d1', 'd3', 'd4']] } };
+  expect(survivalLines(statusOf(changes))).toEqual(survivalLines(statusOf()));
 });
 
 test('up has the same summary, and the other endpoints with --verbose', () => {
   const text = renderWelcome(info, statusOf(), { secrets: false });
   expect(text).toMatch(
-    /Health +healthy\n +Capacity +1 GiB used.*\n +Survives +no disk failure.*\n.*\n +Backup +none/,
+    /Health +healthy\n +Capacity +1 GiB used.*\n +Resilience +would not survive.*\n.*\n +Backup +none/,
   );
   expect(text).not.toMatch(/Keystone|partition|d1/);
   expect(renderWelcome(info, statusOf(), { secrets: false, isVerbose: true })).toContain(

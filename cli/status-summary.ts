@@ -19,35 +19,48 @@ export function capacityText({ capacity, replicas }: Reported): string | undefin
   return `${renderBytes(usedBytes)} used, ${renderBytes(freeBytes)} free of ${renderBytes(usedBytes + freeBytes)} (${raw})`;
 }
 
-export const isOnOneDisk = ({ devices = [], capacity }: Reported): boolean =>
-  devices.length === 1 || capacity?.sharedDrives?.[0]?.length === devices.length;
+/** A failed device holds nothing that could be read, and its disk may be unknown. */
+export function isOnOneDisk({ devices = [], capacity }: Reported): boolean {
+  const working = devices.filter(({ state }) => state !== 'failed');
+  const holdsAll = (names: readonly string[]) => working.every(({ name }) => names.includes(name));
+  return working.length === 1 || (capacity?.sharedDrives ?? []).some(holdsAll);
+}
 
-/** The verdict, and then its remedy. Empty if the cloud does not report enough. */
+/** The verdict, and then its causes and remedies. Empty if the cloud does not report enough. */
 export function survivalLines(status: Reported): string[] {
   const { machines = [], diskLoss, replicas = redundantReplicasMin } = status;
   if (machines.length > 1)
     return machines.every(({ ifLost }) => ifLost.survives)
-      ? ['the loss of any one machine']
-      : ['not every failure of one machine. For which: pileus status'];
+      ? ['would survive the loss of any one machine']
+      : ['would not survive the loss of some of its machines. For which: pileus status'];
   if (diskLoss === undefined) return [];
   if (diskLoss.isUnknown)
     return ['unknown, because Pileus cannot see the disks behind the folders of its devices'];
   if (diskLoss.survives)
-    return ['the loss of any one data disk, but not of this machine or its data folder'];
-  const remedies = [
-    ...(isOnOneDisk(status)
-      ? [`It takes three disks to survive one: ${advice('add-disk', { there: '' })}`]
-      : []),
-    ...(replicas < redundantReplicasMin
-      ? [
-          `It takes three replicas to survive one: ${advice('set-replicas', { replicas: redundantReplicasMin })}`,
-        ]
-      : []),
+    return [
+      'would survive the loss of any one data disk, but not of this machine or the disk of its data folder',
+    ];
+  const hasFewReplicas = replicas < redundantReplicasMin;
+  const moreReplicas = hasFewReplicas
+    ? [
+        `It takes three replicas to survive one: ${advice('set-replicas', { replicas: redundantReplicasMin })}`,
+      ]
+    : [];
+  if (isOnOneDisk(status))
+    return [
+      'would not survive the loss of its disk, which holds all data',
+      `It takes three disks to survive one: ${advice('add-disk', { there: '' })}`,
+      ...moreReplicas,
+    ];
+  return [
+    'would not survive the loss of this machine, or of one of its disks',
+    ...diskLoss.consequences.map(
+      // With too few replicas, more disks would not help.
+      ({ text, remedy }) =>
+        `If that disk failed, ${text}${remedy && !hasFewReplicas ? `. Remedy: ${remedy}` : ''}`,
+    ),
+    ...moreReplicas,
   ];
-  const verdict = isOnOneDisk(status)
-    ? 'no disk failure, because all data is on one disk'
-    : 'neither the loss of this machine nor every failure of one disk';
-  return [verdict, ...remedies];
 }
 
 export function backupText(backup: LastBackup | undefined, nowMs: number): string {

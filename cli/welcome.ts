@@ -62,7 +62,7 @@ function renderSummary(status: ServiceStatus, backup: LastBackup | undefined): s
   return [
     ...field('Health', status.healthy === true ? 'healthy' : unhealthy),
     ...field('Capacity', capacityText(status)),
-    ...survivalLines(status).flatMap((line, at) => field(at === 0 ? 'Survives' : '', line)),
+    ...survivalLines(status).flatMap((line, at) => field(at === 0 ? 'Resilience' : '', line)),
     ...field('Backup', backupText(backup, Date.now())),
   ].map(runnable);
 }

@@ -72,7 +72,7 @@ export function renderStatus(status: CloudStatus, options: StatusOptions = {}): 
       renderHealth(status, isVerbose),
       ...renderCapacity(status, isVerbose),
       ...(isVerbose ? renderSpace(status) : []),
-      ...survival.map((line, at) => (at === 0 ? `survives: ${line}` : `  ${line}`)),
+      ...survival.map((line, at) => (at === 0 ? `resilience: ${line}` : `  ${line}`)),
       `backup: ${backupText(backup, Date.now())}`,
       ...(verification ? [renderVerification(verification, Date.now())] : []),
       ...(isVerbose ? renderScrub(copies) : []),

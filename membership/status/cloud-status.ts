@@ -9,6 +9,7 @@ import type { PublishedEndpoints } from '../endpoints.ts';
 import type {
   CapacityStatus,
   ClusterMachineStatus,
+  Consequence,
   RedundancyStatus,
   RingRegionStatus,
   SpaceStatus,
@@ -187,6 +188,8 @@ export interface CloudStatus {
     readonly survives: boolean;
     /** `survives` is false only because the drives behind some devices cannot be seen. */
     readonly isUnknown: boolean;
+    /** The outages and data loss that the worst drive's failure would cause. */
+    readonly consequences: readonly Consequence[];
     /** Those of `notes` that name the drives with several replicas, or the unused devices. */
     readonly notes: readonly string[];
   };

@@ -39,7 +39,9 @@ export function diskLossOf(storage: StorageState, lines: Lines) {
     .map((all) => all.filter(({ severity }) => severity !== 'degraded'))
     .filter((severe) => severe.length > 0);
   const hasUnknownDrives = [...disksIn(lines).values()].some(({ disk }) => !disk?.drives.length);
+  const worst = losses.find((all) => all.some(({ severity }) => severity === 'data-loss'));
   return {
+    consequences: worst ?? losses[0] ?? [],
     survives: losses.length === 0 && !hasUnknownDrives,
     isUnknown: losses.length === 0 && hasUnknownDrives,
   };

@@ -164,7 +164,9 @@ test.each([
     const status = async () => ({ ...(await device.status()), disk: own });
     cloud.devices.set(id, { ...device, status });
   }
-  expect((await cloud.status()).diskLoss?.survives).toBe(survives);
+  const { diskLoss } = await cloud.status();
+  expect(diskLoss?.survives).toBe(survives);
+  expect(diskLoss?.consequences).toHaveLength(survives ? 0 : 1);
 });
 
 test('file systems whose drives are unknown are not taken for separate drives', async () => {
