@@ -42,3 +42,14 @@ test('a failed or refilling device does not change the amount of stored data', (
     freeBytes: 0,
   });
 });
+
+test('a failed device does not raise the free space, because handoffs take its share', () => {
+  const four = [...ringDevices, { ...location, id: 3, zone: 3, device: 'd4' }];
+  const wide = buildRing(parseRingSpec({ part_power: 4, replicas: 3, devices: four })).ring;
+  const oneFailed = devices({ state: 'failed' }, {}, {}, {});
+  const together = { sharedFileSystems: [['d1', 'd2', 'd3', 'd4']] };
+  expect(capacityOf(wide, devices({}, {}, {}, {}), together).freeBytes).toBe(30);
+  expect(capacityOf(wide, oneFailed, together).freeBytes).toBe(30);
+  expect(capacityOf(wide, devices({}, {}, {}, {})).freeBytes).toBe(120);
+  expect(capacityOf(wide, oneFailed).freeBytes).toBe(90);
+});

@@ -38,10 +38,14 @@ export function capacityOf(
     group,
     freeBytes: Math.min(...group.map(({ freeBytes }) => freeBytes)),
   }));
-  const policyOf = (code: string | null, shares: Shares): PolicyCapacity => {
+  const policyOf = (code: string | null, shares: Shares, pieceShare: number): PolicyCapacity => {
+    // Handoffs take the share of the failed devices, and one device takes one piece of a blob.
+    const growth = sumOf([...shares.values()]) / sumOf(living.map(({ id }) => shares.get(id) ?? 0));
     const limits = fileSystems.flatMap(({ group, freeBytes }) => {
       const used = group.filter(({ id }) => shares.has(id));
-      const share = sumOf(used.map(({ id }) => shares.get(id) ?? 0));
+      const own = sumOf(used.map(({ id }) => shares.get(id) ?? 0));
+      const grown = living.length < devices.size && own > 0 ? own * growth : own;
+      const share = used.length === 1 ? Math.min(grown, Math.max(own, pieceShare)) : grown;
       const limitedBy = used.map(({ name }) => name);
       return share > 0 ? { freeBytes: Math.floor(freeBytes / share), limitedBy } : [];
     });
@@ -51,8 +55,10 @@ export function capacityOf(
   const shares = replicaShares(ring);
   const named = new Map(codes.map((code) => [`${code.k}+${code.m}`, code]));
   const policies = [
-    policyOf(null, shares),
-    ...[...named].map(([name, code]) => policyOf(name, exposureOf(ring).fragmentShares(code))),
+    policyOf(null, shares, 1),
+    ...[...named].map(([name, code]) =>
+      policyOf(name, exposureOf(ring).fragmentShares(code), 1 / code.k),
+    ),
   ];
   const complete = living.filter(({ id, refilled }) => shares.has(id) && refilled === undefined);
   const copies = sumOf(complete.map(({ id }) => shares.get(id) ?? 0));
