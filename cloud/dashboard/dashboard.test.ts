@@ -292,6 +292,14 @@ describe('the page', () => {
     expect(picture.headers['content-type']).toBe('image/png');
     expect((await ask('/manual/package.json', { headers: {} })).status).toBe(404);
   });
+
+  test("shows the manual's charts, which cannot run as a page", async () => {
+    const { text } = await ask('/manual/docs/performance.md', { headers: {} });
+    expect(text).toContain('<img src="charts/requests.svg"');
+    const { headers } = await ask('/manual/docs/charts/requests.svg', { headers: {} });
+    expect(headers['content-type']).toBe('image/svg+xml');
+    expect(headers['content-security-policy']).toMatch(/^default-src 'none';.* sandbox$/);
+  });
 });
 
 describe('the live update websocket', () => {

@@ -20,6 +20,11 @@ const policy = [
   "frame-ancestors 'none'",
 ].join('; ');
 
+/** The manual has no script, so its search is a form. */
+const manualPolicy = policy.replace("form-action 'none'", "form-action 'self'");
+/** An SVG that is opened as a page must not run scripts, or have the dashboard's origin. */
+const imagePolicy = "default-src 'none'; frame-ancestors 'none'; sandbox";
+
 export function setSecurityHeaders(response: ServerResponse): void {
   response.setHeader('Content-Security-Policy', policy);
   response.setHeader('X-Content-Type-Options', 'nosniff');
@@ -40,8 +45,7 @@ export async function sendPage(
     response.writeHead(200, {
       'Content-Type': type,
       'Cache-Control': 'no-cache',
-      // The manual has no script, so its search is a form.
-      'Content-Security-Policy': policy.replace("form-action 'none'", "form-action 'self'"),
+      'Content-Security-Policy': type.startsWith('image/') ? imagePolicy : manualPolicy,
     });
     return void response.end(body);
   }

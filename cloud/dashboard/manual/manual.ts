@@ -16,7 +16,7 @@ export interface ManualFile {
 const root = join(import.meta.dirname, '../../..');
 /** The program's folder may also hold a cloud's data, so only these names are ever read. */
 const served =
-  /^\/manual\/(docs(?:\/[\w-]+)+\.(?:md|png)|(?:README|CHANGELOG|SECURITY|CONTRIBUTING)\.md)$/;
+  /^\/manual\/(docs(?:\/[\w-]+)+\.(?:md|png|svg)|(?:README|CHANGELOG|SECURITY|CONTRIBUTING)\.md)$/;
 
 function findFile(path: string): string | undefined {
   const name = served.exec(path)?.[1];
@@ -37,6 +37,7 @@ export async function readManual(
   if (file === undefined && path !== searchPath)
     throw new Failure('missing', 'no-such-file', `The manual has no such page. Open ${manualPath}`);
   if (file?.endsWith('.png')) return { type: 'image/png', body: fs.readFileSync(file) };
+  if (file?.endsWith('.svg')) return { type: 'image/svg+xml', body: fs.readFileSync(file) };
   // Loaded on first use, to keep the library out of an idle server's memory.
   const { escapeHtml, renderMarkdown } = await import('./markdown.ts');
   const { parseContents, renderSidebar } = await import('./contents.ts');
