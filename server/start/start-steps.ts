@@ -1,5 +1,6 @@
 /** Reports the progress of a start to `pileus up` on standard error, and readiness to systemd. */
 import * as fs from 'node:fs';
+import { messageOf } from '#common/failure';
 import { ifThere } from '#common/if-there';
 import { tryToolSync } from '#common/system/tools';
 
@@ -20,6 +21,17 @@ export function lastStep(path: string): string {
 export function lastStartFailure(path: string): string | undefined {
   const lines = (ifThere(() => fs.readFileSync(path, 'utf8')) ?? '').split('\n');
   return lines.findLast((line) => line.startsWith('pileus: '))?.slice('pileus: '.length);
+}
+
+/** The cloud already serves, so a failure must not keep it from systemd and from its signals. */
+export async function showWelcome(show: () => Promise<void>): Promise<void> {
+  try {
+    await show();
+  } catch (error) {
+    process.stderr.write(
+      `warning: Pileus is up, but its summary cannot be shown: ${messageOf(error)}. Run pileus status\n`,
+    );
+  }
 }
 
 const notifyMsMax = 10_000;

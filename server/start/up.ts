@@ -12,7 +12,7 @@ import { readSettings } from '../settings.ts';
 import { systemMachine } from '../workers/system-machine.ts';
 import { openCloud } from './open-cloud.ts';
 import type { CloudStartOptions } from './start-check.ts';
-import { notifySystemdReady, reportStartStep } from './start-steps.ts';
+import { notifySystemdReady, reportStartStep, showWelcome } from './start-steps.ts';
 
 /** The process exits if the orderly close takes longer than this. */
 const closeMsMax = 30_000;
@@ -49,7 +49,7 @@ export async function runCloud(
     const components = { machine: systemMachine(), onStep: reportStartStep, supervisor };
     const cloud = await openCloud(folder, choice, components);
     isLast = false;
-    if (isFirst) await ready(await cloud.info(), await cloud.status());
+    if (isFirst) await showWelcome(async () => ready(await cloud.info(), await cloud.status()));
     notifySystemdReady();
     const idleMemory = watchIdleMemory(systemClock, {
       shrinksCaches: isStorageOnly,
