@@ -117,6 +117,7 @@ test('restores a backup on a new machine with the old disks', async () => {
   fs.renameSync(join(old, 'devices'), join(folder, 'devices'));
   await type('backup.md', 'restore /mnt/usb', 'pass phrase\n');
   expect(await type('backup.md', 'status --data /srv/pileus')).toContain('\nhealthy');
+  await type('backup.md', 'review list --data');
   await expectData(folder);
 });
 
