@@ -20,6 +20,7 @@ const faults: Record<string, (name: string, range: SourceRange) => boolean> = {
     delimiter !== '/' && 'a.d/'.startsWith(prefix) && marker < 'a.d/' && name > 'a.d/',
   'has a/ behind it at the marker a-b': (name, { marker }) =>
     !marker.includes('/') && byFolder(name) < byFolder(marker),
+  'skips a/ at the marker a': (name, { marker }) => name.startsWith(`${marker}/`),
   "omits the marker's own folder": (name, { prefix, delimiter, marker }) => {
     const end = marker.indexOf('/', prefix.length);
     return delimiter === '/' && end >= 0 && name.startsWith(marker.slice(0, end + 1));
@@ -44,6 +45,8 @@ test.each(Object.entries(faults))('a source that %s is listed completely', async
     const range = { prefix, delimiter, marker: start(), versions: false, limit: 3 };
     const wanted = await all(listedPages, honest, range);
     if ((await all(listedPages, source, range)).length < wanted.length) wrongAtSource += 1;
+    const onMisplaced = (key: string) => expect.unreachable(`${key} in ${JSON.stringify(range)}`);
+    await all(sourcePages, honest, { ...range, onMisplaced });
     const found = await all(sourcePages, source, range);
     expect(found, JSON.stringify(range)).toEqual(wanted.toSorted(compareUtf8));
     if (delimiter === '') expect(await all(walkedPages, source, range)).toEqual(wanted);
@@ -51,7 +54,7 @@ test.each(Object.entries(faults))('a source that %s is listed completely', async
   expect(wrongAtSource).toBeGreaterThan(0);
 });
 
-test('the end of a listing costs one request for each folder of its last key', async () => {
+test('the end of a listing costs one request for each segment of its last key, and one more', async () => {
   const source = new MemorySource('off');
   for (let n = 100; n < 200; n++) source.put(`${n}/b/c`, '');
   let requests = 0;
@@ -63,5 +66,18 @@ test('the end of a listing costs one request for each folder of its last key', a
     versions: false,
     limit: 3,
   });
-  expect(requests).toBe(1 + 3);
+  expect(requests).toBe(1 + 3 + 1);
+});
+
+test.each([
+  [true, ['a-b/c']],
+  [false, []],
+])('a page that ends in a/ and lacks a-b/ (%s) names %j', async (lacks, expected) => {
+  const source = new MemorySource('off');
+  for (const key of ['a-b/c', 'a/1', 'a/2', 'a/3', 'a/4']) source.put(key, key);
+  source.hides = (name, { prefix }) => lacks && prefix === '' && name === 'a-b/c';
+  const misplaced: string[] = [];
+  const range = { prefix: '', delimiter: '', marker: '', versions: false, limit: 3 };
+  await all(sourcePages, source, { ...range, onMisplaced: (key) => void misplaced.push(key) });
+  expect(misplaced).toEqual(expected);
 });

@@ -1,10 +1,12 @@
 /**
  * Lists a range of a source, which is not trusted to list as Amazon does:
  *
- * 1. A source that goes folder by folder has `a/` behind it at the marker `a-b`. If a listing
+ * 1. A source that goes folder by folder has `a/` behind it at the marker `a` or `a-b`. If a listing
  *    passes such a folder without showing it, the folder is listed by its prefix.
  * 2. MinIO ends a listing early when it has skipped many entries, which are expired or precede the
  *    marker. So an end is confirmed in each folder of the last key, with the delimiter `/`.
+ * 3. The first kind also lists `a/…` before `a-b`. If a client's page may end in such a folder, the
+ *    key that it lacks is reported as misplaced.
  */
 import { compareUtf8 } from '#common';
 import type { PrefixEntry } from '../containers/container-service.ts';
@@ -24,7 +26,18 @@ export const keyOf = (
 export async function* sourcePages(source: ImportSource, range: SourceRange): Pages {
   if (range.delimiter === '/') return yield* folderPages(source, range);
   let reached = range.marker;
+  let [unchecked, count] = [[range.marker], 0];
   for await (const page of withSkippedFolders(source, range)) {
+    count += page.length;
+    if (range.onMisplaced !== undefined) {
+      unchecked.push(...page.map(keyOf));
+      // Callers ask for up to two entries more than a page has.
+      if (count >= range.limit - 2) {
+        const omitted = await findOmitted(source, range, unchecked);
+        if (omitted !== undefined) range.onMisplaced(omitted);
+        unchecked = unchecked.slice(-1);
+      }
+    }
     for (const entry of page) {
       const end = entry.prefix === undefined ? entry.name : entry.prefix + lastCharacter;
       if (compareUtf8(end, reached) > 0) reached = end;
@@ -75,12 +88,10 @@ function markerFolder({ prefix, marker }: SourceRange): string | undefined {
 /** A listing with the delimiter `/`. Stores differ on whether it has the marker's own folder. */
 async function* folderPages(source: ImportSource, range: SourceRange): Pages {
   const folder = markerFolder(range);
-  if (folder !== undefined && folder !== range.marker)
-    for await (const page of sourcePages(source, { ...range, prefix: folder, delimiter: '' }))
-      if (page.length > 0) {
-        yield [{ prefix: folder }];
-        break;
-      }
+  if (folder !== undefined && folder !== range.marker) {
+    const keys = await firstPage(sourcePages(source, { ...range, prefix: folder, delimiter: '' }));
+    if (keys.length > 0) yield [{ prefix: folder }];
+  }
   yield* afterMarkerFolder(source, range);
 }
 
@@ -132,15 +143,50 @@ async function* withSkippedFolders(source: ImportSource, range: SourceRange): Pa
       }
     yield page.slice(from);
   }
-  for (const folder of folders) yield* list(folder);
+  // Other listings may have ended early, and find these folders in order when they confirm that.
+  if (range.delimiter === '/') for (const folder of folders) yield* list(folder);
 }
 
-/** In the order of keys: for the marker `a-b.c`, `a-b/` and `a/`. */
+/** A key that sorts just before a folder of the last of `keys`. The first of them is a marker. */
+async function findOmitted(source: ImportSource, range: SourceRange, keys: readonly string[]) {
+  const last = keys.at(-1) ?? '';
+  for (
+    let end = last.indexOf('/', range.prefix.length);
+    end >= 0;
+    end = last.indexOf('/', end + 1)
+  ) {
+    const [name, folder] = [last.slice(0, end), last.slice(0, end + 1)];
+    const at = keys.findIndex((key) => key.startsWith(folder));
+    const before = keys[at - 1];
+    if (commonPrefixOf(name, range) !== undefined) break;
+    if (before === undefined || (at > 1 && before !== name && before.startsWith(name))) continue;
+    // A common prefix before the folder stands for all its keys.
+    const shown = commonPrefixOf(before, range) === before ? before + lastCharacter : before;
+    const marker = compareUtf8(shown, name) > 0 ? shown : name;
+    const probe = { prefix: name, delimiter: '/', marker, versions: range.versions, limit: 10 };
+    for (const entry of await firstPage(listedPages(source, probe))) {
+      if (compareUtf8(keyOf(entry), folder) >= 0) break;
+      if (entry.prefix === undefined) return entry.name;
+      // Some stores list folders without keys.
+      const within = { ...probe, prefix: entry.prefix, delimiter: '' };
+      const [key] = await firstPage(listedPages(source, within));
+      if (key !== undefined) return keyOf(key);
+    }
+  }
+  return undefined;
+}
+
+async function firstPage(pages: Pages): Promise<readonly SourceEntry[]> {
+  for await (const page of pages) if (page.length > 0) return page;
+  return [];
+}
+
+/** In the order of keys: for the marker `a-b`, `a-b/` and `a/`. */
 function foldersAfterMarker(range: SourceRange): string[] {
   const { prefix, marker } = range;
   if (!marker.startsWith(prefix)) return [];
   const folders: string[] = [];
-  for (let at = marker.length - 1; at >= Math.max(prefix.length, 1); at--)
+  for (let at = marker.length; at >= Math.max(prefix.length, 1); at--)
     if (marker.charAt(at) < '/' && marker[at - 1] !== '/') folders.push(`${marker.slice(0, at)}/`);
   return folders.filter((folder) => commonPrefixOf(folder.slice(0, -1), range) === undefined);
 }
