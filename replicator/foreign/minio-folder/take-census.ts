@@ -12,7 +12,8 @@ import { decodeXlMeta, type XlVersion } from './xl-meta.ts';
 
 /** `pileus server` keeps its data there. */
 const ownFolder = '.pileus';
-const examplesMax = 10;
+const examplesMax = 100;
+const examplesOfBucketMax = 10;
 
 interface Walk {
   readonly drive: Drive;
@@ -29,7 +30,11 @@ export async function takeCensus(
   const buckets = new Map(names.map((name) => [name, { keys: 0, versions: 0 }]));
   const others = { count: 0, examples: [] as string[] };
   const leave = (path: string) => {
-    if (++others.count <= examplesMax) others.examples.push(path);
+    others.count += 1;
+    if (others.examples.length === examplesMax) return;
+    const bucket = path.replace(/\/.*/s, '/');
+    const { length } = others.examples.filter((one) => one.startsWith(bucket));
+    if (length < examplesOfBucketMax) others.examples.push(path);
   };
   const root = await fs.promises.opendir(drive.root).catch((error: unknown) => {
     throw drive.unreadable('', error);
