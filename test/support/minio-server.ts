@@ -1,5 +1,5 @@
 /** A server with MinIO's command line: MinIO itself, or `pileus server`. */
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { systemRandom } from '#common';
@@ -79,6 +79,20 @@ export class MinioServer {
     if (child?.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
     process.kill(signal === 'SIGKILL' ? -child.pid : child.pid, signal);
     await this.exited;
+  }
+
+  /** The processor time and the peak resident memory of its running processes. */
+  usage(): { readonly seconds: number; readonly peakMiB: number } {
+    const script = `for p in $(pgrep -g ${this.child?.pid}); do cat /proc/$p/stat /proc/$p/status; done; :`;
+    const text = execFileSync('sh', ['-c', script], { encoding: 'utf8', stdio: 'pipe' });
+    const sum = (pattern: RegExp) =>
+      [...text.matchAll(pattern)]
+        .flatMap((match) => match.slice(1))
+        .reduce((all, one) => all + Number(one), 0);
+    return {
+      seconds: sum(/^\d+ \(.*\)(?: \S+){11} (\d+) (\d+)/gm) / 100,
+      peakMiB: Math.round(sum(/^VmHWM:\s*(\d+)/gm) / 1_024),
+    };
   }
 
   /** As the root user. Throws unless the request succeeds. */

@@ -79,6 +79,7 @@ async function migrateUnderLoad(server: MinioServer, variables: NodeJS.ProcessEn
       { timeoutMs },
     );
   const startedMs = performance.now();
+  const usages: ReturnType<MinioServer['usage']>[] = [];
   for (const share of [0, 0.3]) {
     await server.start(variables);
     const { state } = await useUntil(({ imports }) =>
@@ -90,11 +91,13 @@ async function migrateUnderLoad(server: MinioServer, variables: NodeJS.ProcessEn
       ),
     );
     expect(state).toBe('importing');
+    usages.push(server.usage());
     await server.stop('SIGKILL');
   }
   await server.start(variables);
   await useUntil(({ state }) => state === 'completed');
   console.log(`${Math.round((performance.now() - startedMs) / 1000)} s, ${written.length} writes`);
+  console.log('Each run of the server:', [...usages, server.usage()]);
   console.log((await migrate(server, ['status'])).stdout);
   for (const path of written) expect(String((await server.must('GET', path)).body)).toBe(path);
   const { items } = await statusOf(server);
