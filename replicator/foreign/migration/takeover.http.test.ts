@@ -1,16 +1,10 @@
 /** What keys and strangers may do after MinIO's IAM and bucket rules were taken over. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { seededRandom, systemClock } from '#common';
 import { withCode } from '#common/testing/failures';
+import { fetch } from '#common/testing/http';
 import { sourceFailure } from '#objects';
-import type { Handler } from '../../../proxy/exchange.ts';
-import { sendToOwnS3 } from '../../../proxy/s3/own-client.ts';
 import { policyOf } from '../../../proxy/s3/testing/iam-client.ts';
-import {
-  blueKey,
-  type S3TestServer,
-  startS3TestServer,
-} from '../../../proxy/s3/testing/s3-test-server.ts';
+import { startWithOwnClient } from '../../../proxy/s3/testing/own-requests.ts';
 import { send } from '../../../proxy/s3/testing/signed-client.ts';
 import { refuseCollisions } from './collisions.ts';
 import { ItemLedger } from './item-ledger.ts';
@@ -22,17 +16,13 @@ import { type IamParts, takeIam } from './take-iam.ts';
 
 const account = 'AUTH_blue';
 const secretKey = 'long secret';
-let world: S3TestServer;
+let world: Awaited<ReturnType<typeof startWithOwnClient>>;
 let api: OwnApi;
 let migrations = 0;
 
 beforeEach(async () => {
-  const prepare = async (handler: Handler) => {
-    const key = { accessKey: blueKey.accessKey, secretKey: blueKey.secret, region: 'us-east-1' };
-    const parts = { handler, key, clock: systemClock, random: seededRandom(1) };
-    api = new OwnApi((request) => sendToOwnS3(parts, request));
-  };
-  world = await startS3TestServer({ prepare, proxy: { authCacheMs: 0 } });
+  world = await startWithOwnClient();
+  api = new OwnApi(world.sendOwn);
   for (const path of ['/open', '/open/a', '/payroll', '/payroll/a']) await put(path);
 });
 afterEach(() => world.close());
