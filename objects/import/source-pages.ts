@@ -1,8 +1,8 @@
 /**
  * Lists a range of a source, which is not trusted to list as Amazon does:
  *
- * 1. A source that goes folder by folder has `a/` behind it at the marker `a` or `a-b`. If a listing
- *    passes such a folder without showing it, the folder is listed by its prefix.
+ * 1. A source that goes folder by folder has `a/` behind it at the marker `a` or `a-b`. If a
+ *    listing passes such a folder without showing it, the folder is listed by its prefix.
  * 2. MinIO ends a listing early when it has skipped many entries, which are expired or precede the
  *    marker. So an end is confirmed in each folder of the last key, with the delimiter `/`.
  * 3. The first kind also lists `a/…` before `a-b`. If a client's page may end in such a folder, the

@@ -69,7 +69,7 @@ async function startMigration(source: string, options: StartOptions): Promise<vo
   if (status.state === 'configuring' && !options.wait) process.exitCode = 1;
 }
 
-/** Waiting also ends once keys have failed in two passes or are not listed: both need the operator. */
+/** Waiting also ends for keys that failed twice or are not listed: those need the operator. */
 async function report(first: MigrationStatus, options: Options): Promise<void> {
   const hasEnded = (status: MigrationStatus) => {
     const { state, imports, acceptsCounts } = status;
