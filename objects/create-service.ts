@@ -38,6 +38,7 @@ import type { OpenReplication } from './replication/replication-service.ts';
 import { VersionCopies } from './replication/version-copies.ts';
 import { withoutReplication } from './replication/without-replication.ts';
 import { RestoreTasks } from './restore/restore-tasks.ts';
+import { firstLossEpoch } from './rows/object-row.ts';
 import { createContainerShards } from './shards/container-shards.ts';
 import { mapLifeMs, ShardMaps } from './shards/shard-maps.ts';
 import { ShardedTables } from './shards/sharded-tables.ts';
@@ -58,8 +59,8 @@ export interface ObjectServiceOptions
   readonly secret?: Buffer;
   /** The number of devices. Without it, erasure-coded policies are refused. */
   readonly deviceCount?: () => number;
-  /** That of the cluster map. Defaults to 0. */
-  readonly lossEpoch?: () => number;
+  /** That of the cluster map, which has none until a loss is accepted. */
+  readonly lossEpoch?: () => number | undefined;
   /** Set if each worker has a service. The main thread's outlives the others. */
   readonly workers?: ObjectWorkers | undefined;
   /** The folder of the deletion queues. Without it, a stop loses them. */
@@ -102,7 +103,7 @@ export function createObjectService(input: ObjectServiceOptions): ObjectService 
     ...input,
     sole,
     referenceClock,
-    lossEpoch: input.lossEpoch ?? (() => 0),
+    lossEpoch: () => input.lossEpoch?.() ?? firstLossEpoch,
     tables: new ShardedTables(referenceClock.observing(input.tables), shardMaps, {
       onWrite: shards.noteWrite,
       onWritten: (id) => changed.noteWritten(id),

@@ -25,7 +25,7 @@ const shareOf = (id: string): RowRef => ({ table: 'blob-share', partition: id, s
 async function start(system = {}) {
   const clock = new VirtualClock();
   const cluster = createMemoryCluster(seededRandom(1), clock);
-  const map = { lossEpoch: 0 };
+  const map: { lossEpoch?: number } = {};
   const service = createObjectService({
     ...{ ...cluster, clock, settings, log: silentLogger, random: seededRandom(2) },
     ...{ soleCoordinator: true, lossEpoch: () => map.lossEpoch },
@@ -122,6 +122,22 @@ describe.for(Object.entries(ways))('with a %s', ([, share]) => {
     expect([await w.drop('third'), await w.drop('source')]).toEqual([1, 1]);
     expect(await w.read('other')).toEqual(body);
   });
+});
+
+test('a row of an earlier release states nothing, so its blobs are left to the collector', async () => {
+  const w = await start();
+  await w.put('old');
+  await w.age('old');
+  w.cluster.pinned.set('converted', (await w.objects.get(w.at('old'))).origin?.blobs ?? []);
+  expect(await w.drop('old')).toBe(1);
+});
+
+test('a listing shows the checksum of a row that states its sole holder', async () => {
+  const w = await start();
+  const checksums = { crc32: 'AAAAAA==' };
+  await w.objects.put({ ...w.at('a'), body, checksums });
+  const { entries } = await w.service.containers.list(w.at('a').container, { limit: 1 });
+  expect(entries).toMatchObject([{ checksums }]);
 });
 
 test('a borrower of an earlier release deletes nothing without a share row', async () => {

@@ -138,6 +138,7 @@ describe('blobs in the deletion queue', () => {
   const clock = new VirtualClock();
   const garbageOf = (changes: Partial<typeof settings> = {}) =>
     new DeletionQueue({
+      lossEpoch: () => 1,
       sole: { isActive: false },
       tables: cluster.tables,
       blobs: cluster.blobs,
@@ -145,7 +146,7 @@ describe('blobs in the deletion queue', () => {
       log: silentLogger,
       settings: { ...settings, blobDeleteDelayMs: 1_000, ...changes },
     });
-  const store = async () => [await cluster.blobs.put([Buffer.from('x')])];
+  const store = async () => [{ ...(await cluster.blobs.put([Buffer.from('x')])), soleIn: 1 }];
 
   test('are kept during the delay and while they are read', async () => {
     const garbage = garbageOf();
@@ -163,6 +164,7 @@ describe('blobs in the deletion queue', () => {
 
   test('get the short delay under a sole coordinator, but outlive their put', async () => {
     const garbage = new DeletionQueue({
+      lossEpoch: () => 1,
       tables: cluster.tables,
       blobs: cluster.blobs,
       clock,
@@ -191,7 +193,7 @@ describe('blobs in the deletion queue', () => {
     await putLarge();
     const [sort] = [...(cluster.rows.get(`object/${container.id}/0`)?.keys() ?? [])];
     const ref = { table: 'object', partition: `${container.id}/0`, sort: sort ?? '' };
-    const live = [...cluster.stored.keys()].map((id) => ({ id, length: 1 }));
+    const live = [...cluster.stored.keys()].map((id) => ({ id, length: 1, soleIn: 1 }));
     garbage.add(ref, live);
     await clock.advance(10_000);
     expect(cluster.stored.size).toBe(live.length);

@@ -18,7 +18,6 @@ export {
   readFolderUsage,
   type UsagePosition,
 } from './containers/folder-usage.ts';
-export { internalField } from './containers/internal-container.ts';
 export { partitionKeysOf } from './containers/partition-keys.ts';
 export type { ObjectContext } from './context.ts';
 export * from './create-service.ts';

@@ -57,7 +57,7 @@ export interface DeletionQueueOptions {
   /** Active if no other process uses these rows, so `holds` is complete. Defaults to `sole`. */
   readonly soleProcess?: Pick<SoleCoordinator, 'isActive'> | undefined;
   readonly holds?: BlobHolds | undefined;
-  readonly lossEpoch?: () => number;
+  readonly lossEpoch: () => number;
   /** The journal's folder; needs `random`. Without it, lost entries are garbage collected. */
   readonly deletions?: WorkFolder | undefined;
   readonly random?: Random;
@@ -138,7 +138,7 @@ export class DeletionQueue {
     if (claim !== undefined) entry.claim = claim;
     if (object !== undefined && uploadId !== undefined)
       entry.upload = { row: storedRef(uploadOf(object, uploadId)), object, hasEnded: false };
-    const isFreed = object !== undefined && soleIn === this.lossEpoch;
+    const isFreed = object !== undefined && soleIn === this.options.lossEpoch();
     const bytes = isFreed ? sumOf(blobs.map(({ length }) => length)) : 0;
     this.queue(own === true && this.isSoleProcess ? this.soon : this.late, entry, bytes);
     this.reportProgress();
@@ -171,10 +171,6 @@ export class DeletionQueue {
 
   private get isSoleProcess(): boolean {
     return (this.options.soleProcess ?? this.options.sole).isActive;
-  }
-
-  private get lossEpoch(): number {
-    return this.options.lossEpoch?.() ?? 0;
   }
 
   private openQueue(delayMs: number): DelayQueue<Waiting> {
@@ -254,7 +250,8 @@ export class DeletionQueue {
     const release = async (id: string) => {
       if (held.has(id)) return;
       const lastIn = await this.shares.release(id, holder, soleIn);
-      if (lastIn === this.lossEpoch && !referred.has(id)) await this.options.blobs.delete(id);
+      if (lastIn === this.options.lossEpoch() && !referred.has(id))
+        await this.options.blobs.delete(id);
     };
     for (let at = 0; at < entry.blobs.length; at += sharesInFlightMax) {
       // An object may have 10,000 parts, and a stop does not wait for them.

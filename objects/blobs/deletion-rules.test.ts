@@ -35,6 +35,8 @@ function start(options: Partial<DeletionQueueOptions> = {}) {
     settings,
     log: silentLogger,
     sole: { isActive: true },
+    // That of the blobs in these tests, which name none.
+    lossEpoch: () => 0,
     ...options,
   });
   onTestFinished(() => queue.close());

@@ -16,7 +16,7 @@ import type { ObjectContext } from '../context.ts';
 import { isRefusal, objectFailure } from '../failures.ts';
 import { findRow } from '../move-object.ts';
 import type { BlobOrigin, ObjectInfo, ObjectRef, PutOutcome } from '../object-service.ts';
-import { noEpoch, type ObjectRow, sameBlobs, soleInOf } from '../rows/object-row.ts';
+import { type ObjectRow, sameBlobs, soleInOf } from '../rows/object-row.ts';
 import { held } from '../rows/object-value.ts';
 import { objectRef } from '../rows/tables.ts';
 import { changeRow } from '../update-object.ts';
@@ -98,7 +98,7 @@ export function originOf(context: ObjectContext, ref: ObjectRef, row: ObjectRow)
     blobs,
     openedMs: context.clock.monotonicMs(),
     confirm: async (frees) => {
-      if (soleInOf(blobs) !== noEpoch && (await mayRewrite(context, ref, row)))
+      if (soleInOf(blobs) === context.lossEpoch() && (await mayRewrite(context, ref, row)))
         await changeRow(context, ref, { versionId, frees }, lent);
       else lent(await findRow(context, ref, versionId));
     },

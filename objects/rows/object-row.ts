@@ -30,13 +30,15 @@ export interface BodyBlob {
   readonly heldSinceUs?: number;
   /**
    * The loss epoch in which this reference is known to be the blob's only one, or `noEpoch` if the
-   * blob is shared. A row stores the lowest of its blobs. The default is 0, the epoch of a cluster
-   * that has accepted no loss.
+   * blob is shared. A row stores the lowest of its blobs. The default is 0, which is no cluster's
+   * epoch: the rows of earlier releases state nothing.
    */
   readonly soleIn?: number | undefined;
 }
 
 export const noEpoch = -1;
+/** The loss epoch of a cluster that has accepted no loss. */
+export const firstLossEpoch = 1;
 
 export function soleInOf(blobs: readonly BodyBlob[]): number {
   let lowest: number | undefined;
@@ -307,23 +309,25 @@ const onlyChecksums = ['crc64nvme', 'crc32', 'crc32c', 'sha256', 'sha1'].map((al
   start: Buffer.from(`{"c":{"${algorithm}":"`),
 }));
 const onlyChecksumEnd = Buffer.from('"}}');
+/** The same for an object with blobs of its own. */
+const soleChecksumEnd = Buffer.from(`"},"o":${firstLossEpoch}}`);
 const plainSum = /^[A-Za-z0-9+/=-]*$/;
 
 /** The tail is parsed as JSON only if it may hold more than one checksum. */
 function checksumsOf(row: StoredRow, meta: Buffer): { readonly checksums?: Fields } {
   const at = tailStart(meta);
   if (at >= meta.length) return {};
-  const only = onlyChecksumOf(meta, at);
+  const only = onlyChecksumOf(meta, at) ?? onlyChecksumOf(meta, at, soleChecksumEnd);
   if (only !== undefined) return { checksums: only };
   if (meta.indexOf(checksumsKey, at) < 0) return {};
   const { c } = parseTail(row, meta.toString('utf8', at));
   return c === undefined || isEmpty(c) ? {} : { checksums: c };
 }
 
-function onlyChecksumOf(meta: Buffer, at: number): Fields | undefined {
+function onlyChecksumOf(meta: Buffer, at: number, ending = onlyChecksumEnd): Fields | undefined {
   const known = onlyChecksums.find(({ start }) => holdsAt(meta, at, start));
-  const end = meta.length - onlyChecksumEnd.length;
-  if (known === undefined || !holdsAt(meta, end, onlyChecksumEnd)) return undefined;
+  const end = meta.length - ending.length;
+  if (known === undefined || !holdsAt(meta, end, ending)) return undefined;
   const sum = meta.toString('latin1', at + known.start.length, end);
   if (!plainSum.test(sum)) return undefined;
   const checksums: Record<string, string> = {};

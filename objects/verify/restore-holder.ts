@@ -1,5 +1,5 @@
 /**
- * Lists an object again in the share rows that a loss has taken. A source of release 0.5 or earlier
+ * Lists an object again in the share rows that a loss has taken. A source that Swift may overwrite
  * does not state that it has lent its blobs, so only those rows protect them from its deletion.
  */
 import { isFailure, messageOf } from '#common';

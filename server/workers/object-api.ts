@@ -92,7 +92,7 @@ export function createObjects(
     },
     settings: settings.proxy,
     secret: salt,
-    lossEpoch: () => membership.map.lossEpoch ?? 0,
+    lossEpoch: () => membership.map.lossEpoch,
     deviceCount: () => weightedDevices(membership.view),
     clock,
     random,

@@ -2,9 +2,7 @@
 import type { BlobHolds } from '#block-gateway';
 import { isFailure, type Undo } from '#common';
 import { retry } from '#common/time/retry';
-import { withAcceptedLoss } from '#membership/cluster-map';
-import type { Membership } from '#membership/membership';
-import { type Container, internalField, type ObjectService } from '#objects';
+import type { Container, ObjectService } from '#objects';
 import { accountOf } from '#proxy/authenticator';
 import { holdContainer, imageContainer } from '../../interfaces/storage-calls.ts';
 import type { ServerContext } from '../../process/context.ts';
@@ -28,7 +26,7 @@ export function blobHolds(
 
 /** Earlier releases did not mark them. The control plane and a quorum may be long in coming. */
 export function markInternalContainers(
-  parts: ServiceObjects & { readonly membership: Membership },
+  parts: ServiceObjects,
   { clock, log }: Pick<ServerContext, 'clock' | 'log'>,
   opened: Undo,
 ): void {
@@ -39,28 +37,10 @@ export function markInternalContainers(
   retry({ ...backoff, isRetryable, signal: closing.signal }, async () => {
     for (const name of [holdContainer, imageContainer])
       await ifPresent(parts, name, parts.objects.containers.makeInternal);
-    await ifPresent(parts, holdContainer, (container) =>
-      distrustChangedPins(parts, container, closing.signal),
-    );
   }).catch((err: unknown) => {
     if (!closing.signal.aborted)
       log.error({ err }, 'cannot mark the buckets of volumes and images as internal');
   });
-}
-
-/**
- * Release 0.5.0 let a conversion or a rule end the pins. The sources of their volumes then take
- * themselves for sole holders, as after a loss of rows. Garbage collection reads the volumes' maps.
- */
-async function distrustChangedPins(
-  { objects, membership }: { objects: ObjectService; membership: Membership },
-  { policy, system }: Container,
-  signal: AbortSignal,
-): Promise<void> {
-  const isCoded = objects.internals.context.coding.codeOf(policy) !== undefined;
-  const hasRules = Object.keys(system).some((name) => name !== internalField);
-  if (membership.map.lossEpoch === undefined && (isCoded || hasRules))
-    await membership.change(withAcceptedLoss, signal);
 }
 
 async function ifPresent(

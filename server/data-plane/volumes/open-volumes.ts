@@ -36,7 +36,7 @@ export async function openVolumes(
   const gateway = await openGateway(gatewayParts, context, opened);
   membership.followedBy([cluster, workers, replicator, gateway]);
   const { serviceProject } = control;
-  markInternalContainers({ objects: parts.objects, membership, serviceProject }, context, opened);
+  markInternalContainers({ objects: parts.objects, serviceProject }, context, opened);
   return gateway;
 }
 
