@@ -36,7 +36,7 @@ beforeEach(() => {
 function parts(blobDeletesMax = 1000) {
   const { tables, blobs } = cluster;
   const own = { settings: { ...settings, blobDeletesMax }, deletions: { disk, path } };
-  return { tables, blobs, clock, random, log: silentLogger, ...own };
+  return { tables, blobs, clock, random, log: silentLogger, lossEpoch: () => 1, ...own };
 }
 
 const queueOf = (
@@ -53,7 +53,7 @@ function restartWith(next: MemoryDisk): void {
 
 async function addBlobs(queue: DeletionQueue, count: number): Promise<void> {
   for (let n = 0; n < count; n++)
-    queue.add(undefined, [await cluster.blobs.put([Buffer.alloc(1)])]);
+    queue.add(undefined, [{ ...(await cluster.blobs.put([Buffer.alloc(1)])), soleIn: 1 }]);
   await clock.advance(0);
 }
 
@@ -133,7 +133,7 @@ test('with a full disk the entries in memory are still handled', async () => {
 test('a stale queue keeps blobs that an object, a noncurrent version or a part refers to', async () => {
   const { service, ref, uploadId, putPart } = await withObjects();
   const queue = queueOf();
-  const newest = () => [{ id: [...cluster.stored.keys()].at(-1) ?? '', length: 9 }];
+  const newest = () => [{ id: [...cluster.stored.keys()].at(-1) ?? '', length: 9, soleIn: 1 }];
   const row = objectRef(ref.container, ref.name);
   await putPart(1);
   queue.add([row, partRef(uploadId, 1)], newest());
@@ -175,7 +175,9 @@ test("an entry in which release 0.5.0 queued a part copy's source deletes nothin
 });
 
 test('the golden file of version 1 is read up to a torn end', async () => {
-  await cluster.blobs.put([Buffer.alloc(1)]);
+  const checked: string[] = [];
+  const { id } = await cluster.blobs.put([Buffer.alloc(1)]);
+  cluster.fault = (_, what) => void checked.push(what);
   const golden = readFileSync(join(import.meta.dirname, 'golden/deletions-1/0-0123456789abcdef-1'));
   await disk.makeDirectory(path);
   const torn = Buffer.concat([golden, golden.subarray(8, 30)]);
@@ -183,5 +185,7 @@ test('the golden file of version 1 is read up to a torn end', async () => {
   const queue = queueOf();
   await clock.advance(130_000);
   await queue.close();
-  expect([cluster.stored.size, await disk.list(path)]).toEqual([0, []]);
+  // Its last entry names that blob, and states nothing about it.
+  expect(checked).toContain(`blob-share/${id}/`);
+  expect([cluster.stored.size, await disk.list(path)]).toEqual([1, []]);
 });
