@@ -7,7 +7,7 @@
  *    difference.
  * 4. `verifying` lists folder by folder, and also compares each object's fields. A difference leads
  *    back to step 3; without one the import is completed.
- * 5. The import of a migration is not, and goes on `comparing` until the migration completes it.
+ * 5. The import of a migration is not, and goes on `verifying` until the migration completes it.
  *
  * The progress row is also the lease that selects one process for the job.
  */
@@ -165,16 +165,17 @@ export class ImportJob {
       const { phase, pass } = progress;
       const { follows, source } = configOf(this.container);
       // A pass that release 0.5 began has no start, and used only one listing.
-      const isEqual = pass.differences + pass.failed === 0 && !follows && 'startedUs' in pass;
+      const { startedUs } = pass;
+      const isEqual = pass.differences + pass.failed === 0 && !follows && startedUs !== undefined;
       if (!isEqual) delete progress.verifiedUs;
       else if (phase === 'verifying' && source === migrationSource)
-        progress.verifiedUs = clock.nowUs();
+        progress.verifiedUs ??= startedUs;
       const isHeld = progress.verifiedUs !== undefined;
-      progress.phase = nextPhase(progress, follows || isHeld);
+      progress.phase = nextPhase(progress, follows);
       progress.failedPasses = pass.failed > 0 ? progress.failedPasses + 1 : 0;
       Object.assign(progress, { cursor: '', lastPass: pass, pass: emptyPassCounts() });
       if (phase === 'verifying' && isEqual && !isHeld) return await this.complete();
-      if (isHeld ? phase === 'comparing' : !isEqual && phase !== 'counting' && phase !== 'copying')
+      if (isHeld || (!isEqual && phase !== 'counting' && phase !== 'copying'))
         await this.pause(clock.monotonicMs() - startedMs, signal);
     }
   }

@@ -6,8 +6,8 @@ import type { Census } from './minio-configuration.ts';
 const differencesMax = 20;
 
 /**
- * When the common last pass began. Undefined unless every active import has been verified, and has
- * found no difference in a pass that began after the last of them was.
+ * When the common last pass began. Undefined unless every active import has ended a verifying pass
+ * without a difference, which began no earlier than that of the last one to be verified.
  */
 export function lastPassUsOf(imports: readonly ImportStatus[], nowUs: number): number | undefined {
   let [verifiedUs, startedUs] = [0, nowUs];

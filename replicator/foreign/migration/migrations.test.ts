@@ -1,6 +1,6 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
-import { createObjectService } from '#objects';
+import { createObjectService, legalHoldField, lockModeField, lockUntilField } from '#objects';
 import { objectSettings } from '#objects/settings';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
 import { MemorySource } from '../../../objects/testing/memory-source.ts';
@@ -66,11 +66,12 @@ async function migrating(versioning: 'off' | 'enabled' = 'off') {
     const status = await migrations.status();
     return { ...status, report: [...renderOutcome(status), ...unprovenOf(status)].join('\n') };
   };
-  const has = async (bucket: string, name: string) => {
+  const infoOf = async (bucket: string, name: string) => {
     const container = await objects.containers.open(account, bucket);
-    return (await objects.objects.get({ container, name }, {})).info.size > 0;
+    return (await objects.objects.get({ container, name }, {})).info;
   };
-  return { old, scanner, migrations, imports, run, has };
+  const has = async (bucket: string, name: string) => (await infoOf(bucket, name)).size > 0;
+  return { old, scanner, migrations, imports, run, has, infoOf };
 }
 
 test('a small bucket follows its source until the large one is copied', async () => {
@@ -84,6 +85,23 @@ test('a small bucket follows its source until the large one is copied', async ()
   expect(report).toMatch(/7 versions.*no differences[\s\S]*Nothing was left[\s\S]*be stopped/);
   expect(imports.map(({ state }) => state)).toEqual(['completed', 'completed']);
   expect(await has('small', 'late')).toBe(true);
+});
+
+test('tags and locks that change after their bucket was verified arrive', async () => {
+  const { old, run, infoOf } = await migrating('enabled');
+  const held = old.small.put('contract', 'text');
+  held.lock = { [lockModeField]: 'COMPLIANCE', [lockUntilField]: '4000000000' };
+  const copying = Promise.withResolvers<void>();
+  old.large.before = (request) => request === 'read' && copying.promise;
+  expect((await run()).report).toContain('1 of 2 buckets are compared');
+  held.tags = 'keep=yes';
+  held.lock = { ...held.lock, [lockUntilField]: '5000000000', [legalHoldField]: 'ON' };
+  copying.resolve();
+  expect((await run()).state).toBe('completed');
+  expect((await infoOf('small', 'contract')).system).toMatchObject({
+    tags: held.tags,
+    ...held.lock,
+  });
 });
 
 describe.each(['off', 'enabled'] as const)('with versioning %s, an object', (versioning) => {

@@ -3,8 +3,8 @@
  *
  * 1. `configuring` creates the buckets with their rules and the IAM, and starts an import for each
  *    bucket. From then on clients can switch.
- * 2. `importing` waits until every import is verified, and then for a pass over all of them that
- *    finds no difference. Until the end, all follow the source.
+ * 2. `importing` waits for a verifying pass over all imports that finds no difference. Until the
+ *    end, all follow the source.
  * 3. What they listed is compared with the source's own counts. A difference leads back to step 2.
  * 4. The configuration is read once more. What has changed is reported, and what is new is taken. A
  *    new bucket leads back to step 2.
