@@ -9,13 +9,17 @@ const keys = 'a a-1 a-2 a-b/ a-b/c a-b/d a.c a/ a/b a/b-c/d a/b/c a/b/d a0 b/a b
 );
 const byFolder = (key: string) => key.replaceAll('/', '\x01');
 
+const skipsEntries = ({ prefix, marker }: SourceRange) =>
+  [...marker.matchAll(/\//g)].some(
+    ({ index }) =>
+      index >= prefix.length && keys.some((key) => key.startsWith(`${marker.slice(0, index)}-`)),
+  );
+
 /** Which keys each kind of store omits from a listing. */
 const faults: Record<string, (name: string, range: SourceRange) => boolean> = {
-  'ends after the entries between a and a marker in a/': (_, { prefix, marker }) =>
-    [...marker.matchAll(/\//g)].some(
-      ({ index }) =>
-        index >= prefix.length && keys.some((key) => key.startsWith(`${marker.slice(0, index)}-`)),
-    ),
+  'ends after the entries between a and a marker in a/': (_, range) => skipsEntries(range),
+  'omits folders after those entries, but not later keys': (name, range) =>
+    skipsEntries(range) && name.includes('/', range.prefix.length),
   'ends at a folder of expired objects': (name, { prefix, delimiter, marker }) =>
     delimiter !== '/' && 'a.d/'.startsWith(prefix) && marker < 'a.d/' && name > 'a.d/',
   'has a/ behind it at the marker a-b': (name, { marker }) =>
@@ -52,6 +56,19 @@ test.each(Object.entries(faults))('a source that %s is listed completely', async
     if (delimiter === '') expect(await all(walkedPages, source, range)).toEqual(wanted);
   }
   expect(wrongAtSource).toBeGreaterThan(0);
+});
+
+test.each(['0', '/b', 'b/'])('the delimiter %s can span the end of a folder', async (delimiter) => {
+  const source = new MemorySource('off');
+  for (const key of [...keys, 'a0x']) source.put(key, key);
+  const entryOf = (key: string) =>
+    key.includes(delimiter) ? key.slice(0, key.indexOf(delimiter) + delimiter.length) : key;
+  const wanted = [...keys, 'a0x']
+    .filter((key) => key > 'a/')
+    .sort()
+    .map(entryOf);
+  const range = { prefix: '', delimiter, marker: 'a/', versions: false, limit: 3 };
+  expect(await all(sourcePages, source, range)).toEqual([...new Set(wanted)]);
 });
 
 test('the end of a listing costs one request for each segment of its last key, and one more', async () => {

@@ -7,6 +7,8 @@
  *    marker. So an end is confirmed in each folder of the last key, with the delimiter `/`.
  * 3. The first kind also lists `a/…` before `a-b`. If a client's page may end in such a folder, the
  *    key that it lacks is reported as misplaced.
+ * 4. After such an early end MinIO may still list one later key, which hides the gap. So a marker
+ *    in a subfolder is sent only with that folder as the prefix, where no entry precedes it.
  */
 import { compareUtf8 } from '#common';
 import type { PrefixEntry } from '../containers/container-service.ts';
@@ -25,6 +27,8 @@ export const keyOf = (
 /** The entries of the range. Its end costs one request for each folder of the last key. */
 export async function* sourcePages(source: ImportSource, range: SourceRange): Pages {
   if (range.delimiter === '/') return yield* folderPages(source, range);
+  const folder = markerFolder(range);
+  if (folder !== undefined) return yield* fromWithinFolder(source, range, folder);
   let reached = range.marker;
   let [unchecked, count] = [[range.marker], 0];
   for await (const page of withSkippedFolders(source, range)) {
@@ -46,6 +50,32 @@ export async function* sourcePages(source: ImportSource, range: SourceRange): Pa
   }
   const rest = { ...range, delimiter: '', marker: reached };
   for await (const page of byFolder(source, rest, sourcePages)) yield collapsed(page, range);
+}
+
+/** The rest of the marker's folder `a/`, the next possible key `a0`, and the keys after it. */
+async function* fromWithinFolder(source: ImportSource, range: SourceRange, folder: string): Pages {
+  // Such a common prefix can reach from one of the three parts into another.
+  if (/[/0]/.test(range.delimiter) || commonPrefixOf(folder, range) !== undefined) {
+    let last: string | undefined;
+    for await (const page of sourcePages(source, { ...range, delimiter: '' })) {
+      const entries = collapsed(page, range).filter((entry) => isInRange(entry, range));
+      yield entries.filter(({ prefix }) => prefix === undefined || prefix !== last);
+      last = entries.at(-1)?.prefix ?? last;
+    }
+    return;
+  }
+  let { limit, versions } = range;
+  for await (const page of sourcePages(source, { ...range, prefix: folder })) {
+    limit -= page.length;
+    yield page;
+  }
+  const next = `${folder.slice(0, -1)}0`;
+  const probe = { prefix: next, delimiter: '', marker: '', versions, limit: 2 };
+  for await (const page of listedPages(source, probe)) {
+    yield page.filter(({ name }) => name === next);
+    if (page.some(({ name }) => name !== next)) break;
+  }
+  yield* sourcePages(source, { ...range, marker: next, limit: Math.max(limit, 2) });
 }
 
 /** The keys of the range, from one listing for each folder. It is a witness of `sourcePages`. */

@@ -25,6 +25,9 @@ const numbered = (prefix: string) => Array.from({ length: 30 }, (_, n) => `${pre
 const apart = [
   ...['a/', 'a/b', 'a-b/', 'a.txt', 'a0', 'a b/c', 'b/a/b', 'b/a-b/c', 'b/a.c', 'c', 'c-d'],
   ...['a-b/', 'a/c/', 'b-', 'd/'].flatMap(numbered),
+  // At a marker in `e/`, MinIO skips the rest of that folder and still lists `f`.
+  ...['e-old/', 'e/'].flatMap(numbered),
+  'f',
 ];
 const nested = ['a/b', 'a/', 'a', 'a-b/', 'a-b/c', 'b'];
 const pathOf = (bucket: string, key: string) => `/${bucket}/${uriEncode(key, true)}`;
