@@ -159,7 +159,7 @@ test('a migration from MinIO', { timeout }, async () => {
   // A read copies it.
   await expectServed(s3, 'nested', hiding);
   await until(
-    async () => (await command('migrate', 'status')).stdout.includes('Nothing was left'),
+    async () => (await command('migrate', 'status')).stdout.includes('no differences'),
     Boolean,
     { timeoutMs: 120_000 },
   );

@@ -36,12 +36,9 @@ export function renderOutcome(status: MigrationStatus): string[] {
     ...(noted > 0
       ? [`Left, wholly or in part: ${noted}, as \`pileus migrate status\` lists.`]
       : []),
-    ...(state === 'completed' && noted === 0 && isProven(status)
-      ? [
-          source.startsWith('/')
-            ? 'Nothing was left.'
-            : 'Nothing was left that MinIO lists or counts.',
-        ]
+    // Of a running MinIO this cannot be known.
+    ...(state === 'completed' && noted === 0 && isProven(status) && source.startsWith('/')
+      ? ['Nothing was left.']
       : []),
     ...adviceOf(status),
   ];
@@ -114,7 +111,8 @@ function proofOf(status: MigrationStatus): string[] {
     ...(isProven(status)
       ? ["A walk by folder and MinIO's own counts agree with its listings."]
       : []),
-    `Pileus may lack what was written to MinIO after ${time}, and keys below the name of an object, such as a/b beside a: MinIO lists none of those, and counts them only on a single drive.`,
+    `Pileus may lack what was written or changed in MinIO after ${time}.`,
+    'It may also lack keys below the name of an object, such as a/b beside a. MinIO lists none of those. Its counts may omit recent keys on any number of drives, and omit all such keys on several drives.',
   ];
 }
 

@@ -82,7 +82,7 @@ test('a small bucket follows its source until the large one is copied', async ()
   old.small.put('late', 'late');
   copying.resolve();
   const { report, imports } = await run();
-  expect(report).toMatch(/7 versions.*no differences[\s\S]*Nothing was left[\s\S]*be stopped/);
+  expect(report).toMatch(/7 versions.*no differences[\s\S]*be stopped/);
   expect(imports.map(({ state }) => state)).toEqual(['completed', 'completed']);
   expect(await has('small', 'late')).toBe(true);
 });
@@ -108,7 +108,7 @@ describe.each(['off', 'enabled'] as const)('with versioning %s, an object', (ver
   test('that only a listing by folder shows is copied', async () => {
     const { old, run, has } = await migrating(versioning);
     old.large.hides = (name, { delimiter }) => name === 'b/c' && delimiter === '';
-    expect((await run()).report).toContain('Nothing was left');
+    expect((await run()).report).toContain('no differences');
     expect(await has('large', 'b/c')).toBe(true);
   });
 
@@ -119,7 +119,7 @@ describe.each(['off', 'enabled'] as const)('with versioning %s, an object', (ver
     expect(report).toContain('bucket large: The source counts 3 keys, and lists 2');
     expect(report).not.toMatch(allDone);
     expect(await has('large', 'b/c')).toBe(true);
-    expect((await run()).report).toContain('Nothing was left');
+    expect((await run()).report).toContain('no differences');
   });
 
   test('that is listed and not served keeps the migration open', async () => {
@@ -129,6 +129,12 @@ describe.each(['off', 'enabled'] as const)('with versioning %s, an object', (ver
     const { state, report } = await run();
     expect([state, allDone.test(report)]).toEqual(['importing', false]);
   });
+});
+
+test('a count that agrees is not taken as proof that nothing was left', async () => {
+  const { report } = await (await migrating()).run();
+  expect(report).toMatch(/counts agree[\s\S]*may omit recent keys on any number of drives/);
+  expect(report).not.toContain('Nothing was left');
 });
 
 test('counts that the operator accepts are reported as left', async () => {
