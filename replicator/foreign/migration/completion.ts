@@ -24,14 +24,17 @@ export function lastPassUsOf(imports: readonly ImportStatus[], nowUs: number): n
 /** Compares what the active imports listed with the source's own counts. */
 export function compareCounts(
   imports: readonly ImportStatus[],
-  { buckets, others }: Census,
+  { buckets, others, omitsUnversioned }: Census,
   lastPassUs: number,
 ): Comparison {
-  const all = imports.flatMap(({ state, bucket, lastPass }): Comparison['differences'] => {
+  const all = imports.flatMap((one): Comparison['differences'] => {
+    const { state, bucket, lastPass, hasVersions } = one;
     if (state !== 'active') return [];
     const { keys = 0, objects } = lastPass;
     const count = buckets.get(bucket);
     if (count === undefined) return [{ bucket, unit: 'keys', listed: keys }];
+    if (omitsUnversioned && !hasVersions && count.versions > 0)
+      return [{ bucket, unit: 'versions', listed: 0, counted: count.versions }];
     // A lower count is an old one, and proves nothing.
     if (count.keys !== keys) return [{ bucket, unit: 'keys', listed: keys, counted: count.keys }];
     // MinIO's count of versions can omit `null` versions and delete markers.

@@ -74,12 +74,18 @@ const isProven = ({ comparison, imports }: MigrationStatus): boolean =>
   comparison?.differing === 0 &&
   imports.every((one) => one.state === 'completed' && !isUnwitnessed(one));
 
+const lacksVersions = ({ unit, listed }: Comparison['differences'][number]): boolean =>
+  unit === 'versions' && listed === 0;
+
 function differencesOf({ differences, differing }: Comparison): string[] {
-  const lines = differences.map(({ bucket, unit, listed, counted }) =>
-    counted === undefined
-      ? `bucket ${bucket}: The source has not counted it yet.`
-      : `bucket ${bucket}: The source counts ${counted} ${unit}, and lists ${listed}.`,
-  );
+  const lines = differences.map((difference) => {
+    const { bucket, unit, listed, counted } = difference;
+    if (counted === undefined) return `bucket ${bucket}: The source has not counted it yet.`;
+    const rest = lacksVersions(difference)
+      ? 'but had no versioning when the copy began. Only current versions were copied; copy the others with a client'
+      : `and lists ${listed}`;
+    return `bucket ${bucket}: The source counts ${counted} ${unit}, ${rest}.`;
+  });
   const more = differing - differences.length;
   return more > 0 ? [...lines, `The counts of ${more} more buckets differ.`] : lines;
 }

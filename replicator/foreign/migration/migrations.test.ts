@@ -30,16 +30,21 @@ async function migrating(versioning: 'off' | 'enabled' = 'off') {
   });
   const jobs = startImports(objects);
   onTestFinished(() => jobs.close().then(() => objects.close()));
-  const scanner = { hasCounted: true };
+  const scanner = { hasCounted: true, strayVersions: 0 };
   const counts = () =>
     Object.entries(old).map(([name, { keys }]) => {
-      return [name, { keys: keys.size, versions: [...keys.values()].flat().length }] as const;
+      const versions =
+        versioning === 'off' ? scanner.strayVersions : [...keys.values()].flat().length;
+      return [name, { keys: keys.size, versions }] as const;
     });
   const minio: MinioConfiguration = {
     buckets: async () => Object.keys(old),
     documents: async () => ({}),
     iam: async () => parseIamExport({}),
-    census: async () => ({ buckets: new Map(scanner.hasCounted ? counts() : []) }),
+    census: async () => ({
+      buckets: new Map(scanner.hasCounted ? counts() : []),
+      omitsUnversioned: true,
+    }),
   };
   const [secret, imports] = [Buffer.alloc(32), await jobs.load()];
   const send = async ({ method }: { method: string }) => {
@@ -135,6 +140,14 @@ test('a count that agrees is not taken as proof that nothing was left', async ()
   const { report } = await (await migrating()).run();
   expect(report).toMatch(/counts agree[\s\S]*may omit recent keys on any number of drives/);
   expect(report).not.toContain('Nothing was left');
+});
+
+test('versions in a bucket that is copied without them keep the migration open', async () => {
+  const { scanner, run } = await migrating();
+  scanner.strayVersions = 2;
+  const { state, report } = await run();
+  expect([state, allDone.test(report)]).toEqual(['importing', false]);
+  expect(report).toMatch(/bucket small: The source counts 2 versions.*Only current versions/);
 });
 
 test('counts that the operator accepts are reported as left', async () => {

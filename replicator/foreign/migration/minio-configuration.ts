@@ -51,6 +51,8 @@ export interface BucketCount {
 export interface Census {
   /** A server omits the buckets that it has not counted yet. */
   readonly buckets: ReadonlyMap<string, BucketCount>;
+  /** The counts of versions are 0 for a bucket that never had versioning. */
+  readonly omitsUnversioned?: boolean;
   /** The entries of a folder that belong neither to an object nor to MinIO. */
   readonly others?: { readonly count: number; readonly examples: string[] };
 }

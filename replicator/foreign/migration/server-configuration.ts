@@ -46,12 +46,14 @@ export class ServerConfiguration implements MinioConfiguration {
     });
   }
 
-  /** The buckets with version IDs on their first page. To list them all could take hours. */
+  /** The buckets with counted versions, or IDs on their first page. To list all takes hours. */
   async findVersioned(): Promise<string[]> {
     const found: string[] = [];
+    const { buckets: counts } = await this.census();
     for (const bucket of (await this.buckets()).filter(isServedBucket)) {
       const page = await this.http.document(await this.get(`/${bucket}?versions=`), String);
-      if (/<VersionId>[0-9a-f-]{36}</.test(page)) found.push(bucket);
+      if (counts.get(bucket)?.versions || /<VersionId>[0-9a-f-]{36}</.test(page))
+        found.push(bucket);
     }
     return found;
   }
@@ -108,7 +110,7 @@ export class ServerConfiguration implements MinioConfiguration {
         assert(typeof keys === 'number' && typeof versions === 'number');
         return [bucket, { keys, versions }] as const;
       });
-      return { buckets: new Map(counts) };
+      return { buckets: new Map(counts), omitsUnversioned: true };
     });
   }
 
