@@ -152,7 +152,8 @@ test('a migration from MinIO', { timeout }, async () => {
   expect(await useAtRandom(s3, 'apart', model, seededRandom(1))).toBe(0);
   await command('migrate', old.server.url, '--bandwidth', '0');
   // No listing of MinIO shows `a/b` beside `a`, but its scanner counts it.
-  expect(await command('migrate', 'finish', '--wait')).toMatchObject({
+  await command('migrate', 'finish');
+  expect(await command('migrate', 'status', '--wait')).toMatchObject({
     code: 1,
     stdout: expect.stringContaining('bucket nested: The source counts 6 keys, and lists 5'),
   });

@@ -2,9 +2,10 @@
 
 import { resolve } from 'node:path';
 import { type Command, Option } from 'commander';
-import { hasUnlisted, type MigrationStatus } from '#replicator/foreign/migration/migration-report';
+import type { MigrationStatus } from '#replicator/foreign/migration/migration-report';
 import { readMigrationVariables } from '#server/interfaces/migration-variables';
 import { call } from '#server/operator/client';
+import { MigrationWait, scannerWaitMinutes } from '../../minio/migration-wait.ts';
 import { renderMigration } from '../../minio/render-migration.ts';
 import { pollController } from '../../poll-controller.ts';
 import { waitFor } from '../../wait.ts';
@@ -49,7 +50,8 @@ export function migrateCommand(): Command {
     .addOption(waitOption())
     .action(async (options: Options & { readonly acceptCounts?: boolean }) => {
       const request = { acceptsCounts: options.acceptCounts };
-      await report(await call(folderOf(options), 'migration-finish', request), options);
+      const status = await call(folderOf(options), 'migration-finish', request);
+      await report(status, options, scannerWaitMinutes);
     });
   return groupCommand('migrate', 'move all buckets, their rules and the users from MinIO', [
     asking('status', 'show the progress, and what was left').addOption(waitOption()),
@@ -63,24 +65,17 @@ async function startMigration(source: string, options: StartOptions): Promise<vo
   const asked = { from: source, ...readMigrationVariables(process.env, source) };
   const request = { ...asked, bytesPerSecond, follows, caFile: caFile && resolve(caFile) };
   const first = await call(folderOf(options), 'migration-start', request);
-  const isDecided = ({ state, error }: MigrationStatus) => state !== 'configuring' || error !== '';
-  const status = await follow(first, options, isDecided);
+  const status = await follow(first, options, {
+    hasEnded: ({ state, error }) => state !== 'configuring' || error !== '',
+    progress: (now) => renderMigration(now, { isBrief: true }),
+  });
   await report(status, options);
   if (status.state === 'configuring' && !options.wait) process.exitCode = 1;
 }
 
-/** Waiting also ends for keys that failed twice or are not listed: those need the operator. */
-async function report(first: MigrationStatus, options: Options): Promise<void> {
-  const hasEnded = (status: MigrationStatus) => {
-    const { state, imports, acceptsCounts } = status;
-    const running = imports.filter((one) => one.state === 'active' && one.verifiedUs === undefined);
-    const isStuck =
-      running.length > 0
-        ? running.every(({ failedPasses }) => failedPasses >= 2)
-        : hasUnlisted(status) && !acceptsCounts;
-    return state === 'completed' || state === 'cancelled' || isStuck;
-  };
-  const status = options.wait ? await follow(first, options, hasEnded) : first;
+async function report(first: MigrationStatus, options: Options, minutesMax = 0): Promise<void> {
+  const wait = new MigrationWait(minutesMax, () => performance.now());
+  const status = options.wait ? await follow(first, options, wait) : first;
   print(options.json ? status : renderMigration(status));
   if (options.wait && status.state !== 'completed') process.exitCode = 1;
 }
@@ -88,14 +83,14 @@ async function report(first: MigrationStatus, options: Options): Promise<void> {
 function follow(
   first: MigrationStatus,
   options: Options,
-  hasEnded: (status: MigrationStatus) => boolean,
+  wait: Pick<MigrationWait, 'hasEnded' | 'progress'>,
 ): Promise<MigrationStatus> {
   let [polls, shown] = [0, ''];
   return waitFor(pollMs, async () => {
     const status =
       polls === 0 ? first : await pollController(folderOf(options), 'migration-status');
-    if (hasEnded(status)) return status;
-    const text = renderMigration(status, { isBrief: true });
+    if (wait.hasEnded(status)) return status;
+    const text = wait.progress(status);
     if (++polls % 10 === 0 && text !== shown) {
       process.stderr.write(`${text}\n`);
       shown = text;

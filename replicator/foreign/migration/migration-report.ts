@@ -64,8 +64,23 @@ export function unprovenOf({ state, source, comparison, imports }: MigrationStat
 }
 
 /** Whether the source counts objects that no listing has shown. */
-export const hasUnlisted = ({ comparison }: MigrationStatus): boolean =>
+const hasUnlisted = ({ comparison }: MigrationStatus): boolean =>
   comparison?.differences.some(({ counted = 0, listed }) => counted > listed) === true;
+
+/**
+ * What an open migration waits for, if not for its own work. Only the `operator` can help keys that
+ * failed twice. A higher count of the `scanner` is either old or needs the operator too.
+ */
+export function obstacleOf(status: MigrationStatus): 'operator' | 'scanner' | undefined {
+  const { source, imports, comparison, acceptsCounts } = status;
+  const running = imports.filter((one) => one.state === 'active' && one.verifiedUs === undefined);
+  if (running.length > 0)
+    return running.every(({ failedPasses }) => failedPasses >= 2) ? 'operator' : undefined;
+  if (acceptsCounts || !hasUnlisted(status)) return undefined;
+  return source.startsWith('/') || comparison?.differences.some(lacksVersions)
+    ? 'operator'
+    : 'scanner';
+}
 
 const isUnwitnessed = ({ state, verifiedUs }: ImportStatus): boolean =>
   state === 'completed' && verifiedUs === undefined;
@@ -93,13 +108,16 @@ function differencesOf({ differences, differing }: Comparison): string[] {
 function waitingOf(status: MigrationStatus): string[] {
   const { comparison, source, acceptsCounts } = status;
   if (!comparison?.differing || acceptsCounts) return [];
-  const lag = "MinIO's scanner updates its counts within minutes, or hours in a large store.";
+  const lag =
+    "MinIO's counts lag behind writes and deletions by about 20 minutes, or by hours in a large store. Stop writing to MinIO and leave it running: the migration completes by itself when they agree, and `pileus migrate finish --wait` waits for that.";
   const hidden =
-    'A count that stays higher means keys that it does not list, such as a/b beside an object a.';
+    'A count that stays higher means keys that MinIO does not list, such as a/b beside an object a. Read those through Pileus to copy them.';
   return [
     'It stays open until the counts of the source agree with its listings:',
     ...differencesOf(comparison).map((line) => `  ${line}`),
-    ...(source.startsWith('/') ? [] : [hasUnlisted(status) ? `${lag} ${hidden}` : lag]),
+    ...(source.startsWith('/') || comparison.differences.every(lacksVersions)
+      ? []
+      : [lag, ...(hasUnlisted(status) ? [hidden] : [])]),
     'To complete it without what is not listed, run `pileus migrate finish --accept-counts`.',
   ];
 }
