@@ -30,6 +30,12 @@ export class ItemLedger {
     return this.items.get(keyOf({ kind, name }))?.state === 'taken';
   }
 
+  /** Whether the source has changed or deleted it since it was taken. Offer its kind first. */
+  isOutdated(kind: Item['kind'], name: string): boolean {
+    const key = keyOf({ kind, name });
+    return this.unseen.has(key) || this.items.get(key)?.notes.includes(changedNote) === true;
+  }
+
   async take({ kind, name, content, findConflict, apply }: Taking): Promise<void> {
     const item = { kind, name, digest: this.records.digestOf(content), notes: [] };
     const known = this.items.get(keyOf(item));

@@ -2,7 +2,8 @@
  * Creates MinIO's policies, groups, users and service accounts through the admin API.
  *
  * Invariant: no key ever has more rights than it had in MinIO. A user is enabled last, and stays
- * disabled if one of its policies with a Deny, or a disabled group, was left.
+ * disabled if one of its policies with a Deny, or a disabled group, was left. A user or key is also
+ * disabled if its rights come from something that has changed in MinIO since it was taken.
  */
 import {
   findGroupConflict,
@@ -70,6 +71,23 @@ export async function takeIam(parts: IamParts): Promise<void> {
 
 const groupsOf = ({ groups }: IamExport, user: string) =>
   [...groups].filter(([, { members }]) => members.includes(user));
+
+/** Says why a new user or key is disabled, if Pileus has an old form of what gives it rights. */
+function outdatedNoteOf({ iam, ledger }: IamParts, user: string): string | undefined {
+  const groups = groupsOf(iam, user);
+  const policies = [iam.users.get(user), ...groups.map(([, group]) => group)].flatMap(
+    (holder) => holder?.policies ?? [],
+  );
+  const outdated = [
+    ['user', user] as const,
+    ...groups.map(([name]) => ['group', name] as const),
+    ...policies.map((name) => ['policy', name] as const),
+  ].find(([kind, name]) => ledger.isOutdated(kind, name));
+  return (
+    outdated &&
+    `It is disabled, because the ${outdated.join(' ')} changed at the source. Repeat that change, and enable it.`
+  );
+}
 
 async function takePolicy(parts: IamParts, name: string, source: string): Promise<void> {
   const { api, ledger, hasTrustedProxies } = parts;
@@ -164,15 +182,18 @@ async function takeUser(parts: IamParts, accessKey: string, user: MinioUser) {
   if (lacksDeny)
     return [...notes, 'It is disabled, because it would lack a Deny. Correct that, and enable it.'];
   if (!user.isEnabled) return notes;
+  const outdated = outdatedNoteOf(parts, accessKey);
+  if (outdated !== undefined) return [...notes, outdated];
   const enabling = adminPath('set-user-status', { accessKey, status: 'enabled' });
   return [...notes, (await api.change({ method: 'PUT', path: enabling })) ?? []].flat();
 }
 
 async function takeServiceAccount(
-  { api, iam, ledger, rootKey, hasTrustedProxies }: IamParts,
+  parts: IamParts,
   accessKey: string,
   { parent, isEnabled, policy, ...terms }: MinioServiceAccount,
 ): Promise<string | readonly string[]> {
+  const { api, iam, ledger, rootKey, hasTrustedProxies } = parts;
   // For a folder, the administrator's key stands for root's, and may have the name of a user.
   const isOfRoot = parent === rootKey && !iam.users.has(parent);
   if (!isOfRoot && !ledger.isTaken('user', parent))
@@ -181,12 +202,14 @@ async function takeServiceAccount(
   const hasStatements = [parseJson(text ?? '').Statement ?? []].flat().length > 0;
   const isLockedOut = isOfRoot && isEnabled && iam.isRootOff === true;
   const notes = [...ofPolicy, ...(isLockedOut ? ['It is off, as root_access was in MinIO.'] : [])];
+  const outdated = isEnabled && !isOfRoot ? outdatedNoteOf(parts, parent) : undefined;
+  if (outdated !== undefined) notes.push(outdated);
   const body = JSON.stringify({
     ...terms,
     accessKey,
     ...(!isOfRoot && { targetUser: parent }),
     ...(policy !== '' && { policy: hasStatements ? text : noRights }),
-    ...((!isEnabled || isLockedOut) && { status: 'off' }),
+    ...((!isEnabled || isLockedOut || outdated !== undefined) && { status: 'off' }),
   });
   const info = adminPath('info-service-account', { accessKey });
   // An interrupted attempt may have created it.

@@ -30,14 +30,23 @@ afterEach(() => world.close());
 const put = async (path: string, body = '') =>
   expect(await api.change({ method: 'PUT', path, body })).toBeUndefined();
 
-/** Returns the notes by name. Each call is a migration of its own. */
-async function take(files: Record<string, unknown>, more: Partial<IamParts & IamExport> = {}) {
+/** Returns the notes by name. It continues the last migration only if `isResumed`. */
+async function take(
+  files: Record<string, unknown>,
+  { isResumed = false, ...more }: Partial<IamParts & IamExport & { isResumed: boolean }> = {},
+) {
   const records = new MigrationRecords(world.objects.records, Buffer.alloc(32));
   const migration: Migration = {
-    ...{ version: 1, id: `m${migrations++}`, source: '/minio', account, state: 'configuring' },
+    ...{
+      version: 1,
+      id: `m${isResumed ? migrations : ++migrations}`,
+      source: '/minio',
+      account,
+      state: 'configuring',
+    },
     ...{ follows: false, bytesPerSecond: 0, startedUs: 0, error: '' },
   };
-  const ledger = new ItemLedger(records, migration, []);
+  const ledger = new ItemLedger(records, migration, await records.items(migration));
   const iam = { ...parseIamExport(files), ...more };
   await takeIam({ api, ledger, iam, rootKey: 'root', hasTrustedProxies: false, ...more });
   const items = (await records.items(migration)).filter(({ notes }) => notes.length > 0);
@@ -91,6 +100,40 @@ test('a member gets its rights back when its group is enabled', async () => {
   await take({ ...ann, groups: { staff: { members: ['ann'], status: 'disabled' } } });
   await put(adminPath('set-group-status', { group: 'staff', status: 'enabled' }));
   expect(await reads('ann')).toBe('open,payroll');
+});
+
+test.each([
+  ['nothing', {}],
+  ['group staff', { groups: { staff: { members: ['ann', 'bob'], status: 'disabled' } } }],
+  ['group staff', { group_mappings: {} }],
+  ['policy all', { policies: { all: policy(rule('Allow', 'other')) } }],
+  ['policy all', { policies: {} }],
+])('a late user and a late key gain no right when %s has changed: %j', async (changed, change) => {
+  const first = {
+    policies: { all: policy(rule('Allow', '*')) },
+    users: ann.users,
+    groups: { staff: { members: ['ann'] } },
+    group_mappings: { staff: { policy: 'all' } },
+  };
+  await take(first);
+  const late = {
+    users: { ...ann.users, bob: { secretKey } },
+    groups: { staff: { members: ['ann', 'bob'] } },
+    svcaccts: { app: keyOf('ann') },
+  };
+  const { bob, app } = await take({ ...first, ...late, ...change }, { isResumed: true });
+  const [read, note] =
+    changed === 'nothing'
+      ? ['open,payroll', undefined]
+      : ['', expect.stringContaining(`disabled, because the ${changed} changed`)];
+  expect([await reads('bob'), await reads('app'), bob, app]).toEqual([read, read, note, note]);
+});
+
+test('a late key of a user that was disabled meanwhile is off', async () => {
+  await take(ann);
+  const late = { users: { ann: { secretKey, status: 'off' } }, svcaccts: { app: keyOf('ann') } };
+  const { app } = await take({ ...ann, ...late }, { isResumed: true });
+  expect([await reads('app'), app]).toEqual(['', expect.stringContaining('the user ann changed')]);
 });
 
 test('a disabled user, its keys and a key that was off read nothing', async () => {
