@@ -1,6 +1,6 @@
 /**
  * Opens stored items with the code of a GET, to find what they lack besides their own blobs. Each
- * further thing that an object depends on is one more step of `check`.
+ * further dependency of an object is one more step of `check`.
  */
 import { type Failure, isFailure } from '#common';
 import type { Tables } from '#quorum';
