@@ -2,6 +2,8 @@
  * The first start: creates the default domain, standard projects and roles, and an administrator.
  */
 import { dirname } from 'node:path';
+import { type Static, Type } from 'typebox';
+import { Value } from 'typebox/value';
 import { findRow, insertRows } from '#cloud/state';
 import {
   type Disk,
@@ -20,14 +22,18 @@ import { insertProject } from './resources/projects/project-rows.ts';
 import { insertRole } from './resources/roles/roles.ts';
 import type { AssignmentRow } from './tables.ts';
 
-export interface AdminCredentials {
-  readonly username: string;
-  readonly password: string;
-  readonly project: string;
-  readonly domain: string;
-  readonly accessKey: string;
-  readonly secretKey: string;
-}
+const Text = Type.String({ minLength: 1 });
+const AdminFile = Type.Object({
+  format: Type.Literal('pileus-admin'),
+  version: Type.Literal(1),
+  username: Text,
+  password: Text,
+  project: Text,
+  domain: Text,
+  accessKey: Text,
+  secretKey: Text,
+});
+export type AdminCredentials = Readonly<Omit<Static<typeof AdminFile>, 'format' | 'version'>>;
 
 /** The URL may contain `%(project_id)s`. */
 export interface CatalogEntry {
@@ -98,23 +104,9 @@ function parseAdmin(content: Buffer, path: string): AdminCredentials {
   } catch (error) {
     throw refuse('not JSON', error);
   }
-  if (typeof value !== 'object' || value === null) throw refuse('not an object');
-  const document: Record<string, unknown> = { ...value };
-  if (document.format !== 'pileus-admin' || document.version !== 1)
-    throw refuse('unknown format or version');
-  const text = (name: string): string => {
-    const field = document[name];
-    if (typeof field !== 'string' || field === '') throw refuse(`${name} is missing`);
-    return field;
-  };
-  return {
-    username: text('username'),
-    password: text('password'),
-    project: text('project'),
-    domain: text('domain'),
-    accessKey: text('accessKey'),
-    secretKey: text('secretKey'),
-  };
+  if (!Value.Check(AdminFile, value)) throw refuse('unknown format, or a field is missing');
+  const { username, password, project, domain, accessKey, secretKey } = value;
+  return { username, password, project, domain, accessKey, secretKey };
 }
 
 /** Initializes an empty database and returns true; never changes an initialized one. */

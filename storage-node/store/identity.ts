@@ -1,4 +1,6 @@
 /** `device.json`: the device and cluster that a folder belongs to, and its format version. */
+import { Type } from 'typebox';
+import { Value } from 'typebox/value';
 import {
   crc32c,
   type Disk,
@@ -19,6 +21,14 @@ const firstFormat = 1;
 const epochsFormat = 2;
 /** Adds `slices.json`. */
 export const deviceFormat = 3;
+
+const DeviceFile = Type.Object({
+  format: Type.Enum([firstFormat, epochsFormat, deviceFormat]),
+  device: Type.String({ pattern: '^[0-9a-f]{32}$' }),
+  cluster: Type.Optional(Type.String()),
+  mark: Type.Optional(Type.String()),
+});
+const NewerFile = Type.Object({ format: Type.Integer({ exclusiveMinimum: deviceFormat }) });
 
 export interface DeviceIdentity {
   /** The format at the time when the device was opened. */
@@ -182,26 +192,13 @@ function parseIdentity(path: string, bytes: Buffer): DeviceIdentity {
   } catch (error) {
     throw unreadable(error);
   }
-  if (typeof parsed !== 'object' || parsed === null) throw unreadable();
-  const { format, device, cluster, mark } = {
-    format: 0,
-    device: '',
-    cluster: '',
-    mark: '',
-    ...parsed,
-  };
-  if (Number.isInteger(format) && format > deviceFormat) {
+  if (Value.Check(NewerFile, parsed)) {
     const message = 'The device was written by a newer version. Upgrade this node';
     throw new Failure('invalid', 'newer-format', message, {
-      facts: { path, format, known: deviceFormat },
+      facts: { path, format: parsed.format, known: deviceFormat },
     });
   }
-  if (
-    ![firstFormat, epochsFormat, deviceFormat].includes(format) ||
-    !/^[0-9a-f]{32}$/.test(device) ||
-    typeof cluster !== 'string' ||
-    typeof mark !== 'string'
-  )
-    throw unreadable();
+  if (!Value.Check(DeviceFile, parsed)) throw unreadable();
+  const { format, device, cluster = '', mark = '' } = parsed;
   return { format, device, cluster, mark };
 }
