@@ -34,7 +34,7 @@ export interface MemberStore {
   markRemoved(): void;
 }
 
-export const removedText = `This machine was removed from its cluster. To use it again, stop it, and empty its data folder and devices. Then ${advice('join-again', {})}`;
+export const removedText = `This machine was removed from its cluster. Keep its disks until \`pileus status\` on a member is healthy. To use it again after that, stop it, and empty its data folder and devices. Then ${advice('join-again', {})}`;
 
 const removedMark = (folder: DataFolder) => folder.path('ring', 'removed');
 

@@ -105,7 +105,7 @@ export class MemberWitnesses {
   private cloneText(): string {
     const { cloneWitness } = this.guard;
     const { name } = this.core.mesh.self;
-    return `This machine is a clone of member ${name}, which ${cloneWitness} still reaches as another running machine. To add it to the cluster, empty its data folder and devices, then ${advice('join-again', {})}. To move ${name} here, stop the other machine first`;
+    return `This machine is a clone of member ${name}, which ${cloneWitness} still reaches as another running machine. To add it to the cluster, first check that \`pileus status\` on a member is healthy. Then empty the clone's data folder and devices, and ${advice('join-again', {})}. To move ${name} here, stop the other machine first`;
   }
 
   /** The operator's call. */

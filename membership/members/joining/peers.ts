@@ -127,7 +127,7 @@ export class PeerMeeting {
     if (awaited.length > 0) return `waiting for the peers ${awaited.join(', ')}`;
     if (peers.self !== peers.all[0]) return `waiting for ${peers.all[0]} to found the cluster`;
     if (!hasApplied()) return undefined;
-    return 'waiting for a cluster that no peer has any more. To found a new one, empty the data folder of this machine';
+    return 'waiting for a cluster that no peer has any more. If `pileus status` is healthy on any machine, correct cloud.peers. Otherwise keep all disks, which may hold the only copy of its data, and restore it (docs/operator/backup.md). Only if it never held data, empty the data folder of this machine to found a new one';
   }
 
   private async ask(host: string): Promise<Answer> {
