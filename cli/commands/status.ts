@@ -10,8 +10,8 @@ import { backupText, capacityText, isOnOneDisk, survivalLines } from '../status-
 import { renderMissing } from '../welcome.ts';
 import { renderShards } from './buckets/shards.ts';
 import { needsAttention, renderDeviceCounts, renderDisks } from './disks/disk-text.ts';
-import { renderFinding, renderVerification } from './disks/finding-text.ts';
 import { renderJobs, renderSpan } from './disks/job-text.ts';
+import { renderFinding, renderVerification } from './finding-text.ts';
 import { dataOption, folderOf, jsonOption, type OutputOptions, print } from './options.ts';
 import { printableLine } from './printable.ts';
 import { renderRegionSummary } from './regions/region-text.ts';

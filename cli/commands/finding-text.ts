@@ -1,9 +1,9 @@
 /** Renders the findings of verification, for `pileus verify` and `pileus status`. */
 import { renderBytes } from '#common/amounts';
 import type { Finding, VerificationStatus } from '#replicator/verify/index';
-import { runnable } from '../../hints.ts';
-import { printableLine } from '../printable.ts';
-import { renderSpan } from './job-text.ts';
+import { runnable } from '../hints.ts';
+import { renderSpan } from './disks/job-text.ts';
+import { printableLine } from './printable.ts';
 
 const rangesShown = 8;
 

@@ -4,12 +4,12 @@ import { renderBytes } from '#common/amounts';
 import { isFailure } from '#common/failure';
 import type { Counts, Finding, VerifyPage, VerifyRequest } from '#replicator/verify/index';
 import { call } from '#server/operator/client';
-import { exitCodes } from '../../exit-codes.ts';
-import { runnable } from '../../hints.ts';
-import { progressLine, step } from '../../progress.ts';
-import { accountOf } from '../buckets/naming.ts';
-import { cloudCommand, folderOf, isOutputOpen, type OutputOptions, print } from '../options.ts';
+import { exitCodes } from '../exit-codes.ts';
+import { runnable } from '../hints.ts';
+import { progressLine, step } from '../progress.ts';
+import { accountOf } from './buckets/naming.ts';
 import { renderFinding } from './finding-text.ts';
+import { cloudCommand, folderOf, isOutputOpen, type OutputOptions, print } from './options.ts';
 
 interface Options extends OutputOptions {
   readonly deep?: boolean;
