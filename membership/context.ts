@@ -1,6 +1,5 @@
 /** The process's components, and the settings that this module reads. */
 import type { ApiSettings } from '#cloud/api/settings';
-import type { NetworkSettings } from '#cloud/network/settings';
 import type { ProcessContext } from '#common';
 import type { ReplicatorSettings } from '#replicator/settings';
 import type { WireSettings } from '#wire/settings';
@@ -14,7 +13,6 @@ export interface MembershipSettings {
   readonly proxy: { readonly erasurePolicies: string };
   readonly s3: { readonly baseDomains: string; readonly websiteDomains: string };
   readonly api: ApiSettings;
-  readonly network: NetworkSettings;
   readonly replicator: ReplicatorSettings;
   readonly wire: WireSettings;
 }

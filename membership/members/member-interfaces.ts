@@ -1,7 +1,6 @@
 /** The interfaces that a member offers to its roles, including those of `failover/`. */
 import type { Duplex } from 'node:stream';
 import type { Undo } from '#common';
-import type { HostLeases } from '#compute-hooks';
 import type { Cluster } from '#quorum';
 import type { CallTable, HandlersOf } from '#wire/operator/call-table';
 import type { ControlHandler } from '#wire/operator/protocol';
@@ -134,15 +133,13 @@ export interface JoiningMember extends Member {
 }
 
 /**
- * What the control plane of a member gets as `ControlPlaneParts.member`. Roles add optional fields,
- * and fill them with `addToControlPlane`.
+ * What the control plane of a member gets as `ControlPlaneParts.member`. A role extends it with
+ * optional fields, and fills them with `addToControlPlane`.
  */
 export interface ControllerMember {
   readonly self: Member;
   readonly term: number;
   members(): Promise<readonly Member[]>;
-  /** The leases of the members' compute hosts, and the IDs of the members that respond. */
-  readonly hosts?: { readonly leases: HostLeases; reachable(): Promise<readonly string[]> };
   readonly sharedAddress: string | undefined;
   /** Empty for SQLite. */
   readonly databaseUrl?: string;
@@ -181,7 +178,7 @@ export interface MemberContext {
   ): void;
   status(): Promise<CloudStatus>;
   /** Called at each start of the control plane. The result may be sent to another process. */
-  addToControlPlane(part: () => Partial<ControllerMember>): void;
+  addToControlPlane<Extended extends ControllerMember>(part: () => Partial<Extended>): void;
   /** Runs on the controller before a machine is admitted; a failure refuses it. */
   onJoin(check: (applicant: JoiningMember) => Promise<void>): void;
   /** Runs on the controller before a removal and after the drain. A failure refuses it. */

@@ -3,11 +3,11 @@
 import type { ApiServer } from '#cloud/identity';
 import { followStoredBytes } from '#cloud/usage';
 import type { Undo } from '#common';
+import type { HostingMember } from '#hosts/members/member-hosts';
 import type { ServiceSet } from '#membership/endpoints';
 import { findCluster } from '#membership/folder/cluster-file';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { restoreMarkerPath } from '#membership/folder/restore-marker';
-import type { ControllerMember } from '#membership/members/member-interfaces';
 import { addressOf, type BaseAddress } from '#membership/ports';
 import { joinStatus } from '#membership/status/status-parts';
 import { clientCa } from '#membership/tls/public-tls';
@@ -58,7 +58,7 @@ export interface ControlPlaneParts {
   /** Where the API listens. Its port belongs to the data plane, which forwards the requests. */
   readonly apiSocket: string;
   /** Set on a cluster of members. */
-  readonly member?: ControllerMember | undefined;
+  readonly member?: HostingMember | undefined;
 }
 
 interface IdentityParts extends ControlPlaneParts {

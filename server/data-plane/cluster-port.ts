@@ -1,6 +1,6 @@
 /** The port at which storage nodes, compute hosts and members connect. */
 import type { Undo } from '#common';
-import { HostsListener } from '#membership/hosts/listener';
+import { HostsListener } from '#membership/members/cluster-listener';
 import { inviteCalls } from '#membership/nodes/invite-calls';
 import { admit, nodeCalls } from '#membership/nodes/node-calls';
 import { repairingNodes } from '#membership/nodes/repair-calls';

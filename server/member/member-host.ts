@@ -13,9 +13,9 @@ import {
   type MemoryStreams,
   shutdownCalls,
 } from '#compute-hooks/availability/index';
+import { ControllerSession } from '#hosts/members/controller-session';
+import { openLease } from '#hosts/members/member-lease';
 import { guestsFolder } from '#membership/folder/data-folder';
-import { ControllerSession } from '#membership/hosts/members/controller-session';
-import { openLease } from '#membership/hosts/members/member-lease';
 import { stateIn } from '#membership/members/liveness/verdict';
 import type { MemberRole } from '#membership/members/member-interfaces';
 import { readLine } from '#wire/rpc/read-line';

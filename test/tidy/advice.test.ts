@@ -14,7 +14,7 @@ const sources = trackedFiles().filter((path) => path.endsWith('.ts'));
 const ids = Object.keys(adviceTemplates);
 
 test('each piece of advice is printed somewhere', () => {
-  const product = sources.filter((path) => /^(membership|failover|server|cli)\//.test(path));
+  const product = sources.filter((path) => /^(membership|failover|hosts|server|cli)\//.test(path));
   const printed = idsIn(product, /\badvice\(\s*'([\w-]+)'/g);
   expect(ids.filter((id) => !printed.has(id))).toEqual([]);
 });

@@ -3,7 +3,7 @@ export const folderLayers: Readonly<Record<string, readonly (readonly string[])[
   failover: [['.'], ['managed', 'external', 'ring-log'], ['election', 'database', 'address']],
   replicator: [['verify'], ['.'], ['devices', 'regions', 'foreign', 'feed'], ['lease']],
   membership: [
-    ['hosts', 'maintenance'],
+    ['maintenance'],
     ['members'],
     ['nodes', 'disks'],
     ['record', 'witness'],

@@ -29,6 +29,7 @@ const layerOf: Readonly<Record<string, number>> = {
   'cloud/dashboard': 3,
   membership: 4,
   failover: 5,
+  hosts: 5,
   server: 6,
   cli: 7,
 };
@@ -39,6 +40,12 @@ const buildsOn: Readonly<Record<string, string>> = {
   replicator: 'objects',
   'cloud/balancer': 'cloud/network',
   'cloud/dashboard': 'cloud/identity',
+};
+
+/** The storage cluster carries the cloud, so it knows nothing of servers and their networks. */
+const neverImports: Readonly<Record<string, readonly string[]>> = {
+  membership: ['compute-hooks', 'cloud/network'],
+  failover: ['compute-hooks', 'cloud/network'],
 };
 
 /** Shared by the services and the layers above them. Each may import `common` and lower ones. */
@@ -81,6 +88,7 @@ const publicFiles: Readonly<Record<string, readonly string[]>> = {
     'migrations/index',
   ],
   failover: [''],
+  hosts: [''],
   membership: [''],
   objects: ['containers/shared-by-workers', 'failures', 'for-replicator', 'reading'],
   proxy: [
@@ -131,6 +139,7 @@ export function refusal(
   const theirs = sharedLayerOf[other] ?? layerOf[other];
   if (theirs === undefined || own === undefined)
     return `${other} is in no layer that ${module} may import`;
+  if (neverImports[module]?.includes(other)) return `${module} may not import ${other}`;
   // A test may run its module on real neighbors.
   if (options.test || buildsOn[module] === other) return undefined;
   const isAllowed =

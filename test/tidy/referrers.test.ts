@@ -23,6 +23,7 @@ const modules = [
   'replicator',
   'membership',
   'failover',
+  'hosts',
   'server',
 ];
 

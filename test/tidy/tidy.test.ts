@@ -41,6 +41,8 @@ describe('layers', () => {
     const wrong = [
       ['ring', 'quorum'],
       ['membership', 'failover'],
+      ['membership', 'compute-hooks'],
+      ['membership', 'cloud/network'],
       ['failover', 'server'],
       ['replicator', 'membership'],
       ['objects', 'replicator'],
@@ -128,7 +130,7 @@ describe('packages', () => {
 describe('seams', () => {
   const simulated = [
     ...['ring', 'wire', 'quorum', 'storage-node', 'objects', 'proxy', 'block-gateway'],
-    ...['replicator', 'membership', 'failover', 'server'],
+    ...['replicator', 'membership', 'failover', 'hosts', 'server'],
   ];
   // Each of these has one home. Most of them would keep a cluster from replaying from its seed.
   const bans: readonly { what: string; pattern: RegExp; except: RegExp }[] = [

@@ -5,7 +5,6 @@ import type { Networks } from '#cloud/network';
 import type { Clock } from '#common';
 import { Failure, type Random } from '#common';
 import type { EnrolledHosts } from '#compute-hooks';
-import type { DataFolder } from '#membership/folder/data-folder';
 import {
   clusterTag,
   freeTunnel,
@@ -13,7 +12,8 @@ import {
   memberIdOf,
   tunnelAddress,
   uplinkOf,
-} from '#membership/hosts/registry';
+} from '#hosts/registry';
+import type { DataFolder } from '#membership/folder/data-folder';
 import { ensureCa, fingerprintOf, trustedCas } from '#membership/tls/certificates';
 import { issueCertificate } from '#wire';
 import type { GatewayCalls } from '../../interfaces/storage-calls.ts';

@@ -16,16 +16,10 @@ import { type MasterKeys, PayloadCipher } from '#cloud/secret';
 import type { Undo } from '#common';
 import { installPackages } from '#common/system/packages';
 import type { EnrolledHosts } from '#compute-hooks';
+import { ipOf } from '#hosts/members/member-addresses';
+import type { MemberHosts } from '#hosts/members/member-hosts';
+import { clusterTag, hostNames, localHostTag, tunnelAddress, uplinkOf } from '#hosts/registry';
 import type { DataFolder } from '#membership/folder/data-folder';
-import { ipOf } from '#membership/hosts/members/member-addresses';
-import type { MemberHosts } from '#membership/hosts/members/member-hosts';
-import {
-  clusterTag,
-  hostNames,
-  localHostTag,
-  tunnelAddress,
-  uplinkOf,
-} from '#membership/hosts/registry';
 import type { BaseAddress } from '#membership/ports';
 import { completedRotations } from '#membership/tls/rotation-file';
 import { guestPortsOf } from '../../host/guest-ports.ts';

@@ -1,7 +1,7 @@
 /** The compute service (Nova and Placement), with the consoles of servers. */
 import { beginUsage } from '#cloud/usage';
 import { currentServerUsage } from '#compute-hooks';
-import { startRecovery } from '#membership/hosts/members/recovery-work';
+import { startRecovery } from '#hosts/members/recovery-work';
 import { prepareHost } from '../../host/host-packages.ts';
 import { guestCalls } from '../../host/stop-guests.ts';
 import { openCompute } from '../compute/open-compute.ts';

@@ -1,7 +1,7 @@
 /** The registry of compute hosts and guest disks, which must work while compute is down. */
 import { enrolledHostsOf, serverDisksOf } from '#compute-hooks';
-import { MemberHosts } from '#membership/hosts/members/member-hosts';
-import { hostNames, importHostList, memberIdOf } from '#membership/hosts/registry';
+import { MemberHosts } from '#hosts/members/member-hosts';
+import { hostNames, importHostList, memberIdOf } from '#hosts/registry';
 import type { OpenService } from './service.ts';
 
 export const open: OpenService<'host-registry'> = async (parts) => {

@@ -1,6 +1,6 @@
 import type { ComputeHost } from '#compute-hooks';
-import { watchHosts } from '#membership/hosts/host-status';
-import { HostSessions } from '#membership/hosts/sessions';
+import { watchHosts } from '#hosts/host-status';
+import { HostSessions } from '#hosts/sessions';
 import { addressOf } from '#membership/ports';
 import { hostCalls } from '../calls/host-calls.ts';
 import { usableSpace } from '../usable-space.ts';

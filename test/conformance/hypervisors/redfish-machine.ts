@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { ensureRamdisk } from '#cloud/baremetal/deploy-ramdisk';
 import { installPythonPackages } from '#common/testing/program-cache';
 import { until } from '#common/testing/until';
-import { hostNames } from '#membership/hosts/registry';
+import { hostNames } from '#hosts/registry';
 import { freePortBase, runOk, type TestCloud } from '../../support/cloud.ts';
 import { environmentOf } from '../../support/openstack-client.ts';
 import { scriptOf } from '../guides/guide-script.ts';

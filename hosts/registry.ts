@@ -6,7 +6,7 @@ import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { type Clock, Failure } from '#common';
 import type { EnrolledHost, EnrolledHosts } from '#compute-hooks';
-import type { DataFolder } from '../folder/data-folder.ts';
+import type { DataFolder } from '#membership/folder/data-folder';
 
 const List = Type.Object({
   version: Type.Literal(1),

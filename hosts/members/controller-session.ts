@@ -4,9 +4,9 @@
  */
 import type { Duplex } from 'node:stream';
 import { Failure, messageOf, type Timer } from '#common';
+import { alpn } from '#membership/cluster-port';
+import type { MemberContext } from '#membership/members/member-interfaces';
 import { type CallHandler, serveCalls } from '#wire';
-import { alpn } from '../../cluster-port.ts';
-import type { MemberContext } from '../../members/member-interfaces.ts';
 import { type Greeting, readGreeting } from '../greeting.ts';
 
 type Calls = Readonly<Record<string, CallHandler>>;

@@ -1,7 +1,7 @@
 /** The addresses at which a compute-only host reaches the cloud: configured, or learned later. */
 import * as fs from 'node:fs';
 import { Failure, ifThere, messageOf } from '#common';
-import type { ClusterPort } from '../cluster-port.ts';
+import type { ClusterPort } from '#membership/cluster-port';
 import { type Greeting, readGreeting } from './greeting.ts';
 
 export class KnownMembers {

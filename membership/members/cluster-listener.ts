@@ -22,7 +22,7 @@ import {
   type TlsIdentity,
 } from '#wire';
 import { alpn, type HostSessions, memberServerName } from '../cluster-port.ts';
-import type { MemberSlot } from '../members/member-slot.ts';
+import type { MemberSlot } from './member-slot.ts';
 
 export interface ListenerParts {
   readonly net: Net;

@@ -1,10 +1,10 @@
 /** The compute hosts of members. The registry has a member ID in place of their certificate. */
 import { hostname } from 'node:os';
-import { Failure } from '#common';
-import type { EnrolledHosts as Registry } from '#compute-hooks';
-import type { MembershipContext } from '../../context.ts';
-import type { ControllerMember, Member } from '../../members/member-interfaces.ts';
-import { portOf } from '../../ports.ts';
+import type { NetworkSettings } from '#cloud/network/settings';
+import { Failure, type ProcessContext } from '#common';
+import type { HostLeases, EnrolledHosts as Registry } from '#compute-hooks';
+import type { ControllerMember, Member } from '#membership/members/member-interfaces';
+import { portOf } from '#membership/ports';
 import type { Greeting } from '../greeting.ts';
 import {
   clusterTag,
@@ -14,6 +14,13 @@ import {
   memberIdOf,
   tunnelAddress,
 } from '../registry.ts';
+
+type HostsContext = ProcessContext<{ readonly network: NetworkSettings }>;
+
+export interface HostingMember extends ControllerMember {
+  /** The leases of the members' compute hosts, and the IDs of the members that respond. */
+  readonly hosts?: { readonly leases: HostLeases; reachable(): Promise<readonly string[]> };
+}
 
 export interface MemberHost {
   readonly id: string;
@@ -25,11 +32,11 @@ export interface MemberHost {
 }
 
 export class MemberHosts {
-  readonly controller: ControllerMember;
+  readonly controller: HostingMember;
   private readonly registry: Registry;
-  private readonly context: MembershipContext;
+  private readonly context: HostsContext;
 
-  constructor(controller: ControllerMember, registry: Registry, context: MembershipContext) {
+  constructor(controller: HostingMember, registry: Registry, context: HostsContext) {
     this.controller = controller;
     this.registry = registry;
     this.context = context;

@@ -4,8 +4,8 @@
  */
 import { type Clock, type Logger, reportFailure, reportSuccess, unlessLate } from '#common';
 import type { Compute, EnrolledHosts, HostForecast } from '#compute-hooks';
-import type { Consequence, MachineReport } from '../status/machine-types.ts';
-import type { ControlStatus } from '../status/status-parts.ts';
+import type { Consequence, MachineReport } from '#membership/status/machine-types';
+import type { ControlStatus } from '#membership/status/status-parts';
 import type { MemberHosts } from './members/member-hosts.ts';
 import type { HostSessions } from './sessions.ts';
 

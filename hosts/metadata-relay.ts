@@ -4,7 +4,7 @@ import type { Duplex } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { MetadataRequest } from '#cloud/network';
 import { type Logger, messageOf } from '#common';
-import { metadataPath } from '../cluster-port.ts';
+import { metadataPath } from '#membership/cluster-port';
 
 export function metadataRelay(connect: () => Promise<Duplex>, log: Logger) {
   return (guest: MetadataRequest, request: IncomingMessage, response: ServerResponse): void => {

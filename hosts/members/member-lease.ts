@@ -9,9 +9,10 @@ import {
   leaseStore,
   ProcessGuard,
 } from '#compute-hooks/availability/index';
-import { guestsFolder } from '../../folder/data-folder.ts';
-import type { MemberContext } from '../../members/member-interfaces.ts';
-import { findMaintenance } from '../../record/planned-work.ts';
+import { guestsFolder } from '#membership/folder/data-folder';
+import type { MemberContext } from '#membership/members/member-interfaces';
+import { findMaintenance } from '#membership/record/planned-work';
+import type { HostingMember } from './member-hosts.ts';
 
 interface LeaseCalls extends Pick<LeaseHolder, 'readmit'> {
   renewed(id: string, lease: Lease): Promise<void>;
@@ -78,7 +79,7 @@ export function openLease(
   };
   const reachable = async (): Promise<string[]> =>
     peers.list().flatMap(({ id, name }) => (peers.isReachable(name) ? id : []));
-  member.addToControlPlane(() => ({ hosts: { leases, reachable } }));
+  member.addToControlPlane<HostingMember>(() => ({ hosts: { leases, reachable } }));
   const paused = `the servers on ${peers.self.name} are paused, because its lease has expired. They resume when it reaches a majority of the machines`;
   member.addStatus(async () => ({ outages: guard.isPaused ? [paused] : [] }));
   return holder;
