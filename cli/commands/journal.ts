@@ -7,6 +7,7 @@ import { call } from '#server/operator/client';
 import {
   dataOption,
   folderOf,
+  instantArgument,
   integerArgument,
   isOutputOpen,
   jsonOption,
@@ -63,7 +64,7 @@ interface AuditOptions extends OutputOptions {
   readonly resource?: string;
   readonly service?: string;
   readonly action?: string;
-  readonly since?: string;
+  readonly since?: number;
   readonly failed?: boolean;
   readonly limit: number;
 }
@@ -79,12 +80,14 @@ export function auditCommand(): Command {
       '--action <name>',
       'only this action, such as s3:PutBucketPolicy or identity:create_user',
     )
-    .option('--since <time>', 'only entries since this time, such as 2026-01-31T12:00:00Z')
+    .option('--since <time>', 'only entries since a date, or within -2h', instantArgument)
     .option('--failed', 'only denied or failed requests')
     .option('--limit <n>', 'maximum number of entries', integerArgument(1, 1_000), 100)
     .addOption(dataOption())
     .addOption(jsonOption())
-    .action(async ({ data, json, ...args }: AuditOptions) => {
+    .action(async ({ data, json, since, ...filter }: AuditOptions) => {
+      const args =
+        since === undefined ? filter : { ...filter, since: new Date(since).toISOString() };
       const records = await call(folderOf({ data }), 'audit-list', args);
       print(json === true ? records : renderAudit(printable(records)));
     });

@@ -3,6 +3,9 @@
 import { resolve } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { parseBytes, parseDuration } from '#common/amounts';
+import { badInput, isBadInput } from '#common/input/bad-input';
+import { parseInteger, parseNumber, refuseGroupedDigits } from '#common/input/numbers';
+import { parseTime } from '#common/input/times';
 import { type DataFolder, dataFolder } from '#membership/folder/data-folder';
 import { printableText } from './printable.ts';
 
@@ -57,33 +60,52 @@ export function sizeArgument(text: string): number {
   return bytes;
 }
 
-export function bytesArgument(text: string): number {
-  const bytes = parseBytes(text);
-  if (bytes === undefined || bytes <= 0)
-    throw new InvalidArgumentError('expected a size such as 256MiB or 10G.');
-  return bytes;
-}
-
-export function integerArgument(min: number, max: number): (text: string) => number {
-  return (text) => {
-    const value = Number(text);
-    if (!Number.isInteger(value) || value < min || value > max) {
-      throw new InvalidArgumentError(`expected a whole number from ${min} to ${max}.`);
+/** Makes a parser of `common/input/` a parser for Commander, which names the option. */
+export const argumentOf =
+  <T>(parse: (text: string) => T) =>
+  (text: string): T => {
+    try {
+      return parse(text);
+    } catch (error) {
+      throw isBadInput(error) ? new InvalidArgumentError(`${error.message}.`) : error;
     }
-    return value;
   };
-}
 
-/** Commander parser of a date, or of a time before now such as `10m` or `-10m`. */
-export function instantArgument(text: string): number {
-  const agoMs = parseDuration(text.replace(/^-/, ''));
-  const atMs = agoMs === undefined ? Date.parse(text) : Date.now() - agoMs;
-  // JavaScript would read a bare number as a year or a month.
-  if (Number.isFinite(atMs) && !/^-?\d+$/.test(text)) return Math.floor(atMs);
-  throw new InvalidArgumentError(
-    'Expected a date such as 2026-05-01T12:00:00Z, or -90s, -10m, -2h, -1d.',
-  );
-}
+export const bytesArgument = argumentOf((text) => {
+  refuseGroupedDigits(text);
+  const bytes = parseBytes(text);
+  if (bytes === undefined || bytes <= 0) throw badInput('expected a size such as 256MiB or 10G');
+  return bytes;
+});
+
+/** In milliseconds. */
+export const durationArgument = argumentOf((text) => {
+  refuseGroupedDigits(text);
+  const ms = parseDuration(text);
+  if (ms === undefined) throw badInput('expected a duration such as 90s, 10min, 2h or 8d');
+  return ms;
+});
+
+export const integerArgument = (min: number, max: number) =>
+  argumentOf((text) => parseInteger(text, { min, max }));
+
+export const numberArgument = (min: number, max: number) =>
+  argumentOf((text) => parseNumber(text, { min, max }));
+
+/** Says how it understood the time, on standard error so that JSON output stays whole. */
+const timeArgument = (direction: 'past' | 'future') =>
+  argumentOf((text) => {
+    const atMs = parseTime(text, Date.now(), direction);
+    const understood = new Date(atMs).toISOString().replace('.000Z', 'Z');
+    process.stderr.write(printableText(`The time ${text} is read as ${understood}.\n`));
+    return atMs;
+  });
+
+/** A date, or a time before now such as `10m` or `-10m`. */
+export const instantArgument = timeArgument('past');
+
+/** A date, or a time after now such as `90d`. */
+export const expiryArgument = timeArgument('future');
 
 export function groupCommand(name: string, about: string, commands: readonly Command[]): Command {
   const group = new Command(name).description(about);

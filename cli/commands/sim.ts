@@ -6,17 +6,17 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { Command } from 'commander';
 import { slicesMax } from '#wire/slices';
-import { integerArgument, print } from './options.ts';
+import { integerArgument, numberArgument, print } from './options.ts';
 
 const runner = join(import.meta.dirname, '../../test/sim/run.ts');
 
 interface SimOptions {
   readonly seed?: number;
   readonly seeds?: number;
-  readonly days?: string;
-  readonly minutes?: string;
+  readonly days?: number;
+  readonly minutes?: number;
   readonly profile?: string;
-  readonly shrinkMinutes?: string;
+  readonly shrinkMinutes?: number;
   readonly keepGoing?: boolean;
   readonly ring?: string;
   readonly workers?: number;
@@ -50,7 +50,7 @@ async function simulate(args: readonly string[]): Promise<Outcome> {
   return { days, finished, status: await ended };
 }
 
-const exploring = { only: 'product', shrinkMinutes: '10' };
+const exploring = { only: 'product', shrinkMinutes: 10 };
 
 function argumentsOf(options: SimOptions): string[] {
   const { days, minutes, profile, ring, workers, only, without, twice, events } = options;
@@ -70,6 +70,7 @@ export function simCommand(): Command {
     .option(
       '--minutes <n>',
       'stop after this many minutes. Without --seeds, explore new seeds of product, and shrink a failure',
+      numberArgument(0, 1e6),
     )
     .option(
       '--seed <n>',
@@ -86,7 +87,11 @@ export function simCommand(): Command {
       'seeds to run in parallel (default: one for each processor)',
       integerArgument(1, 1024),
     )
-    .option('--days <n>', 'simulated days for each seed (default: 90 for product, otherwise 1)')
+    .option(
+      '--days <n>',
+      'simulated days for each seed (default: 90 for product, otherwise 1)',
+      numberArgument(0, 1e6),
+    )
     .option(
       '--profile <name>',
       'restrict the seeds of product: one-machine, or the workloads and faults for devices, disks, objects, gateways or members',
@@ -94,6 +99,7 @@ export function simCommand(): Command {
     .option(
       '--shrink-minutes <n>',
       'time for shrinking a failure of product (default: 10 when exploring, otherwise 0)',
+      numberArgument(0, 1e6),
     )
     .option('--keep-going', 'continue after a failure')
     .option(

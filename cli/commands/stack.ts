@@ -1,5 +1,5 @@
 /** `pileus stack …`: previews a stack update, and explains what a stack is waiting for. */
-import { Command, InvalidArgumentError, Option } from 'commander';
+import { Command, Option } from 'commander';
 import type { StackExplanation, StackPlanEntry, StackReplay } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
 import { readStackRequest, type StackFileOptions } from '../stack-files.ts';
@@ -8,6 +8,7 @@ import {
   dataOption,
   folderOf,
   groupCommand,
+  integerArgument,
   jsonOption,
   type OutputOptions,
   print,
@@ -41,7 +42,9 @@ export function stackCommand(): Command {
     .description("replay the recent load against a scaling group's policies")
     .argument('<stack>', 'name or id')
     .argument('<group>', 'the name of the group in the template')
-    .addOption(new Option('--days <count>', 'up to 30').argParser(daysOf).default(7))
+    .addOption(
+      new Option('--days <count>', 'up to 30').argParser(integerArgument(1, 30)).default(7),
+    )
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (stack: string, group: string, options: ReplayOptions) => {
@@ -73,12 +76,6 @@ const withOverrides = (command: Command): Command =>
     .option('-t, --template <file>', 'the new template (default: the current one)')
     .option('-e, --environment <file>', 'an environment file (repeatable)', repeated, [])
     .option('--parameter <name=value>', 'a parameter (repeatable)', repeated, []);
-
-function daysOf(text: string): number {
-  const days = Number(text);
-  if (Number.isInteger(days) && days >= 1 && days <= 30) return days;
-  throw new InvalidArgumentError('It must be a whole number from 1 to 30.');
-}
 
 const signs = { create: '+', update: '~', replace: '±', delete: '-', none: ' ' } as const;
 const textMax = 60;

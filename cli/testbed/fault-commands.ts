@@ -1,7 +1,6 @@
 /** The commands of `pileus testbed` that inject faults into a simulated cluster of members. */
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { parseDuration } from '#common/amounts';
-import { integerArgument, jsonOption } from '../commands/options.ts';
+import { durationArgument, integerArgument, jsonOption } from '../commands/options.ts';
 import { type FaultKind, faultKinds } from '../storm/fault-kinds.ts';
 import type { StormOptions } from '../storm/storm-actions.ts';
 import type { FaultAction } from './fault-actions.ts';
@@ -63,12 +62,6 @@ function faultCommand(action: FaultAction, about: string): Command {
     const { runFaultAction } = await import('./fault-actions.ts');
     await runFaultAction(action, command.args, command.opts());
   });
-}
-
-function durationArgument(text: string): number {
-  const ms = parseDuration(text);
-  if (ms === undefined) throw new InvalidArgumentError('expected a duration such as 8d or 90s.');
-  return ms;
 }
 
 function kindsArgument(text: string): FaultKind[] {

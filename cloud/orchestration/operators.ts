@@ -1,4 +1,5 @@
 /** The operator commands for stacks: plan, explain and replay. */
+import { findOnlyMatch } from '#common/input/only-match';
 import type { StackCore } from './core.ts';
 import { stackFailure } from './failures.ts';
 import { withBudget } from './jobs/compute.ts';
@@ -62,11 +63,11 @@ async function find(core: StackCore, named: string): Promise<StackView> {
       ]),
     )
     .execute();
-  const [row, other] = rows;
+  const row = findOnlyMatch(rows, {
+    kind: 'stack',
+    idOrName: named,
+    describe: ({ project_id }) => `of project ${project_id}`,
+  });
   if (row === undefined) throw stackFailure('not-found', { entity: 'Stack', name: named });
-  if (other !== undefined)
-    throw stackFailure('bad-request', {
-      why: `Several projects have a stack ${named}. Use its id: ${rows.map(({ id }) => id).join(' or ')}`,
-    });
   return await viewOf(core, normalizedStackRow(row));
 }

@@ -16,7 +16,6 @@ export type { MirrorLink, MirrorPeer, VolumeMirrors } from './mirrors/mirror-lin
 export { mirrorRecord } from './mirrors/mirror-record.ts';
 export type { OperatorVolumes } from './operator/for-operator.ts';
 export type { OperatorAttachment, OperatorSnapshot, OperatorVolume } from './operator/lookups.ts';
-export { findOnlyMatch } from './operator/only-match.ts';
 export { type BackupCatalog, cataloguedBackup } from './recovery/backup-catalog.ts';
 export type { VolumeRecovery } from './recovery/volume-recovery.ts';
 export { volumeSettings } from './settings.ts';

@@ -1,6 +1,7 @@
 /** The options that `pileus bucket create` and `pileus bucket set` share. */
-import { type Command, InvalidArgumentError, Option } from 'commander';
-import { integerArgument } from '../options.ts';
+import { type Command, Option } from 'commander';
+import { parseOrigin } from '#common/input/urls';
+import { argumentOf, integerArgument } from '../options.ts';
 
 export interface BucketOptions {
   readonly versioning?: 'on' | 'off';
@@ -13,20 +14,9 @@ export interface BucketOptions {
 
 const daysArgument = (text: string) => (text === 'none' ? 0 : integerArgument(1, 36_500)(text));
 
-function originsArgument(text: string): string[] {
-  const origins =
-    text === 'none'
-      ? []
-      : text
-          .toLowerCase()
-          .split(',')
-          .map((one) => one.trim().replace(/\/$/, ''));
-  const isOrigin = (one: string) => /^(\*|[a-z][a-z0-9+.-]*:\/\/(\*\.)?[\w.:[\]-]+)$/.test(one);
-  if (origins.every(isOrigin)) return origins;
-  throw new InvalidArgumentError(
-    'Expected origins such as https://app.example.org, without a path.',
-  );
-}
+const originsArgument = argumentOf((text) =>
+  text === 'none' ? [] : text.split(',').map(parseOrigin),
+);
 
 export const withBucketOptions = (command: Command): Command =>
   command

@@ -1,7 +1,6 @@
 /** The limits of quotas, as arguments and as text. */
-import { InvalidArgumentError } from 'commander';
 import { renderBytes } from '#common/amounts';
-import { sizeArgument } from '../options.ts';
+import { integerArgument, sizeArgument } from '../options.ts';
 
 const noLimit = -1;
 const isNone = (text: string): boolean => ['none', 'unlimited', '-1'].includes(text);
@@ -9,11 +8,8 @@ const isNone = (text: string): boolean => ['none', 'unlimited', '-1'].includes(t
 export const bytesLimit = (text: string): number =>
   isNone(text) ? noLimit : text === '0' ? 0 : sizeArgument(text);
 
-export function countLimit(text: string): number {
-  if (isNone(text)) return noLimit;
-  if (/^\d{1,15}$/.test(text)) return Number(text);
-  throw new InvalidArgumentError('expected a whole number, or none.');
-}
+export const countLimit = (text: string): number =>
+  isNone(text) ? noLimit : integerArgument(0, 1e15)(text);
 
 export const renderLimit = (limit: number | null, unit: 'bytes' | 'count'): string =>
   limit === null ? 'none' : unit === 'bytes' ? renderBytes(limit) : String(limit);

@@ -1,13 +1,14 @@
 /** `pileus region …`: joins whole clouds as regions, and shows how far each is behind. */
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { parseBytes, parseDuration } from '#common/amounts';
 import { commandName } from '#common/system/environment';
 import { call } from '#server/operator/client';
 import { runnable } from '../../hints.ts';
 import { progressLine } from '../../progress.ts';
 import {
+  bytesArgument,
   cloudCommand,
+  durationArgument,
   folderOf,
   groupCommand,
   type OutputOptions,
@@ -191,13 +192,11 @@ const removeCommand = (): Command =>
 
 function rateArgument(text: string): number | 'unlimited' {
   if (text === 'unlimited') return text;
-  const bytes = parseBytes(text.replace(/\/s$/, ''));
-  if (bytes !== undefined && bytes >= bandwidthMin) return bytes;
+  const bytes = bytesArgument(text.replace(/\/s$/, ''));
+  if (bytes >= bandwidthMin) return bytes;
   throw new InvalidArgumentError('expected at least 64KiB (bytes a second), or unlimited.');
 }
 
 function secondsArgument(text: string): number {
-  const ms = parseDuration(/^[\d.]+$/.test(text) ? `${text}s` : text.replace(/m$/, 'min'));
-  if (ms === undefined) throw new InvalidArgumentError('expected a time such as 90s, 10min or 2h.');
-  return ms / 1000;
+  return durationArgument(/^[\d.]+$/.test(text) ? `${text}s` : text) / 1000;
 }

@@ -1,9 +1,15 @@
 /** `pileus user key …`: the S3 keys of a user. */
-import { type Command, InvalidArgumentError } from 'commander';
-import { parseDuration } from '#common/amounts';
+import type { Command } from 'commander';
 import type { UserKey } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
-import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
+import {
+  cloudCommand,
+  expiryArgument,
+  folderOf,
+  groupCommand,
+  type OutputOptions,
+  print,
+} from '../options.ts';
 import { renderFields, renderTable } from '../table.ts';
 
 interface CreateOptions extends OutputOptions {
@@ -45,14 +51,6 @@ export function keyCommand(): Command {
       print(options.json === true ? { access_key: key } : `Deleted the key ${key}.`);
     });
   return groupCommand('key', 'create, list and delete S3 keys', [create, list, remove]);
-}
-
-function expiryArgument(text: string): number {
-  const inMs = parseDuration(text);
-  if (inMs !== undefined) return Date.now() + inMs;
-  const atMs = /^\d{4}-/.test(text) ? Date.parse(text) : Number.NaN;
-  if (Number.isFinite(atMs)) return atMs;
-  throw new InvalidArgumentError('expected a date such as 2030-01-31, or a duration such as 90d.');
 }
 
 export const renderKeys = (keys: readonly UserKey[]): string =>

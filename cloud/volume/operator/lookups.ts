@@ -2,6 +2,7 @@
 import { inPages } from '#cloud/operations';
 import { findRows, sortedRows } from '#cloud/state';
 import { Failure } from '#common';
+import { findOnlyMatch } from '#common/input/only-match';
 import type { VolumeCore } from '../core.ts';
 import { engineIdOf, isExport, ownAddress } from '../exports/export-rows.ts';
 import { findRow } from '../rows.ts';
@@ -11,7 +12,6 @@ import type { VolumeRow } from '../tables.ts';
 import { readVolumeDetails } from '../volume-details.ts';
 import { commandPinPrefix } from '../workflows/delete-volume.ts';
 import { adopt, adoptIfStandalone } from './adoption.ts';
-import { findOnlyMatch } from './only-match.ts';
 import { type IndexedVolume, indexedVolumes, type Operator } from './parts.ts';
 
 export interface OperatorVolume {

@@ -3,9 +3,10 @@
 import type { AdminCredentials, Identity } from '#cloud/identity';
 import type { LocalImages } from '#cloud/image';
 import { unlessMissing } from '#cloud/operations';
-import { findOnlyMatch, type OperatorVolume, type OperatorVolumes } from '#cloud/volume';
+import type { OperatorVolume, OperatorVolumes } from '#cloud/volume';
 import type { ProcessContext } from '#common';
 import { assert, Failure } from '#common';
+import { findOnlyMatch } from '#common/input/only-match';
 import type { Endpoints } from '#membership/endpoints';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { GatewayCalls, ObjectStore } from '../../interfaces/storage-calls.ts';

@@ -1,5 +1,6 @@
 import { auditView, eventView, operationView, timeOf } from '#cloud/control';
 import { Failure } from '#common';
+import { parseDate } from '#common/input/times';
 import type { Handlers } from '../../operator/call-table.ts';
 import type { ControlCore } from '../core.ts';
 
@@ -54,21 +55,10 @@ export function operationCalls(
         service: query.service,
         action: query.action,
         failed: query.failed,
-        sinceUs: timeOfText(query.since),
+        sinceUs: query.since === undefined ? undefined : parseDate(query.since) * 1000,
         limit: query.limit ?? limitDefault,
       });
       return records.map(auditView);
     },
   };
-}
-
-function timeOfText(text: string | undefined): number | undefined {
-  if (text === undefined) return undefined;
-  const ms = Date.parse(text);
-  if (Number.isFinite(ms)) return ms * 1000;
-  throw new Failure(
-    'invalid',
-    'bad-arguments',
-    `Invalid time ${text}. Use the form 2026-01-31T12:00:00Z`,
-  );
 }

@@ -1,8 +1,9 @@
 /** Resolves a name that need not be unique. A command never guesses among several matches. */
-import { Failure } from '#common';
+import { Failure } from '../failure.ts';
 
 export interface Naming<T> {
-  readonly kind: 'volume' | 'snapshot';
+  /** A singular noun. It also begins the failure's code, as in `volume-name-ambiguous`. */
+  readonly kind: string;
   readonly idOrName: string;
   /** What tells a match from the others, besides its ID. */
   readonly describe: (match: T) => string;
