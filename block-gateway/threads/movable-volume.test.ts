@@ -230,7 +230,7 @@ describe('a volume in a worker', () => {
 
   it('applies no write after a detach has returned', async () => {
     const { id, client: first } = await connected(1);
-    const attachment = await gateway.volumes.attach({ volume: id });
+    const attachment = await gateway.volumes.attach({ volume: id, multiattach: true });
     const client = await gateway.connect(attachment.exportName);
     expect(await write(client, 1)).toEqual(done);
     expect(gateway.movable(id).thread).toBe(1);

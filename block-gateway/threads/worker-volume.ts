@@ -194,7 +194,7 @@ export class WorkerVolume {
           : read(),
     };
     // Only connections that fence no other leave the main thread, so each is a session by itself.
-    const session = new Sessions(context).join(writer, context.clock.monotonicMs());
+    const session = new Sessions(context).join(writer, context.clock.monotonicMs(), true);
     return new LimitedDevice({ seat: { volume }, writer, policy: () => policy, session });
   }
 }

@@ -24,12 +24,12 @@ interface AttachmentRow extends Attachment {
   readonly nonce: string;
   /** During a handover: the nonce of the next client's credentials. */
   readonly next?: string;
+  /** Absent in the rows of releases to 0.5.0. */
+  readonly multiattach?: boolean | undefined;
 }
 
 /** An attachment, with the nonce of the credentials that the client presented. */
-export interface AuthenticatedAttachment extends Attachment {
-  readonly nonce: string;
-}
+export type AuthenticatedAttachment = Omit<AttachmentRow, 'next'>;
 
 type TagUse = 'export' | 'tls-export';
 
@@ -43,10 +43,10 @@ export class Attachments {
     this.options = options;
   }
 
-  /** Idempotent: an existing attachment with this ID is returned unchanged. */
+  /** Idempotent: an existing attachment with this ID keeps its mode and credentials. */
   async attach(request: AttachRequest): Promise<AttachmentCredentials> {
     const { tables, clock, random } = this.options;
-    const { volume, mode = 'rw', note = '', id = randomUuid(random) } = request;
+    const { volume, mode = 'rw', note = '', id = randomUuid(random), multiattach } = request;
     if (!idPattern.test(id) || note.length > 1024) {
       const message = 'An attachment ID may contain only letters, digits, - and _';
       throw new Failure('invalid', 'bad-attachment', message);
@@ -58,17 +58,17 @@ export class Attachments {
       note,
       createdUs: clock.nowUs(),
       nonce: randomHex(random, 16),
+      multiattach: multiattach ?? false,
     };
     let stored = row;
     await tables.update(
       refOf(volume, id),
       (present) => {
-        if (present !== undefined) {
-          stored = decodeRow(present.meta);
-          return 'keep';
-        }
-        stored = row;
-        return { meta: encodeRow(row), bytes: 0, body: Buffer.alloc(0) };
+        stored = present === undefined ? row : decodeRow(present.meta);
+        const isCurrent = multiattach === undefined || multiattach === stored.multiattach;
+        if (present !== undefined && isCurrent) return 'keep';
+        stored = { ...stored, multiattach: row.multiattach };
+        return { meta: encodeRow(stored), bytes: 0, body: Buffer.alloc(0) };
       },
       forReading,
     );
@@ -143,7 +143,7 @@ export class Attachments {
     const nonce = noncesOf(row).find((one) =>
       uses.some((use) => same(tag, this.tag(use, { ...row, nonce: one }))),
     );
-    return nonce === undefined ? undefined : { ...withoutNonces(row), nonce };
+    return nonce === undefined ? undefined : authenticated(row, nonce);
   }
 
   /** Derives an identity's pre-shared key, without checking that the attachment exists. */
@@ -157,7 +157,7 @@ export class Attachments {
     if (more !== undefined || !isVolumeId(volume) || !idPattern.test(id)) return undefined;
     const row = await this.find(volume, id);
     return row !== undefined && noncesOf(row).includes(nonce)
-      ? { ...withoutNonces(row), nonce }
+      ? authenticated(row, nonce)
       : undefined;
   }
 
@@ -202,9 +202,12 @@ const missingAttachment = (volumeId: string, attachment: string) =>
     { facts: { volumeId, attachment } },
   );
 
-function withoutNonces(row: AttachmentRow): Attachment {
-  const { nonce: _secret, next: _other, ...rest } = row;
-  return rest;
+function withoutNonces({ id, volume, mode, note, createdUs }: AttachmentRow): Attachment {
+  return { id, volume, mode, note, createdUs };
+}
+
+function authenticated(row: AttachmentRow, nonce: string): AuthenticatedAttachment {
+  return { ...withoutNonces(row), nonce, multiattach: row.multiattach };
 }
 
 function refOf(volume: string, id: string): RowRef {
@@ -216,7 +219,8 @@ function encodeRow(row: AttachmentRow): Buffer {
 }
 
 function decodeRow(meta: Buffer): AttachmentRow {
-  const fields = new Fields(parseObject(meta.toString('utf8')));
+  const json = parseObject(meta.toString('utf8'));
+  const fields = new Fields(json);
   if (fields.text('format') !== 'pileus-volume-attachment' || fields.whole('version') !== 1)
     throw headFailure('format');
   const mode = fields.text('mode');
@@ -230,5 +234,6 @@ function decodeRow(meta: Buffer): AttachmentRow {
     createdUs: fields.whole('createdUs'),
     nonce: fields.text('nonce'),
     ...(next === undefined ? {} : { next }),
+    ...(typeof json.multiattach === 'boolean' && { multiattach: json.multiattach }),
   };
 }

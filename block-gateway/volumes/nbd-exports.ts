@@ -62,6 +62,7 @@ interface Granted {
   readonly atMs?: number;
   readonly attachment?: string;
   readonly nonce?: string;
+  readonly multiattach?: boolean | undefined;
   /** Set if the connection ends when this project loses its access. */
   readonly project?: string;
   readonly readOnly: boolean;
@@ -249,7 +250,7 @@ class VolumeExports implements NbdExports {
     if (known !== undefined) return grantOf(known);
     if (!client.local && this.options.openExports !== true) return undefined;
     const [volume = '', point] = name.split('@');
-    if (point === undefined) return { volume, readOnly: false };
+    if (point === undefined) return { volume, readOnly: false, multiattach: false };
     if (!instant.test(point)) return { volume, snapshot: point, readOnly: true };
     const atMs = Date.parse(point);
     return Number.isNaN(atMs) ? undefined : { volume, atMs, readOnly: true };
@@ -283,7 +284,7 @@ class VolumeExports implements NbdExports {
     }
     const policy = () => this.volumes.router.writers;
     const { writeThrough } = this.volumes.routerParts.context.settings;
-    const session = this.sessions.join(writer, sinceMs);
+    const session = this.sessions.join(writer, sinceMs, granted.multiattach);
     const isWriteThrough = () =>
       writeThrough === 'auto' ? policy().outlivesGateway(writer) : writeThrough === 'always';
     const rules = () => ({
@@ -344,8 +345,8 @@ class VolumeExports implements NbdExports {
   }
 }
 
-function grantOf({ volume, id, nonce, mode }: AuthenticatedAttachment): Granted {
-  return { volume, attachment: id, nonce, readOnly: mode === 'ro' };
+function grantOf({ volume, id, nonce, mode, multiattach }: AuthenticatedAttachment): Granted {
+  return { volume, attachment: id, nonce, multiattach, readOnly: mode === 'ro' };
 }
 
 function isOf(by: Granted, { attachment, butNonce }: ConnectionFilter): boolean {

@@ -141,6 +141,8 @@ export interface AttachRequest {
   readonly volume: string;
   readonly mode?: 'rw' | 'ro';
   readonly note?: string;
+  /** It may write beside other clients. If given, it also changes an existing attachment. */
+  readonly multiattach?: boolean;
 }
 
 export interface OpenVolume<Opened = Volume> {

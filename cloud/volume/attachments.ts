@@ -77,6 +77,9 @@ export async function reserve(
   return row;
 }
 
+export const isMultiattach = async (core: VolumeCore, id: string): Promise<boolean> =>
+  (await findRow(core.db, 'volume', id))?.multiattach === 1;
+
 export async function connect(
   core: VolumeCore,
   row: AttachmentRow,
@@ -97,6 +100,7 @@ export async function connect(
     volume: row.volume_id,
     mode,
     note: [row.server_id, host].filter(Boolean).join(' on '),
+    multiattach: await isMultiattach(core, row.volume_id),
   });
   const protocol = await chooseProtocol(core, row, connector);
   const connection = {

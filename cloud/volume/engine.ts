@@ -215,6 +215,7 @@ export interface VolumeEngine {
     readonly volume: string;
     readonly mode?: 'rw' | 'ro';
     readonly note?: string;
+    readonly multiattach?: boolean;
   }): Promise<EngineCredentials>;
   credentials(volume: string, attachment: string): Promise<EngineCredentials>;
   detach(volume: string, attachment: string, options?: { readonly force?: boolean }): Promise<void>;

@@ -6,7 +6,8 @@ import { startHoldingRelay } from '../../testing/holding-relay.ts';
 import { Client, command, request } from '../../testing/raw-nbd-client.ts';
 import { startVolumesFixture } from '../../testing/volumes-fixture.ts';
 import { ByteRanges } from './byte-ranges.ts';
-import { Sessions, togetherMs } from './sessions.ts';
+import { Sessions } from './sessions.ts';
+import { togetherMs } from './sole-writer.ts';
 
 function holder() {
   const clock = new VirtualClock();
@@ -16,7 +17,7 @@ function holder() {
     const cut = () => ending.abort();
     const client = { local: false, tls: false, via };
     const writer = { volume: { id: 'v' }, client, credential, cut, gone: ending.signal };
-    const session = sessions.join(writer, clock.monotonicMs());
+    const session = sessions.join(writer, clock.monotonicMs(), true);
     const write = async (block: number) => {
       if (session.admitWriteNow(block, 1)) return 'applied';
       const outcome = session

@@ -3,18 +3,23 @@
  * so the holder infers the sessions of each attachment:
  *   1. Connections that are opened together, before any of them has read or written, form one.
  *   2. A session's first write supersedes all earlier connections. Readers supersede nothing.
- *   3. A superseded connection that was in use and came through another gateway may not write.
- *   4. Any other may belong to a live client. It may write what no later session has read or
- *      written, unless its end of stream follows at once.
+ *   3. A superseded connection may not write if it is of another client (`sole-writer.ts`), or was
+ *      in use and came through another gateway.
+ *   4. Any other may be a live one of a multi-conn client. It may write what no later session has
+ *      read or written, unless its end of stream follows at once.
  *   5. A forbidden write is not answered: its connection is closed, and a live client resends it.
  *   6. A client that keeps returning after that no longer supersedes connections that are busy.
  */
 import { type Clock, Failure, type Logger } from '#common';
 import { ByteRanges } from './byte-ranges.ts';
 import type { NbdWriter } from './router.ts';
+import {
+  type ClientConnection,
+  SoleWriters,
+  togetherMs,
+  type WritingClient,
+} from './sole-writer.ts';
 
-/** The longest pause between a multi-conn client's handshakes. Request timeouts are longer. */
-export const togetherMs = 2000;
 /** How long a superseded connection's next write waits for the end of its stream. */
 const probationMs = 250;
 /** A connection that follows a fenced write within this time may be that client's return. */
@@ -27,9 +32,7 @@ interface SessionParts {
   readonly log: Logger;
 }
 
-type Writer = Pick<NbdWriter, 'client' | 'credential' | 'gone' | 'cut'> & {
-  readonly volume: { readonly id: string };
-};
+type Writer = ClientConnection & Pick<NbdWriter, 'cut'>;
 
 interface Session {
   /** The open connections of earlier sessions, and whether each was in use when this one began. */
@@ -48,21 +51,32 @@ interface Attached {
   returns: number;
 }
 
+interface Membership {
+  readonly writer: Writer;
+  readonly session: Session;
+  readonly attached: Attached;
+  /** Undefined on a multiattach volume. */
+  readonly client: WritingClient | undefined;
+}
+
 export class Sessions {
   private readonly parts: SessionParts;
+  private readonly writers: SoleWriters;
   private readonly attached = new Map<string, Attached>();
 
   constructor(parts: SessionParts) {
     this.parts = parts;
+    this.writers = new SoleWriters(parts.clock);
   }
 
   /** `sinceMs` is when the client asked for the export. */
-  join(writer: Writer, sinceMs: number): SessionConnection {
+  join(writer: Writer, sinceMs: number, multiattach: boolean | undefined): SessionConnection {
     const key = `${writer.volume.id} ${writer.credential}`;
     const attached = this.attached.get(key) ?? { connections: new Set(), fencedMs: [], returns: 0 };
     const { connections } = attached;
     const session = sessionFor(attached, sinceMs);
-    const connection = new SessionConnection(this.parts, { writer, session, attached });
+    const client = this.writers.join(writer, { sinceMs, multiattach });
+    const connection = new SessionConnection(this.parts, { writer, session, attached, client });
     connection.noteReady();
     this.attached.set(key, attached);
     connections.add(connection);
@@ -97,27 +111,35 @@ export class SessionConnection {
   private readonly parts: SessionParts;
   private readonly writer: Writer;
   private readonly attached: Attached;
+  private readonly client: WritingClient | undefined;
   /** What later sessions have read or written. */
   private readonly forbidden = new ByteRanges();
   private isSuperseded = false;
   private isOnProbation = false;
   private probation: Promise<void> | undefined;
 
-  constructor(parts: SessionParts, of: { writer: Writer; session: Session; attached: Attached }) {
+  constructor(parts: SessionParts, of: Membership) {
     this.parts = parts;
     this.writer = of.writer;
     this.session = of.session;
     this.attached = of.attached;
+    this.client = of.client;
   }
 
   /** Whether it neither fences another connection nor is fenced, and so needs no shared state. */
   get isIndependent(): boolean {
-    return this.session.earlier.size === 0 && !this.isSuperseded;
+    return this.session.earlier.size === 0 && !this.isSuperseded && this.client?.isAlone !== false;
+  }
+
+  /** It continues in a thread whose writes this one does not see, so it counts as the writer. */
+  noteMoved(): void {
+    this.client?.claim();
   }
 
   /** The handshake is complete, so the client can open its next connection. */
   noteReady(): void {
     this.session.joinedMs = this.parts.clock.monotonicMs();
+    this.client?.noteReady();
   }
 
   noteRead(offset: number, length: number): void {
@@ -132,6 +154,7 @@ export class SessionConnection {
   /** True if the write may be applied in this synchronous step. Otherwise call `admitWrite`. */
   admitWriteNow(offset: number, length: number): boolean {
     if (this.isOnProbation || this.isForbidden(offset, length)) return false;
+    if (this.client?.claim() === false) return false;
     this.noteWrite(offset, length);
     return true;
   }
@@ -147,10 +170,12 @@ export class SessionConnection {
     await this.probation;
     const throwIfAborted = () => {
       this.writer.gone.throwIfAborted();
+      if (this.client?.isFenced === true) throw this.client.refuse(this.writer.volume.id);
       if (this.isForbidden(offset, length)) throw this.fence();
     };
     if (this.writer.gone.aborted) return { throwIfAborted };
     throwIfAborted();
+    if (this.client?.claim() === false) throw this.client.refuse(this.writer.volume.id);
     this.noteWrite(offset, length);
     return { throwIfAborted };
   }
@@ -168,7 +193,7 @@ export class SessionConnection {
         one.isSuperseded = true;
         one.isOnProbation = true;
         const hasMoved = wasUsed && one.writer.client.via !== this.writer.client.via;
-        if (hasMoved) one.forbidden.add(0, Number.POSITIVE_INFINITY);
+        if (hasMoved || one.client !== this.client) one.forbidden.add(0, Number.POSITIVE_INFINITY);
         else one.forbidden.addAll(reads);
       }
     this.noteRead(offset, length);
@@ -178,7 +203,7 @@ export class SessionConnection {
     const { writer, attached } = this;
     const fields = { volumeId: writer.volume.id, attachment: writer.credential?.split('.')[0] };
     const message =
-      'Dropped a write from an NBD connection that a newer one has replaced. If several clients write to the volume, give each its own attachment';
+      'Dropped a write from an NBD connection that a newer one has replaced. If several clients write to a multiattach volume, give each its own attachment';
     this.parts.log.warn(fields, message);
     attached.fencedMs.push(this.parts.clock.monotonicMs());
     writer.cut();

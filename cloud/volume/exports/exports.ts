@@ -10,7 +10,7 @@
  */
 import { findRows, insertRows } from '#cloud/state';
 import { isFailure } from '#common';
-import { disconnect, endConnection } from '../attachments.ts';
+import { disconnect, endConnection, isMultiattach } from '../attachments.ts';
 import type { Tx, VolumeCore } from '../core.ts';
 import { notFound, volumeFailure } from '../failures.ts';
 import type { VolumeRow } from '../tables.ts';
@@ -78,7 +78,9 @@ async function issueCredentials(core: VolumeCore, row: ExportRow): Promise<void>
     const [own] = await findRows(core.db, 'volume', { id: volume }, ['mirror_of']);
     if (own?.mirror_of == null) await (await core.mirrors()).ensureWritable(volume);
   }
-  const credentials = await core.engine.attach({ id, volume, mode, note: noteOf(protocol) });
+  const multiattach = await isMultiattach(core, volume);
+  const note = noteOf(protocol);
+  const credentials = await core.engine.attach({ id, volume, mode, note, multiattach });
   // Credentials that existed before the row, as the volume's own address does, keep their mode.
   if (mode === 'ro' && credentials.mode === 'rw') throw nameTaken(volume, id);
   if (protocol === 'iscsi') await iscsiTargetOf(core, row);

@@ -32,7 +32,8 @@ export class Group {
       const volume = await cloud.newVolume(model);
       this.volumes.push(volume);
       for (const id of attachments) {
-        const { exportName } = await cloud.until((volumes) => volumes.attach({ volume, id }));
+        const request = { volume, id, multiattach: attachments.length > 1 };
+        const { exportName } = await cloud.until((volumes) => volumes.attach(request));
         const at = this.clients.length;
         const answersOf = () => this.clients[at]?.answers ?? 0;
         let [gateway, answers] = [cloud.some(cloud.gateways), 0];

@@ -13,7 +13,7 @@ import {
   simpleReplyMagic,
   structuredReplyMagic,
 } from '../../../block-gateway/nbd/protocol.ts';
-import { togetherMs } from '../../../block-gateway/volumes/holder/sessions.ts';
+import { togetherMs } from '../../../block-gateway/volumes/holder/sole-writer.ts';
 import { End, type HeldBytes, type SimProcess } from './wire.ts';
 
 export interface NbdDiskParts {
