@@ -1,11 +1,5 @@
 /** The Swift and S3 APIs over the object service. */
 
-export { type BucketPath, type BucketState, bucketAdmin } from './access/bucket-admin.ts';
-export {
-  bucketRestores,
-  type RestorePreview,
-  type RestoreStatus,
-} from './access/bucket-restores.ts';
 export {
   type AccessAnswer,
   type AccessList,
@@ -15,6 +9,12 @@ export {
 export type { AccessRow } from './access/explain/list-access.ts';
 export { findRefusal, type LoggedRefusal, refusalLog } from './access/explain/refusal-log.ts';
 export { decideExport } from './access/project-state.ts';
+export { type BucketPath, type BucketState, bucketAdmin } from './admin/bucket-admin.ts';
+export {
+  bucketRestores,
+  type RestorePreview,
+  type RestoreStatus,
+} from './admin/bucket-restores.ts';
 export * from './authenticator.ts';
 export type { Handler } from './exchange.ts';
 export { accessKeyCalls } from './s3/iam/access-keys.ts';

@@ -3,7 +3,7 @@
  *
  * 1. Find the bucket and key in the path or the host name.
  * 2. Authenticate the caller.
- * 3. Find the operation in the route table. `dispatch/gate.ts` authorizes and runs it.
+ * 3. Find the operation in the route table. `dispatch/authorizer.ts` authorizes and runs it.
  * 4. Turn any exception into an error document.
  */
 

@@ -3,9 +3,9 @@
 import type { Container } from '#objects';
 import type { Action } from '../access/action-table.ts';
 import type { Operation } from './context.ts';
+import { type Served, serve } from './dispatch/authorizer.ts';
 import { bucketRoutes } from './dispatch/bucket-routes.ts';
 import { type Declaration, plain } from './dispatch/declaration.ts';
-import { type Served, serve } from './dispatch/gate.ts';
 import { body } from './dispatch/inputs.ts';
 import { objectRoutes } from './dispatch/object-routes.ts';
 import { type Route, rows } from './dispatch/route.ts';

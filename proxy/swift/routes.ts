@@ -12,9 +12,9 @@ import {
   postContainer,
   putContainer,
 } from './containers/containers.ts';
+import { Authorizer } from './dispatch/authorizer.ts';
 import { findRoute, type RouteName } from './dispatch/declarations.ts';
 import { onNewObject, onObject } from './dispatch/find-object.ts';
-import { Gate } from './dispatch/gate.ts';
 import {
   onAccount,
   onContainer,
@@ -44,9 +44,9 @@ const serving =
   <T>(target: Target<R, T>, handler: Operation<R, T>): Served =>
   async (request, services, route) => {
     assert(isOfLevel(request), 'a route is declared for the level that its handler serves');
-    const gate = new Gate(request, route);
-    const subject = await target(gate, services);
-    return gate.shown(await handler(gate.view(), services, subject));
+    const authorizer = new Authorizer(request, route);
+    const subject = await target(authorizer, services);
+    return authorizer.shown(await handler(authorizer.view(), services, subject));
   };
 
 const account = serving((request): request is SwiftRequest => request.path.container === undefined);

@@ -1,6 +1,7 @@
 /** The answers of `pileus bucket access` and of the dashboard, as plain data. */
 import { type Clock, Failure, isFailure, type Random } from '#common';
 import type { Container, ObjectService } from '#objects';
+import type { BucketPath } from '../../admin/bucket-admin.ts';
 import type { Authenticator, Identity } from '../../authenticator.ts';
 import { isKnownAction } from '../../s3/access/known-actions.ts';
 import { ownerId } from '../../s3/access/owner-id.ts';
@@ -10,7 +11,6 @@ import { loadAccountRight } from '../../swift/access/account-acl.ts';
 import { withoutEndedKeys } from '../../swift/access/signing-keys.ts';
 import type { SwiftSettings } from '../../swift/settings.ts';
 import type { Action } from '../action-table.ts';
-import type { BucketPath } from '../bucket-admin.ts';
 import { accessRules, type Caller } from '../caller.ts';
 import { decide } from '../decide.ts';
 import { arnOf, type Decision } from '../decision.ts';

@@ -50,8 +50,8 @@ import {
 import { deleteReplication, putReplication } from '../operations/settings/replication.ts';
 import { getBucketVersioning, putBucketVersioning } from '../operations/settings/versioning.ts';
 import { listMultipartUploads } from '../operations/upload/list-multipart-uploads.ts';
+import { type Served, serve } from './authorizer.ts';
 import { type Declaration, plain, type Secondary } from './declaration.ts';
-import { type Served, serve } from './gate.ts';
 import * as inputs from './inputs.ts';
 import { onForm } from './post-form.ts';
 import { type Route, rows } from './route.ts';

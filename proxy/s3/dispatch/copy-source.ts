@@ -10,9 +10,9 @@ import {
 } from '../request/conditions.ts';
 import { decodePercent } from '../request/query.ts';
 import { customerKeyOf } from '../sse.ts';
+import { type Authorizer, findBucket, lacksAction, type Target } from './authorizer.ts';
 import { actionOn } from './declaration.ts';
 import { openContent, type Reader } from './find-object.ts';
-import { findBucket, type Gate, lacksAction, type Target } from './gate.ts';
 import { onBucket } from './targets.ts';
 
 export interface CopySource extends S3Address {
@@ -29,47 +29,47 @@ export interface Copy {
   readonly source: OpenedSource;
 }
 
-export const onCopy: Target<Copy> = async (gate) => {
-  const container = await onBucket(gate);
-  return { container, source: await openSource(gate) };
+export const onCopy: Target<Copy> = async (authorizer) => {
+  const container = await onBucket(authorizer);
+  return { container, source: await openSource(authorizer) };
 };
 
 /** A copy that keeps the source's tags reads them, and sets them on the new object. */
-export const onCopyWithTags: Target<Copy> = async (gate) => {
-  const copy = await onCopy(gate);
+export const onCopyWithTags: Target<Copy> = async (authorizer) => {
+  const copy = await onCopy(authorizer);
   const { container, source } = copy;
   const { info } = source.object;
-  const { head, key } = gate.request;
+  const { head, key } = authorizer.request;
   if (!info.system[tagsField] || head.headers.get('x-amz-tagging-directive') === 'REPLACE')
     return copy;
   const what = 'Copying the tags of the source';
   const read = actionOn('s3:GetObjectTagging', source.versionId);
-  if (gate.permit.isDenied(read, source.container, { key: source.key, info }))
+  if (authorizer.permit.isDenied(read, source.container, { key: source.key, info }))
     throw lacksAction(what, read);
   // The conditions of policies must see the tags that the copy gets.
-  gate.amend({ requestTags: tagsOf(info.system) });
-  gate.authorize(container);
-  if (!gate.permit.may('s3:PutObjectTagging', container, { key, isNew: true }))
+  authorizer.amend({ requestTags: tagsOf(info.system) });
+  authorizer.authorize(container);
+  if (!authorizer.permit.may('s3:PutObjectTagging', container, { key, isNew: true }))
     throw lacksAction(what, 's3:PutObjectTagging');
   return copy;
 };
 
 /** Authorizes reading the source, and checks its conditions. */
-async function openSource(gate: Gate): Promise<OpenedSource> {
-  const { head } = gate.request;
+async function openSource(authorizer: Authorizer): Promise<OpenedSource> {
+  const { head } = authorizer.request;
   const prefix = 'x-amz-copy-source-';
   const source = parseCopySource(head.headers.get('x-amz-copy-source') ?? '');
   const { bucket, key, versionId } = source;
   const customerKey = customerKeyOf(head, prefix);
   const owner = head.headers.get('x-amz-source-expected-bucket-owner');
-  const container = await findBucket(gate, bucket, owner);
+  const container = await findBucket(authorizer, bucket, owner);
   const query = new Map(versionId === undefined ? [] : [['versionId', versionId]]);
-  const permit = gate.permit.with({ bucket, key, query });
+  const permit = authorizer.permit.with({ bucket, key, query });
   const action = actionOn('s3:GetObject', versionId);
   const authorize: Reader['authorize'] = (_, info) => {
     if (!permit.may(action, container, { key, info })) throw new S3Failure('AccessDenied');
   };
-  const reader = { permit, services: gate.services, action, authorize };
+  const reader = { permit, services: authorizer.services, action, authorize };
   const { object } = await openContent(reader, { container, key, versionId, customerKey });
   if (evaluateReadConditions(readConditions(head, prefix), object.info) !== 'go')
     throw failedReadCondition(head, object.info, prefix);

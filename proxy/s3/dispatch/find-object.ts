@@ -18,7 +18,7 @@ import { S3Failure } from '../reply/s3-failure.ts';
 import { httpDate } from '../request/http-date.ts';
 import type { S3Request } from '../request/request.ts';
 import { customerKeyOf } from '../sse.ts';
-import type { Gate, Target } from './gate.ts';
+import type { Authorizer, Target } from './authorizer.ts';
 
 export interface FoundObject<T> {
   readonly container: Container;
@@ -39,17 +39,17 @@ export interface Lookup {
   readonly customerKey: Buffer | undefined;
 }
 
-export interface Reader extends Pick<Gate, 'permit' | 'services' | 'action'> {
+export interface Reader extends Pick<Authorizer, 'permit' | 'services' | 'action'> {
   authorize(container: Container, info: ObjectInfo): void;
 }
 
 /** The object with its content. A Swift large object is assembled. */
-export const onContent: Target<FoundObject<StoredObject>> = (gate) => {
-  const { key, head } = gate.request;
+export const onContent: Target<FoundObject<StoredObject>> = (authorizer) => {
+  const { key, head } = authorizer.request;
   const customerKey = customerKeyOf(head);
-  const found = gate.findBucket();
+  const found = authorizer.findBucket();
   const open = (container: Container) =>
-    openContent(gate, { container, key, versionId: gate.versionId, customerKey });
+    openContent(authorizer, { container, key, versionId: authorizer.versionId, customerKey });
   return found instanceof Promise ? found.then(open) : open(found);
 };
 
@@ -72,33 +72,40 @@ export async function openContent(
 }
 
 /** What a read of the content would say about it. */
-export const onDescription: Target<FoundObject<ObjectInfo>> = async (gate) => {
-  const { key, head } = gate.request;
+export const onDescription: Target<FoundObject<ObjectInfo>> = async (authorizer) => {
+  const { key, head } = authorizer.request;
   const customerKey = customerKeyOf(head);
-  const container = await gate.findBucket();
-  const lookup = { container, key, versionId: gate.versionId, customerKey };
-  const info = await findRow(gate, lookup);
+  const container = await authorizer.findBucket();
+  const lookup = { container, key, versionId: authorizer.versionId, customerKey };
+  const info = await findRow(authorizer, lookup);
   // The metadata of an SSE-C object also requires its key.
-  await gate.services.objects.encryption.keyOf(info.system, customerKey);
+  await authorizer.services.objects.encryption.keyOf(info.system, customerKey);
   if (!isManifest(info)) return { container, object: info };
-  return { container, object: (await openContent(gate, lookup)).object.info };
+  return { container, object: (await openContent(authorizer, lookup)).object.info };
 };
 
-export const onVersion: Target<FoundVersion> = async (gate) => {
-  const { request, versionId } = gate;
-  const container = await gate.findBucket();
+export const onVersion: Target<FoundVersion> = async (authorizer) => {
+  const { request, versionId } = authorizer;
+  const container = await authorizer.findBucket();
   const lookup = { container, key: request.key, versionId, customerKey: undefined };
-  const object = await findRow(gate, lookup);
-  return { container, object, versionId, recheck: (present) => gate.authorize(container, present) };
+  const object = await findRow(authorizer, lookup);
+  return {
+    container,
+    object,
+    versionId,
+    recheck: (present) => authorizer.authorize(container, present),
+  };
 };
 
 export type DocumentFacts = Pick<S3Request, 'requestLock' | 'requestTags'>;
 
 /** Conditions of policies can name what the document sets, so it is read first. */
 export function onVersionWith(parse: (document: Buffer) => DocumentFacts): Target<FoundVersion> {
-  return async (gate) => {
-    gate.amend(parse(await readDocument(gate.request, gate.services.settings.documentBytesMax)));
-    return await onVersion(gate);
+  return async (authorizer) => {
+    authorizer.amend(
+      parse(await readDocument(authorizer.request, authorizer.services.settings.documentBytesMax)),
+    );
+    return await onVersion(authorizer);
   };
 }
 

@@ -32,6 +32,7 @@ import { listParts } from '../operations/upload/list-parts.ts';
 import { uploadPart } from '../operations/upload/upload-part.ts';
 import { uploadPartCopy } from '../operations/upload/upload-part-copy.ts';
 import { serveWebsite } from '../reply/serve-website.ts';
+import { type Served, serve } from './authorizer.ts';
 import { onCopy, onCopyWithTags } from './copy-source.ts';
 import { type Declaration, type Inputs, plain } from './declaration.ts';
 import {
@@ -42,7 +43,6 @@ import {
   onVersion,
   onVersionWith,
 } from './find-object.ts';
-import { type Served, serve } from './gate.ts';
 import * as inputs from './inputs.ts';
 import { type Route, rows } from './route.ts';
 import { onArchive, onBucket, onSite } from './targets.ts';

@@ -15,7 +15,7 @@ import type { S3Request } from '../request/request.ts';
 import { authenticateForm } from '../sigv4/authenticate-form.ts';
 import { xmlSchemas } from '../xml/documents.ts';
 import { parseXml } from '../xml/parse.ts';
-import type { Target } from './gate.ts';
+import type { Target } from './authorizer.ts';
 import { onBucket } from './targets.ts';
 
 export interface PostedForm {
@@ -25,8 +25,8 @@ export interface PostedForm {
   readonly file: AsyncIterable<Buffer>;
 }
 
-export const onForm: Target<PostedForm> = async (gate) => {
-  const { request: sent, services } = gate;
+export const onForm: Target<PostedForm> = async (authorizer) => {
+  const { request: sent, services } = authorizer;
   const form = await readForm(sent);
   refuseMinioExtensions({ headers: form.fields }, sent.query, 'PostObject');
   // biome-ignore lint/suspicious/noTemplateCurlyInString: it is what the form says.
@@ -45,10 +45,10 @@ export const onForm: Target<PostedForm> = async (gate) => {
     checkPostPolicy(policy, fields, { bucket: sent.bucket, nowMs: sent.nowMs });
   const head = { ...sent.head, headers: headersOf(form, sent) };
   const signer = { caller: proof?.caller, signature: proof?.signature };
-  gate.amend({ key: checkedKey(key), head, ...signer }, fields);
-  const container = await onBucket(gate);
+  authorizer.amend({ key: checkedKey(key), head, ...signer }, fields);
+  const container = await onBucket(authorizer);
   const file = withinLengths(form.file, policy?.lengths);
-  return { container, fields: gate.viewOfFields(), file };
+  return { container, fields: authorizer.viewOfFields(), file };
 };
 
 function headersOf(

@@ -1,7 +1,7 @@
 /** A row of S3's route table. */
 import type { Dispatch } from '../context.ts';
+import type { Served } from './authorizer.ts';
 import type { Declaration } from './declaration.ts';
-import type { Served } from './gate.ts';
 
 export type Level = 'service' | 'bucket' | 'object';
 

@@ -20,14 +20,14 @@ import { isBucketName } from '../request/bucket-name.ts';
 import type { Caller, S3Request } from '../request/request.ts';
 import { xmlSchemas } from '../xml/documents.ts';
 import { parseXml, type XmlNode } from '../xml/parse.ts';
+import { type Authorizer, lacksAction, type Target } from './authorizer.ts';
 import { openContent } from './find-object.ts';
-import { type Gate, lacksAction, type Target } from './gate.ts';
 
 /** The bucket, for an action on it or on the request's key. */
-export const onBucket: Target<Container> = async (gate) => {
-  const found = gate.findBucket();
+export const onBucket: Target<Container> = async (authorizer) => {
+  const found = authorizer.findBucket();
   const container = found instanceof Promise ? await found : found;
-  gate.authorize(container);
+  authorizer.authorize(container);
   return container;
 };
 
@@ -36,9 +36,9 @@ export interface Listed {
   may(action: Action, key: string, info: ObjectInfo): boolean;
 }
 
-export const onListing: Target<Listed> = async (gate) => {
-  const container = await onBucket(gate);
-  const { permit, request } = gate;
+export const onListing: Target<Listed> = async (authorizer) => {
+  const container = await onBucket(authorizer);
+  const { permit, request } = authorizer;
   // A budget for policies belongs to a request's head, and each object gets its own.
   const may: Listed['may'] = (action, key, info) =>
     permit.with({ key, head: { ...request.head } }).maySee(action, container, { key, info });
@@ -54,9 +54,9 @@ export interface Configured {
   delegateReplication(rule: ReplicationRule): Promise<void>;
 }
 
-export const onConfiguration: Target<Configured> = async (gate) => {
-  const source = await onBucket(gate);
-  const { permit, services } = gate;
+export const onConfiguration: Target<Configured> = async (authorizer) => {
+  const source = await onBucket(authorizer);
+  const { permit, services } = authorizer;
   const open = (name: string) => services.objects.containers.open(source.account, name);
   return {
     container: source,
@@ -76,11 +76,11 @@ export interface AuthorizedKey {
 
 export type KeyOpener = (key: string, versionId: string | undefined) => AuthorizedKey;
 
-export const onEachKey: Target<KeyOpener> = async (gate) => {
-  const container = await gate.findBucket();
+export const onEachKey: Target<KeyOpener> = async (authorizer) => {
+  const container = await authorizer.findBucket();
   return (key, versionId) => {
     const query = new Map(versionId === undefined ? [] : [['versionId', versionId]]);
-    const part = gate.part({ key, query });
+    const part = authorizer.part({ key, query });
     part.authorize(container);
     return { request: part.view(), container };
   };
@@ -97,15 +97,15 @@ type Headers = ReadonlyMap<string, string>;
 
 /** `prefixOf` is where the members go. The caller must be allowed to write there, or to the key. */
 export function onArchive(prefixOf: (request: S3Request) => string): Target<Archive> {
-  return async (gate) => {
-    const { request, permit } = gate;
-    const container = await gate.findBucket();
+  return async (authorizer) => {
+    const { request, permit } = authorizer;
+    const container = await authorizer.findBucket();
     const keys = [request.key, prefixOf(request)];
     if (!keys.some((key) => permit.may('s3:PutObject', container, { key })))
       throw new S3Failure('AccessDenied');
     const openMember: Archive['openMember'] = async (key, headers) => {
       const head = { ...request.head, headers: headers(request.head.headers) };
-      const part = gate.part({ key, head, payload: { kind: 'unsigned' } });
+      const part = authorizer.part({ key, head, payload: { kind: 'unsigned' } });
       return { container: await onBucket(part), request: part.view() };
     };
     return { container, openMember };
@@ -126,13 +126,13 @@ const topLevel = new Map([
 ]);
 
 /** As in MinIO, a key without `s3:ListAllMyBuckets` sees the buckets that its policies name. */
-export const onProject: Target<Project> = async (gate) => {
-  const { permit } = gate;
-  const caller = signedCaller(gate);
+export const onProject: Target<Project> = async (authorizer) => {
+  const { permit } = authorizer;
+  const caller = signedCaller(authorizer);
   if (permit.may('s3:ListAllMyBuckets', undefined)) return { caller, isVisible: undefined };
   if (permit.isDenied('s3:ListAllMyBuckets', undefined)) throw new S3Failure('AccessDenied');
   const isVisible = (bucket: string) => {
-    const asked = permit.with({ bucket, query: topLevel, head: { ...gate.request.head } });
+    const asked = permit.with({ bucket, query: topLevel, head: { ...authorizer.request.head } });
     return usingActions.some((action) => asked.maySee(action, undefined));
   };
   return { caller, isVisible };
@@ -147,15 +147,15 @@ export interface NewBucket {
   reopen(): Promise<{ readonly container: Container; readonly mayChangeAcl: () => boolean }>;
 }
 
-export const onNewBucket: Target<NewBucket> = async (gate) => {
-  const { request, permit } = gate;
-  const { objects, settings } = gate.services;
-  const { account } = signedCaller(gate);
+export const onNewBucket: Target<NewBucket> = async (authorizer) => {
+  const { request, permit } = authorizer;
+  const { objects, settings } = authorizer.services;
+  const { account } = signedCaller(authorizer);
   const name = request.bucket;
   if (!isBucketName(name))
     throw new S3Failure('InvalidBucketName', { details: { BucketName: name } });
-  if (!permit.maySee('s3:CreateBucket', undefined)) await tellUploader(gate, account);
-  gate.authorize(undefined);
+  if (!permit.maySee('s3:CreateBucket', undefined)) await tellUploader(authorizer, account);
+  authorizer.authorize(undefined);
   const document = await readDocument(request, settings.documentBytesMax);
   const configuration =
     document.length === 0 ? undefined : parseXml(document, xmlSchemas.createBucket);
@@ -183,7 +183,10 @@ export const onNewBucket: Target<NewBucket> = async (gate) => {
 };
 
 /** Clients such as rclone create the bucket before an upload, and accept only that it exists. */
-async function tellUploader({ request, permit, services }: Gate, account: string): Promise<void> {
+async function tellUploader(
+  { request, permit, services }: Authorizer,
+  account: string,
+): Promise<void> {
   const { bucket: BucketName } = request;
   const container = await services.objects.containers
     .resolve(BucketName, account)
@@ -202,20 +205,23 @@ export interface Site {
 }
 
 /** Undefined if there is no such bucket. Redirects are public, and each page is authorized. */
-export const onSite: Target<Site | undefined> = async (gate) => {
+export const onSite: Target<Site | undefined> = async (authorizer) => {
   let container: Container;
   try {
-    container = await gate.services.objects.containers.resolve(gate.request.bucket, undefined);
+    container = await authorizer.services.objects.containers.resolve(
+      authorizer.request.bucket,
+      undefined,
+    );
   } catch (error) {
     if (isFailure(error, 'missing') || isFailure(error, 'invalid')) return undefined;
     throw error;
   }
-  gate.request.trace.container = container;
+  authorizer.request.trace.container = container;
   const current = { container, versionId: undefined, customerKey: undefined };
   return {
     website: documentOf(websiteDocument, container),
     open: (key) => {
-      const page = gate.part({ key });
+      const page = authorizer.part({ key });
       // Visitors may not list the bucket, but are told that a page they could read is missing.
       return openContent(page, { ...current, key }).catch((error: unknown) => {
         const isHidden = error instanceof S3Failure && renderedError(error).status === 403;
@@ -226,7 +232,7 @@ export const onSite: Target<Site | undefined> = async (gate) => {
   };
 };
 
-function signedCaller({ request }: Gate): Caller {
+function signedCaller({ request }: Authorizer): Caller {
   if (request.caller === undefined) throw new S3Failure('AccessDenied');
   return request.caller;
 }

@@ -20,7 +20,7 @@ import {
   sessionNameOf,
 } from './actions/session-actions.ts';
 import { checkPolicy } from './checks.ts';
-import { type Call, findNamedRole } from './dispatch/gate.ts';
+import { type Call, findNamedRole } from './dispatch/authorizer.ts';
 import { IamFailure } from './iam-failure.ts';
 import { findNamed } from './policy-arns.ts';
 import type { WebSession } from './session-tokens.ts';

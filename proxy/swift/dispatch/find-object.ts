@@ -18,7 +18,7 @@ import { locationOf } from '../objects/object-path.ts';
 import { asDeleteMarker, readVersionId } from '../objects/version-id.ts';
 import { RenderedFailure, refusal, renderFailure } from '../refusal.ts';
 import type { ObjectRequest, SwiftServices } from '../swift-request.ts';
-import type { Gate } from './gate.ts';
+import type { Authorizer } from './authorizer.ts';
 import { onContainer, type Target } from './targets.ts';
 
 export interface FoundObject extends FollowedObject {
@@ -28,19 +28,19 @@ export interface FoundObject extends FollowedObject {
   assemble(): ReturnType<typeof assemble>;
 }
 
-export const onObject: Target<ObjectRequest, FoundObject> = async (gate, services) => {
-  const { request } = gate;
-  const container = await onContainer(gate, services);
+export const onObject: Target<ObjectRequest, FoundObject> = async (authorizer, services) => {
+  const { request } = authorizer;
+  const container = await onContainer(authorizer, services);
   const named = await getVersion(request, services, container);
-  if (rightsOf(container).readsTags) gate.authorize(container, named.info);
+  if (rightsOf(container).readsTags) authorizer.authorize(container, named.info);
   const { stored, at } =
     named.info.kind === 'symlink' && request.query.get('symlink') !== 'get'
-      ? await follow({ gate, services }, named, request.path.account)
+      ? await follow({ authorizer, services }, named, request.path.account)
       : { stored: named, at: undefined };
   const account = at?.account ?? request.path.account;
   const whole = () =>
     assemble(
-      { service: services.objects, account, mayRead: readCheckOf({ gate, services }) },
+      { service: services.objects, account, mayRead: readCheckOf({ authorizer, services }) },
       stored,
     );
   return { stored, at, container, assemble: whole };
@@ -55,9 +55,9 @@ export interface NewObject {
   describeTarget(address: ObjectAddress, etag: string): Promise<ObjectInfo>;
 }
 
-export const onNewObject: Target<ObjectRequest, NewObject> = async (gate, services) => {
-  const container = await onContainer(gate, services);
-  const reader = { gate, services };
+export const onNewObject: Target<ObjectRequest, NewObject> = async (authorizer, services) => {
+  const container = await onContainer(authorizer, services);
+  const reader = { authorizer, services };
   const { objects } = services.objects;
   return {
     container,
@@ -76,14 +76,19 @@ export const onNewObject: Target<ObjectRequest, NewObject> = async (gate, servic
 };
 
 interface Reader {
-  readonly gate: Gate<ObjectRequest>;
+  readonly authorizer: Authorizer<ObjectRequest>;
   readonly services: SwiftServices;
 }
 
 async function openOther(reader: Reader, address: ObjectAddress): Promise<ObjectRef> {
-  const { gate, services } = reader;
-  await loadAccountRight(gate.request.caller, address.account, services);
-  const container = await openContainer(gate.request, services, address.account, address.container);
+  const { authorizer, services } = reader;
+  await loadAccountRight(authorizer.request.caller, address.account, services);
+  const container = await openContainer(
+    authorizer.request,
+    services,
+    address.account,
+    address.container,
+  );
   await readCheckOf(reader)(container, address.object);
   return { container, name: address.object };
 }
@@ -152,10 +157,10 @@ function withSwiftMessage(error: Failure, { swift }: SwiftServices): Failure {
 }
 
 /** Authorizes the reads of symlink targets and segments, which may be in other accounts. */
-function readCheckOf({ gate, services }: Reader) {
+function readCheckOf({ authorizer, services }: Reader) {
   return async (container: Container, object: string): Promise<void> => {
-    await loadAccountRight(gate.request.caller, container.account, services);
+    await loadAccountRight(authorizer.request.caller, container.account, services);
     const info = await findForPolicy(services.objects, container, object);
-    gate.authorizeOther('s3:GetObject', container, { key: object, info });
+    authorizer.authorizeOther('s3:GetObject', container, { key: object, info });
   };
 }

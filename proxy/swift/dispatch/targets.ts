@@ -5,29 +5,30 @@ import { syncToField } from '../containers/container-fields.ts';
 import { openContainer } from '../containers/open-container.ts';
 import { page, RenderedFailure, refusal } from '../refusal.ts';
 import type { ContainerRequest, SwiftRequest, SwiftServices } from '../swift-request.ts';
-import { Gate } from './gate.ts';
+import { Authorizer } from './authorizer.ts';
 
 export type Target<R extends SwiftRequest, T> = (
-  gate: Gate<R>,
+  authorizer: Authorizer<R>,
   services: SwiftServices,
 ) => Promise<T>;
 
-export const onAccount: Target<SwiftRequest, void> = async (gate) => gate.authorize(undefined);
+export const onAccount: Target<SwiftRequest, void> = async (authorizer) =>
+  authorizer.authorize(undefined);
 
 /** As in Swift, an owner learns that accounts cannot be created, instead of being refused. */
-export const onNewAccount: Target<SwiftRequest, void> = async (gate, { swift }) => {
-  if (swift.accountManagement) return gate.authorize(undefined);
-  new Gate(gate.request, 'PostAccount').authorize(undefined);
+export const onNewAccount: Target<SwiftRequest, void> = async (authorizer, { swift }) => {
+  if (swift.accountManagement) return authorizer.authorize(undefined);
+  new Authorizer(authorizer.request, 'PostAccount').authorize(undefined);
   const reply = page(405, { Allow: 'GET, HEAD, POST, OPTIONS' });
   throw new RenderedFailure(refusal('forbidden'), reply);
 };
 
 /** The container, for an action on it or on the request's object. */
-export const onContainer: Target<ContainerRequest, Container> = async (gate, services) => {
-  const { request } = gate;
+export const onContainer: Target<ContainerRequest, Container> = async (authorizer, services) => {
+  const { request } = authorizer;
   const { account, container: name } = request.path;
   const container = await openContainer(request, services, account, name);
-  gate.authorize(container);
+  authorizer.authorize(container);
   return container;
 };
 
@@ -43,19 +44,19 @@ interface Created {
   readonly created: boolean;
 }
 
-export const onSettings: Target<ContainerRequest, Settings> = async (gate, { objects }) => {
-  const { account, container: name } = gate.request.path;
-  gate.authorize(undefined);
+export const onSettings: Target<ContainerRequest, Settings> = async (authorizer, { objects }) => {
+  const { account, container: name } = authorizer.request.path;
+  authorizer.authorize(undefined);
   return {
     create: (settings) => objects.containers.create({ ...settings, account, name }),
     change: async (change) => {
       await objects.containers.open(account, name);
       await objects.containers.update(account, name, (present) => {
-        new Gate(gate.request, 'PostContainer').authorize(present);
+        new Authorizer(authorizer.request, 'PostContainer').authorize(present);
         const next = change(present);
         const target = next.system?.[syncToField];
         if (target !== undefined && target !== present.system[syncToField])
-          gate.authorizeOther('s3:GetObject', present, { key: '', isPrefix: true });
+          authorizer.authorizeOther('s3:GetObject', present, { key: '', isPrefix: true });
         return next;
       });
     },
@@ -68,13 +69,13 @@ export interface Deletion {
   remove(): Promise<void>;
 }
 
-export const onDeletion: Target<ContainerRequest, Deletion> = async (gate, { objects }) => {
-  const { account, container: name } = gate.request.path;
-  gate.authorize(undefined);
+export const onDeletion: Target<ContainerRequest, Deletion> = async (authorizer, { objects }) => {
+  const { account, container: name } = authorizer.request.path;
+  authorizer.authorize(undefined);
   const container = await objects.containers.open(account, name).catch((error: unknown) => {
     if (isFailure(error, 'missing')) return undefined;
     throw error;
   });
-  if (container !== undefined) gate.authorize(container);
+  if (container !== undefined) authorizer.authorize(container);
   return { container, remove: () => objects.containers.delete(account, name) };
 };

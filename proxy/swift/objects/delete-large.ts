@@ -4,7 +4,7 @@ import { isFailure, Pacer } from '#common';
 import { checkConditions, type ManifestSegment, publicEtag, readSegments } from '#objects';
 import type { Reply } from '../../exchange.ts';
 import { openContainer } from '../containers/open-container.ts';
-import { Gate, preauthorize } from '../dispatch/gate.ts';
+import { Authorizer, preauthorize } from '../dispatch/authorizer.ts';
 import { refusal, renderFailure, statusLine, statusOf } from '../refusal.ts';
 import { subRequest } from '../sub-request.ts';
 import type { ObjectRequest, SwiftHandler, SwiftServices } from '../swift-request.ts';
@@ -83,7 +83,7 @@ async function deleteLater(
     for (const { object = '' } of paths) {
       await pacer.pause();
       const path = { account, container: name, object };
-      new Gate(subRequest(request, { method: 'DELETE', path })).authorize(holder);
+      new Authorizer(subRequest(request, { method: 'DELETE', path })).authorize(holder);
     }
     // A stored expiry of 0 means none.
     const nowS = Math.max(1, Math.floor(services.clock.earliestUs() / 1_000_000));

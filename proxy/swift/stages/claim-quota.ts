@@ -4,7 +4,7 @@ import { objectOfSize, type QuotaClaim, unlimitedClaim, withClaim } from '#objec
 import type { Reply } from '../../exchange.ts';
 import { isPermitted } from '../access/access.ts';
 import { openContainer } from '../containers/open-container.ts';
-import { Gate } from '../dispatch/gate.ts';
+import { Authorizer } from '../dispatch/authorizer.ts';
 import type { ObjectRequest, SwiftHandler, SwiftServices } from '../swift-request.ts';
 
 export function withQuota(
@@ -30,7 +30,7 @@ async function claimed(
       ignoresAccount: isExempt || !services.offers.has('account-quotas'),
       ignoresContainer: !services.offers.has('container-quotas'),
       // A caller without write access takes no quota, and learns nothing about it.
-      authorize: () => new Gate(request).authorize(container),
+      authorize: () => new Authorizer(request).authorize(container),
     },
   );
   return await withClaim(claiming, (quota) => {

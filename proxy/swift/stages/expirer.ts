@@ -1,5 +1,5 @@
 /** Queues objects that are written with an expiry time, for `objects/expirer.ts`. */
-import { preauthorize } from '../dispatch/gate.ts';
+import { preauthorize } from '../dispatch/authorizer.ts';
 import { queueExpiry } from '../objects/expirer.ts';
 import { readDeleteAt } from '../objects/object-fields.ts';
 import {

@@ -6,7 +6,7 @@ import type { Fields } from '#objects';
 import type { Reply } from '../../exchange.ts';
 import { xmlText } from '../containers/listing.ts';
 import { listingPage, refusedListingPage } from '../containers/web-listing.ts';
-import { preauthorize } from '../dispatch/gate.ts';
+import { preauthorize } from '../dispatch/authorizer.ts';
 import { isSuccess, page, renderingFailures } from '../refusal.ts';
 import { headersOf, subRequest } from '../sub-request.ts';
 import {

@@ -10,7 +10,7 @@ import type { Container, ObjectRef, ObjectSummary } from '#objects';
 import type { Reply } from '../../exchange.ts';
 import { openContainer } from '../containers/open-container.ts';
 import { versionsLocation } from '../containers/versions-location.ts';
-import { Gate } from '../dispatch/gate.ts';
+import { Authorizer } from '../dispatch/authorizer.ts';
 import { stripQuotes } from '../objects/conditional.ts';
 import { deleteMarkerType } from '../objects/version-id.ts';
 import { isSuccess, refusal, renderingFailures } from '../refusal.ts';
@@ -37,7 +37,7 @@ export function createVersionedWrites(services: SwiftServices): SwiftStage {
     const container = await openContainer(request, services, account, name);
     const location = versionsLocation(container);
     if (location === undefined || request.internal?.restoring === true) return await next(request);
-    new Gate(request).authorize(container);
+    new Authorizer(request).authorize(container);
     const keeper = new VersionKeeper({ request, next, services, versions: location.container });
     if (method === 'PUT') {
       await keeper.laterThan(await keeper.archive());

@@ -6,7 +6,7 @@ import { principalOf } from '../../access/request-context.ts';
 import { element, wrap } from '../../xml/write.ts';
 import type { SessionKeys } from '../accounts.ts';
 import { checkMinioPolicy, checkPolicy, timeText } from '../checks.ts';
-import type { AssumedRole, Call } from '../dispatch/gate.ts';
+import type { AssumedRole, Call } from '../dispatch/authorizer.ts';
 import { IamFailure } from '../iam-failure.ts';
 import type { Action } from '../query.ts';
 import type { Session, SessionRole, SessionStep } from '../session-tokens.ts';

@@ -8,8 +8,8 @@ import { sharedPolicyActions } from '../actions/shared-policy-actions.ts';
 import { tagActions } from '../actions/tag-actions.ts';
 import { userActions } from '../actions/user-actions.ts';
 import type { Action } from '../query.ts';
+import { authorizeAssumption, authorizeCall, type Call, viewOf } from './authorizer.ts';
 import { findDeclaration, iamDeclarations, stsDeclarations } from './declarations.ts';
-import { authorizeAssumption, authorizeCall, type Call, viewOf } from './gate.ts';
 
 const handlers: Readonly<Record<string, Action>> = {
   ...sessionActions,

@@ -9,7 +9,7 @@ import { isFailure } from '#common';
 import { DeclaredInputs, DeclaredNames } from '../../../declared-inputs.ts';
 import { readDocument, textOf } from '../../body/read-document.ts';
 import type { Dispatch, DispatchServices } from '../../context.ts';
-import { findBucket } from '../../dispatch/gate.ts';
+import { findBucket } from '../../dispatch/authorizer.ts';
 import { emptyReply } from '../../reply/reply.ts';
 import type { RequestTrace, S3Reply, S3Request } from '../../request/request.ts';
 import type { RequestHead } from '../../request/request-head.ts';

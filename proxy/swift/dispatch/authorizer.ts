@@ -1,12 +1,12 @@
 /**
  * The dispatcher of Swift, which every request and subrequest reaches after the stages.
  *
- * 1. The route's target finds what the request addresses, and has the gate authorize it.
- * 2. The gate checks the route's action, and those of the inputs that the request carries.
+ * 1. The route's target finds what the request addresses, and has the authorizer authorize it.
+ * 2. The authorizer checks the route's action, and those of the inputs that the request carries.
  * 3. The handler runs with what the target found, and sees only the declared inputs.
- * 4. The gate removes the response headers that the caller may not see.
+ * 4. The authorizer removes the response headers that the caller may not see.
  *
- * A stage that acts before the handler does, as by queuing an expiry, uses the same gate first.
+ * A stage that acts before the handler does, as by queuing an expiry, uses the same authorizer first.
  */
 import type { IncomingHttpHeaders } from 'node:http';
 import { assert } from '#common';
@@ -68,7 +68,7 @@ function rulesOf(name: RouteName) {
 
 const rulesByRoute = new Map(routeNames.map((name) => [name, rulesOf(name)]));
 
-export class Gate<R extends SwiftRequest = SwiftRequest> {
+export class Authorizer<R extends SwiftRequest = SwiftRequest> {
   readonly request: R;
   private readonly rules: ReturnType<typeof rulesOf>;
   /** Undefined until the request is authorized. */
@@ -158,6 +158,6 @@ export async function preauthorize(
 ): Promise<Container> {
   const { account, container: name = '' } = request.path;
   const container = await openContainer(request, services, account, name);
-  new Gate(request).authorize(container);
+  new Authorizer(request).authorize(container);
   return container;
 }

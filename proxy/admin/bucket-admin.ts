@@ -18,13 +18,13 @@ import {
   versioningOf,
 } from '#objects';
 import type { Code } from '#quorum';
+import { entriesOf, isPublicEntry, readAclField, writeAclField } from '../access/entries.ts';
 import { isPublicAcl } from '../s3/access/acl.ts';
 import { areAclsEnabled, publicAccessField, rightsOf } from '../s3/access/bucket-rights.ts';
 import { withChanges } from '../s3/config/bucket-document.ts';
 import { type BucketOptions, optionsOf, setOptions } from '../s3/config/bucket-options.ts';
 import { publicAccessFlags } from '../s3/config/simple-documents.ts';
 import { checkBucketName } from '../s3/request/bucket-name.ts';
-import { entriesOf, isPublicEntry, readAclField, writeAclField } from './entries.ts';
 
 /** Whether anyone may read objects, and also list them. */
 export type PublicAccess = 'off' | 'read' | 'list';

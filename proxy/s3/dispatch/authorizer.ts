@@ -1,10 +1,10 @@
 /**
  * The dispatcher of S3. For each request:
  *
- * 1. The route's target finds what the request addresses, and has the gate authorize it.
- * 2. The gate checks the route's actions, and those of the inputs that the request carries.
+ * 1. The route's target finds what the request addresses, and has the authorizer authorize it.
+ * 2. The authorizer checks the route's actions, and those of the inputs that the request carries.
  * 3. The handler runs with what the target found, and sees only the declared inputs.
- * 4. The gate removes the response headers that the caller may not see.
+ * 4. The authorizer removes the response headers that the caller may not see.
  */
 import { isFailure } from '#common';
 import type { Container, ObjectInfo } from '#objects';
@@ -28,7 +28,7 @@ import {
 import { Permit, type PermitObject } from './permit.ts';
 
 /** Finds and authorizes what a handler works on. */
-export type Target<T> = (gate: Gate) => Promise<T>;
+export type Target<T> = (authorizer: Authorizer) => Promise<T>;
 
 export interface Served {
   readonly declaration: Declaration;
@@ -46,9 +46,9 @@ export function serve<T>(
     declaration,
     run: async (request, services) => {
       route ??= rulesOf(declaration);
-      const gate = new Gate(request, route, services);
-      const subject = await target(gate);
-      return gate.shown(await handler(gate.view(), services, subject));
+      const authorizer = new Authorizer(request, route, services);
+      const subject = await target(authorizer);
+      return authorizer.shown(await handler(authorizer.view(), services, subject));
     },
   };
 }
@@ -103,7 +103,7 @@ function rulesOf(declaration: Declaration): Rules {
 const noFields: ReadonlyMap<string, string> = new Map();
 const nothing: readonly string[] = [];
 
-export class Gate {
+export class Authorizer {
   readonly services: DispatchServices;
   permit: Permit;
   private readonly rules: Rules;
@@ -143,8 +143,8 @@ export class Gate {
   }
 
   /** For one of the keys of a bulk request, which is authorized like a request of its own. */
-  part(changes: Partial<Omit<S3Request, 'caller'>>): Gate {
-    return new Gate({ ...this.request, ...changes }, this.rules, this.services);
+  part(changes: Partial<Omit<S3Request, 'caller'>>): Authorizer {
+    return new Authorizer({ ...this.request, ...changes }, this.rules, this.services);
   }
 
   /** Not yet authorized. It is synchronous if the caller's own bucket is cached. */
@@ -234,7 +234,7 @@ export function lacksAction(what: string, action: Action): S3Failure {
 
 /** Not yet authorized. `expectedOwner` is the project that the client names, if any. */
 export function findBucket(
-  { request, services }: Pick<Gate, 'request' | 'services'>,
+  { request, services }: Pick<Authorizer, 'request' | 'services'>,
   name: string,
   expectedOwner: string | undefined,
 ): Container | Promise<Container> {
