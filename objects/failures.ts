@@ -15,6 +15,9 @@ const kinds = {
   'manifest-not-lockable': 'conflict',
   'quota-exceeded': 'denied',
   'container-internal': 'denied',
+  'versioning-needed': 'conflict',
+  'versioning-unwanted': 'conflict',
+  'replication-refused': 'invalid',
   'container-exists': 'conflict',
   'container-name-taken': 'conflict',
   'container-not-empty': 'conflict',
@@ -48,6 +51,15 @@ const kinds = {
 } as const satisfies Record<string, FailureKind>;
 
 export type ObjectFailureCode = keyof typeof kinds;
+
+/** The codes whose messages the APIs show to clients. */
+export const explainedCodes: readonly string[] = [
+  'manifest-not-lockable',
+  'container-internal',
+  'versioning-needed',
+  'versioning-unwanted',
+  'replication-refused',
+] satisfies ObjectFailureCode[];
 
 /** Codes that pass through from the cluster client and its limits. */
 export const clusterFailureCodes = [

@@ -79,7 +79,7 @@ export function objectServiceContract(name: string, open: () => Promise<Contract
           service.containers.create({ account: 'AUTH_c', name: 'made', exclusive: true }),
         ),
       ).toBe('container-exists');
-      await service.containers.update('AUTH_c', 'made', (present) => ({
+      await service.containers.update(first.container, (present) => ({
         metadata: { ...present.metadata, size: 'L' },
         system: { 'read-acl': '.r:*' },
       }));

@@ -126,7 +126,7 @@ test.each(['enabled', 'suspended'] as const)(
       return entries.flatMap((entry) => (entry.prefix === undefined ? [entry.versionId] : []));
     };
     const first = await put('first');
-    const change = one.containers.update('a', 'box', ({ system }) => ({
+    const change = one.containers.update(container, ({ system }) => ({
       system: withVersioning(system, state),
     }));
     await clock.advance(garbageMs);

@@ -141,7 +141,7 @@ test('a stale queue keeps blobs that an object, a noncurrent version or a part r
   queue.add(row, newest(), { uploadId });
   await service.objects.put({ ...ref, body: Buffer.alloc(9) });
   queue.add(row, newest(), { own: true });
-  const enabling = service.containers.update('a', 'box', () => ({
+  const enabling = service.containers.update(ref.container, () => ({
     system: { versioning: 'enabled' },
   }));
   await clock.advance(0);

@@ -14,26 +14,25 @@ import { isFailure } from '#common';
 import type { ObjectContext } from '../context.ts';
 import { nextEpoch } from '../epochs/row-epoch.ts';
 import { objectFailure } from '../failures.ts';
+import { type Fields, noFields } from '../fields.ts';
 import { decodeContainer, encodeContainer, isDeleting } from '../rows/container-row.ts';
 import { containerRef } from '../rows/tables.ts';
 import { versioningOf } from '../versions/versioning.ts';
+import { checkBucketChange } from './check-bucket-change.ts';
 import { containerLeaseMs } from './container-cache.ts';
 import type { Container, ContainerService } from './container-service.ts';
+import { indexDuties } from './index-duties.ts';
 import { internalField, isInternal, refuseInternal } from './internal-container.ts';
 
 /** The margin covers the drift between the monotonic clocks of processes. */
 export const leaseWaitMs: number = containerLeaseMs + 100;
 
-type Change = Parameters<ContainerService['update']>[2];
-
-interface Target {
-  readonly account: string;
-  readonly name: string;
-  readonly frees?: boolean;
-}
+type Update = Parameters<ContainerService['update']>;
 
 interface Step {
   readonly next: Container;
+  /** The rules that need no new entry in the work index. */
+  readonly indexed: Fields;
   readonly mustSettle: boolean;
   /** Versioning is suspended or resumed, so stale writers use compare-and-set. */
   readonly wasVersioned: boolean;
@@ -41,23 +40,22 @@ interface Step {
 
 export async function changeContainer(
   context: ObjectContext,
-  target: Target,
-  change: Change,
+  ...update: Update
 ): Promise<Container> {
   const isSole = context.sole.isActive;
-  const step = await writeRow(context, target, change, isSole);
-  context.cache.forget(target.account, target.name);
+  const step = await writeRow(context, update, isSole);
+  context.cache.forget(step.next.account, step.next.name);
   if (step.mustSettle && !isSole) await fenceWriters(context, step);
   else await announceChange(context, step.next);
+  await indexDuties(context, step.next, step.indexed);
   return step.next;
 }
 
 export async function makeInternal(context: ObjectContext, container: Container): Promise<void> {
   if (isInternal(container)) return;
-  const target = { account: container.account, name: container.name, frees: true };
-  const mark: Change = ({ system }) => ({ system: { ...system, [internalField]: '1' } });
+  const mark = ({ system }: Container) => ({ system: { ...system, [internalField]: '1' } });
   try {
-    await context.sole.within(() => changeContainer(context, target, mark));
+    await context.sole.within(() => changeContainer(context, container, mark, { frees: true }));
   } catch (error) {
     // Another process has just done it.
     if (!isFailure(error) || error.code !== 'container-internal') throw error;
@@ -66,24 +64,29 @@ export async function makeInternal(context: ObjectContext, container: Container)
 
 async function writeRow(
   context: ObjectContext,
-  { account, name, frees = false }: Target,
-  change: Change,
+  [{ account, name, id }, change, { frees = false } = {}]: Update,
   isSole: boolean,
 ): Promise<Step> {
   let step: Step | undefined;
   await context.tables.update(
     containerRef(account, name),
     (present) => {
-      if (present === undefined) throw containerMissing(account, name);
-      const container = decodeContainer(account, present);
+      const container = present && decodeContainer(account, present);
+      if (present === undefined || container?.id !== id) {
+        context.cache.forget(account, name);
+        throw containerMissing(account, name);
+      }
       refuseInternal(container);
-      const { setsVersioning = false, isBinding: _, ...fields } = change(container);
+      const { setsVersioning = false, isBinding, isAdopted, ...fields } = change(container);
       const changed = { ...container, ...fields, modifiedUs: context.clock.latestUs() };
+      if (!isAdopted) checkBucketChange(name, container.system, changed.system);
       const [before, after] = [versioningOf(container), versioningOf(changed)];
       const mustSettle = after !== 'off' && (before !== after || setsVersioning);
       const isRepeat = before === after && container.epoch !== undefined;
       step = {
         next: mustSettle && !isRepeat ? inNextState(changed, isSole) : changed,
+        // A request may repeat one that failed after it had written the row.
+        indexed: isBinding ? noFields : container.system,
         mustSettle,
         wasVersioned: before !== 'off' && before !== after,
       };

@@ -64,6 +64,8 @@ export interface CreateContainer {
   readonly exclusive?: boolean;
   /** The mode of later object writes. Defaults to `strict`. */
   readonly mode?: WriteMode;
+  /** As in `ContainerChange`. */
+  readonly isAdopted?: boolean;
 }
 
 export interface ContainerChange {
@@ -81,6 +83,8 @@ export interface ContainerChange {
    * region has these settings already, because they may be stale.
    */
   readonly isBinding?: boolean;
+  /** Another region has accepted these settings, so this one must not refuse them. */
+  readonly isAdopted?: boolean;
 }
 
 export interface ListObjects {
@@ -169,10 +173,12 @@ export interface ContainerService {
   create(
     request: CreateContainer,
   ): Promise<{ readonly container: Container; readonly created: boolean }>;
-  /** Changes the container atomically. `change` may run again, and throws to refuse. */
+  /**
+   * Changes the container atomically, if `checkBucketChange` allows it. `change` may run again, and
+   * throws to refuse. Fails `container-missing` if another container has taken the name.
+   */
   update(
-    account: string,
-    name: string,
+    container: Pick<Container, 'account' | 'name' | 'id'>,
     change: (present: Container) => ContainerChange,
     options?: Pick<WriteOptions, 'frees'>,
   ): Promise<Container>;

@@ -10,6 +10,7 @@ import { containerRef } from '../rows/tables.ts';
 import { listVersions } from '../versions/list-versions.ts';
 import { createNames, type NameRegistry } from './bucket-names.ts';
 import { changeContainer, containerMissing, makeInternal } from './change-container.ts';
+import { checkBucketChange } from './check-bucket-change.ts';
 import type { Container, ContainerService, CreateContainer } from './container-service.ts';
 import { countContainer } from './count-container.ts';
 import { deleteContainer } from './delete-container.ts';
@@ -38,8 +39,8 @@ export function createContainers(context: ObjectContext): ContainerService {
     holdings: (container) =>
       readInContainer(context, container, (now) => context.holdings.of(context, now)),
     create: (request) => createContainer(context, names, request),
-    update: (account, name, change, options) =>
-      context.sole.within(() => changeContainer(context, { account, name, ...options }, change)),
+    update: (container, change, options) =>
+      context.sole.within(() => changeContainer(context, container, change, options)),
     makeInternal: (container) => makeInternal(context, container),
     delete: (account, name) =>
       context.sole.within(() => deleteContainer(context, names, account, name)),
@@ -101,6 +102,7 @@ async function createContainer(
   request: CreateContainer,
 ): Promise<{ readonly container: Container; readonly created: boolean }> {
   checkName(request.name);
+  if (!request.isAdopted) checkBucketChange(request.name, noFields, request.system ?? noFields);
   context.coding.check(request.policy ?? defaultPolicy);
   // The name is registered first, so that no bucket exists without its name.
   const owner = request.skipsRegistry

@@ -1,4 +1,5 @@
 /** Writes that race with enabling versioning or with deleting the container. */
+
 import { Buffer } from 'node:buffer';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { defaultsOf, type Failure, seededRandom, silentLogger, VirtualClock } from '#common';
@@ -7,6 +8,7 @@ import { readAll } from '../object-service.contract.ts';
 import type { ObjectService } from '../object-service.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster, type MemoryCluster } from '../testing/memory-cluster.ts';
+import { updateNamed } from '../testing/update-named.ts';
 import { versioningOf, withVersioning } from '../versions/versioning.ts';
 import type { Container, VersionListEntry } from './container-service.ts';
 
@@ -46,7 +48,7 @@ function slowBody() {
 const enable = (service: ObjectService) => keepVersions(service, 'enabled');
 
 async function keepVersions(service: ObjectService, state: 'enabled' | 'suspended'): Promise<void> {
-  const changing = service.containers.update('a', 'box', ({ system }) => ({
+  const changing = updateNamed(service, 'a', 'box', ({ system }) => ({
     system: withVersioning(system, state),
     setsVersioning: true,
   }));
@@ -174,7 +176,7 @@ test.each([
       });
       const change = ({ system }: Container) => ({ system: withVersioning(system, to) });
       if (isRepeated)
-        await expect(unanswered.containers.update('a', 'box', change)).rejects.toThrow('no answer');
+        await expect(updateNamed(unanswered, 'a', 'box', change)).rejects.toThrow('no answer');
       await keepVersions(one, to);
       expect(await write(), `repeated: ${isRepeated}`).toMatch(
         to === 'enabled' ? /^[0-9a-f]+$/ : /^null$/,
@@ -186,7 +188,7 @@ test.each([
 test('a container that an earlier release left in the state `starting` accepts writes and versioning', async () => {
   const [one, other] = [start(4), start(5)];
   await one.containers.create({ account: 'a', name: 'box' });
-  await one.containers.update('a', 'box', () => ({ system: { versioning: 'starting' } }));
+  await updateNamed(one, 'a', 'box', () => ({ system: { versioning: 'starting' } }));
   const container = await other.containers.open('a', 'box');
   expect(versioningOf(container)).toBe('off');
   await other.objects.put({ container, name: 'k', body: long('first') });

@@ -45,7 +45,7 @@ test('every change of a pin or its container is refused, and its owner frees it'
     () => objects.lend({ sources: [source], target: pin }),
     async () => objects.copy({ source: await objects.get(source), target: pin }),
     () => uploads.create(pin, {}),
-    () => containers.update('a', 'volumes', () => ({ system: {} })),
+    () => containers.update(pin.container, () => ({ system: {} })),
     () => convertContainer(service, pin.container, { k: 2, m: 1 }),
   ];
   for (const change of changes)

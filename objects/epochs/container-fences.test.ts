@@ -2,6 +2,7 @@
  * Two API nodes on the real cluster client. One changes a container; the other has it cached, and
  * its clock is a day ahead.
  */
+
 import { Buffer } from 'node:buffer';
 import { describe, expect, test } from 'vitest';
 import { defaultsOf, Failure, silentLogger } from '#common';
@@ -10,6 +11,7 @@ import { createObjectService, type ObjectServiceOptions } from '../create-servic
 import type { ObjectService, PutObject } from '../object-service.ts';
 import { fenceTable } from '../rows/tables.ts';
 import { objectSettings } from '../settings.ts';
+import { updateNamed } from '../testing/update-named.ts';
 import { withVersioning } from '../versions/versioning.ts';
 
 const dayUs = 86_400_000_000;
@@ -61,7 +63,7 @@ async function open(options: Partial<ObjectServiceOptions> = {}, devices = 3) {
         .info.versionId,
     set: (state: 'enabled' | 'suspended', by = one) =>
       tookMs(
-        by.containers.update('a', 'box', ({ system }) => ({
+        updateNamed(by, 'a', 'box', ({ system }) => ({
           system: withVersioning(system, state),
         })),
       ),
@@ -275,7 +277,7 @@ test('a change of a container or account reaches the caches of members before it
   });
   await stale.accounts.peek('a');
   const metadata = { 'quota-bytes': '1' };
-  await one.containers.update('a', 'box', () => ({ metadata }));
+  await updateNamed(one, 'a', 'box', () => ({ metadata }));
   await one.accounts.update('a', () => ({ metadata }));
   expect((await ref(stale)).container.metadata).toEqual(metadata);
   expect((await stale.accounts.peek('a')).metadata).toEqual(metadata);

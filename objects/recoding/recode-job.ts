@@ -23,9 +23,10 @@ export async function convertContainer(
   { account, name }: Pick<Container, 'account' | 'name'>,
   code: Code,
 ): Promise<void> {
+  const container = await localContainers.open(account, name);
   const policy = builtInPolicyOf(code);
   context.coding.check(policy);
-  const converted = await localContainers.update(account, name, (present) => {
+  const converted = await localContainers.update(container, (present) => {
     if (regionsOf(present) === undefined) return { policy };
     const message = `Bucket ${name} has copies in other regions, so its storage policy cannot change. Transition its objects to a coded storage class instead`;
     throw objectFailure('policy-unavailable', message);

@@ -21,7 +21,7 @@ import type { ObjectRow } from '../rows/object-row.ts';
 import { versioningOf } from '../versions/versioning.ts';
 import { regionsOf } from './bucket-regions.ts';
 
-export type ContainerUpdate = Parameters<ContainerService['update']>[2];
+export type ContainerUpdate = Parameters<ContainerService['update']>[1];
 
 export interface Proposal extends ObjectRef {
   readonly conditions: WriteConditions;
@@ -116,12 +116,12 @@ export function withRegionalContainers(
   return {
     ...local,
     create: (request) => regions.joined?.createBucket(request) ?? local.create(request),
-    update: async (account, name, change, options) => {
+    update: async (container, change, options) => {
       const ifLocal: ContainerUpdate = (present) => {
         if (regionsOf(present) !== undefined) throw new HasCopies(present);
         return change(present);
       };
-      return await local.update(account, name, ifLocal, options).catch((error: unknown) => {
+      return await local.update(container, ifLocal, options).catch((error: unknown) => {
         if (!(error instanceof HasCopies)) throw error;
         return regions.of(error.container).changeBucket(error.container, change);
       });

@@ -8,6 +8,7 @@ import { createObjectService } from '../create-service.ts';
 import { findRow } from '../move-object.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
+import { updateNamed } from '../testing/update-named.ts';
 import { lockUntilField } from '../versions/version-lock.ts';
 import { withVersioning } from '../versions/versioning.ts';
 import type { RestoreScope } from './plan-restore.ts';
@@ -186,7 +187,7 @@ test('suspending versioning meanwhile costs no version', async () => {
   await put('k', 'new');
   await begin({ atMs });
   const suspend = () =>
-    service.containers.update('a', 'c', ({ system }) => ({
+    updateNamed(service, 'a', 'c', ({ system }) => ({
       system: withVersioning(system, 'suspended'),
       ...{ isBinding: true, setsVersioning: true },
     }));

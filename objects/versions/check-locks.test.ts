@@ -1,4 +1,5 @@
 /** Object Lock holds for every caller of the object service. */
+
 import { expect, test } from 'vitest';
 import { defaultsOf, seededRandom, silentLogger } from '#common';
 import { dayUs, JumpingClock } from '#common/testing/jumping-clock';
@@ -8,6 +9,7 @@ import type { ObjectFields, ObjectInfo } from '../object-service.ts';
 import { receiptPrefix } from '../rows/s3-fields.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
+import { updateNamed } from '../testing/update-named.ts';
 import { findLockViolation, type LockOverride } from './check-locks.ts';
 import { containerLockField, defaultLock, lockInForce } from './version-lock.ts';
 import { withVersioning } from './versioning.ts';
@@ -30,7 +32,7 @@ async function lockedVersion() {
     deleteAtS: Math.ceil((clock.latestUs() + dayUs) / 1_000_000),
     encryption: await service.encryption.forWrite({ kind: 'AES256', metadata: true }),
   });
-  await service.containers.update('a', 'c', ({ system }) => ({
+  await updateNamed(service, 'a', 'c', ({ system }) => ({
     system: withVersioning(system, 'enabled'),
   }));
   const ref = { container: await service.containers.open('a', 'c'), name };

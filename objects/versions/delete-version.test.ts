@@ -1,4 +1,5 @@
 /** Deletions of versions, and Swift's deletions that leave no delete marker. */
+
 import { expect, onTestFinished, test } from 'vitest';
 import { defaultsOf, Failure, seededRandom, silentLogger, VirtualClock } from '#common';
 import { withCode } from '#common/testing/failures';
@@ -7,6 +8,7 @@ import { importField } from '../import/import-service.ts';
 import type { DeleteOptions, ObjectFields } from '../object-service.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
+import { updateNamed } from '../testing/update-named.ts';
 import { deleteVersion } from './delete-version.ts';
 
 const hide = { leaves: 'nothing' } as const;
@@ -94,7 +96,7 @@ test.each([true, false])(
 test('a deletion without an ID removes no delete marker of a bucket that is imported', async () => {
   const { service, remove, rowCount } = await start('enabled');
   await remove();
-  const container = await service.containers.update('a', 'c', ({ system }) => ({
+  const container = await updateNamed(service, 'a', 'c', ({ system }) => ({
     system: { ...system, [importField]: 'done' },
   }));
   await deleteVersion(service.internals.context, { container, name: 'k' }, hide);

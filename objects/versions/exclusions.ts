@@ -1,10 +1,7 @@
 /** Names that a container excludes from versioning, as in MinIO. For them it is suspended. */
 import type { Container, Versioning } from '../containers/container-service.ts';
 import { keepsLocks } from './version-lock.ts';
-import { versioningOf } from './versioning.ts';
-
-/** The system field, which holds `VersioningExclusions` as JSON. */
-export const exclusionsField = 'versioning-exclusions';
+import { exclusionsField, versioningOf } from './versioning.ts';
 
 export interface VersioningExclusions {
   /** `*` matches any text. */

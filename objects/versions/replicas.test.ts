@@ -53,7 +53,7 @@ async function open(versioning?: 'enabled' | 'suspended', devices = 3) {
       ),
     set: async (state: 'enabled' | 'suspended') => {
       container = await step(() =>
-        containers.update('a', 'box', (now) => ({ system: withVersioning(now.system, state) })),
+        containers.update(container, (now) => ({ system: withVersioning(now.system, state) })),
       );
       await containers.open('a', 'box');
     },

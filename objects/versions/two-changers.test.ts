@@ -3,6 +3,7 @@
  * result must equal some serial order of the two, where a failed change may have no effect.
  */
 // @slow
+
 import { Buffer } from 'node:buffer';
 import { expect, test } from 'vitest';
 import { defaultsOf, Failure, isFailure, seededRandom, silentLogger, VirtualClock } from '#common';
@@ -15,6 +16,7 @@ import { decodeObjectRow, encodeObjectRow } from '../rows/object-row.ts';
 import { objectRef } from '../rows/tables.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
+import { updateNamed } from '../testing/update-named.ts';
 import { withVersioning } from './versioning.ts';
 
 /** A number deletes the version that this step of the history made. */
@@ -64,7 +66,7 @@ class World {
   }
 
   private async keepVersions(mode: 'enabled' | 'suspended'): Promise<void> {
-    const changed = this.service.containers.update('AUTH_v', 'box', ({ system }) => ({
+    const changed = updateNamed(this.service, 'AUTH_v', 'box', ({ system }) => ({
       system: withVersioning(system, mode),
     }));
     // The change waits until every process has seen it.

@@ -3,6 +3,8 @@ import type { Container, Versioning } from '../containers/container-service.ts';
 import type { Fields } from '../fields.ts';
 
 export const versioningField = 'versioning';
+/** Holds `VersioningExclusions` as JSON. */
+export const exclusionsField = 'versioning-exclusions';
 /** The archive container of Swift's legacy versioning, percent-encoded. */
 export const versionsLocationField = 'versions-location';
 /** The system field of a delete marker that a lifecycle rule, or an expiry, created. */
@@ -23,7 +25,8 @@ export function isStarting({ system }: Pick<Container, 'system'>): boolean {
   return system[versioningField] === starting;
 }
 
-/** Enables or suspends versioning. A container never returns to `off`. */
+/** Enables or suspends versioning, for all names. A container never returns to `off`. */
 export function withVersioning(system: Fields, state: 'enabled' | 'suspended'): Fields {
-  return { ...system, [versioningField]: state };
+  const { [exclusionsField]: _, ...others } = system;
+  return { ...others, [versioningField]: state };
 }

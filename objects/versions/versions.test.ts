@@ -29,7 +29,7 @@ beforeEach(async () => {
 afterEach(() => service.close());
 
 async function set(state: 'enabled' | 'suspended'): Promise<void> {
-  container = await service.containers.update('AUTH_v', 'box', ({ system }) => ({
+  container = await service.containers.update(container, ({ system }) => ({
     system: withVersioning(system, state),
   }));
 }

@@ -22,7 +22,7 @@ import { entriesOf, isPublicEntry, readAclField, writeAclField } from '../access
 import { isPublicAcl } from '../s3/access/acl.ts';
 import { areAclsEnabled, publicAccessField, rightsOf } from '../s3/access/bucket-rights.ts';
 import { withChanges } from '../s3/config/bucket-document.ts';
-import { type BucketOptions, optionsOf, setOptions } from '../s3/config/bucket-options.ts';
+import { type BucketOptions, optionsOf, withOptions } from '../s3/config/bucket-options.ts';
 import { publicAccessFlags } from '../s3/config/simple-documents.ts';
 import { checkBucketName } from '../s3/request/bucket-name.ts';
 
@@ -88,8 +88,9 @@ export function bucketAdmin(service: ObjectService) {
         if (isFailure(error, 'missing')) return [];
         throw error;
       });
+  const open = ({ account, container }: BucketPath) => containers.open(account, container);
   const change = async (path: BucketPath, decide: (present: Container) => ContainerChange) => {
-    await containers.update(path.account, path.container, decide, { frees: true });
+    await containers.update(await open(path), decide, { frees: true });
   };
   return {
     show: async ({ account, container: name }: BucketPath) => {
@@ -139,9 +140,13 @@ export function bucketAdmin(service: ObjectService) {
       convertContainer(service, { account, name }, code),
     delete: ({ account, container }: BucketPath) => containers.delete(account, container),
     setOptions: (path: BucketPath, options: BucketOptions) =>
-      setOptions(service, path, options, (present) => forVisitors(present, options.website)),
+      change(path, (present) => ({
+        system: withOptions(forVisitors(present, options.website), options),
+        isBinding: true,
+        setsVersioning: options.versioning !== undefined,
+      })),
     folderUsage: async (path: BucketPath, range: Parameters<typeof readFolderUsage>[2]) =>
-      await readFolderUsage(containers, await containers.open(path.account, path.container), range),
+      await readFolderUsage(containers, await open(path), range),
     setQuota: (path: BucketPath, quota: Partial<ObjectQuota>) =>
       change(path, ({ metadata }) => ({ metadata: withQuota(metadata, quota) })),
     setPublic: (path: BucketPath, access: PublicAccess) =>

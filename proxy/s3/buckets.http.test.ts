@@ -1,6 +1,7 @@
 import { createHmac } from 'node:crypto';
 import { pino } from 'pino';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { updateNamed } from '../../objects/testing/update-named.ts';
 import {
   blueKey,
   blueReader,
@@ -117,7 +118,7 @@ describe('creating and deleting buckets', () => {
     await call('PUT', '/open-bucket');
     await call('PUT', '/open-bucket/a', { body: 'x' });
     const setAcl = (acl: string) =>
-      world.objects.containers.update('AUTH_blue', 'open-bucket', () => ({
+      updateNamed(world.objects, 'AUTH_blue', 'open-bucket', () => ({
         system: { 'read-acl': acl },
       }));
     await setAcl('.r:*');
@@ -133,7 +134,7 @@ describe('creating and deleting buckets', () => {
 
 test('a Swift ACL gives another project exactly the granted access', async () => {
   await call('PUT', '/granted-bucket');
-  await world.objects.containers.update('AUTH_blue', 'granted-bucket', () => ({
+  await updateNamed(world.objects, 'AUTH_blue', 'granted-bucket', () => ({
     system: { 'write-acl': 'red:*' },
   }));
   const other = { key: redKey };

@@ -1,7 +1,7 @@
 /** The dependencies of S3's dispatcher, and the part of them that handlers get. */
 
 import type { Clock, Logger, Random } from '#common';
-import type { Container, ContainerChange, ContainerService, ObjectService } from '#objects';
+import type { Container, ContainerService, ObjectService } from '#objects';
 import type { OpenId, Owner, OwnerQuery } from '../authenticator.ts';
 import type { Directory } from './access/check-principals.ts';
 import type { Accounts } from './iam/accounts.ts';
@@ -19,12 +19,7 @@ export interface S3Services {
     readonly containers: Pick<ContainerService, 'list' | 'listVersions'>;
   };
   readonly buckets: {
-    /** `change` may run again, and throws to refuse. */
-    update(
-      bucket: Container,
-      change: (present: Container) => ContainerChange,
-      options?: { readonly frees: boolean },
-    ): Promise<Container>;
+    readonly update: ContainerService['update'];
     delete(bucket: Container): Promise<void>;
   };
   readonly settings: S3Settings;

@@ -114,8 +114,7 @@ export function createS3Handler(options: S3Options): Handler {
   const services: DispatchServices = {
     objects,
     buckets: {
-      update: ({ account, name }, change, how) =>
-        objects.containers.update(account, name, change, how),
+      update: (...all) => objects.containers.update(...all),
       delete: ({ account, name }) => objects.containers.delete(account, name),
     },
     settings,

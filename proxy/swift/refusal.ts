@@ -1,7 +1,7 @@
 /** Maps every failure code to Swift's status and error body. */
 
 import { Failure, isFailure } from '#common';
-import type { ClusterFailureCode, ObjectFailureCode } from '#objects';
+import { type ClusterFailureCode, explainedCodes, type ObjectFailureCode } from '#objects';
 import { isReclaimingSpace } from '#quorum';
 import type { Reply, ReplyHeaders } from '../exchange.ts';
 
@@ -44,6 +44,9 @@ const statuses: Readonly<Record<SwiftCode | ObjectFailureCode | ClusterFailureCo
   'version-locked': 403,
   'container-internal': 403,
   'manifest-not-lockable': 409,
+  'versioning-needed': 409,
+  'versioning-unwanted': 400,
+  'replication-refused': 400,
   'version-contended': 503,
   'container-exists': 202,
   'container-name-taken': 409,
@@ -200,8 +203,7 @@ export function renderFailure(error: unknown): Reply {
   if (error instanceof RenderedFailure) return error.reply;
   if (isFailure(error) && error.code === 'quota-exceeded')
     return textReply(413, 'Upload exceeds quota.');
-  const explained = ['version-locked', 'manifest-not-lockable', 'container-internal'];
-  if (isFailure(error) && explained.includes(error.code))
+  if (isFailure(error) && ['version-locked', ...explainedCodes].includes(error.code))
     return textReply(statusOf(error), `${error.message}.`);
   if (error instanceof SwiftRefusal && error.text !== '')
     return {

@@ -52,7 +52,7 @@ test("a second process takes over the follower's backlog, and the feed is on onl
   expect(surveys()).toBe(0);
 
   await world.run(first.replication.follow(place));
-  await world.run(first.containers.update('a', 'c', () => ({ metadata: { on: '1' } })));
+  await world.run(first.containers.update(container, () => ({ metadata: { on: '1' } })));
   while (surveys() === 0) await clock.advance(100);
   await clock.advance(3_000);
   const second = start('second');
@@ -71,7 +71,7 @@ test("a second process takes over the follower's backlog, and the feed is on onl
   expect(sent).toEqual(['first good', 'second bad']);
   expect((await second.replication.progress()).behind).toEqual([]);
 
-  await world.run(second.containers.update('a', 'c', () => ({ metadata: {} })));
+  await world.run(second.containers.update(container, () => ({ metadata: {} })));
   await clock.advance(65_000);
   const before = surveys();
   await clock.advance(10_000);

@@ -120,7 +120,7 @@ class Scene {
     const { containers } = this.service;
     const { container } = await containers.create({ account, name });
     if (!isVersioned) return container;
-    return await containers.update(account, name, ({ system }) => ({
+    return await containers.update(container, ({ system }) => ({
       system: withVersioning(system, 'enabled'),
     }));
   }

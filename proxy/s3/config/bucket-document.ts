@@ -1,6 +1,6 @@
 /** Bucket configurations of one XML document each: validated on PUT, and stored as rendered. */
 
-import { type Container, type ContainerChange, containerNameOf, type Fields } from '#objects';
+import type { Container, Fields } from '#objects';
 import { readDocument } from '../body/read-document.ts';
 import type { Operation, S3Services } from '../context.ts';
 import type { Configured } from '../dispatch/targets.ts';
@@ -38,8 +38,6 @@ export interface BucketDocument<T> {
   readonly shown?: (stored: string) => string;
   /** Checks that need more than the document; may be slow, may throw. */
   readonly check?: (value: T, around: DocumentCheckContext) => Promise<void> | void;
-  /** The index that lists the bucket for background work while it has this document. */
-  readonly duty?: string;
   /** Lets full devices accept the document, because it can delete objects. */
   readonly frees?: boolean;
   readonly header?: DocumentHeader;
@@ -94,9 +92,6 @@ export function putDocument<T>(document: BucketDocument<T>): Operation<Configure
     };
     const usesReserve = document.frees === true;
     const { system } = await changeSystem(container, services, fields, { frees: usesReserve });
-    // After the write, because the job drops index entries of buckets without rules.
-    if (document.duty !== undefined)
-      await services.objects.workIndex.ensure(document.duty, containerNameOf(container));
     return emptyReply(200, headerOf(document, system));
   };
 }
@@ -124,27 +119,24 @@ function headerFields<T>({ header }: BucketDocument<T>, { head }: S3Request): Fi
   return { [field]: word };
 }
 
-/** Sets a bucket's system fields; undefined removes one. */
+/** An undefined value removes its field. */
+type FieldChanges = Readonly<Record<string, string | undefined>>;
+
+/** Sets a bucket's system fields. A function sees the row that is replaced, and throws to refuse. */
 export async function changeSystem(
   container: Container,
   services: S3Services,
-  changes: Readonly<Record<string, string | undefined>>,
+  changes: FieldChanges | ((present: Container) => FieldChanges),
   options?: { readonly frees: boolean },
 ): Promise<Container> {
-  return await services.buckets.update(
-    container,
-    (present): ContainerChange => ({
-      system: withChanges(present.system, changes),
-      isBinding: true,
-    }),
-    options,
-  );
+  const change = (present: Container) => ({
+    system: withChanges(present.system, typeof changes === 'function' ? changes(present) : changes),
+    isBinding: true,
+  });
+  return await services.buckets.update(container, change, options);
 }
 
-export function withChanges(
-  fields: Fields,
-  changes: Readonly<Record<string, string | undefined>>,
-): Fields {
+export function withChanges(fields: Fields, changes: FieldChanges): Fields {
   const next: Record<string, string> = { ...fields };
   for (const [name, value] of Object.entries(changes)) {
     if (value === undefined) delete next[name];

@@ -1,21 +1,12 @@
 /** The common configurations of a bucket as plain options, for `pileus bucket create` and `set`. */
 
 import { Failure } from '#common';
-import {
-  type Container,
-  containerNameOf,
-  type Fields,
-  keepsLocks,
-  type ObjectService,
-  versioningOf,
-  withVersioning,
-} from '#objects';
+import { type Container, type Fields, versioningOf, withVersioning } from '#objects';
 import { parseStoredXml } from '../xml/parse.ts';
 import { element, wrap } from '../xml/write.ts';
 import { documentOf, withChanges } from './bucket-document.ts';
 import { corsDocument } from './cors.ts';
 import { lifecycleCheckedField, lifecycleDocument } from './lifecycle.ts';
-import { replicationDocument } from './replication.ts';
 import { encryptionDocument } from './simple-documents.ts';
 import { websiteDocument } from './website.ts';
 
@@ -49,24 +40,7 @@ export function optionsOf(container: Container) {
   };
 }
 
-export async function setOptions(
-  { containers, workIndex }: ObjectService,
-  { account, container: name }: { readonly account: string; readonly container: string },
-  options: BucketOptions,
-  prepare: (present: Container) => Container,
-): Promise<void> {
-  const change = (present: Container) => ({
-    system: withOptions(prepare(present), options),
-    isBinding: true,
-    ...(options.versioning !== undefined && { setsVersioning: true }),
-  });
-  const container = await containers.update(account, name, change, { frees: true });
-  // After the write, because the job drops index entries of buckets without rules.
-  if (lifecycleDocument.duty !== undefined && container.system[lifecycleDocument.field])
-    await workIndex.ensure(lifecycleDocument.duty, containerNameOf(container));
-}
-
-function withOptions(present: Container, options: BucketOptions): Fields {
+export function withOptions(present: Container, options: BucketOptions): Fields {
   const { versioning, encryption, corsOrigins, website } = options;
   const system = withChanges(present.system, {
     ...lifecycleChanges(present, options),
@@ -77,8 +51,6 @@ function withOptions(present: Container, options: BucketOptions): Fields {
     ...(corsOrigins !== undefined && { [corsDocument.field]: corsOf(present, corsOrigins) }),
   });
   if (versioning === undefined || (!versioning && versioningOf(present) === 'off')) return system;
-  if (!versioning && (keepsLocks(system) || system[replicationDocument.field] !== undefined))
-    throw refused(present, 'has Object Lock or replication rules, which need versioning');
   return withVersioning(system, versioning ? 'enabled' : 'suspended');
 }
 

@@ -75,7 +75,6 @@ export const lifecycleDocument: BucketDocument<readonly LifecycleRule[]> = {
   field: 's3-lifecycle',
   checkedField: lifecycleCheckedField,
   frees: true,
-  duty: 'lifecycle',
   header: transitionMinimum,
   schema: xmlSchemas.lifecycle,
   absent: { error: 'NoSuchLifecycleConfiguration' },

@@ -3,6 +3,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { withCode } from '#common/testing/failures';
 import { fetch } from '#common/testing/http';
+import { updateNamed } from '../../../objects/testing/update-named.ts';
 import { type S3TestServer, startS3TestServer } from '../testing/s3-test-server.ts';
 import { type Call, send, texts } from '../testing/signed-client.ts';
 import { lockHeaders, untilSeconds } from './object-lock.ts';
@@ -58,8 +59,9 @@ test('versioning of a bucket with object lock is not suspended by Swift', async 
 
 test('a locked null version is not replaced where versioning was suspended before', async () => {
   await s3('PUT', '/was', { headers: { 'x-amz-bucket-object-lock-enabled': 'true' } });
-  await world.objects.containers.update('AUTH_blue', 'was', ({ system }) => ({
+  await updateNamed(world.objects, 'AUTH_blue', 'was', ({ system }) => ({
     system: { ...system, versioning: 'suspended' },
+    isAdopted: true,
   }));
   expect((await s3('PUT', '/was/o', { body: 'kept', headers: lock() })).status).toBe(200);
   expect((await s3('PUT', '/was/o', { body: 'new' })).status).toBe(403);

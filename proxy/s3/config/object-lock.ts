@@ -4,7 +4,6 @@ import {
   type Container,
   containerLockField,
   defaultLock,
-  exclusionsOf,
   type Fields,
   keepsLocks,
   legalHoldField,
@@ -39,18 +38,6 @@ export const objectLockDocument: BucketDocument<ObjectLock> = {
   absent: { error: 'ObjectLockConfigurationNotFoundError' },
   parse: parseLock,
   render: renderLock,
-  check: (_, { container }) => {
-    if (exclusionsOf(container) !== undefined)
-      throw new S3Failure('InvalidBucketState', {
-        message:
-          'Object Lock needs versions of all keys. Enable versioning without exclusions first.',
-      });
-    if (container.system.versioning === 'enabled') return;
-    throw new S3Failure('InvalidBucketState', {
-      message:
-        'Object Lock configuration cannot be enabled on existing buckets without versioning.',
-    });
-  },
 };
 
 export const lockWithoutDefault = element('ObjectLockEnabled', 'Enabled');

@@ -2,6 +2,7 @@
 
 import { hash } from 'node:crypto';
 import type { TagList } from '#objects';
+import { replicationField } from '#objects';
 import { invalidArgument, invalidRequest, S3Failure } from '../reply/s3-failure.ts';
 import { isBucketName } from '../request/bucket-name.ts';
 import { xmlSchemas } from '../xml/documents.ts';
@@ -48,7 +49,7 @@ const rulesMax = 1_000;
 const destinationsMax = 28;
 
 export const replicationDocument: BucketDocument<ReplicationRules> = {
-  field: 's3-replication',
+  field: replicationField,
   schema: xmlSchemas.replication,
   absent: { error: 'ReplicationConfigurationNotFoundError' },
   parse: (root) => {

@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { defaultsOf, Failure, seededRandom, silentLogger, VirtualClock } from '#common';
 import { createObjectService, type ObjectService, objectSettings, tagsField } from '#objects';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
+import { updateNamed } from '../../../objects/testing/update-named.ts';
 import { silentNotifier } from '../notify/notifier.ts';
 import { s3Settings } from '../settings.ts';
 import { lifecycleWork } from './lifecycle-job.ts';
@@ -174,7 +175,7 @@ test.each([undefined, 'enabled'])(
     const { put, round, listed, service } = await bucket(versioning, expiration);
     await put('kept');
     await round(() =>
-      service.containers.update('a', 'box', ({ system: { 's3-lifecycle': _, ...system } }) => ({
+      updateNamed(service, 'a', 'box', ({ system: { 's3-lifecycle': _, ...system } }) => ({
         system,
       })),
     );

@@ -1,8 +1,6 @@
 /** The elements `ExcludedPrefixes` and `ExcludeFolders` of a versioning configuration. */
-import { type Container, exclusionsOf, keepsLocks, type VersioningExclusions } from '#objects';
+import { type Container, exclusionsOf, type VersioningExclusions } from '#objects';
 import { requiredText } from '../config/bucket-document.ts';
-import { replicationDocument } from '../config/replication.ts';
-import { S3Failure } from '../reply/s3-failure.ts';
 import { keyBytesMax } from '../request/address.ts';
 import type { XmlNode } from '../xml/parse.ts';
 import { isTrue, malformedXml } from '../xml/schema.ts';
@@ -32,13 +30,4 @@ export function renderExclusions(container: Container): string {
     prefixes.map((prefix) => wrap('ExcludedPrefixes', element('Prefix', prefix))).join('') +
     (folders ? element('ExcludeFolders', true) : '')
   );
-}
-
-/** Object Lock and replication need every version. */
-export function checkMayExclude({ system }: Container): void {
-  if (!keepsLocks(system) && system[replicationDocument.field] === undefined) return;
-  throw new S3Failure('InvalidBucketState', {
-    message:
-      'A bucket with Object Lock or replication cannot exclude keys from versioning. Remove ExcludedPrefixes and ExcludeFolders.',
-  });
 }

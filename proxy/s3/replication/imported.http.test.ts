@@ -1,4 +1,5 @@
 /** Imported versions reach every destination but their source, whatever that is called. */
+
 import * as http from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
@@ -9,6 +10,7 @@ import { until } from '#common/testing/until';
 import { importField, importingField } from '#objects';
 import { ActiveImport, reconcileKey, sourceKeys } from '#objects/for-replicator';
 import { MemorySource } from '../../../objects/testing/memory-source.ts';
+import { updateNamed } from '../../../objects/testing/update-named.ts';
 import { syncName } from '../../swift/containers/sync-sender.ts';
 import { startS3TestServer } from '../testing/s3-test-server.ts';
 import { type Call, send, texts } from '../testing/signed-client.ts';
@@ -87,17 +89,13 @@ async function importing(bucket: string, versioning: 'off' | 'enabled' = 'enable
     follows: true,
   };
   const setState = (state: 'active' | 'completed') =>
-    objects.containers.update(
-      'AUTH_blue',
-      bucket,
-      ({ system: { [importingField]: _, ...rest } }) => ({
-        system: {
-          ...rest,
-          [importField]: JSON.stringify({ ...config, state }),
-          ...(state === 'active' && { [importingField]: config.id }),
-        },
-      }),
-    );
+    updateNamed(objects, 'AUTH_blue', bucket, ({ system: { [importingField]: _, ...rest } }) => ({
+      system: {
+        ...rest,
+        [importField]: JSON.stringify({ ...config, state }),
+        ...(state === 'active' && { [importingField]: config.id }),
+      },
+    }));
   await setState('active');
   return {
     source,

@@ -1,7 +1,12 @@
 /** Maps any exception, and every failure code of the object service, to an S3 error. */
 
 import { Failure, type FailureKind } from '#common';
-import { type ClusterFailureCode, type ObjectFailureCode, sourceFailureCode } from '#objects';
+import {
+  type ClusterFailureCode,
+  explainedCodes,
+  type ObjectFailureCode,
+  sourceFailureCode,
+} from '#objects';
 import { isReclaimingSpace } from '#quorum';
 import { element, plainDocument } from '../xml/write.ts';
 import { errorTable, type S3Code } from './error-table.ts';
@@ -19,6 +24,9 @@ const ofService: Readonly<Record<ObjectFailureCode | ClusterFailureCode, S3Code>
   'version-locked': 'AccessDenied',
   'container-internal': 'AccessDenied',
   'manifest-not-lockable': 'InvalidRequest',
+  'versioning-needed': 'InvalidBucketState',
+  'versioning-unwanted': 'InvalidBucketState',
+  'replication-refused': 'InvalidRequest',
   'version-contended': 'SlowDown',
   'encryption-key-needed': 'InvalidRequest',
   'encryption-key-unwanted': 'InvalidRequest',
@@ -110,8 +118,7 @@ function ownMessageOf(thrown: unknown): string | undefined {
     return thrown.facts.isOutOfOrder
       ? `${thrown.sentence}.`
       : 'The bucket is being imported, and its source cannot serve this request. The operator sees the cause in `pileus bucket import status`.';
-  if (['manifest-not-lockable', 'container-internal'].includes(thrown.code))
-    return `${thrown.message}.`;
+  if (explainedCodes.includes(thrown.code)) return `${thrown.message}.`;
   return thrown.code === 'version-locked'
     ? 'Access Denied because object protected by object lock.'
     : undefined;

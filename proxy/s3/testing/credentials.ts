@@ -1,7 +1,9 @@
 /** Each kind of credential, made so that given policy statements decide what it may do. */
+
 import { createHmac } from 'node:crypto';
 import { expect } from 'vitest';
 import { seededRandom } from '#common';
+import { updateNamed } from '../../../objects/testing/update-named.ts';
 import type { OpenId } from '../../authenticator.ts';
 import { policyConfirmedField, policyField } from '../access/bucket-rights.ts';
 import { encryptBody } from '../minio/admin/encrypted-body.ts';
@@ -128,7 +130,7 @@ export async function setBucketPolicy(
 ): Promise<void> {
   const Resource = [`arn:aws:s3:::${bucket}`, `arn:aws:s3:::${bucket}/*`];
   const text = policyOf(...statements.map((one) => ({ ...one, Principal: '*', Resource })));
-  await world.objects.containers.update('AUTH_blue', bucket, ({ system }) => {
+  await updateNamed(world.objects, 'AUTH_blue', bucket, ({ system }) => {
     const { [policyField]: _, [policyConfirmedField]: _confirmed, ...others } = system;
     const policy = { [policyField]: text, [policyConfirmedField]: 'true' };
     return { system: statements.length === 0 ? others : { ...others, ...policy } };

@@ -1,6 +1,6 @@
 /** A container's system fields, and the headers that set, remove and return them. */
 
-import type { Container, Fields } from '#objects';
+import { type Container, type Fields, syncToField } from '#objects';
 import { isPublicEntry, readAclField, writeAclField } from '../../access/entries.ts';
 import type { Exchange } from '../../exchange.ts';
 import { publicAccessOf } from '../../s3/access/bucket-rights.ts';
@@ -14,7 +14,6 @@ import { checkSyncTo } from './sync-realms.ts';
 import { applyVersioning } from './versions-enabled.ts';
 import { readVersionsLocation, versioningFields } from './versions-location.ts';
 
-export const syncToField = 'sync-to';
 export const syncKeyField = 'sync-key';
 
 interface Rule {
@@ -89,7 +88,7 @@ export function applyFields(
     for (const field of versioningFields) next.delete(field);
     for (const [field, value] of Object.entries(location)) next.set(field, value);
   }
-  const fields = toFields(applyVersioning(exchange, next, services));
+  const fields = applyVersioning(exchange, toFields(next), services);
   return services.offers.has('etag-quoter') ? applyQuoting(exchange, 'Container', fields) : fields;
 }
 

@@ -2,10 +2,16 @@
 
 import { hash } from 'node:crypto';
 import { Gate, isFailure, type Random, type RunningJob, type StepOutcome, startJob } from '#common';
-import { type Container, type FeedDestination, isAtHome, type ScanPage } from '#objects';
+import {
+  type Container,
+  type FeedDestination,
+  isAtHome,
+  type ScanPage,
+  syncToField,
+} from '#objects';
 import { allNotes, finishNote, listNotes } from '../notes.ts';
 import type { SwiftServices } from '../swift-request.ts';
-import { syncKeyField, syncToField } from './container-fields.ts';
+import { syncKeyField } from './container-fields.ts';
 import { parseRealms, parseSyncTo } from './sync-realms.ts';
 import { type SyncJob, syncName } from './sync-sender.ts';
 import { deletionSet, syncedSet } from './synced-writes.ts';

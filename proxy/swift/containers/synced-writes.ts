@@ -1,7 +1,7 @@
 /** Incoming container sync writes, which keep their timestamps and never replace newer data. */
 
 import { isFailure } from '#common';
-import type { Container, ObjectRef, ObjectService } from '#objects';
+import { type Container, type ObjectRef, type ObjectService, syncToField } from '#objects';
 import type { Reply } from '../../exchange.ts';
 import { readNote, writeNote } from '../notes.ts';
 import { page } from '../refusal.ts';
@@ -11,7 +11,6 @@ import {
   type SwiftRequest,
   type SwiftServices,
 } from '../swift-request.ts';
-import { syncToField } from './container-fields.ts';
 
 export const syncedSet = 'synced-container';
 

@@ -1,64 +1,34 @@
 /** `X-Versions-Enabled`: whether a container keeps the versions of its objects. */
 
-import { type Container, keepsLocks, versioningField, versioningOf } from '#objects';
+import {
+  type Container,
+  type Fields,
+  versioningField,
+  versioningOf,
+  withVersioning,
+} from '#objects';
 import type { Exchange } from '../../exchange.ts';
-import { toFields } from '../metadata.ts';
-import { htmlHeaders, refusal } from '../refusal.ts';
+import { refusal } from '../refusal.ts';
 import { headerOf, type OperationServices } from '../swift-request.ts';
 import { isTrue } from '../text.ts';
-import { locationField } from './versions-location.ts';
 
 const enabledHeader = 'x-versions-enabled';
 
 export const hasVersioningHeader = (exchange: Exchange): boolean =>
   headerOf(exchange, enabledHeader) !== undefined;
 
-/** Applies the request's versioning headers to the system fields, and rejects conflicts. */
 export function applyVersioning(
   exchange: Exchange,
-  fields: ReadonlyMap<string, string>,
+  system: Fields,
   services: OperationServices,
-): ReadonlyMap<string, string> {
+): Fields {
   const header = headerOf(exchange, enabledHeader);
-  const isVersioned = fields.has(versioningField);
-  if (header === undefined) {
-    if (isVersioned) refuseBeside(fields);
-    return fields;
-  }
+  if (header === undefined) return system;
   if (!services.offers.has('versioned-writes'))
     throw refusal('precondition-failed', 'Object versioning is disabled');
-  refuseBeside(fields);
-  const on = isTrue(header);
+  if (isTrue(header)) return withVersioning(system, 'enabled');
   // A container that was never versioned cannot be suspended.
-  if (!on && !isVersioned) return fields;
-  if (!on && keepsLocks(toFields(fields)))
-    throw refusal(
-      'conflict',
-      'The container has an Object Lock configuration, so its versioning cannot be suspended.',
-      htmlHeaders,
-    );
-  if (!on && fields.has('s3-replication'))
-    throw refusal(
-      'conflict',
-      'The container has a replication configuration, so its versioning cannot be suspended.',
-      htmlHeaders,
-    );
-  return new Map([...fields, [versioningField, on ? 'enabled' : 'suspended']]);
-}
-
-function refuseBeside(fields: ReadonlyMap<string, string>): void {
-  if (fields.has(locationField))
-    throw refusal(
-      'bad-request',
-      'Cannot enable object versioning on a container that is already using the legacy versioned writes feature.',
-      htmlHeaders,
-    );
-  if (fields.has('sync-to'))
-    throw refusal(
-      'bad-request',
-      'Cannot enable object versioning on a container configured as source of container syncing.',
-      htmlHeaders,
-    );
+  return versioningField in system ? withVersioning(system, 'suspended') : system;
 }
 
 export function writeVersioning(

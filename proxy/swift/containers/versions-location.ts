@@ -6,7 +6,7 @@ import { refusal } from '../refusal.ts';
 import { headerOf, type OperationServices } from '../swift-request.ts';
 import { decodePercent, fromHeader, toHeader } from '../text.ts';
 
-export const locationField = versionsLocationField;
+const locationField = versionsLocationField;
 export const modeField = 'versions-mode';
 export const versioningFields = [locationField, modeField] as const;
 export const locationHeaders = ['x-versions-location', 'x-history-location'] as const;

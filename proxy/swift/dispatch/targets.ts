@@ -1,7 +1,6 @@
 /** Targets for accounts and containers. Each finds and authorizes what a handler works on. */
 import { isFailure } from '#common';
-import type { Container, ContainerChange, CreateContainer } from '#objects';
-import { syncToField } from '../containers/container-fields.ts';
+import { type Container, type ContainerChange, type CreateContainer, syncToField } from '#objects';
 import { openContainer } from '../containers/open-container.ts';
 import { page, RenderedFailure, refusal } from '../refusal.ts';
 import type { ContainerRequest, SwiftRequest, SwiftServices } from '../swift-request.ts';
@@ -50,8 +49,7 @@ export const onSettings: Target<ContainerRequest, Settings> = async (authorizer,
   return {
     create: (settings) => objects.containers.create({ ...settings, account, name }),
     change: async (change) => {
-      await objects.containers.open(account, name);
-      await objects.containers.update(account, name, (present) => {
+      await objects.containers.update(await objects.containers.open(account, name), (present) => {
         new Authorizer(authorizer.request, 'PostContainer').authorize(present);
         const next = change(present);
         const target = next.system?.[syncToField];

@@ -1,11 +1,11 @@
 /** Container sync: authenticates incoming writes, and records work for `sync-job.ts`. */
 
 import { isFailure } from '#common';
-import type { Container } from '#objects';
+import { type Container, syncToField } from '#objects';
 import type { Grant } from '../../access/caller.ts';
 import type { Reply } from '../../exchange.ts';
 import { accountGrant } from '../access/signing-keys.ts';
-import { syncKeyField, syncToField } from '../containers/container-fields.ts';
+import { syncKeyField } from '../containers/container-fields.ts';
 import { isSameText, parseRealms, syncSignature } from '../containers/sync-realms.ts';
 import { syncedSet, writeDeletionNote, writtenUs } from '../containers/synced-writes.ts';
 import { removeNote, writeNote } from '../notes.ts';

@@ -65,17 +65,16 @@ export function planStart(
   };
   if (running) return { system: withConfig(present.system, config) };
   const system = withConfig({ ...found.system, ...present.system }, config);
-  const takesVersioning = versioningOf(present) === 'off' || keepsLocks(found.system);
+  const inherited = versioningOf(present) === 'off' ? found.versioning : 'off';
+  // Also if the source has suspended versioning, since locks need it.
+  const state = keepsLocks(found.system) ? 'enabled' : inherited;
   return {
     metadata: { ...found.metadata, ...present.metadata },
-    system:
-      found.versioning !== 'off' && takesVersioning
-        ? withVersioning(system, found.versioning)
-        : system,
+    system: state === 'off' ? system : withVersioning(system, state),
   };
 }
 
-export function changeConfig(
+export async function changeConfig(
   containers: ContainerService,
   { account, name }: ContainerName,
   change: (config: ImportConfig) => ImportConfig,
@@ -85,5 +84,5 @@ export function changeConfig(
       throw importRefused(`Container ${name} is not being imported. See \`bucket import status\``);
     return { system: withConfig(present.system, change(configOf(present))) };
   };
-  return containers.update(account, name, apply, { frees: true });
+  return await containers.update(await containers.open(account, name), apply, { frees: true });
 }

@@ -86,11 +86,11 @@ export class Imports {
   ): Promise<Container> {
     const { context } = this.parts;
     const { account, name } = request;
-    await this.containers.create({ account, name });
+    const created = await this.containers.create({ account, name });
     // Indexed before the update in case of a crash, and again after it, because an entry without an
     // import is dropped.
     await createWorkIndex(context).ensure(importWorkKind, { account, name });
-    const container = await this.containers.update(account, name, (present) =>
+    const container = await this.containers.update(created.container, (present) =>
       planStart(context, present, { ...request, found: sourceBucket }),
     );
     await context.tables.update(progressRef(container), (row) =>

@@ -210,12 +210,13 @@ function withLeaving(
 /** All writers must stamp before anything is shipped. */
 async function stampWrites(
   site: BucketSite,
-  { account, name }: Container,
+  opened: Container,
   policy: string,
 ): Promise<Container> {
+  const { account, name } = opened;
   await site.replication.follow({ account, name });
   const fresh = newRegions(site, policy, []);
-  const container = await site.containers.update(account, name, (present) => {
+  const container = await site.containers.update(opened, (present) => {
     if (isImporting(present))
       throw importRefused(`Container ${name} is being imported. Wait until the import has ended`);
     const convertedUs = site.context.clock.latestUs();

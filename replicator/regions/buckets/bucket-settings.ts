@@ -9,7 +9,6 @@ import {
   type ContainerChange,
   type ContainerName,
   containerNameOf,
-  createWorkIndex,
   isAtHome,
   regionsOf,
 } from '#objects';
@@ -17,6 +16,7 @@ import { objectFailure } from '#objects/failures';
 import {
   type BucketRegions,
   type ContainerUpdate,
+  checkBucketChange,
   checkCreated,
   compareRevisions,
   containerMissing,
@@ -39,8 +39,6 @@ import { listEnded, recordLoss, wasLost } from './rollback/ended-copies.ts';
 import { changedKeys, copiesKey, mergeSettings, nextRevision } from './rollback/merge-settings.ts';
 import type { RollbackRules } from './shipping/merge-offer.ts';
 
-/** These jobs find buckets in the work index, and drop those without rules. */
-const ruleWorkKinds = ['lifecycle', 'inventory'];
 const attemptsMax = 10;
 
 export function bucketRef(container: Container): BucketRef {
@@ -224,7 +222,8 @@ export function adoptSettings(
       : theirs;
     const isDrained =
       ours.isDrained && (ours.term === shared.term || copyOf(shared, ours.self) === undefined);
-    return { metadata, system: withRegions(system, { ...ours, ...shared, isDrained }) };
+    const regions = { ...ours, ...shared, isDrained };
+    return { metadata, system: withRegions(system, regions), isAdopted: true };
   });
 }
 
@@ -239,12 +238,12 @@ async function reattach(
   const isSame = regionsOf(container) === undefined && container.id === containerId;
   if (!isSame || !(await mayHaveLost(site, uid))) return container;
   await site.replication.follow(containerNameOf(container));
-  const attached = await site.containers.update(container.account, container.name, (present) => {
-    if (present.id !== containerId || regionsOf(present) !== undefined) return {};
+  const attached = await site.containers.update(container, (present) => {
+    if (regionsOf(present) !== undefined) return {};
     const before = { ...theirs.shared, term: 0, revision: -1, changedUs: {} };
     const { metadata, system, shared } = mergeSettings({ ...present, shared: before }, theirs);
     const local = { self: home, floorUs: 0, isDrained: false };
-    return { metadata, system: withRegions(system, { ...shared, ...local }) };
+    return { metadata, system: withRegions(system, { ...shared, ...local }), isAdopted: true };
   });
   await waitForStaleWriters(site, attached);
   return attached;
@@ -299,17 +298,11 @@ async function createCopy(
     skipsRegistry: shared.ownsName === false,
   };
   const creation = await site.containers
-    .create({ ...bucket, ...registry, system })
+    .create({ ...bucket, ...registry, system, isAdopted: true })
     .catch(async (error: unknown) => {
       throw isNameTaken(error) ? await displaced(site, bucket.name, shared) : error;
     });
   return creation.container;
-}
-
-export async function indexRuleWork({ context }: BucketSite, container: Container): Promise<void> {
-  for (const kind of ruleWorkKinds)
-    if (Object.keys(container.system).some((field) => field.startsWith(`s3-${kind}`)))
-      await createWorkIndex(context).ensure(kind, containerNameOf(container));
 }
 
 export function updateBucket(
@@ -323,7 +316,7 @@ export function updateBucket(
     if (regions?.self !== getRegions(container).self) throw containerMissing(account, name);
     return change(regions, present);
   };
-  return containers.update(account, name, ifSame, { frees: true });
+  return containers.update(container, ifSame, { frees: true });
 }
 
 export const changeRegions = (
@@ -398,6 +391,8 @@ export async function changeSettings(
     const present = await fetch();
     const requested = requestedOf(present);
     if (isDeepStrictEqual(requested, settingsOf(present))) return present;
+    // The home checks this too, unless it runs an earlier release.
+    checkBucketChange(present.name, present.system, requested.system);
     if (await callHome(site, present).changeSettings(bucketRef(present), requested))
       return await fetch();
   }

@@ -6,6 +6,7 @@ import {
   copyOf,
   deferredFailure,
   getRegions,
+  indexDuties,
   isBeingCreated,
   peersOf,
   type RegionCopy,
@@ -20,7 +21,6 @@ import {
   checkRecovered,
   fetchSettings,
   homeOf,
-  indexRuleWork,
   isLost,
   reviseRegions,
 } from './bucket-settings.ts';
@@ -56,7 +56,7 @@ export async function reconcileBucket(upkeep: Upkeep, known: Container): Promise
   // This region was removed. It keeps its data, including unsent writes.
   if (self?.regionId !== site.link.self().id || isLost(site, self))
     return await detach(site, container);
-  await indexRuleWork(site, container);
+  await indexDuties(site.context, container);
   await new UnderReplicatedIndex(site).follow(container);
   await noteLacking(site, container, archiveOf(container));
   if (isAtHome(container)) return await keepAtHome(site, container);

@@ -3,6 +3,7 @@ import { Failure } from '#common';
 import { withCode } from '#common/testing/failures';
 import { regionsOf, versionsLocationField } from '#objects';
 import { withRegions } from '#objects/for-replicator';
+import { updateNamed } from '../../../objects/testing/update-named.ts';
 import { account, type TestSite, TestSites } from './testing/test-sites.ts';
 
 interface Scene {
@@ -151,7 +152,7 @@ scenario('a bucket that release 0.3 made ordinary is found after the upgrade', a
   const { all, oslo, pass } = scene;
   const { localContainers, context } = oslo.objects.internals;
   const makeOrdinary = (name: string) =>
-    localContainers.update(account, name, ({ system }) => ({
+    updateNamed({ containers: localContainers }, account, name, ({ system }) => ({
       system: withRegions(system, undefined),
     }));
   for (const name of ['by-choice', 'by-loss']) await oslo.create(name, 'eu');
@@ -269,7 +270,7 @@ scenario('only one deletion of a bucket runs at a time', async ({ paris, oslo })
 scenario('the archive of legacy versioning is included, or listed', async (scene) => {
   const { paris, oslo, pass } = scene;
   const archiveIn = (location: string) =>
-    paris.objects.containers.update(account, 'films', ({ system }) => ({
+    updateNamed(paris.objects, account, 'films', ({ system }) => ({
       system: { ...system, [versionsLocationField]: location },
     }));
   for (const name of ['films', 'old films', 'later']) await paris.create(name);

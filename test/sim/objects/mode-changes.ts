@@ -1,6 +1,8 @@
 /** Enables, suspends and resumes versioning while clients are running. */
+
 import { isFailure, type Random, type VirtualClock } from '#common';
 import { withVersioning } from '#objects';
+import { updateNamed } from '../../../objects/testing/update-named.ts';
 import type { KeyHistory } from './key-history.ts';
 import type { ObjectApiNode } from './object-api-node.ts';
 import { account } from './object-clients.ts';
@@ -44,8 +46,8 @@ async function changeOnce(
   state: 'enabled' | 'suspended',
 ): Promise<boolean> {
   try {
-    const done = await front?.ask(({ containers }) =>
-      containers.update(account, name, ({ system }) => ({
+    const done = await front?.ask((service) =>
+      updateNamed(service, account, name, ({ system }) => ({
         system: withVersioning(system, state),
         setsVersioning: true,
       })),

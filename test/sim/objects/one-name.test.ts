@@ -2,6 +2,7 @@
  * Two processes change the versions of one key while row calls fail. Without devices and a network,
  * this covers far more such histories than the full simulation.
  */
+
 import { expect, test } from 'vitest';
 import { Failure, type Random, seededRandom, silentLogger, VirtualClock } from '#common';
 import type { ObjectRef, ObjectService } from '#objects';
@@ -13,6 +14,7 @@ import {
   createMemoryCluster,
   type MemoryCluster,
 } from '../../../objects/testing/memory-cluster.ts';
+import { updateNamed } from '../../../objects/testing/update-named.ts';
 import { withVersioning } from '../../../objects/versions/versioning.ts';
 import { drive } from '../simulation/drive.ts';
 import { record } from '../simulation/record.ts';
@@ -129,7 +131,7 @@ class World {
     const { time, box, name, processes } = this;
     const startMs = time.monotonicMs();
     box.mode = box.mode === 'on' ? 'suspended' : 'on';
-    await processes[0].service.containers.update(account, box.name, ({ system }) => ({
+    await updateNamed(processes[0].service, account, box.name, ({ system }) => ({
       system: withVersioning(system, box.mode === 'on' ? 'enabled' : 'suspended'),
     }));
     name.noteMode({ startMs, endMs: time.monotonicMs(), mayVanish: false });

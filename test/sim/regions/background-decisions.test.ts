@@ -1,9 +1,11 @@
 /** Lifecycle rules and expiry during a cut, step by step, between two simulated regions. */
 // @slow
+
 import { expect, test } from 'vitest';
 import { type BackgroundWork, defaultsOf, Failure, isFailure, messageOf } from '#common';
 import { type DeleteOptions, type ObjectInfo, tagsField } from '#objects';
 import { s3Settings } from '#proxy';
+import { updateNamed } from '../../../objects/testing/update-named.ts';
 import { lifecycleDocument } from '../../../proxy/s3/config/lifecycle.ts';
 import { lifecycleWork } from '../../../proxy/s3/lifecycle/lifecycle-job.ts';
 import { silentNotifier } from '../../../proxy/s3/notify/notifier.ts';
@@ -216,12 +218,10 @@ test('a region that is cut off acts on no settings that the home may have change
     await oslo.startUpload();
     await cut();
     const repeat = (isBinding: boolean) =>
-      oslo.member.objects.containers
-        .update(account, 'b', ({ system }) => ({ system, isBinding }))
-        .then(
-          () => 'accepted',
-          (error: unknown) => isFailure(error) && error.code,
-        );
+      updateNamed(oslo.member.objects, account, 'b', ({ system }) => ({ system, isBinding })).then(
+        () => 'accepted',
+        (error: unknown) => isFailure(error) && error.code,
+      );
     expect([await repeat(false), await repeat(true)]).toEqual(['accepted', 'region-unreachable']);
     await passDay(oslo);
     expect(await oslo.uploads()).toBe(1);

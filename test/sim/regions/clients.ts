@@ -3,8 +3,10 @@
  * begins as a local bucket, and changes its versioning and its regions. Buckets named `brief-…` are
  * created and deleted.
  */
+
 import { hash } from 'node:crypto';
 import { legalHoldField, type ObjectInfo, type PutObject, withVersioning } from '#objects';
+import { updateNamed } from '../../../objects/testing/update-named.ts';
 import { account, type History, type Key, keyText, refOf } from './history.ts';
 import type { BucketMember, Region } from './region.ts';
 import type { RegionsWorld } from './regions-world.ts';
@@ -159,7 +161,7 @@ export async function changeFreely(client: Client): Promise<void> {
 
 export async function changeSettings({ world, member }: Client): Promise<void> {
   const state = world.pick(['enabled', 'suspended', 'metadata'] as const);
-  await member.objects.containers.update(account, 'changing', ({ system }) =>
+  await updateNamed(member.objects, account, 'changing', ({ system }) =>
     state === 'metadata'
       ? { metadata: { at: `${world.nowMs}` } }
       : { system: withVersioning(system, state) },

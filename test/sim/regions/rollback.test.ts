@@ -1,6 +1,7 @@
 /** What a region has after it was restored from a snapshot, in chosen cases. */
 // @slow
 // These modules load lazily otherwise, which would take real time.
+import { updateNamed } from '../../../objects/testing/update-named.ts';
 import '../../../quorum/feed/quorum-feed.ts';
 import '../../../replicator/feed/follower-election.ts';
 import { expect, test } from 'vitest';
@@ -72,7 +73,7 @@ class Site {
   }
 
   async setMetadata(bucket: string, fields: Record<string, string>): Promise<void> {
-    await this.member.objects.containers.update(account, bucket, ({ metadata }) => ({
+    await updateNamed(this.member.objects, account, bucket, ({ metadata }) => ({
       metadata: { ...metadata, ...fields },
     }));
   }

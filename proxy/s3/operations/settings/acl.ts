@@ -24,11 +24,14 @@ function shownAcl(container: Parameters<typeof rightsOf>[0]) {
 }
 
 export const putBucketAcl: Operation = async (request, services, container) => {
-  const rights = rightsOf(container);
   const owner = ownerId(container.account);
   const acl = await aclOfRequest(request, services, { owner, bucketOwner: owner });
-  if (!areAclsEnabled(rights)) throw new S3Failure('AccessControlListNotSupported');
-  if (rights.publicAccess.blockPublicAcls && isPublicAcl(acl)) throw new S3Failure('AccessDenied');
-  await changeSystem(container, services, { [aclField]: encodeAcl(acl) });
+  await changeSystem(container, services, (present) => {
+    const rights = rightsOf(present);
+    if (!areAclsEnabled(rights)) throw new S3Failure('AccessControlListNotSupported');
+    if (rights.publicAccess.blockPublicAcls && isPublicAcl(acl))
+      throw new S3Failure('AccessDenied');
+    return { [aclField]: encodeAcl(acl) };
+  });
   return emptyReply(200);
 };

@@ -1,7 +1,6 @@
 /** Gets, lists, puts and deletes a bucket's inventory configurations. */
 
 import { isFailure } from '#common';
-import { containerNameOf } from '#objects';
 import { authorField, authorFields } from '../../access/delegation.ts';
 import { readDocument } from '../../body/read-document.ts';
 import { changeSystem } from '../../config/bucket-document.ts';
@@ -14,7 +13,6 @@ import {
 } from '../../config/inventory.ts';
 import type { Operation } from '../../context.ts';
 import type { Configured } from '../../dispatch/targets.ts';
-import { inventoryDuty } from '../../inventory/inventory-job.ts';
 import { emptyReply, xmlReply } from '../../reply/reply.ts';
 import { S3Failure } from '../../reply/s3-failure.ts';
 import type { S3Request } from '../../request/request.ts';
@@ -54,22 +52,25 @@ export const putInventory: Operation<Configured> = async (request, services, buc
     throw new S3Failure('InvalidS3DestinationBucket', { cause: error });
   }
   const text = renderInventory(inventory);
-  const all = { ...inventoriesOf(container.system[inventoryField]), [inventory.id]: text };
-  if (Object.keys(all).length > inventoriesMax) throw new S3Failure('TooManyConfigurations');
-  await changeSystem(container, services, {
-    [inventoryField]: JSON.stringify(all),
-    ...authorFields(request, container.account, { name: `inventory ${inventory.id}`, text }),
+  const author = authorFields(request, container.account, {
+    name: `inventory ${inventory.id}`,
+    text,
   });
-  await services.objects.workIndex.ensure(inventoryDuty, containerNameOf(container));
+  await changeSystem(container, services, ({ system }) => {
+    const all = { ...inventoriesOf(system[inventoryField]), [inventory.id]: text };
+    if (Object.keys(all).length > inventoriesMax) throw new S3Failure('TooManyConfigurations');
+    return { [inventoryField]: JSON.stringify(all), ...author };
+  });
   return emptyReply(200);
 };
 
 export const deleteInventory: Operation = async (request, services, container) => {
-  const { [idOf(request)]: removed, ...rest } = inventoriesOf(container.system[inventoryField]);
-  if (removed === undefined) throw new S3Failure('NoSuchConfiguration');
-  await changeSystem(container, services, {
-    [inventoryField]: JSON.stringify(rest),
-    [authorField(`inventory ${idOf(request)}`)]: undefined,
+  const id = idOf(request);
+  if (inventoriesOf(container.system[inventoryField])[id] === undefined)
+    throw new S3Failure('NoSuchConfiguration');
+  await changeSystem(container, services, ({ system }) => {
+    const { [id]: _, ...rest } = inventoriesOf(system[inventoryField]);
+    return { [inventoryField]: JSON.stringify(rest), [authorField(`inventory ${id}`)]: undefined };
   });
   return emptyReply(204);
 };

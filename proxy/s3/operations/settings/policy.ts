@@ -32,12 +32,11 @@ export const putBucketPolicy: Operation = async (request, services, container) =
   await checkDeniedPrincipals(statements, ownerId(container.account), services.directory);
   const isPublic = isPublicPolicy(statements);
   request.trace.details = { public: String(isPublic) };
-  if (rightsOf(container).publicAccess.blockPublicPolicy && isPublic)
-    throw new S3Failure('AccessDenied');
-  const confirmed = request.head.headers.get('x-amz-confirm-remove-self-bucket-access');
-  await changeSystem(container, services, {
-    [policyField]: text,
-    [policyConfirmedField]: confirmed === 'true' ? 'true' : undefined,
+  const confirmed = request.head.headers.get('x-amz-confirm-remove-self-bucket-access') === 'true';
+  await changeSystem(container, services, (present) => {
+    if (isPublic && rightsOf(present).publicAccess.blockPublicPolicy)
+      throw new S3Failure('AccessDenied');
+    return { [policyField]: text, [policyConfirmedField]: confirmed ? 'true' : undefined };
   });
   return emptyReply(204);
 };

@@ -52,9 +52,11 @@ export const getOwnershipControls: Operation = async (request, _services, contai
 export const putOwnershipControls: Operation = async (request, services, container) => {
   const document = await readDocument(request, services.settings.documentBytesMax);
   const ownership = parseOwnership(parseXml(document, xmlSchemas.ownership));
-  if (ownership === 'BucketOwnerEnforced' && isPublicAcl(rightsOf(container).acl))
-    throw new S3Failure('InvalidBucketAclWithObjectOwnership');
-  await changeSystem(container, services, { [ownershipField]: ownership });
+  await changeSystem(container, services, (present) => {
+    if (ownership === 'BucketOwnerEnforced' && isPublicAcl(rightsOf(present).acl))
+      throw new S3Failure('InvalidBucketAclWithObjectOwnership');
+    return { [ownershipField]: ownership };
+  });
   return emptyReply(200);
 };
 

@@ -1,6 +1,6 @@
 /** PutBucketReplication and DeleteBucketReplication. */
 
-import { type Container, containerNameOf, exclusionsOf, versioningOf } from '#objects';
+import { type Container, containerNameOf } from '#objects';
 import { authorField, authorFields } from '../../access/delegation.ts';
 import { readDocument } from '../../body/read-document.ts';
 import { withChanges } from '../../config/bucket-document.ts';
@@ -28,7 +28,6 @@ export const putReplication: Operation<Configured> = async (request, services, b
   const document = parse(parseXml(bytes, schema));
   const destinations = new Set(document.rules.map(({ destination }) => destination.arn));
   request.trace.details = { destinations: [...destinations].join(',') };
-  checkVersioned(container);
   for (const rule of document.rules) await checkRule(rule, bucket, services);
   await objects.replication.follow(containerNameOf(container));
   await configure(container, document, request, services);
@@ -57,24 +56,12 @@ async function configure(
   };
   const progress = await objects.replication.progress();
   await buckets.update(container, (present) => {
-    if (document !== undefined) checkVersioned(present);
     const now = { earliestUs: clock.earliestUs(), latestUs: clock.latestUs() };
     const selection = selectionFields(present, document?.rules ?? [], now, (former) =>
       limitFormerRules(present, former, progress),
     );
     return { system: withChanges(present.system, { ...selection, ...stored }) };
   });
-}
-
-function checkVersioned(container: Container): void {
-  if (exclusionsOf(container) !== undefined)
-    throw invalidRequest(
-      'Replication needs versions of all keys. Enable versioning without exclusions first.',
-    );
-  if (versioningOf(container) !== 'enabled')
-    throw invalidRequest(
-      "Versioning must be 'Enabled' on the bucket to apply a replication configuration",
-    );
 }
 
 async function checkRule(

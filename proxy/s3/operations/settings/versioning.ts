@@ -1,15 +1,10 @@
 /** GetBucketVersioning and PutBucketVersioning. */
 
-import { exclusionsField, keepsLocks, versioningOf, withVersioning } from '#objects';
+import { exclusionsField, versioningOf, withVersioning } from '#objects';
 import { readDocument } from '../../body/read-document.ts';
-import { enumText, withChanges } from '../../config/bucket-document.ts';
-import { replicationDocument } from '../../config/replication.ts';
+import { enumText } from '../../config/bucket-document.ts';
 import type { Operation } from '../../context.ts';
-import {
-  checkMayExclude,
-  parseExclusions,
-  renderExclusions,
-} from '../../minio/versioning-exclusions.ts';
+import { parseExclusions, renderExclusions } from '../../minio/versioning-exclusions.ts';
 import { emptyReply, xmlReply } from '../../reply/reply.ts';
 import { S3Failure } from '../../reply/s3-failure.ts';
 import { xmlSchemas } from '../../xml/documents.ts';
@@ -34,16 +29,6 @@ export const putBucketVersioning: Operation = async (request, services, containe
     throw new S3Failure('IllegalVersioningConfigurationException');
   const status = enumText(root, 'Status', ['Enabled', 'Suspended']);
   request.trace.details = { status };
-  if (status === 'Suspended' && keepsLocks(container.system))
-    throw new S3Failure('InvalidBucketState', {
-      message:
-        'An Object Lock configuration is present on this bucket, so the versioning state cannot be changed.',
-    });
-  if (status === 'Suspended' && container.system[replicationDocument.field] !== undefined)
-    throw new S3Failure('InvalidBucketState', {
-      message:
-        'A replication configuration is present on this bucket, so you cannot change the versioning state. To change the versioning state, first delete the replication configuration.',
-    });
   const state = status === 'Enabled' ? 'enabled' : 'suspended';
   const exclusions = parseExclusions(root);
   if (exclusions !== undefined && state === 'suspended')
@@ -51,11 +36,10 @@ export const putBucketVersioning: Operation = async (request, services, containe
       message:
         'Keys can be excluded only while versioning is enabled. Remove ExcludedPrefixes and ExcludeFolders.',
     });
-  const excluded = { [exclusionsField]: exclusions && JSON.stringify(exclusions) };
-  await services.buckets.update(container, (present) => {
-    if (exclusions !== undefined) checkMayExclude(present);
-    const system = withVersioning(withChanges(present.system, excluded), state);
-    return { system, setsVersioning: true };
-  });
+  const excluded = exclusions && { [exclusionsField]: JSON.stringify(exclusions) };
+  await services.buckets.update(container, ({ system }) => ({
+    system: { ...withVersioning(system, state), ...excluded },
+    setsVersioning: true,
+  }));
   return emptyReply(200);
 };

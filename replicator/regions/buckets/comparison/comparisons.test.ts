@@ -120,7 +120,8 @@ scenario('a region of release 0.3 gets back what it wrote itself', async (scene)
 });
 
 scenario('other settings of the same revision are replaced', async ({ paris, oslo }) => {
-  await oslo.objects.internals.localContainers.update(account, 'b', () => ({
+  const { localContainers } = oslo.objects.internals;
+  await localContainers.update(await localContainers.open(account, 'b'), () => ({
     metadata: { stray: '1' },
   }));
   await compare(paris, 'oslo');

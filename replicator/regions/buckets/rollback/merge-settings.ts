@@ -3,7 +3,7 @@
  * cannot order its settings and a peer's, so they merge by the time of each field's last change.
  * Pure.
  */
-import { type Fields, versioningOf, withVersioning } from '#objects';
+import { type Fields, versioningField, versioningOf } from '#objects';
 import {
   compareRevisions,
   localField,
@@ -76,7 +76,7 @@ export function mergeSettings(ours: RevisedSettings, theirs: RevisedSettings): R
     .filter((one) => one !== 'off');
   return {
     metadata: merged('metadata'),
-    system: state === 'off' ? system : withVersioning(system, state),
+    system: state === 'off' ? system : { ...system, [versioningField]: state },
     shared: { ...shared, term, revision, changedUs },
   };
 }

@@ -5,7 +5,7 @@ import type { RecordKey, Records } from '#objects';
 import type { AccessKey } from '../../../../authenticator.ts';
 import { blueKey, testAuthenticator } from '../../../testing/s3-test-server.ts';
 import { Accounts } from '../../accounts.ts';
-import type { Call } from '../../dispatch/gate.ts';
+import type { Call } from '../../dispatch/authorizer.ts';
 import { runCall } from '../../dispatch/run-call.ts';
 import { type IamCalls, SharedIam } from '../shared-iam.ts';
 
