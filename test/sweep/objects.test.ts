@@ -2,4 +2,4 @@
 // @slow
 import { testOperations } from './sweep-tests.ts';
 
-testOperations(/^(?!volume|job)/);
+testOperations(/^(?!volume|job|operator volume-|workflow)/);

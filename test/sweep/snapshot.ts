@@ -33,7 +33,9 @@ export class Snapshot {
   }
 
   async start(image: Image): Promise<MemoryCloud> {
-    return new MemoryCloud(await Machine.start(image, this.options));
+    const cloud = new MemoryCloud(await Machine.start(image, this.options));
+    if (image.sql !== undefined) await cloud.machine.run(cloud.volumeApi(image.sql.project));
+    return cloud;
   }
 
   /** Runs `work` on a machine of its own, without faults. */

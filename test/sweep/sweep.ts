@@ -58,6 +58,7 @@ export async function sweep(
       tally.hasEffect ||= scene.hasEffect;
       for (const plan of found.size === 0 ? plansOf(scene.calls) : []) {
         const point = pointOf(scene.calls, plan);
+        if (operation.isLayered && !isThorough && !isOfWorkflow(scene.calls[plan.at])) continue;
         if (tried.has(point) && !isThorough) continue;
         tried.add(point);
         await check(`${plan.mode} ${plan.at} (${scene.calls[plan.at]?.name})`, scene.run(plan));
@@ -76,6 +77,10 @@ function subjectsOf({ on }: Pick<Operation, 'on'>, stored: SnapshotKind): readon
   if (!kind.has.includes(on === 'bucket' ? 'object' : on)) return [];
   return on === 'bucket' ? [subject, ...internal] : [subject];
 }
+
+/** Not a call of the gateway to its stores, and not a poll of the executor. */
+const isOfWorkflow = (call: Call | undefined): boolean =>
+  call?.store === 'gateway' || (call?.store === 'sql' && !call.name.startsWith('select operation'));
 
 /** A read has no effect, so a failure or a crash after it is the same as one before it. */
 function plansOf(calls: readonly Call[]): Plan[] {

@@ -2,6 +2,7 @@
 import { volumeReferrers } from '#block-gateway';
 import { OrphanUploads, objectReferrers, sharedBlobCheck } from '#objects';
 import { joinReferrers, type ReferringRow } from '#quorum';
+import { controlReferrers } from '#quorum/control-records';
 import { markReferences } from '../../../replicator/devices/reclaim/roots.ts';
 import type { Machine } from './machine.ts';
 
@@ -12,7 +13,8 @@ export async function collectGarbage(
 ): Promise<{ kept: number; freed: number }> {
   const { contents } = stores.blobStore;
   const blobs = [...contents.keys()].filter((id) => !isForeign(id));
-  if (blobs.length === 0) return { kept: 0, freed: 0 };
+  const records = sumOfRecords(stores);
+  if (blobs.length === 0) return { kept: records, freed: 0 };
   const rows = (): ReferringRow[] =>
     stores
       .rows()
@@ -21,14 +23,21 @@ export async function collectGarbage(
       );
   await deleteOrphanRows(new OrphanUploads(stores.tables), rows());
   const marked = new Set<string>();
-  const referrers = joinReferrers(objectReferrers, volumeReferrers(stores));
+  const referrers = joinReferrers(objectReferrers, volumeReferrers(stores), controlReferrers);
   const marker = { referrers, found: (id: string) => void marked.add(id), drain: async () => {} };
   for (const row of rows()) await markReferences(marker, row);
   const isShared = sharedBlobCheck(stores.tables, parts.clock);
   for (const id of blobs)
     if (!marked.has(id) && !(await isShared(id, parts.clock.nowUs()))) contents.delete(id);
   const kept = blobs.filter((id) => contents.has(id)).length;
-  return { kept, freed: blobs.length - kept };
+  return { kept: kept + records, freed: blobs.length - kept };
+}
+
+/** Keys, reservations of quota and the objects of backups are freed too. */
+function sumOfRecords({ sql, backupCount }: Machine['stores']): number {
+  if (sql === undefined) return 0;
+  const reserved = "quota_reservation where resource not like '%groups'";
+  return backupCount + sql.count('secret') + sql.count(reserved);
 }
 
 async function deleteOrphanRows(orphans: OrphanUploads, rows: readonly ReferringRow[]) {

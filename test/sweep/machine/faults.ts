@@ -17,7 +17,7 @@ export interface Plan {
 }
 
 export interface Call {
-  readonly store: 'cluster' | 'disk' | 'foreign';
+  readonly store: 'cluster' | 'disk' | 'foreign' | 'sql' | 'gateway';
   /** Such as `update object`. */
   readonly name: string;
   readonly writes: boolean;

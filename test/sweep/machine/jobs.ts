@@ -16,6 +16,7 @@ import { Expirer } from '../../../proxy/swift/objects/expirer.ts';
 import { Violation } from '../fixture/fixture.ts';
 import { settings } from './machine.ts';
 import { authenticator, type MemoryCloud } from './memory-cloud.ts';
+import { deleteFailed } from './recorded-volumes.ts';
 
 const stepsMax = 1_000;
 
@@ -64,6 +65,12 @@ export const jobs = {
     ))
       if (container.name.endsWith('-new')) (await cloud.imports()).resume(container);
     await cloud.machine.drain();
+  },
+  volumeOperations: async (cloud: MemoryCloud) => {
+    const api = await cloud.volumeApi('');
+    await api.settled();
+    await api.records.adoptAll(new AbortController().signal);
+    await deleteFailed(api);
   },
   replication: async (cloud: MemoryCloud) => {
     const stop = cloud.machine.objects.replication.register(replicationConsumer(partsOf(cloud)));

@@ -15,10 +15,13 @@ import { containerCalls } from '../../../server/data-plane/calls/container-calls
 import { importCalls } from '../../../server/data-plane/calls/import-calls.ts';
 import { keyCalls } from '../../../server/data-plane/calls/key-calls.ts';
 import { type ObjectStore, objectCalls } from '../../../server/interfaces/storage-calls.ts';
-import type { Cloud, Request, Response } from '../fixture/cloud.ts';
+import type { Cloud, CloudVolumes, Request, Response } from '../fixture/cloud.ts';
 import { contentsOf } from '../fixture/contents.ts';
 import { type Machine, settings } from './machine.ts';
+import { MemorySql } from './memory-sql.ts';
 import { memoryImages, memoryVolumes } from './memory-volumes.ts';
+import { recordedVolumes } from './recorded-volumes.ts';
+import { openVolumeApi, type VolumeApi } from './volume-api.ts';
 
 export const project = 'blue';
 const contents = contentsOf({ blobBytes: 1024, largeBytes: settings.proxy.blobBytesMax + 512 });
@@ -46,7 +49,7 @@ const directory = { find: named, get: named, ensureProject: (name: string) => na
 export class MemoryCloud implements Cloud {
   readonly contents = contents;
   readonly account = accountOf(project);
-  readonly volumes = memoryVolumes(this);
+  readonly volumes = this.volumesByProject();
   readonly images = memoryImages(this);
   readonly machine: Machine;
   private readonly made = new Map<string, unknown>();
@@ -99,7 +102,8 @@ export class MemoryCloud implements Cloud {
   }
 
   readonly operator: Cloud['operator'] = async (name, args) => {
-    const { objects } = this.machine;
+    const { objects, stores } = this.machine;
+    const api = stores.sql && (await this.volumeApi(stores.sql.project));
     const handlers = this.once('operator', () => {
       const identity = { operator: directory } as unknown as BucketCallParts['identity'];
       return {
@@ -109,10 +113,18 @@ export class MemoryCloud implements Cloud {
         ...keyCalls(objects),
       };
     });
-    const handler = Reflect.get(handlers, name);
-    if (typeof handler === 'function') return await handler(args);
+    const handler = Reflect.get(handlers, name) ?? Reflect.get(api?.calls ?? {}, name);
+    if (typeof handler === 'function') return await handler(args, () => undefined);
     throw new Failure('bug', 'not-here', `A machine in memory has no call ${name}`);
   };
+
+  /** From its first use on, the volumes of that kind have rows, and it starts with the machine. */
+  volumeApi(kind: string): Promise<VolumeApi> {
+    const { stores, faults } = this.machine;
+    stores.sql ??= new MemorySql({ project: kind, bytes: new Uint8Array() }, faults);
+    const { sql } = stores;
+    return this.once('volume API', () => openVolumeApi(this, sql));
+  }
 
   async stockSource(bucket: string, objects: Readonly<Record<string, Buffer>>): Promise<string> {
     this.machine.options.sources.set(bucket, objects);
@@ -132,6 +144,24 @@ export class MemoryCloud implements Cloud {
     const atMs = Math.floor(clock.nowUs() / 1000);
     await clock.sleep(5_000);
     return atMs;
+  }
+
+  private volumesByProject(): CloudVolumes {
+    const own = memoryVolumes(this);
+    const of = async (name: string) => {
+      const kind = this.machine.stores.sql?.project;
+      const isRecorded = kind !== undefined && name.startsWith(`${kind}-`);
+      return isRecorded ? recordedVolumes(this, await this.volumeApi(kind)) : own;
+    };
+    return {
+      create: own.create,
+      write: async (name, bytes) => (await of(name)).write(name, bytes),
+      read: async (name, at) => (await of(name)).read(name, at),
+      snapshot: async (name, snapshot) => (await of(name)).snapshot(name, snapshot),
+      list: async (prefix) => (await of(prefix)).list(prefix),
+      deleteSnapshot: async (name, snapshot) => (await of(name)).deleteSnapshot(name, snapshot),
+      delete: async (name) => (await of(name)).delete(name),
+    };
   }
 
   private once<T>(name: string, make: () => T): T {

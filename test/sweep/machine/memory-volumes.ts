@@ -1,6 +1,6 @@
 /** Volumes and images of a machine, by the calls that the control plane makes for them. */
 import { hash } from 'node:crypto';
-import type { StoredBytes, Volume } from '#block-gateway';
+import type { StoredBytes, Volume, VolumeInfo, VolumeService } from '#block-gateway';
 import { unlessMissing } from '#cloud/operations';
 import { accountOf } from '#proxy/authenticator';
 import type { CreateVolume } from '../../../block-gateway/volumes/service.ts';
@@ -51,11 +51,23 @@ export async function withVolume<T>(
   }
 }
 
-async function readAll(volume: Pick<Volume, 'sizeBytes' | 'read'>): Promise<Buffer> {
+/** The API's volumes have whole GiB, of which the fixture uses the start. */
+const readBytesMax = 2 ** 18;
+
+export async function readAll(volume: Pick<Volume, 'sizeBytes' | 'read'>): Promise<Buffer> {
   // A read that leaves a part unwritten must not look like a hole.
-  const bytes = Buffer.alloc(volume.sizeBytes, 0xee);
+  const bytes = Buffer.alloc(Math.min(volume.sizeBytes, readBytesMax), 0xee);
   await volume.read(0, bytes.length, bytes, 0);
   return bytes;
+}
+
+export async function settingsOf(
+  volumes: VolumeService,
+  info: Omit<VolumeInfo, 'encryption'> & { readonly encryption?: unknown },
+): Promise<string> {
+  const { id, sizeBytes, qos, retentionS, encryption, durability } = info;
+  const attached = (await volumes.listAttachments(id)).map(({ note }) => note);
+  return JSON.stringify([sizeBytes, qos, retentionS, encryption, durability, attached]);
 }
 
 export function memoryVolumes(cloud: MemoryCloud): CloudVolumes {
@@ -96,16 +108,7 @@ export function memoryVolumes(cloud: MemoryCloud): CloudVolumes {
       for (const { id } of (await volumes.list(projectOf(prefix))).entries) {
         const info = await unlessMissing(volumes.get(id));
         if (info?.state !== 'ready') continue;
-        const { name, sizeBytes, qos, retentionS, encryption, durability, oldestMs } = info;
-        const attached = (await volumes.listAttachments(id)).map(({ note }) => note);
-        const settings = JSON.stringify([
-          sizeBytes,
-          qos,
-          retentionS,
-          encryption,
-          durability,
-          attached,
-        ]);
+        const [{ name, oldestMs }, settings] = [info, await settingsOf(volumes, info)];
         const snapshots = (await volumes.listSnapshots(id)).map((snapshot) => snapshot.name);
         listed.push({ name, settings, snapshots, oldestMs });
       }

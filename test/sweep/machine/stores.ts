@@ -1,4 +1,4 @@
-/** A machine's rows, blobs, disk and foreign stores in memory. Every call passes by `Faults`. */
+/** A machine's rows, blobs, disk, SQL and foreign stores in memory. Every call passes by `Faults`. */
 import { crc32 } from 'node:zlib';
 import type { BackupStore } from '#block-gateway';
 import {
@@ -25,6 +25,7 @@ import {
 import { newBlobId } from '../../../quorum/blobs/blob-key.ts';
 import { codedId } from '../../../quorum/erasure/code.ts';
 import type { Call, Faults } from './faults.ts';
+import { MemorySql, type SqlImage, sqlDigest } from './memory-sql.ts';
 
 type RowFence = Parameters<Tables['raiseFence']>;
 
@@ -39,6 +40,8 @@ export interface Image {
   readonly blobFences: ReadonlyMap<string, number>;
   readonly disk: MemoryDisk;
   readonly backups: ReadonlyMap<string, Buffer>;
+  /** Absent until the volume API is used. */
+  readonly sql?: SqlImage | undefined;
 }
 
 const noQuorum = () => new Failure('unreachable', 'no-quorum', 'Too few devices answered');
@@ -52,6 +55,7 @@ export class Stores {
   readonly disk: Disk;
   readonly backups: BackupStore;
   readonly cluster: MemoryCluster;
+  sql: MemorySql | undefined;
   /** The volumes' fake has fences and journals, which the cluster's lacks. */
   readonly blobStore = new MemoryStore();
   /** The deletions of blobs that a live row named. */
@@ -84,6 +88,7 @@ export class Stores {
     this.blobStore.fences = new Map(image.blobFences);
     this.rawDisk = image.disk.survivors();
     for (const [name, bytes] of image.backups) this.rawBackups.objects.set(name, bytes);
+    this.sql = image.sql && new MemorySql(image.sql, this.faults);
     this.tables = this.faultyTables();
     this.blobs = this.faultyBlobs(parts.random);
     this.disk = this.faultyDisk(this.rawDisk);
@@ -110,7 +115,12 @@ export class Stores {
       blobFences: new Map(this.blobStore.fences),
       disk: random === undefined ? this.rawDisk.survivors() : this.rawDisk.crash(random),
       backups: new Map(this.rawBackups.objects),
+      sql: this.sql?.image(),
     };
+  }
+
+  get backupCount(): number {
+    return this.rawBackups.objects.size;
   }
 
   rows(): PlacedRow[] {
@@ -124,7 +134,7 @@ export class Stores {
   }
 
   /** Routes the named methods through `Faults`. */
-  private wrap<T extends object>(
+  wrap<T extends object>(
     target: T,
     store: Call['store'],
     reads: readonly string[],
@@ -268,7 +278,8 @@ export async function differenceOf(before: Image, after: Image): Promise<Differe
   compare('', [before.blobs, after.blobs], ({ length }) => length);
   const keys = changes.map(([key]) => key);
   compare('backup ', [before.backups, after.backups], ({ length }) => length);
-  return { keys, digest: `${changes.sort()} ${await diskDigest(after.disk, '/')}` };
+  const disk = await diskDigest(after.disk, '/');
+  return { keys, digest: `${changes.sort()} ${disk} ${sqlDigest(after.sql)}` };
 }
 
 async function diskDigest(disk: Disk, folder: string): Promise<string> {

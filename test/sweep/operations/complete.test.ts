@@ -7,10 +7,13 @@ import { controlRoutes, routes } from '../../../proxy/s3/routes.ts';
 import { callTable } from '../../../server/operator/call-table.ts';
 import { storageCallTable } from '../../../server/operator/storage-call-table.ts';
 import { jobs } from '../machine/jobs.ts';
+import { emptyImage, Machine } from '../machine/machine.ts';
+import { MemoryCloud } from '../machine/memory-cloud.ts';
 import { jobSources, jobStarts } from './jobs.ts';
 import { operatorTable, storageCall } from './operator.ts';
 import { s3Table } from './s3.ts';
 import { operations } from './table.ts';
+import { volumeCallTable, workflowTable } from './volume-api.ts';
 
 const root = join(import.meta.dirname, '../../..');
 
@@ -25,7 +28,14 @@ test("each of the operator's storage calls has an entry", () => {
   const calls = Object.keys(callTable).filter(
     (name) => storageCall.test(name) || name in storageCallTable,
   );
-  expect(new Set(Object.keys(operatorTable))).toEqual(new Set(calls));
+  expect(new Set(Object.keys({ ...operatorTable, ...volumeCallTable }))).toEqual(new Set(calls));
+});
+
+test('each workflow of the volume API has an entry', async () => {
+  const machine = await Machine.start(emptyImage(), { isSole: true, sources: new Map() });
+  const { workflows } = await machine.run(new MemoryCloud(machine).volumeApi('empty'));
+  const own = workflows.filter((name) => !name.startsWith('secret.'));
+  expect(new Set(Object.keys(workflowTable))).toEqual(new Set(own));
 });
 
 test('each storage job has an entry', () => {

@@ -42,9 +42,7 @@ export const jobStarts: Readonly<Record<string, readonly (JobName | { exempt: st
   'replicator/regions/buckets/async-buckets.ts': [ofRegions, ofRegions, ofRegions],
   'replicator/regions/link-endpoint.ts': [ofRegions],
   'replicator/regions/link/peer.ts': [ofRegions],
-  'server/control-plane/services/volume.ts': [
-    { exempt: 'It adopts volumes into SQL, whose thread has no images or virtual time.' },
-  ],
+  'server/control-plane/services/volume.ts': ['volumeOperations'],
   'server/data-plane/calls/backup-calls.ts': [
     { exempt: 'It runs once on a restored data folder, and reads keys from the devices.' },
   ],

@@ -28,6 +28,8 @@ export interface Operation<Needs extends ObjectCloud = Cloud> {
   readonly isPiecewise?: string;
   /** Its caller repeats it until it succeeds, so space must be freed only then. */
   readonly isResumed?: boolean;
+  /** It calls the gateway, whose own calls have their own sweep. Only `--thorough` fails those. */
+  readonly isLayered?: boolean;
 }
 
 /** The entry of a route, call or job: its operations by variant, or the reason why it has none. */

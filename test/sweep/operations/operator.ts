@@ -90,9 +90,9 @@ const ofImport = (name: 'import-change' | 'import-cancel', args: object): Operat
 });
 
 const grant = setting('bucket-grant', { user: 'guest', readOnly: true }, 'grants');
-const inSql = {
+const toFolder = {
   exempt:
-    'It runs a workflow of the volume API, whose SQLite thread has no images or virtual time. `volumes.ts` sweeps the calls of its steps.',
+    'Its target is a real folder. `volumes.ts` sweeps the `backup` and `restore` that it calls.',
 };
 const ofMigration = {
   exempt:
@@ -183,11 +183,8 @@ export const operatorTable: Readonly<Partial<Record<CallName, Entry>>> = {
   'policy-remove': ofRegions,
   'policy-apply': ofRegions,
   'conflict-restore': ofRegions,
-  ...Object.fromEntries(
-    'create delete snapshot snapshot-delete clone revert extend set attach export detach backup restore'
-      .split(' ')
-      .map((verb) => [`volume-${verb}`, inSql]),
-  ),
+  'volume-backup': toFolder,
+  'volume-restore': toFolder,
   ...Object.fromEntries(
     [
       'verify bucket-find bucket-list bucket-show bucket-folder-list bucket-traffic',

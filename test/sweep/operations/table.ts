@@ -5,12 +5,14 @@ import { type Entry, type Operation, operationsOf } from './operation.ts';
 import { operatorTable } from './operator.ts';
 import { s3Table } from './s3.ts';
 import { swiftTable } from './swift.ts';
+import { volumeCallTable, workflowTable } from './volume-api.ts';
 import { volumeTable } from './volumes.ts';
 
 const tables: Readonly<Record<string, Readonly<Record<string, Entry<MemoryCloud>>>>> = {
   s3: s3Table,
   swift: swiftTable,
-  operator: operatorTable,
+  operator: { ...operatorTable, ...volumeCallTable },
+  workflow: workflowTable,
   volume: volumeTable,
   job: jobTable,
 };

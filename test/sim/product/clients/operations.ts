@@ -40,5 +40,9 @@ export const exemptions: ReadonlyMap<string, string> = new Map([
     ...['volume create clone', 'volume create instant', 'volume revert instant', 'volume extend'],
     ...['volume open trim', 'volume change retention'],
   ),
+  ...because(
+    'It is a call of the volume service above the gateway. `VolumeUsers` sends its own.',
+    ...[...operations.keys()].filter((name) => /^(operator volume-|workflow )/.test(name)),
+  ),
   ...because('It changes no sector.', 'volume change limits'),
 ]);
