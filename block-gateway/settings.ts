@@ -223,7 +223,8 @@ export const blockGatewaySettings = declareSettings({
     default: 2 ** 44,
     min: 512,
     max: 2 ** 50,
-    about: 'Maximum virtual size of an image that is imported as a volume.',
+    about:
+      'Maximum size of a file that `pileus volume create --from` unpacks or converts, and of its disk.',
   },
   convertTimeoutMs: {
     type: 'integer',

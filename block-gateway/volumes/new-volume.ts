@@ -29,7 +29,7 @@ export async function newHead(parts: NewHeadParts): Promise<VolumeHead> {
   const { name, project, from, sealed, qos, retentionS, durability, contentOf } = request;
   checkVolumeRequest(request);
   const id = request.id ?? randomUuid(random);
-  const filled = from !== undefined && ('stream' in from || 'file' in from);
+  const filled = from !== undefined && 'stream' in from;
   const inherited = source?.encryption;
   const keyId = request.encryption?.keyId ?? inherited?.keyId;
   if (source !== undefined && (keyId === undefined) !== (inherited === undefined))

@@ -7,7 +7,7 @@
  * - `conflict`: volume-in-use, volume-not-ready, volume-sealed, snapshot-in-use,
  *   volume-name-ambiguous, not-in-retention, volume-reverted, volume-rekeyed, volume-changed,
  *   replacement-ended
- * - `invalid`: bad-volume, bad-image, bad-snapshot, bad-qos, shrink, bad-backup
+ * - `invalid`: bad-volume, bad-snapshot, bad-qos, shrink, bad-backup
  * - `busy`: too-many-volumes, too-many-snapshots
  * - `denied`: fenced (another gateway took the volume over)
  */
@@ -30,11 +30,9 @@ export interface VolumeEncryption {
   readonly cipher: 'aes-256-xts';
 }
 
-/** All sources except `stream`, `file` and some `bytes` take constant time and copy no data. */
+/** All sources except `stream` and some `bytes` take constant time and copy no data. */
 export type VolumeSource =
   | { readonly stream: SparseBytes }
-  /** Raw or qcow2, detected from the content. */
-  | { readonly file: string }
   /** The current state, including all acknowledged writes. */
   | { readonly volume: string }
   | { readonly volume: string; readonly snapshot: string }

@@ -1,4 +1,4 @@
-/** Creates volumes: empty, from a stream or image file, or as clones. */
+/** Creates volumes: empty, from a stream, or as clones. */
 
 import { randomHex } from '#common';
 import type { SparseBytes } from '#common/system/sparse';
@@ -14,8 +14,6 @@ import { readManifest } from './backups/check-chain.ts';
 import { restoreInto } from './backups/restore.ts';
 import { Cloning } from './cloning.ts';
 import { fillVolume } from './fill.ts';
-import { type ImageFile, inspectImage, readRaw } from './image-file.ts';
-import { importQcow2 } from './import-qcow2.ts';
 import {
   badVolume,
   checkVolumeRequest,
@@ -35,8 +33,6 @@ export interface VolumeCreatorParts {
   /** Called for a volume whose head still names this gateway after it was closed. */
   readonly onLeft: (id: string) => void;
 }
-
-type OwnSource = { readonly stream: SparseBytes } | { readonly file: string };
 
 export class VolumeCreator {
   private readonly options: VolumesOptions;
@@ -58,7 +54,7 @@ export class VolumeCreator {
     const { from } = request;
     if (from !== undefined && 'volume' in from) return await this.cloning.clone(request, from);
     if (from !== undefined && 'bytes' in from) return await this.createOver(request, from.bytes);
-    return await this.createOwn(request, from);
+    return await this.createOwn(request, from?.stream);
   }
 
   /**
@@ -118,18 +114,16 @@ export class VolumeCreator {
   }
 
   /** Creates a volume that shares no data. */
-  private async createOwn(request: NewContent, from: OwnSource | undefined): Promise<VolumeHead> {
-    const { disk, settings } = this.options;
-    const image =
-      from !== undefined && 'file' in from
-        ? await inspectImage(disk, from.file, settings)
-        : undefined;
-    const sizeBytes = sectorAlignedSize(request.sizeBytes ?? image?.virtualBytes);
-    if (image !== undefined && image.virtualBytes > sizeBytes)
-      throw badVolume('The image is larger than the volume. Request a larger size');
+  private async createOwn(
+    request: NewContent,
+    stream: SparseBytes | undefined,
+  ): Promise<VolumeHead> {
+    const sizeBytes = sectorAlignedSize(request.sizeBytes);
     const head = await this.attempts.begin(await this.newHead(request, sizeBytes));
-    if (from === undefined) return head;
-    return await this.fill(head, (volume) => this.copy(volume, from, image));
+    if (stream === undefined) return head;
+    return await this.fill(head, async (volume) => {
+      await fillVolume(volume, stream);
+    });
   }
 
   private async newHead(request: NewContent, sizeBytes: number): Promise<VolumeHead> {
@@ -185,13 +179,6 @@ export class VolumeCreator {
     } finally {
       if (isLeft) this.parts.onLeft(head.id);
     }
-  }
-
-  private async copy(volume: Volume, from: OwnSource, image: ImageFile | undefined): Promise<void> {
-    const { disk } = this.options;
-    if ('stream' in from) await fillVolume(volume, from.stream);
-    else if (image?.format === 'qcow2') await importQcow2(this.options, volume, from.file);
-    else await fillVolume(volume, readRaw(disk, from.file, image?.virtualBytes ?? 0));
   }
 }
 

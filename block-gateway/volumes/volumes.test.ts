@@ -1,6 +1,7 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
   createMetrics,
@@ -171,15 +172,14 @@ describe('the volume service', () => {
     }
   });
 
-  it('imports a raw file without storing its zeros', async () => {
+  it('imports a stream without storing its zeros', async () => {
     const image = Buffer.alloc(3 * mib + 700);
     seededRandom(1).bytes(300_000).copy(image, 100_000);
     seededRandom(2)
       .bytes(700)
       .copy(image, 3 * mib);
-    const raw = join(folder, 'image.raw');
-    writeFileSync(raw, image);
-    const head = await volumes.create({ name: 'r', project: 'p', from: { file: raw } });
+    const from = { stream: Readable.from([image]) };
+    const head = await volumes.create({ name: 'r', project: 'p', sizeBytes: image.length, from });
     expect(head).toMatchObject({ state: 'ready', sizeBytes: 3 * mib + 1024 });
     expect((await content(head.id, 3 * mib + 512)).equals(image.subarray(0, 3 * mib + 512))).toBe(
       true,
@@ -190,10 +190,9 @@ describe('the volume service', () => {
   });
 
   it('rejects an oversized or truncated image, and rolls back', async () => {
-    const base = join(folder, 'base.raw');
-    writeFileSync(base, Buffer.alloc(mib, 7));
-    const small = { name: 'x', project: 'p', sizeBytes: 512, from: { file: base } };
-    await expect(volumes.create(small)).rejects.toThrow(withCode('bad-volume'));
+    const from = { stream: Readable.from([Buffer.alloc(mib, 7)]) };
+    const small = { name: 'x', project: 'p', sizeBytes: 512, from };
+    await expect(volumes.create(small)).rejects.toThrow(withCode('image-too-large'));
     const failing = (async function* () {
       yield Buffer.alloc(100_000, 1);
       throw new Error('the sender is gone');

@@ -1,6 +1,6 @@
 /** The volume service of one gateway. `service.ts` documents its methods. */
 
-import { Failure, type Metrics, type Net, type Random, randomUuid } from '#common';
+import { Failure, type Metrics, type Random, randomUuid } from '#common';
 import { createEngine, type Engine, type EngineOptions } from '../engine/engine.ts';
 import { needsReplication } from '../engine/head/durability.ts';
 import type { VolumeHead } from '../engine/head/head.ts';
@@ -58,8 +58,6 @@ import { VolumeCreator } from './volume-creator.ts';
 export interface VolumesOptions extends EngineOptions {
   readonly random: Random;
   readonly metrics: Metrics;
-  /** The network for the NBD server of qcow2 imports. The default is the system's. */
-  readonly net?: Net;
   /** The secret from which attachment credentials derive, shared by all gateways. */
   readonly secret?: Buffer;
   /** Needed for volumes that share the blobs of objects. */

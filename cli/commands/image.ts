@@ -39,10 +39,15 @@ function listCommand(): Command {
 
 function createCommand(): Command {
   return new Command('create')
-    .description('create an image from a URL, or from a file, whose format is detected')
+    .description(
+      'create an image from a file or URL, which may be compressed with gzip, xz or zstd',
+    )
     .argument('<source>', 'a file, or http(s)://…')
     .requiredOption('--name <name>', 'name of the image')
-    .option('--format <format>', 'disk format of a download: raw, qcow2, …')
+    .option(
+      '--format <format>',
+      'store the data as it is, in this format: raw, qcow2, … (default: detect)',
+    )
     .option('--public', 'make the image visible to all projects')
     .addOption(dataOption())
     .addOption(jsonOption())

@@ -1,7 +1,7 @@
-/** Images that Pileus or its operator creates on this machine. Their format is detected. */
+/** Images that Pileus or its operator creates on this machine. */
 
-import { updateRows } from '#cloud/state';
 import { Failure, type FailureKind } from '#common';
+import { findOnlyMatch } from '#common/input/only-match';
 import { ingestImageData } from './content/ingest.ts';
 import {
   activate,
@@ -11,7 +11,6 @@ import {
   transferLeaseRenewer,
 } from './content/transfers.ts';
 import type { ImageCore } from './core.ts';
-import type { ContentFormat } from './formats/inspection.ts';
 import { insertImage, writeParts } from './images/changing.ts';
 import { reserve } from './images/quotas.ts';
 import {
@@ -21,6 +20,7 @@ import {
   selectImages,
   withParts,
 } from './images/records.ts';
+import { declaredFormatsOf } from './tasks/import-progress.ts';
 import { startTask } from './tasks/task-rows.ts';
 import { recordImageUsage } from './usage.ts';
 
@@ -30,6 +30,8 @@ export interface NewLocalImage {
   readonly name: string;
   readonly owner: string | null;
   readonly visibility: 'public' | 'shared';
+  /** Without it, the data is decompressed and its format is detected. */
+  readonly diskFormat?: string | undefined;
   readonly properties?: ReadonlyMap<string, string>;
 }
 
@@ -64,7 +66,7 @@ export interface LocalImages {
   /** Sets the owner of an image that has none, because clients expect one. */
   adopt(id: string, owner: string): Promise<void>;
   /** Begins a download. `find` reports its progress. */
-  download(image: NewLocalImage, uri: string, diskFormat: string): Promise<LocalImage>;
+  download(image: NewLocalImage, uri: string): Promise<LocalImage>;
 }
 
 export function localImages(core: ImageCore): LocalImages {
@@ -93,8 +95,8 @@ export function localImages(core: ImageCore): LocalImages {
         await recordImageUsage(core, tx, id);
       });
     },
-    download: async (image, uri, diskFormat) => {
-      const { id } = await ensureImage(core, image, diskFormat);
+    download: async (image, uri) => {
+      const { id } = await ensureImage(core, image);
       await core.change((tx) =>
         startTask(core, tx, {
           type: 'api_image_import',
@@ -118,20 +120,21 @@ async function volumeOf(core: ImageCore, idOrName: string): Promise<ImageVolume>
   const matches = await core.db
     .selectFrom('image_image')
     .innerJoin('image_content', 'image_content.id', 'image_image.content_id')
+    .select(['image_image.id', 'image_image.name', 'image_image.visibility'])
     .select(['volume_state', 'volume_id', 'volume_reason', 'image_content.virtual_size'])
     .where((where) =>
       where.or([where('image_image.id', '=', idOrName), where('image_image.name', '=', idOrName)]),
     )
-    .limit(2)
     .execute();
-  const [image, another] = matches;
+  const image = findOnlyMatch(
+    matches.map((row) => ({ ...row, name: row.name ?? '' })),
+    { kind: 'image', idOrName, describe: ({ visibility }) => visibility },
+  );
   if (image === undefined)
     throw refused(
       'missing',
       `Image ${idOrName} does not exist or has no data. Check its status with pileus image list`,
     );
-  if (another !== undefined)
-    throw refused('conflict', `Several images are named ${idOrName}. Use the image ID`);
   const { volume_state: state, volume_id: volumeId, volume_reason: reason } = image;
   if (state === 'wanted')
     throw refused('busy', 'The image is still being converted to a volume. Try again shortly');
@@ -156,15 +159,11 @@ function viewOf(image: ImageRecord): LocalImage {
   };
 }
 
-async function ensureImage(
-  core: ImageCore,
-  image: NewLocalImage,
-  diskFormat: string | null,
-): Promise<ImageRecord> {
+async function ensureImage(core: ImageCore, image: NewLocalImage): Promise<ImageRecord> {
   const id = image.id ?? core.newId();
   const present = await findImage(core, id, { projectId: undefined });
   if (present !== undefined) return present;
-  const { name, owner, visibility } = image;
+  const { name, owner, visibility, diskFormat = null } = image;
   const columns = { name, owner, visibility, disk_format: diskFormat, container_format: 'bare' };
   await core.change(async (tx) => {
     await reserve(core, tx, { id, owner }, { count_total: 1 });
@@ -174,17 +173,12 @@ async function ensureImage(
   return await requireImage(core, id);
 }
 
-const declaredAs = (format: ContentFormat) =>
-  format === 'ova' || format === 'ovf'
-    ? { disk_format: 'vmdk', container_format: format }
-    : { disk_format: format, container_format: 'bare' };
-
 async function createLocal(
   core: ImageCore,
   spec: NewLocalImage,
   received: { readonly body: AsyncIterable<Uint8Array>; readonly lengthBytes: number | undefined },
 ): Promise<LocalImage> {
-  const image = await ensureImage(core, spec, null);
+  const image = await ensureImage(core, spec);
   if (image.content_id !== null) return viewOf(image);
   const transfer = await beginTransfer(core, image, 'saving');
   const { body, lengthBytes } = received;
@@ -193,6 +187,7 @@ async function createLocal(
       contentId: transfer.contentId,
       body,
       ...(lengthBytes === undefined ? {} : { lengthBytes }),
+      declared: declaredFormatsOf(image),
       onProgress: transferLeaseRenewer(core, transfer),
       owner: image.owner,
       counted: 'size_total',
@@ -200,7 +195,6 @@ async function createLocal(
     await core.change(async (tx) => {
       await completeTransfer(core, tx, transfer);
       await activate(core, tx, { imageId: image.id, contentId: transfer.contentId, taken });
-      await updateRows(tx, 'image_image', { id: image.id }, declaredAs(taken.inspection.format));
     });
   });
   return viewOf(await requireImage(core, image.id));

@@ -76,6 +76,26 @@ it('compressed data is stored unchanged without the setting', async () => {
   expect(image.status).toBe('queued');
 });
 
+it('an upload that asks for detection is unpacked, and a web page is raw only if declared', async () => {
+  const service = await startImageTestService(remains, { settings: { volumes: false } });
+  world = service;
+  const upload = async (raw: Buffer, body = {}, detects = 'true') => {
+    const { id } = (await service.call(ann, 'POST', '/v2/images', { body })).json as Image;
+    const headers = { 'x-pileus-detect-format': detects };
+    const { status } = await service.call(ann, 'PUT', `/v2/images/${id}/file`, { raw, headers });
+    return status === 204 ? (await service.call(ann, 'GET', `/v2/images/${id}`)).json : status;
+  };
+  expect(await upload(gzipSync(qcow2()))).toMatchObject({
+    disk_format: 'qcow2',
+    container_format: 'bare',
+    size: qcow2().length,
+  });
+  const page = Buffer.from('<html>Not found</html>\n');
+  expect([await upload(page), await upload(qcow2(), {}, 'false')]).toEqual([415, 400]);
+  const declared = { disk_format: 'raw', container_format: 'bare' };
+  expect(await upload(page, declared)).toMatchObject({ ...declared, status: 'active' });
+});
+
 it('properties are injected, but not for exempt roles', async () => {
   const settings = { injectProperties: 'os_distro=house, checked=yes', injectExemptRoles: 'admin' };
   const { image } = await imported(settings, qcow2());

@@ -153,7 +153,8 @@ export const imageSettings = declareSettings({
   decompress: {
     type: 'switch',
     default: false,
-    about: 'Decompresses gzip data on import, unless the `container_format` is `compressed`.',
+    about:
+      'Decompresses gzip, xz and zstd data on import, unless the `container_format` is `compressed`.',
   },
   injectProperties: {
     type: 'text',

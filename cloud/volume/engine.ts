@@ -264,8 +264,8 @@ export interface VolumeObjects {
    * for a missing object and for one that the reader may not read.
    */
   find(uri: string, reader: SourceReader): Promise<SourceObject | undefined>;
-  /** Reads the object's first bytes. */
-  head(source: SourceObject): Promise<Buffer>;
+  /** `raw`, or the name of the format that the image service detects. */
+  formatOf(source: SourceObject): Promise<string>;
   bytes(source: SourceObject): EngineBytes;
 }
 

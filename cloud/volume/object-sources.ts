@@ -9,19 +9,6 @@ import { volumeFailure } from './failures.ts';
 /** A scheduler hint: a URL of this cloud, `swift://CONTAINER/OBJECT` or `s3://BUCKET/KEY`. */
 export const fromObjectName = 'pileus:from-object';
 
-/** The signatures of image formats that a guest could not use as a raw disk. */
-const marks: readonly (readonly [format: string, at: number, mark: string])[] = [
-  ['qcow2', 0, 'QFI\xfb'],
-  ['vmdk', 0, 'KDMV'],
-  ['vhdx', 0, 'vhdxfile'],
-  ['vhd', 0, 'conectix'],
-  ['qed', 0, 'QED\0'],
-  ['vdi', 64, '\x7f\x10\xda\xbe'],
-  ['gzip', 0, '\x1f\x8b'],
-  ['xz', 0, '\xfd7zXZ'],
-  ['zstd', 0, '\x28\xb5\x2f\xfd'],
-];
-
 export async function findObject(
   core: VolumeCore,
   request: Request,
@@ -37,10 +24,10 @@ export async function findObject(
     throw volumeFailure('invalid-input', {
       why: `Object ${source.object} is empty. Choose an object that contains a raw disk.`,
     });
-  const format = formatOf(await core.objects.head(source));
-  if (format === undefined) return source;
+  const format = await core.objects.formatOf(source);
+  if (format === 'raw') return source;
   throw volumeFailure('invalid-input', {
-    why: `Object ${source.object} is a ${format} file, not a raw disk. Import it as an image, and create the volume from the image.`,
+    why: `Object ${source.object} is in the format ${format}, and not a raw disk. Import it as an image, and create the volume from the image.`,
   });
 }
 
@@ -48,8 +35,4 @@ export async function findObject(
 function rethrowMissing(error: unknown): never {
   if (!isFailure(error) || error.kind === 'bug' || error.kind === 'unreachable') throw error;
   throw volumeFailure('invalid-input', { why: `${error.message}.` }, error);
-}
-
-function formatOf(head: Buffer): string | undefined {
-  return marks.find(([, at, mark]) => head.toString('latin1', at, at + mark.length) === mark)?.[0];
 }

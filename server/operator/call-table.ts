@@ -253,6 +253,7 @@ export const callTable = {
     file: optional(path),
     object: optional(text(2_048)),
     image: optional(name),
+    raw: flag,
     export: flag,
     encrypt: optional(text(64)),
     ...volumeSettings,

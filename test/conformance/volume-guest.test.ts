@@ -6,10 +6,13 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
+import { statSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { fileContent, ScratchSpace, withRawDisk } from '#cloud/image/disk-files';
 import { ensureGuestImage } from '#cloud/image/guest-image';
+import { systemClock } from '#common';
 import { until } from '#common/testing/until';
 import {
   startVolumesFixture,
@@ -112,8 +115,19 @@ describe('a guest on volumes', () => {
   }) => {
     const { volumes } = world;
     const project = 'p';
-    const from = { file: await ensureGuestImage(signal) };
-    const base = await volumes.create({ name: 'image', project, from, sealed: true });
+    const file = await ensureGuestImage(signal);
+    const scratch = new ScratchSpace(world.folder, systemClock);
+    const settings = {
+      convertBytesMax: 2 ** 36,
+      convertTimeoutMs: 6e5,
+      convertMemoryBytesMax: 2 ** 31,
+    };
+    const base = await withRawDisk(
+      fileContent(file, statSync(file).size),
+      { id: 'guest', scratch, settings },
+      ({ sizeBytes, bytes: stream }) =>
+        volumes.create({ name: 'image', project, sizeBytes, from: { stream }, sealed: true }),
+    );
     const disk = await volumes.create({ name: 'disk', project, from: { volume: base.id } });
     const guest = boot(disk.id, 'first');
     await guest.login();

@@ -155,7 +155,7 @@ it('a source that is not a disk, is missing or belongs to another project is ref
   };
   expect(await refused('swift://disks/qcow')).toMatchObject([
     400,
-    { message: expect.stringContaining('is a qcow2 file') },
+    { message: expect.stringContaining('is in the format qcow2') },
   ]);
   for (const uri of ['swift://disks/none', 'swift://none/none', 's3://none/none'])
     expect(await refused(uri)).toMatchObject([

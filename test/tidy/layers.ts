@@ -71,7 +71,7 @@ const publicFiles: Readonly<Record<string, readonly string[]>> = {
   'cloud/billing': ['migrations/index'],
   'cloud/dashboard': [''],
   'cloud/identity': ['federation/openid', 'follower'],
-  'cloud/image': ['guest-image', 'migrations/index'],
+  'cloud/image': ['disk-files', 'guest-image', 'migrations/index'],
   'cloud/metering': ['migrations/index', 'referrers'],
   'cloud/network': ['host/members/index', 'machine/', 'migrations'],
   'cloud/orchestration': ['migrations/index'],

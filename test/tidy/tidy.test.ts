@@ -145,7 +145,7 @@ describe('seams', () => {
       // The storage modules and the cluster logic take them as arguments. The files named here
       // drive real programs or sockets, or run before a process has a context.
       except: new RegExp(
-        `^(?!(${simulated.join('|')})/)|/iscsi/|/(import-qcow2|machine-clock|data-folder|nodes/join|kill-writer|socket/listen|peer-certificate|http-server|system-machine|[a-z-]+-main|hypervisor|pid-files)\\.ts|^server/start/(run|up|compute-host|convert-node|meet-peers|member-address|start-check)`,
+        `^(?!(${simulated.join('|')})/)|/iscsi/|/(machine-clock|data-folder|nodes/join|kill-writer|socket/listen|peer-certificate|http-server|system-machine|[a-z-]+-main|hypervisor|pid-files)\\.ts|^server/start/(run|up|compute-host|convert-node|meet-peers|member-address|start-check)`,
       ),
     },
     {

@@ -26,6 +26,7 @@ interface CreateOptions extends OutputOptions {
   readonly name?: string;
   readonly size?: number;
   readonly from?: string;
+  readonly raw?: boolean;
   readonly export?: boolean;
   readonly encrypt?: string | true;
   readonly retention?: number;
@@ -57,8 +58,9 @@ function createCommand(): Command {
     )
     .option(
       '--from <source>',
-      'image:NAME, an image file (raw or qcow2), or CONTAINER/OBJECT of the admin project (raw data is shared, not copied)',
+      'image:NAME, a disk file, or CONTAINER/OBJECT of the admin project. It is unpacked and converted as necessary',
     )
+    .option('--raw', 'take the bytes of the file or object as they are, whatever their format')
     .option('--export', 'export it over NBD, so that it is in use until it is detached')
     .option('--encrypt [key]', 'encrypt the volume with this key, which is created if necessary')
     .addOption(retentionOption())
@@ -68,6 +70,8 @@ function createCommand(): Command {
     .action(async (given: string | undefined, typed: CreateOptions, command: Command) => {
       const { data, json, name = given, ...options } = typed;
       if (name === undefined || name !== (given ?? name)) command.error('error: give one name');
+      if (options.raw && options.from?.startsWith('image:') !== false)
+        command.error('error: --raw needs --from with a file or an object');
       const line = progressLine();
       const { from, encrypt, retention, ...rest } = options;
       const args = {

@@ -1,27 +1,34 @@
-/** Decompresses gzip images on import, before they are stored, hashed and inspected. */
+/** Decompresses gzip, xz and zstd images, before they are stored, hashed and inspected. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
-import { messageOf } from '#common';
-import { imageFailure } from '../failures.ts';
+import { Failure, messageOf } from '#common';
+import { toolEnvironment } from '#common/system/tools';
+import { type Compression, compressionBytes, compressionOf } from '../formats/foreign.ts';
 import type { StoredContent } from './interfaces.ts';
+import { type ConverterSettings, jailed } from './qemu-img.ts';
 
-const magic = Buffer.from([0x1f, 0x8b, 0x08]);
-
-const isGzip = (head: Uint8Array): boolean =>
-  magic.equals(Buffer.from(head.subarray(0, magic.length)));
-
-export async function startsWithGzip(stored: StoredContent): Promise<boolean> {
-  const head: Buffer[] = [];
-  const length = Math.min(magic.length, stored.sizeBytes);
-  for await (const chunk of stored.read(0, length)) head.push(chunk);
-  return isGzip(Buffer.concat(head));
+/** A copy of a range of the content. */
+export async function readRange(stored: StoredContent, offset: number, bytesMax: number) {
+  const chunks: Buffer[] = [];
+  const length = Math.min(bytesMax, stored.sizeBytes - offset);
+  if (length > 0)
+    for await (const chunk of stored.read(offset, length)) chunks.push(Buffer.from(chunk));
+  return Buffer.concat(chunks);
 }
 
+export const isCompressed = async (stored: StoredContent): Promise<boolean> =>
+  compressionOf(await readRange(stored, 0, compressionBytes)) !== undefined;
+
 /** Passes other data through unchanged. The caller must limit the size of the output. */
-export async function* decompressed(body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+export async function* decompressed(
+  body: AsyncIterable<Uint8Array>,
+  settings: ConverterSettings,
+): AsyncGenerator<Buffer> {
   const source = body[Symbol.asyncIterator]();
   let head = Buffer.alloc(0);
-  while (head.length < magic.length) {
+  while (head.length < compressionBytes) {
     const { value, done } = await source.next();
     if (done === true) break;
     head = Buffer.concat([head, value]);
@@ -29,31 +36,70 @@ export async function* decompressed(body: AsyncIterable<Uint8Array>): AsyncGener
   const whole = async function* () {
     try {
       if (head.length > 0) yield head;
-      yield* { [Symbol.asyncIterator]: () => source };
+      for await (const bytes of { [Symbol.asyncIterator]: () => source })
+        yield Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes);
     } finally {
       await source.return?.();
     }
   };
-  if (isGzip(head)) yield* unpacked(whole());
-  else yield* whole();
+  const compression = compressionOf(head);
+  if (compression === undefined) return yield* whole();
+  const packed = Readable.from(whole(), { objectMode: false });
+  try {
+    yield* compression === 'gzip' ? gunzipped(packed) : throughTool(compression, packed, settings);
+  } finally {
+    packed.destroy();
+  }
 }
 
-async function* unpacked(body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  const packed = Readable.from(body, { objectMode: false });
-  const gunzip = createGunzip();
+async function* gunzipped(packed: Readable): AsyncGenerator<Buffer> {
+  const gunzip = createGunzip({ chunkSize: 256 * 1024 });
   // Report the source's error, and not the truncation that it causes.
   packed.on('error', (error) => gunzip.destroy(error));
   packed.pipe(gunzip);
   try {
     yield* gunzip;
   } catch (error) {
-    throw isZlib(error)
-      ? imageFailure('image-refused', { format: 'gzip', reason: messageOf(error) })
-      : error;
+    throw isZlib(error) ? damaged('gzip', messageOf(error)) : error;
   } finally {
-    packed.destroy();
     gunzip.destroy();
   }
+}
+
+/** Node.js has no xz, and its zstd accepts a truncated file. */
+async function* throughTool(
+  tool: Compression,
+  packed: Readable,
+  settings: ConverterSettings,
+): AsyncGenerator<Buffer> {
+  const [program = '', ...args] = await jailed(settings, [tool, '--decompress', '--stdout']);
+  const child = spawn(program, args, { env: toolEnvironment, cwd: '/' });
+  try {
+    await once(child, 'spawn');
+    const closed = once(child, 'close');
+    let complaint = '';
+    child.stderr.on('data', (text: Buffer) => {
+      complaint = `${complaint}${text}`.slice(-300);
+    });
+    packed.on('error', (error) => child.stdout.destroy(error));
+    // The pipe breaks if the tool gives up. Its exit status decides the result.
+    packed.pipe(child.stdin).on('error', () => child.stdin.destroy());
+    yield* child.stdout;
+    const [status, signal] = await closed;
+    if (packed.errored !== null) throw packed.errored;
+    if (status === 127) {
+      const reason = `The image is compressed with ${tool}, which is not installed. Install it on the cloud's machine, or unpack the image first`;
+      throw new Failure('missing', 'tool-missing', reason, { facts: { reason } });
+    }
+    if (status !== 0) throw damaged(tool, complaint.trim() || `it ended with ${signal ?? status}`);
+  } finally {
+    child.kill('SIGKILL');
+  }
+}
+
+function damaged(compression: Compression, cause: string): Failure {
+  const reason = `The ${compression} data cannot be unpacked: ${cause}. Download the file again`;
+  return new Failure('invalid', 'image-refused', reason, { facts: { reason } });
 }
 
 const isZlib = (error: unknown): boolean =>

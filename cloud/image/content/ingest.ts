@@ -6,6 +6,7 @@ import { findFormatMismatch } from '../formats/declared.ts';
 import type { Inspection } from '../formats/inspection.ts';
 import { ImageInspector } from '../formats/inspector.ts';
 import { growingClaim, quotaLeft, type SizeQuota } from '../images/quotas.ts';
+import { decompressed } from './decompress.ts';
 
 export interface DeclaredFormats {
   readonly diskFormat: string;
@@ -23,8 +24,11 @@ export interface IngestOptions {
   readonly contentId: string;
   readonly body: AsyncIterable<Uint8Array>;
   readonly lengthBytes?: number;
-  /** The declared formats. If absent, any well-formed image is accepted. */
-  readonly declared?: DeclaredFormats;
+  /**
+   * The declared formats. If absent, any well-formed image is accepted. With `detect` the data is
+   * decompressed, and must be a disk.
+   */
+  readonly declared?: DeclaredFormats | 'detect';
   onProgress?(bytes: number): Promise<void>;
   readonly owner: string | null;
   readonly counted: SizeQuota;
@@ -36,18 +40,21 @@ export async function ingestImageData(
 ): Promise<IngestedContent> {
   const bytesMax = await quotaLeft(core, intake.owner, intake.counted);
   const cover = await growingClaim(core, { ...intake, id: intake.contentId }, intake.counted);
+  const isDetected = intake.declared === 'detect';
+  const body = isDetected ? decompressed(intake.body, core.settings) : intake.body;
+  const lengthBytes = isDetected ? undefined : intake.lengthBytes;
   const sha512 = createHash('sha512');
   const inspector = inspectorFor(core, intake.declared);
   let size = 0;
   let inspection: Inspection | undefined;
   const pass = async function* (): AsyncGenerator<Buffer> {
-    for await (const bytes of intake.body) {
+    for await (const bytes of body) {
       // Keep the same Buffer object: a lent buffer cannot be returned as a different view.
       const chunk = Buffer.isBuffer(bytes)
         ? bytes
         : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
       size += chunk.length;
-      const expected = Math.max(size, intake.lengthBytes ?? 0);
+      const expected = Math.max(size, lengthBytes ?? 0);
       if (expected > bytesMax) throw tooLarge(bytesMax);
       // The whole length at once, so that concurrent uploads do not all fail halfway.
       await cover(expected);
@@ -60,7 +67,7 @@ export async function ingestImageData(
     inspection = inspector.finish();
     checkDeclared(core, intake.declared, inspection);
   };
-  const { md5 } = await core.store.put(intake.contentId, pass(), intake.lengthBytes);
+  const { md5 } = await core.store.put(intake.contentId, pass(), lengthBytes);
   if (inspection === undefined)
     throw invalid('The image upload ended before its format was checked. Upload the data again.');
   return { size, md5, sha512: sha512.digest('hex'), inspection };
@@ -92,11 +99,12 @@ export async function inspectStoredData(
 
 const inspectorFor = (
   { settings }: ImageCore,
-  declared: DeclaredFormats | undefined,
+  declared: IngestOptions['declared'],
 ): ImageInspector =>
   new ImageInspector({
     virtualBytesMax: settings.virtualBytesMax,
-    containerFormat: declared?.containerFormat,
+    containerFormat: declared === 'detect' ? undefined : declared?.containerFormat,
+    isUndeclared: declared === 'detect',
   });
 
 const tooLarge = (bytesMax: number) =>
@@ -106,10 +114,10 @@ const tooLarge = (bytesMax: number) =>
 
 export function checkDeclared(
   core: ImageCore,
-  declared: DeclaredFormats | undefined,
+  declared: IngestOptions['declared'],
   inspection: Inspection,
 ): void {
-  if (declared === undefined || !core.settings.formatMatch) return;
+  if (declared === undefined || declared === 'detect' || !core.settings.formatMatch) return;
   const why = findFormatMismatch(declared, inspection);
   if (why !== undefined) throw imageFailure('image-refused', { reason: why });
 }

@@ -10,7 +10,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { constants, createReadStream } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { Failure } from '#common';
 import { asJob, type CgroupLimits } from '#common/confinement/cgroups';
 import { installAdvice } from '#common/system/distribution';
@@ -73,7 +73,7 @@ export const toolLimits = (
 const nobodyId = 65_534;
 
 export function qemuImgConverter(scratch: ScratchSpace, settings: ConverterSettings): Converter {
-  const through = async <T>(conversion: Conversion, way: Way, use: Use<T, string>): Promise<T> => {
+  const stored = async <T>(conversion: Conversion, use: Use<T, FileConversion>): Promise<T> => {
     if (conversion.diskBytes > settings.convertBytesMax)
       throw refused(
         `its disk is larger than ${settings.convertBytesMax} bytes. Use the raw format, or raise image.convertBytesMax`,
@@ -82,34 +82,57 @@ export function qemuImgConverter(scratch: ScratchSpace, settings: ConverterSetti
       `${conversion.id}.image`,
       conversion.signal,
       async ({ folder, signal }) => {
-        const [source, target] = [join(folder, 'source'), join(folder, 'target')];
-        const watched = { ...conversion, signal };
-        await writeFile(source, watched, settings.convertBytesMax);
-        await asJob(toolLimits(settings), (limited) =>
-          run({ source, target, conversion: watched, settings, way, limited }),
-        );
-        return await use(target);
+        const file = { ...conversion, source: join(folder, 'source'), signal };
+        await writeFile(file.source, file, settings.convertBytesMax);
+        return await use(file);
       },
     );
   };
   return {
-    convert: (conversion, use) => {
-      const { format, diskBytes } = conversion;
-      const options = ['-n', '--target-is-zero', '-f', format, '-O', 'raw'];
-      return through(conversion, { options, outBytes: diskBytes }, (path) =>
-        use(readSparse(path, diskBytes)),
-      );
-    },
-    wrap: (conversion, use) => {
-      const { format } = conversion;
-      const options = ['-f', 'raw', '-O', format, ...written[format]];
-      return through(conversion, { options, outBytes: undefined }, (path) =>
-        use(createReadStream(path, { highWaterMark })),
-      );
-    },
+    convert: (conversion, use) =>
+      stored(conversion, async (file) => await use(await convertFile(file, settings))),
+    wrap: (conversion, use) =>
+      stored(conversion, async (file) => {
+        const options = ['-f', 'raw', '-O', file.format, ...written[file.format], inputPath];
+        const target = await runLimited(file, settings, { options, outBytes: undefined });
+        return await use(createReadStream(target, { highWaterMark }));
+      }),
   };
 }
 
+/** `source` is an inspected scratch file. The output is written beside it. */
+type FileConversion = Omit<Conversion, 'id' | 'bytes'> & { readonly source: string };
+
+export async function convertFile(
+  file: FileConversion,
+  settings: ConverterSettings,
+): Promise<SparseBytes> {
+  const { format, diskBytes } = file;
+  // Without `backing: null`, QEMU would open a parent that the inspector has missed.
+  const opened = { driver: format, backing: null, file: { driver: 'file', filename: inputPath } };
+  const options = [
+    '-n',
+    '--target-is-zero',
+    '-f',
+    format,
+    '-O',
+    'raw',
+    `json:${JSON.stringify(opened)}`,
+  ];
+  return readSparse(await runLimited(file, settings, { options, outBytes: diskBytes }), diskBytes);
+}
+
+/** Returns the path of the output. */
+async function runLimited(conversion: FileConversion, settings: ConverterSettings, way: Way) {
+  const { source } = conversion;
+  const target = join(dirname(source), 'target');
+  await asJob(toolLimits(settings), (limited) =>
+    run({ source, target, conversion, settings, way, limited }),
+  );
+  return target;
+}
+
+const inputPath = '/dev/fd/3';
 const highWaterMark = 1 << 20;
 
 /** Bounds the list of extents, however fragmented the file is. */
@@ -140,16 +163,18 @@ export async function* readSparse(path: string, sizeBytes: number): SparseBytes 
 }
 
 interface Way {
+  /** They end with the input. */
   readonly options: readonly string[];
   /** The size of the output file, if it is known in advance. */
   readonly outBytes: number | undefined;
 }
 
-async function writeFile(
+/** Returns the file's length. */
+export async function writeFile(
   path: string,
-  { bytes, signal }: Conversion,
+  { bytes, signal }: Pick<Conversion, 'bytes' | 'signal'>,
   bytesMax: number,
-): Promise<void> {
+): Promise<number> {
   const file = await open(path, 'w', 0o600);
   let at = 0;
   try {
@@ -157,13 +182,14 @@ async function writeFile(
       signal?.throwIfAborted();
       if (at + lengthOfRun(chunk) > bytesMax)
         throw refused(
-          `its file is larger than ${bytesMax} bytes. Use the raw format, or raise image.convertBytesMax`,
+          `its file is larger than ${bytesMax} bytes. Use the raw format, or raise image.convertBytesMax, or for a volume gateway.importBytesMax`,
         );
       // Zeros are left as holes.
       if (typeof chunk !== 'number' && !isZero(chunk)) await file.write(chunk, 0, chunk.length, at);
       at += lengthOfRun(chunk);
     }
     await file.truncate(at);
+    return at;
   } finally {
     await file.close();
   }
@@ -177,7 +203,7 @@ const isZero = (chunk: Uint8Array): boolean =>
 interface Run {
   readonly source: string;
   readonly target: string;
-  readonly conversion: Conversion;
+  readonly conversion: FileConversion;
   readonly settings: ConverterSettings;
   readonly way: Way;
   /** The prefix that joins the job's cgroup. */
@@ -193,8 +219,8 @@ async function run({ source, target, conversion, settings, way, limited }: Run):
     await output.truncate(way.outBytes ?? 0);
     // The child reopens them through `/dev/fd`, as the unprivileged user.
     if (root) for (const file of [input, output]) await file.chown(nobodyId, nobodyId);
-    const command = await jailed(settings, root, [
-      ...['/usr/bin/qemu-img', 'convert', ...way.options, '/dev/fd/3', '/dev/fd/4'],
+    const command = await jailed(settings, [
+      ...['/usr/bin/qemu-img', 'convert', ...way.options, '/dev/fd/4'],
     ]);
     const [program = '', ...args] = [...limited, ...command];
     const child = spawn(program, args, {
@@ -213,11 +239,11 @@ async function run({ source, target, conversion, settings, way, limited }: Run):
 }
 
 /** Wraps the command in tools that drop its privileges. Each one execs the next. */
-async function jailed(
+export async function jailed(
   settings: ConverterSettings,
-  root: boolean,
   command: readonly string[],
 ): Promise<string[]> {
+  const root = process.getuid?.() === 0;
   const limits = [
     '/usr/bin/prlimit',
     `--as=${settings.convertMemoryBytesMax}`,
@@ -288,7 +314,7 @@ const refused = (reason: string): Failure =>
   });
 
 const toolMissing = (): Failure =>
-  new Failure('missing', 'tool-missing', 'qemu-img is not installed', {
+  new Failure('missing', 'tool-missing', `qemu-img is missing; ${installAdvice('images')}`, {
     facts: {
       reason: `qemu-img is missing; ${installAdvice('images')}`,
     },

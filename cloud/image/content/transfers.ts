@@ -259,6 +259,17 @@ export async function activate(
 ): Promise<void> {
   const contentId = await markContentStored(tx, input.contentId, input.taken);
   await attachContent(core, tx, input.imageId, contentId, input.volume);
+  const { format } = input.taken.inspection;
+  const detected =
+    format === 'ova' || format === 'ovf'
+      ? { disk_format: 'vmdk', container_format: format }
+      : { disk_format: format, container_format: 'bare' };
+  await tx
+    .updateTable('image_image')
+    .set(detected)
+    .where('id', '=', input.imageId)
+    .where('disk_format', 'is', null)
+    .execute();
 }
 
 /** Whether the volume is created at once, so that servers need not wait, or at first use. */

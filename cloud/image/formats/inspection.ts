@@ -27,6 +27,8 @@ export interface InspectionLimits {
   readonly virtualBytesMax: number;
   /** With `docker`, an archive is a container image instead of raw bytes. */
   readonly containerFormat?: string | undefined;
+  /** Nobody has said that it is raw, so an archive or a web page is rejected. */
+  readonly isUndeclared?: boolean;
 }
 
 /** `reason` is shown to the client, so it may quote only a short piece of the file. */
@@ -34,6 +36,11 @@ export function refuse(format: ContentFormat | 'file', reason: string): Failure 
   return new Failure('invalid', 'image-refused', `${format}: ${reason}`, {
     facts: { format, reason },
   });
+}
+
+export function notADisk(format: string): Failure {
+  const reason = `The file is in the format ${format}, which is not a supported disk format. Check the download, and unpack or convert it. To use its bytes as they are, declare the format raw`;
+  return new Failure('invalid', 'image-refused', reason, { facts: { reason } });
 }
 
 /** Rejects a size from a header that is implausible or above the limit. */

@@ -7,11 +7,13 @@
  *  3. At the end it gets the last bytes, where some formats have a footer.
  */
 import type { Checker } from './checker.ts';
+import { compressionOf, foreignFormatOf } from './foreign.ts';
 import {
   type ContentFormat,
   fieldText,
   type Inspection,
   type InspectionLimits,
+  notADisk,
   refuse,
 } from './inspection.ts';
 import { descriptorAt, isoChecker, isoMagic } from './iso.ts';
@@ -23,9 +25,18 @@ import { fixedVhd, vhdChecker, vhdCookie } from './vhd.ts';
 import { vhdxChecker, vhdxSignature } from './vhdx.ts';
 import { isVmdkText, vmdkChecker, vmdkMagic } from './vmdk.ts';
 
-const headBytes = descriptorAt + 2048;
+export const headBytes = descriptorAt + 2048;
 const tailBytes = 2048;
 const ovfBytesMax = 1024 * 1024;
+
+export async function inspect(
+  bytes: AsyncIterable<Buffer>,
+  limits: InspectionLimits,
+): Promise<Inspection> {
+  const inspector = new ImageInspector(limits);
+  for await (const chunk of bytes) inspector.feed(chunk);
+  return inspector.finish();
+}
 
 export class ImageInspector {
   private readonly limits: InspectionLimits;
@@ -64,6 +75,11 @@ export class ImageInspector {
     const [format, another] = formatsOf(head);
     if (another !== undefined)
       throw refuse('file', `it has the signatures of both ${format} and ${another}`);
+    const foreign = foreignFormatOf(head);
+    // It can refer to files too, and is not in use for images.
+    if (foreign === 'QED') throw refuse('file', 'QED images are not supported');
+    if (format === undefined && foreign !== undefined && this.limits.isUndeclared === true)
+      throw notADisk(foreign);
     const isContainer =
       format === undefined && this.limits.containerFormat === 'docker' && isArchive(head);
     this.checker = checkerOf(isContainer ? 'container' : format, this.limits);
@@ -97,8 +113,6 @@ export function formatsOf(head: Buffer): ContentFormat[] {
     )
   )
     formats.push('ovf');
-  // QEMU's other formats can refer to files too, and are not in use for images.
-  if (starts('QED\0')) throw refuse('file', 'QED images are not supported');
   return formats;
 }
 
@@ -110,8 +124,7 @@ function isOva(head: Buffer): boolean {
 
 /** tar, gzip, xz or zstd. */
 const isArchive = (head: Buffer): boolean =>
-  head.toString('latin1', 257, 262) === 'ustar' ||
-  /^(1f8b08|fd377a585a00|28b52ffd)/.test(head.toString('hex', 0, 6));
+  foreignFormatOf(head) === 'tar' || compressionOf(head) !== undefined;
 
 function checkerOf(format: ContentFormat | undefined, limits: InspectionLimits): Checker {
   switch (format) {

@@ -96,8 +96,7 @@ function checkDescriptor(bytes: Buffer, capacity: bigint): string {
       'vmdk',
       `its createType ${type ?? 'none'} is not one of ${allowedTypes.join(', ')}`,
     );
-  if (lines.some((line) => /^parentFileNameHint\s*=/i.test(line)))
-    throw refuse('vmdk', 'it names a parent image');
+  if (/parentFileNameHint/i.test(text)) throw refuse('vmdk', 'it names a parent image');
   const parent = lines.find((line) => /^parentCID\s*=/i.test(line));
   if (parent !== undefined && !/=\s*ffffffff$/i.test(parent))
     throw refuse('vmdk', 'it needs another file as its parent');

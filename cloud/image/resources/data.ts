@@ -24,7 +24,7 @@ export function dataRoutes(core: ImageCore): Route<ImageCaller>[] {
         const read = async (tx: Tx) => {
           const image = await getImage(core, request, 'upload_image', tx);
           checkStore(request);
-          return checkReady(image, 'saving');
+          return checkReady(image, 'saving', request.headers[detectHeader] === 'true');
         };
         await receiveData(core, read, received(request));
         return { status: 204 };
@@ -68,13 +68,16 @@ function checkStore(request: Request): void {
     throw invalid(`Unknown scheme '${String(store).slice(0, 64)}' found in URI`);
 }
 
-function checkReady(image: ImageRecord, next: string): ImageRecord {
+/** An extension: the upload to an image without a `disk_format` sets both formats. */
+const detectHeader = 'x-pileus-detect-format';
+
+function checkReady(image: ImageRecord, next: string, detects = false): ImageRecord {
   const missingOnes = [
     ...(image.disk_format === null ? ['disk_format'] : []),
     ...(image.container_format === null ? ['container_format'] : []),
   ];
   // Staging needs no formats yet. The import requires them.
-  if (next === 'saving' && missingOnes.length > 0)
+  if (next === 'saving' && missingOnes.length > 0 && !(detects && image.disk_format === null))
     throw invalid(`Properties ${missingOnes.join(', ')} must be set prior to saving data.`);
   if (image.properties.has('img_signature'))
     throw invalid(

@@ -1,7 +1,7 @@
 /** Imports a user's object, by reference if possible. It is read once, to hash and inspect it. */
 
 import type { SourceObject } from '#cloud/api';
-import { decompressed, startsWithGzip } from '../content/decompress.ts';
+import { decompressed, isCompressed } from '../content/decompress.ts';
 import {
   type IngestedContent,
   type IngestOptions,
@@ -48,7 +48,7 @@ export async function fromObject(
     };
     // Decompressed data differs from the object, so it cannot be shared.
     const unpack =
-      shouldDecompress(core, image) && (await startsWithGzip(await objects.open(source)));
+      shouldDecompress(core, image) && (await isCompressed(await objects.open(source)));
     const isShared = !unpack && (await objects.share(source, contentId));
     const taken = isShared
       ? await inspectStoredData(core, intake)
@@ -82,6 +82,7 @@ async function copy(
 ): Promise<IngestedContent> {
   const stored = await objectsOf(core).open(source);
   const body = stored.read(0, stored.sizeBytes);
-  if (unpack) return await ingestImageData(core, { ...intake, body: decompressed(body) });
+  if (unpack)
+    return await ingestImageData(core, { ...intake, body: decompressed(body, core.settings) });
   return await ingestImageData(core, { ...intake, body, lengthBytes: stored.sizeBytes });
 }

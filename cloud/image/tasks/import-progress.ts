@@ -12,9 +12,9 @@ export interface ImportProgress {
 
 /** Whether to decompress the data. An image can declare that it is meant to be compressed. */
 export const shouldDecompress = (core: ImageCore, image: ImageRecord): boolean =>
-  core.settings.decompress && image.container_format !== 'compressed';
+  core.settings.decompress && image.disk_format !== null && image.container_format !== 'compressed';
 
-export const declaredFormatsOf = (image: ImageRecord): DeclaredFormats => ({
-  diskFormat: image.disk_format ?? 'raw',
-  containerFormat: image.container_format ?? 'bare',
-});
+export const declaredFormatsOf = (image: ImageRecord): DeclaredFormats | 'detect' =>
+  image.disk_format === null
+    ? 'detect'
+    : { diskFormat: image.disk_format, containerFormat: image.container_format ?? 'bare' };

@@ -11,7 +11,7 @@ import { findRow, tablesOf, updateRows } from '#cloud/state';
 import { Failure, isFailure } from '#common';
 import { isRegistryUri, pull } from '../containers/registry.ts';
 import { openContent, releaseContent } from '../content/contents.ts';
-import { decompressed, startsWithGzip } from '../content/decompress.ts';
+import { decompressed, isCompressed } from '../content/decompress.ts';
 import { checkDeclared, ingestImageData } from '../content/ingest.ts';
 import {
   activate,
@@ -122,7 +122,7 @@ async function fromStaged(
   const isContainer = image.container_format === 'docker';
   if (isContainer || shouldDecompress(core, image)) {
     const stored = await openContent(core, stagedId);
-    if (isContainer || (await startsWithGzip(stored))) {
+    if (isContainer || (await isCompressed(stored))) {
       const body = stored.read(0, stored.sizeBytes);
       await receive(core, image, { body, lengthBytes: undefined }, progress);
       return;
@@ -161,11 +161,11 @@ async function receive(
       const { lengthBytes } = incoming;
       const taken = await ingestImageData(core, {
         contentId: transfer.contentId,
-        body: unpack ? decompressed(incoming.body) : incoming.body,
+        body: unpack ? decompressed(incoming.body, core.settings) : incoming.body,
         ...(lengthBytes === undefined || unpack ? {} : { lengthBytes }),
         declared: declaredFormatsOf(image),
         onProgress: async (bytes) => {
-          progress(bytes, unpack ? 0 : (lengthBytes ?? 0), 'bytes');
+          progress(bytes, unpack || image.disk_format === null ? 0 : (lengthBytes ?? 0), 'bytes');
           await renew();
         },
         owner: image.owner,

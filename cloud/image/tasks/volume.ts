@@ -7,10 +7,8 @@ import { hasObject, openContent } from '../content/contents.ts';
 import type { StoredContent } from '../content/interfaces.ts';
 import { type Converter, qemuFormats } from '../content/qemu-img.ts';
 import type { ImageCore } from '../core.ts';
-import { imageFailure } from '../failures.ts';
 import type { ContentFormat } from '../formats/inspection.ts';
-import { ImageInspector } from '../formats/inspector.ts';
-import { OvaChecker } from '../formats/ova.ts';
+import { type Disk, diskInside } from '../formats/ova-disk.ts';
 import { replacesFile, underQuota } from '../images/unpacked.ts';
 import type { ContentRow } from '../tables.ts';
 import type { ImportProgress } from './import-progress.ts';
@@ -115,43 +113,11 @@ function volumesOf(core: ImageCore) {
 
 const roundUp = (bytes: number) => Math.ceil(bytes / sectorBytes) * sectorBytes;
 
-interface Disk {
-  readonly format: ContentFormat;
-  readonly sizeBytes: number;
-  /** The position of the disk's file within the content. */
-  readonly offset: number;
-  readonly bytes: number;
-}
-
 async function diskOf(core: ImageCore, content: ContentRow, stored: StoredContent): Promise<Disk> {
   // The inspector wrote this column, so the cast is safe.
   const format = (content.format ?? 'raw') as ContentFormat;
   const sizeBytes = content.virtual_size ?? stored.sizeBytes;
   const whole = { format, sizeBytes, offset: 0, bytes: stored.sizeBytes };
-  return format === 'ova' ? await diskInside(core, stored) : whole;
-}
-
-/** Inspects an OVA's only disk, because the OVF description is not trusted. */
-async function diskInside(core: ImageCore, stored: StoredContent): Promise<Disk> {
-  const limits = { virtualBytesMax: core.settings.virtualBytesMax };
-  const archive = new OvaChecker(limits);
-  for await (const chunk of stored.read(0, stored.sizeBytes)) archive.feed(chunk);
-  const promised = archive.finish(stored.sizeBytes);
-  const member = archive.members.find(({ name }) => name === promised.detail);
-  if (member === undefined)
-    throw imageFailure('image-refused', { format: 'ova', reason: 'its disk is missing' });
-  const inspector = new ImageInspector(limits);
-  for await (const chunk of stored.read(member.offset, member.bytes)) inspector.feed(chunk);
-  const inspection = inspector.finish();
-  if (inspection.virtualBytes > promised.virtualBytes)
-    throw imageFailure('image-refused', {
-      format: 'ova',
-      reason: 'its disk is larger than its OVF descriptor declares',
-    });
-  return {
-    format: inspection.format,
-    sizeBytes: inspection.virtualBytes,
-    offset: member.offset,
-    bytes: member.bytes,
-  };
+  const limits = { virtualBytesMax: core.settings.virtualBytesMax, isUndeclared: true };
+  return format === 'ova' ? await diskInside(stored, limits) : whole;
 }

@@ -122,7 +122,7 @@ export async function startVolumeCloud(
             const location = { account: 'a', container: 'c', object: uri };
             return { ...location, etag: 'e', sizeBytes: body.length };
           },
-          head: async ({ object }) => required(objects.get(object), object),
+          formatOf: async () => 'raw',
           bytes: ({ sizeBytes }) => ({
             sizeBytes,
             hold: async () => undefined,

@@ -24,16 +24,8 @@ export function imageCalls(images: LocalImages, parts: ImageCallParts): Handlers
     'image-create': async ({ name, file, url, format, ...spec }, report) => {
       const owner = (await parts.identity.projectId('admin')) ?? null;
       const visibility = spec.public === true ? ('public' as const) : ('shared' as const);
-      const image = { name, owner, visibility };
-      if (url !== undefined) {
-        if (format === undefined)
-          throw new Failure(
-            'invalid',
-            'format-missing',
-            'The format of an image URL cannot be detected. Specify it with --format',
-          );
-        return lineOf(await images.download(image, url, format));
-      }
+      const image = { name, owner, visibility, diskFormat: format };
+      if (url !== undefined) return lineOf(await images.download(image, url));
       if (file === undefined)
         throw new Failure(
           'invalid',

@@ -1,17 +1,7 @@
 /** The operator calls of `pileus volume`. */
-import * as fs from 'node:fs';
-import { pipeline } from 'node:stream/promises';
-import type { StoredBytes } from '#block-gateway';
-import type { StoredContent } from '#cloud/image';
-import { Failure, randomHex } from '#common';
-import { checkDiskFile, magicNumberBytes, refuseCompressed } from '#common/system/disk-files';
-import { accountOf } from '#proxy/authenticator';
-import type { Progress } from '#wire/operator/protocol';
-
+import { Failure } from '#common';
 import type { Handlers } from '../../operator/call-table.ts';
-import { findOwnObject, openObject, readHead } from '../images/image-objects.ts';
-import { serviceProject } from '../service-project.ts';
-import { storedBytes } from '../volumes/volume-objects.ts';
+import { type SourceParts, withSource } from '../volumes/volume-sources.ts';
 import {
   adminProjectOf,
   checkNameFree,
@@ -23,9 +13,7 @@ import {
 } from './find-volume.ts';
 import { volumePointCalls } from './volume-point-calls.ts';
 
-const progressEveryMs = 500;
-
-export function volumeCalls(parts: VolumeCallParts): Handlers<'volume-'> {
+export function volumeCalls(parts: SourceParts): Handlers<'volume-'> {
   const { volumes } = parts.gateway;
   return {
     'volume-create': async (request, report) => {
@@ -78,93 +66,4 @@ async function projectIdOf({ identity }: VolumeCallParts, idOrName: string): Pro
   if (id !== undefined) return id;
   const message = `There is no project ${idOrName} in the default domain. Use the project's ID`;
   throw new Failure('missing', 'no-such-project', message);
-}
-
-type Source = {
-  readonly from?:
-    | { readonly file: string }
-    | { readonly volume: string }
-    | { readonly bytes: StoredBytes };
-};
-
-async function withSource<T>(
-  parts: VolumeCallParts,
-  request: { readonly file?: string; readonly object?: string; readonly image?: string },
-  report: (progress: Progress) => void,
-  use: (source: Source) => Promise<T>,
-): Promise<T> {
-  const { clock } = parts.context;
-  const tell = () => {
-    report({ what: 'Writing the volume', done: 0, total: 0, unit: 'bytes' });
-    working = clock.after(progressEveryMs, tell);
-  };
-  let working = clock.after(progressEveryMs, tell);
-  try {
-    if (request.object !== undefined) return await withObject(parts, request.object, report, use);
-    // Clones the image's backing volume, so no data is copied.
-    if (request.image !== undefined)
-      return await use({ from: { volume: (await parts.images.volumeOf(request.image)).volumeId } });
-    if (request.file === undefined) return await use({});
-    await checkDiskFile(request.file);
-    return await use({ from: { file: request.file } });
-  } finally {
-    working.cancel();
-  }
-}
-
-/** A raw disk shares the object's blobs. Other formats are converted. */
-async function withObject<T>(
-  parts: VolumeCallParts,
-  path: string,
-  report: (progress: Progress) => void,
-  use: (source: Source) => Promise<T>,
-): Promise<T> {
-  const slash = path.indexOf('/');
-  if (slash <= 0)
-    throw new Failure(
-      'invalid',
-      'bad-object',
-      `The source ${path} is not CONTAINER/OBJECT. Specify an object, an existing file or image:NAME`,
-    );
-  const account = accountOf(await adminProjectOf(parts));
-  const location = { container: path.slice(0, slash), object: path.slice(slash + 1) };
-  const { objects, identity } = parts;
-  const source = await findOwnObject(objects, account, location);
-  const reader = await openObject(objects, source);
-  if (await isRaw(reader)) {
-    const imageAccount = accountOf(await serviceProject(identity));
-    return await use({ from: { bytes: storedBytes({ objects, imageAccount }, source) } });
-  }
-  return await withCopy(parts, reader, report, (file) => use({ from: { file } }));
-}
-
-/** qcow2 is the only other format from which volumes are created. */
-async function isRaw(content: StoredContent): Promise<boolean> {
-  const mark = await readHead(content, magicNumberBytes);
-  refuseCompressed(mark);
-  return mark.toString('latin1', 0, 4) !== 'QFI\xfb';
-}
-
-/** Image tools need a file, so the object is copied to a temporary one. */
-async function withCopy<T>(
-  parts: VolumeCallParts,
-  { read, sizeBytes: total }: StoredContent,
-  report: (progress: Progress) => void,
-  use: (file: string) => Promise<T>,
-): Promise<T> {
-  const file = parts.folder.path('run', `image-${randomHex(parts.context.random, 8)}`);
-  try {
-    let done = 0;
-    const counted = async function* (): AsyncGenerator<Buffer> {
-      for await (const chunk of read(0, total)) {
-        done += chunk.length;
-        report({ what: 'Reading the object', done, total, unit: 'bytes' });
-        yield chunk;
-      }
-    };
-    await pipeline(counted, fs.createWriteStream(file, { mode: 0o600 }));
-    return await use(file);
-  } finally {
-    fs.rmSync(file, { force: true });
-  }
 }

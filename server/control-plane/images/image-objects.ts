@@ -196,13 +196,3 @@ export async function ensureContainer(
   const existing = await unlessMissing(containers.open(account, name));
   return existing ?? (await containers.create({ account, name })).container;
 }
-
-/** A copy of the first `bytesMax` bytes. */
-export async function readHead(
-  { read, sizeBytes }: StoredContent,
-  bytesMax: number,
-): Promise<Buffer> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of read(0, Math.min(bytesMax, sizeBytes))) chunks.push(Buffer.from(chunk));
-  return Buffer.concat(chunks);
-}

@@ -1,5 +1,6 @@
 /** The volume service (Cinder), and the `pileus volume` commands. */
 
+import { ScratchSpace } from '#cloud/image/disk-files';
 import { beginUsage } from '#cloud/usage';
 import {
   currentVolumeUsage,
@@ -53,6 +54,10 @@ export const open: OpenService<'volume'> = async (parts) => {
     if (await services.find('host-registry')?.disks.hasVolume(volumeId))
       await services.get('compute').diskGrown(volumeId, sizeGib);
   });
+  const scratch = new ScratchSpace(folder.path('run', 'imports'), context.clock);
+  await scratch.clear();
+  const { convertTimeoutMs, convertMemoryBytesMax, importBytesMax } = context.settings.gateway;
+  const settings = { convertTimeoutMs, convertMemoryBytesMax, convertBytesMax: importBytesMax };
   const { identity, admin } = core;
   const records = blockStorage.forOperator({
     store: gateway.volumes,
@@ -76,6 +81,7 @@ export const open: OpenService<'volume'> = async (parts) => {
       folder,
       endpoints,
       context,
+      imports: { scratch, settings },
       images: { volumeOf: async (image) => services.get('image').local.volumeOf(image) },
     }),
   };

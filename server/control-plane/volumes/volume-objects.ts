@@ -4,6 +4,7 @@
  */
 import type { StoredBytes } from '#block-gateway';
 import type { SourceObject } from '#cloud/image';
+import { detectFormat } from '#cloud/image/disk-files';
 import type { VolumeObjects } from '#cloud/volume';
 import { holdContainer } from '../../interfaces/storage-calls.ts';
 import {
@@ -11,19 +12,15 @@ import {
   openObject,
   openSource,
   piecesOf,
-  readHead,
   type UserObjectsParts,
   userObjects,
 } from '../images/image-objects.ts';
-
-/** Enough to contain the magic number of every image format. */
-const headBytes = 1_024;
 
 export function volumeObjects(parts: UserObjectsParts): VolumeObjects {
   const { find, open } = userObjects(parts);
   return {
     find,
-    head: async (source) => readHead(await open(source), headBytes),
+    formatOf: async (source) => detectFormat(await open(source)),
     bytes: (source) => storedBytes(parts, source),
   };
 }

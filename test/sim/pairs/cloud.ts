@@ -121,7 +121,7 @@ async function openServices(parts: ServiceParts, { scratch, call, interleaver }:
       heldByOthers: unused,
       move: unused,
     },
-    objects: { find: unused, head: unused, bytes: unused },
+    objects: { find: unused, formatOf: unused, bytes: unused },
     backups: { check: unused, open: unused },
     projects,
     settings: defaultsOf(volumeSettings),

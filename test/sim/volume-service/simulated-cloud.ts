@@ -118,7 +118,7 @@ function neighboursOver({ keys, objects }: VolumeTestStorage): Neighbours {
     images: { find: missing, volumeOf: missing, create: missing, fill: missing, abandon: missing },
     objects: {
       find: async () => undefined,
-      head: missing,
+      formatOf: missing,
       bytes: ({ sizeBytes }) => ({ sizeBytes, hold: missing, async *read() {} }),
     },
     projects: { exists: async () => true },

@@ -21,9 +21,9 @@ import {
   volumeSettings,
 } from '#cloud/volume';
 import { type Clock, createMetrics, defaultsOf, MemoryDisk, type Timer } from '#common';
-import type { VolumeCallParts } from '../../../server/control-plane/calls/find-volume.ts';
 import { volumeCalls } from '../../../server/control-plane/calls/volume-calls.ts';
 import { backupCatalog } from '../../../server/control-plane/recovery/backup-catalog.ts';
+import type { SourceParts } from '../../../server/control-plane/volumes/volume-sources.ts';
 import type { Gateway } from '../../../server/interfaces/gateway.ts';
 import { gatewayCalls, type VolumeCalls } from '../../../server/interfaces/storage-calls.ts';
 import { apiClientOf } from './api-client.ts';
@@ -78,7 +78,7 @@ export async function openVolumeApi(cloud: MemoryCloud, sql: MemorySql) {
     images: imagesOf(gateway.volumes, project),
     objects: {
       find: unused,
-      head: unused,
+      formatOf: unused,
       bytes: () => ({ sizeBytes: 0, hold: unused, async *read() {} }),
     },
     backups: { check: () => undefined, open: () => stores.backups },
@@ -109,7 +109,7 @@ export async function openVolumeApi(cloud: MemoryCloud, sql: MemorySql) {
     endpoints: { nbd: 'nbd://localhost' },
     context: { ...machine.parts, clock },
     identity: { s3Secret: async () => undefined, projectId: async () => project, findOwner },
-  } as unknown as VolumeCallParts;
+  } as unknown as SourceParts;
   return {
     project,
     records,

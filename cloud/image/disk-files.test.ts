@@ -1,0 +1,101 @@
+/** Disk files that real tools have written, as the sources of volumes. */
+// @needs images xz-utils zstd
+import { execFileSync } from 'node:child_process';
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { afterAll, afterEach, expect, test } from 'vitest';
+import { seededRandom, systemClock } from '#common';
+import { withoutHoles } from '#common/system/sparse';
+import { withCode } from '#common/testing/failures';
+import { detectFormat, fileContent, ScratchSpace, withRawDisk } from './disk-files.ts';
+import { ovf, tar } from './testing/samples.ts';
+
+const mib = 2 ** 20;
+const folder = fs.mkdtempSync(join(tmpdir(), 'pileus-disk-files-'));
+const scratchFolder = join(folder, 'scratch');
+const disk = Buffer.concat([seededRandom(1).bytes(200_000), Buffer.alloc(2 * mib - 200_000)]);
+fs.writeFileSync(join(folder, 'raw'), disk);
+// The converter's user could read the files that an image names.
+fs.chmodSync(folder, 0o755);
+fs.mkdirSync(scratchFolder);
+afterEach(() => expect(fs.readdirSync(scratchFolder)).toEqual([]));
+afterAll(() => fs.rmSync(folder, { recursive: true }));
+
+/** The script writes the file `made`. */
+function made(script: string) {
+  const path = join(folder, 'made');
+  execFileSync('sh', ['-ec', `rm -f made; ${script}`], { cwd: folder });
+  return fileContent(path, fs.statSync(path).size);
+}
+
+function read(script: string, convertBytesMax = 64 * mib): Promise<Buffer> {
+  const settings = { convertBytesMax, convertTimeoutMs: 120_000, convertMemoryBytesMax: 2 ** 31 };
+  const parts = { id: 'one', scratch: new ScratchSpace(scratchFolder, systemClock), settings };
+  return withRawDisk(made(script), parts, async ({ bytes }) => buffer(withoutHoles(bytes)));
+}
+
+const convert = (options: string, to = 'made') => `qemu-img convert -f raw -O ${options} raw ${to}`;
+
+test.each([
+  ['qcow2', convert('qcow2 -c')],
+  ['vmdk', convert('vmdk -o subformat=streamOptimized')],
+  ['vhdx', convert('vhdx')],
+  ['vhd', convert('vpc -o force_size=on')],
+  ['vhd', convert('vpc -o force_size=on,subformat=fixed')],
+  ['vdi', convert('vdi')],
+  ['xz', `${convert('qcow2', 'inner')}; xz -0 <inner >made`],
+  ['gzip', 'gzip <raw >made'],
+  ['zstd', '(head -c 1000 raw | zstd; tail -c +1001 raw | zstd) >made'],
+])('%s is detected, and yields its disk: %s', async (format, script) => {
+  expect(await detectFormat(made(script))).toBe(format);
+  expect((await read(script)).equals(disk)).toBe(true);
+});
+
+test('an OVA yields its disk', async () => {
+  made(convert('vmdk -o subformat=streamOptimized'));
+  const members = [
+    { name: 'vm.ovf', data: ovf({ capacity: String(disk.length) }) },
+    { name: 'disk.vmdk', data: fs.readFileSync(join(folder, 'made')) },
+  ];
+  fs.writeFileSync(join(folder, 'ova'), tar(members));
+  expect((await read('cp ova made')).equals(disk)).toBe(true);
+});
+
+test.each([
+  ['echo "<html>404</html>" >made', 'HTML or XML'],
+  ['echo "<!DOCTYPE html>" | gzip >made', 'HTML or XML'],
+  ['tar -czf made raw', 'format tar'],
+  ['gzip <raw | gzip >made', 'format gzip'],
+  [convert('qed'), 'format QED'],
+  [convert('parallels'), 'format Parallels'],
+  ['xz -0 <raw | head -c 100000 >made', 'xz data cannot be unpacked'],
+  ['zstd <raw | head -c 100000 >made', 'zstd data cannot be unpacked'],
+  ['qemu-img create -q -f qcow2 -b "$PWD/raw" -F raw inner; xz <inner >made', 'backing'],
+  ['qemu-img create -q -f qcow2 -o data_file="$PWD/data" made 1M', 'in another file'],
+  [convert('vmdk -o subformat=monolithicFlat'), 'other files'],
+])('%s is rejected', async (script, words) => {
+  await expect(read(script)).rejects.toThrow(withCode('image-refused', words));
+});
+
+test('a parent that the inspector cannot see is not opened', async () => {
+  const parent = join(folder, 'parent');
+  made(`${convert('vmdk', parent)}; qemu-img create -q -f vmdk -b ${parent} -F vmdk made`);
+  const naming = fs.readFileSync(join(folder, 'made'));
+  made('qemu-img create -q -f vmdk made 2M');
+  const file = fs.readFileSync(join(folder, 'made'));
+  // QEMU reads the parent's name in sector 1, wherever the header says the descriptor is.
+  file.copy(file, 10 * 512, 512, 3 * 512);
+  naming.copy(file, 512, 512, 3 * 512);
+  file.writeBigUInt64LE(10n, 28);
+  file.writeBigUInt64LE(2n, 36);
+  fs.writeFileSync(join(folder, 'hidden'), file);
+  expect((await read('cp hidden made')).equals(Buffer.alloc(2 * mib))).toBe(true);
+});
+
+test('unpacking stops at the limit', async () => {
+  await expect(read('zstd <raw >made', mib)).rejects.toThrow(
+    withCode('conversion-failed', `larger than ${mib} bytes`),
+  );
+});
