@@ -160,12 +160,13 @@ async function measure(cloud: TestCloud, page: Page): Promise<string[][]> {
   add(`heap after ${reloads} changes, ${count} servers`, '60 MB', '30 MB', mb(await meter.heap()));
 
   const cookie = (await page.context().cookies()).map(({ name, value }) => `${name}=${value}`);
+  const key = await page.evaluate("localStorage.getItem('session-key')");
   const { origin } = new URL(endpoints.dashboard);
   const resident = residentOf(pid);
   const sockets = Array.from(
     { length: tabs },
     () =>
-      new WebSocket(`${origin.replace('http', 'ws')}/live`, {
+      new WebSocket(`${origin.replace('http', 'ws')}/live?session_key=${key}`, {
         headers: { cookie: cookie.join('; '), origin },
       }),
   );

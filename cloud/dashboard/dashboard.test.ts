@@ -18,6 +18,8 @@ import { SessionCookies } from './session.ts';
 import { type SignOns, SingleSignOn } from './single-sign-on.ts';
 
 const own = { 'x-pileus-dashboard': 'active' };
+/** As the object store sends a page at its own address. */
+const runnable = { 'Content-Security-Policy': 'sandbox allow-scripts allow-forms' };
 const json = { 'content-type': 'application/json' };
 
 let cloud: TestCloud;
@@ -54,7 +56,8 @@ beforeAll(async () => {
       ...cloud.server,
       serve: (request, response) => {
         forwarded = [...Object.keys(request.headers), ...request.rawHeaders];
-        cloud.server.serve(request, response);
+        if (request.url?.endsWith('.html')) response.writeHead(200, runnable).end('<script>');
+        else cloud.server.serve(request, response);
       },
       upgrade: ({ url: address, headers }, socket) => {
         socket.end(`HTTP/1.1 418 ${address} ${headers.cookie}\r\n\r\n`);
@@ -215,11 +218,37 @@ describe('a session', () => {
     expect((await ask('/api/identity/v3/users', { headers: { ...own, cookie } })).status).toBe(401);
   });
 
+  test('counts only with the key of the page that logged in', async () => {
+    const { username, password } = cloud.admin;
+    const keyed = (key: string) => ({ ...own, 'x-pileus-session-key': key });
+    const headers = { ...keyed('his'), ...json };
+    const login = await ask('/session', { method: 'POST', headers, body: { username, password } });
+    const [bound = ''] = String(login.headers['set-cookie']).split(';');
+    const status = async (cookie: string, more: object) =>
+      (await ask('/api/identity/v3/users', { headers: { ...more, cookie } })).status;
+    expect(await status(bound, keyed('his'))).toBe(200);
+    expect(forwarded.join()).not.toMatch(/session-key/i);
+    expect(await status(bound, own)).toBe(401);
+    // A site on another port of the host has set its owner's cookie in a visitor's browser.
+    for (const planted of [bound, (await logIn()).cookie]) {
+      expect(await status(planted, keyed('hers'))).toBe(401);
+      const [error] = await once(open(planted, url, '/live?session_key=hers'), 'error');
+      expect(error.message).toContain('403');
+    }
+    const socket = open(bound, url, '/live?session_key=his');
+    await once(socket, 'open');
+    socket.close();
+  });
+
   test('expires when idle, and cannot be forged', () => {
     let nowUs = 1e15;
     const cookies = cookiesAt(() => nowUs);
     let written = '';
-    cookies.write({ setHeader: (_: string, text: string) => (written = text) } as never, 'token');
+    cookies.write(
+      { setHeader: (_: string, text: string) => (written = text) } as never,
+      'token',
+      '',
+    );
     const [cookie = ''] = written.split(';');
     const read = (text: string) => cookies.read({ headers: { cookie: text } } as never)?.token;
     expect(read(`other=1; ${cookie}`)).toBe('token');
@@ -228,6 +257,13 @@ describe('a session', () => {
     nowUs += 601e6;
     expect(read(cookie)).toBeUndefined();
   });
+});
+
+test("a tenant's page cannot run, whatever policy the object store gives it", async () => {
+  const { headers } = await ask('/shared/v1/AUTH_a/site/a.html', { headers: {} });
+  expect([headers['content-security-policy']].flat().join()).toContain(
+    "default-src 'none'; sandbox",
+  );
 });
 
 describe('a download', () => {
@@ -260,6 +296,8 @@ describe('a download', () => {
     const headers = { ...own, ...json, cookie };
     const offer = (path: string) => ask('/downloads', { method: 'POST', headers, body: { path } });
     expect((await offer('/identity/v3/users')).status).toBe(400);
+    const migrated = '0b9f3a52-7c1e-4d7b-9a55-3f2f6f1f0c11';
+    expect((await offer(`/object-store/v1/AUTH_a/b/c?version-id=${migrated}`)).status).toBe(200);
     const { url: address } = JSON.parse((await offer('/object-store/v1/AUTH_a/b/c')).text);
     const fetched = await ask(address, { headers: {} });
     expect(fetched.headers['content-security-policy']).toBe("default-src 'none'; sandbox");

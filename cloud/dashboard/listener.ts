@@ -39,7 +39,7 @@ import {
   sharedPath,
 } from './published-addresses.ts';
 import { refuse, send, sendPage, setSecurityHeaders } from './responses.ts';
-import type { Session, SessionCookies } from './session.ts';
+import { keyHeader, type Session, type SessionCookies, sessionKeyOf } from './session.ts';
 import type { SingleSignOn } from './single-sign-on.ts';
 
 export interface DashboardParts {
@@ -76,7 +76,7 @@ const refusalHeader = 'x-pileus-refusal';
 /** Not passed on. Browsers add `Cache-Control` themselves, and an upload would store it. */
 const ownNames = new Set([
   ...['cache-control', 'cookie', 'origin', 'referer', 'x-auth-token'],
-  ...[ownHeader, refusalHeader],
+  ...[ownHeader, refusalHeader, keyHeader],
 ]);
 const bodyBytesMax = 16_384;
 const bodyMsMax = 30_000;
@@ -84,7 +84,7 @@ const connectionsMax = 2_048;
 
 const Offer = Type.Object({
   path: Type.String({
-    pattern: '^/object-store/v1/[^?#]+([?]version-id=([0-9a-f]{1,64}|null))?$',
+    pattern: '^/object-store/v1/[^?#]+([?]version-id=[^&#]+)?$',
     maxLength: 8_192,
   }),
 });
@@ -168,7 +168,7 @@ class DashboardRoutes {
     if (path === '/console') {
       // The console service authenticates by the token in the URL, and must not see the cookie.
       delete request.headers.cookie;
-      request.url = `/compute-console/websockify?${query}`;
+      request.url = `/compute-console/websockify?${query.replace(/&session_key=\w+/, '')}`;
       api.upgrade(request, socket, head);
       return;
     }
@@ -206,14 +206,12 @@ class DashboardRoutes {
   }
 
   private hand(request: Request, response: Response, token: string | undefined): void {
-    if (request.headers[refusalHeader] !== undefined) moveStatusToHeader(response);
+    rewriteHead(response, request.headers[refusalHeader] !== undefined);
     for (const name of ownNames) delete request.headers[name];
     if (token !== undefined) request.headers['x-auth-token'] = token;
     // Some services read the raw headers.
     request.rawHeaders = withoutHeaders(request.rawHeaders, ownNames);
     if (token !== undefined) request.rawHeaders.push('X-Auth-Token', token);
-    // API responses may be tenant content, and must never run as a page.
-    response.setHeader('Content-Security-Policy', "default-src 'none'; sandbox");
     this.parts.api.serve(request, response);
   }
 
@@ -252,13 +250,14 @@ class DashboardRoutes {
     const origin = this.parts.originOf(request);
     try {
       if (path !== '/sign-on/back') {
-        const { location, cookie } = await singleSignOn.begin(path.split('/')[2] ?? '', origin);
+        const name = path.split('/')[2] ?? '';
+        const { location, cookie } = await singleSignOn.begin(name, origin, sessionKeyOf(request));
         return void response.writeHead(302, { Location: location, 'Set-Cookie': cookie }).end();
       }
       const query = new URL(request.url ?? '', origin).searchParams;
       const arrived = await singleSignOn.end(query, request.headers.cookie ?? '', origin);
       const token = await this.accounts.signOn(arrived, clientOf(request).remoteAddress);
-      this.parts.cookies.write(response, token);
+      this.parts.cookies.write(response, token, arrived.sessionKey);
       response.appendHeader('Set-Cookie', singleSignOn.expiredCookie(origin));
       response.writeHead(302, { Location: '/' }).end();
     } catch (error) {
@@ -338,13 +337,19 @@ class DashboardRoutes {
   }
 }
 
-function moveStatusToHeader(response: Response): void {
+/**
+ * API responses may be tenant content, and must never run as a page. The policy is added last,
+ * since a service's own would replace one that was set before. Browsers enforce both.
+ */
+function rewriteHead(response: Response, hidesRefusal: boolean): void {
   const writeHead = response.writeHead.bind(response) as (...all: unknown[]) => Response;
-  response.writeHead = ((status: number, ...more: unknown[]) => {
-    if (status < 400 || status >= 500) return writeHead(status, ...more);
-    response.setHeader(refusalHeader, String(status));
-    return writeHead(200, ...more);
-  }) as Response['writeHead'];
+  response.writeHead = (status: number, ...more: unknown[]) => {
+    const given = more.find((one) => typeof one === 'object') ?? {};
+    const headers = Array.isArray(given) ? [...given] : Object.entries(given).flat();
+    headers.push('Content-Security-Policy', "default-src 'none'; sandbox");
+    if (!hidesRefusal || status < 400 || status >= 500) return writeHead(status, headers);
+    return writeHead(200, [...headers, refusalHeader, String(status)]);
+  };
 }
 
 const notLoggedIn = (): Failure =>

@@ -1,6 +1,9 @@
 /**
  * Dashboard sessions. The token is stored encrypted in an HttpOnly cookie, and nothing is stored on
  * the server, so any API node can serve a session, also after a restart.
+ *
+ * Cookies ignore ports, so a tenant's site on the same host can set one. A session is therefore
+ * bound to a key from the storage of the dashboard's origin, which the page sends with each request.
  */
 
 import { createHash } from 'node:crypto';
@@ -10,6 +13,8 @@ import { type Clock, isFailure, type Random } from '#common';
 
 export interface Session {
   readonly token: string;
+  /** Absent or empty if the login had none, as that of a script. */
+  readonly key?: string;
   /** The last user activity, in ms since 1970. */
   readonly activeAtMs: number;
 }
@@ -25,6 +30,14 @@ export interface CookieOptions {
 const purpose = 'dashboard session';
 const renewAfterMs = 60_000;
 const cookiesMax = 16;
+const keyLengthMax = 64;
+export const keyHeader = 'x-pileus-session-key';
+
+/** Websockets and links cannot set a header, and use a parameter. */
+export function sessionKeyOf({ headers, url = '' }: IncomingMessage): string {
+  const key = headers[keyHeader] ?? /[?&]session_key=(\w+)/.exec(url)?.[1] ?? '';
+  return String(key).slice(0, keyLengthMax);
+}
 
 export class SessionCookies {
   private readonly options: CookieOptions;
@@ -35,11 +48,11 @@ export class SessionCookies {
 
   read(request: IncomingMessage): Session | undefined {
     const encrypted = cookieIn(request.headers.cookie ?? '', this.nameFor(request));
-    return encrypted === undefined ? undefined : openSession(encrypted, this.options);
+    return encrypted === undefined ? undefined : openSession(encrypted, request, this.options);
   }
 
-  write(response: ServerResponse, token: string): void {
-    const session: Session = { token, activeAtMs: this.nowMs() };
+  write(response: ServerResponse, token: string, key = sessionKeyOf(response.req)): void {
+    const session: Session = { token, key, activeAtMs: this.nowMs() };
     this.set(response, this.options.sealer.seal(purpose, JSON.stringify(session)));
   }
 
@@ -83,14 +96,19 @@ export const sessionCipher = (salt: Buffer, random: Random): AtRestCipher =>
 export function findAnySession(request: IncomingMessage, options: Opening): Session | undefined {
   return [...(request.headers.cookie ?? '').matchAll(/\bpileus-\d+=([^;]+)/g)]
     .slice(0, cookiesMax)
-    .map(([, encrypted = '']) => openSession(encrypted, options))
+    .map(([, encrypted = '']) => openSession(encrypted, request, options))
     .find((session) => session !== undefined);
 }
 
-function openSession(encrypted: string, { sealer, clock, idleMs }: Opening): Session | undefined {
+function openSession(
+  encrypted: string,
+  request: IncomingMessage,
+  { sealer, clock, idleMs }: Opening,
+): Session | undefined {
   try {
     const session = JSON.parse(sealer.open(purpose, encrypted)) as Session;
-    return Math.abs(clock.latestUs() / 1_000 - session.activeAtMs) > idleMs ? undefined : session;
+    const isIdle = Math.abs(clock.latestUs() / 1_000 - session.activeAtMs) > idleMs;
+    return isIdle || (session.key ?? '') !== sessionKeyOf(request) ? undefined : session;
   } catch (error) {
     // The cookie is forged, or from another cloud at this address.
     if (isFailure(error, 'corrupt')) return undefined;

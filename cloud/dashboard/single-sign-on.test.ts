@@ -132,7 +132,7 @@ async function signOn(changes: Partial<SignOn> = {}): Promise<string | undefined
     random: systemRandom,
     port: 1,
   });
-  const begun = await flow.begin('acme', origin);
+  const begun = await flow.begin('acme', origin, 'key');
   const cookies: string[] = [];
   let url = new URL(begun.location);
   while (url.origin === issuer) {
@@ -145,6 +145,7 @@ async function signOn(changes: Partial<SignOn> = {}): Promise<string | undefined
     url = new URL(response.headers.get('location') ?? '', url);
   }
   const arrived = await flow.end(url.searchParams, begun.cookie, origin);
+  expect(arrived.sessionKey).toBe('key');
   const token = await new Accounts(cloud.server.callFor, 'all').signOn(arrived, '127.0.0.1');
   expect(await apiLogIn(arrived.bearer), 'a ticket is used once').toBe(401);
   return (await identity.validateToken(token))?.user.name;

@@ -30,6 +30,7 @@ const Begun = Type.Object({
   verifier: Type.String(),
   nonce: Type.String(),
   untilMs: Type.Number(),
+  sessionKey: Type.String(),
 });
 type Begun = Static<typeof Begun>;
 
@@ -40,6 +41,8 @@ const lastsMs = 600_000;
 export interface SignOnResult {
   readonly signOn: SignOn;
   readonly bearer: string;
+  /** Of the page that began the sign-on. */
+  readonly sessionKey: string;
 }
 
 export class SingleSignOn {
@@ -56,7 +59,11 @@ export class SingleSignOn {
   }
 
   /** Returns the redirect and its cookie. `origin` is the dashboard's, as the browser sees it. */
-  async begin(name: string, origin: string): Promise<{ location: string; cookie: string }> {
+  async begin(
+    name: string,
+    origin: string,
+    sessionKey: string,
+  ): Promise<{ location: string; cookie: string }> {
     const { random, sealer, clock } = this.options;
     const signOn = this.find(name);
     if (signOn === undefined)
@@ -74,6 +81,7 @@ export class SingleSignOn {
       verifier: secret(),
       nonce: secret(),
       untilMs: this.nowMs() + lastsMs,
+      sessionKey,
     };
     const location = new URL(endpoint);
     for (const [key, value] of Object.entries({
@@ -116,11 +124,13 @@ export class SingleSignOn {
     const form = { code, redirect_uri: backTo(origin), code_verifier: begun.verifier };
     const { access_token: accessToken, id_token: idToken } = await this.exchange(signOn, form);
     if (typeof accessToken !== 'string') throw unusable('it returned no access token');
+    const { sessionKey } = begun;
     // Without this scope the flow is plain OAuth 2.0, which has no ID token.
-    if (!scopeOf(signOn).split(' ').includes('openid')) return { signOn, bearer: accessToken };
+    if (!scopeOf(signOn).split(' ').includes('openid'))
+      return { signOn, sessionKey, bearer: accessToken };
     if (typeof idToken !== 'string') throw unusable('it returned no ID token');
     const tokens = { ...signOn, nonce: begun.nonce, idToken, accessToken };
-    return { signOn, bearer: await this.options.identity.signOn(tokens) };
+    return { signOn, sessionKey, bearer: await this.options.identity.signOn(tokens) };
   }
 
   private async exchange(

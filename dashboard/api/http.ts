@@ -46,8 +46,19 @@ for (const type of ['pointerdown', 'keydown'])
     lastWork = Date.now();
   });
 
-/** The listener requires this header, which prevents cross-site request forgery. */
-export const headersOf = (person: 'active' | 'idle') => ({ 'X-Pileus-Dashboard': person });
+/** Binds the session to this origin, so that a cookie from another port of the host is none. */
+export function sessionKey(): string {
+  const stored = localStorage.getItem('session-key');
+  const key = stored ?? newKey();
+  if (stored === null) localStorage.setItem('session-key', key);
+  return key;
+}
+
+/** The listener requires the first header, which prevents cross-site request forgery. */
+export const headersOf = (person: 'active' | 'idle') => ({
+  'X-Pileus-Dashboard': person,
+  'X-Pileus-Session-Key': sessionKey(),
+});
 
 export type Method = 'GET' | 'HEAD' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
 

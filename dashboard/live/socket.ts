@@ -1,7 +1,7 @@
 /** The websocket on which the cloud reports changes. */
 
 import { computed, effect, signal } from '@preact/signals';
-import { isLocked } from '../api/http.ts';
+import { isLocked, sessionKey } from '../api/http.ts';
 import { currentSession } from '../api/session.ts';
 import { backoffMs } from '../backoff.ts';
 import { touchAll } from './collection.ts';
@@ -18,7 +18,7 @@ export function listen(): void {
   let failures = 0;
   const open = () => {
     const scheme = location.protocol === 'https:' ? 'wss' : 'ws';
-    const opened = new WebSocket(`${scheme}://${location.host}/live`);
+    const opened = new WebSocket(`${scheme}://${location.host}/live?session_key=${sessionKey()}`);
     socket = opened;
     opened.addEventListener('open', () => {
       failures = 0;

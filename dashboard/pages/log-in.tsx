@@ -2,7 +2,7 @@
 
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import { isLocked, Problem } from '../api/http.ts';
+import { isLocked, Problem, sessionKey } from '../api/http.ts';
 import { currentSession, logIn, type SignOn, signOns } from '../api/session.ts';
 import { Field, FieldError, useFields } from '../components/fields.tsx';
 import { Form } from '../components/form.tsx';
@@ -87,7 +87,7 @@ function SignOns() {
         <a
           key={name}
           class="button"
-          href={`/sign-on/${name}`}
+          href={`/sign-on/${name}?session_key=${sessionKey()}`}
           target={isLocked.value ? '_blank' : '_self'}
         >
           {w.log.by(title)}

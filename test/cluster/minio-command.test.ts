@@ -105,7 +105,7 @@ test("a share link works at the dashboard's address, in a sandbox", async () => 
   const link = `${dashboard}/shared${bucket}/a?temp_url_expires=4000000000&temp_url_sig=${signature}`;
   await until(async () => expect(await (await fetch(link)).text()).toBe('<p>'));
   const policy = (await fetch(link)).headers.get('content-security-policy');
-  expect(policy).toMatch(/sandbox(?!.*allow-same-origin)/);
+  expect(policy).toMatch(/default-src 'none'; sandbox$/);
   // The session does not count there.
   expect((await fetch(`${dashboard}/shared${bucket}/a`, { headers })).status).toBe(401);
 });

@@ -23,7 +23,7 @@ beforeAll(async () => {
   person = await DashboardUser.before(cloud);
   await person.logIn();
   const type = await person.page.request.post(`${person.home}api/volume/v3/types`, {
-    headers: { 'X-Pileus-Dashboard': 'idle' },
+    headers: await person.sessionHeaders(),
     data: { volume_type: { name: 'retained', extra_specs: { 'pileus:retention': '3600' } } },
   });
   expect(type.status()).toBe(200);

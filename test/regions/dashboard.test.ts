@@ -28,7 +28,7 @@ beforeAll(async () => {
   person = await DashboardUser.before({ info: await paris.info() });
   await person.logIn();
   const type = await person.page.request.post(`${person.home}api/volume/v3/types`, {
-    headers: { 'X-Pileus-Dashboard': 'idle' },
+    headers: await person.sessionHeaders(),
     data: { volume_type: { name: 'mirrored', extra_specs: { replication_enabled: '<is> True' } } },
   });
   expect(type.status()).toBe(200);

@@ -85,6 +85,12 @@ export class DashboardUser {
     await this.link('Home').waitFor();
   }
 
+  /** For a request of the test's own, with the session of the page. */
+  async sessionHeaders(): Promise<Record<string, string>> {
+    const key = await this.page.evaluate<string>("localStorage.getItem('session-key')");
+    return { 'X-Pileus-Dashboard': 'idle', 'X-Pileus-Session-Key': key };
+  }
+
   button(name: string | RegExp): Locator {
     return this.page.getByRole('button', { name, exact: typeof name === 'string' });
   }

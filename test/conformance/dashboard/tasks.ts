@@ -227,13 +227,15 @@ export const operatorTasks: readonly Task[] = [
     only: 'keys',
     effort: effort(1, 1),
     run: async (person) => {
-      const id = await person.page.evaluate(async () => {
-        const headers = { 'X-Pileus-Dashboard': 'idle' };
-        const answer = await fetch('/api/control/v1/operations', { headers });
-        const { operations } = (await answer.json()) as { operations: { request_id: string }[] };
-        // Operations that the cloud starts by itself have no request.
-        return operations.find((one) => one.request_id !== null)?.request_id ?? 'none listed';
-      });
+      const id = await person.page.evaluate(
+        async (headers) => {
+          const answer = await fetch('/api/control/v1/operations', { headers });
+          const { operations } = (await answer.json()) as { operations: { request_id: string }[] };
+          // Operations that the cloud starts by itself have no request.
+          return operations.find((one) => one.request_id !== null)?.request_id ?? 'none listed';
+        },
+        await person.sessionHeaders(),
+      );
       await person.click(person.button(/^Search/));
       await person.fill(person.page.getByRole('combobox', { name: 'Search' }), id);
       await person.page.getByRole('option', { name: id }).waitFor();
