@@ -20,6 +20,7 @@ export {
   type UsagePosition,
 } from './containers/folder-usage.ts';
 export { partitionKeysOf } from './containers/partition-keys.ts';
+export { isPublicGrant, publicAccessField } from './containers/public-access.ts';
 export type { ObjectContext } from './context.ts';
 export * from './create-service.ts';
 export * from './encryption/key-store.ts';
@@ -41,6 +42,7 @@ export * from './records.ts';
 export { isAtHome, regionsOf } from './regions/bucket-regions.ts';
 export * from './replication/replication-service.ts';
 export { type ListedVersion, versionTimeUs } from './replication/version-copies.ts';
+export * from './resolve-content.ts';
 export { planRestore, type RestoreChange, type RestoreScope } from './restore/plan-restore.ts';
 export { restoreWork } from './restore/restore-job.ts';
 export { checkRestorable, type RestoreTask } from './restore/restore-tasks.ts';

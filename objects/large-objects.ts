@@ -9,7 +9,7 @@ import { publicEtag } from './conditions.ts';
 import type { Container } from './containers/container-service.ts';
 import { objectFailure } from './failures.ts';
 import type { ObjectInfo, ObjectRef, ReadableObjects, StoredObject } from './object-service.ts';
-import { type FollowedObject, followLinks, hopsMaxDefault } from './symlinks.ts';
+import { type FollowedObject, followLinks } from './symlinks.ts';
 import { hasLock } from './versions/version-lock.ts';
 
 /** A segment in the stored JSON manifest, with Swift's keys. */
@@ -60,6 +60,8 @@ export function isDynamic({ kind, system }: ObjectInfo): boolean {
   if (system[manifestField] === undefined) return false;
   return kind === 'dlo' || (kind === 'plain' && !hasLock(system));
 }
+
+export const isManifest = (info: ObjectInfo): boolean => info.kind === 'slo' || isDynamic(info);
 
 /** The content that a GET returns. For a plain object, its own bytes. */
 export async function assemble(
@@ -183,9 +185,7 @@ async function openSegment(
     const container = await options.service.containers.open(options.account, name);
     await options.mayRead(container, object);
     const stored = await options.service.objects.get({ container, name: object });
-    const { service, mayRead } = options;
-    const follow = { service, mayRead, hopsMax: hopsMaxDefault };
-    return await followLinks(follow, stored, options.account);
+    return await followLinks(options, stored, options.account);
   } catch (cause) {
     if (!isFailure(cause) || retried.has(cause.kind)) throw cause;
     const message =
@@ -305,7 +305,7 @@ export async function wholeSegments(
     const { container: name, object } = splitName(segment.name ?? '');
     const opened = await openSegment(options, name, object);
     checkSegment(segment, opened.stored);
-    if (opened.stored.info.kind === 'slo' || isDynamic(opened.stored.info)) return undefined;
+    if (isManifest(opened.stored.info)) return undefined;
     const { account, ...location } = opened.at ?? {
       account: options.account,
       container: name,

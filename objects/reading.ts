@@ -1,4 +1,4 @@
 /** The entry for the control plane, which reads symlinks and large objects and loads no more. */
 export { publicEtag } from './conditions.ts';
-export * from './large-objects.ts';
-export * from './symlinks.ts';
+export { type AssembleOptions, isManifest, wholeSegments } from './large-objects.ts';
+export { resolveContent } from './resolve-content.ts';

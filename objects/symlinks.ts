@@ -21,14 +21,14 @@ export interface FollowOptions {
   readonly service: ReadableObjects;
   /** Throws when the caller may not read objects of the container. */
   readonly mayRead: (container: Container, object: string) => void | Promise<void>;
-  /** The longest chain of links that is followed. */
-  readonly hopsMax: number;
+  /** The longest chain of links that is followed. By default that of Swift. */
+  readonly hopsMax?: number;
   /** The ETag that the final target must have. */
   readonly etag?: string;
   /** Called with each target before it is read. */
   readonly onHop?: (target: ObjectAddress) => void;
-  /** Follows only static links, whose target is fixed by its ETag. */
-  readonly staticOnly?: boolean;
+  /** By default all links are followed. The target of a static one is fixed by its ETag. */
+  readonly follows?: 'static' | 'none';
 }
 
 export interface FollowedObject {
@@ -36,8 +36,6 @@ export interface FollowedObject {
   /** The final target. Undefined if no link was followed. */
   readonly at: ObjectAddress | undefined;
 }
-
-export const hopsMaxDefault = 2;
 
 /** A link's target. `account` is the link's own. */
 export function linkTarget(system: Fields, account: string): ObjectAddress | undefined {
@@ -57,6 +55,7 @@ export async function followLinks(
   stored: StoredObject,
   account: string,
 ): Promise<FollowedObject> {
+  const { hopsMax = 2, follows } = options;
   let current = stored;
   let at: ObjectAddress | undefined;
   let expectedEtag = options.etag;
@@ -64,12 +63,13 @@ export async function followLinks(
     const { system, etag } = current.info;
     const target = linkTarget(system, at?.account ?? account);
     const linkEtag = system[linkEtagField];
-    const ends = target === undefined || (options.staticOnly === true && linkEtag === undefined);
+    const isKept = follows === 'none' || (follows === 'static' && linkEtag === undefined);
+    const ends = target === undefined || isKept;
     checkEtag(expectedEtag, ends ? etag : (linkEtag ?? etag), at);
     if (ends) return { stored: current, at };
-    if (hops >= options.hopsMax) {
+    if (hops >= hopsMax) {
       const message = 'Too many levels of symlinks. Link to the target directly';
-      throw objectFailure('link-too-long', message, { facts: { max: options.hopsMax } });
+      throw objectFailure('link-too-long', message, { facts: { max: hopsMax } });
     }
     expectedEtag = linkEtag;
     options.onHop?.(target);

@@ -1,5 +1,6 @@
 /** The Swift and S3 APIs over the object service. */
 
+export { type ControlOperation, controlAuthorizer } from './access/control-requests.ts';
 export {
   type AccessAnswer,
   type AccessList,

@@ -2,7 +2,15 @@
 
 import { finished } from 'node:stream';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { asTenant, type Counter, Failure, type Histogram, isFailure, originOf } from '#common';
+import {
+  asTenant,
+  type Counter,
+  clientOf,
+  Failure,
+  type Histogram,
+  isFailure,
+  originOf,
+} from '#common';
 import { type Admission, tenantOf } from './admission.ts';
 import { type AuditParts, RequestAudit } from './audit/request-audit.ts';
 import type { Creations } from './creations/creations.ts';
@@ -335,6 +343,7 @@ export class RequestPipeline<C extends Caller> {
       requestId: request.id,
       globalRequestId: globalIdOf(request),
       remoteAddress: addressOf(request),
+      isSecure: clientOf(request.raw).secure,
       // A close looks like a half-close until a write. In-process calls have no real socket.
       isDisconnected: () => request.raw.socket?.readable === false,
       may: (rule: string, target: PolicyTarget = {}) =>

@@ -36,6 +36,8 @@ export interface ApiRequest<C extends Caller, B> {
   /** The request ID that a client or a calling service supplied. */
   readonly globalRequestId: string | undefined;
   readonly remoteAddress: string;
+  /** Whether the client used TLS, to this process or to a trusted proxy. */
+  readonly isSecure: boolean;
   /** Whether the client has disconnected, so that long work can be abandoned. */
   isDisconnected(): boolean;
   may(rule: string, target?: PolicyTarget): boolean;

@@ -1,4 +1,4 @@
-/** What S3 lacks for a project's buckets: the size of folders, restores, and the best code. */
+/** What S3 lacks for a project's buckets: who has access, folder sizes, restores and codes. */
 
 import Type from 'typebox';
 import { type ApiRequest, type Caller, closedObject, type Route, routesFor } from '#cloud/api';
@@ -14,12 +14,17 @@ const scope = {
   at: Type.Optional(Type.String({ maxLength: 64 })),
 };
 
-/** The call checks the token against the bucket's policy. */
-const bucketOf = ({ caller, params, headers }: ApiRequest<Caller, unknown>) => ({
-  project: `AUTH_${caller?.projectId}`,
-  container: params.name,
-  token: String(headers['x-auth-token']),
-});
+/** The call applies the bucket's policy to the requester, as S3 would. */
+function bucketOf(request: ApiRequest<Caller, unknown>) {
+  const { caller, params, headers, remoteAddress: address, isSecure } = request;
+  const { referer, 'user-agent': agent } = headers;
+  const ofConditions = { ...(referer && { referer }), ...(agent && { 'user-agent': agent }) };
+  return {
+    project: `AUTH_${caller?.projectId}`,
+    container: params.name,
+    requester: { token: String(headers['x-auth-token']), address, isSecure, headers: ofConditions },
+  };
+}
 
 function scopeOf({ mode, prefix = '', at }: { mode: string; prefix?: string; at?: string }) {
   const atUs = at === undefined && mode === 'undelete' ? 0 : parseIsoTime(at ?? '');
@@ -47,6 +52,13 @@ export const bucketRoutes = (call: OperatorCall): Route<Caller>[] => [
       const { project, container } = bucketOf(request);
       const { code } = (await call('forecast-code', { code: request.body })) as { code: object };
       return { body: { bucket: await call('bucket-create', { project, container, code }) } };
+    },
+  }),
+  route.get('/v1/buckets/:name/access', {
+    policy: 'bucket_access:list',
+    handle: async (request) => {
+      const hidesNames = !request.may('bucket_access:list_users');
+      return { body: { access: await call('access-list', { ...bucketOf(request), hidesNames }) } };
     },
   }),
   route.get('/v1/buckets/:name/folders', {

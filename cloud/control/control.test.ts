@@ -28,6 +28,7 @@ import {
 import { request } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { TestDatabase } from '../state/testing/engines.ts';
+import { bucketRoutes } from './buckets.ts';
 import { controlService, type HostDrainer, type OperatorCall } from './index.ts';
 
 let database: TestDatabase;
@@ -170,6 +171,20 @@ const idsFor = async (token: string, query = '') =>
   (await get(token, `operations?${query}`)).body.operations.map((one: { id: string }) => one.id);
 
 describe('the control service', () => {
+  it("passes the real request on wherever a bucket's policy applies", async () => {
+    const scope = { mode: 'undelete' };
+    const routes = bucketRoutes(call).filter(({ path }) => path.startsWith('/v1/buckets/'));
+    expect(routes.length).toBeGreaterThan(5);
+    for (const { method, path } of routes) {
+      const body = { POST: scope, PUT: { k: 2, m: 1 } }[String(method)];
+      await get('admin@p', path.slice('/v1/'.length).replace(':name', 'b'), method as Verb, body);
+      const requester = { token: 'admin@p', address: '127.0.0.1', isSecure: false };
+      // Only an administrator of the cloud chooses a code, as the operator would.
+      const expected = method === 'PUT' ? { container: 'b' } : { container: 'b', requester };
+      expect(asked.at(-1), `${method} ${path}`).toMatchObject([expect.any(String), expected]);
+    }
+  });
+
   it('shows a project its own operations, and an administrator all', async () => {
     expect(await idsFor('reader@p')).toEqual([mine]);
     expect(await idsFor('reader@p', 'project_id=q')).toEqual([]);

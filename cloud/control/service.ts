@@ -10,7 +10,6 @@ import {
 } from '#cloud/api';
 import type { AuditTrail, Events } from '#cloud/journal';
 import type { Operations } from '#cloud/operations';
-import { bucketAccessRoute } from './bucket-access.ts';
 import { bucketTrafficRoute } from './bucket-traffic.ts';
 import { bucketRoutes } from './buckets.ts';
 import { type HostDrainer, hostRoutes } from './cloud/hosts.ts';
@@ -57,7 +56,6 @@ export function controlRoutes(parts: ControlParts): Route<Caller>[] {
     ...meRoutes(parts),
     ...replicationRoutes(call, parts.ask),
     bucketTrafficRoute(call),
-    bucketAccessRoute(call),
     ...bucketRoutes(call),
     ...searchRoutes(parts),
     ...usageRoutes(parts.listUsage),

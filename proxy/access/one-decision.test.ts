@@ -16,3 +16,13 @@ test.each([
   const found = sources.filter((path) => imports.test(readFileSync(join(proxy, path), 'utf8')));
   expect(found).toEqual(users);
 });
+
+test('an invented request only explains, and refuses nothing', () => {
+  const textOf = (path: string) => readFileSync(join(proxy, path), 'utf8');
+  const inventing = sources.filter((path) => /\bprincipalFor\b/.test(textOf(path)));
+  expect(inventing.sort()).toEqual([
+    'access/explain/bucket-access.ts',
+    'access/explain/list-access.ts',
+  ]);
+  expect(inventing.filter((path) => /'denied'|validateToken/.test(textOf(path)))).toEqual([]);
+});

@@ -13,14 +13,16 @@ import {
   convertContainer,
   encodeAcl,
   type Fields,
+  isPublicGrant,
   type ObjectService,
+  publicAccessField,
   readFolderUsage,
   versioningOf,
 } from '#objects';
 import type { Code } from '#quorum';
 import { entriesOf, isPublicEntry, readAclField, writeAclField } from '../access/entries.ts';
 import { isPublicAcl } from '../s3/access/acl.ts';
-import { areAclsEnabled, publicAccessField, rightsOf } from '../s3/access/bucket-rights.ts';
+import { areAclsEnabled, rightsOf } from '../s3/access/bucket-rights.ts';
 import { withChanges } from '../s3/config/bucket-document.ts';
 import { type BucketOptions, optionsOf, withOptions } from '../s3/config/bucket-options.ts';
 import { publicAccessFlags } from '../s3/config/simple-documents.ts';
@@ -223,7 +225,7 @@ function withPublicAccess(container: Container, access: PublicAccess): Fields {
     access === 'off'
       ? publicAccessFlags
       : entriesOf(system, publicAccessField).filter((flag) => !flag.endsWith('Acls'));
-  const grants = acl.grants.filter((grant) => !isPublicAcl({ ...acl, grants: [grant] }));
+  const grants = acl.grants.filter((grant) => !isPublicGrant(grant));
   return withChanges(system, {
     [readAclField]: [...publicEntries[access], ...kept(readAclField)].join() || undefined,
     [writeAclField]: kept(writeAclField).join() || undefined,

@@ -69,8 +69,14 @@ const access = Type.Enum(['off', 'read', 'list']);
 
 const count = integer(0, Number.MAX_SAFE_INTEGER);
 const prefix = Type.String({ maxLength: 1_024 });
-/** The control API passes its caller's token. */
-const bucketFor = { ...bucket, token: optional(text(8_192)) };
+const requester = Type.Object({
+  token: text(8_192),
+  address: Type.String(),
+  isSecure: Type.Boolean(),
+  headers: Type.Record(Type.String(), Type.String()),
+});
+/** The control API passes on its request. */
+const bucketFor = { ...bucket, requester: optional(requester) };
 const restore = {
   ...bucketFor,
   prefix,

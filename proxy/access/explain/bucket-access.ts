@@ -68,21 +68,9 @@ export function bucketAccess(parts: AccessParts) {
     return work(accounts).finally(accounts.close);
   };
   return {
-    /** Refuses unless the token's user may do all of this in the bucket. */
-    require: async (path: BucketPath, token: string, actions: readonly Action[], prefix = '') => {
+    /** `userIds` are the Keystone users to name. */
+    list: async (path: BucketPath, userIds: readonly string[]) => {
       const bucket = await open(path);
-      const subject = subjectOf('user', '', await authenticator.validateToken(token));
-      const principal = principalFor(subject, { nowMs: clock.nowUs() / 1000, prefix });
-      const resource = { account: bucket.account, bucket };
-      const lacking = actions.find((one) => decide(principal, one, resource).effect !== 'allow');
-      if (lacking === undefined) return;
-      const message = `This needs the permission ${lacking} for bucket ${bucket.name}. Ask a member of its project`;
-      throw new Failure('denied', 'access-list-denied', message);
-    },
-    /** `userIds` are the Keystone users to name. With a token, only for an owner of the bucket. */
-    list: async (path: BucketPath, userIds: readonly string[], token?: string) => {
-      const bucket = await open(path);
-      if (token !== undefined) await checkMayList(parts, bucket, token);
       const users: Subject[] = [];
       for (const id of userIds.slice(0, subjectsMax)) {
         const identity = await authenticator.findUser?.(id, ownerId(bucket.account));
@@ -105,20 +93,6 @@ export function bucketAccess(parts: AccessParts) {
       return await answer(parts, bucket, { ...question, identity });
     },
   };
-}
-
-/** The list shows what the bucket policy and the project's IAM policies say. */
-async function checkMayList(parts: AccessParts, bucket: Container, token: string): Promise<void> {
-  const subject = subjectOf('user', '', await parts.authenticator.validateToken(token));
-  const principal = principalFor(subject, { nowMs: parts.clock.nowUs() / 1000 });
-  const { account } = bucket;
-  const decisions = [
-    decide(principal, 's3:GetBucketPolicy', { account, bucket }),
-    decide(principal, 'iam:ListUsers', { account }),
-  ];
-  if (decisions.every(({ effect }) => effect === 'allow')) return;
-  const message = `Only members of its project who may read its policy can list the access to bucket ${bucket.name}`;
-  throw new Failure('denied', 'access-list-denied', message);
 }
 
 async function iamSubjects(accounts: Accounts, account: string) {

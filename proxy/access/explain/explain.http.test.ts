@@ -96,9 +96,6 @@ test('the list says who can do what, and why', async () => {
     'backup | allow | write | daily/* | statement 1 of the policy main of backup',
     'red | allow | list |  | statement 2 of the bucket policy, if aws:sourceip IpAddress 10.0.0.0/8',
   ]);
-  expect((await access.list(bucket, [], 'token-blue')).rows).toEqual(rows);
-  for (const token of ['token-red', 'invalid'])
-    await expect(access.list(bucket, [], token)).rejects.toMatchObject({ kind: 'denied' });
 });
 
 test('a conditional Deny is listed beside what it restricts', async () => {

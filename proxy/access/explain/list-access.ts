@@ -44,7 +44,7 @@ export interface Circumstances {
   readonly prefix?: string | undefined;
 }
 
-/** The subject's request, had it no headers. */
+/** The subject's request, had it no headers. It explains, and must never authorize. */
 export function principalFor({ caller, api }: Subject, given: Circumstances): Principal {
   const { identity } = caller;
   const source = {

@@ -1,5 +1,5 @@
 /** The groups of S3's access control lists (ACLs), and the grants of the canned ones. */
-import { type Acl, type Grant, type GroupName, privateAcl } from '#objects';
+import { type Acl, type Grant, type GroupName, isPublicGrant, privateAcl } from '#objects';
 
 export const groupUris: Readonly<Record<GroupName, string>> = {
   AllUsers: 'http://acs.amazonaws.com/groups/global/AllUsers',
@@ -7,11 +7,7 @@ export const groupUris: Readonly<Record<GroupName, string>> = {
   LogDelivery: 'http://acs.amazonaws.com/groups/s3/LogDelivery',
 };
 
-export function isPublicAcl({ grants }: Acl): boolean {
-  return grants.some(
-    ({ grantee }) => grantee.group === 'AllUsers' || grantee.group === 'AuthenticatedUsers',
-  );
-}
+export const isPublicAcl = ({ grants }: Acl): boolean => grants.some(isPublicGrant);
 
 const canned: Readonly<Record<string, readonly Grant[]>> = {
   private: [],

@@ -8,6 +8,7 @@ import {
   type Fields,
   type ObjectInfo,
   type ObjectService,
+  publicAccessField,
 } from '#objects';
 import { ownerId } from './owner-id.ts';
 import { parsePolicy, type Statement } from './policy-document.ts';
@@ -16,7 +17,6 @@ import { isPublicPolicy } from './public-policy.ts';
 export const policyField = 's3-policy';
 /** Set if the owner confirmed that the policy may lock them out. */
 export const policyConfirmedField = 's3-policy-confirmed';
-export const publicAccessField = 's3-public-access-block';
 export const ownershipField = 's3-ownership';
 
 export interface PublicAccessBlock {

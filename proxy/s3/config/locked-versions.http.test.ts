@@ -76,7 +76,10 @@ async function createLockedVersions(bucket: string): Promise<Version[]> {
   await s3('PUT', at('twice'), { 'x-amz-meta-color': 'red' }, 'noncurrent');
   await s3('PUT', at('twice'), { 'x-amz-server-side-encryption': 'AES256' }, 'encrypted');
   await swift('PUT', at('blob'), { 'x-object-meta-color': 'blue' }, 'b'.repeat(70_000));
-  await swift('PUT', at('link'), { 'x-symlink-target': `${bucket}/blob` }, '');
+  // A lock protects a link and not its target, so no request is aimed at that.
+  await swift('PUT', '/targets');
+  await swift('PUT', `/targets/${bucket}`, {}, 'target');
+  await swift('PUT', at('link'), { 'x-symlink-target': `targets/${bucket}` }, '');
   const [uploadId] = texts(await s3('POST', `${at('parts')}?uploads`), 'UploadId');
   const part = await s3('PUT', `${at('parts')}?partNumber=1&uploadId=${uploadId}`, {}, 'one part');
   const parts = `<Part><PartNumber>1</PartNumber><ETag>${part.headers.etag}</ETag></Part>`;

@@ -1,13 +1,14 @@
 /** Targets for stored objects. They are authorized once found, since tags and ACLs may decide. */
 import { isFailure } from '#common';
 import {
-  assemble,
   type Container,
-  isDynamic,
+  type Content,
+  isManifest,
   type ObjectInfo,
   type ObjectPart,
   type ReadChoice,
   readSegments,
+  resolveContent,
   type StoredObject,
   segmentBounds,
 } from '#objects';
@@ -43,7 +44,7 @@ export interface Reader extends Pick<Authorizer, 'permit' | 'services' | 'action
   authorize(container: Container, info: ObjectInfo): void;
 }
 
-/** The object with its content. A Swift large object is assembled. */
+/** The object with its content. Swift's symlinks are followed, and its manifests assembled. */
 export const onContent: Target<FoundObject<StoredObject>> = (authorizer) => {
   const { key, head } = authorizer.request;
   const customerKey = customerKeyOf(head);
@@ -67,8 +68,10 @@ export async function openContent(
     throw seenBy(error, reader, lookup);
   }
   reader.authorize(container, object.info);
-  if (!isManifest(object.info)) return { container, object };
-  return { container, object: await assembled(object, container, reader) };
+  return {
+    container,
+    object: refers(object.info) ? await resolved(object, lookup, reader) : object,
+  };
 }
 
 /** What a read of the content would say about it. */
@@ -80,7 +83,7 @@ export const onDescription: Target<FoundObject<ObjectInfo>> = async (authorizer)
   const info = await findRow(authorizer, lookup);
   // The metadata of an SSE-C object also requires its key.
   await authorizer.services.objects.encryption.keyOf(info.system, customerKey);
-  if (!isManifest(info)) return { container, object: info };
+  if (!refers(info)) return { container, object: info };
   return { container, object: (await openContent(authorizer, lookup)).object.info };
 };
 
@@ -158,9 +161,7 @@ function seenBy(error: unknown, { permit, action }: Reader, lookup: Lookup): unk
   return error;
 }
 
-function isManifest(info: ObjectInfo): boolean {
-  return info.kind === 'slo' || isDynamic(info);
-}
+const refers = (info: ObjectInfo): boolean => info.kind === 'symlink' || isManifest(info);
 
 async function partsOf(stored: StoredObject): Promise<readonly ObjectPart[]> {
   const segments = await readSegments(stored);
@@ -171,23 +172,54 @@ async function partsOf(stored: StoredObject): Promise<readonly ObjectPart[]> {
   }));
 }
 
-async function assembled(
-  stored: StoredObject,
-  { account }: Container,
-  { permit, services }: Reader,
+/** A symlink keeps its version, tags and lock, and shows the rest of its target. */
+async function resolved(
+  named: StoredObject,
+  lookup: Lookup,
+  reader: Reader,
 ): Promise<StoredObject> {
-  const whole = await assemble(
-    {
-      service: services.objects,
-      account,
-      mayRead: async (container, key) => {
-        const info = await findForPolicy(services.objects, container, key);
-        if (!permit.may('s3:GetObject', container, { key, info }))
-          throw new S3Failure('AccessDenied');
-      },
-    },
-    stored,
-  );
+  const content = await authorizedContent(named, lookup, reader);
+  const { info, inline, read } = isManifest(content.stored.info)
+    ? await assembled(content, reader)
+    : content.stored;
+  if (content.at === undefined) return { info, inline, read };
+  const { versionId: _, ...target } = info;
+  const { name, versionId, system } = named.info;
+  const modifiedUs = Math.max(named.info.modifiedUs, info.modifiedUs);
+  return {
+    info: { ...target, name, system, modifiedUs, ...(versionId && { versionId }) },
+    inline,
+    read,
+  };
+}
+
+async function authorizedContent(
+  named: StoredObject,
+  lookup: Lookup,
+  reader: Reader,
+): Promise<Content> {
+  const { permit, services, action } = reader;
+  let last: Pick<Lookup, 'container' | 'key'> = lookup;
+  const mayRead = async (container: Container, key: string) => {
+    last = { container, key };
+    const info = await findForPolicy(services.objects, container, key);
+    if (!permit.may('s3:GetObject', container, { key, info })) throw new S3Failure('AccessDenied');
+  };
+  try {
+    return await resolveContent(
+      { service: services.objects, mayRead },
+      named,
+      lookup.container.account,
+    );
+  } catch (cause) {
+    if (!isFailure(cause, 'missing')) throw cause;
+    const mayLearn = permit.mayLearnMissing(last.container, last.key, action);
+    throw new S3Failure(mayLearn ? 'NoSuchKey' : 'AccessDenied', { cause });
+  }
+}
+
+async function assembled({ stored, assemble }: Content, { permit }: Reader): Promise<StoredObject> {
+  const whole = await assemble();
   const { parts: _, ...info } = stored.info;
   const parts =
     info.kind === 'slo' && permit.request.query.has('partNumber')

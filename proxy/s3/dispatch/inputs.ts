@@ -117,5 +117,5 @@ export const missingKey: Secondary = {
 
 export const segments: Secondary = {
   actions: ['s3:GetObject'],
-  on: 'each segment of a Swift large object',
+  on: "a Swift symlink's target, and each segment of a large object",
 };

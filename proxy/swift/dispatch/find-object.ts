@@ -2,13 +2,13 @@
 
 import { type Failure, isFailure } from '#common';
 import {
-  assemble,
   type Container,
-  type FollowedObject,
-  followLinks,
+  type Content,
+  type FollowOptions,
   type ObjectAddress,
   type ObjectInfo,
   type ObjectRef,
+  resolveContent,
   type StoredObject,
 } from '#objects';
 import { findForPolicy, rightsOf } from '../../s3/access/bucket-rights.ts';
@@ -21,11 +21,9 @@ import type { ObjectRequest, SwiftServices } from '../swift-request.ts';
 import type { Authorizer } from './authorizer.ts';
 import { onContainer, type Target } from './targets.ts';
 
-export interface FoundObject extends FollowedObject {
+export interface FoundObject extends Content {
   /** The container of the requested object, not of a symlink's target. */
   readonly container: Container;
-  /** For a manifest. Each segment is authorized. */
-  assemble(): ReturnType<typeof assemble>;
 }
 
 export const onObject: Target<ObjectRequest, FoundObject> = async (authorizer, services) => {
@@ -33,17 +31,9 @@ export const onObject: Target<ObjectRequest, FoundObject> = async (authorizer, s
   const container = await onContainer(authorizer, services);
   const named = await getVersion(request, services, container);
   if (rightsOf(container).readsTags) authorizer.authorize(container, named.info);
-  const { stored, at } =
-    named.info.kind === 'symlink' && request.query.get('symlink') !== 'get'
-      ? await follow({ authorizer, services }, named, request.path.account)
-      : { stored: named, at: undefined };
-  const account = at?.account ?? request.path.account;
-  const whole = () =>
-    assemble(
-      { service: services.objects, account, mayRead: readCheckOf({ authorizer, services }) },
-      stored,
-    );
-  return { stored, at, container, assemble: whole };
+  const only = request.query.get('symlink') === 'get' ? ({ follows: 'none' } as const) : {};
+  const content = await follow({ authorizer, services }, named, request.path.account, only);
+  return { ...content, container };
 };
 
 /** Where an object is written, and the objects that it may refer to. Each read is authorized. */
@@ -69,7 +59,7 @@ export const onNewObject: Target<ObjectRequest, NewObject> = async (authorizer, 
     },
     describeTarget: async (from, etag) => {
       const stored = await objects.get(await openOther(reader, from));
-      const only = { etag, staticOnly: true, from };
+      const only = { etag, follows: 'static', from } as const;
       return (await follow(reader, stored, from.account, only)).stored.info;
     },
   };
@@ -108,21 +98,17 @@ async function getVersion(
   }
 }
 
-/** Follows the symlinks from `stored`. Failures include the location reached. */
+/** The content behind `stored`. Failures include the location reached. */
 async function follow(
   reader: Reader,
   stored: StoredObject,
   account: string,
-  only: {
-    readonly etag?: string;
-    readonly staticOnly?: boolean;
-    readonly from?: ObjectAddress;
-  } = {},
-): Promise<FollowedObject> {
+  only: Pick<FollowOptions, 'etag' | 'follows'> & { readonly from?: ObjectAddress } = {},
+): Promise<Content> {
   const { services } = reader;
   let last = only.from;
   try {
-    return await followLinks(
+    return await resolveContent(
       {
         service: services.objects,
         mayRead: readCheckOf(reader),

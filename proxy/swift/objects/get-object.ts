@@ -3,6 +3,7 @@ import { Buffer } from 'node:buffer';
 import { hash } from 'node:crypto';
 import {
   isDynamic,
+  isManifest,
   linkAccountField,
   linkBytesField,
   linkEtagField,
@@ -105,7 +106,7 @@ async function answer(
     const lengths = info.parts.map(({ size }) => size);
     return await sendPart(part, headers, lengths, { size: info.size, source: stored });
   }
-  if (info.kind !== 'slo' && !isDynamic(info)) {
+  if (!isManifest(info)) {
     request.found.object = stored;
     return await sendObject(exchange, own(headers, stored));
   }

@@ -1,7 +1,7 @@
 /** The calls of `pileus bucket access`: translates between names and IDs for `bucketAccess`. */
 import type { AccessRow } from '#proxy';
 import type { Handlers } from '../../operator/call-table.ts';
-import { type BucketCallParts, findBucket } from './bucket-calls.ts';
+import { type BucketCallParts, findAuthorized, findBucket } from './bucket-calls.ts';
 
 /** One more than `bucketAccess` examines, so that it notices an incomplete list. */
 const usersMax = 1_001;
@@ -20,11 +20,11 @@ export function accessCalls(parts: BucketCallParts): Handlers<'access-'> {
     return { ...row, who };
   };
   return {
-    'access-list': async ({ token, hidesNames, ...named }) => {
-      const bucket = await findBucket(parts, named);
-      if (hidesNames === true) return await access.list(bucket, [], token);
+    'access-list': async ({ hidesNames, ...named }) => {
+      const bucket = await findAuthorized(parts, named, 'list-access');
+      if (hidesNames === true) return await access.list(bucket, []);
       const users = await operator.userIdsIn(bucket.owner.id, usersMax);
-      const list = await access.list(bucket, users, token);
+      const list = await access.list(bucket, users);
       const rows: AccessRow[] = [];
       for (const row of list.rows) rows.push(await withNames(row));
       return { ...list, rows };

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Cursor } from '../../operator/storage-call-table.ts';
+import { type Cursor, storageCallTable } from '../../operator/storage-call-table.ts';
+import { accessCalls } from './access-calls.ts';
 import { type BucketCallParts, bucketCalls } from './bucket-calls.ts';
 
 const counts = { a: 0, b: 5, c: 2, d: 0, e: 0, f: 0, g: 1, h: 3 };
@@ -30,4 +31,28 @@ test.each([1, 2, 3, 5, 100])('pages of %i list every bucket once', async (pageMa
   };
   expect(await listed({})).toEqual(all);
   expect(await listed({ project: 'b' })).toEqual(all.slice(0, 5));
+});
+
+test('every call that takes a requester authorizes it before anything else', async () => {
+  const objects = {
+    buckets: {},
+    restores: {},
+    containers: { open: async (account: string) => ({ account }) },
+    authorize: async (_: object, operation: string) => Promise.reject(new Error(`no ${operation}`)),
+  };
+  const identity = { operator: { ...operator, find: async () => undefined } };
+  const parts = { identity, objects, admin: {} } as unknown as BucketCallParts;
+  const calls = Object.entries({ ...bucketCalls(parts, () => []), ...accessCalls(parts) });
+  const args = { project: 'a', container: 'b', mode: 'revert', requester: {} };
+  const refusals: Record<string, string> = {};
+  for (const [name, call] of Object.entries(storageCallTable)) {
+    if (!JSON.stringify(call).includes('"requester"')) continue;
+    const [, handler] = calls.find(([one]) => one === name) ?? [];
+    await handler?.(args as never, () => {}).catch(({ message }) => (refusals[name] = message));
+    expect(refusals[name], name).toMatch(/^no /);
+  }
+  expect(refusals).toMatchObject({
+    'bucket-restore-start': 'no revert',
+    'access-list': 'no list-access',
+  });
 });

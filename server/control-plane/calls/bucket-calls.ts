@@ -2,6 +2,7 @@
 
 import type { Identity, Named } from '#cloud/identity';
 import { Failure, isFailure } from '#common';
+import type { ControlOperation } from '#proxy';
 import { accountOf } from '#proxy/authenticator';
 import { checkBucketName } from '#proxy/s3/request/bucket-name';
 import type { ObjectStore } from '../../interfaces/storage-calls.ts';
@@ -14,7 +15,7 @@ export interface BucketCallParts {
   readonly admin: { readonly project: string };
   readonly objects: Pick<
     ObjectStore,
-    'access' | 'buckets' | 'containers' | 'iamUsers' | 'restores'
+    'access' | 'authorize' | 'buckets' | 'containers' | 'iamUsers' | 'restores'
   >;
   /** The projects and the buckets that one call reads. */
   readonly pageMax?: number;
@@ -106,25 +107,18 @@ export function bucketCalls(
   };
 }
 
-/** A restore writes any key, so it is for those who could change the policy to allow that. */
 function versionCalls(parts: BucketCallParts) {
-  const { access, buckets, restores } = parts.objects;
-  type Named = CallArguments<'bucket-restore-show'> & { readonly prefix?: string };
-  const open = async (args: Named, ...more: `s3:${string}`[]) => {
-    const bucket = await findBucket(parts, args);
-    if (args.token !== undefined)
-      await access.require(bucket, args.token, ['s3:ListBucketVersions', ...more], args.prefix);
-    return bucket;
-  };
-  const toRestore = (args: Named) => open(args, 's3:PutBucketPolicy', 's3:PutBucketVersioning');
+  const { buckets, restores } = parts.objects;
+  const toList = (args: Requested) => findAuthorized(parts, args, 'list-versions');
   return {
-    'bucket-folder-list': async (args) => await buckets.folderUsage(await open(args), args),
-    'bucket-restore-show': async (args) => await restores.show(await open(args)),
+    'bucket-folder-list': async (args) => await buckets.folderUsage(await toList(args), args),
+    'bucket-restore-show': async (args) => await restores.show(await toList(args)),
     'bucket-restore-plan': async (args) =>
-      await restores.preview(await open(args), args, args.after),
+      await restores.preview(await toList(args), args, args.after),
     'bucket-restore-start': async (args) =>
-      await restores.start(await toRestore(args), args, args.expected ?? 0),
-    'bucket-restore-cancel': async (args) => await restores.cancel(await toRestore(args)),
+      await restores.start(await findAuthorized(parts, args, args.mode), args, args.expected ?? 0),
+    'bucket-restore-cancel': async (args) =>
+      await restores.cancel(await findAuthorized(parts, args, 'cancel-restore')),
   } satisfies Partial<Handlers>;
 }
 
@@ -155,6 +149,20 @@ export async function findBucket(
   // The buckets of a deleted project remain.
   const id = projectOf(account);
   return { account, container, owner: (await operator.find('project', id)) ?? { id, name: id } };
+}
+
+type Requested = CallArguments<'bucket-restore-show'> & { readonly prefix?: string };
+
+/** A call without a requester is the operator's, whom no policy of a tenant binds. */
+export async function findAuthorized(
+  parts: BucketCallParts,
+  { requester, prefix = '', ...named }: Requested,
+  operation: ControlOperation,
+): Promise<Bucket> {
+  const bucket = await findBucket(parts, named);
+  if (requester !== undefined)
+    await parts.objects.authorize(requester, operation, { ...bucket, prefix });
+  return bucket;
 }
 
 const findIfPresent = (parts: BucketCallParts, named: CallArguments<'bucket-find'>) =>

@@ -8,11 +8,9 @@ import type { Endpoints } from '#membership/endpoints';
 import type { Container, ObjectRef, StoredObject } from '#objects';
 import {
   type AssembleOptions,
-  assemble,
-  followLinks,
-  hopsMaxDefault,
-  isDynamic,
+  isManifest,
   publicEtag,
+  resolveContent,
   wholeSegments,
 } from '#objects/reading';
 import { accountOf, type Identity as Caller } from '#proxy/authenticator';
@@ -91,19 +89,28 @@ async function readable(
     if (isOurs || !(await objects.mayRead(identity, of.account, source))) throw notThere();
   };
   await mayRead(container, object);
-  const first = await objects.objects.get({ container, name: object });
-  const follow = { service: objects, mayRead, hopsMax: hopsMaxDefault };
-  const { stored, at } = await followLinks(follow, first, container.account);
-  const location = at ?? { account: container.account, container: container.name, object };
+  const source = await describeSource({ service: objects, mayRead }, { container, name: object });
   // Segments are resolved later without the caller, so a manifest needs account-wide access.
-  if (isManifest(stored) && !(await objects.mayRead(identity, location.account, undefined)))
+  if (source.isManifest && !(await objects.mayRead(identity, source.account, undefined)))
     throw notThere();
-  const etag = publicEtag(stored.info);
-  const { size } = await assemble(assembleInAccount(objects, location.account), stored);
-  return { ...location, etag, sizeBytes: size, isManifest: isManifest(stored) };
+  return source;
 }
 
-const isManifest = ({ info }: StoredObject) => info.kind === 'slo' || isDynamic(info);
+/** A symlink stands for its target. */
+async function describeSource(
+  options: Omit<AssembleOptions, 'account'>,
+  { container, name }: ObjectRef,
+): Promise<SourceObject> {
+  const { account } = container;
+  const named = await options.service.objects.get({ container, name });
+  const { stored, at, assemble } = await resolveContent(options, named, account);
+  return {
+    ...(at ?? { account, container: container.name, object: name }),
+    etag: publicEtag(stored.info),
+    sizeBytes: (await assemble()).size,
+    isManifest: isManifest(stored.info),
+  };
+}
 
 async function openContainer(
   objects: ObjectStore,
@@ -130,15 +137,7 @@ export async function findOwnObject(
   { container: name, object }: { readonly container: string; readonly object: string },
 ): Promise<SourceObject> {
   const container = await objects.containers.open(account, name);
-  const stored = await objects.objects.get({ container, name: object });
-  const { size } = await assemble(assembleInAccount(objects, account), stored);
-  const location = { account, container: name, object };
-  return {
-    ...location,
-    etag: publicEtag(stored.info),
-    sizeBytes: size,
-    isManifest: isManifest(stored),
-  };
+  return await describeSource(assembleInAccount(objects, account), { container, name: object });
 }
 
 export async function openObject(
@@ -146,7 +145,8 @@ export async function openObject(
   source: SourceObject,
 ): Promise<StoredContent> {
   const stored = await openSource(objects, source);
-  const { size, read } = await assemble(assembleInAccount(objects, source.account), stored);
+  const options = assembleInAccount(objects, source.account);
+  const { size, read } = await (await resolveContent(options, stored, source.account)).assemble();
   return { sizeBytes: size, read };
 }
 
@@ -161,8 +161,9 @@ export async function openSource(
   const container = await objects.containers.open(source.account, source.container);
   const stored = await objects.objects.get({ container, name: source.object });
   const isSame =
-    publicEtag(stored.info) === source.etag && isManifest(stored) === (source.isManifest === true);
-  if (isSame) return stored;
+    publicEtag(stored.info) === source.etag &&
+    isManifest(stored.info) === (source.isManifest === true);
+  if (isSame && stored.info.kind !== 'symlink') return stored;
   throw new Failure(
     'conflict',
     'source-changed',
@@ -181,7 +182,7 @@ export async function piecesOf(
   source: SourceObject,
   stored: StoredObject,
 ): Promise<readonly ObjectRef[] | undefined> {
-  if (isManifest(stored))
+  if (isManifest(stored.info))
     return await wholeSegments(assembleInAccount(objects, source.account), stored);
   const container = await objects.containers.open(source.account, source.container);
   return [{ container, name: source.object }];

@@ -1,7 +1,8 @@
 /** A bucket's Block Public Access settings and ownership controls. */
 
+import { publicAccessField } from '#objects';
 import { isPublicAcl } from '../../access/acl.ts';
-import { ownershipField, publicAccessField, rightsOf } from '../../access/bucket-rights.ts';
+import { ownershipField, rightsOf } from '../../access/bucket-rights.ts';
 import { readDocument } from '../../body/read-document.ts';
 import { changeSystem } from '../../config/bucket-document.ts';
 import {

@@ -4,7 +4,7 @@ import { isFailure } from '#common';
 import {
   type Container,
   type ContainerName,
-  isDynamic,
+  isManifest,
   regionsOf,
   segmentContainersOf,
   versionsLocationField,
@@ -63,7 +63,7 @@ export async function searchManifests(
       for (const row of rows.map(decodeObjectRow)) {
         searched += row.info.kind === 'slo' ? manifestRows : 1;
         if (searched > searchedRowsMax) return { names, isPartial: true };
-        if (isManifest(row))
+        if (isManifest(row.info))
           for (const name of await namedBy(site, container, row)) names.add(name);
       }
       marker = page.more ? rows.at(-1)?.sort : undefined;
@@ -80,7 +80,7 @@ export async function noteSegments(
   container: Container,
   row: ObjectRow | undefined,
 ): Promise<void> {
-  if (row !== undefined && isManifest(row))
+  if (row !== undefined && isManifest(row.info))
     await noteLacking(site, container, await namedBy(site, container, row));
 }
 
@@ -105,8 +105,6 @@ export function lackedBy(site: BucketSite, segments: Container, parent: Containe
   const present = regionNamesOf(site, segments);
   return regionNamesOf(site, parent).filter((region) => !present.includes(region));
 }
-
-const isManifest = ({ info }: ObjectRow): boolean => info.kind === 'slo' || isDynamic(info);
 
 async function namedBy(
   { context }: BucketSite,

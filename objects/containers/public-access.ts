@@ -1,0 +1,19 @@
+/** The part of S3's Block Public Access that background work must obey. */
+import type { Fields } from '../fields.ts';
+import { aclField, decodeAcl, encodeAcl, type Grant } from '../rows/s3-acl.ts';
+import type { Container } from './container-service.ts';
+
+/** The system field that lists a bucket's blocks, such as `BlockPublicAcls`. */
+export const publicAccessField = 's3-public-access-block';
+
+export const isPublicGrant = ({ grantee: { group } }: Grant): boolean =>
+  group === 'AllUsers' || group === 'AuthenticatedUsers';
+
+/** The system fields of an old version, as a new one may have them. */
+export function withoutBlockedGrants(container: Container, system: Fields): Fields {
+  const isBlocked = container.system[publicAccessField]?.split(',').includes('BlockPublicAcls');
+  const { owner, grants } = decodeAcl(system[aclField], '');
+  if (!isBlocked || !grants.some(isPublicGrant)) return system;
+  const kept = grants.filter((grant) => !isPublicGrant(grant));
+  return { ...system, [aclField]: encodeAcl({ owner, grants: kept }) };
+}

@@ -1,0 +1,89 @@
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { isFailure, systemClock } from '#common';
+import { policyOf } from '../s3/testing/iam-client.ts';
+import {
+  type S3TestServer,
+  startS3TestServer,
+  testAuthenticator,
+} from '../s3/testing/s3-test-server.ts';
+import { send } from '../s3/testing/signed-client.ts';
+import { type ControlOperation, controlAuthorizer } from './control-requests.ts';
+
+let world: S3TestServer;
+let count = 0;
+beforeAll(async () => {
+  world = await startS3TestServer();
+});
+afterAll(() => world.close());
+
+const all = ['list-versions', 'list-access', 'undelete', 'revert', 'cancel-restore'] as const;
+const local = { token: 'token-blue', address: '127.0.0.1', isSecure: false, headers: {} };
+
+/** A bucket with one statement, by default a Deny of everything. */
+async function bucketWith(statement: object, keys = '*') {
+  const container = `bucket-${count++}`;
+  const arn = `arn:aws:s3:::${container}`;
+  const Resource = keys === '*' ? [arn, `${arn}/*`] : `${arn}/${keys}`;
+  const body = policyOf({ Effect: 'Deny', Principal: '*', Action: 's3:*', Resource, ...statement });
+  const headers = { 'x-amz-confirm-remove-self-bucket-access': 'true' };
+  await send(world, { method: 'PUT', path: `/${container}` });
+  const put = await send(world, { method: 'PUT', path: `/${container}?policy`, headers, body });
+  expect(put.status).toBe(204);
+  return container;
+}
+
+async function allowed(container: string, requester: object = {}, prefix = '') {
+  const authorize = controlAuthorizer({
+    ...world,
+    authenticator: testAuthenticator,
+    clock: systemClock,
+  });
+  const ask = (operation: ControlOperation) =>
+    authorize({ ...local, ...requester }, operation, {
+      account: 'AUTH_blue',
+      container,
+      prefix,
+    }).then(
+      () => [operation],
+      (error) => (isFailure(error, 'denied') ? [] : Promise.reject(error)),
+    );
+  return (await Promise.all(all.map(ask))).flat();
+}
+
+test.each([
+  [{ Bool: { 'aws:SecureTransport': 'false' } }, 403, { isSecure: true }],
+  [{ IpAddress: { 'aws:SourceIp': '127.0.0.0/8' } }, 403, { address: '10.0.0.1' }],
+  [{ NotIpAddress: { 'aws:SourceIp': '127.0.0.0/8' } }, 200, { address: '10.0.0.1' }],
+  [{ StringLike: { 'aws:UserAgent': 'robot' } }, 200, { headers: { 'user-agent': 'robot' } }],
+])('a Deny if %j decides as in S3', async (Condition, status, other) => {
+  const bucket = await bucketWith({ Condition });
+  expect((await send(world, { method: 'GET', path: `/${bucket}?versions` })).status).toBe(status);
+  const answers = [await allowed(bucket), await allowed(bucket, other)];
+  expect(answers).toEqual(status === 200 ? [all, []] : [[], all]);
+});
+
+test.each([
+  ['s3:DeleteObject', ['revert']],
+  ['s3:PutObject', ['undelete', 'revert']],
+  ['s3:PutObjectAcl', ['undelete', 'revert']],
+  ['s3:PutObjectTagging', ['undelete', 'revert']],
+  ['s3:GetObjectVersion', ['undelete', 'revert']],
+])('a Deny of %s on some keys refuses %j for their prefixes', async (Action, refused) => {
+  const bucket = await bucketWith({ Action }, 'kept/*');
+  for (const prefix of ['', 'kept/a'])
+    expect(await allowed(bucket, {}, prefix)).toEqual(all.filter((one) => !refused.includes(one)));
+  expect(await allowed(bucket, {}, 'other/')).toEqual(all);
+});
+
+test("a condition on the prefix sees the request's", async () => {
+  const Condition = { StringNotLike: { 's3:prefix': 'open/*' } };
+  const bucket = await bucketWith({ Action: 's3:ListBucketVersions', Condition });
+  expect(await allowed(bucket)).toEqual(['list-access']);
+  expect(await allowed(bucket, {}, 'open/a')).toEqual(all);
+});
+
+test("only the bucket's own project is admitted, whatever the policy allows", async () => {
+  const bucket = await bucketWith({ Effect: 'Allow' });
+  for (const token of ['token-red', 'invalid'])
+    expect(await allowed(bucket, { token })).toEqual([]);
+});
