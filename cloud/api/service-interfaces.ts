@@ -46,6 +46,8 @@ export interface SourceObject {
 export interface SourceReader {
   readonly token: string;
   readonly projectId: string | undefined;
+  /** For the conditions of a bucket policy. Work without a request has no address and no TLS. */
+  readonly client?: { readonly remoteAddress: string; readonly isSecure: boolean };
 }
 
 /** A resource that needs a volume key. */

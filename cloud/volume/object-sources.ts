@@ -15,7 +15,8 @@ export async function findObject(
   uri: string,
 ): Promise<SourceObject> {
   const { token, projectId } = callerOf(request);
-  const source = await core.objects.find(uri, { token, projectId }).catch(rethrowMissing);
+  const reader = { token, projectId, client: request };
+  const source = await core.objects.find(uri, reader).catch(rethrowMissing);
   if (source === undefined)
     throw volumeFailure('invalid-input', {
       why: `${fromObjectName} must be the URL of an object of this cloud, or swift://CONTAINER/OBJECT, or s3://BUCKET/KEY.`,

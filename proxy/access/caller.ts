@@ -38,7 +38,7 @@ export interface Caller {
   readonly service?: Identity | undefined;
   readonly referer: string | undefined;
   readonly grant?: Grant;
-  /** For bucket policies. Absent when another service checks the caller's access. */
+  /** For the conditions of Swift's callers in bucket policies. */
   readonly origin?: Origin;
   /** Absent: the default rules. */
   readonly rules?: AccessRules;

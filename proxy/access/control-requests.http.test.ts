@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { isFailure, systemClock } from '#common';
+import { defaultsOf, isFailure, systemClock } from '#common';
+import { memberOf } from '../authenticator.ts';
 import { policyOf } from '../s3/testing/iam-client.ts';
 import {
   type S3TestServer,
@@ -7,6 +8,7 @@ import {
   testAuthenticator,
 } from '../s3/testing/s3-test-server.ts';
 import { send } from '../s3/testing/signed-client.ts';
+import { mayReadObject, swiftSettings } from '../swift/index.ts';
 import { type ControlOperation, controlAuthorizer } from './control-requests.ts';
 
 let world: S3TestServer;
@@ -60,6 +62,28 @@ test.each([
   expect((await send(world, { method: 'GET', path: `/${bucket}?versions` })).status).toBe(status);
   const answers = [await allowed(bucket), await allowed(bucket, other)];
   expect(answers).toEqual(status === 200 ? [all, []] : [[], all]);
+});
+
+test('the source of an image or a volume is read with the address of the request', async () => {
+  const Condition = { IpAddress: { 'aws:SourceIp': '10.0.0.0/8' } };
+  const container = await world.objects.containers.open(
+    'AUTH_blue',
+    await bucketWith({ Condition }),
+  );
+  const parts = {
+    ...world,
+    authenticator: testAuthenticator,
+    settings: defaultsOf(swiftSettings),
+    clock: systemClock,
+  };
+  const mayReadFrom = (remoteAddress: string) =>
+    mayReadObject(
+      parts,
+      { identity: memberOf('blue'), client: { remoteAddress, secure: true } },
+      'AUTH_blue',
+      { container, object: 'a' },
+    );
+  expect([await mayReadFrom('10.0.0.1'), await mayReadFrom('192.0.2.1')]).toEqual([false, true]);
 });
 
 test.each([

@@ -17,9 +17,9 @@ import {
   bucketAdmin,
   bucketRestores,
   controlAuthorizer,
-  type Identity,
   iamUserAdmin,
   mayReadObject,
+  type ObjectReader,
 } from '#proxy';
 import type { Rows, Tables } from '#quorum';
 import { auditOutboxRows } from './audit-rows.ts';
@@ -50,10 +50,10 @@ export function objectCalls(
   return {
     /** Whether a GET would be allowed. Without a source, for the whole account. */
     mayRead: (
-      identity: Identity,
+      reader: ObjectReader,
       account: string,
       source: { container: Container; object: string } | undefined,
-    ) => mayReadObject({ ...rules, objects: service, identity }, account, source),
+    ) => mayReadObject({ ...rules, objects: service }, reader, account, source),
     authorize: controlAuthorizer({ ...rules, objects: service }),
     buckets: bucketAdmin(service),
     restores: bucketRestores(service),

@@ -55,6 +55,12 @@
   tests:
     - objects/versions/check-locks
     - proxy/s3/config/object-lock.http
+- subject: locks
+  files:
+    - objects/containers/check-bucket-change.ts
+  tests:
+    - proxy/bucket-settings.http
+    - proxy/swift/versions.http
 
 - subject: checksums
   files:
@@ -85,6 +91,7 @@
     - proxy/access/acl-grants.ts
     - proxy/access/entries.ts
     - proxy/access/token-rules.ts
+    - proxy/access/control-requests.ts
     - proxy/s3/access/evaluate-policy.ts
     - proxy/s3/dispatch/permit.ts
   tests:
@@ -92,6 +99,7 @@
     - proxy/s3/access/policies
     - proxy/s3/access/minio-rules
     - proxy/access/decide.http
+    - proxy/access/control-requests.http
     - proxy/s3/access/both-dialects.http
     - proxy/swift/access/access.http
     - proxy/access/explain/explain.http

@@ -14,7 +14,7 @@ export async function objectAt(
   const token = String(request.headers['x-auth-token'] ?? '');
   const { projectId } = callerOf(request);
   try {
-    return await core.objects?.find(uri, { token, projectId });
+    return await core.objects?.find(uri, { token, projectId, client: request });
   } catch (error) {
     if (isFailure(error, 'missing'))
       throw invalid(

@@ -1,4 +1,5 @@
 /** Fetches the templates and files that a request names by URL or container. */
+import type { SourceReader } from '#cloud/api';
 import { sourceOfBody } from '#cloud/api';
 import { decodeText, isFailure, messageOf } from '#common';
 import { callerOf, type Request } from '../caller.ts';
@@ -14,8 +15,7 @@ import { refuseMistypedFields, type StackRequest } from './request.ts';
 /** The same limit as for a request body. */
 const filesBytesMax = 2 * 2 ** 20;
 
-export interface TemplateReader {
-  readonly token: string;
+export interface TemplateReader extends SourceReader {
   readonly projectId: string;
 }
 
@@ -37,7 +37,7 @@ export async function withFetchedFiles(
   const { templates } = core;
   refuseMistypedFields(request.body);
   const { template_url: url, files_container: container, ...body } = await exactly(core, request);
-  const reader = { token: callerOf(request).token, projectId: projectOf(request) };
+  const reader = { token: callerOf(request).token, projectId: projectOf(request), client: request };
   const template = url && !body.template ? await templateAt(templates, url, reader) : body.template;
   const sent = { ...body, ...(template === undefined ? {} : { template }) };
   if (!container) return sent;

@@ -24,7 +24,7 @@ export function containerFinder(parts: FindContainersParts): FindContainers {
       path: `/v1/${account}`,
     });
     if (identity === undefined) return [];
-    if (!(await objects.mayRead(identity, account, undefined))) return [];
+    if (!(await objects.mayRead({ identity }, account, undefined))) return [];
     const needle = text.toLowerCase();
     const [beginning, first] = await Promise.all([
       objects.accounts.listContainers(account, { prefix: text, limit }),

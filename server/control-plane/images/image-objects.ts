@@ -13,7 +13,8 @@ import {
   resolveContent,
   wholeSegments,
 } from '#objects/reading';
-import { accountOf, type Identity as Caller } from '#proxy/authenticator';
+import type { ObjectReader } from '#proxy';
+import { accountOf } from '#proxy/authenticator';
 import { holdContainer, type ObjectStore } from '../../interfaces/storage-calls.ts';
 import { adaptIdentity } from '../../workers/authenticator.ts';
 import { objectUrlReader, type UrlObject } from '../object-urls.ts';
@@ -59,7 +60,7 @@ const notThere = (cause?: unknown) =>
 async function findObject(
   parts: UserObjectsParts,
   named: UrlObject,
-  { token, projectId }: SourceReader,
+  { token, projectId, client }: SourceReader,
 ): Promise<SourceObject> {
   try {
     const container = await openContainer(parts.objects, named, projectId);
@@ -69,7 +70,8 @@ async function findObject(
       path,
     });
     if (identity === undefined) throw notThere();
-    return await readable(parts, identity, container, named.object);
+    const from = { remoteAddress: client?.remoteAddress ?? '', secure: client?.isSecure === true };
+    return await readable(parts, { identity, client: from }, container, named.object);
   } catch (error) {
     if (isFailure(error) && (error.kind === 'missing' || error.kind === 'denied'))
       throw notThere(error);
@@ -79,19 +81,19 @@ async function findObject(
 
 async function readable(
   { objects, imageAccount, imageContainer }: UserObjectsParts,
-  identity: Caller,
+  reader: ObjectReader,
   container: Container,
   object: string,
 ): Promise<SourceObject> {
   const mayRead = async (of: Container, name: string) => {
     const isOurs = of.account === imageAccount && [imageContainer, holdContainer].includes(of.name);
     const source = { container: of, object: name };
-    if (isOurs || !(await objects.mayRead(identity, of.account, source))) throw notThere();
+    if (isOurs || !(await objects.mayRead(reader, of.account, source))) throw notThere();
   };
   await mayRead(container, object);
   const source = await describeSource({ service: objects, mayRead }, { container, name: object });
   // Segments are resolved later without the caller, so a manifest needs account-wide access.
-  if (source.isManifest && !(await objects.mayRead(identity, source.account, undefined)))
+  if (source.isManifest && !(await objects.mayRead(reader, source.account, undefined)))
     throw notThere();
   return source;
 }

@@ -35,6 +35,7 @@ export function apiClientOf(service: MountableService, projectId: string): ApiCl
       requestId: 'req',
       globalRequestId: undefined,
       remoteAddress: '127.0.0.1',
+      isSecure: false,
       within: () => true,
       may: () => true,
       isDisconnected: () => false,
