@@ -43,18 +43,21 @@ export const membershipCallTable = {
   'ring-pause': takes({}).returns<RingProgress & Repeatable>(),
   'ring-resume': takes({}).returns<RingProgress & Repeatable>(),
   'ring-undo': takes({}).returns<RingProgress>(),
-  // `mounted` requires the path to be a mount point.
+  // `mounted` is for remote callers, who must learn nothing about folders that are no mount point.
   'ring-add-device': takes({
     path: optional(path),
     zone: optional(zone),
     region: ringRegion,
     mounted: flag,
+    allowShared: flag,
   }).returns<{
     device: string;
   }>(),
   'disk-add': takes({
     paths: Type.Array(path, { minItems: 1, maxItems: 256 }),
     mounted: flag,
+    allowShared: flag,
+    force: flag,
   }).returns<DiskAddition>(),
   'disk-stop': takes({ device: name, force: flag }).returns<{ device: string } & Repeatable>(),
   'disk-start': takes({ device: name }).returns<{ device: string } & Repeatable>(),
@@ -74,7 +77,11 @@ export const membershipCallTable = {
   'disk-changed': takes({}).returns<object>(),
   'node-add': takes({ ...machine, zone, region: ringRegion }).returns<{ token: string }>(),
   'node-list': takes({}).returns<NodeListEntry[]>(),
-  'node-remove': takes(machine).returns<{ draining?: boolean; replicas?: number }>(),
+  'node-remove': takes({ ...machine, force: flag }).returns<{
+    draining?: boolean;
+    replicas?: number;
+    lowers?: string;
+  }>(),
   'member-invite': takes({
     machines: optional(integer(1, 32)),
     host: optional(name),

@@ -29,6 +29,8 @@ export const RingChangeRequest = Type.Object({
   replicas: Type.Optional(Type.Number({ minimum: 1, maximum: 16 })),
   overload: Type.Optional(Type.Number({ minimum: 0, maximum: 10 })),
   bytesPerSecond: Type.Optional(Type.Integer({ minimum: 1 })),
+  /** Accepts what the plan `lowers`. */
+  force: Type.Optional(Type.Boolean()),
 });
 
 export type RingChangeRequest = Static<typeof RingChangeRequest>;
@@ -58,6 +60,8 @@ export interface RingPlan {
   readonly devices: readonly PlannedDevice[];
   /** Why the devices of `retire` stay in the ring. */
   readonly kept_because?: string;
+  /** Which loss would no longer be survived, as a clause. */
+  readonly lowers?: string | undefined;
   /** The bytes to copy between each pair of nodes. */
   readonly links: readonly { readonly from: string; readonly to: string; readonly bytes: number }[];
   readonly exposure: {

@@ -16,6 +16,9 @@ const Node = Type.Object({
   /** The node's unix socket, if it may run on the controller's machine. */
   socket: Type.Optional(Type.String()),
   devices: Type.Array(Type.Integer({ minimum: 0, maximum: 65_534 })),
+  /** A member's place, which its devices share. Controllers up to release 0.5.0 omit it. */
+  region: Type.Optional(Type.Integer({ minimum: 0 })),
+  zone: Type.Optional(Type.Integer({ minimum: 0 })),
   /** SHA-256 of the only accepted certificate. If absent, any of the cluster CA is accepted. */
   fingerprint: Type.Optional(Type.String()),
 });

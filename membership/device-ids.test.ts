@@ -79,14 +79,3 @@ test("a former device's disk is refused as a new device, with a remedy", () => {
   link();
   expect(fs.readlinkSync(folder.path('devices', 'd6'))).toBe(path);
 });
-
-test('a caller that may only add mounted disks learns nothing about other folders', () => {
-  const folder = dataFolder(join(root, 'data'));
-  const link = (path: string) => () =>
-    linkDevice(folder, { clusterId, device: 'd7', path, mounted: true });
-  fs.mkdirSync(join(root, 'plain'));
-  for (const name of ['plain', 'none'])
-    expect(link(join(root, name))).toThrow(withCode('not-mounted'));
-  // /proc is a mount point on every machine, and is not empty.
-  expect(link('/proc')).toThrow(withCode('folder-not-empty', '/proc is not empty'));
-});

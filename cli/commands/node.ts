@@ -11,6 +11,7 @@ import { call } from '#server/operator/client';
 import { runnable } from '../hints.ts';
 import { pollController } from '../poll-controller.ts';
 import { waitFor } from '../wait.ts';
+import { forceOption } from './disks/risk-options.ts';
 import {
   cloudCommand,
   type DataOptions,
@@ -64,13 +65,16 @@ export function nodeCommand(): Command {
       'remove a member, dead or alive, or a storage node that has no devices in the ring',
     )
     .argument('<name>')
+    .addOption(forceOption())
     .addOption(dataOption())
-    .action(async (name: string, options: DataOptions) => {
+    .action(async (name: string, options: DataOptions & { force?: boolean }) => {
       const nodes = await call(folderOf(options), 'node-list');
       const wasMember = nodes.some((node) => node.name === name && node.member !== undefined);
-      const { draining, replicas } = await call(folderOf(options), 'node-remove', { name });
+      const request = { name, force: options.force };
+      const { draining, replicas, lowers } = await call(folderOf(options), 'node-remove', request);
       if (draining === true) await waitUntilRemoved(folderOf(options), name);
       print(`Removed ${name}.`);
+      if (lowers !== undefined) print(`Warning: until another machine joins, ${lowers}.`);
       if (replicas !== undefined)
         print(`The remaining devices hold only ${replicas} replicas until another machine joins.`);
       if (wasMember)

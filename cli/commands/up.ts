@@ -52,6 +52,7 @@ import {
 } from '../start-notes.ts';
 import { waitWithin } from '../wait.ts';
 import { renderInvitation, renderOutages, renderWelcome } from '../welcome.ts';
+import { allowSharedOption } from './disks/risk-options.ts';
 import {
   dataOption,
   deviceOption,
@@ -72,6 +73,7 @@ interface UpOptions extends OutputOptions {
   readonly replicas?: number;
   readonly region?: number;
   readonly device?: readonly string[];
+  readonly allowShared?: boolean;
   readonly masterKey?: string;
   readonly foreground?: boolean;
   readonly verbose?: boolean;
@@ -142,6 +144,7 @@ export function upCommand(
         ),
       )
       .addOption(deviceOption('four devices in the data folder; first start only'))
+      .addOption(allowSharedOption())
       .option(
         '--master-key <file>',
         'bring back a cluster that has lost all system disks, from the disks of --device; prints how the other machines join',
@@ -167,6 +170,7 @@ export function upCommand(
           ...(options.replicas === undefined ? {} : { replicas: options.replicas }),
           region: options.region,
           devices: options.device ?? [],
+          allowShared: options.allowShared,
         };
         // This comes first, so that a bad variable is refused before anything is created.
         const show = showing(options, { ...readFirstStart(), replicas: options.replicas });
@@ -318,6 +322,7 @@ export async function startDetached(
   if (options.replicas !== undefined) args.push('--replicas', String(options.replicas));
   if (options.region !== undefined) args.push('--region', String(options.region));
   for (const path of options.device ?? []) args.push('--device', path);
+  if (options.allowShared === true) args.push('--allow-shared');
   fs.mkdirSync(folder.path('run'), { recursive: true, mode: 0o700 });
   recordProcess(starterFileOf(folder), process.pid);
   unlockFolder(folder.root);

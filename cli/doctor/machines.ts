@@ -1,4 +1,5 @@
 /** Machines, regions and single points of failure, as `status` and `doctor` print them. */
+import type { CloudStatus } from '#membership/status/cloud-status';
 import type { MachinesSummary } from '#membership/status/machine-status';
 import type {
   ClusterMachineStatus,
@@ -8,10 +9,10 @@ import type {
 import { renderTable } from '../commands/table.ts';
 
 /** An older release, which may still be running, reports none of it. */
-type Reported = Partial<MachinesSummary>;
+type Reported = Partial<MachinesSummary & Pick<CloudStatus, 'resilience'>>;
 
 export function renderMachines(status: Reported): string[] {
-  const { machines = [], regions = [], redundancy } = status;
+  const { machines = [], redundancy } = status;
   if (redundancy === undefined) return [];
   const failures = singleFailures(status);
   if (machines.length === 1) return failures;
@@ -25,15 +26,29 @@ export function renderMachines(status: Reported): string[] {
     'round trip',
     'if lost',
   ];
-  const also = regions.length > 1 ? ', and its data that of any one region' : '';
-  const verdict = `This cloud survives the loss of any one machine${also}.`;
   return [
     '',
     renderTable(headings, machines.map(cellsOf)),
     '',
     ...renderRedundancy(redundancy),
-    ...(failures.length === 0 ? [verdict] : failures),
+    ...(machines.every(({ state, ifLost }) => state === 'down' || ifLost.survives)
+      ? [survivesMachine]
+      : []),
+    ...renderResilience(status),
+    ...failures,
   ];
+}
+
+const survivesMachine = 'This cloud survives the loss of any one machine.';
+
+function renderResilience({ resilience }: Reported): string[] {
+  if (resilience === undefined) return [];
+  const { survives, losesMajority } = resilience;
+  if (survives === null) return ['Its data would not stay available if one more device failed.'];
+  const caveat = losesMajority
+    ? `, but the cloud stops without a ${survives} that has half of the members`
+    : '';
+  return [`The largest loss that its data survives is that of any one ${survives}${caveat}.`];
 }
 
 /** One line for each machine or region whose loss the cloud would not survive. */

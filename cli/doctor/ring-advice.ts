@@ -4,7 +4,7 @@ import { commandName } from '#common/system/environment';
 import type { RingPlan } from '#membership/call-types';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { sizesOf } from '#membership/ring/hardware';
-import { roundWeight } from '#membership/ring/new-weights';
+import { roundWeight } from '#membership/ring/new-devices';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { disksIn } from '#membership/status/shared-drives';
 import { call } from '#server/operator/client';

@@ -47,10 +47,15 @@ export const bucketRoutes = (call: OperatorCall): Route<Caller>[] => [
   }),
   route.put('/v1/buckets/:name/erasure-code', {
     policy: 'bucket_code:set',
-    body: closedObject({ k: Type.Integer(), m: Type.Integer() }),
+    body: closedObject({
+      k: Type.Integer(),
+      m: Type.Integer(),
+      force: Type.Optional(Type.Boolean()),
+    }),
     handle: async (request) => {
       const { project, container } = bucketOf(request);
-      const { code } = (await call('forecast-code', { code: request.body })) as { code: object };
+      const { force = false, ...named } = request.body;
+      const { code } = (await call('forecast-code', { code: named, force })) as { code: object };
       return { body: { bucket: await call('bucket-create', { project, container, code }) } };
     },
   }),

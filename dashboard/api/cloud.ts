@@ -182,10 +182,13 @@ export interface RingRequest {
   readonly remove?: readonly string[];
   /** Like `remove`, unless the cloud needs these devices. */
   readonly retire?: readonly string[];
+  /** Accepts what the plan `lowers`. */
+  readonly force?: boolean;
 }
 
 export interface Plan {
   readonly kept_because?: string;
+  readonly lowers?: string;
   readonly bytes: number;
   readonly seconds: number;
   readonly waves: number;

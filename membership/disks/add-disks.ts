@@ -11,16 +11,18 @@ import type { MembershipArguments, MembershipResult } from '../call-table.ts';
 import type { DiskAddition, RingPlan } from '../call-types.ts';
 import { deviceName } from '../folder/device-name.ts';
 import { readDevicesInUse } from '../folder/devices-in-use.ts';
-import { checkDevicePath, checkMountPoint, setLink, staleText } from '../folder/link-device.ts';
+import { checkMountPoint, setLink, staleText } from '../folder/link-device.ts';
 import { nodeName } from '../membership.ts';
 import { removedDevices } from '../removed-devices.ts';
-import { isNewDevice } from '../ring/new-weights.ts';
+import { isNewDevice } from '../ring/new-devices.ts';
 import { deviceStatuses } from '../status/device-status.ts';
+import { disksIn } from '../status/shared-drives.ts';
 import { adoptMark } from './arrange-disks.ts';
 import { ifReadable } from './block-devices.ts';
 import { checkRelink, examineFolder, relink } from './device-folder.ts';
 import type { DiskCallsParts } from './disk-calls-parts.ts';
 import { type FoundDisk, findDisk } from './disk-identity.ts';
+import { checkNewDisks, type NewDisks } from './new-disks.ts';
 import type { OwnDevices } from './own-devices.ts';
 import { findTrialDevices } from './trial-devices.ts';
 
@@ -31,7 +33,7 @@ const claimMsMax = 20_000;
 
 export async function addDisks(
   parts: DiskCallsParts,
-  { paths, mounted = false }: MembershipArguments<'disk-add'>,
+  { paths, mounted, allowShared, force = false }: MembershipArguments<'disk-add'>,
 ): Promise<DiskAddition> {
   const { folder, membership, ownDevices, callController } = parts;
   if (ownDevices === undefined) {
@@ -44,28 +46,43 @@ export async function addDisks(
     const { path } = await examineFolder(given, folder);
     found.set(path, await checkDisk(parts, path));
   }
+  const empty = [...found].flatMap(([path, disk]) => (disk === undefined ? path : []));
+  await checkAddedFolders(parts, { paths: empty, allowShared });
   const disks: Added[] = [];
   for (const [path, disk] of found)
     if (disk !== undefined) disks.push(await adopt(parts, ownDevices, disk));
     else {
       const added = (await callController('ring-add-device', {
         path,
+        // The folders were checked together.
+        allowShared: true,
       })) as MembershipResult<'ring-add-device'>;
       disks.push({ device: added.device, folder: path, state: 'new' });
     }
   const trialDevices = await findTrialDevices(folder, membership);
   if (!membership.map.ring.devices.some(isNewDevice))
     return { disks, trialDevices: [], plan: null };
-  const request = { weights: {}, remove: [], retire: trialDevices };
+  const request = { weights: {}, remove: [], retire: trialDevices, force };
   return { disks, trialDevices, plan: (await callController('ring-apply', request)) as RingPlan };
 }
 
-/** Undefined for an empty disk. */
+/** `checkNewDisks` on a running machine. */
+export async function checkAddedFolders(
+  parts: Pick<DiskCallsParts, 'folder' | 'membership'> & Parameters<typeof deviceStatuses>[0],
+  request: Pick<NewDisks, 'paths' | 'replaces' | 'allowShared'> & { readonly mounted?: boolean },
+): Promise<void> {
+  const { folder, membership } = parts;
+  if (request.mounted) for (const path of request.paths) checkMountPoint(folder.files, path);
+  const own = disksIn(await deviceStatuses(parts, (id) => membership.local.has(id)));
+  await checkNewDisks(folder, { ...request, clusterId: membership.map.clusterId, own });
+}
+
+/** Undefined for a disk that holds no device of this cluster. */
 async function checkDisk(parts: DiskCallsParts, path: string): Promise<FoundDisk | undefined> {
   const { folder, membership } = parts;
   const { clusterId } = membership.map;
   const disk = await findDisk(folder, path);
-  if (disk?.clusterId !== clusterId) return void checkDevicePath(folder.files, { clusterId, path });
+  if (disk?.clusterId !== clusterId) return undefined;
   const { id, mark } = disk;
   const isCurrent = membership.local.has(id)
     ? (readDevicesInUse(folder).get(deviceName(id)) ?? mark) === mark

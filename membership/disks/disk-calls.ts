@@ -19,7 +19,6 @@ import { type ClusterMap, withAcceptedLoss } from '../cluster-map.ts';
 import { deviceName } from '../folder/device-name.ts';
 import { nodeName, noSuchDevice } from '../membership.ts';
 import { removedDevices } from '../removed-devices.ts';
-import type { RingDeviceStatus } from '../status/cloud-status.ts';
 import { deviceStatuses } from '../status/device-status.ts';
 import {
   checkAcceptable,
@@ -29,8 +28,8 @@ import {
   planLoss,
   type RingState,
 } from '../status/lost-devices.ts';
-import { addDisks } from './add-disks.ts';
-import { checkRelink, examineFolder, type FolderDetails, relink } from './device-folder.ts';
+import { addDisks, checkAddedFolders } from './add-disks.ts';
+import { checkRelink, examineFolder, relink } from './device-folder.ts';
 import type { DiskCallsParts } from './disk-calls-parts.ts';
 import { deleteMountRecord } from './expected-mounts.ts';
 import type { OwnDevices } from './own-devices.ts';
@@ -134,15 +133,18 @@ async function replace(
   own: Own,
   request: MembershipArguments<'disk-replace'>,
 ): Promise<MembershipResult<'disk-replace'>> {
-  const { folder, membership, clock, log } = parts;
+  const { folder, clock, log } = parts;
   const { name } = own;
   const link = folder.path('devices', name);
   const target = await examineFolder(request.path ?? link, folder);
-  checkEmpty(target, name);
+  if (target.holds === 'device') {
+    const message = `${target.path} holds a device. Name the mount point of an empty disk, or run \`pileus disk stop ${name}\` and mount an empty disk in place of the old one`;
+    throw new Failure('conflict', 'folder-not-empty', message);
+  }
   const isMoved = request.path !== undefined && request.path !== link;
   if (isMoved) await checkRelink(folder, name, target.path);
-  const lines = await deviceStatuses(parts, (id) => membership.local.has(id));
-  if (request.allowShared !== true) await checkUnshared(parts, target, { name, lines });
+  const { allowShared } = request;
+  await checkAddedFolders(parts, { paths: [target.path], replaces: own.id, allowShared });
   await parts.callController('disk-check', {
     device: name,
     action: 'replace',
@@ -157,40 +159,6 @@ async function replace(
   await parts.callController('disk-changed', {});
   const oldFolder = old === undefined || old === target.path ? null : old;
   return { device: name, folder: target.path, oldFolder };
-}
-
-function checkEmpty({ holds, path }: FolderDetails, name: string): void {
-  if (holds === 'nothing') return;
-  const remedy =
-    holds === 'device'
-      ? `Name the mount point of an empty disk, or run \`pileus disk stop ${name}\` and mount an empty disk in place of the old one`
-      : 'A new disk must be empty';
-  throw new Failure(
-    'conflict',
-    'folder-not-empty',
-    `${path} holds ${holds === 'device' ? 'a device' : holds}. ${remedy}`,
-  );
-}
-
-/** If the new disk was not mounted, the refill would fill the system disk. */
-async function checkUnshared(
-  { folder }: DiskCallsParts,
-  { path, mountPoint }: FolderDetails,
-  { name, lines }: { readonly name: string; readonly lines: ReadonlyMap<number, RingDeviceStatus> },
-): Promise<void> {
-  const mounts = new Map<string, string>();
-  for (const { name: device, disk, lastDisk } of lines.values()) {
-    const at = (disk ?? lastDisk)?.mountPoint;
-    if (at !== undefined) mounts.set(device, at);
-  }
-  mounts.set('the data folder', (await examineFolder(folder.root, folder)).mountPoint);
-  const usersOf = (at: string) => [...mounts].flatMap(([user, one]) => (one === at ? user : []));
-  const sharers = usersOf(mountPoint).filter((user) => user !== name);
-  const former = mounts.get(name);
-  const wasShared = former === undefined ? sharers.length > 1 : former === mountPoint;
-  if (sharers.length === 0 || wasShared) return;
-  const message = `${path} is on the same file system as ${sharers.join(', ')}. Mount the new disk there first, or add --allow-shared`;
-  throw new Failure('invalid', 'not-mounted', message);
 }
 
 async function raiseEpoch(

@@ -10,8 +10,8 @@
 import { Failure } from '#common';
 import { machineOf, Ring, type RingDevice, type RingView, removedMark } from '#ring';
 import { type ClusterMap, viewOf, withAcceptedLoss } from '../cluster-map.ts';
+import { exposureOf } from '../ring/ring-exposure.ts';
 import type { Damage } from '../status/loss-verdict.ts';
-import { exposureOf } from '../status/ring-exposure.ts';
 
 interface Survivors extends Pick<Damage, 'away'> {
   readonly ring: Ring;

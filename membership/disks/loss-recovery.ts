@@ -7,6 +7,7 @@
  *  3. One map gives every partition a quorum (`forced-ring.ts`). Clients are served from here on.
  *  4. An ordinary ring change rebuilds the replicas of the removed devices.
  */
+
 import { Failure, Gate, pollUntil } from '#common';
 import type { CodingPolicy } from '#objects';
 import type { Replicator } from '#replicator';
@@ -16,7 +17,7 @@ import type { RecoverReport } from '../call-types.ts';
 import { type ClusterMap, viewOf } from '../cluster-map.ts';
 import type { Membership } from '../membership.ts';
 import { removedDevices } from '../removed-devices.ts';
-import { weightedDevices, widthProblems } from '../ring/code-width.ts';
+import { codesInUse, weightedDevices, widthProblems } from '../ring/code-width.ts';
 import type { RingChange } from '../ring/ring-change.ts';
 import { targetOf } from '../ring/ring-plan.ts';
 import { deviceStatuses } from '../status/device-status.ts';
@@ -31,7 +32,7 @@ import {
   recoveryRemedy,
   withAway,
 } from '../status/loss-verdict.ts';
-import { codesInUse } from '../status/watch-status.ts';
+import { withoutAsking } from '../status/survival.ts';
 import { forceRing } from './forced-ring.ts';
 
 export interface SurveyParts {
@@ -189,7 +190,7 @@ async function force(parts: RecoveryParts, damage: Damage): Promise<void> {
   await change.redirect(async () => {
     await membership.force((map) => forceRing(map, damage), closing);
     const target = rebuiltRing(parts, goal);
-    return target && { target, plannedBytes: 0 };
+    return target && { target: withoutAsking(target), plannedBytes: 0 };
   });
 }
 

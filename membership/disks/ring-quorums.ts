@@ -3,7 +3,7 @@ import type { Clock } from '#common';
 import type { RingView } from '#ring';
 import type { Quorums } from '#storage-node';
 import type { DeviceService, DeviceStatus } from '#wire';
-import { exposureOf } from '../status/ring-exposure.ts';
+import { exposureOf } from '../ring/ring-exposure.ts';
 
 /** The state that is available in a process with a cluster client. */
 export interface KnownCluster {

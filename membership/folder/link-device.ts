@@ -12,8 +12,6 @@ export interface NewDevicePath {
   /** Empty if the cluster ID is not known yet. */
   readonly clusterId: string;
   readonly path: string;
-  /** Whether a folder without a disk of its own is refused. */
-  readonly mounted?: boolean;
 }
 
 /** `device` is its name, such as `d5`. */
@@ -21,7 +19,7 @@ export function linkDevice(
   folder: DataFolder,
   { device, ...location }: NewDevicePath & { readonly device: string },
 ): void {
-  checkDevicePath(folder.files, location);
+  checkEmpty(folder.files, location);
   folder.files.mkdirSync(folder.path('devices'), { recursive: true });
   const link = folder.path('devices', device);
   if (folder.files.existsSync(link)) {
@@ -67,26 +65,8 @@ export function linkedDevices(folder: DataFolder): Map<string, string> {
   return new Map(links.map((link) => [folder.files.readlinkSync(link), link]));
 }
 
-export function checkDevicePaths(files: Files, paths: readonly string[]): void {
-  for (const path of paths) checkDevicePath(files, { clusterId: '', path });
-  if (new Set(paths.map((path) => files.realpathSync(path))).size === paths.length) return;
-  throw new Failure(
-    'invalid',
-    'bad-arguments',
-    'Two devices name the same folder. Give each disk once',
-  );
-}
-
-export function checkDevicePath(
-  files: Files,
-  { clusterId, path, mounted = false }: NewDevicePath,
-): void {
+export function checkEmpty(files: Files, { clusterId, path }: NewDevicePath): void {
   const target = resolve(path);
-  if (mounted) checkMountPoint(files, target);
-  if (!files.existsSync(target)) {
-    const message = `The folder ${target} does not exist. Create it first`;
-    throw new Failure('missing', 'no-such-folder', message);
-  }
   const strangers = files.readdirSync(target).filter((name) => name !== 'lost+found');
   if (strangers.length > 0) throw notEmpty(files, target, clusterId);
 }

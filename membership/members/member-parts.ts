@@ -1,5 +1,5 @@
 /** What a member needs of the process that it runs in. `server/member/` supplies these. */
-import type { ObjectService } from '#objects';
+import type { Census, ObjectService } from '#objects';
 import type { Replicator } from '#replicator';
 import type { DeviceIds } from '../device-ids.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
@@ -24,6 +24,7 @@ export interface RingParts {
   readonly deviceIds: Pick<DeviceIds, 'allocate'>;
   readonly replicator: Pick<Replicator, 'status' | 'measure'>;
   readonly objects: Pick<ObjectService, 'codingPolicies'>;
+  readonly census?: Pick<Census, 'latest'>;
 }
 
 /** Throws if the settings files in the folder are invalid. */

@@ -23,6 +23,7 @@ import {
 import { connectWithinCluster, serveCalls } from '#wire';
 import type { ClusterPort } from '../cluster-port.ts';
 import { alpn, tlsTo } from '../cluster-port.ts';
+import { checkNewDisks } from '../disks/new-disks.ts';
 import { dataFolder, writePrivate } from '../folder/data-folder.ts';
 import { deviceName } from '../folder/device-name.ts';
 import { linkDevice } from '../folder/link-device.ts';
@@ -38,6 +39,7 @@ export interface JoinOptions {
   readonly port: number;
   /** The disks' mount points. If empty, one device is created in the data folder. */
   readonly devices: readonly string[];
+  readonly allowShared?: boolean | undefined;
 }
 
 const Welcome = Type.Object({
@@ -58,6 +60,7 @@ export async function joinCluster(token: string, options: JoinOptions): Promise<
     const message = `This node has already joined a cluster (${file}). Use another data folder to join again`;
     throw new Failure('conflict', 'joined-already', message);
   }
+  await checkNewDisks(folder, { paths: options.devices, allowShared: options.allowShared });
   const controller = { host, port };
   const socket = await connectTrusted({ ...controller, authority }, alpn.join, {
     clock: machineClock,

@@ -75,9 +75,8 @@ function weighted(
     for (const { id, sizeBytes } of member.devices) {
       const known = devices.get(id);
       if (member.isPlaced) {
-        // Its disk has moved here from another member.
-        if (known && machineOf(known) !== machineOf(location))
-          devices.set(id, { ...known, ...location });
+        // Its disk may have moved here from another member.
+        if (known) devices.set(id, { ...known, ...location });
         continue;
       }
       const keepsWeight = known !== undefined && (hasStorageNodes || known.weight === 0);

@@ -1,8 +1,9 @@
-/** Checks that the ring has k + m devices with weight for every erasure code in use. */
+/** The erasure codes in use, and whether the ring has k + m devices with weight for each. */
 
 import { Failure } from '#common';
-import type { CodingPolicy } from '#objects';
+import type { Census, CodingPolicy } from '#objects';
 import type { Code } from '#quorum';
+import type { Replicator } from '#replicator';
 import type { RingView } from '#ring';
 
 export interface CodesInUse {
@@ -13,6 +14,24 @@ export interface CodesInUse {
 
 export const weightedDevices = ({ devices }: Pick<RingView, 'devices'>): number =>
   devices.filter((device) => device !== undefined && device.weight > 0).length;
+
+export interface CodeSources {
+  readonly membership: { readonly view: RingView };
+  readonly replicator: Pick<Replicator, 'status'>;
+  readonly policies: readonly CodingPolicy[];
+  readonly census?: Pick<Census, 'latest'> | undefined;
+}
+
+/** Those of stored blobs, and those of the storage policies and buckets that fit the ring. */
+export function codesInUse(
+  { replicator, policies, membership, census }: CodeSources,
+  ring = membership.view,
+): Code[] {
+  const fits = (code: Code) => widthOf(code) <= weightedDevices(ring);
+  const usable = policies.filter(({ code, mayShareDevices }) => mayShareDevices || fits(code));
+  const ofBuckets = census?.latest?.codes.filter(fits) ?? [];
+  return [...replicator.status().fragments.codes, ...usable.map(({ code }) => code), ...ofBuckets];
+}
 
 /** Refuses a ring that takes devices away from blobs that need them. */
 export async function checkShrink(

@@ -5,7 +5,7 @@ import { type ClusterMap, loadMap, saveMap } from '../cluster-map.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
 import { deviceName } from '../folder/device-name.ts';
 import { type DeviceDisks, drivesOf, sizesOf } from './hardware.ts';
-import { roundWeight } from './new-weights.ts';
+import { roundWeight } from './new-devices.ts';
 import { buildForHardware } from './ring-plan.ts';
 
 interface RingSettings {

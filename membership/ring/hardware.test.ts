@@ -2,8 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { seededRandom, sumOf } from '#common';
 import { buildClusterRing, nextWave, parseRingSpec, type Ring } from '#ring';
 import { type DeviceDisk, drivesOf, sizesOf } from './hardware.ts';
-import { newWeights } from './new-weights.ts';
-import { newDevice, withDevices } from './ring-calls.ts';
+import { newDevice, newWeights, withDevices } from './new-devices.ts';
 import { buildForHardware, targetOf } from './ring-plan.ts';
 
 const on = (blockDevice: string, drives: string[], more: Partial<DeviceDisk> = {}): DeviceDisk => ({
@@ -43,6 +42,12 @@ test('partitions and volumes that overlap on a drive fail together, on one machi
     ),
   );
   expect([0, 1, 2, 3, 4, 5, 6, 7].map(driveOf)).toEqual([0, 1, 1, 1, 4, 5, 5, 7]);
+});
+
+test('the namespaces of an NVMe drive fail together', () => {
+  const paths = ['nvme0n1', 'nvme0n2', 'nvme1n1', 'nvme10n1'].map((name) => `/dev/${name}`);
+  const driveOf = drivesOf(disksOf(...paths.map((path) => on(path, [path]))));
+  expect([0, 1, 2, 3].map(driveOf)).toEqual([0, 0, 2, 3]);
 });
 
 test('devices share the size of their file system, but not of their drive', () => {

@@ -23,7 +23,7 @@ export type DriveOf = (id: number) => number;
 
 const answerMsMax = 5_000;
 
-/** Omits the devices that do not answer. */
+/** Omits the devices that do not answer, have failed or were stopped. */
 export async function surveyDisks({
   view,
   devices,
@@ -35,7 +35,7 @@ export async function surveyDisks({
       return [];
     try {
       const status = await unlessLate(clock, answerMsMax, service.status());
-      if (status === undefined || status.state === 'failed') return [];
+      if (status === undefined || ['failed', 'closed'].includes(status.state)) return [];
       return [[device.id, { ...status, machine: machineOf(device) }] as const];
     } catch (error) {
       if (!isFailure(error)) throw error;
@@ -52,11 +52,14 @@ export function drivesOf(disks: DeviceDisks): DriveOf {
       id,
       [
         fileSystemOf(id, one),
-        ...(one.disk?.drives ?? []).map(({ path }) => `${one.machine} ${path}`),
+        ...(one.disk?.drives ?? []).map(({ path }) => `${one.machine} ${withoutNamespace(path)}`),
       ],
     ]),
   );
 }
+
+/** The kernel names a namespace after its drive: `nvme0n1` and `nvme0n2` are on `nvme0`. */
+const withoutNamespace = (path: string): string => path.replace(/(?<=\/nvme\d+)n\d+$/, '');
 
 /** Devices on one file system share its space equally. */
 export function sizesOf(disks: DeviceDisks): Map<number, number> {
@@ -70,7 +73,7 @@ export function sizesOf(disks: DeviceDisks): Map<number, number> {
   );
 }
 
-const fileSystemOf = (id: number, { machine, disk }: DeviceDisk): string =>
+export const fileSystemOf = (id: number, { machine, disk }: DeviceDisk): string =>
   `${machine} ${disk?.blockDevice ?? disk?.mountPoint ?? id}`;
 
 /** Joins the devices that share a key, directly or through others, under their lowest ID. */

@@ -1,13 +1,15 @@
-/** Keeps the addresses of the ring's devices, which tell machines apart, equal to their nodes'. */
+/** Keeps the addresses, zones and regions of the ring's devices equal to those of their nodes. */
+
 import { machineOf, Ring } from '#ring';
 import type { ClusterNode } from '../cluster-map.ts';
+import { locate, nodesByDevice, zoneName } from './failure-domains.ts';
 
 /**
  * No replica moves. The placement of fragments depends on which devices share a machine, so the
  * same ring is returned if that would change, as when one of two members has swapped its address.
  */
 export function withNodeAddresses(ring: Ring, nodes: readonly ClusterNode[]): Ring {
-  const nodeOf = new Map(nodes.flatMap((node) => node.devices.map((id) => [id, node] as const)));
+  const nodeOf = nodesByDevice(nodes);
   const moves: { readonly from: string; readonly to: string }[] = [];
   const devices = ring.devices.map((device) => {
     if (device === undefined) return device;
@@ -19,14 +21,20 @@ export function withNodeAddresses(ring: Ring, nodes: readonly ClusterNode[]): Ri
   return isOneToOne(moves) ? new Ring({ ...ring, devices }) : ring;
 }
 
-/** Whether devices that the ring has on one machine are on several, or the reverse. */
-export function isRegrouped({ devices }: Ring, nodes: readonly ClusterNode[]): boolean {
-  const pairs = nodes.flatMap(({ name, devices: ids }) =>
-    ids.flatMap((id) =>
-      devices[id] === undefined ? [] : { from: machineOf(devices[id]), to: name },
-    ),
+/**
+ * Whether the ring has a device in another zone or region than its member, or devices on one
+ * machine that are on several, or the reverse.
+ */
+export function isMisplaced({ devices }: Ring, nodes: readonly ClusterNode[]): boolean {
+  const owned = [...nodesByDevice(nodes)].flatMap(([id, node]) =>
+    devices[id] === undefined ? [] : { device: devices[id], node },
   );
-  return !isOneToOne(pairs);
+  if (!isOneToOne(owned.map(({ device, node }) => ({ from: machineOf(device), to: node.name }))))
+    return true;
+  const used = owned.filter(({ device }) => device.weight > 0);
+  // The zones of an only machine stand for its drives.
+  if (new Set(used.map(({ node }) => node)).size < 2) return false;
+  return used.some(({ device, node }) => zoneName(device) !== zoneName(locate(device, node)));
 }
 
 function isOneToOne(moves: readonly { readonly from: string; readonly to: string }[]): boolean {

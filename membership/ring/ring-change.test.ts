@@ -6,6 +6,7 @@ import { buildRing, nextWave, parseRingSpec, type Ring } from '#ring';
 import type { NodeClient } from '#wire';
 import type { ClusterMap } from '../cluster-map.ts';
 import { Membership } from '../membership.ts';
+import { withoutAsking } from '../status/survival.ts';
 import { RingChange } from './ring-change.ts';
 
 const ringOf = (weights: readonly number[], old?: Ring) => {
@@ -75,7 +76,7 @@ test.each([true, false])(
     await systemClock.sleep(300);
     await membership.adopt({ ...map, epoch: 3, ring: next });
     expect(membership.map.epoch).toBe(3);
-    expect(() => change.begin(target, 0)).toThrow(withCode('not-the-controller'));
+    expect(() => change.begin(withoutAsking(target), 0)).toThrow(withCode('not-the-controller'));
     await expect(membership.change((one) => one, new AbortController().signal)).rejects.toThrow(
       withCode('not-the-controller'),
     );

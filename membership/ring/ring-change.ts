@@ -11,6 +11,7 @@
  * A pause lets the running wave finish. An undo returns to the initial ring, also in waves. Each
  * step is stored before it is taken, so the change continues after a crash.
  */
+
 import {
   Failure,
   KeyedLocks,
@@ -30,6 +31,7 @@ import type { ChangeFile, RingChangeStore } from '../folder/change-file.ts';
 import { deviceName } from '../folder/device-name.ts';
 import type { Membership } from '../membership.ts';
 import { removedDevices } from '../removed-devices.ts';
+import type { ApprovedRing } from './failure-domains.ts';
 
 export interface RingChangeParts {
   readonly store: RingChangeStore;
@@ -40,7 +42,7 @@ export interface RingChangeParts {
 }
 
 interface PlannedChange {
-  readonly target: Ring;
+  readonly target: ApprovedRing;
   readonly plannedBytes: number;
   readonly partitionsMax?: number;
 }
@@ -50,6 +52,13 @@ const idleMs = 1000;
 const clearedEveryMs = 1000;
 const base64 = (ring: Ring) => encodeRingFile(ring).toString('base64');
 const ringIn = (text: string) => decodeRingFile(Buffer.from(text, 'base64'));
+
+export const ringChangeRunning = (code = 'ring-change-running'): Failure =>
+  new Failure(
+    'conflict',
+    code,
+    'A ring change is in progress. Wait until pileus ring status shows that it has finished',
+  );
 
 export class RingChange {
   private readonly parts: RingChangeParts;
@@ -130,12 +139,9 @@ export class RingChange {
     );
   }
 
-  begin(target: Ring, plannedBytes: number): void {
+  begin(target: ApprovedRing, plannedBytes: number): void {
     this.parts.membership.mustLead();
-    if (this.isRunning) {
-      const message = 'Another ring change is in progress. Wait for it, or run `pileus ring undo`';
-      throw new Failure('conflict', 'ring-change-running', message);
-    }
+    if (this.isRunning) throw ringChangeRunning();
     this.record({ target, plannedBytes });
   }
 

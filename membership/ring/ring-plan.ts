@@ -19,6 +19,7 @@ import type { RingChangeRequest, RingPlan } from '../call-types.ts';
 import type { ClusterMap } from '../cluster-map.ts';
 import { withDriveZones } from './drive-zones.ts';
 import type { DriveOf } from './hardware.ts';
+import { exposureOf } from './ring-exposure.ts';
 import type { UnhealthyDevices } from './unhealthy-devices.ts';
 
 /** Spreading over zones comes before balance. */
@@ -121,7 +122,7 @@ export async function planRing(parts: PlanParts): Promise<RingPlan> {
       in_motion_max: moves.to.length === 0 ? 0 : 1,
       majority_while_moving: Math.floor(whileMoving / 2) + 1,
       owners_while_moving: whileMoving,
-      short_of_copies: countShort(ring, parts.unhealthy),
+      short_of_copies: exposureOf(ring).withReplicaOn(new Set(parts.unhealthy.keys())),
       unwell: [...parts.unhealthy.values()],
       needed: neededNodes(target, parts.nodeOf),
       policies_unusable: parts.policiesUnusable ?? [],
@@ -160,24 +161,11 @@ function sumMoves(
 }
 
 function neededNodes(ring: Ring, nodeOf: PlanParts['nodeOf']): RingPlan['exposure']['needed'] {
-  const nodes = new Map<string, number>();
-  for (let partition = 0; partition < ring.partitionCount; partition++) {
-    const owners = ring.primaries(partition).map(({ id }) => nodeOf(id));
-    for (const node of new Set(owners)) {
-      const others = owners.filter((one) => one !== node).length;
-      const isNeeded = others < Math.floor(owners.length / 2) + 1;
-      nodes.set(node, (nodes.get(node) ?? 0) + (isNeeded ? 1 : 0));
-    }
-  }
+  const ids = ring.devices.flatMap((one) => (one?.weight ? one.id : []));
+  const nodes = Map.groupBy(ids, (id) => nodeOf(id));
   // With one machine there is no choice.
   if (nodes.size < 2) return [];
-  return [...nodes].flatMap(([node, partitions]) => (partitions > 0 ? [{ node, partitions }] : []));
-}
-
-function countShort(ring: Ring, unhealthy: UnhealthyDevices): number {
-  if (unhealthy.size === 0) return 0;
-  let short = 0;
-  for (let partition = 0; partition < ring.partitionCount; partition++)
-    if (ring.primaries(partition).some(({ id }) => unhealthy.has(id))) short += 1;
-  return short;
+  return [...nodes]
+    .map(([node, own]) => ({ node, partitions: exposureOf(ring).withoutQuorum(new Set(own)) }))
+    .filter(({ partitions }) => partitions > 0);
 }

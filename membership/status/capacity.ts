@@ -2,9 +2,9 @@
 import { sumOf } from '#common';
 import type { Code } from '#quorum';
 import type { Ring } from '#ring';
+import { exposureOf } from '../ring/ring-exposure.ts';
 import type { RingDeviceStatus } from './cloud-status.ts';
 import type { CapacityStatus, PolicyCapacity } from './machine-types.ts';
-import { exposureOf } from './ring-exposure.ts';
 
 export type DeviceUsage = Pick<
   RingDeviceStatus,

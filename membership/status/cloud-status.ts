@@ -11,6 +11,7 @@ import type {
   ClusterMachineStatus,
   Consequence,
   RedundancyStatus,
+  Resilience,
   RingRegionStatus,
   SpaceStatus,
 } from './machine-types.ts';
@@ -182,6 +183,8 @@ export interface CloudStatus {
   /** The ring's regions. Their `ifLost` covers stored data. */
   readonly regions: readonly RingRegionStatus[];
   readonly redundancy: RedundancyStatus;
+  /** Releases up to 0.5.0 omit it. */
+  readonly resilience?: Resilience;
   /** Only of a cloud with one machine. Releases up to 0.5 omit it. */
   readonly diskLoss?: {
     /** All data stays available after the loss of any one drive that holds devices. */

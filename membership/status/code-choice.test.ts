@@ -1,25 +1,24 @@
 import { expect, test } from 'vitest';
 import { withCode } from '#common/testing/failures';
-import { buildRing, parseRingSpec } from '#ring';
-import type { RingDeviceStatus } from './cloud-status.ts';
+import { buildClusterRing, parseRingSpec } from '#ring';
 import { chooseCode, judgeCode } from './code-choice.ts';
 
-/** For each machine, the drive of each device. */
+/** For each machine, the drive of each device. A digit in front is its zone. */
 function hardwareOf(...machines: string[]) {
-  const all = machines.flatMap((drives, machine) =>
-    [...drives].map((drive) => ({ machine, drive })),
-  );
-  const spec = all.map(({ machine }, id) => {
-    const place = { region: 1, zone: machine, ip: `10.0.0.${machine}`, port: 6200 };
-    return { id, ...place, device: `d${id + 1}`, weight: 100 };
+  const all = machines.flatMap((text, machine) => {
+    const zone = Number.parseInt(text, 10) || 10 + machine;
+    return [...text.replace(/^\d/, '')].map((drive) => ({ ip: `m${machine}`, zone, drive }));
   });
-  const shape = { part_power: 6, replicas: 3, overload: 0, min_part_hours: 0, seed: 1 };
-  const lines = all.map(({ machine, drive }) => ({
-    node: `m${machine}`,
-    disk: { mountPoint: drive, drives: [{ path: drive }] },
-  }));
-  const { ring } = buildRing(parseRingSpec({ ...shape, devices: spec }));
-  return { ring, devices: new Map((lines as unknown as RingDeviceStatus[]).entries()) };
+  const devices = all.map(({ ip, zone }, id) => {
+    return { id, ip, zone, port: 6200, device: `d${id + 1}`, weight: 100 };
+  });
+  const disks = all.map(({ ip: machine, drive: path }) => {
+    return { machine, disk: { mountPoint: path, drives: [{ path }] }, usedBytes: 0, freeBytes: 1 };
+  });
+  const ring = buildClusterRing(
+    parseRingSpec({ part_power: 6, replicas: 3, overload: 10, devices }),
+  );
+  return { ring, sites: { nodes: [], disks: new Map(disks.entries()) }, codes: [] };
 }
 
 test.each([
@@ -27,6 +26,7 @@ test.each([
   [['abcd', 'abcd', 'abcd'], '4+2', 'machine'],
   [['a', 'a', 'a'], '2+1', 'machine'],
   [['ab', 'ab', 'ab', 'ab'], '6+2', 'machine'],
+  [['1ab', '2ab', '3ab', '3ab'], '3+2', 'zone'],
   [['abcdef'], '4+2', 'disk'],
   [['aaaa'], '2+2', 'device'],
 ])('the machines %j get %s, which survives a %s', (machines, name, unit) => {
@@ -45,4 +45,19 @@ test('a named code is judged, and refused only if it is too wide', () => {
     largest: 'machine',
   });
   expect(() => judgeCode(hardware, { k: 6, m: 2 })).toThrow(withCode('no-code-fits'));
+});
+
+test('a code lowers what is survived only if it is weaker than those in use', () => {
+  const [hardware, wide] = [hardwareOf('1ab', '2ab', '3ab', '3ab'), { k: 6, m: 2 }];
+  expect(judgeCode(hardware, wide).lowers).toMatch(/6\+2 would no longer survive .* a zone$/);
+  expect(judgeCode({ ...hardware, codes: [wide] }, wide).lowers).toBeUndefined();
+  expect(judgeCode(hardwareOf('aaaa'), { k: 3, m: 1 }).lowers).toBeUndefined();
+});
+
+test('a code that cannot be written without a disk is the last choice', () => {
+  expect(chooseCode(hardwareOf('abc'))).toMatchObject({
+    code: { k: 2, m: 1 },
+    survives: 'disk',
+    lowers: expect.stringContaining('a disk'),
+  });
 });

@@ -3,25 +3,26 @@ import { Failure } from '#common';
 import type { Code } from '#quorum';
 import type { Ring } from '#ring';
 import { weightedDevices } from '../ring/code-width.ts';
-import type { RingDeviceStatus } from './cloud-status.ts';
-import { exposureOf } from './ring-exposure.ts';
-import { driveGroupsOf } from './shared-drives.ts';
+import { domainsOf, type FailureDomain, isSmaller, type Sites } from '../ring/failure-domains.ts';
+import { exposureOf } from '../ring/ring-exposure.ts';
+import { findLowering, intact, largestDomain, survivedDomain } from './survival.ts';
 
 export interface CodeForecast {
   readonly code: Code;
-  /** The largest unit of which any one may be lost. */
-  readonly survives: Unit | null;
-  /** The largest unit of which there are several. */
-  readonly largest: Unit;
+  /** The largest domain of which any one may be lost with enough fragments left. */
+  readonly survives: FailureDomain | null;
+  /** What it should survive: as much as the replicas, and one of several machines or disks. */
+  readonly largest: FailureDomain;
+  /** What the cloud would no longer survive with this code in use. */
+  readonly lowers?: string | undefined;
 }
 
 interface Hardware {
   readonly ring: Ring;
-  readonly devices: ReadonlyMap<number, RingDeviceStatus>;
+  readonly sites: Sites;
+  /** In use already. */
+  readonly codes: readonly Code[];
 }
-
-const units = ['machine', 'disk', 'device'] as const;
-type Unit = (typeof units)[number];
 
 /** First those that survive two failed disks, as three replicas do. Narrow ones come first. */
 const candidates: readonly (readonly Code[])[] = [
@@ -31,50 +32,49 @@ const candidates: readonly (readonly Code[])[] = [
 /** A wider code reads more disks, so it must hold this much more. */
 const gainMin = 1.05;
 
-/** The code that holds the most, among those that survive the loss of the largest unit. */
+/** The code that holds the most, among those that survive what they should. */
 export function chooseCode(hardware: Hardware): CodeForecast {
   const width = weightedDevices(hardware.ring);
-  for (const codes of candidates) {
-    const [first, ...others] = codes
+  const fitting = candidates.map((codes) =>
+    codes
       .filter(({ k, m }) => k + m <= width)
       .map((code) => judgeCode(hardware, code))
-      .filter(({ survives, largest }) => survives === largest);
-    if (first === undefined) continue;
-    const holds = ({ code }: CodeForecast) => holdingsOf(hardware.ring, code);
-    return others.reduce((best, one) => (holds(one) > gainMin * holds(best) ? one : best), first);
+      .filter(({ survives, largest }) => !isSmaller(survives, largest)),
+  );
+  // A code that keeps its data may still lack the spare device to take new objects meanwhile.
+  const harmless = fitting.map((some) => some.filter(({ lowers }) => lowers === undefined));
+  const [first, ...others] = [...harmless, ...fitting].find(({ length }) => length > 0) ?? [];
+  if (first === undefined) {
+    const domain = goalOf(hardware);
+    const message = `No erasure code survives the loss of a ${domain} here. Add a ${domain}, keep replicas, or name a code such as \`--erasure 2+1\``;
+    throw new Failure('conflict', 'no-code-fits', message);
   }
-  const unit = largestOf(groupsOf(hardware));
-  const message = `No erasure code survives the loss of a ${unit} here. Add a ${unit}, keep replicas, or name a code such as \`--erasure 2+1\``;
-  throw new Failure('conflict', 'no-code-fits', message);
+  const holds = ({ code }: CodeForecast) => holdingsOf(hardware.ring, code);
+  return others.reduce((best, one) => (holds(one) > gainMin * holds(best) ? one : best), first);
 }
 
 export function judgeCode(hardware: Hardware, code: Code): CodeForecast {
-  const [needed, width] = [code.k + code.m, weightedDevices(hardware.ring)];
+  const { ring, sites, codes } = hardware;
+  const [needed, width] = [code.k + code.m, weightedDevices(ring)];
   if (needed > width) {
     const message = `The erasure code ${code.k}+${code.m} needs ${needed} devices, and there are ${width}. Add disks, or use \`--erasure\` without a code`;
     throw new Failure('conflict', 'no-code-fits', message);
   }
-  const groups = groupsOf(hardware);
-  const exposure = exposureOf(hardware.ring);
-  const isSurvived = (ids: readonly number[]) =>
-    exposure.effectOn(code, { lost: new Set(ids), missing: new Set(ids) }) !== 'lost';
-  const survives = units.find((unit) => groups[unit].length > 1 && groups[unit].every(isSurvived));
-  return { code, survives: survives ?? null, largest: largestOf(groups) };
+  const survives = largestDomain(
+    domainsOf(ring, sites),
+    ({ devices: lost }) => exposureOf(ring).effectOn(code, { lost, missing: lost }) !== 'lost',
+  );
+  const lowers = findLowering(intact(ring, codes), intact(ring, [...codes, code]), sites);
+  return { code, survives, largest: goalOf(hardware), lowers };
 }
 
-type Groups = Readonly<Record<Unit, readonly (readonly number[])[]>>;
-
-function groupsOf({ ring, devices }: Hardware): Groups {
-  const used = new Map([...devices].filter(([id]) => (ring.devices[id]?.weight ?? 0) > 0));
-  return {
-    machine: [...Map.groupBy(used.keys(), (id) => used.get(id)?.node).values()],
-    disk: driveGroupsOf(used),
-    device: [...used.keys()].map((id) => [id]),
-  };
+/** Replicas on two machines need the first one, but a copy outlives it, and so must a code. */
+function goalOf({ ring, sites }: Hardware): FailureDomain {
+  const used = domainsOf({ devices: ring.devices.filter((one) => one?.weight) }, sites);
+  const several = used.machine.length > 1 ? 'machine' : used.disk.length > 1 ? 'disk' : 'device';
+  const ofReplicas = survivedDomain(intact(ring, []), domainsOf(ring, sites)) ?? 'device';
+  return isSmaller(several, ofReplicas) ? ofReplicas : several;
 }
-
-const largestOf = (groups: Groups): Unit =>
-  units.find((unit) => groups[unit].length > 1) ?? 'device';
 
 /** The data that fills the first device, in units of weight. */
 function holdingsOf(ring: Ring, code: Code): number {

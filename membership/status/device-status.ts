@@ -1,10 +1,12 @@
 /** Collects the status of each device. No device can delay it beyond a deadline. */
+
 import { type Clock, isFailure, messageOf, printable, unlessLate } from '#common';
 import type { Replicator } from '#replicator';
 import { type RingDevice, removedMark } from '#ring';
 import type { DeviceService, DeviceStatus, DiskStatus } from '#wire';
 import { type Membership, nodeName } from '../membership.ts';
 import { isRemovedNode } from '../removed-devices.ts';
+import { locate } from '../ring/failure-domains.ts';
 import type { DeviceCondition, RingDeviceStatus } from './cloud-status.ts';
 import type { NodeJob } from './peer-work.ts';
 
@@ -43,7 +45,9 @@ export async function deviceStatuses(
   const known = lastDisks.get(membership) ?? new Map<number, DiskStatus>();
   lastDisks.set(membership, known);
   const repair = replicator.status();
-  const lineOf = async ({ id, device: name, region, zone, weight, meta }: RingDevice) => {
+  const lineOf = async (device: RingDevice) => {
+    const { id, device: name, weight, meta } = device;
+    const { region, zone } = locate(device, membership.nodeOf(id));
     const observed = await examine(id, membership, repair);
     if (observed.disk !== undefined) known.set(id, observed.disk);
     const lastDisk = observed.disk === undefined ? known.get(id) : undefined;

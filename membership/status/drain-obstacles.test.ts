@@ -1,8 +1,10 @@
 import { expect, test } from 'vitest';
-import { buildClusterRing, nextWave, type RingDevice } from '#ring';
+import type { Code } from '#quorum';
+import { buildClusterRing, nextWave, type Ring, type RingDevice } from '#ring';
+import type { DeviceDisks } from '../ring/hardware.ts';
 import {
-  findCodeObstacle,
-  findDispersionObstacle,
+  findDrainObstacle,
+  findRetirementObstacle,
   findSpaceObstacle,
   reweigh,
 } from './drain-obstacles.ts';
@@ -28,7 +30,7 @@ function ringOf(machines: number, place: (machine: number) => Partial<RingDevice
   return buildClusterRing({
     partPower: 6,
     replicas: 3,
-    overload: 0,
+    overload: 10,
     minPartHours: 0,
     seed: 0,
     devices,
@@ -36,33 +38,41 @@ function ringOf(machines: number, place: (machine: number) => Partial<RingDevice
 }
 
 const ring = ringOf(4);
-const target = reweigh({ ring, goal: ring }, firstDead);
+const nodes = [0, 1, 2, 3].map((at) => {
+  return { name: `m${at}`, host: `10.0.0.${at}`, port: 1, devices: [2 * at, 2 * at + 1] };
+});
+const withoutFirst = (before: Ring, codes: Code[] = [], disks: DeviceDisks = new Map()) => {
+  const after = reweigh({ ring: before, goal: before }, firstDead);
+  return { before, after, codes, sites: { nodes, disks } };
+};
 
-test('replicas stay in as many machines, zones and regions', () => {
-  expect(findDispersionObstacle(ring, firstDead)).toBeUndefined();
-  const crowded = {
-    '3 machines, and 2': ringOf(3),
-    '3 zones, and 2': ringOf(4, (at) => ({ zone: Math.min(at, 2) })),
-    '2 regions, and 1': ringOf(4, (at) => ({ region: Math.min(at, 1) })),
-  };
-  for (const [why, one] of Object.entries(crowded))
-    expect(findDispersionObstacle(one, firstDead)).toContain(why);
+test('a drain leaves three machines', () => {
+  expect(findDrainObstacle(ring, firstDead)).toBeUndefined();
+  expect(findDrainObstacle(ringOf(3), firstDead)).toContain('3 machines, and 2');
+});
+
+test.each(['zone', 'region'])('the last machine of a third %s stays', (domain) => {
+  const three = ringOf(4, (at) => ({ [domain]: Math.min(at, 2) }));
+  expect(findRetirementObstacle(withoutFirst(three))).toContain(`the loss of a ${domain}`);
 });
 
 test('an erasure code keeps its devices, and survives one more machine', () => {
-  const obstacle = (k: number, m: number) => findCodeObstacle({ ring, target, codes: [{ k, m }] });
+  const obstacle = (k: number, m: number) => findRetirementObstacle(withoutFirst(ring, [{ k, m }]));
   expect(obstacle(4, 2)).toBeUndefined();
   expect(obstacle(6, 2)).toContain('needs 8 devices, and 6 would remain');
-  expect(obstacle(3, 1)).toContain('more than 1 fragments on one machine');
+  expect(obstacle(3, 1)).toContain('3+1 would no longer survive the loss of a machine');
 });
 
 test('no file system becomes more than 85 % full', () => {
   const obstacle = (usedBytes: number, shared?: string) => {
     const living = [2, 3, 4, 5, 6, 7].map((id) => {
-      const names = { name: `d${id + 1}`, node: `m${id >> 1}`, fileSystem: shared ?? String(id) };
-      return [id, { ...names, usedBytes, freeBytes: 1000 - usedBytes }] as const;
+      const disk = { mountPoint: shared ?? String(id), drives: [] };
+      return [
+        id,
+        { machine: `m${id >> 1}`, disk, usedBytes, freeBytes: 1000 - usedBytes },
+      ] as const;
     });
-    return findSpaceObstacle({ ring, target, codes: [] }, new Map(living));
+    return findSpaceObstacle(withoutFirst(ring, [], new Map(living)));
   };
   expect(obstacle(600)).toBeUndefined();
   expect(obstacle(660)).toContain('d3 on m1 would receive 220 B');

@@ -3,16 +3,18 @@
 import { Failure } from '#common';
 import type { Code } from '#quorum';
 import type { Membership } from '../membership.ts';
+import { type CodeSources, codesInUse } from '../ring/code-width.ts';
+import { zoneName } from '../ring/failure-domains.ts';
 import { type CodeForecast, chooseCode, judgeCode } from './code-choice.ts';
 import { deviceStatuses } from './device-status.ts';
 import { forecastOf, storageStateOf } from './machine-status.ts';
 import type { LossForecast } from './machine-types.ts';
-import { driveGroupsOf } from './shared-drives.ts';
+import { disksIn, driveGroupsOf } from './shared-drives.ts';
 import { storageConsequences } from './storage-loss.ts';
-import { codesInUse } from './watch-status.ts';
+import { checkAccepted } from './survival.ts';
 
 type LossParts = Parameters<typeof deviceStatuses>[0] &
-  Parameters<typeof codesInUse>[0] & { readonly membership: Membership };
+  CodeSources & { readonly membership: Membership };
 
 export async function forecastLoss(
   parts: LossParts,
@@ -20,7 +22,7 @@ export async function forecastLoss(
 ): Promise<LossForecast> {
   const devices = await deviceStatuses(parts);
   const lost = [...devices].flatMap(([id, one]) =>
-    (of === 'device' ? one.name : `r${one.region}z${one.zone}`) === name ? id : [],
+    (of === 'device' ? one.name : zoneName(one)) === name ? id : [],
   );
   if (lost.length === 0) {
     const message = `The ring has no ${of} ${name}. Name a device like d1, and a zone like r1z2`;
@@ -36,8 +38,15 @@ export async function forecastLoss(
   return forecastOf(storageConsequences(state, loss));
 }
 
-/** For the best code, if none is given. */
-export async function forecastCode(parts: LossParts, code?: Code): Promise<CodeForecast> {
-  const hardware = { ring: parts.membership.map.ring, devices: await deviceStatuses(parts) };
-  return code === undefined ? chooseCode(hardware) : judgeCode(hardware, code);
+/** For the best code, if none is given. Without `force`, it must not lower what is survived. */
+export async function forecastCode(
+  parts: LossParts,
+  { code, force }: { readonly code?: Code; readonly force?: boolean },
+): Promise<CodeForecast> {
+  const { ring, nodes } = parts.membership.map;
+  const sites = { nodes, disks: disksIn(await deviceStatuses(parts)) };
+  const hardware = { ring, sites, codes: codesInUse(parts) };
+  const forecast = code === undefined ? chooseCode(hardware) : judgeCode(hardware, code);
+  checkAccepted(forecast.lowers, force);
+  return forecast;
 }

@@ -2,15 +2,17 @@
  * Judges what the devices that are down or empty mean for the stored data. `status`, `disk`,
  * `ring apply`, `node remove` and `recover` all ask here, so they cannot disagree. Pure.
  */
+
 import type { Code } from '#quorum';
-import { JointRing, machineOf, type RingDevice, type RingView, removedMark } from '#ring';
+import { JointRing, type RingDevice, type RingView, removedMark } from '#ring';
 import { advice } from '../advice/advice.ts';
 import type { ClusterMap } from '../cluster-map.ts';
 import { deviceName } from '../folder/device-name.ts';
 import { removedDevices } from '../removed-devices.ts';
 import { weightedDevices } from '../ring/code-width.ts';
+import { type FailureDomain, failureDomains, placeInRing } from '../ring/failure-domains.ts';
+import { exposureOf } from '../ring/ring-exposure.ts';
 import type { DeviceCondition, RingDeviceStatus } from './cloud-status.ts';
-import { exposureOf } from './ring-exposure.ts';
 
 /** Ring IDs. */
 type Devices = ReadonlySet<number>;
@@ -195,12 +197,6 @@ const ringBeforeWave = (view: RingView): RingView =>
 const without = (ids: Devices, others: Devices): Devices =>
   new Set([...ids].filter((id) => !others.has(id)));
 
-const domains: readonly ((device: RingDevice) => unknown)[] = [
-  machineOf,
-  ({ region, zone }) => `${region}/${zone}`,
-  ({ region }) => region,
-];
-
 /**
  * Placement limits the fragments in one failure domain, which a sample of the stripes shows.
  * Devices of several domains may share a stripe that no sample has, so then their number decides.
@@ -209,8 +205,10 @@ function codesAtRisk(ring: RingView, damaged: Devices, codes: readonly Code[]): 
   if (damaged.size === 0) return [];
   const all = ring.devices.flatMap((one) => (one !== undefined && one.weight > 0 ? one : []));
   const lost = all.filter(({ id }) => damaged.has(id));
-  const isOneDomain = domains.some(
-    (domainOf) => new Set(lost.map(domainOf)).size === 1 && new Set(all.map(domainOf)).size > 1,
+  const countOf = (devices: readonly RingDevice[], domain: FailureDomain) =>
+    new Set(devices.map((device) => placeInRing(device)[domain])).size;
+  const isOneDomain = failureDomains.some(
+    (domain) => countOf(lost, domain) === 1 && countOf(all, domain) > 1,
   );
   const atRisk = codes.filter(
     (code) =>

@@ -6,9 +6,9 @@ import type { RingView } from '#ring';
 import { advice } from '../advice/advice.ts';
 import type { LossReport } from '../call-types.ts';
 import { noSuchDevice } from '../membership.ts';
+import { exposureOf } from '../ring/ring-exposure.ts';
 import type { RingDeviceStatus } from './cloud-status.ts';
 import { damageOf, isAway, judgeLoss, namesOf, recoveryRemedy, withAway } from './loss-verdict.ts';
-import { exposureOf } from './ring-exposure.ts';
 
 export interface RingState {
   readonly view: RingView;

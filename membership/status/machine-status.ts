@@ -3,6 +3,7 @@ import type { Code } from '#quorum';
 import { advice } from '../advice/advice.ts';
 import type { ClusterMap } from '../cluster-map.ts';
 import type { Membership } from '../membership.ts';
+import { exposureOf } from '../ring/ring-exposure.ts';
 import type { RingDeviceStatus } from './cloud-status.ts';
 import type {
   ClusterMachineStatus,
@@ -12,7 +13,6 @@ import type {
   RedundancyStatus,
   RingRegionStatus,
 } from './machine-types.ts';
-import { exposureOf } from './ring-exposure.ts';
 import { type StorageState, storageConsequences } from './storage-loss.ts';
 
 export interface MachineStatusInput {

@@ -1,5 +1,7 @@
 /** The machines of a cloud as `status --json` and the control API show them. */
+
 import type { MaintenanceStatus } from '../call-types.ts';
+import type { FailureDomain } from '../ring/failure-domains.ts';
 
 /** `member` runs every role; the others were added with `node add` or `host add`. */
 export type MachineKind = 'member' | 'storage' | 'compute';
@@ -24,6 +26,13 @@ export interface LossForecast {
   /** No consequence is worse than `degraded`. */
   readonly survives: boolean;
   readonly consequences: readonly Consequence[];
+}
+
+export interface Resilience {
+  /** The largest domain of which any one may fail now, while all data stays available. */
+  readonly survives: FailureDomain | null;
+  /** That is a zone or region, and one of them has half of the members or more. */
+  readonly losesMajority: boolean;
 }
 
 /** The automatic drain of a machine that is down, or was. */

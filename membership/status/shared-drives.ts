@@ -5,9 +5,9 @@ import { advice } from '../advice/advice.ts';
 import type { ClusterMap } from '../cluster-map.ts';
 import { deviceName } from '../folder/device-name.ts';
 import { type DeviceDisks, type DriveOf, drivesOf } from '../ring/hardware.ts';
+import { exposureOf } from '../ring/ring-exposure.ts';
 import { majorityMachineOf, targetOf } from '../ring/ring-plan.ts';
 import type { RingDeviceStatus } from './cloud-status.ts';
-import { exposureOf } from './ring-exposure.ts';
 import { type StorageState, storageConsequences } from './storage-loss.ts';
 
 type Lines = ReadonlyMap<number, RingDeviceStatus>;
@@ -33,17 +33,19 @@ export const sharedDrivesOf = (lines: Lines): string[][] =>
   driveGroupsOf(lines).flatMap((ids) => (ids.length > 1 ? [ids.map(deviceName)] : []));
 
 /** Folders whose drives are unknown may all be on one, as the shares of a server or a laptop. */
+export const hasUnknownDrives = (lines: Lines): boolean =>
+  [...disksIn(lines).values()].some(({ disk }) => !disk?.drives.length);
+
 export function diskLossOf(storage: StorageState, lines: Lines) {
   const losses = driveGroupsOf(lines)
     .map((ids) => storageConsequences(storage, { of: 'disk', devices: new Set(ids) }))
     .map((all) => all.filter(({ severity }) => severity !== 'degraded'))
     .filter((severe) => severe.length > 0);
-  const hasUnknownDrives = [...disksIn(lines).values()].some(({ disk }) => !disk?.drives.length);
   const worst = losses.find((all) => all.some(({ severity }) => severity === 'data-loss'));
   return {
     consequences: worst ?? losses[0] ?? [],
-    survives: losses.length === 0 && !hasUnknownDrives,
-    isUnknown: losses.length === 0 && hasUnknownDrives,
+    survives: losses.length === 0 && !hasUnknownDrives(lines),
+    isUnknown: losses.length === 0 && hasUnknownDrives(lines),
   };
 }
 

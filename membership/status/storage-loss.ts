@@ -1,9 +1,11 @@
 /** The consequences for stored data of losing a device, a machine, a zone or a region. Pure. */
+
 import type { Code } from '#quorum';
-import { machineOf, type RingView, redundantDomainsMin } from '#ring';
+import { type RingView, redundantDomainsMin } from '#ring';
 import { advice } from '../advice/advice.ts';
+import { type FailureDomain, placeInRing } from '../ring/failure-domains.ts';
+import { type CodeEffect, exposureOf } from '../ring/ring-exposure.ts';
 import type { Consequence } from './machine-types.ts';
-import { type CodeEffect, exposureOf } from './ring-exposure.ts';
 
 export interface StorageState {
   readonly view: RingView;
@@ -15,7 +17,7 @@ export interface StorageState {
 }
 
 export interface Loss {
-  readonly of: 'device' | 'disk' | 'machine' | 'zone' | 'region';
+  readonly of: FailureDomain;
   readonly devices: ReadonlySet<number>;
 }
 
@@ -80,11 +82,7 @@ function ofReplicas(state: StorageState, loss: Loss, missing: ReadonlySet<number
 
 function remedyFor({ view, replicas }: StorageState, { of }: Loss): Partial<Effect> {
   if (of === 'disk') return { remedy: advice('add-disk', { there: '' }) };
-  const domains = view.devices.flatMap((device) => {
-    if (device === undefined || device.weight === 0) return [];
-    const { id, zone, region } = device;
-    return { device: id, machine: machineOf(device), zone: `${region} ${zone}`, region }[of];
-  });
+  const domains = view.devices.flatMap((one) => (one?.weight ? placeInRing(one)[of] : []));
   if (new Set(domains).size < redundantDomainsMin)
     return { remedy: `store data in three ${of}s: docs/operator/machines.md` };
   if (replicas < redundantDomainsMin)

@@ -1,8 +1,8 @@
 /** Collects the cloud's status from its devices, the replicator and the control plane. */
 
 import { checksumImplementations, isFailure, messageOf, unlessLate } from '#common';
-import type { Census, CodingPolicy, ContainerShards } from '#objects';
-import type { Cluster, Code } from '#quorum';
+import type { CodingPolicy, ContainerShards } from '#objects';
+import type { Cluster } from '#quorum';
 import type { Replicator } from '#replicator';
 import type { Verifier } from '#replicator/verify/index';
 import { advice } from '../advice/advice.ts';
@@ -11,8 +11,9 @@ import type { ClusterMap, ClusterNode } from '../cluster-map.ts';
 import type { PublishedEndpoints } from '../endpoints.ts';
 import type { Membership } from '../membership.ts';
 import { isRemovedNode } from '../removed-devices.ts';
-import { weightedDevices, widthProblems } from '../ring/code-width.ts';
-import { isNewDevice } from '../ring/new-weights.ts';
+import { codesInUse, weightedDevices, widthProblems } from '../ring/code-width.ts';
+import { isNewDevice } from '../ring/new-devices.ts';
+import { exposureOf } from '../ring/ring-exposure.ts';
 import { commit, version } from '../version.ts';
 import { capacityOf } from './capacity.ts';
 import type {
@@ -46,7 +47,7 @@ import { machineProblems, placementProblems, removalProblems } from './machine-p
 import { type MachinesSummary, machineStatus, storageStateOf } from './machine-status.ts';
 import type { FileSystems } from './machine-types.ts';
 import type { NodeJob, NodeWork } from './peer-work.ts';
-import { exposureOf } from './ring-exposure.ts';
+import { resilienceOf } from './resilience.ts';
 import { downServices, outageText } from './service-problems.ts';
 import { diskLossOf, sharedDriveNotes, sharedDrivesOf } from './shared-drives.ts';
 import { sharedFileSystemsOf } from './shared-file-systems.ts';
@@ -155,7 +156,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       storage.length + narrow.length + outages.length > 0 ||
       failingWork.some((work) => work.dependsOnProject !== true);
     const placement = placementNotes(parts, lines);
-    const diskLoss = () => diskLossOf(storageStateOf({ membership, devices: lines, codes }), lines);
+    const stores = storageStateOf({ membership, devices: lines, codes });
     return {
       healthy: problems.length === 0 && !isImpaired,
       degraded: problems.length === 0 && isServing && isImpaired,
@@ -181,8 +182,9 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       version,
       commit,
       ...machineReport,
+      resilience: resilienceOf(stores, { map, lines }),
       ...(machineReport.machines.length === 1 && {
-        diskLoss: { ...diskLoss(), notes: placement },
+        diskLoss: { ...diskLossOf(stores, lines), notes: placement },
       }),
       capacity: {
         ...capacityOf(map.ring, lines, { sharedFileSystems: shared, codes }),
@@ -304,23 +306,6 @@ function placementNotes({ membership, ring }: StatusParts, lines: RingState['dev
   return [
     `No data is stored on ${names.join(', ')} yet. To change that, ${advice('rebalance', {})}`,
   ];
-}
-
-export function codesInUse({
-  replicator,
-  policies,
-  membership,
-  census,
-}: Pick<StatusParts, 'policies' | 'membership'> & {
-  readonly census?: Pick<Census, 'latest'>;
-  readonly replicator: Pick<Replicator, 'status'>;
-}): Code[] {
-  const devices = weightedDevices(membership.view);
-  const usable = policies.filter(
-    ({ code, mayShareDevices }) => mayShareDevices || code.k + code.m <= devices,
-  );
-  const ofBuckets = census?.latest?.codes.filter(({ k, m }) => k + m <= devices) ?? [];
-  return [...replicator.status().fragments.codes, ...usable.map(({ code }) => code), ...ofBuckets];
 }
 
 function nameOf({ membership }: StatusParts, device: number): string {

@@ -5,10 +5,7 @@
 
 import type { HistoryRecorder } from '#cloud/dashboard/history/history-recorder';
 import type { Metrics, Undo } from '#common';
-import { checkMayRemove } from '#membership/disks/loss-recovery';
-import { ringCalls } from '#membership/ring/ring-calls';
-import { deviceStatuses } from '#membership/status/device-status';
-import { findRetirementObstacle } from '#membership/status/retirement';
+import { ringCalls } from '#membership/disks/ring-calls';
 import { type ListenersTls, openPublicTls } from '#membership/tls/public-tls';
 import { suspectS3Documents } from '#proxy';
 import { expectedBytesPerSecond } from '#replicator';
@@ -131,20 +128,7 @@ function storageCalls(
     ...keyCalls(objects),
     ...restartCalls(parts.folder),
     ...roundCalls(replicator, settings.replicator),
-    ...ringCalls({
-      ...parts,
-      openDevice,
-      partitionsMax,
-      bytesPerSecond,
-      checkMayRemove: (ids) => checkMayRemove(parts, ids),
-      findObstacle: async (target) =>
-        findRetirementObstacle({
-          ring: parts.membership.map.ring,
-          target,
-          codes: replicator.status().fragments.codes,
-          lines: await deviceStatuses(parts),
-        }),
-    }),
+    ...ringCalls({ ...parts, openDevice, partitionsMax, bytesPerSecond }),
   };
 }
 

@@ -100,7 +100,7 @@ export const callTable = {
   /** The file's name must be that of `storedSettingsFile`. */
   'settings-export': takes({ path }).returns<object>(),
   'forecast-loss': takes({ of: Type.Enum(['device', 'zone']), name }).returns<LossForecast>(),
-  'forecast-code': takes({ code: optional(erasureCode) }).returns<CodeForecast>(),
+  'forecast-code': takes({ code: optional(erasureCode), force: flag }).returns<CodeForecast>(),
   'forecast-join': takes({
     deviceBytes: Type.Array(integer(2 ** 30, 2 ** 50), { minItems: 1, maxItems: 100 }),
   }).returns<RingPlan>(),

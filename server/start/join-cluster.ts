@@ -16,9 +16,10 @@ import { applyInstallSetting } from '#common/system/environment';
 import { decodeMap, loadMap, saveMap } from '#membership/cluster-map';
 import { alpn } from '#membership/cluster-port';
 import type { FoundDisk } from '#membership/disks/disk-identity';
+import { checkNewDisks } from '#membership/disks/new-disks';
 import { dataFormatVersion, findCluster } from '#membership/folder/cluster-file';
 import { type DataFolder, writePrivate } from '#membership/folder/data-folder';
-import { checkDevicePaths, linkDevices } from '#membership/folder/link-device';
+import { linkDevices } from '#membership/folder/link-device';
 import { findMemberId, saveMemberId } from '#membership/folder/member-id';
 import { deviceSizes } from '#membership/folder/mounts';
 import {
@@ -51,6 +52,8 @@ export interface JoinClusterOptions {
   readonly zone?: string;
   readonly region?: number;
   readonly devices: readonly string[];
+  readonly allowShared?: boolean;
+  readonly force?: boolean;
   /** The caller has checked the folder and the ports, and may listen on some. */
   readonly isMachineChecked?: boolean;
 }
@@ -91,6 +94,7 @@ export async function writeMemberFolder(
     ...machine,
     ...(choice.zone !== undefined && { zone: choice.zone }),
     region: choice.region ?? 1,
+    ...(choice.force === true && { force: true }),
     facts: await on.details(),
   };
   if (node === undefined) saveMemberId(folder, application.id);
@@ -165,11 +169,11 @@ async function rejoin(
 
 async function describeNewMachine(
   folder: DataFolder,
-  { name, devices }: JoinClusterOptions,
+  { name, devices, allowShared }: JoinClusterOptions,
   on: JoiningMachine,
 ) {
   if (findMemberId(folder) === undefined) keepOwnSettings(folder);
-  checkDevicePaths(folder.files, devices);
+  await checkNewDisks(folder, { paths: devices, allowShared });
   makeFolder(folder);
   return {
     id: findMemberId(folder) ?? randomHex(on.random, 8),

@@ -14,7 +14,7 @@ import type { ServiceSet } from '#membership/endpoints';
 import { type ClusterFile, findCluster } from '#membership/folder/cluster-file';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { scrubFiles } from '#membership/folder/file-copies';
-import { checkDevicePaths, linkedDevices } from '#membership/folder/link-device';
+import { linkedDevices } from '#membership/folder/link-device';
 import { findMemberId } from '#membership/folder/member-id';
 import { releaseReserve } from '#membership/folder/space-reserve';
 import { type BaseAddress, portBaseDefault, portOf, type Service } from '#membership/ports';
@@ -32,6 +32,7 @@ export interface CloudStartOptions {
   readonly region?: number | undefined;
   /** The mount points of a new folder's disks. */
   readonly devices?: readonly string[];
+  readonly allowShared?: boolean | undefined;
 }
 
 /** With less free space, the devices of a new cloud would refuse all writes. */
@@ -109,7 +110,8 @@ export async function checkFirstStartOptions(folder: DataFolder, choice: CloudSt
 }
 
 /** The same command may be repeated, as a service unit does. */
-async function checkDevices(folder: DataFolder, { devices = [], replicas = 1 }: CloudStartOptions) {
+async function checkDevices(folder: DataFolder, choice: CloudStartOptions) {
+  const { devices = [], replicas = 1, allowShared } = choice;
   if (devices.length === 0) return;
   if (fs.existsSync(folder.path('ring', 'map.json'))) {
     const unlinked = devices.filter((path) => !linkedDevices(folder).has(resolve(path)));
@@ -124,7 +126,8 @@ async function checkDevices(folder: DataFolder, { devices = [], replicas = 1 }: 
     const message = `--device applies only to the first start, and ${unknown} is not a device of this cloud. Start without it. To add a disk then, ${advice('add-disk', { there: '' })}`;
     throw new Failure('invalid', 'bad-arguments', message);
   }
-  checkDevicePaths(folder.files, devices);
+  const { checkNewDisks } = await import('#membership/disks/new-disks');
+  await checkNewDisks(folder, { paths: devices, allowShared });
   if (replicas <= devices.length) return;
   const message = 'Each replica needs its own device. Add a --device, or lower --replicas';
   throw new Failure('invalid', 'too-few-devices', message);

@@ -59,6 +59,11 @@ test('three members take coded, versioned and encrypted buckets, a key and a vol
   const { token } = await a.call('member-invite');
   await Promise.all([b.join(token, ...optionsOf([2, 3])), c.join(token, ...optionsOf([4, 5]))]);
   await a.pileus('disk', 'remove', disk(6), '--wait');
+  const { machines, resilience } = await b.call('status');
+  expect(resilience).toEqual({ survives: 'machine', losesMajority: false });
+  const removal = `node remove ${machines.find(({ controller }) => !controller)?.name}`;
+  for (const lowering of [removal, 'ring apply --replicas 2', 'bucket create weak --erasure 5+1'])
+    await expect(b.pileus(...lowering.split(' '))).rejects.toThrow('the loss of a machine. Add');
   expect(await b.pileus('bucket', 'create', 'coded', '--erasure')).toMatch(/4\+2.* one machine/);
   await until(async () => {
     expect((await a.call('bucket-show', { container: 'coded' })).converted_objects).toBeNull();

@@ -1,4 +1,5 @@
 /** A ring change must move all data before it reports `done`, since operators then pull disks. */
+
 import { expect, test } from 'vitest';
 import { type Clock, silentLogger, systemClock, Undo } from '#common';
 import type { RingChangeRequest } from '#membership/call-types';
@@ -6,6 +7,7 @@ import type { ChangeFile } from '#membership/folder/change-file';
 import { Membership } from '#membership/membership';
 import { RingChange } from '#membership/ring/ring-change';
 import { targetOf } from '#membership/ring/ring-plan';
+import { withoutAsking } from '#membership/status/survival';
 import { buildRing, parseRingSpec } from '#ring';
 import { ReplicatorFixture } from '../../replicator/devices/testing/world.ts';
 
@@ -62,7 +64,7 @@ async function changed(world: ReplicatorFixture, wish: RingChangeRequest): Promi
     partitionsMax: 16,
     log: silentLogger,
   });
-  change.begin(targetOf(ring, wish), 0);
+  change.begin(withoutAsking(targetOf(ring, wish)), 0);
   const opened = new Undo();
   change.start(opened);
   while (file?.state === 'running') {

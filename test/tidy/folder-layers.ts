@@ -5,7 +5,8 @@ export const folderLayers: Readonly<Record<string, readonly (readonly string[])[
   membership: [
     ['maintenance'],
     ['members'],
-    ['nodes', 'disks'],
+    ['nodes'],
+    ['disks'],
     ['record', 'witness'],
     ['status'],
     ['ring', 'tls', 'clock'],

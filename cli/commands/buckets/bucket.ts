@@ -5,6 +5,7 @@ import { renderBytes } from '#common/amounts';
 import type { Code } from '#quorum';
 import { call } from '#server/operator/client';
 import type { BucketDetails, BucketSummary, Cursor } from '#server/operator/storage-call-table';
+import { forceOption } from '../disks/risk-options.ts';
 import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
 import { printPages, renderFields } from '../table.ts';
 import { accessCommand } from './access.ts';
@@ -23,6 +24,7 @@ interface Input extends BucketInput, BucketOptions {
   readonly objects?: number;
   readonly public?: boolean;
   readonly erasure?: true | Code;
+  readonly force?: boolean;
   readonly state?: 'on' | 'off';
   readonly list?: boolean;
   readonly user?: string;
@@ -99,15 +101,19 @@ function createCommand(): Command {
       '--erasure [code]',
       'use an erasure code such as 4+2 (default: the best for the hardware); converts an existing bucket',
       parseCode,
-    );
+    )
+    .addOption(forceOption());
   return withBucketOptions(command).action(
     withInput(async (input: Input) => {
-      const { erasure } = input;
+      const { erasure, force } = input;
       if (input.expireVersionsDays && input.versioning !== 'on')
         command.error('error: --expire-versions-days needs --versioning on');
       const forecast =
         erasure &&
-        (await call(folderOf(input), 'forecast-code', erasure === true ? {} : { code: erasure }));
+        (await call(folderOf(input), 'forecast-code', {
+          force,
+          ...(erasure !== true && { code: erasure }),
+        }));
       const created = await call(folderOf(input), 'bucket-create', {
         ...named(input),
         quotaBytes: input.quota,

@@ -1,5 +1,7 @@
 /** The option `--erasure` of `pileus bucket create`. */
+
 import { InvalidArgumentError } from 'commander';
+import { isSmaller } from '#membership/ring/failure-domains';
 import type { CodeForecast } from '#membership/status/code-choice';
 import type { Code } from '#quorum';
 
@@ -11,10 +13,17 @@ export function parseCode(text: string): Code {
   );
 }
 
-export function renderForecast({ code: { k, m }, survives, largest }: CodeForecast): string {
+export function renderForecast({
+  code: { k, m },
+  survives,
+  largest,
+  lowers,
+}: CodeForecast): string {
   const cost = `The erasure code ${k}+${m} stores ${Number(((k + m) / k).toFixed(2))} bytes for each byte`;
   if (largest === 'device')
     return `${cost}. All devices are on one disk, whose loss it cannot survive.`;
-  if (survives === largest) return `${cost}, and survives the loss of any one ${largest}.`;
-  return `${cost}. Warning: it does not survive the loss of a ${survives === 'disk' ? 'machine' : 'disk'}.`;
+  if (isSmaller(survives, largest))
+    return `${cost}. Warning: it does not survive the loss of a ${isSmaller(survives, 'disk') ? 'disk' : largest}.`;
+  const warning = lowers === undefined ? '' : ' Warning: new objects are refused during that loss.';
+  return `${cost}, and survives the loss of any one ${survives}.${warning}`;
 }

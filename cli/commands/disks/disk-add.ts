@@ -1,4 +1,5 @@
 /** `pileus disk add` and `pileus disk remove`. */
+
 import * as fs from 'node:fs';
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
@@ -13,10 +14,12 @@ import { cloudCommand, folderOf, type OutputOptions, print } from '../options.ts
 import { printableLine } from '../printable.ts';
 import { waitForRingChange } from '../ring/ring-change.ts';
 import { renderRingPlan } from '../ring/ring-text.ts';
+import { allowSharedOption, forceOption } from './risk-options.ts';
 
 interface Options extends OutputOptions {
   readonly wait?: boolean;
   readonly force?: boolean;
+  readonly allowShared?: boolean;
 }
 
 const waitHelp = 'wait until the data has moved';
@@ -30,9 +33,12 @@ export function addCommand(): Command {
     .summary('add disks, and move data to them online')
     .argument('<folders...>', 'the mount points of the disks')
     .option('--wait', waitHelp)
+    .addOption(allowSharedOption())
+    .addOption(forceOption())
     .action(async (folders: string[], options: Options) => {
       const paths = folders.map((path) => resolve(path));
-      const added = await call(folderOf(options), 'disk-add', { paths });
+      const { allowShared, force } = options;
+      const added = await call(folderOf(options), 'disk-add', { paths, allowShared, force });
       print(options.json === true ? added : renderAddition(added));
       if (added.plan === null) return;
       if (options.wait === true) await waitForRingChange(options, { isQuiet: options.json });
@@ -68,12 +74,12 @@ export function removeCommand(): Command {
     .option('--wait', waitHelp)
     .option(
       '--force',
-      'even if replicas would then share a disk, or the others would be nearly full',
+      'even if the data would then survive less, or the other disks would be nearly full',
     )
     .action(async (disks: string[], options: Options) => {
       const folder = folderOf(options);
       const names = disks.map((disk) => deviceAt(folder, disk));
-      const request = { weights: {}, remove: names };
+      const request = { weights: {}, remove: names, force: options.force };
       const { devices } = await call(folder, 'status');
       const retire = devices.flatMap(({ name, state }) =>
         names.includes(name) && state !== 'failed' ? name : [],

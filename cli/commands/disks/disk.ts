@@ -16,6 +16,7 @@ import { printableLine } from '../printable.ts';
 import { addCommand, removeCommand } from './disk-add.ts';
 import { showCommand } from './disk-show.ts';
 import { needsAttention, renderDisks, renderLoss } from './disk-text.ts';
+import { allowSharedOption } from './risk-options.ts';
 
 interface Options extends OutputOptions {
   readonly force?: boolean;
@@ -82,7 +83,7 @@ function replaceCommand(): Command {
     .argument('[folder]', "mount point of the empty disk (default: the device's present folder)")
     .option('--wait', 'wait until the refill has finished')
     .option('--force', 'even if the old disk may hold the last replica of some data')
-    .option('--allow-shared', 'even if the data folder or another device is on that file system')
+    .addOption(allowSharedOption())
     .action(async (device: string, path: string | undefined, options: Options) => {
       const { force, allowShared, json, wait } = options;
       const request = { device, path: path && resolve(path), force, allowShared };

@@ -1,4 +1,5 @@
 /** `pileus invite` and `pileus join`. The token selects the role: member or storage node. */
+
 import { Command, InvalidArgumentError } from 'commander';
 import { Failure, isFailure } from '#common/failure';
 import { commandName, shellWord } from '#common/system/environment';
@@ -14,6 +15,7 @@ import type { Progress } from '#wire/operator/protocol';
 import { type ProgressLine, progressLine, step } from '../../progress.ts';
 import { waitFor, waitWithin } from '../../wait.ts';
 import { renderInvitation } from '../../welcome.ts';
+import { allowSharedOption, forceOption } from '../disks/risk-options.ts';
 import {
   type DataOptions,
   dataOption,
@@ -36,6 +38,8 @@ interface JoinOptions extends OutputOptions {
   readonly region?: number;
   readonly device?: readonly string[];
   readonly wait: boolean;
+  readonly allowShared?: boolean;
+  readonly force?: boolean;
 }
 
 /** One step may be the installation of packages. */
@@ -95,6 +99,8 @@ export function joinCommand(): Command {
       integerArgument(1024, portBaseMax),
     )
     .option('--port <n>', "a storage node's port (default: 8090)", integerArgument(1, 65_535))
+    .addOption(allowSharedOption())
+    .addOption(forceOption())
     .option('--no-wait', 'return once the member has started, while data is still being copied')
     .addOption(dataOption())
     .addOption(jsonOption())
@@ -106,13 +112,19 @@ export function joinCommand(): Command {
 
 async function joinAsNode(token: string, options: JoinOptions): Promise<void> {
   const { data, host, port = 8090, device: devices = [], name, zone, region, portBase } = options;
-  if ([name, zone, region, portBase].some((one) => one !== undefined)) {
+  if ([name, zone, region, portBase, options.force].some((one) => one !== undefined)) {
     const message =
-      'This token is for a storage node, whose name, zone and region are set by `node add`. Leave out --name, --zone, --region and --port-base';
+      'This token is for a storage node, whose name, zone and region are set by `node add`. Leave out --name, --zone, --region, --port-base and --force';
     throw new Failure('invalid', 'bad-arguments', message);
   }
   const { joinCluster } = await import('#membership/nodes/join');
-  const config = await joinCluster(token, { data, host, port, devices });
+  const config = await joinCluster(token, {
+    data,
+    host,
+    port,
+    devices,
+    allowShared: options.allowShared,
+  });
   print(
     options.json === true ? { config } : `${commandName} run storage --config ${shellWord(config)}`,
   );

@@ -8,6 +8,7 @@ import type { Repeatable, RingPlan, RingProgress } from '#membership/call-types'
 import { call } from '#server/operator/client';
 import { pollController } from '../../poll-controller.ts';
 import { waitFor } from '../../wait.ts';
+import { allowSharedOption, forceOption } from '../disks/risk-options.ts';
 import {
   bytesArgument,
   cloudCommand,
@@ -16,6 +17,7 @@ import {
   folderOf,
   integerArgument,
   jsonOption,
+  numberArgument,
   type OutputOptions,
   print,
   regionOption,
@@ -30,6 +32,13 @@ interface ChangeOptions extends OutputOptions {
   readonly replicas?: number;
   readonly rate?: number;
   readonly wait?: boolean;
+  readonly force?: boolean;
+}
+
+interface DeviceOptions extends DataOptions {
+  readonly zone?: number;
+  readonly region?: number;
+  readonly allowShared?: boolean;
 }
 
 export function ringChangeCommands(): Command[] {
@@ -44,9 +53,11 @@ export function ringChangeCommands(): Command[] {
     'change the ring and rebalance online; unless devices are named, start using the added ones',
   )
     .option('--wait', 'wait until the change has finished')
+    .addOption(forceOption())
     .action(async (options: ChangeOptions) => {
       const plan = await call(folderOf(options), 'ring-apply', requestOf(options));
-      if (options.json !== true && plan.replicas_moved === 0) print('No replica has to move.');
+      if (options.json !== true && plan.replicas_moved === 0 && plan.lowers === undefined)
+        print('No replica has to move.');
       else show(options, plan);
       if (options.wait === true) await waitForRingChange(options);
     });
@@ -57,21 +68,17 @@ export function ringChangeCommands(): Command[] {
     .argument('[folder]', 'mount point of the disk (default: devices/dN in the data folder)')
     .option(
       '--zone <n>',
-      "zone number (default: the member's zone, or a new one on a single machine)",
+      "zone number (default: a new one); a member's devices are always in its zone",
       integerArgument(0, 65_535),
     )
     .addOption(regionOption("this machine's"))
+    .addOption(allowSharedOption())
     .addOption(dataOption())
-    .action(
-      async (
-        path: string | undefined,
-        options: DataOptions & { zone?: number; region?: number },
-      ) => {
-        const args = { zone: options.zone, region: options.region, path: path && resolve(path) };
-        const { device } = await call(folderOf(options), 'ring-add-device', args);
-        print(device);
-      },
-    );
+    .action(async (path: string | undefined, options: DeviceOptions) => {
+      const { zone, region, allowShared } = options;
+      const args = { zone, region, allowShared, path: path && resolve(path) };
+      print((await call(folderOf(options), 'ring-add-device', args)).device);
+    });
   return [
     plan,
     apply,
@@ -110,7 +117,7 @@ function withChangeOptions(command: Command, about: string): Command {
       repeated,
       [],
     )
-    .option('--replicas <n>', 'number of replicas', takeNumber)
+    .option('--replicas <n>', 'number of replicas', numberArgument(1, 16))
     .option(
       '--rate <bytes>',
       'bytes per second, for the estimate (default: replicator.copyBytesPerSecond, or 100 MiB)',
@@ -120,11 +127,12 @@ function withChangeOptions(command: Command, about: string): Command {
     .addOption(jsonOption());
 }
 
-function requestOf({ weight, drain, remove, replicas, rate }: ChangeOptions) {
+function requestOf({ weight, drain, remove, replicas, rate, force }: ChangeOptions) {
   const drained = Object.fromEntries(drain.map((device) => [device, 0]));
   return {
     weights: { ...weight, ...drained },
     remove,
+    force,
     ...(replicas === undefined ? {} : { replicas }),
     ...(rate === undefined ? {} : { bytesPerSecond: rate }),
   };
@@ -165,12 +173,5 @@ function takeWeight(
 ): Record<string, number> {
   const [device = '', weight = ''] = text.split('=');
   if (!/^d\d+$/.test(device)) throw new InvalidArgumentError('expected DEVICE=WEIGHT, as d5=100.');
-  return { ...before, [device]: takeNumber(weight) };
-}
-
-function takeNumber(text: string): number {
-  const value = Number(text);
-  if (text === '' || !Number.isFinite(value) || value < 0)
-    throw new InvalidArgumentError('expected a number.');
-  return value;
+  return { ...before, [device]: numberArgument(0, 1e9)(weight) };
 }

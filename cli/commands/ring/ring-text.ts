@@ -4,13 +4,15 @@ import { renderBytes } from '#common/amounts';
 import type { RingPlan, RingProgress } from '#membership/call-types';
 
 export function renderRingPlan(plan: RingPlan): string {
-  if (plan.replicas_moved === 0) return 'Nothing would move.';
+  const warning = plan.lowers === undefined ? [] : [`Warning: ${plan.lowers}`];
+  if (plan.replicas_moved === 0) return warning[0] ?? 'Nothing would move.';
   const { exposure } = plan;
   const rate = `${renderBytes(plan.bytes_per_second)}/s`;
   const lines = [
     `${plan.replicas_moved} replicas of ${plan.partitions_touched} of ${plan.partitions} partitions move: ${renderBytes(plan.bytes)}, ${renderTime(plan.seconds)} at ${rate}, in ${plan.waves} waves`,
     `balance ${plan.balance_before.toFixed(2)} % → ${plan.balance_after.toFixed(2)} %`,
     `${exposure.in_motion_max} replica of a partition moves at a time; meanwhile it needs ${exposure.majority_while_moving} of its ${exposure.owners_while_moving} owners`,
+    ...warning,
   ];
   if (exposure.short_of_copies > 0)
     lines.push(

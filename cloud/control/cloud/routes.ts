@@ -12,6 +12,7 @@ const route = routesFor<Caller>();
 
 const Name = Type.String({ minLength: 1, maxLength: 63 });
 const Zone = Type.Integer({ minimum: 0, maximum: 65_535 });
+const Force = Type.Optional(Type.Boolean());
 
 /** The requested ring change; the operator call validates the devices and values. */
 const RingSpec = closedObject({
@@ -21,11 +22,15 @@ const RingSpec = closedObject({
   replicas: Type.Optional(Type.Number()),
   overload: Type.Optional(Type.Number()),
   bytes_per_second: Type.Optional(Type.Integer()),
+  force: Force,
 });
 
 const Path = Type.String({ minLength: 1, maxLength: 4096 });
 const NewDevice = closedObject({ zone: Type.Optional(Zone), path: Type.Optional(Path) });
-const NewDisks = closedObject({ paths: Type.Array(Path, { minItems: 1, maxItems: 256 }) });
+const NewDisks = closedObject({
+  paths: Type.Array(Path, { minItems: 1, maxItems: 256 }),
+  force: Force,
+});
 
 const NewNode = closedObject({ name: Name, zone: Zone });
 
@@ -128,8 +133,8 @@ function nodeRoutes(call: OperatorCall): Route<Caller>[] {
     }),
     route.delete('/v1/cloud/nodes/:name', {
       policy: 'node:remove',
-      handle: async ({ params }) => {
-        await call('node-remove', { name: params.name });
+      handle: async ({ params, query }) => {
+        await call('node-remove', { name: params.name, force: query.get('force') === 'true' });
         return { status: 204 };
       },
     }),

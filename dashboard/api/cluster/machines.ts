@@ -69,8 +69,11 @@ export const startMaintenance = (
 export const endMaintenance = (name: string): Promise<unknown> =>
   call(`${cloudPath}/machines/${name}/maintenance`, { method: 'DELETE' });
 
-export const removeMachine = (name: string): Promise<unknown> =>
-  call(`${cloudPath}/nodes/${name}`, { method: 'DELETE', mayBeRefused: true });
+export const removeMachine = (name: string, force: boolean): Promise<unknown> =>
+  call(`${cloudPath}/nodes/${name}${force ? '?force=true' : ''}`, {
+    method: 'DELETE',
+    mayBeRefused: true,
+  });
 
 export async function joinPlanOf(device_bytes: readonly number[]): Promise<Plan> {
   const options = { method: 'POST', body: { device_bytes }, mayBeRefused: true } as const;

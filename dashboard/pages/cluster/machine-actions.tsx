@@ -101,7 +101,8 @@ function RemoveMachine({ machine: { name, devices } }: MachineProps) {
   const plan = useDebouncedRequest(devices.length > 0 ? name : undefined, () =>
     planOf({ remove: devices }),
   );
-  const submit = () => removeMachine(name);
+  const force = plan.found?.lowers !== undefined;
+  const submit = () => removeMachine(name, force);
   return (
     <FormDialog
       title={p.cluster.remove(name)}
@@ -111,7 +112,10 @@ function RemoveMachine({ machine: { name, devices } }: MachineProps) {
     >
       <p>{p.cluster.removeWhy}</p>
       <PlanAnswer of={plan} />
-      <Commands lines={[['pileus', 'node', 'remove', name]]} send={submit} />
+      <Commands
+        lines={[['pileus', 'node', 'remove', name, ...(force ? ['--force'] : [])]]}
+        send={submit}
+      />
     </FormDialog>
   );
 }

@@ -26,7 +26,7 @@ function RingPlan({ request }: { readonly request: RingRequest }) {
       kind="side broad"
       button={w.begin}
       disabled={plan.found === undefined || plan.found.kept_because !== undefined}
-      submit={() => applyRingChange(request)}
+      submit={() => applyRingChange(plan.found?.lowers ? { ...request, force: true } : request)}
     >
       <PlanAnswer of={plan} />
     </FormDialog>
@@ -57,6 +57,9 @@ export function PlanAnswer({
         }}
       />
       {plan.kept_because && <p class="problem">{p.cluster.keptBecause(plan.kept_because)}</p>}
+      {plan.lowers && (
+        <p class="problem">{plan.lowers.replace(/^./, (first) => first.toUpperCase())}.</p>
+      )}
       {needed.length > 0 && (
         <p class="problem">{p.cluster.neededAfter(needed.map(({ node }) => node))}</p>
       )}

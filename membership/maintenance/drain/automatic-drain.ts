@@ -5,8 +5,8 @@
  * every device of the ring responds and has no older version of the row, so the device cannot bring
  * back deleted data.
  */
+
 import { isDeepStrictEqual } from 'node:util';
-import { ifReachable } from '#common';
 import type { Ring } from '#ring';
 import type { ClusterNode } from '../../cluster-map.ts';
 import { deviceName } from '../../folder/device-name.ts';
@@ -19,15 +19,16 @@ import { findOutOfService } from '../../record/planned-work.ts';
 import { removedDevices } from '../../removed-devices.ts';
 import type { RingDeviceStatus } from '../../status/cloud-status.ts';
 import {
-  type DeviceSpace,
-  findCodeObstacle,
-  findDispersionObstacle,
+  findDrainObstacle,
   findSpaceObstacle,
+  findWidthObstacle,
   reweigh,
   type Weights,
 } from '../../status/drain-obstacles.ts';
 import type { DrainStatus } from '../../status/machine-types.ts';
+import { disksIn } from '../../status/shared-drives.ts';
 import type { ControlStatus } from '../../status/status-parts.ts';
+import { judgeChange, withoutAsking } from '../../status/survival.ts';
 import { type DrainMachine, type DrainPlan, planDrain } from './plan-drain.ts';
 
 interface SpaceCalls {
@@ -44,10 +45,11 @@ export class AutomaticDrain {
   /** Observed by this controller only, so a failover restarts the delay. */
   private readonly seen = new Map<string, { isDown: boolean; sinceMs: number }>();
   private lines: ReadonlyMap<string, DrainStatus> = new Map();
-  private built: { readonly key: string; readonly target: Ring } | undefined;
+  private built: { key: string; after: Ring; harm: string | undefined } | undefined;
 
   constructor(member: MemberContext) {
     this.member = member;
+    // Only a controller of release 0.5.0 asks.
     member.peers.offer<SpaceCalls>(service, {
       fileSystemOf: async (id) => {
         const name = deviceName(id);
@@ -83,13 +85,13 @@ export class AutomaticDrain {
     const dead = Object.entries(weights).flatMap(([id, weight]) => (weight > 0 ? [] : Number(id)));
     const what = dead.length > 0 ? 'draining a dead machine' : 'restoring a drained machine';
     context.log.warn({ weights }, what);
-    await ring.retarget((rings) => reweigh(rings, weights), dead, signal);
+    // The plan has judged a drain, and a restored machine gets the operator's own weights.
+    await ring.retarget((rings) => withoutAsking(reweigh(rings, weights)), dead, signal);
   }
 
   private async plan(saved: Weights): Promise<DrainPlan> {
     const { shared, membership, ring, context } = this.member;
     const devices = await ring.devices();
-    const living = await this.spaceOf(devices);
     const [goal, { state }] = [ring.goal(), ring.progress()];
     const removed = removedDevices(membership.map);
     const isHeld = state === 'paused' || state === 'undoing';
@@ -102,21 +104,23 @@ export class AutomaticDrain {
       ring: isHeld ? 'held' : state === 'running' ? 'changing' : 'idle',
       afterMs: context.settings.cloud.drainAfterMs,
       nowMs: context.clock.nowUs() / 1000,
-      findObstacle: (weights) => {
-        const crowded = findDispersionObstacle(goal, weights);
-        if (crowded !== undefined) return crowded;
-        const target = this.targetOf(goal, weights);
-        const pair = { ring: membership.map.ring, target, codes: ring.codes() };
-        return findCodeObstacle(pair) ?? findSpaceObstacle(pair, living);
-      },
+      findObstacle: (weights) =>
+        findDrainObstacle(goal, weights) ?? this.findObstacle(goal, weights, devices),
     });
   }
 
-  private targetOf(goal: Ring, weights: Weights): Ring {
-    const { ring, epoch } = this.member.membership.map;
-    const key = JSON.stringify([epoch, goal.devices, weights]);
-    if (this.built?.key !== key) this.built = { key, target: reweigh({ ring, goal }, weights) };
-    return this.built.target;
+  /** The ring is built and judged only once, since a dead machine is examined in every pass. */
+  private findObstacle(goal: Ring, weights: Weights, devices: Devices): string | undefined {
+    const { ring, epoch, nodes } = this.member.membership.map;
+    const [sites, codes] = [{ nodes, disks: disksIn(devices) }, this.member.ring.codes()];
+    const key = JSON.stringify([epoch, goal.devices, weights, codes]);
+    if (this.built?.key !== key) {
+      const after = reweigh({ ring, goal }, weights);
+      const change = { before: goal, after, sites, codes };
+      this.built = { key, after, harm: findWidthObstacle(change) ?? judgeChange(change).lowers };
+    }
+    const { after, harm } = this.built;
+    return harm ?? findSpaceObstacle({ before: ring, after, sites, codes });
   }
 
   private observe({ name, devices: ids }: ClusterNode, lines: Devices, goal: Ring): DrainMachine {
@@ -136,17 +140,5 @@ export class AutomaticDrain {
       return device ? { id, name: device.device, weight: device.weight, isUsable } : [];
     });
     return { name, isDown, devices, forMs: nowMs - sinceMs };
-  }
-
-  /** Each device of a storage node counts as a file system of its own. */
-  private async spaceOf(devices: Devices): Promise<Map<number, DeviceSpace>> {
-    const { peers } = this.member;
-    const spaces = [...devices]
-      .filter(([, { state }]) => state !== 'failed')
-      .map(async ([id, line]) => {
-        const spaces = await ifReachable(peers.of<SpaceCalls>(line.node, service).fileSystemOf(id));
-        return [id, { ...line, fileSystem: spaces ?? line.name }] as const;
-      });
-    return new Map(await Promise.all(spaces));
   }
 }

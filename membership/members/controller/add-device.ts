@@ -1,12 +1,16 @@
 /** `pileus ring add-device` on a member: it opens the device, and the controller records it. */
+
+import { Failure } from '#common';
 import type { DeviceService } from '#wire';
 import type { MembershipArguments, MembershipHandlers } from '../../call-table.ts';
+import { checkAddedFolders } from '../../disks/add-disks.ts';
 import type { DataFolder } from '../../folder/data-folder.ts';
 import { deviceName } from '../../folder/device-name.ts';
-import { checkDevicePath, linkDevice } from '../../folder/link-device.ts';
+import { linkDevice } from '../../folder/link-device.ts';
 import { addressOf } from '../../ports.ts';
 import { type MemberDevice, type MemberEntry, withMember } from '../../record/cluster-record.ts';
-import { newDevice, ringChangeRunning, withDevices } from '../../ring/ring-calls.ts';
+import { newDevice, withDevices } from '../../ring/new-devices.ts';
+import { ringChangeRunning } from '../../ring/ring-change.ts';
 import { measureDevices } from '../member-storage.ts';
 import type { ControllerClient } from './controller-client.ts';
 import type { MemberCallsParts } from './member-calls.ts';
@@ -20,7 +24,7 @@ export interface AddDeviceParts extends MemberCallsParts {
 type DeviceRequest = MembershipArguments<'ring-add-device'>;
 
 interface DeviceCalls {
-  /** `open` runs on the member, with the new device's ID. */
+  /** `open` runs on the member, with the new device's ID. Older releases read `request`. */
   add(
     name: string,
     request: DeviceRequest,
@@ -32,23 +36,28 @@ export function addDeviceCalls(parts: AddDeviceParts): MembershipHandlers<'ring-
   const { core, reconciler } = parts;
   const find = (name: string) => core.record.value.members.find((one) => one.name === name);
   core.mesh.offer<DeviceCalls>('devices', {
-    add: (name, ...rest) => reconciler.turns.within(() => addToRing(parts, find(name), ...rest)),
+    add: (name, _, open) => reconciler.turns.within(() => addToRing(parts, find(name), open)),
   });
   return { 'ring-add-device': (request) => addDevice(parts, request) };
 }
 
 async function addDevice(
-  { core, folder, controller, openDevice }: AddDeviceParts,
+  { core, data, folder, controller, openDevice }: AddDeviceParts,
   request: DeviceRequest,
 ) {
   const { membership } = core;
-  const { path, mounted = false } = request;
-  const location =
-    path === undefined ? undefined : { clusterId: membership.map.clusterId, path, mounted };
-  if (location !== undefined) checkDevicePath(folder.files, location);
+  const { self } = core.mesh;
+  const { path, zone = self.zone, region = self.region } = request;
+  if (zone !== self.zone || region !== self.region) {
+    const message = `The devices of member ${self.name} are in its zone ${self.zone} and region ${self.region}. Leave out --zone and --region`;
+    throw new Failure('invalid', 'bad-arguments', message);
+  }
+  const parts = { folder, membership, replicator: data.replicator };
+  if (path !== undefined) await checkAddedFolders(parts, { ...request, paths: [path] });
   const calls = await controller.of<DeviceCalls>('devices');
-  const added = await calls.add(core.mesh.self.name, request, async (id) => {
-    if (location !== undefined) linkDevice(folder, { ...location, device: deviceName(id) });
+  const added = await calls.add(self.name, request, async (id) => {
+    const { clusterId } = membership.map;
+    if (path !== undefined) linkDevice(folder, { clusterId, path, device: deviceName(id) });
     membership.addLocal(id, await openDevice(id));
     return measureDevices(folder, [id]);
   });
@@ -58,7 +67,6 @@ async function addDevice(
 async function addToRing(
   { core, data, reconciler }: MemberCallsParts,
   member: MemberEntry | undefined,
-  request: DeviceRequest,
   open: (id: number) => Promise<MemberDevice[]>,
 ): Promise<number> {
   const { membership, closing } = core;
@@ -72,15 +80,8 @@ async function addToRing(
   await reconciler.updateMap(closing.signal);
   if (!isPlaced) return id;
   const { host: ip, port } = addressOf(member, 'storage');
-  const { zone = member.zone, region = member.region } = request;
-  const added = newDevice({
-    id,
-    region,
-    zone,
-    ip,
-    port,
-    device: deviceName(id),
-  });
+  const { zone, region } = member;
+  const added = newDevice({ id, region, zone, ip, port, device: deviceName(id) });
   await membership.change(
     (map) => ({ ...map, ring: withDevices(map.ring, [added]) }),
     closing.signal,

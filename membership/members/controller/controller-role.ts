@@ -55,7 +55,9 @@ export class ControllerRole {
       removeMember({ ...parts, reconciler }, member, { mayDrain: false });
     core.mesh.offer<AdmissionCalls>('admission', {
       admit: (application) =>
-        reconciler.turns.within(() => admit({ ...parts, joinChecks, removeDead }, application)),
+        reconciler.turns.within(() =>
+          admit({ ...parts, joinChecks, removeDead, reconciler }, application),
+        ),
     });
   }
 

@@ -8,18 +8,19 @@ import { deviceName } from '../../folder/device-name.ts';
 import { addressOf } from '../../ports.ts';
 import { type MemberEntry, withMember, withoutMembers } from '../../record/cluster-record.ts';
 import { findMaintenance } from '../../record/planned-work.ts';
+import { findSpaceObstacle } from '../../status/drain-obstacles.ts';
 import {
   findRemovalRisk,
   namesOfAway,
   recoveryRemedy,
   withoutMachines,
 } from '../../status/loss-verdict.ts';
+import { checkAccepted, judgeChange } from '../../status/survival.ts';
 import { version } from '../../version.ts';
 import { stateIn } from '../liveness/verdict.ts';
 import type { MemberCore } from '../member-core.ts';
 import type { RingParts } from '../member-parts.ts';
 import type { Reconciler } from './reconciler.ts';
-import { findSpaceShortage } from './space-shortage.ts';
 
 export interface MemberCallsParts {
   readonly core: MemberCore;
@@ -39,7 +40,7 @@ export function memberCalls(
     'node-remove': async (args, report) => {
       const member = find(args.name);
       if (member === undefined) return (await removeNode?.(args, report)) ?? {};
-      return reconciler.turns.within(() => removeMember(parts, member));
+      return reconciler.turns.within(() => removeMember(parts, member, args));
     },
     'node-list': async (...call) =>
       [
@@ -86,7 +87,7 @@ const verdictMs = 8_000;
 export async function removeMember(
   { core, data, reconciler }: MemberCallsParts,
   member: MemberEntry,
-  { mayDrain } = { mayDrain: true },
+  { mayDrain = true, force = false }: { readonly mayDrain?: boolean; readonly force?: boolean },
 ): Promise<MembershipResult<'node-remove'>> {
   const { name, id, state } = member;
   const refuse = (why: string) => new Failure('conflict', 'node-needed', `Member ${name} ${why}`);
@@ -96,7 +97,7 @@ export async function removeMember(
     const other = core.mesh.list().find((one) => one.name !== name)?.name;
     if (other === undefined) throw refuse('is the only member');
     throw refuse(
-      `is the controller. Remedy: ${advice('remove-controller', { machine: name, other })}`,
+      `is the controller. Remedy: ${advice('remove-controller', { machine: force ? `${name} --force` : name, other })}`,
     );
   }
   const isDown = () => state === 'joining' || stateIn(core.mesh.verdict(), name) === 'down';
@@ -109,21 +110,22 @@ export async function removeMember(
       'is running, but the controller cannot reach it to drain it. Repair the links that `pileus status` names, or power it off first',
     );
   const rest = withoutMembers(core.record.value, [name]);
-  const target = state === 'joining' ? undefined : reconciler.plan(rest);
-  const shortage = isDrained
-    ? target && (await findSpaceShortage(core.membership, target))
-    : undefined;
+  const { ring } = core.membership.map;
+  const change = state === 'joining' ? undefined : await reconciler.forecast(rest);
+  const shortage = isDrained ? change && findSpaceObstacle({ ...change, before: ring }) : undefined;
   if (shortage !== undefined)
     throw refuse(`cannot be drained: ${shortage}. Join its replacement first`);
-  if (isDrained && target === undefined)
+  if (isDrained && change === undefined)
     throw refuse('holds data for which the others have no devices. Join its replacement first');
-  const { ring } = core.membership.map;
-  const replicas = target?.replicaCount ?? ring.replicaCount;
+  const replicas = change?.after.replicaCount ?? ring.replicaCount;
   const isLowered = replicas < ring.replicaCount;
-  if (isDrained && isLowered)
+  if (isDrained && isLowered && !force)
     throw refuse(
-      `leaves devices for only ${replicas} replicas. Add a device, or to accept that, ${advice('set-replicas', { replicas })}`,
+      `leaves devices for only ${replicas} replicas. Add a device, or accept that with --force`,
     );
+  const lowers = change && judgeChange(change).lowers;
+  // What a dead member provided is lost already.
+  checkAccepted(lowers, force || !isDrained);
   if (!isDrained && state !== 'joining') {
     const { membership } = core;
     const surveyed = await surveyDamage({ membership, replicator: data.replicator, policies: [] });
@@ -139,5 +141,5 @@ export async function removeMember(
     isDrained ? withMember(record, id, { state: 'leaving' }) : withoutMembers(record, [name]),
   );
   await reconciler.updateMap(core.closing.signal);
-  return { draining: isDrained, ...(isLowered && { replicas }) };
+  return { draining: isDrained, ...(isLowered && { replicas }), ...(lowers && { lowers }) };
 }

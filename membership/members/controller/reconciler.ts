@@ -5,7 +5,8 @@
  *  1. New addresses and moved disks are recorded, and a joining member that answers heartbeats
  *     becomes active.
  *  2. The map gets the members' nodes and the term, and the ring their addresses.
- *  3. A ring change fills new members and drains departing ones. A running one is redirected.
+ *  3. A ring change fills new members, drains departing ones, and puts each device into the zone
+ *     and region of its member. A running one is redirected.
  *  4. Members and devices that have left the ring are dropped from the record.
  */
 
@@ -22,14 +23,16 @@ import {
 } from '../../record/cluster-record.ts';
 import { formRing } from '../../record/form-ring.ts';
 import { removedDevices, removedNodeName } from '../../removed-devices.ts';
-import { widthProblems } from '../../ring/code-width.ts';
-import { type DriveOf, drivesOf, surveyDisks } from '../../ring/hardware.ts';
-import { isRegrouped, withNodeAddresses } from '../../ring/node-addresses.ts';
+import { codesInUse, widthProblems } from '../../ring/code-width.ts';
+import type { ApprovedRing } from '../../ring/failure-domains.ts';
+import { type DeviceDisks, type DriveOf, drivesOf, surveyDisks } from '../../ring/hardware.ts';
+import { isMisplaced, withNodeAddresses } from '../../ring/node-addresses.ts';
+import { findSpaceObstacle } from '../../status/drain-obstacles.ts';
+import { type RingChangeCase, withoutAsking } from '../../status/survival.ts';
 import type { MemberCore } from '../member-core.ts';
 import type { Member } from '../member-interfaces.ts';
 import type { RingParts } from '../member-parts.ts';
 import { memberOf } from '../mesh/mesh.ts';
-import { findSpaceShortage } from './space-shortage.ts';
 
 /** A wave costs two maps whatever it moves, so small partitions move in larger waves. */
 const waveBytes = 256 * 1024 * 1024;
@@ -87,7 +90,7 @@ export class Reconciler {
   }
 
   /** The ring for this record; undefined if its members have too few devices. */
-  plan(record: ClusterRecord, driveOf?: DriveOf): Ring | undefined {
+  private plan(record: ClusterRecord, driveOf?: DriveOf): Ring | undefined {
     const { members } = record;
     const { ring, next } = this.core.membership.map;
     const stored = this.data.replicator.status().fragments.codes;
@@ -103,12 +106,24 @@ export class Reconciler {
     });
   }
 
+  /** The change to the ring for this record; undefined if there is no such ring. */
+  async forecast(record: ClusterRecord): Promise<RingChangeCase | undefined> {
+    const { membership } = this.core;
+    const { change, objects } = this.data;
+    const disks = await surveyDisks(membership);
+    const after = this.plan(record, drivesOf(disks));
+    if (after === undefined) return undefined;
+    const { ring, nodes } = membership.map;
+    const codes = codesInUse({ ...this.data, membership, policies: objects.codingPolicies }, after);
+    return { before: change.target() ?? ring, after, sites: { nodes, disks }, codes };
+  }
+
   /**
    * Begins a ring change, or gives the running one a new target. A wave that waits for the `dead`
    * devices is abandoned.
    */
   retarget(
-    plan: (rings: { ring: Ring; goal: Ring }) => Ring,
+    plan: (rings: { ring: Ring; goal: Ring }) => ApprovedRing,
     dead: readonly number[],
     signal: AbortSignal,
   ): Promise<void> {
@@ -151,9 +166,9 @@ export class Reconciler {
   }
 
   /** Waves would wait for a disk that is missing, so the replicas are dispersed again after it. */
-  private async hasMovedDisks(goal: Ring): Promise<boolean> {
+  private async isOutOfPlace(goal: Ring): Promise<boolean> {
     const { membership } = this.core;
-    if (!isRegrouped(goal, membership.map.nodes)) return false;
+    if (!isMisplaced(goal, membership.map.nodes)) return false;
     const disks = await surveyDisks(membership);
     return goal.devices.every((one) => one === undefined || one.weight === 0 || disks.has(one.id));
   }
@@ -184,6 +199,8 @@ export class Reconciler {
       name,
       ...addressOf(member, 'storage'),
       devices: idsOf([member]),
+      region: member.region,
+      zone: member.zone,
     });
     const nodes = [
       ...active.map((member) => nodeOf(member, member.name)),
@@ -210,16 +227,18 @@ export class Reconciler {
     const isNeeded =
       this.isUnbalanced ||
       hasAny(goal, this.leavingOf(core.record.value)) ||
-      (unplaced.length > 0 ? core.mesh.list().length > 1 : await this.hasMovedDisks(goal));
+      (unplaced.length > 0 ? core.mesh.list().length > 1 : await this.isOutOfPlace(goal));
     if (!hasAny(goal, dead)) this.replacementDueMs = undefined;
     const nowMs = core.membership.clock.monotonicMs();
     const isIdle = unplaced.length === 0 && !data.change.isRunning;
     if (isNeeded && isIdle && nowMs < Math.max(this.fullUntilMs, this.replacementDueMs ?? 0))
       return;
     const target = isNeeded ? this.plan(core.record.value) : undefined;
+    const { nodes } = core.membership.map;
+    const disks: DeviceDisks = target ? await surveyDisks(core.membership) : new Map();
     const shortage =
       target && unplaced.length === 0
-        ? await findSpaceShortage(core.membership, target)
+        ? findSpaceObstacle({ before: ring, after: target, sites: { nodes, disks }, codes: [] })
         : undefined;
     this.fullUntilMs = shortage === undefined ? 0 : nowMs + spaceCheckMs;
     this.isBlocked = isNeeded && (target === undefined || shortage !== undefined);
@@ -232,13 +251,14 @@ export class Reconciler {
       if (nowMs < this.replacementDueMs) return;
     }
     this.isUnbalanced = false;
-    const driveOf = drivesOf(await surveyDisks(core.membership));
+    const driveOf = drivesOf(disks);
     await data.change.redirect(async () => {
       // A wave cannot end while one of its owners is dead.
       const { next } = core.membership.map;
       if (dead.some((id) => (next?.devices[id]?.weight ?? 0) > 0))
         await data.change.abandonWave(signal);
-      return this.measured(this.plan(core.record.value, driveOf) ?? goal, signal);
+      // Joins and removals were judged before they entered the record.
+      return this.measured(withoutAsking(this.plan(core.record.value, driveOf) ?? goal), signal);
     });
     await core.commit((record) =>
       unplaced.reduce((all, { id }) => withMember(all, id, { isPlaced: true }), record),
@@ -264,7 +284,7 @@ export class Reconciler {
         await core.commit((record) => withMember(record, member.id, { isPlaced: false }));
   }
 
-  private async measured(target: Ring, signal: AbortSignal) {
+  private async measured<Target extends Ring>(target: Target, signal: AbortSignal) {
     const { membership, settings } = this.core;
     const moving = [...planMoves(membership.map.ring, target).partitions];
     const stride = Math.ceil(moving.length / sampledMax);

@@ -6,10 +6,10 @@ import type { Verifier } from '#replicator/verify/index';
 import type { Ring } from '#ring';
 import type { RingProgress } from '../../call-types.ts';
 import { confirmDamage, surveyDamage, trustLastResorts } from '../../disks/loss-recovery.ts';
+import { codesInUse } from '../../ring/code-width.ts';
 import type { RingDeviceStatus } from '../../status/cloud-status.ts';
 import { deviceStatuses } from '../../status/device-status.ts';
 import type { Damage } from '../../status/loss-verdict.ts';
-import { codesInUse } from '../../status/watch-status.ts';
 import type { MemberCore } from '../member-core.ts';
 import type { RingParts } from '../member-parts.ts';
 import type { Reconciler } from './reconciler.ts';
@@ -36,10 +36,11 @@ export function ringControl(
     replicator,
     policies,
     verifier,
+    census,
   }: RingParts & Pick<RingControl, 'verifier'> & { readonly policies: readonly CodingPolicy[] },
   reconciler: Reconciler,
 ): RingControl {
-  const parts = { membership, replicator, policies };
+  const parts = { membership, replicator, policies, census };
   return {
     verifier,
     damage: (how) => (how === 'confirmed' ? confirmDamage(parts) : surveyDamage(parts)),

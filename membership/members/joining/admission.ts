@@ -2,11 +2,15 @@
  * The controller's side of `pileus join`. The machine enters the record as `joining`; it votes and
  * gets data only after it has started.
  */
+
 import { advice } from '../../advice/advice.ts';
 import { encodeRecord, type MemberEntry, processNameFor } from '../../record/cluster-record.ts';
+import { removedDevices } from '../../removed-devices.ts';
+import { judgeChange } from '../../status/survival.ts';
 import { acceptsVersion, version } from '../../version.ts';
+import type { Reconciler } from '../controller/reconciler.ts';
 import type { MemberCore } from '../member-core.ts';
-import type { JoiningMember } from '../member-interfaces.ts';
+import type { JoiningMember, Member } from '../member-interfaces.ts';
 import type { RingParts } from '../member-parts.ts';
 import { placeOfNode, refuse, refuseHostOfNode } from './admit-node.ts';
 import { type JoinRequest, joinAddress, unusedName } from './join-request.ts';
@@ -16,6 +20,7 @@ export interface AdmissionParts {
   readonly core: MemberCore;
   readonly data: Pick<RingParts, 'deviceIds'>;
   readonly secrets: JoinSecrets;
+  readonly reconciler: Pick<Reconciler, 'forecast'>;
   /** Fails if the member is running, or its data cannot be rebuilt from the others. */
   removeDead(member: MemberEntry): Promise<unknown>;
   readonly joinChecks: readonly ((applicant: JoiningMember) => Promise<void>)[];
@@ -76,8 +81,9 @@ export async function admit(parts: AdmissionParts, application: JoinRequest): Pr
   };
   for (const check of parts.joinChecks)
     await check({ ...member, facts, version: application.version });
-  secrets.use(secret, address);
   const isPlaced = place !== undefined;
+  if (!isPlaced && application.force !== true) await checkPlace(parts, member, application);
+  secrets.use(secret, address);
   const devices = place?.devices ?? newDevices(parts, application);
   const entry: MemberEntry = { ...member, devices, state: 'joining', isPlaced };
   // The operator has formed the ring of a cloud with storage nodes, so it stays as it is.
@@ -86,6 +92,27 @@ export async function admit(parts: AdmissionParts, application: JoinRequest): Pr
   core.log.info({ member: name, host }, 'admitted a member');
   const { promised, committed } = core.record.state;
   return encodeRecord({ promised, committed, accepted: committed });
+}
+
+/** A new region or rack takes its share of every partition, however few machines it has. */
+async function checkPlace(
+  { core, reconciler }: AdmissionParts,
+  member: Member,
+  { deviceBytes }: JoinRequest,
+): Promise<void> {
+  const { value } = core.record;
+  // A replacement adds to what is left, even if that is less than the ring had.
+  if (value.removed.length + removedDevices(core.membership.map).length > 0) return;
+  const ids = value.members.flatMap(({ devices }) => devices.map(({ id }) => id + 1));
+  const unusedId = Math.max(core.membership.view.devices.length, ...ids);
+  const devices = deviceBytes.map((sizeBytes, at) => ({ id: unusedId + at, sizeBytes }));
+  const entry: MemberEntry = { ...member, devices, state: 'active', isPlaced: false };
+  const change = await reconciler.forecast({ ...value, members: [...value.members, entry] });
+  const lowers = change && judgeChange(change).lowers;
+  if (lowers === undefined) return;
+  throw refuse(
+    `With this machine, ${lowers}. Choose another --zone or --region, or accept that with --force`,
+  );
 }
 
 function newDevices({ core, data }: AdmissionParts, { id, deviceBytes }: JoinRequest) {

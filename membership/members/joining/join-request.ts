@@ -16,6 +16,8 @@ export const JoinRequest = Type.Object({
   region: Type.Integer({ minimum: 0, maximum: 65_535 }),
   deviceBytes: Type.Array(Type.Integer({ minimum: 1 }), { minItems: 1, maxItems: 64 }),
   facts: Type.Record(Type.String(), Type.String({ maxLength: 255 }), { maxProperties: 100 }),
+  /** Accepts that the data survives less with this machine in its zone and region. */
+  force: Type.Optional(Type.Boolean()),
   /** Set by the storage node `name`, which keeps these devices. `deviceBytes` has their order. */
   node: Type.Optional(
     Type.Object({

@@ -88,8 +88,8 @@ export async function openOverview(
         readRecentLog(folder.disk, folder.path('log', 'pileus.log'), level),
       'forecast-loss': async (loss) =>
         (await import('#membership/status/forecasts')).forecastLoss(parts, loss),
-      'forecast-code': async ({ code }) =>
-        (await import('#membership/status/forecasts')).forecastCode(parts, code),
+      'forecast-code': async (request) =>
+        (await import('#membership/status/forecasts')).forecastCode(parts, request),
       'forecast-join': async ({ deviceBytes }) => {
         const { forecastJoin } = await import('#membership/record/join-forecast');
         return await forecastJoin({ ...parts, ...limits }, deviceBytes);

@@ -105,7 +105,7 @@ export class RingChanges {
       const { state, waits_for: waitsFor } = (await this.request('ring-status')) as RingProgress;
       if (state !== 'running') {
         if (this.isRingAs(change)) return;
-        await this.request('ring-apply', { ...change });
+        await this.request('ring-apply', { ...change, force: true });
       }
       throw new Error(`the ring is being changed: ${what}; waits for ${waitsFor}`);
     });

@@ -161,7 +161,8 @@ test('a member adds a disk, and then removes itself', async () => {
     node: 'm3',
     state: 'ok',
   });
-  await m(3).pileus(['node', 'remove', 'm3']);
+  await expect(m(3).pileus(['node', 'remove', 'm3'])).rejects.toThrow('the loss of a machine');
+  await m(3).pileus(['node', 'remove', 'm3', '--force']);
   await m(3).powerOff();
   await settled(2);
   await expectObjects(1);

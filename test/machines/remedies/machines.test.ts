@@ -66,7 +66,7 @@ test('recover beside a running controller changes nothing, and says how to move 
 
 test('a ring with too few replicas gets a third', async () => {
   const [controller] = await byRole();
-  await controller.pileus(['ring', 'apply', '--replicas', '2', '--wait']);
+  await controller.pileus(['ring', 'apply', '--replicas', '2', '--force', '--wait']);
   const status = await cluster.statusWith(controller, '--replicas 3');
   await followAdvice('set-replicas', status, cluster.shell(controller));
   await cluster.untilHealthy(controller);
@@ -167,7 +167,7 @@ test('a dead member is removed, and leaves no trace in status', async () => {
 
 test('the controller is removed after a switchover', async () => {
   const [controller, second] = await byRole();
-  const refusal = await cluster.refusal(controller, 'node', 'remove', controller.name);
+  const refusal = await cluster.refusal(controller, 'node', 'remove', controller.name, '--force');
   await followAdvice('remove-controller', refusal, cluster.shell(controller));
   await cluster.untilHealthy(second);
 });
@@ -194,7 +194,7 @@ test('a new pair gets the disk that its ring needs, and takes over from its spar
   await cluster.machines.join(third, await first.pileus(['invite']));
   await until(isHealthy);
   await first.pileus(['failover', 'switchover', '--to', spare.name]);
-  await first.pileus(['node', 'remove', third.name]);
+  await first.pileus(['node', 'remove', third.name, '--force']);
   await until(isHealthy);
   await spare.powerOff();
   const outage = await cluster.statusWith(first, 'on a running member');

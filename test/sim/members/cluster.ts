@@ -5,7 +5,7 @@ import { encodeMap } from '#membership/cluster-map';
 import { deviceName } from '#membership/folder/device-name';
 import { addressOf } from '#membership/ports';
 import type { ClusterRecord, MemberEntry } from '#membership/record/cluster-record';
-import { newDevice } from '#membership/ring/ring-calls';
+import { newDevice } from '#membership/ring/new-devices';
 import { buildClusterRing } from '#ring';
 import type { SimulationRun } from '../failover/scene.ts';
 import { Checks } from './checks.ts';

@@ -107,7 +107,7 @@ export class Operator {
 
   private remove(member: SimMember, name: string): void {
     this.request(member, `${name} is removed`, () =>
-      member.calls['node-remove']({ name }, () => {}),
+      member.calls['node-remove']({ name, force: true }, () => {}),
     );
   }
 

@@ -6,6 +6,7 @@ import type { ChangeFile } from '#membership/folder/change-file';
 import { Membership } from '#membership/membership';
 import { RingChange } from '#membership/ring/ring-change';
 import { targetOf } from '#membership/ring/ring-plan';
+import { withoutAsking } from '#membership/status/survival';
 import type { Code } from '#quorum';
 import { Fleet, type FleetOptions } from '../../../replicator/devices/testing/fleet.ts';
 import type { SimulationReport } from '../simulation/simulation.ts';
@@ -154,7 +155,7 @@ class Cluster {
     const { time, ring } = this.fleet;
     const remove = devices.flatMap((id) => ring.devices[id]?.device ?? []);
     const opened = new Undo();
-    this.change.begin(targetOf(ring, { weights: {}, remove }), 0);
+    this.change.begin(withoutAsking(targetOf(ring, { weights: {}, remove })), 0);
     this.change.start(opened);
     const endMs = time.monotonicMs() + rebuildMsMax;
     while (this.file?.state === 'running' && time.monotonicMs() < endMs)

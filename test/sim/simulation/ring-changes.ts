@@ -1,4 +1,5 @@
 /** A simulated operator who changes the ring during faults, and undoes some changes halfway. */
+
 import { type Random, silentLogger, Undo, type VirtualClock } from '#common';
 import type { RingChangeRequest } from '#membership/call-types';
 import type { ClusterMap } from '#membership/cluster-map';
@@ -6,6 +7,7 @@ import type { ChangeFile, RingChangeStore } from '#membership/folder/change-file
 import type { MapPublisher } from '#membership/membership';
 import { RingChange } from '#membership/ring/ring-change';
 import { targetOf } from '#membership/ring/ring-plan';
+import { withoutAsking } from '#membership/status/survival';
 import { Ring, type RingDevice, type RingView } from '#ring';
 import type { ApiNode } from './api-node.ts';
 import type { Machine } from './machine.ts';
@@ -89,7 +91,7 @@ export class RingChanges implements MapPublisher {
     controller.isMoving = true;
     this.moves.begin(this.ring());
     note(`ring change ${JSON.stringify(request)}`);
-    this.change.ring.begin(targetOf(this.ring(), request), 0);
+    this.change.ring.begin(withoutAsking(targetOf(this.ring(), request)), 0);
     this.start();
     const undoMs = random.below(4) === 0 ? time.monotonicMs() + random.unit() * 120_000 : Infinity;
     while (this.isRunning()) {

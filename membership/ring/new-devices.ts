@@ -1,7 +1,22 @@
-/** The weights of added devices: the same for each byte as the devices in use have. Pure. */
+/** Added devices, and their weights: the same for each byte as the devices in use have. Pure. */
 import { sumOf } from '#common';
-import { newMark, type Ring, type RingDevice } from '#ring';
+import { newMark, Ring, type RingDevice } from '#ring';
 import { type DeviceDisks, sizesOf } from './hardware.ts';
+
+export function newDevice(
+  device: Pick<RingDevice, 'id' | 'region' | 'zone' | 'ip' | 'port' | 'device'>,
+): RingDevice {
+  const { ip: replicationIp, port: replicationPort } = device;
+  return { ...device, weight: 0, meta: newMark, replicationIp, replicationPort };
+}
+
+/** The same ring, with devices that hold nothing yet. */
+export function withDevices(ring: Ring, added: readonly RingDevice[]): Ring {
+  const devices = [...ring.devices];
+  for (const device of added) devices[device.id] = device;
+  for (let id = 0; id < devices.length; id++) devices[id] ??= undefined;
+  return new Ring({ ...ring, devices, version: (ring.version ?? 0) + 1 });
+}
 
 export const isNewDevice = (device: RingDevice | undefined): device is RingDevice =>
   device?.meta === newMark && device.weight === 0;

@@ -1,37 +1,42 @@
 /** The calls behind `pileus ring`. */
 import { Failure } from '#common';
-import type { CodingPolicy } from '#objects';
 import type { Replicator } from '#replicator';
-import { newMark, Ring, type RingDevice } from '#ring';
+import type { Ring } from '#ring';
 import type { DeviceService } from '#wire';
 import type { MembershipArguments, MembershipHandlers } from '../call-table.ts';
 import type { RingChangeRequest } from '../call-types.ts';
 import type { DeviceIds } from '../device-ids.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
 import { deviceName } from '../folder/device-name.ts';
-import { checkDevicePath, linkDevice } from '../folder/link-device.ts';
+import { linkDevice } from '../folder/link-device.ts';
 import { type Membership, nodeName } from '../membership.ts';
 import { removedDevices } from '../removed-devices.ts';
-import { checkShrink, policiesLost, weightedDevices } from './code-width.ts';
-import { type DeviceDisks, drivesOf, surveyDisks } from './hardware.ts';
-import { newWeights } from './new-weights.ts';
-import type { RingChange } from './ring-change.ts';
-import { majorityMachineOf, planRing, targetOf } from './ring-plan.ts';
-import { findUnhealthy } from './unhealthy-devices.ts';
+import {
+  type CodeSources,
+  checkShrink,
+  codesInUse,
+  policiesLost,
+  weightedDevices,
+} from '../ring/code-width.ts';
+import type { Sites } from '../ring/failure-domains.ts';
+import { type DeviceDisks, drivesOf, surveyDisks } from '../ring/hardware.ts';
+import { newDevice, newWeights, withDevices } from '../ring/new-devices.ts';
+import { type RingChange, ringChangeRunning } from '../ring/ring-change.ts';
+import { majorityMachineOf, planRing, targetOf } from '../ring/ring-plan.ts';
+import { findUnhealthy } from '../ring/unhealthy-devices.ts';
+import { findRetirementObstacle } from '../status/drain-obstacles.ts';
+import { judgeChange } from '../status/survival.ts';
+import { checkAddedFolders } from './add-disks.ts';
+import { checkMayRemove } from './loss-recovery.ts';
 
-export interface RingCallsParts {
+export interface RingCallsParts extends CodeSources {
   readonly folder: DataFolder;
   readonly membership: Membership;
   readonly deviceIds: DeviceIds;
   readonly change: RingChange;
   readonly replicator: Replicator;
-  readonly policies: readonly CodingPolicy[];
   readonly partitionsMax: number;
   readonly bytesPerSecond: number;
-  /** Fails if some of these devices are down, and the data cannot do without them. */
-  checkMayRemove(ids: readonly number[]): Promise<void>;
-  /** Why the ring should keep the working devices that `target` lacks. */
-  findObstacle(target: Ring): Promise<string | undefined>;
   /** Opens a local device. Undefined in a process without devices. */
   readonly openDevice: ((id: number) => Promise<DeviceService>) | undefined;
 }
@@ -42,12 +47,18 @@ export function ringCalls(parts: RingCallsParts): MembershipHandlers<'ring-'> {
   return {
     'ring-plan': async (args) => (await planned(parts, args)).plan,
     'ring-apply': async (args) => {
-      const { plan, target } = await planned(parts, args);
+      const { plan, approve } = await planned(parts, args);
+      const target = approve();
       const leaving = parts.membership.view.devices.flatMap((one) =>
         one !== undefined && (target.devices[one.id]?.weight ?? 0) === 0 ? one.id : [],
       );
-      await parts.checkMayRemove(leaving);
-      if (change.isRunning && args.remove.length > 0) await redirect(parts, target, plan.bytes);
+      await checkMayRemove(parts, leaving);
+      if (change.isRunning && args.remove.length > 0)
+        await change.redirect(async () => {
+          // The running wave may wait for one of the dead devices.
+          await change.abandonWave(new AbortController().signal);
+          return { target, plannedBytes: plan.bytes };
+        });
       else change.begin(target, plan.bytes);
       return plan;
     },
@@ -77,13 +88,6 @@ export function ringCalls(parts: RingCallsParts): MembershipHandlers<'ring-'> {
   };
 }
 
-export const ringChangeRunning = (code = 'ring-change-running'): Failure =>
-  new Failure(
-    'conflict',
-    code,
-    'A ring change is in progress. Wait until pileus ring status shows that it has finished',
-  );
-
 async function planned(parts: RingCallsParts, request: RingChangeRequest) {
   const { membership, change, replicator, partitionsMax } = parts;
   const unhealthy = await findUnhealthy(membership.devices);
@@ -96,9 +100,9 @@ async function planned(parts: RingCallsParts, request: RingChangeRequest) {
   const disks = await surveyDisks(membership);
   const hardware = { majorityOn: majorityMachineOf(membership.map), driveOf: drivesOf(disks) };
   const whole = completed(membership, { goal, disks }, request);
-  const { target, obstacle } = await withRetirement(parts, whole, (one) =>
-    targetOf(goal, one, hardware),
-  );
+  const sites = { nodes: membership.map.nodes, disks };
+  const build = (one: RingChangeRequest) => targetOf(goal, one, hardware);
+  const { target, obstacle } = withRetirement({ ...parts, sites, build }, whole);
   const policiesUnusable = await checkWidth(parts, target);
   const plan = await planRing({
     policiesUnusable,
@@ -110,14 +114,27 @@ async function planned(parts: RingCallsParts, request: RingChangeRequest) {
     nodeOf: (device) => nodeName(membership, device),
     unhealthy,
   });
-  return { plan: obstacle === undefined ? plan : { ...plan, kept_because: obstacle }, target };
+  const codes = codesInUse(parts, target);
+  const { lowers, approve } = judgeChange({ before: goal, after: target, sites, codes });
+  const leaving = goal.devices.flatMap((one) =>
+    one?.weight && !target.devices[one.id]?.weight ? one.id : [],
+  );
+  // What only dead devices provided is lost already, and their replicas must be rebuilt.
+  const isRepair =
+    leaving.length > 0 &&
+    leaving.every((id) => !disks.has(id) || removedDevices(membership.map).includes(id)) &&
+    target.replicaCount >= goal.replicaCount;
+  return {
+    plan: { ...plan, lowers, ...(obstacle !== undefined && { kept_because: obstacle }) },
+    approve: () => approve(request.force === true || isRepair),
+  };
 }
 
-async function withRetirement(
-  { findObstacle }: RingCallsParts,
+function withRetirement(
+  parts: RingCallsParts & { readonly sites: Sites; build(request: RingChangeRequest): Ring },
   request: RingChangeRequest,
-  build: (request: RingChangeRequest) => Ring,
-): Promise<{ target: Ring; obstacle?: string }> {
+): { target: Ring; obstacle?: string } {
+  const { sites, build } = parts;
   const { retire = [], remove, replicas } = request;
   const kept = build(request);
   if (retire.length === 0) return { target: kept };
@@ -129,7 +146,8 @@ async function withRetirement(
       obstacle: `the replicas need ${needed} disks, and ${left.length} would remain`,
     };
   const target = build({ ...request, remove: [...remove, ...retire] });
-  const obstacle = await findObstacle(target);
+  const codes = codesInUse(parts, target);
+  const obstacle = findRetirementObstacle({ before: kept, after: target, sites, codes });
   return obstacle === undefined ? { target } : { target: kept, obstacle };
 }
 
@@ -149,14 +167,6 @@ function completed(
   };
 }
 
-function redirect({ change }: RingCallsParts, target: Ring, plannedBytes: number): Promise<void> {
-  return change.redirect(async () => {
-    // The running wave may wait for one of the dead devices.
-    await change.abandonWave(new AbortController().signal);
-    return { target, plannedBytes };
-  });
-}
-
 /** Refuses a ring that is too small for stored blobs. Returns the policies that it disables. */
 async function checkWidth(
   { membership, replicator, policies }: RingCallsParts,
@@ -169,9 +179,10 @@ async function checkWidth(
 
 /** Adds a device with weight 0. It stays empty until a ring change gives it a weight. */
 async function addDevice(
-  { folder, membership, deviceIds, openDevice, change }: RingCallsParts,
-  { path, mounted = false, ...request }: MembershipArguments<'ring-add-device'>,
+  parts: RingCallsParts,
+  { path, ...request }: MembershipArguments<'ring-add-device'>,
 ): Promise<{ readonly device: string }> {
+  const { folder, membership, deviceIds, openDevice, change } = parts;
   if (openDevice === undefined)
     throw new Failure(
       'conflict',
@@ -181,10 +192,10 @@ async function addDevice(
   if (change.isRunning) throw ringChangeRunning();
   const { clusterId, ring } = membership.map;
   // Checked first, so that a refused path consumes no ID.
-  if (path !== undefined) checkDevicePath(folder.files, { clusterId, path, mounted });
+  if (path !== undefined) await checkAddedFolders(parts, { ...request, paths: [path] });
   const [id = 0] = deviceIds.allocate(membership.map, 1);
   const device = deviceName(id);
-  if (path !== undefined) linkDevice(folder, { clusterId, device, path, mounted });
+  if (path !== undefined) linkDevice(folder, { clusterId, device, path });
   membership.addLocal(id, await openDevice(id));
   const like = ring.devices.find((one) => one !== undefined && membership.local.has(one.id));
   const { ip = '127.0.0.1', port = 6200 } = like ?? {};
@@ -196,19 +207,4 @@ async function addDevice(
     new AbortController().signal,
   );
   return { device };
-}
-
-export function newDevice(
-  device: Pick<RingDevice, 'id' | 'region' | 'zone' | 'ip' | 'port' | 'device'>,
-): RingDevice {
-  const { ip: replicationIp, port: replicationPort } = device;
-  return { ...device, weight: 0, meta: newMark, replicationIp, replicationPort };
-}
-
-/** The same ring, with devices that hold nothing yet. */
-export function withDevices(ring: Ring, added: readonly RingDevice[]): Ring {
-  const devices = [...ring.devices];
-  for (const device of added) devices[device.id] = device;
-  for (let id = 0; id < devices.length; id++) devices[id] ??= undefined;
-  return new Ring({ ...ring, devices, version: (ring.version ?? 0) + 1 });
 }

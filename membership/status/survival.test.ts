@@ -1,0 +1,244 @@
+/**
+ * Random operator changes on random layouts. The model knows where each disk really is, and counts
+ * the replicas and fragments of every partition itself.
+ */
+import { expect, test } from 'vitest';
+import { isFailure, type Random, seededRandom, systemClock } from '#common';
+import { seedsOf } from '#common/testing/cases';
+import { type Code, fragmentPlacementOfRing } from '#quorum';
+import { buildClusterRing, parseRingSpec, type Ring } from '#ring';
+import type { RingChangeRequest } from '../call-types.ts';
+import { ringCalls } from '../disks/ring-calls.ts';
+import type { MemberEntry } from '../record/cluster-record.ts';
+import { formRing } from '../record/form-ring.ts';
+import { drivesOf } from '../ring/hardware.ts';
+import { isMisplaced, withNodeAddresses } from '../ring/node-addresses.ts';
+import { chooseCode, judgeCode } from './code-choice.ts';
+import { deviceStatuses } from './device-status.ts';
+import { storageStateOf } from './machine-status.ts';
+import { resilienceOf } from './resilience.ts';
+import { disksIn } from './shared-drives.ts';
+import { judgeChange } from './survival.ts';
+
+const partPower = 4;
+const partitions = Array.from({ length: 2 ** partPower }, (_, at) => at);
+const kinds = ['region', 'zone', 'machine', 'disk', 'device'] as const;
+type Kind = (typeof kinds)[number];
+
+class Cluster {
+  members: MemberEntry[] = [];
+  readonly codes: Code[] = [];
+  readonly down = new Set<number>();
+  ring: Ring;
+  private readonly drives: number[] = [];
+  private readonly random: Random;
+  private readonly spread: { regions: number; zones: number };
+
+  constructor(random: Random) {
+    this.random = random;
+    this.spread = { regions: this.pick([1, 1, 2, 3, 3]), zones: this.pick([2, 3, 4, 9]) };
+    const devices = [{ id: 0, zone: 1, ip: 'm', port: 1, device: 'd1', weight: 1 }];
+    this.ring = buildClusterRing(parseRingSpec({ part_power: partPower, replicas: 1, devices }));
+    const members = Array.from({ length: 3 + random.below(4) }, () => this.newMember());
+    this.adopt(members, this.form(members) ?? this.ring);
+  }
+
+  pick<T>(values: readonly T[]): T {
+    return values[this.random.below(values.length)] as T;
+  }
+
+  newMember(): MemberEntry {
+    const { random, drives, spread } = this;
+    const name = `m${drives.length}`;
+    const devices = Array.from({ length: 1 + random.below(4) }, (_, at) => {
+      // Some devices are partitions of the drive before.
+      const isShared = at > 0 && random.below(4) === 0;
+      const id = drives.push(isShared ? (drives.at(-1) ?? 0) : drives.length) - 1;
+      return { id, sizeBytes: this.pick([1, 1, 2, 8]) * 2 ** 40 };
+    });
+    const place = { region: random.below(spread.regions), zone: random.below(spread.zones) };
+    const names = { name, id: name, processName: name, host: name };
+    return { ...names, ...place, portBase: 1, state: 'active', devices, isPlaced: false };
+  }
+
+  get nodes() {
+    return this.members.map(({ name, host, region, zone, devices }) => {
+      return { name, host, port: 1, region, zone, devices: devices.map(({ id }) => id) };
+    });
+  }
+
+  get parts() {
+    const { ring, nodes, codes } = this;
+    const serviceOf = (id: number) => ({
+      status: async () => {
+        const path = `/dev/sd${this.drives[id]}`;
+        const disk = { health: 'healthy', blockDevice: `${path}p${id}`, drives: [{ path }] };
+        return { state: this.down.has(id) ? 'failed' : 'ok', usedBytes: 0, freeBytes: 1e12, disk };
+      },
+    });
+    const membership = {
+      clock: systemClock,
+      map: { ring, nodes, members: nodes },
+      view: ring,
+      devices: new Map(ring.devices.flatMap((one) => (one ? [[one.id, serviceOf(one.id)]] : []))),
+      nodeOf: (id: number) => nodes.find(({ devices }) => devices.includes(id)),
+    };
+    const replicator = {
+      status: () => ({ catchingUp: [], fragments: { codes } }),
+      storedCodes: async () => codes,
+      measure: async () => new Map(),
+    };
+    const change = { target: () => undefined, begin: (target: Ring) => (this.ring = target) };
+    const limits = { partitionsMax: 0, bytesPerSecond: 1 };
+    const parts = { membership, replicator, change, policies: [], ...limits };
+    return parts as unknown as Parameters<typeof ringCalls>[0];
+  }
+
+  async status(): Promise<Kind | null> {
+    const { parts, codes } = this;
+    const [{ membership }, lines] = [parts, await deviceStatuses(parts)];
+    const storage = storageStateOf({ membership, devices: lines, codes });
+    return resilienceOf(storage, { map: membership.map, lines }).survives;
+  }
+
+  async sites() {
+    return { nodes: this.nodes, disks: disksIn(await deviceStatuses(this.parts)) };
+  }
+
+  form(members: MemberEntry[], options: Partial<Parameters<typeof formRing>[0]> = {}) {
+    const { ring, codes } = this;
+    const isTooNarrow = (devices: number) => codes.some(({ k, m }) => k + m > devices);
+    const usual = { leaving: new Set<number>(), portOf: () => 1, isTooNarrow };
+    return formRing({ ring, goal: ring, members, ...usual, ...options });
+  }
+
+  adopt(members: MemberEntry[], ring: Ring): void {
+    this.ring = ring;
+    this.members = members.map((member) => {
+      const devices = member.devices.filter(({ id }) => ring.devices[id] !== undefined);
+      return { ...member, devices, isPlaced: true };
+    });
+  }
+
+  /** The model: whether a majority of replicas and k fragments outlive any one such domain. */
+  survives(kind: Kind): boolean {
+    const places = this.members.flatMap(({ name, region, zone, devices }) =>
+      devices.map(({ id }) => {
+        const disk = `${name} ${this.drives[id]}`;
+        return { region, zone: `${region} ${zone}`, machine: name, disk, device: id };
+      }),
+    );
+    const stripes = this.codes.flatMap(({ k, m }) => {
+      const { primariesOf } = fragmentPlacementOfRing(this.ring)(k + m);
+      return partitions.map((at) => ({ k, owners: primariesOf(at * 2 ** (32 - partPower)) }));
+    });
+    return [...Map.groupBy(places, (place) => place[kind]).values()].every((lost) => {
+      const left = (ids: readonly number[]) =>
+        ids.filter((id) => !this.down.has(id) && !lost.some(({ device }) => device === id)).length;
+      const hasQuorum = (at: number) =>
+        2 * left(this.ring.rows.map((row) => row[at] ?? -1)) > this.ring.rows.length;
+      return partitions.every(hasQuorum) && stripes.every(({ k, owners }) => left(owners) >= k);
+    });
+  }
+}
+
+type Change = (cluster: Cluster, force: boolean) => Promise<unknown>;
+
+const someDevice = (cluster: Cluster) =>
+  cluster.pick(cluster.ring.devices.flatMap((one) => one?.device ?? []));
+
+const applying =
+  (requestOf: (cluster: Cluster) => Partial<RingChangeRequest>): Change =>
+  async (cluster, force) => {
+    const request = { weights: {}, remove: [], force, ...requestOf(cluster) };
+    await ringCalls(cluster.parts)['ring-apply'](request, () => {});
+    cluster.adopt(cluster.members, cluster.ring);
+  };
+
+async function changeMembers(cluster: Cluster, members: MemberEntry[], force: boolean) {
+  const { ring: before, codes } = cluster;
+  const sites = await cluster.sites();
+  const gone = cluster.members.filter((one) => !members.includes(one));
+  const leaving = new Set(gone.flatMap(({ devices }) => devices.map(({ id }) => id)));
+  const after = cluster.form(members, { leaving, driveOf: drivesOf(sites.disks) });
+  if (after) cluster.adopt(members, judgeChange({ before, after, sites, codes }).approve(force));
+}
+
+const changes: Record<string, Change> = {
+  'remove a disk': applying((cluster) => ({ remove: [someDevice(cluster)] })),
+  'retire a disk': applying((cluster) => ({ retire: [someDevice(cluster)] })),
+  reweigh: applying((one) => ({ weights: { [someDevice(one)]: one.pick([0, 1, 1e3, 1e6]) } })),
+  'set replicas': applying((cluster) => ({ replicas: cluster.pick([2, 3, 4, 5]) })),
+  'remove a member': (cluster, force) => {
+    const gone = cluster.pick(cluster.members);
+    const rest = cluster.members.filter((one) => one !== gone);
+    return changeMembers(cluster, rest, force);
+  },
+  'use a code': async (cluster, force) => {
+    const hardware = { ring: cluster.ring, sites: await cluster.sites(), codes: cluster.codes };
+    const named = cluster.pick([undefined, { k: 2, m: 1 }, { k: 4, m: 2 }, { k: 6, m: 2 }]);
+    const { code, lowers } = named ? judgeCode(hardware, named) : chooseCode(hardware);
+    if (force || lowers === undefined) cluster.codes.push(code);
+  },
+  join: (cluster, force) =>
+    changeMembers(cluster, [...cluster.members, cluster.newMember()], force),
+};
+
+/** Two members exchange all their disks. `status` must be right before the ring has followed. */
+async function swapDisks(cluster: Cluster, checkStatus: () => Promise<unknown>) {
+  const [one, other] = [cluster.pick(cluster.members), cluster.pick(cluster.members)];
+  const partnerOf = (member: MemberEntry) =>
+    member === one ? other : member === other ? one : member;
+  cluster.members = cluster.members.map((own) => ({ ...own, devices: partnerOf(own).devices }));
+  cluster.ring = withNodeAddresses(cluster.ring, cluster.nodes);
+  await checkStatus();
+  const target = isMisplaced(cluster.ring, cluster.nodes)
+    ? cluster.form(cluster.members)
+    : cluster.ring;
+  if (target === undefined) return;
+  cluster.ring = target;
+  expect(isMisplaced(target, cluster.nodes)).toBe(false);
+  const used = cluster.members.flatMap(({ region, zone, name, devices }) =>
+    devices.flatMap(({ id }) => (target.device(id).weight ? { id, name, region, zone } : [])),
+  );
+  if (new Set(used.map(({ name }) => name)).size < 2) return;
+  for (const { id, region, zone } of used)
+    expect(target.device(id)).toMatchObject({ region, zone });
+}
+
+const refusals = ['lowers-redundancy', 'no-code-fits', 'too-few-devices', 'ring-too-small'];
+
+test('what status says is survived, is survived, and no change lowers it unasked', async () => {
+  const seen = new Set<string | null>();
+  for (const seed of seedsOf({ usual: 25, all: 1000 })) {
+    const random = seededRandom(seed);
+    const cluster = new Cluster(random);
+    const story = [`seed ${seed}`];
+    const checkStatus = async () => {
+      const said = await cluster.status();
+      if (said !== null) expect(cluster.survives(said), `${story}: ${said}`).toBe(true);
+      // The model does not judge writes of fragments, so it bounds only replicas from above.
+      if (cluster.codes.length === 0 && cluster.survives('machine'))
+        expect(kinds.slice(0, 3), `${story}`).toContain(said);
+      if (cluster.codes.length === 0 && cluster.survives('region')) expect(said).toBe('region');
+      seen.add(said);
+      return said;
+    };
+    for (let step = 0; step < 8; step++) {
+      const before = await checkStatus();
+      const [name, change] = cluster.pick(Object.entries(changes));
+      const force = random.below(4) === 0;
+      story.push(force ? `${name} --force` : name);
+      await change(cluster, force).catch((error: unknown) => {
+        if (!isFailure(error) || !refusals.includes(error.code)) throw error;
+        seen.add(error.code);
+      });
+      if (!force && before !== null && before !== 'device')
+        expect(cluster.survives(before), `${story}: lowered ${before}`).toBe(true);
+      if (random.below(4) === 0) await swapDisks(cluster, checkStatus);
+    }
+    cluster.down.add(cluster.pick(cluster.ring.devices.flatMap((one) => one?.id ?? [])));
+    await checkStatus();
+  }
+  expect([...seen]).toEqual(expect.arrayContaining([...kinds.slice(0, 4), null, refusals[0]]));
+});
