@@ -68,8 +68,11 @@ export interface S3Page {
   readonly next: Query | undefined;
 }
 
-export function parseListing(body: Buffer, versions: boolean): S3Page {
-  const root = rootOf(body, versions ? 'ListVersionsResult' : 'ListBucketResult');
+/** ListObjectVersions, ListObjects and ListObjectsV2. */
+export type ListingKind = 'versions' | 'v1' | 'v2';
+
+export function parseListing(body: Buffer, listing: ListingKind): S3Page {
+  const root = rootOf(body, listing === 'versions' ? 'ListVersionsResult' : 'ListBucketResult');
   const isEncoded = text(root, 'EncodingType') === 'url';
   const key = (parent: Element, name: string) =>
     isEncoded ? decodeURIComponent(text(parent, name).replaceAll('+', ' ')) : text(parent, name);
@@ -97,10 +100,15 @@ export function parseListing(body: Buffer, versions: boolean): S3Page {
     .map((kind) => all(root, kind).map((entry) => key(entry, 'Key')))
     .flatMap((keys) => keys.find((one, at) => compareUtf8(one, keys[at - 1] ?? '') < 0) ?? [])[0];
   if (text(root, 'IsTruncated') !== 'true') return { entries, misplaced, next: undefined };
-  const marker = versions ? key(root, 'NextKeyMarker') : text(root, 'NextContinuationToken');
-  assert(marker !== '');
-  const next = versions
-    ? { 'key-marker': marker, 'version-id-marker': text(root, 'NextVersionIdMarker') || undefined }
-    : { 'continuation-token': marker };
+  const last = entries.at(-1);
+  const next: Query = {
+    versions: {
+      'key-marker': key(root, 'NextKeyMarker'),
+      'version-id-marker': text(root, 'NextVersionIdMarker') || undefined,
+    },
+    v1: { marker: key(root, 'NextMarker') || (last?.name ?? last?.prefix ?? '') },
+    v2: { 'continuation-token': text(root, 'NextContinuationToken') },
+  }[listing];
+  assert(!Object.values(next).includes(''));
   return { entries, misplaced, next };
 }

@@ -18,7 +18,9 @@ import {
   tagsField,
 } from '#objects';
 import { migrationSource } from '../migration/migration-source.ts';
+import type { SourceSettings } from './import-sources.ts';
 import {
+  type ListingKind,
   parseListing,
   parseObjectLock,
   parseTags,
@@ -40,6 +42,15 @@ import type { SourceHttp, SourceResponse } from './source-http.ts';
 
 const partsMax = 10_000;
 const headsInFlightMax = 8;
+
+const listings = {
+  versions: { query: { versions: '' }, marker: 'key-marker' },
+  v1: { query: {}, marker: 'marker' },
+  v2: { query: { 'list-type': '2' }, marker: 'start-after' },
+} as const satisfies Record<ListingKind, { query: Query; marker: string }>;
+
+/** The sources whose responses have named MinIO as their server. */
+const minioSources = new WeakSet<SourceSettings>();
 
 /** MinIO refuses names that its file system cannot hold, also as a prefix or a marker. */
 const isImpossibleName = ({ status, code = '' }: SourceResponse) =>
@@ -65,7 +76,7 @@ export class S3Source implements ImportSource {
       'encoding-type': 'url',
     });
     if (listing.code === 'NoSuchBucket') return undefined;
-    await http.document(listing, (body) => parseListing(body, false));
+    await http.document(listing, (body) => parseListing(body, 'v2'));
     const state = await this.send('GET', '', { versioning: '' });
     const versioning = isUnsupported(state) ? 'off' : await http.document(state, parseVersioning);
     if (versioning !== 'enabled') return { versioning, metadata: {}, system: {} };
@@ -79,15 +90,15 @@ export class S3Source implements ImportSource {
 
   async *list(range: SourceRange): AsyncIterable<readonly SourceEntry[]> {
     const { prefix, delimiter, marker, versions } = range;
+    // MinIO's ListObjectsV2 skips expired objects, and after a page of them also the keys behind.
+    const kind = versions ? 'versions' : this.isMinio ? 'v1' : 'v2';
     const query = {
-      ...(versions ? { versions: '' } : { 'list-type': '2' }),
+      ...listings[kind].query,
       'encoding-type': 'url',
       prefix,
       delimiter: delimiter || undefined,
     };
-    let next: Query | undefined = {
-      [versions ? 'key-marker' : 'start-after']: marker || undefined,
-    };
+    let next: Query | undefined = { [listings[kind].marker]: marker || undefined };
     let reached = marker;
     for (let limit = Math.min(range.limit, pageMax); next !== undefined; limit = pageMax) {
       const response = await this.send('GET', '', { ...query, ...next, 'max-keys': String(limit) });
@@ -96,9 +107,8 @@ export class S3Source implements ImportSource {
         if (!isDeepStrictEqual(wider, range)) return yield* this.list(wider);
         if (prefix !== '' && marker === '') return;
       }
-      const page: S3Page = await this.http.document(response, (body) =>
-        parseListing(body, versions),
-      );
+      const page: S3Page = await this.http.document(response, (body) => parseListing(body, kind));
+      if (kind === 'v2' && this.isMinio && reached === marker) return yield* this.list(range);
       if (isDeepStrictEqual(page.next, next)) throw this.http.malformed(response);
       // A common prefix may contain the marker.
       const early = page.entries.find((entry) =>
@@ -122,11 +132,9 @@ export class S3Source implements ImportSource {
     if (head.status === 404 || headers['x-amz-delete-marker'] === 'true' || isImpossibleName(head))
       return undefined;
     http.check(head);
-    const tagging = await this.send('GET', name, { tagging: '', versionId });
-    const tags =
-      tagging.status === 404 || isUnsupported(tagging)
-        ? []
-        : await http.document(tagging, parseTags);
+    // Other stores may count tags only in the response to a GET.
+    const isUntagged = this.isMinio && headers['x-amz-tagging-count'] === undefined;
+    const tags = isUntagged ? [] : await this.tagsOf(name, versionId);
     const plain = plainInfo(name, headers, 'x-amz-meta-');
     const count = Number(/^[0-9a-f]{32}-(\d+)$/.exec(plain.etag)?.[1] ?? 0);
     const isMultipart = count > 0 && count <= partsMax;
@@ -160,7 +168,17 @@ export class S3Source implements ImportSource {
     };
   }
 
-  private send(
+  private async tagsOf(name: string, versionId: string | undefined) {
+    const tagging = await this.send('GET', name, { tagging: '', versionId });
+    if (tagging.status === 404 || isUnsupported(tagging)) return [];
+    return await this.http.document(tagging, parseTags);
+  }
+
+  private get isMinio(): boolean {
+    return this.http.name === migrationSource || minioSources.has(this.http.settings);
+  }
+
+  private async send(
     method: 'GET' | 'HEAD',
     name: string,
     query: Query,
@@ -169,7 +187,10 @@ export class S3Source implements ImportSource {
     const target = { endpoint: '', accessKey: '', secretKey: '', ...this.http.settings };
     const path = pathOf(this.bucket, name, query);
     const headers = signedHeaders(target, { method, path, headers: input });
-    return this.http.send({ origin: new URL(target.endpoint).origin, method, path, headers });
+    const { origin } = new URL(target.endpoint);
+    const response = await this.http.send({ origin, method, path, headers });
+    if (response.headers.server?.startsWith('MinIO')) minioSources.add(this.http.settings);
+    return response;
   }
 }
 

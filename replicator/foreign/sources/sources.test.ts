@@ -8,6 +8,7 @@ import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { seededRandom, systemClock, VirtualClock } from '#common';
 import { withCode } from '#common/testing/failures';
+import { tagsField } from '#objects';
 import { readImportSources } from './import-sources.ts';
 import { S3Source } from './s3-source.ts';
 import { SourceHttp } from './source-http.ts';
@@ -177,4 +178,42 @@ test.each([
   for await (const page of new S3Source(http, 'b').list({ ...range, marker, onMisplaced }))
     expect(page).not.toHaveLength(0);
   expect(misplaced).toEqual(expected);
+});
+
+test('MinIO is listed with ListObjects, which does not end at expired objects', async () => {
+  const keys = ['logs/expired', 'logs/live', 'readme'];
+  const http = await serve(({ url = '' }, response) => {
+    const query = new URLSearchParams(url.split('?')[1]);
+    const at = query.has('list-type') ? 2 : Number(query.get('marker')?.split('[')[1] ?? 0);
+    const entry = `<Contents><Key>${keys[at]}</Key><Size>1</Size><LastModified>2020-01-01T00:00:00Z</LastModified></Contents>`;
+    const more = `<IsTruncated>${at < 2}</IsTruncated><NextMarker>${keys[at]}%5B${at + 1}</NextMarker>`;
+    response.setHeader('server', 'MinIO');
+    response.end(
+      `<ListBucketResult><EncodingType>url</EncodingType>${more}${entry}</ListBucketResult>`,
+    );
+  });
+  const listed: unknown[] = [];
+  for await (const page of new S3Source(http, 'b').list(range))
+    listed.push(...page.map(({ name }) => name));
+  expect(listed).toEqual(keys);
+});
+
+test.each([
+  [{ server: 'MinIO' }, false],
+  [{ server: 'MinIO', 'x-amz-tagging-count': 1 }, true],
+  [{ server: 'AmazonS3' }, true],
+])('after a HEAD with %j, tags are read: %s', async (own, isRead) => {
+  const http = await serve(({ method }, response) =>
+    method === 'HEAD'
+      ? response
+          .writeHead(200, {
+            ...own,
+            'content-length': 0,
+            'last-modified': new Date(0).toUTCString(),
+          })
+          .end()
+      : response.end('<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>'),
+  );
+  const found = await new S3Source(http, 'b').find('key');
+  expect(Object.keys(found?.info.system ?? {})).toEqual(isRead ? [tagsField] : []);
 });
