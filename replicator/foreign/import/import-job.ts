@@ -7,7 +7,8 @@
  *    difference.
  * 4. `verifying` lists folder by folder, and also compares each object's fields. A difference leads
  *    back to step 3; without one the import is completed.
- * 5. The import of a migration is not, and goes on `verifying` until the migration completes it.
+ * 5. The import of a migration is not, and goes on `verifying` until the migration completes it. It
+ *    rests between passes while another is not verified, which would otherwise lack the slots.
  *
  * The progress row is also the lease that selects one process for the job.
  */
@@ -25,6 +26,7 @@ import {
   type Container,
   type ContainerName,
   type ContainerService,
+  type ImportStatus,
   importingField,
 } from '#objects';
 import {
@@ -50,6 +52,8 @@ const retryMs = 5_000;
 interface JobParts extends ImportParts {
   readonly containers: ContainerService;
   readonly slots: Gate;
+  /** The active imports of the migration, as they were up to a few seconds ago. */
+  migrationImports(): Promise<readonly ImportStatus[]>;
 }
 
 export const workOf = ({ account, name }: ContainerName) => ({
@@ -175,8 +179,28 @@ export class ImportJob {
       progress.failedPasses = pass.failed > 0 ? progress.failedPasses + 1 : 0;
       Object.assign(progress, { cursor: '', lastPass: pass, pass: emptyPassCounts() });
       if (phase === 'verifying' && isEqual && !isHeld) return await this.complete();
-      if (isHeld || (!isEqual && phase !== 'counting' && phase !== 'copying'))
-        await this.pause(clock.monotonicMs() - startedMs, signal);
+      const passMs = clock.monotonicMs() - startedMs;
+      if (isHeld) await this.rest(passMs, signal);
+      else if (!isEqual && phase !== 'counting' && phase !== 'copying')
+        await this.pause(passMs, signal);
+    }
+  }
+
+  /** Until the common last pass is due, the verified imports together work as much as one. */
+  private async rest(passMs: number, signal: AbortSignal): Promise<void> {
+    const { clock } = this.parts.context;
+    const startedMs = clock.monotonicMs();
+    for (;;) {
+      await clock.sleep(retryMs, signal);
+      const all = await this.parts.migrationImports();
+      const lastVerifiedUs = all.reduce((us, one) => Math.max(us, one.verifiedUs ?? Infinity), 0);
+      const restMs =
+        lastVerifiedUs === Infinity
+          ? Math.max(passMs * all.length, pauseMsMax)
+          : Math.min(passMs, pauseMsMax);
+      const isDue =
+        lastVerifiedUs < Infinity && (this.progress.lastPass.startedUs ?? 0) < lastVerifiedUs;
+      if (isDue || clock.monotonicMs() - startedMs >= restMs) return;
     }
   }
 

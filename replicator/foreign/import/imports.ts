@@ -29,12 +29,14 @@ import {
   recordImportDeletion,
   versionTable,
 } from '#objects/for-replicator';
+import { migrationSource } from '../migration/migration-source.ts';
 import { changeConfig, planStart } from './import-config.ts';
 import { ImportJob, workOf } from './import-job.ts';
 
 /** For all imports of this process together. */
 const keysInFlightMax = 16;
 const keysWaitingMax = 100_000;
+const sharedListMs = 3_000;
 
 export class Imports {
   private readonly parts: ImportParts;
@@ -46,6 +48,7 @@ export class Imports {
     waitingMax: keysWaitingMax,
   });
   private readonly closing = new AbortController();
+  private sharedList: { readonly atMs: number; readonly all: Promise<ImportStatus[]> } | undefined;
 
   constructor(parts: ImportParts, containers: ContainerService) {
     this.parts = parts;
@@ -146,6 +149,15 @@ export class Imports {
     return all.sort((a, b) => a.container.localeCompare(b.container));
   }
 
+  /** Every resting job asks, so they share one reading. */
+  private async migrationImports(): Promise<ImportStatus[]> {
+    const atMs = this.parts.context.clock.monotonicMs();
+    if (this.sharedList === undefined || atMs - this.sharedList.atMs >= sharedListMs)
+      this.sharedList = { atMs, all: this.list() };
+    const all = await this.sharedList.all;
+    return all.filter(({ source, state }) => source === migrationSource && state === 'active');
+  }
+
   private async statusOf(container: Container): Promise<ImportStatus> {
     const { holder: _, ...progress } = progressOf(
       container,
@@ -174,11 +186,10 @@ export class Imports {
 
   private async run(target: ContainerName): Promise<void> {
     const { parts, containers, slots } = this;
+    const shared = { containers, slots, migrationImports: () => this.migrationImports() };
     const container = await readContainer(parts.context, target);
     if (container !== undefined && isImporting(container))
-      return await new ImportJob({ ...parts, containers, slots }, container).run(
-        this.closing.signal,
-      );
+      return await new ImportJob({ ...parts, ...shared }, container).run(this.closing.signal);
     const workIndex = createWorkIndex(parts.context);
     await workIndex.drop(importWorkKind, target);
     // Another import may have started meanwhile.

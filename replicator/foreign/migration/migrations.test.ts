@@ -92,6 +92,22 @@ test('a small bucket follows its source until the large one is copied', async ()
   expect(await has('small', 'late')).toBe(true);
 });
 
+test('a verified bucket is read only every few minutes until the last pass is due', async () => {
+  const { old, run, has } = await migrating();
+  const copying = Promise.withResolvers<void>();
+  old.large.before = (request) => request === 'read' && copying.promise;
+  await run();
+  let requests = 0;
+  old.small.before = () => requests++;
+  old.small.put('late', 'late');
+  await run(60);
+  expect(requests).toBe(0);
+  expect((await run(40)).imports[1]).toMatchObject({ container: 'small', lastPass: { keys: 4 } });
+  copying.resolve();
+  expect((await run(8)).state).toBe('completed');
+  expect(await has('small', 'late')).toBe(true);
+});
+
 test('tags and locks that change after their bucket was verified arrive', async () => {
   const { old, run, infoOf } = await migrating('enabled');
   const held = old.small.put('contract', 'text');
