@@ -1,6 +1,7 @@
 /** The files of a single-drive MinIO. Everything is opened read-only. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { compareUtf8, type Failure, isFailure, messageOf, systemCodeOf } from '#common';
 import { sourceFailure } from '#objects';
 import { highwayHash } from './highway-hash.ts';
@@ -14,9 +15,14 @@ export const metaBytesMax = 192 * 2 ** 20;
 const entriesMax = 5_000_000;
 const cachedEntriesMax = 1_000_000;
 const hashBytes = 32;
+/** A folder up to this size is read by one call, and a larger one in pieces. */
+const smallFolderBytes = 2 ** 16;
 /** The folder of a key that ends with a slash has this suffix instead. */
 const folderKeySuffix = '__XLDIR__';
 const absentCodes = ['ENOENT', 'ENOTDIR', 'EISDIR', 'ENAMETOOLONG'];
+/** Without `O_NONBLOCK`, a FIFO in a file's place would block for ever. */
+const openFlags = fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW | fs.constants.O_NONBLOCK;
+const [open, read] = [promisify(fs.open), promisify(fs.read)];
 
 export interface KeyRange {
   readonly prefix: string;
@@ -44,7 +50,7 @@ export class Drive {
     this.root = root;
   }
 
-  /** The names of the folders in `path`, each also with a slash, in the order of their keys. */
+  /** In the order of keys: `a` and `a/` may be keys in `path`, and `a//` stands for those below. */
   async namesIn(path: string): Promise<readonly string[]> {
     const reading = this.folders.get(path) ?? this.readNames(path);
     this.folders.delete(path);
@@ -73,17 +79,24 @@ export class Drive {
 
   private async readNames(path: string): Promise<string[]> {
     const names = new Set<string>();
-    const folder = await unlessAbsent(fs.promises.opendir(join(this.root, path)));
-    for await (const entry of folder ?? []) {
+    for await (const entry of (await unlessAbsent(this.entriesIn(path))) ?? []) {
       const { name } = entry;
       // MinIO follows a link only if that is a whole bucket.
       const isLinked = path === '' && entry.isSymbolicLink() && (await this.hasFolder(name));
       if (!entry.isDirectory() && !isLinked) continue;
       if (name.endsWith(folderKeySuffix)) names.add(`${name.slice(0, -folderKeySuffix.length)}/`);
-      else names.add(name).add(`${name}/`);
+      else names.add(name).add(`${name}//`);
       if (names.size > 2 * entriesMax) throw new Malformed(`it has over ${entriesMax} entries`);
     }
     return [...names].sort(compareUtf8);
+  }
+
+  /** Each object has a folder of its own, and to stream one costs three times as much. */
+  async entriesIn(path: string): Promise<Iterable<fs.Dirent> | AsyncIterable<fs.Dirent>> {
+    const folder = join(this.root, path);
+    return (await fs.promises.stat(folder)).size <= smallFolderBytes
+      ? await fs.promises.readdir(folder, { withFileTypes: true })
+      : await fs.promises.opendir(folder, { bufferSize: 1_024 });
   }
 
   async hasFolder(path: string): Promise<boolean> {
@@ -107,10 +120,13 @@ export class Drive {
     const start = compareUtf8(marker, prefix) > 0 ? marker : prefix;
     const first = start.startsWith(folder) ? start.slice(folder.length).replace(/\/.*/s, '/') : '';
     for (let at = lowerBound(names, first); at < names.length; at++) {
-      const key = folder + names[at];
+      const name = names[at] ?? '';
+      const isFolder = name.endsWith('//');
+      const key = folder + (isFolder ? name.slice(0, -1) : name);
       if (!key.startsWith(prefix) || skips?.(folder)) return;
-      if (compareUtf8(key, marker) > 0 && !skips?.(key)) yield key;
-      if (key.endsWith('/') && !skips?.(key)) yield* this.walk(bucket, key, range);
+      if (skips?.(key)) continue;
+      if (isFolder) yield* this.walk(bucket, key, range);
+      else if (compareUtf8(key, marker) > 0) yield key;
     }
   }
 
@@ -128,16 +144,17 @@ export class Drive {
 
   /** Undefined if there is no such file. */
   async readFile(path: string, bytesMax: number): Promise<Buffer | undefined> {
-    const file = await unlessAbsent(this.open(path));
+    const file = await unlessAbsent(open(join(this.root, path), openFlags));
     if (file === undefined) return undefined;
     try {
-      const stat = await file.stat();
+      // To examine or close a file that is open for reading does not wait for the disk.
+      const stat = fs.fstatSync(file);
       if (stat.isDirectory()) return undefined;
       if (!stat.isFile()) throw new Malformed('it is not a regular file');
       if (stat.size > bytesMax) throw new Malformed(`it is larger than ${bytesMax} bytes`);
       return await readAt(file, 0, stat.size);
     } finally {
-      await file.close();
+      fs.closeSync(file);
     }
   }
 
@@ -167,9 +184,11 @@ export class Drive {
     { inline, blockBytes }: XlObject,
     { from, to, verifies }: { from: number; to: number; verifies: boolean },
   ): AsyncIterable<Buffer> {
-    const file = inline ? undefined : await this.open(path);
+    const file = inline ? undefined : await open(join(this.root, path), openFlags);
     const bytesAt = async (position: number, length: number) =>
-      file ? await readAt(file, position, length) : inline?.subarray(position, position + length);
+      file === undefined
+        ? inline?.subarray(position, position + length)
+        : await readAt(file, position, length);
     try {
       for (let at = from; at < to; ) {
         const block = Math.floor(at / blockBytes);
@@ -186,14 +205,8 @@ export class Drive {
         yield chunk;
       }
     } finally {
-      await file?.close();
+      if (file !== undefined) fs.closeSync(file);
     }
-  }
-
-  /** Without `O_NONBLOCK`, a FIFO in a file's place would block for ever. */
-  private open(path: string): Promise<fs.promises.FileHandle> {
-    const { O_RDONLY, O_NOFOLLOW, O_NONBLOCK } = fs.constants;
-    return fs.promises.open(join(this.root, path), O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
   }
 
   unreadable(path: string, error: unknown): Failure {
@@ -226,8 +239,8 @@ function lowerBound(names: readonly string[], first: string): number {
   return low;
 }
 
-async function readAt(file: fs.promises.FileHandle, position: number, length: number) {
-  const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(length), 0, length, position);
+async function readAt(file: number, position: number, length: number) {
+  const { buffer, bytesRead } = await read(file, Buffer.allocUnsafe(length), 0, length, position);
   return buffer.subarray(0, bytesRead);
 }
 

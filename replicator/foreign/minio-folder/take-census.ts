@@ -2,7 +2,6 @@
  * Accounts for every directory entry of MinIO's folder. It shares no walk with the import's reader,
  * so it also finds what that skips. It holds one open folder for each level.
  */
-import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { systemCodeOf } from '#common';
 import type { BucketCount, Census } from '../migration/minio-configuration.ts';
@@ -36,7 +35,7 @@ export async function takeCensus(
     const { length } = others.examples.filter((one) => one.startsWith(bucket));
     if (length < examplesOfBucketMax) others.examples.push(path);
   };
-  const root = await fs.promises.opendir(drive.root).catch((error: unknown) => {
+  const root = await drive.entriesIn('').catch((error: unknown) => {
     throw drive.unreadable('', error);
   });
   for await (const { name } of root) {
@@ -57,7 +56,7 @@ async function visit(walk: Walk, path: string, parts: ReadonlySet<string>): Prom
     walk.count.keys += versions?.length ? 1 : 0;
     walk.count.versions += versions?.length ?? 0;
     const own = new Set(versions?.flatMap((version) => filesOf(path, version)));
-    for await (const entry of await fs.promises.opendir(join(walk.drive.root, path))) {
+    for await (const entry of await walk.drive.entriesIn(path)) {
       const child = join(path, entry.name);
       if (entry.isDirectory()) await visit(walk, child, own);
       else if (!(entry.name === 'xl.meta' ? versions : parts.has(child))) walk.leave(child);
