@@ -19,7 +19,11 @@ export { readContainer } from './containers/read-container-row.ts';
 export { deleteObject } from './delete-object.ts';
 export { discardReplaced } from './discard-replaced.ts';
 export { ActiveImport, type ImportParts } from './import/active-import.ts';
-export { possibleDeleteMarker, recordImportDeletion } from './import/deletion-records.ts';
+export {
+  namesWithDeletions,
+  possibleDeleteMarker,
+  recordImportDeletion,
+} from './import/deletion-records.ts';
 export type { Throttle } from './import/download.ts';
 export {
   configOf,

@@ -36,6 +36,8 @@ export interface ReconcileOptions {
   /** Also compares what listings do not show: metadata, tags and locks. */
   readonly verifies?: boolean;
   readonly throttle?: Throttle;
+  /** False if the key had no deletion record a moment ago. Each write checks that again. */
+  readonly hasDeletions?: boolean;
 }
 
 interface Outcome {
@@ -84,7 +86,7 @@ async function reconcileOnce(
   checkName(name);
   const [local, deleted] = await Promise.all([
     localVersions(active, name),
-    deletedVersions(active, name),
+    options.hasDeletions === false ? new Set<string>() : deletedVersions(active, name),
   ]);
   // The listing may be older than the copies, so it is reread before any is replaced or removed.
   const history =

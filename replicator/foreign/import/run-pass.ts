@@ -6,6 +6,7 @@ import {
   type ActiveImport,
   type ImportProgress,
   listVersions,
+  namesWithDeletions,
   type PassCounts,
   reconcileKey,
   type SourceKey,
@@ -51,8 +52,15 @@ export async function runPass(pass: Pass): Promise<void> {
 async function runBatch(pass: Pass, keys: readonly SourceKey[]): Promise<void> {
   const { progress, signal, slots } = pass;
   const tally = structuredClone(progress.pass);
-  const reconcile = (some: readonly SourceKey[]) =>
-    inParallel(some, inFlightMax, (key) => slots.within(() => reconcileInto(pass, key, tally)));
+  const reconcile = async (some: readonly SourceKey[]) => {
+    const names = some.map(({ name }) => name).sort(compareUtf8);
+    const deleted = await namesWithDeletions(pass.active, names, { prefix: '', delimiter: '' });
+    await inParallel(some, inFlightMax, (key) =>
+      slots.within(() =>
+        reconcileInto(pass, { ...key, hasDeletions: deleted.has(key.name) }, tally),
+      ),
+    );
+  };
   signal.throwIfAborted();
   if (progress.phase === 'counting') for (const { history } of keys) count(tally, history);
   else await reconcile(keys);
@@ -92,13 +100,14 @@ async function* onlyLocal(
 /** A key's failure is retried in the next pass. A source or cluster failure ends the batch. */
 async function reconcileInto(
   { active, progress, throttle, signal }: Pass,
-  key: SourceKey,
+  key: SourceKey & { readonly hasDeletions: boolean },
   tally: PassCounts,
 ): Promise<void> {
   signal.throwIfAborted();
   try {
     const outcome = await reconcileKey(active, key, {
       throttle,
+      hasDeletions: key.hasDeletions,
       verifies: progress.phase === 'verifying',
     });
     count(tally, outcome.history);
