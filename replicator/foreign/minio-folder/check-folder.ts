@@ -1,14 +1,12 @@
 /** Decides, before anything is changed, whether MinIO's folder can be migrated. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { Failure, inParallel, isFailure } from '#common';
+import { Failure, isFailure } from '#common';
 import { renderBytes } from '#common/amounts';
-import { type Drive, systemBucket } from './drive.ts';
+import { type Drive, type PossibleKey, systemBucket } from './drive.ts';
 import { folderConfiguration, needsMinio } from './folder-configuration.ts';
 import { findObstacle } from './object-fields.ts';
 
-const keysInFlightMax = 16;
-const keysPerBatch = 1_000;
 /** The row of a version, in the log and in the index. */
 const rowBytes = 1_024;
 
@@ -22,19 +20,12 @@ export async function checkFolder(drive: Drive, roomBytes: number): Promise<stri
   await configuration.iam();
   const versioned = new Set<string>();
   let bytes = 0;
-  for (const bucket of buckets) {
-    const check = async (key: string) => {
+  for (const bucket of buckets)
+    for await (const key of drive.keys(bucket, { prefix: '', marker: '' }))
       for (const { id, object } of await checkedVersions(drive, bucket, key)) {
         bytes += rowBytes + (object?.size ?? 0);
         if (id !== 'null') versioned.add(bucket);
       }
-    };
-    const batch: string[] = [];
-    for await (const key of drive.keys(bucket, { prefix: '', marker: '' }))
-      if (batch.push(key) === keysPerBatch)
-        await inParallel(batch.splice(0), keysInFlightMax, check);
-    await inParallel(batch, keysInFlightMax, check);
-  }
   if (bytes <= roomBytes) return [...versioned];
   throw new Failure(
     'busy',
@@ -43,8 +34,8 @@ export async function checkFolder(drive: Drive, roomBytes: number): Promise<stri
   );
 }
 
-async function checkedVersions(drive: Drive, bucket: string, key: string) {
-  const versions = await drive.versions(bucket, key).catch((error: unknown) => {
+async function checkedVersions(drive: Drive, bucket: string, found: PossibleKey) {
+  const versions = await found.versions().catch((error: unknown) => {
     // The import names a damaged key, and copies the others.
     if (isFailure(error) && error.facts.isDamaged === true) return [];
     throw error;
@@ -52,7 +43,7 @@ async function checkedVersions(drive: Drive, bucket: string, key: string) {
   for (const { object } of versions) {
     const obstacle = object && findObstacle(object);
     if (obstacle?.isServedByMinio)
-      throw needsMinio(drive, `has the object ${bucket}/${key} that ${obstacle.what}`);
+      throw needsMinio(drive, `has the object ${bucket}/${found.key} that ${obstacle.what}`);
   }
   return versions;
 }

@@ -17,6 +17,10 @@ const cachedEntriesMax = 1_000_000;
 const hashBytes = 32;
 /** A folder up to this size is read by one call, and a larger one in pieces. */
 const smallFolderBytes = 2 ** 16;
+/** A walk reads this many names ahead, if their files and folders are small. */
+const aheadMax = 32;
+const aheadMetaBytesMax = 2 ** 20;
+const aheadEntriesMax = 100;
 /** The folder of a key that ends with a slash has this suffix instead. */
 const folderKeySuffix = '__XLDIR__';
 const absentCodes = ['ENOENT', 'ENOTDIR', 'EISDIR', 'ENAMETOOLONG'];
@@ -30,6 +34,17 @@ export interface KeyRange {
   readonly marker: string;
   /** Asked before each key or folder. */
   readonly skips?: (key: string) => boolean;
+}
+
+export interface PossibleKey {
+  readonly key: string;
+  /** As `Drive.versions`. */
+  versions(): Promise<XlVersion[]>;
+}
+
+interface ReadAhead {
+  readonly names?: readonly string[];
+  readonly versions?: XlVersion[];
 }
 
 interface ObjectRead {
@@ -52,7 +67,7 @@ export class Drive {
 
   /** In the order of keys: `a` and `a/` may be keys in `path`, and `a//` stands for those below. */
   async namesIn(path: string): Promise<readonly string[]> {
-    const reading = this.folders.get(path) ?? this.readNames(path);
+    const reading = this.folders.get(path) ?? this.readNames(path, entriesMax);
     this.folders.delete(path);
     this.folders.set(path, reading);
     const names = await reading.catch((error: unknown) => {
@@ -77,7 +92,7 @@ export class Drive {
     this.sizes.set(path, size);
   }
 
-  private async readNames(path: string): Promise<string[]> {
+  private async readNames(path: string, countMax: number): Promise<string[]> {
     const names = new Set<string>();
     for await (const entry of (await unlessAbsent(this.entriesIn(path))) ?? []) {
       const { name } = entry;
@@ -86,7 +101,7 @@ export class Drive {
       if (!entry.isDirectory() && !isLinked) continue;
       if (name.endsWith(folderKeySuffix)) names.add(`${name.slice(0, -folderKeySuffix.length)}/`);
       else names.add(name).add(`${name}//`);
-      if (names.size > 2 * entriesMax) throw new Malformed(`it has over ${entriesMax} entries`);
+      if (names.size > 2 * countMax) throw new Malformed(`it has over ${countMax} entries`);
     }
     return [...names].sort(compareUtf8);
   }
@@ -107,35 +122,58 @@ export class Drive {
   }
 
   /** Every name that may be a key, in the order of UTF-8 bytes. */
-  async *keys(bucket: string, range: KeyRange): AsyncIterable<string> {
+  async *keys(bucket: string, range: KeyRange): AsyncIterable<PossibleKey> {
     const folder = range.prefix.slice(0, range.prefix.lastIndexOf('/') + 1);
     if (folder !== '' && !isPossibleKey(folder)) return;
-    if (folder === range.prefix && compareUtf8(folder, range.marker) > 0) yield folder;
-    yield* this.walk(bucket, folder, range);
+    if (folder === range.prefix && compareUtf8(folder, range.marker) > 0)
+      yield { key: folder, versions: () => this.versions(bucket, folder) };
+    yield* this.walk({ ...range, bucket }, folder, await this.namesIn(join(bucket, folder)));
   }
 
-  private async *walk(bucket: string, folder: string, range: KeyRange): AsyncIterable<string> {
-    const { prefix, marker, skips } = range;
-    const names = await this.namesIn(join(bucket, folder));
+  private async *walk(
+    range: KeyRange & { readonly bucket: string },
+    folder: string,
+    names: readonly string[],
+  ): AsyncIterable<PossibleKey> {
+    const { bucket, prefix, marker, skips } = range;
     const start = compareUtf8(marker, prefix) > 0 ? marker : prefix;
     const first = start.startsWith(folder) ? start.slice(folder.length).replace(/\/.*/s, '/') : '';
-    for (let at = lowerBound(names, first); at < names.length; at++) {
+    const from = lowerBound(names, first);
+    let ahead: Promise<ReadAhead>[] = [];
+    for (let at = from; at < names.length; at++) {
       const name = names[at] ?? '';
       const isFolder = name.endsWith('//');
       const key = folder + (isFolder ? name.slice(0, -1) : name);
       if (!key.startsWith(prefix) || skips?.(folder)) return;
+      // Most walks end after a few names, so each reads only as far ahead as it has come.
+      if (ahead.length === 0)
+        ahead = names
+          .slice(at, at + Math.min(at - from, aheadMax))
+          .map((one) => this.readAhead(bucket, folder + one));
+      const known = await ahead.shift();
       if (skips?.(key)) continue;
-      if (isFolder) yield* this.walk(bucket, key, range);
-      else if (compareUtf8(key, marker) > 0) yield key;
+      if (isFolder) {
+        const below = known?.names ?? (await this.namesIn(join(bucket, key)));
+        if (below.length > 0) yield* this.walk(range, key, below);
+      } else if (compareUtf8(key, marker) > 0)
+        yield { key, versions: async () => known?.versions ?? (await this.versions(bucket, key)) };
     }
   }
 
+  /** After a failure, also for the size, the walk reads the name again if it needs it. */
+  private async readAhead(bucket: string, name: string): Promise<ReadAhead> {
+    const reading = name.endsWith('//')
+      ? this.readNames(join(bucket, name), aheadEntriesMax).then((names) => ({ names }))
+      : this.versions(bucket, name, aheadMetaBytesMax).then((versions) => ({ versions }));
+    return await reading.catch(() => ({}));
+  }
+
   /** Newest first, and empty if the key does not exist. */
-  async versions(bucket: string, key: string): Promise<XlVersion[]> {
+  async versions(bucket: string, key: string, bytesMax = metaBytesMax): Promise<XlVersion[]> {
     if (!isPossibleKey(key)) return [];
     const path = join(folderOf(bucket, key), 'xl.meta');
     try {
-      const file = await this.readFile(path, metaBytesMax);
+      const file = await this.readFile(path, bytesMax);
       return file === undefined ? [] : decodeXlMeta(file);
     } catch (error) {
       throw this.unreadable(path, error);

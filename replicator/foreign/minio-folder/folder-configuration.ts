@@ -86,7 +86,7 @@ async function readIam(drive: Drive): Promise<IamExport> {
   const readAll = async (folder: string, suffix: string) => {
     const prefix = `config/iam/${folder}/`;
     const found = new Map<string, Readonly<Record<string, unknown>>>();
-    for await (const key of drive.keys(systemBucket, { prefix, marker: '' })) {
+    for await (const { key } of drive.keys(systemBucket, { prefix, marker: '' })) {
       if (!key.endsWith(suffix)) continue;
       await decoded(drive, join(systemBucket, key), async () => {
         const file = await readSystemObject(drive, key);

@@ -12,7 +12,7 @@ import {
 } from '#objects';
 import { parseObjectLock, parseVersioning } from '../sources/s3-documents.ts';
 import { definedFields, etagOf, pageMax } from '../sources/source-fields.ts';
-import type { Drive } from './drive.ts';
+import type { Drive, PossibleKey } from './drive.ts';
 import { checkFormat, readBucketDocuments } from './folder-configuration.ts';
 import { findObstacle, objectInfoOf } from './object-fields.ts';
 import type { XlVersion } from './xl-meta.ts';
@@ -53,8 +53,8 @@ export class FolderSource implements ImportSource {
     let common: string | undefined;
     const skips = (key: string) => common !== undefined && key.startsWith(common);
     let [page, limit]: [SourceEntry[], number] = [[], Math.min(range.limit, pageMax)];
-    for await (const name of this.drive.keys(this.bucket, { prefix, marker, skips })) {
-      const versions = await this.listKey(name, range.versions);
+    for await (const found of this.drive.keys(this.bucket, { prefix, marker, skips })) {
+      const [name, versions] = [found.key, await this.listKey(found, range.versions)];
       const cut = delimiter === '' ? -1 : name.indexOf(delimiter, prefix.length);
       if (cut < 0) for (const version of versions) page.push(version);
       else if (versions.length > 0) {
@@ -74,8 +74,11 @@ export class FolderSource implements ImportSource {
     yield page;
   }
 
-  private async listKey(name: string, listsVersions: boolean): Promise<SourceVersion[]> {
-    const all = await this.drive.versions(this.bucket, name).catch((error: unknown) => {
+  private async listKey(
+    { key: name, versions }: PossibleKey,
+    listsVersions: boolean,
+  ): Promise<SourceVersion[]> {
+    const all = await versions().catch((error: unknown) => {
       if (isFailure(error) && error.facts.isDamaged === true) return [damagedVersion];
       throw error;
     });

@@ -29,6 +29,25 @@ test('a folder that MinIO wrote has only the keys and versions that the reader l
   }
 });
 
+test('large folders and large objects among small ones are listed and counted', async () => {
+  const { root, census } = await unpack();
+  const before = (await census()).buckets.get('site')?.keys ?? 0;
+  const meta = fs.readFileSync(join(root, 'site/empty/xl.meta'));
+  const keys = ['m/a', 'm/b', 'm/c', ...Array.from({ length: 120 }, (_, n) => `m/d/${100 + n}`)];
+  for (const key of keys) {
+    fs.mkdirSync(join(root, 'site', key), { recursive: true });
+    // Bytes after the inline data are ignored.
+    const padding = Buffer.alloc(key === 'm/c' ? 2 ** 20 : 0);
+    fs.writeFileSync(join(root, 'site', key, 'xl.meta'), Buffer.concat([meta, padding]));
+  }
+  const range = { prefix: 'm/', delimiter: '', marker: '', versions: false, limit: 1_000 };
+  const listed: string[] = [];
+  for await (const page of new FolderSource(new Drive(root), 'site').list(range))
+    for (const one of page) if (one.prefix === undefined && one.etag !== '') listed.push(one.name);
+  expect(listed).toEqual(keys);
+  expect((await census()).buckets.get('site')?.keys).toBe(before + keys.length);
+});
+
 test('every other entry is named', async () => {
   const { root, census } = await unpack();
   const [part = ''] = fs.globSync('*/**/part.1', { cwd: root });

@@ -1,9 +1,9 @@
 /**
  * Accounts for every directory entry of MinIO's folder. It shares no walk with the import's reader,
- * so it also finds what that skips. It holds one open folder for each level.
+ * so it also finds what that skips. Each lane holds one open folder for each level.
  */
 import { join } from 'node:path';
-import { systemCodeOf } from '#common';
+import { inParallel, systemCodeOf } from '#common';
 import type { BucketCount, Census } from '../migration/minio-configuration.ts';
 import { type Drive, metaBytesMax, systemBucket } from './drive.ts';
 import { Malformed } from './message-pack.ts';
@@ -11,6 +11,7 @@ import { decodeXlMeta, type XlVersion } from './xl-meta.ts';
 
 /** `pileus server` keeps its data there. */
 const ownFolder = '.pileus';
+const lanesMax = 16;
 const examplesMax = 100;
 const examplesOfBucketMax = 10;
 
@@ -18,6 +19,8 @@ interface Walk {
   readonly drive: Drive;
   readonly signal: AbortSignal | undefined;
   readonly count: BucketCount;
+  /** How many folders may be read at once. */
+  readonly lanes: number;
   leave(path: string): void;
 }
 
@@ -40,7 +43,8 @@ export async function takeCensus(
   });
   for await (const { name } of root) {
     const count = buckets.get(name);
-    if (count !== undefined) await visit({ drive, signal, count, leave }, name, new Set());
+    if (count !== undefined)
+      await visit({ drive, signal, count, leave, lanes: lanesMax }, name, new Set());
     else if (name !== systemBucket && name !== ownFolder) leave(name);
   }
   return { buckets, others };
@@ -56,11 +60,18 @@ async function visit(walk: Walk, path: string, parts: ReadonlySet<string>): Prom
     walk.count.keys += versions?.length ? 1 : 0;
     walk.count.versions += versions?.length ?? 0;
     const own = new Set(versions?.flatMap((version) => filesOf(path, version)));
+    const folders: string[] = [];
+    const visitFolders = () => {
+      const shared = { ...walk, lanes: Math.floor(walk.lanes / folders.length) };
+      return inParallel(folders.splice(0), walk.lanes, (child) => visit(shared, child, own));
+    };
     for await (const entry of await walk.drive.entriesIn(path)) {
       const child = join(path, entry.name);
-      if (entry.isDirectory()) await visit(walk, child, own);
+      if (entry.isDirectory()) folders.push(child);
       else if (!(entry.name === 'xl.meta' ? versions : parts.has(child))) walk.leave(child);
+      if (folders.length === walk.lanes) await visitFolders();
     }
+    await visitFolders();
   } catch (error) {
     if (walk.signal?.aborted || systemCodeOf(error) === undefined) throw error;
     walk.leave(path);
