@@ -26,6 +26,8 @@ export function renderOutcome(status: MigrationStatus): string[] {
     return length === 0 ? [] : `${length} ${length === 1 ? kind : plural}`;
   });
   const noted = items.filter(({ notes }) => notes.length > 0).length + unprovenOf(status).length;
+  // What a MinIO that runs, or has run, has besides cannot be known.
+  const isUnchanged = source.startsWith('/') && status.folder?.hasMinioRunSince !== true;
   return [
     `The migration from ${source} ${stateOf(status)}.`,
     ...(error === '' || state === 'cancelled' ? [] : [`It is stalled, and retries: ${error}.`]),
@@ -36,8 +38,7 @@ export function renderOutcome(status: MigrationStatus): string[] {
     ...(noted > 0
       ? [`Left, wholly or in part: ${noted}, as \`pileus migrate status\` lists.`]
       : []),
-    // Of a running MinIO this cannot be known.
-    ...(state === 'completed' && noted === 0 && isProven(status) && source.startsWith('/')
+    ...(state === 'completed' && noted === 0 && isProven(status) && isUnchanged
       ? ['Nothing was left.']
       : []),
     ...adviceOf(status),
@@ -109,15 +110,20 @@ function waitingOf(status: MigrationStatus): string[] {
   const { comparison, source, acceptsCounts } = status;
   if (!comparison?.differing || acceptsCounts) return [];
   const lag =
-    "MinIO's counts lag behind writes and deletions by about 20 minutes, or by hours in a large store. Stop writing to MinIO and leave it running: the migration completes by itself when they agree, and `pileus migrate finish --wait` waits for that.";
+    "MinIO's counts lag behind writes and deletions by up to 20 minutes, or by hours in a large store. Stop writing to MinIO and leave it running: the migration completes by itself when they agree, and `pileus migrate finish --wait` waits for that.";
   const hidden =
     'A count that stays higher means keys that MinIO does not list, such as a/b beside an object a. Read those through Pileus to copy them.';
+  const uncounted =
+    'On several drives, a count stays lower once Pileus has read a key that MinIO neither lists nor counts, such as a/b beside an object a.';
+  const hasUncounted = comparison.differences.some(
+    ({ counted = Infinity, listed }) => counted < listed,
+  );
   return [
     'It stays open until the counts of the source agree with its listings:',
     ...differencesOf(comparison).map((line) => `  ${line}`),
     ...(source.startsWith('/') || comparison.differences.every(lacksVersions)
       ? []
-      : [lag, ...(hasUnlisted(status) ? [hidden] : [])]),
+      : [lag, ...(hasUnlisted(status) ? [hidden] : []), ...(hasUncounted ? [uncounted] : [])]),
     'To complete it without what is not listed, run `pileus migrate finish --accept-counts`.',
   ];
 }
