@@ -153,9 +153,9 @@ test('roles add machines and consequences', async () => {
 
 test('a file system that two members share counts once', async () => {
   const reports = [
-    { name: 'm0', fileSystems: { d1: 'a', d2: 'a' }, sharedFileSystems: [['d1', 'd2']] },
+    { name: 'm0', fileSystems: { d1: 'a', d2: 'a' } },
     { name: 'm1', fileSystems: { d3: 'a', d4: 'b' } },
-    { name: 'm2', sharedFileSystems: [['d5', 'd6']] },
+    { name: 'm2', fileSystems: { d5: 'z', d6: 'z' } },
   ];
   const { capacity, devices } = await (await clusterOf({ reports })).status();
   expect(capacity.sharedFileSystems).toEqual([

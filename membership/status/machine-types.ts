@@ -87,8 +87,6 @@ export interface MachineReport
   /** Of a member: the verdict of all members. Otherwise used for a machine without devices. */
   readonly up?: boolean;
   readonly fileSystems?: FileSystems;
-  /** For members of release 0.3, which neither send nor read `fileSystems`. */
-  readonly sharedFileSystems?: CapacityStatus['sharedFileSystems'];
   readonly ifLost?: readonly Consequence[];
 }
 

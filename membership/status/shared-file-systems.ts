@@ -43,14 +43,9 @@ export function watchFileSystems(
 
 /** The groups of devices that are on one file system. */
 export function sharedFileSystemsOf(
-  reports: readonly Pick<MachineReport, 'fileSystems' | 'sharedFileSystems'>[],
+  reports: readonly Pick<MachineReport, 'fileSystems'>[],
 ): (readonly string[])[] {
   const devices = reports.flatMap(({ fileSystems = {} }) => Object.entries(fileSystems));
   const groups = [...Map.groupBy(devices, ([, fileSystem]) => fileSystem).values()];
-  return [
-    ...groups.filter((group) => group.length > 1).map((group) => group.map(([name]) => name)),
-    ...reports.flatMap(({ fileSystems, sharedFileSystems = [] }) =>
-      fileSystems === undefined ? sharedFileSystems : [],
-    ),
-  ];
+  return groups.filter((group) => group.length > 1).map((group) => group.map(([name]) => name));
 }

@@ -4,7 +4,7 @@ import type { HistoryPeer } from '#cloud/dashboard/history/history-recorder';
 import { isFailure, unlessLate } from '#common';
 import type { MemberRole } from '#membership/members/member-interfaces';
 import { movedAddressOf } from '#membership/ports';
-import { sharedFileSystemsOf, watchFileSystems } from '#membership/status/shared-file-systems';
+import { watchFileSystems } from '#membership/status/shared-file-systems';
 import type { RoleMember } from './role-member.ts';
 
 const service = 'metrics-history';
@@ -35,6 +35,6 @@ export const overviewRole: MemberRole<RoleMember> = async (member) => {
   const dashboard = `${context.settings.api.tls ? 'https' : 'http'}://${host.includes(':') ? `[${host}]` : host}:${port}/`;
   member.addStatus(async () => {
     const report = { name: peers.self.name, dashboard, fileSystems: await readFileSystems() };
-    return { machines: [{ ...report, sharedFileSystems: sharedFileSystemsOf([report]) }] };
+    return { machines: [report] };
   });
 };
