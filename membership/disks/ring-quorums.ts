@@ -15,14 +15,12 @@ export interface KnownCluster {
 const pollMs = 1000;
 /** A device that has not answered for this long counts as unusable. */
 const answerMsMax = 3000;
-const answersMax = 64;
 
 export class RingQuorums implements Quorums {
   /** Unknown in a storage node, and while the process starts. */
   cluster: KnownCluster | undefined;
   private readonly findView: () => RingView | undefined;
   private readonly clock: Clock;
-  private readonly answers = new WeakMap<RingView, Map<string, boolean>>();
   /** When each device last reported that it serves. */
   private readonly usableMs = new Map<number, number>();
   private readonly queried = new Set<number>();
@@ -38,13 +36,7 @@ export class RingQuorums implements Quorums {
   survive(devices: readonly number[], lost: readonly number[]): boolean {
     const view = this.cluster?.view ?? this.findView();
     if (view === undefined) return false;
-    const answers = this.answers.get(view) ?? new Map<string, boolean>();
-    this.answers.set(view, answers);
-    if (answers.size > answersMax) answers.clear();
-    const key = `${devices} ${lost}`;
-    const answer = answers.get(key) ?? quorumsSurvive(view, devices, lost);
-    answers.set(key, answer);
-    return answer;
+    return exposureOf(view).keepsMajorities(devices, new Set([...devices, ...lost]));
   }
 
   findUnusable(): readonly number[] | undefined {
@@ -93,13 +85,3 @@ export class RingQuorums implements Quorums {
 /** Two machines that each have an unhealthy disk must not both rely on the other's. */
 const servesAll = ({ state, refilling, disk }: DeviceStatus): boolean =>
   state === 'ok' && refilling !== true && (disk?.health ?? 'healthy') === 'healthy';
-
-function quorumsSurvive(view: RingView, devices: readonly number[], lost: readonly number[]) {
-  const [own, absent] = [new Set(devices), new Set([...devices, ...lost])];
-  for (let partition = 0; partition < view.partitionCount; partition++) {
-    const primaries = view.primaries(partition);
-    if (!primaries.some(({ id }) => own.has(id))) continue;
-    if (2 * primaries.filter(({ id }) => !absent.has(id)).length <= primaries.length) return false;
-  }
-  return true;
-}

@@ -47,6 +47,7 @@ class RingExposure {
   private readonly groupsOf = new Map<number, ReplicaGroup[]>();
   private readonly domains: FailureDomains;
   private readonly stripes = new Map<number, readonly Stripe[]>();
+  private shares: ReadonlyMap<number, number> | undefined;
 
   constructor(view: RingView) {
     const groups = new Map<string, ReplicaGroup>();
@@ -78,6 +79,11 @@ class RingExposure {
   /** Partitions whose writes these devices can acknowledge alone. `on` limits it to one device. */
   withMajorityOn(devices: Devices, on?: number): number {
     return this.count(on === undefined ? devices : [on], (group) => isMajority(group, devices));
+  }
+
+  /** Whether every partition with a replica on `devices` has a majority without `missing`. */
+  keepsMajorities(devices: Iterable<number>, missing: Devices): boolean {
+    return this.count(devices, ({ owners }) => 2 * among(owners, missing) >= owners.length) === 0;
   }
 
   withSeveralOn(devices: Devices): number {
@@ -146,7 +152,14 @@ class RingExposure {
     return codeEffects.find((effect) => effects.includes(effect));
   }
 
-  /** By device, the bytes that it stores for each byte of data. */
+  /** By device, the bytes that it stores for each byte of replicated data. */
+  replicaShares(): ReadonlyMap<number, number> {
+    const shareOf = (id: number) => this.withReplicaOn(new Set([id])) / this.view.partitionCount;
+    this.shares ??= new Map([...this.groupsOf.keys()].map((id) => [id, shareOf(id)]));
+    return this.shares;
+  }
+
+  /** The same for coded data. */
   fragmentShares({ k, m }: Code): ReadonlyMap<number, number> {
     const shares = new Map<number, number>();
     for (const { owners, fraction } of this.stripesOf(k + m))

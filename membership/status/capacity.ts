@@ -19,8 +19,6 @@ export interface CapacityOptions {
   readonly codes?: readonly Code[];
 }
 
-const knownShares = new WeakMap<Ring, Shares>();
-
 /** `devices` are by ring ID. */
 export function capacityOf(
   ring: Ring,
@@ -52,7 +50,7 @@ export function capacityOf(
     const [least] = limits.sort((one, other) => one.freeBytes - other.freeBytes);
     return { code, freeBytes: 0, limitedBy: [], ...least };
   };
-  const shares = replicaShares(ring);
+  const shares = exposureOf(ring).replicaShares();
   const named = new Map(codes.map((code) => [`${code.k}+${code.m}`, code]));
   const policies = [
     policyOf(null, shares, 1),
@@ -71,14 +69,4 @@ export function capacityOf(
     policies,
     sharedFileSystems,
   };
-}
-
-function replicaShares(ring: Ring): Shares {
-  const known = knownShares.get(ring);
-  if (known !== undefined) return known;
-  const shares = new Map<number, number>();
-  for (const row of ring.rows)
-    for (const id of row) shares.set(id, (shares.get(id) ?? 0) + 1 / ring.partitionCount);
-  knownShares.set(ring, shares);
-  return shares;
 }

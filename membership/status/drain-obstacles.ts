@@ -2,6 +2,7 @@
 
 import { sumOf } from '#common';
 import { renderBytes } from '#common/amounts';
+import type { Code } from '#quorum';
 import {
   buildClusterRing,
   machineOf,
@@ -13,6 +14,7 @@ import { deviceName } from '../folder/device-name.ts';
 import { weightedDevices } from '../ring/code-width.ts';
 import { domainsOf, nodesByDevice } from '../ring/failure-domains.ts';
 import { fileSystemOf } from '../ring/hardware.ts';
+import { exposureOf } from '../ring/ring-exposure.ts';
 import { judgeChange, type RingChangeCase } from './survival.ts';
 
 /** By ring ID. */
@@ -69,22 +71,20 @@ export function findWidthObstacle({
   );
 }
 
-/**
- * A wave that fills a device cannot end. The estimate extrapolates from the devices that answer:
- * replicas go by partition, and fragments by weight.
- */
+/** A wave that fills a device cannot end. The estimate scales up what the others store. */
 export function findSpaceObstacle(change: RingChangeCase): string | undefined {
   const { before: ring, after: target, sites, codes } = change;
   const living = [...sites.disks].filter(
     ([, { usedBytes, freeBytes }]) => usedBytes + freeBytes > 0,
   );
-  const estimates = [partitionShares, ...(codes.length > 0 ? [weightShares] : [])].map((shares) => {
-    const [before, after] = [shares(ring), shares(target)];
-    const holders = living.filter(([id]) => (before[id] ?? 0) > 0);
+  // The data may all be replicated, or all be of one code.
+  const estimates = [undefined, ...codes].map((code) => {
+    const [before, after] = [sharesOf(ring, code), sharesOf(target, code)];
+    const holders = living.filter(([id]) => before.has(id));
     const totalBytes =
       sumOf(holders.map(([, { usedBytes }]) => usedBytes)) /
-      sumOf(holders.map(([id]) => before[id] ?? 0));
-    return (id: number) => totalBytes * ((after[id] ?? 0) - (before[id] ?? 0));
+      sumOf(holders.map(([id]) => before.get(id) ?? 0));
+    return (id: number) => totalBytes * ((after.get(id) ?? 0) - (before.get(id) ?? 0));
   });
   for (const group of Map.groupBy(living, ([id, one]) => fileSystemOf(id, one)).values()) {
     const devices = group.map(([, one]) => one);
@@ -99,15 +99,5 @@ export function findSpaceObstacle(change: RingChangeCase): string | undefined {
   return undefined;
 }
 
-function partitionShares({ rows, devices }: Ring): number[] {
-  const slots = sumOf(rows.map(({ length }) => length));
-  const counts = devices.map(() => 0);
-  for (const row of rows) for (const id of row) counts[id] = (counts[id] ?? 0) + 1;
-  return counts.map((count) => count / slots);
-}
-
-function weightShares({ devices }: Ring): number[] {
-  const weights = devices.map((device) => device?.weight ?? 0);
-  const total = sumOf(weights);
-  return weights.map((weight) => weight / total);
-}
+const sharesOf = (ring: Ring, code: Code | undefined) =>
+  code === undefined ? exposureOf(ring).replicaShares() : exposureOf(ring).fragmentShares(code);
