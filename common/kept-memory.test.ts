@@ -101,6 +101,14 @@ test.each([true, false])('deleted memory counts as lost only in the same boot (%
   second.close();
 });
 
+test('memory that a clean stop has removed does not count as lost', async () => {
+  (await open()).close();
+  expect(fs.readdirSync(place)).toEqual([]);
+  const second = await open();
+  expect(second.wasLost).toBe(false);
+  second.close();
+});
+
 test('unrelated files in the tmpfs directory are ignored', async () => {
   fs.writeFileSync(join(place, 'pileus-file'), '');
   fs.symlinkSync('/', join(place, 'pileus-link'));

@@ -92,7 +92,8 @@ async function ownFolder(
   const isGone = known !== undefined && !fs.existsSync(joinPath(root, known, holderFile));
   if (known !== undefined && !isGone && !isOfAnotherFolder(joinPath(root, known), known, folder)) {
     const holder = await holdWhenFree(options, joinPath(root, known), mapping);
-    if (holder !== undefined) return { path: joinPath(root, known), holder, wasLost: false };
+    if (holder !== undefined)
+      return { path: joinPath(root, known), holder, folder, wasLost: false };
   }
   const bootMs = clock.nowUs() / 1000 - uptime() * 1000;
   const wasLost = isGone && fs.statSync(joinPath(folder, nameFile)).mtimeMs > bootMs;
@@ -105,7 +106,7 @@ async function ownFolder(
     throw new Failure('bug', 'memory-taken', message);
   }
   await replaceWhole(disk, joinPath(folder, nameFile), Buffer.from(name));
-  return { path, holder, wasLost };
+  return { path, holder, folder, wasLost };
 }
 
 /** Undefined if the original of this folder holds it. Starting without it would lose writes. */
@@ -156,6 +157,8 @@ interface Held {
   readonly path: string;
   /** The descriptor that holds the lock. */
   readonly holder: number | undefined;
+  /** The folder that names it. Unset in the other threads. */
+  readonly folder?: string;
   readonly wasLost: boolean;
 }
 
@@ -289,8 +292,13 @@ class MappedFiles implements KeptMemory {
   }
 
   close(): void {
-    if (this.own.holder === undefined) return;
-    if (this.list().length === 0) fs.rmSync(this.own.path, { recursive: true, force: true });
-    fs.closeSync(this.own.holder);
+    const { path, holder, folder } = this.own;
+    if (holder === undefined || folder === undefined) return;
+    if (this.list().length === 0 && fs.existsSync(path)) {
+      fs.rmSync(path, { recursive: true, force: true });
+      // The next process must not take this for a loss.
+      if (path.endsWith(`/${nameNow(folder)}`)) fs.rmSync(joinPath(folder, nameFile));
+    }
+    fs.closeSync(holder);
   }
 }
