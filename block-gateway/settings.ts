@@ -132,10 +132,11 @@ export const blockGatewaySettings = declareSettings({
   },
   instantMs: {
     type: 'integer',
-    default: 1000,
+    default: 1,
     min: 1,
     max: 3_600_000,
-    about: 'Time resolution of point-in-time recovery for volumes.',
+    about:
+      'Time resolution of point-in-time recovery for volumes. A requested time is rounded towards the past.',
   },
   snapshotsMax: {
     type: 'integer',
@@ -172,7 +173,7 @@ export const blockGatewaySettings = declareSettings({
     min: 0,
     max: 0.95,
     about:
-      'The cleaner empties only segments whose fraction of live data is below this value, or below a third of it if a snapshot holds them.',
+      'The cleaner empties only segments whose fraction of live data is below this value. The longer snapshots hold a segment, the lower its limit.',
   },
   reclaimDeadShare: {
     type: 'number',

@@ -1,6 +1,5 @@
-/** Ends an open volume, and runs its cleaner until then. */
+/** Ends an open volume, and runs its background jobs until then. */
 import { Failure, isFailure, type RunningJob } from '#common';
-import type { Cleaner } from './cleaning/cleaner.ts';
 import type { EngineContext } from './context.ts';
 import { withinDeadline } from './deadline.ts';
 import type { Flusher } from './flusher.ts';
@@ -8,6 +7,8 @@ import { closedHead, type VolumeSpace } from './head/head.ts';
 import type { HeadWriter } from './head/head-writer.ts';
 import type { Backlog } from './log/backlog.ts';
 import type { Checkpointer } from './map/checkpointer.ts';
+import { scheduleExpiry } from './points/expiry-rows.ts';
+import { historyExpiryUs } from './points/history.ts';
 import type { Pinning } from './points/pinning.ts';
 import type { BootSet } from './reading/boot-set.ts';
 import type { VolumeState } from './reading/reader.ts';
@@ -26,7 +27,7 @@ export interface CloserParts {
   readonly flusher: Flusher;
   readonly checkpointer: Checkpointer;
   readonly pinning: Pinning;
-  readonly cleaner: Cleaner;
+  readonly jobs: readonly { start(): RunningJob }[];
   readonly freer: SpaceFreer;
   readonly backlog: Backlog;
   readonly bootSet: BootSet;
@@ -48,11 +49,11 @@ export const isHandedOver = ({ code }: Failure): boolean => code === 'volume-mov
 export class Closer {
   closing: Promise<void> | undefined;
   private readonly parts: CloserParts;
-  private cleaning: RunningJob;
+  private running: readonly RunningJob[] = [];
 
   constructor(parts: CloserParts) {
     this.parts = parts;
-    this.cleaning = this.parts.cleaner.start();
+    this.startJobs();
   }
 
   close(): Promise<void> {
@@ -101,14 +102,18 @@ export class Closer {
       await withinDeadline(context, volumeId, (timedOut) => this.store(timedOut));
       if (queue.failure !== undefined) throw queue.failure;
     } catch (error) {
-      if (queue.failure === undefined) this.cleaning = this.parts.cleaner.start();
+      if (queue.failure === undefined) this.startJobs();
       throw error;
     }
     await this.end(handedOver());
   }
 
+  private startJobs(): void {
+    this.running = this.parts.jobs.map((job) => job.start());
+  }
+
   private async stop(): Promise<void> {
-    await this.cleaning.stop();
+    await Promise.all(this.running.map((job) => job.stop()));
     // Wait for a pin that is being written: the caller may delete the volume next.
     await this.parts.pinning.idle();
   }
@@ -119,7 +124,7 @@ export class Closer {
       await withinDeadline(context, volumeId, () => flusher.flush());
     } catch (error) {
       if (isFailure(error) && queue.failure !== undefined) return;
-      this.cleaning = this.parts.cleaner.start();
+      this.startJobs();
       throw error;
     }
   }
@@ -138,6 +143,9 @@ export class Closer {
   private async finish(timedOut: AbortSignal): Promise<void> {
     const { context, volumeId, headWriter, space } = this.parts;
     await this.store(timedOut);
+    timedOut.throwIfAborted();
+    const dueUs = historyExpiryUs(headWriter.now);
+    if (dueUs !== undefined) await scheduleExpiry(context.tables, volumeId, dueUs);
     timedOut.throwIfAborted();
     await headWriter.change((head) => ({ ...closedHead(head), space: space() }));
     timedOut.throwIfAborted();

@@ -26,6 +26,7 @@ import { Checkpointer } from './map/checkpointer.ts';
 import { type DifferenceRange, type DifferenceRun, differenceOf } from './map/difference.ts';
 import type { Pin } from './points/pin-rows.ts';
 import { Pinning, type PinRequest } from './points/pinning.ts';
+import { Releaser } from './points/releaser.ts';
 import type { QosLimits } from './qos.ts';
 import { BootSet } from './reading/boot-set.ts';
 import { ReadAhead } from './reading/read-ahead.ts';
@@ -63,6 +64,7 @@ export class Volume {
   private readonly movers: readonly Mover[];
   private readonly cleaner: Cleaner;
   private readonly freer: SpaceFreer;
+  private readonly releaser: Releaser;
   private readonly backlog: Backlog;
   private readonly closer: Closer;
   private readonly pieceBytes: number;
@@ -153,7 +155,9 @@ export class Volume {
     this.liveSettings = new LiveSettings({ ...live, check: () => this.check(0, 0) });
     const { uploader, flusher, pinning, freer, backlog, bootSet, cleaner } = this;
     const parts = { queue, uploader, flusher, checkpointer, pinning, cleaner, freer, backlog };
-    this.closer = new Closer({ ...shared, ...parts, bootSet, space: () => this.space() });
+    this.releaser = new Releaser({ ...shared, ...parts });
+    const jobs = [cleaner, this.releaser];
+    this.closer = new Closer({ ...shared, ...parts, jobs, bootSet, space: () => this.space() });
     this.freer.wake(this.backlog.isPending ? 0 : undefined);
   }
 
@@ -282,7 +286,7 @@ export class Volume {
 
   /** Whether an idle volume should stay open until its cleaner has finished. */
   async isCleaning(): Promise<boolean> {
-    if (!this.cleaner.hasWork) return false;
+    if (!this.cleaner.hasWork && !this.releaser.hasWork) return false;
     try {
       const head = await findHead(this.context.tables, this.id);
       return head?.epoch === this.epoch && head.awaitedEpoch !== this.epoch;
@@ -350,8 +354,8 @@ export class Volume {
   releasePin(pin: Pin): Promise<void> {
     this.check(0, 0);
     return this.pinning.release(pin).then(() => {
-      this.freer.wake();
-      this.cleaner.wake();
+      this.cleaner.noteReleased(pin.border);
+      for (const part of [this.freer, this.cleaner, this.releaser]) part.wake();
     });
   }
 
@@ -361,8 +365,15 @@ export class Volume {
   }
 
   /** Updates the head row. Size, QoS, retention and `durability` take effect immediately. */
-  change(change: (head: VolumeHead) => VolumeHead, durability?: Durability): Promise<VolumeHead> {
-    return this.liveSettings.change(change, durability);
+  async change(
+    change: (head: VolumeHead) => VolumeHead,
+    durability?: Durability,
+  ): Promise<VolumeHead> {
+    const { retentionS } = this.head;
+    const head = await this.liveSettings.change(change, durability);
+    if (head.retentionS !== retentionS)
+      for (const part of [this.freer, this.cleaner, this.releaser]) part.wake();
+    return head;
   }
 
   /** Aborted when the volume is closed or lost, before any request fails for that reason. */

@@ -4,8 +4,9 @@ import type { Reservation } from '../nbd/exports.ts';
 import type { EngineContext } from './context.ts';
 import type { SharedRecord } from './head/shared-record.ts';
 import type { Overwrite } from './log/write-group.ts';
-import { dataEntry, timeEntry, zeroEntry } from './map/entries.ts';
+import { dataEntry, timeEntry, timeLengthOf, zeroEntry } from './map/entries.ts';
 import type { PendingSegment } from './pending-segment.ts';
+import type { PinSet } from './points/pin-set.ts';
 import type { VolumeState } from './reading/reader.ts';
 import { copyToBlocks, viewsOf } from './segments/segment-buffer.ts';
 import type { SegmentQueue } from './segments/segment-queue.ts';
@@ -15,6 +16,7 @@ export interface WriterOptions {
   readonly context: EngineContext;
   readonly state: VolumeState;
   readonly queue: SegmentQueue;
+  readonly pins: PinSet;
 }
 
 export interface ReservationRequest {
@@ -30,6 +32,8 @@ export class Writer {
   /** The guest's writes, and the part of them that overwrote data in memory. */
   writtenBytes = 0;
   absorbedBytes = 0;
+  /** The data that its trims have unmapped. */
+  trimmedBytes = 0;
 
   constructor(options: WriterOptions) {
     this.options = options;
@@ -97,7 +101,7 @@ export class Writer {
     const { queue, state } = this.options;
     // Invariant: a dead segment never becomes live again. `points/pin-set.ts` relies on this.
     assert(open.segment.death === 0, 'no data is added to a dead segment');
-    if (queue.timed) this.noteTime(open);
+    if (queue.timed) this.noteTime(open, kind === dataEntry);
     open.add(start, sectors, kind);
     state.map.put(start, sectors, open.segment.slot, open.usedBytes / sectorBytes);
     open.segment.liveSectors += sectors;
@@ -115,9 +119,11 @@ export class Writer {
     if (state.map.isHole(start, sectors)) return true;
     const open = queue.withSpace(0, true);
     if (open === undefined) return false;
-    if (queue.timed) this.noteTime(open);
+    if (queue.timed) this.noteTime(open, true);
     open.add(start, sectors, zeroEntry);
+    const { liveSectors } = state.segments;
     state.map.cut(start, sectors);
+    this.trimmedBytes += (liveSectors - state.segments.liveSectors) * sectorBytes;
     queue.noteWrite();
     return true;
   }
@@ -125,7 +131,7 @@ export class Writer {
   /** Opens a segment without data, if a buffer is available. */
   beginSegment(): void {
     const open = this.options.queue.withSpace(0, true);
-    if (open !== undefined) this.noteTime(open);
+    if (open !== undefined) this.noteTime(open, false);
   }
 
   /** Overwrites data that is still only in memory, in segment `oldest` and later ones. */
@@ -153,15 +159,18 @@ export class Writer {
     return draft;
   }
 
-  /** Adds a timestamp entry if the last one is `instantMs` or more from now. */
-  private noteTime(open: PendingSegment): void {
+  /** Adds a timestamp entry unless the last one is less than `instantMs` old. */
+  private noteTime(open: PendingSegment, isGuests: boolean): void {
     const { clock, settings } = this.options.context;
-    const nowMs = Math.floor(clock.latestUs() / 1000);
-    if (Math.abs(nowMs - open.notedMs) >= settings.instantMs) this.addTime(open, nowMs);
+    const nowUs = clock.latestUs();
+    if (isGuests) this.options.pins.writtenUs = nowUs;
+    const nowMs = Math.floor(nowUs / 1000);
+    if (nowMs < open.notedMs || nowMs - open.notedMs >= settings.instantMs)
+      this.addTime(open, nowMs);
   }
 
   private addTime(open: PendingSegment, nowMs: number): void {
     open.notedMs = nowMs;
-    open.add(nowMs, 1, timeEntry);
+    open.add(nowMs, timeLengthOf(this.options.context.settings.instantMs), timeEntry);
   }
 }

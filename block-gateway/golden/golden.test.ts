@@ -9,6 +9,7 @@ import { decodeSharedRecord, peekSharedRecord } from '../engine/head/shared-reco
 import { decodeLog } from '../engine/log/log-format.ts';
 import { decodeCheckpointPart } from '../engine/map/checkpoint-format.ts';
 import { ExtentMap } from '../engine/map/extent-map.ts';
+import { decodeExpiry, encodeExpiry } from '../engine/points/expiry-rows.ts';
 import { decodePin, encodePin } from '../engine/points/pin-rows.ts';
 import { decodeBootSet, encodeBootSet } from '../engine/reading/boot-set.ts';
 import type { SegmentCipher } from '../engine/segment-cipher.ts';
@@ -251,6 +252,18 @@ describe('stored formats', () => {
     const text = bytes.toString('utf8');
     for (const wrong of [text.replace('"live"', '"odd"'), text.replace('pin"', 'pen"')])
       expect(() => decodePin(Buffer.from(wrong))).toThrow(withCode('volume-head-corrupt'));
+  });
+
+  it('a pin that expires, its row in the expiry list, and the head of a deleted parent', () => {
+    const expiresUs = 1_700_000_086_400_000;
+    const pin = { ...samples.pin, expiresUs };
+    expect(decodePin(golden('volume-pin-1-expiring.bin'))).toEqual(pin);
+    expect(encodePin(pin).equals(golden('volume-pin-1-expiring.bin'))).toBe(true);
+    expect(decodeExpiry(golden('volume-expiry-1.bin'))).toBe(expiresUs);
+    expect(encodeExpiry(expiresUs).equals(golden('volume-expiry-1.bin'))).toBe(true);
+    const head = { ...samples.head, state: 'gone', keptBytes: 8192 } as const;
+    expect(decodeHead(golden('volume-head-2-gone.bin'))).toEqual(head);
+    expect(encodeHead(head).equals(golden('volume-head-2-gone.bin'))).toBe(true);
   });
 
   it('the draft of a pin', () => {

@@ -1,5 +1,6 @@
 /** Gateways over one in-memory cluster, each of which can freeze at any storage call. */
 import {
+  type BackgroundWork,
   createMetrics,
   Failure,
   MemoryDisk,
@@ -27,13 +28,25 @@ export interface FreezingGateway {
   wake(): void;
 }
 
+/** Runs one round of a job, and fails with the error that it reports. */
+export async function runToIdle(work: BackgroundWork): Promise<void> {
+  const { signal } = new AbortController();
+  while ((await work.step(signal)) !== 'idle');
+  if (work.lastError !== undefined) throw work.lastError;
+}
+
 export class Gateways {
   readonly store: MemoryStore;
-  readonly clock = new VirtualClock();
+  readonly clock: VirtualClock;
   private readonly settings: BlockGatewaySettings;
   private started = 0;
 
-  constructor(settings: BlockGatewaySettings, store = new MemoryStore()) {
+  constructor(
+    settings: BlockGatewaySettings,
+    store = new MemoryStore(),
+    clock = new VirtualClock(),
+  ) {
+    this.clock = clock;
     this.settings = settings;
     this.store = store;
   }

@@ -375,3 +375,28 @@ it('frees trimmed space of an attached volume before the cluster is full', async
     expect(cloud.usedBytes).toBeLessThan(overheadBytes);
   });
 });
+
+it.each(['ends', 'is turned off'])(
+  'a full cluster frees history when retention %s',
+  async (how) => {
+    const cloud = await new Cloud().start();
+    const id = await cloud.stored(16, { retentionS: how === 'ends' ? 100 : 86_400 });
+    cloud.fill(40 * settings.segmentBytes);
+    await cloud.visit(id, async (disk) => {
+      const overwrite = async () => {
+        for (let round = 0; round < 20; round++) await disk.write(0, 16);
+      };
+      await expect(overwrite()).rejects.toMatchObject(storeFull);
+      await cloud.pass(30);
+      await expect(disk.write(0, 1)).rejects.toMatchObject(storeFull);
+      if (how === 'ends') await cloud.pass(100);
+      else await cloud.until(cloud.volumes.change(id, { retentionS: 0 }));
+      await cloud.pass(20);
+      await disk.write(0, 16);
+      await cloud.pass(5);
+      expect(cloud.usedBytes).toBeLessThan(12 * settings.segmentBytes);
+    });
+    await cloud.restart('kill');
+    await cloud.visit(id);
+  },
+);

@@ -35,5 +35,8 @@ test.each([true, false])('a start names the open volumes if memory was lost (%s)
   expect(killed.lostWrites).toBeUndefined();
   const { id } = await killed.create({ name: 'open', project: 'p', sizeBytes: 4096 });
   await killed.open(id);
+  const deleted = await killed.create({ name: 'deleted', project: 'p', sizeBytes: 4096 });
+  (await killed.open(deleted.id)).release();
+  await killed.delete(deleted.id);
   expect((await start(is)).lostWrites?.volumes).toEqual(is ? [id] : undefined);
 });

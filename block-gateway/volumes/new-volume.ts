@@ -9,6 +9,7 @@ import type { ChangeVolume, CreateVolume } from './service.ts';
 
 const nameLengthMax = 255;
 const retentionSMax = 366 * 86_400;
+const keepSMax = 10 * retentionSMax;
 
 /** A new volume's content or, with `contentOf`, a replacement for that volume's. */
 export type NewContent = CreateVolume & { readonly contentOf?: string };
@@ -102,6 +103,14 @@ export function checkSnapshot(id: string, name: string): void {
   const message =
     'A snapshot ID must have 1 to 64 letters, digits or -, and its name at most 255 characters';
   throw new Failure('invalid', 'bad-snapshot', message);
+}
+
+/** The expiry of a snapshot that is kept for this period. */
+export function expiryAfter(clock: Clock, keepS: number): number {
+  if (Number.isSafeInteger(keepS) && keepS > 0 && keepS <= keepSMax)
+    return Math.ceil(clock.latestUs()) + keepS * 1e6;
+  const message = 'A snapshot must be kept for a whole number of seconds, at most ten years';
+  throw new Failure('invalid', 'bad-snapshot', message, { facts: { keepS } });
 }
 
 export function changedHead(

@@ -5,6 +5,7 @@ import {
   type BorrowedData,
   decodeHead,
   headRef,
+  isVolumeId,
   nextSegmentOf,
   type VolumeHead,
 } from '../engine/head/head.ts';
@@ -15,6 +16,7 @@ import {
   isHeldBy,
   missingVolume,
 } from '../engine/head/head-row.ts';
+import { forgetExpiry, scheduleExpiry } from '../engine/points/expiry-rows.ts';
 import { closeRuns } from '../engine/points/history.ts';
 import {
   changePin,
@@ -26,6 +28,7 @@ import {
   isSamePin,
   isSamePoint,
   listPins,
+  listUsers,
   missingSnapshot,
   type Pin,
   publishPin,
@@ -34,9 +37,9 @@ import {
   withdrawDraft,
 } from '../engine/points/pin-rows.ts';
 import { PinSet } from '../engine/points/pin-set.ts';
-import { contended, type PinRequest, releaseCheckpoint } from '../engine/points/pinning.ts';
+import { type PinRequest, releaseCheckpoint, termsOf } from '../engine/points/pinning.ts';
 import { deleteBootSet } from '../engine/reading/boot-set.ts';
-import { deleteVolumeBlobs } from '../engine/segments/deletion.ts';
+import { deleteUnpinnedBlobs, deleteVolumeBlobs } from '../engine/segments/deletion.ts';
 import type { Router } from './holder/router.ts';
 import { settleIndex } from './index-rows.ts';
 import { checkNotOpenElsewhere } from './open-elsewhere.ts';
@@ -50,22 +53,18 @@ export interface PointsOptions {
   readonly ended: (lent: BorrowedData) => Promise<void>;
 }
 
-/** Snapshot IDs by volume. */
-type SnapshotIds = ReadonlyMap<string, string>;
-
 /** Identifies one incarnation of a volume, since a retry may reuse the ID. */
 type Incarnation = Pick<VolumeHead, 'id' | 'createdUs'>;
 
 const keyOf = ({ id, createdUs }: Incarnation): string => `${id}/${createdUs}`;
 
-const isSnapshot = ({ state, isDraft }: Pin): boolean => state === 'live' && isDraft !== true;
+export const isSnapshot = ({ state, isDraft }: Pin): boolean =>
+  state === 'live' && isDraft !== true;
 
 export class Points {
   private readonly options: PointsOptions;
   private readonly purging = new Map<string, { again: boolean; done: Promise<void> }>();
   private readonly endings = new Map<string, Promise<void>>();
-  /** Serializes group snapshots, since two with common volumes would deadlock. */
-  private together: Promise<unknown> = Promise.resolve();
 
   constructor(options: PointsOptions) {
     this.options = options;
@@ -85,86 +84,6 @@ export class Points {
     }
     checkNotOpenElsewhere(head, this.options.context.gateway);
     return await open.within(head.id, (volume) => volume.pin(request));
-  }
-
-  /**
-   * Snapshots several volumes at one instant, all or none. Attempts may run concurrently. Each
-   * marks the rows (`isTold`) before it returns them. It rolls back only rows that it read before
-   * it found the set incomplete, and that are unchanged since. So no attempt rolls back a snapshot
-   * that another has returned.
-   */
-  async snapshotTogether(heads: readonly VolumeHead[], ids: SnapshotIds): Promise<readonly Pin[]> {
-    const left = await this.findAll(ids);
-    const present = await this.publish(ids);
-    if (present !== undefined) return present;
-    for (const pin of left) await this.takeBack(pin);
-    const mine = this.together.then(() => this.pinAll(heads, ids));
-    this.together = mine.catch(() => undefined);
-    await mine;
-    const created = await this.publish(ids);
-    if (created === undefined) throw contended();
-    return created;
-  }
-
-  private async pinAll(heads: readonly VolumeHead[], ids: SnapshotIds): Promise<void> {
-    const meeting = this.options.router().groupCut(heads.length);
-    const outcomes = await Promise.allSettled(
-      heads.map(async (head) => {
-        try {
-          const request: PinRequest = {
-            id: ids.get(head.id) ?? '',
-            name: '',
-            state: 'live',
-            meeting: meeting.join(),
-          };
-          return await this.pin(head, request);
-        } catch (error) {
-          meeting.cancel(error);
-          throw error;
-        }
-      }),
-    );
-    const failed = outcomes.find((outcome) => outcome.status === 'rejected');
-    const pins = outcomes.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
-    if (failed === undefined) return;
-    for (const pin of pins) await this.undo(pin);
-    throw failed.reason;
-  }
-
-  /** Another attempt may since have returned the pin to a client, or recreated it. */
-  private async undo({ volume, id, createdUs }: Pin): Promise<void> {
-    const isOurs = (present: Pin) => present.createdUs === createdUs && present.isTold !== true;
-    await this.change(volume, id, (present) =>
-      isOurs(present) && present.state === 'live' ? { ...present, state: 'hidden' } : present,
-    );
-  }
-
-  /** The existing rows, in any state. */
-  private async findAll(ids: SnapshotIds): Promise<Pin[]> {
-    const { tables } = this.options.context;
-    const pins = await Promise.all([...ids].map(([volume, id]) => findPin(tables, volume, id)));
-    return pins.flatMap((pin) => pin ?? []);
-  }
-
-  /** Marks and returns the snapshots, if all of them exist. */
-  private async publish(ids: SnapshotIds): Promise<readonly Pin[] | undefined> {
-    const pins = (await this.findAll(ids)).filter(isSnapshot);
-    if (pins.length < ids.size) return undefined;
-    for (const pin of pins) {
-      const published = await publishPin(this.options.context.tables, pin.volume, pin.id);
-      if (published === undefined || !isSnapshot(published) || !isSamePin(published, pin))
-        return undefined;
-    }
-    return pins;
-  }
-
-  /** Removes an earlier attempt's pin, which may be hidden already but still blocks its ID. */
-  private async takeBack(left: Pin): Promise<void> {
-    const now = await this.change(left.volume, left.id, (present) => {
-      const isAsSeen = isSamePin(present, left) && present.isTold === left.isTold;
-      return isAsSeen && present.state === 'live' ? { ...present, state: 'hidden' } : present;
-    });
-    if (now?.state === 'live') throw contended();
   }
 
   /** Undefined if the volume was opened meanwhile, or must be opened for this pin. */
@@ -197,14 +116,12 @@ export class Points {
   }
 
   /** The pin for a closed volume's current state. */
-  private pinOf(head: VolumeHead, { id, name, state }: PinRequest): Pin {
+  private pinOf(head: VolumeHead, request: PinRequest): Pin {
     const { checkpoint, sizeBytes } = head;
     const border = nextSegmentOf(head);
     return {
-      id,
+      ...termsOf(request),
       volume: head.id,
-      name,
-      state,
       sizeBytes,
       createdUs: this.options.context.clock.latestUs(),
       border,
@@ -240,7 +157,8 @@ export class Points {
     if (hidden === undefined) throw missingSnapshot(volume, pin);
   }
 
-  private async change(
+  /** Also releases the pin if that leaves it hidden and unused. */
+  async change(
     volume: string,
     id: string,
     change: (present: Pin) => Pin,
@@ -386,16 +304,19 @@ export class Points {
     const { context } = this.options;
     const { tables } = context;
     const { id } = volume;
-    if ((await this.find(volume)) === undefined) return;
-    if (!(await deleteVolumeBlobs(context, volume))) {
-      await changeThisHead(tables, volume, (head) => ({ ...head, state: 'gone' }));
+    const before = await this.find(volume);
+    if (before === undefined) return;
+    if (before.state === 'gone' || !(await deleteVolumeBlobs(context, volume))) {
+      if (before.state !== 'gone')
+        await changeThisHead(tables, volume, (head) => ({ ...head, state: 'gone' }));
       // Snapshots that were being created or deleted concurrently are deleted too.
       const pins = await listPins(tables, id);
       // If the ID was reused meanwhile, the pins belong to the new volume.
       if ((await this.find(volume)) === undefined) return;
       for (const pin of pins) await this.endOfDeleted(id, pin);
       // The last clone may have been deleted meanwhile.
-      if ((await listPins(tables, id)).length > 0) return;
+      const used = await listPins(tables, id);
+      if (used.length > 0) return await this.shrink(volume, used);
       await deleteVolumeBlobs(context, volume);
     }
     const head = await this.find(volume);
@@ -408,6 +329,7 @@ export class Points {
       await this.resumePurge(parent.volume);
     }
     await deleteBootSet(tables, id);
+    await forgetExpiry(tables, id);
     // Update the index first: once the head is deleted, no retry would remove its row.
     if (head.state !== 'creating') await settleIndex(tables, head);
     await tables.update(headRef(id), (present) =>
@@ -415,6 +337,26 @@ export class Points {
         ? 'delete'
         : 'keep',
     );
+  }
+
+  /** Leaves a deleted volume with what its pins need. Its clones may then find that they can go. */
+  private async shrink(volume: Incarnation, pins: readonly Pin[]): Promise<void> {
+    const { context } = this.options;
+    const { tables } = context;
+    const keptBytes = await deleteUnpinnedBlobs(context, volume, pins);
+    let isFirst = false;
+    await changeThisHead(tables, volume, (head) => {
+      isFirst ||= head.keptBytes === undefined;
+      return { ...head, keptBytes };
+    });
+    // A clone's name as a user begins with its ID.
+    for (const user of isFirst ? await listUsers(tables, volume.id) : [])
+      if (isVolumeId(user.slice(0, 36))) await scheduleExpiry(tables, user.slice(0, 36), 0);
+  }
+
+  /** The snapshots that do not expire. */
+  async lastingSnapshots(volume: string): Promise<Pin[]> {
+    return (await this.snapshots(volume)).filter(({ expiresUs }) => expiresUs === undefined);
   }
 
   async snapshots(volume: string): Promise<Pin[]> {

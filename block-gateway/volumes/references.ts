@@ -16,7 +16,7 @@
 
 import { Failure } from '#common';
 import type { Blobs, Referrers, Tables } from '#quorum';
-import type { Manifest, Run, VolumeHead } from '../engine/head/head.ts';
+import { type Manifest, manifestsOf, type Run, type VolumeHead } from '../engine/head/head.ts';
 import { findHead } from '../engine/head/head-row.ts';
 import { strayWindow } from '../engine/log/recovery.ts';
 import { checkpointPartBytesMax, segmentBlobsOf } from '../engine/map/checkpoint-format.ts';
@@ -82,7 +82,7 @@ async function ofVolume(store: Storage, volume: string, found: Visit): Promise<v
       const isSharing = head.state === 'creating' && head.hold !== undefined;
       const isGoing = head.state === 'deleting' || isSharing;
       const walk = { volume, epoch: head.epoch, found, isGoing };
-      const manifests = [head, ...(head.abandoned ?? []), ...(head.history ?? [])];
+      const manifests = manifestsOf(head);
       for (const manifest of manifests) await walkRuns(store, walk, manifest);
       if (positionOf(await findHead(tables, volume)) !== positionOf(head)) return false;
       for (const manifest of manifests) await walkCheckpoint(store, walk, manifest);

@@ -100,7 +100,26 @@ export interface VolumeInfo extends IndexEntry {
   readonly parent?: { readonly volume: string; readonly snapshot: string };
 }
 
-export type SnapshotInfo = Pick<Pin, 'id' | 'volume' | 'name' | 'sizeBytes' | 'createdUs'>;
+export interface CreateSnapshot {
+  readonly id?: string;
+  readonly name?: string;
+  /** Captures the state at this Unix time instead of the current one. */
+  readonly atMs?: number;
+  /** Deletes it after this period. Like history, it then blocks no deletion or replacement. */
+  readonly keepS?: number;
+}
+
+export type SnapshotInfo = Pick<
+  Pin,
+  'id' | 'volume' | 'name' | 'sizeBytes' | 'createdUs' | 'expiresUs'
+>;
+
+/** A deleted volume whose data remains for its clones, which may be several. */
+export interface DeletedParent {
+  readonly id: string;
+  readonly project: string;
+  readonly keptBytes: number;
+}
 
 export interface VolumeUsage {
   readonly sizeBytes: number;
@@ -108,6 +127,8 @@ export interface VolumeUsage {
   readonly liveBytes: number;
   /** The data that this volume owns in the cluster, including snapshots and history. */
   readonly storedBytes: number;
+  /** Nearest first. Their data is not part of `storedBytes`. */
+  readonly deletedParents: readonly DeletedParent[];
   readonly snapshots: number;
   /** The oldest recoverable Unix time. Undefined without retention. */
   readonly oldestMs: number | undefined;
@@ -180,7 +201,7 @@ export interface VolumeService {
   ): Promise<IndexPage>;
   /**
    * Fails with `volume-in-use` while it has clients, and with `snapshot-in-use` while it has
-   * snapshots. Clones do not prevent it: shared data remains until the last one is deleted.
+   * snapshots that do not expire. Clones do not prevent it: the data that they share remains.
    */
   delete(id: string, options?: DeleteVolume): Promise<void>;
   /** Those of the volumes that have an NBD client other than a guest, or an iSCSI initiator. */
@@ -198,10 +219,7 @@ export interface VolumeService {
   usage(id: string): Promise<VolumeUsage>;
 
   /** Captures all acknowledged writes, or the state at `atMs`. The volume may be attached. */
-  snapshot(
-    volume: string,
-    request: { readonly id?: string; readonly name?: string; readonly atMs?: number },
-  ): Promise<SnapshotInfo>;
+  snapshot(volume: string, request: CreateSnapshot): Promise<SnapshotInfo>;
   /**
    * Snapshots several volumes at one instant, all or none, given a snapshot ID per volume. A retry
    * with the same IDs returns the existing snapshots, or recreates all if only some exist.

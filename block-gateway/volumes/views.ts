@@ -3,7 +3,7 @@ import { type ClusterTraits, withDefaultDurability } from '../engine/head/durabi
 import type { VolumeHead } from '../engine/head/head.ts';
 import type { Pin } from '../engine/points/pin-rows.ts';
 import { volumeIdOf } from './contents/content-row.ts';
-import type { SnapshotInfo, VolumeInfo } from './service.ts';
+import type { DeletedParent, SnapshotInfo, VolumeInfo } from './service.ts';
 
 export function infoOf(head: VolumeHead, cluster: ClusterTraits): VolumeInfo {
   const { name, project, sizeBytes, createdUs, state, epoch, gateway } = head;
@@ -34,6 +34,11 @@ export function infoOf(head: VolumeHead, cluster: ClusterTraits): VolumeInfo {
 }
 
 export function snapshotOf(volume: string, pin: Pin): SnapshotInfo {
-  const { id, name, sizeBytes, createdUs } = pin;
-  return { id, volume, name, sizeBytes, createdUs };
+  const { id, name, sizeBytes, createdUs, expiresUs } = pin;
+  return { id, volume, name, sizeBytes, createdUs, ...(expiresUs !== undefined && { expiresUs }) };
+}
+
+/** One that an earlier release deleted has the size of its last close, until it is purged again. */
+export function deletedParentOf({ id, project, keptBytes, space }: VolumeHead): DeletedParent {
+  return { id, project, keptBytes: keptBytes ?? space?.storedBytes ?? 0 };
 }

@@ -1,6 +1,6 @@
 /** The volume service of one gateway. `service.ts` documents its methods. */
 
-import { Failure, type Metrics, type Random, randomUuid } from '#common';
+import { Failure, type Metrics, type Random } from '#common';
 import { createEngine, type Engine, type EngineOptions } from '../engine/engine.ts';
 import { needsReplication } from '../engine/head/durability.ts';
 import type { VolumeHead } from '../engine/head/head.ts';
@@ -15,6 +15,7 @@ import type { BackupRecord, BackupRequest, RestoreRequest } from './backups/back
 import { ContentHeads } from './contents/content-heads.ts';
 import { currentContent, findCurrentHead, volumeIdOf } from './contents/content-row.ts';
 import { Replacements } from './contents/replacements.ts';
+import { Expiry } from './expiry.ts';
 import { exposeVolumes } from './gauges.ts';
 import { Connections, connectedFailure, sparesClients } from './holder/connections.ts';
 import { DefaultDurability } from './holder/default-durability.ts';
@@ -26,12 +27,7 @@ import { type RouterParts, soleRouter } from './holder/sole-router.ts';
 import { Traffic } from './holder/traffic.ts';
 import { usageOf } from './holder/usage.ts';
 import { type IndexPage, idsByName, pageIndex, settleIndex } from './index-rows.ts';
-import {
-  checkSnapshot,
-  checkVolumeRequest,
-  type NewContent,
-  sectorAlignedSize,
-} from './new-volume.ts';
+import { checkVolumeRequest, type NewContent, sectorAlignedSize } from './new-volume.ts';
 import type { OpenVolumes } from './open-volumes.ts';
 import { type PointName, PointReader } from './point-reader.ts';
 import { bestEffort, checkReady, Points, requireHead } from './points.ts';
@@ -40,6 +36,7 @@ import type {
   AttachmentCredentials,
   AttachRequest,
   ChangeVolume,
+  CreateSnapshot,
   CreateVolume,
   DeleteVolume,
   OpenPoint,
@@ -49,6 +46,7 @@ import type {
   VolumeService,
   VolumeUsage,
 } from './service.ts';
+import { Snapshots } from './snapshots.ts';
 import { releaseStaleLogs } from './stale-logs.ts';
 import type { BlobHolds } from './stored-bytes.ts';
 import { findUnclosedVolumes, UnclosedVolumes } from './unclosed-volumes.ts';
@@ -86,6 +84,7 @@ export class VolumesOfGateway implements Volumes {
   readonly routerParts: RouterParts;
   readonly report: ReportVolumes;
   readonly reader: PointReader;
+  readonly expiry: Expiry;
   readonly lostWrites: Engine['lostWrites'];
   readonly threads: VolumeThreads | undefined;
   /** Replaced when this machine becomes a cluster member. */
@@ -95,6 +94,7 @@ export class VolumesOfGateway implements Volumes {
   private readonly held: OpenVolumes;
   private readonly left: UnclosedVolumes;
   private readonly points: Points;
+  private readonly snapshots: Snapshots;
   private readonly heads: ContentHeads;
   private readonly creator: VolumeCreator;
   private readonly replacements: Replacements;
@@ -124,6 +124,8 @@ export class VolumesOfGateway implements Volumes {
     });
     const { held, points } = this;
     this.reader = new PointReader(context, points, random);
+    this.expiry = new Expiry(points, { context, router });
+    this.snapshots = new Snapshots({ context, router, points, random });
     this.heads = new ContentHeads(options, { held, reader: this.reader, router });
     const parts = { context, held, points, heads: this.heads, traffic: new Traffic(clock) };
     const local = holderCalls({
@@ -251,7 +253,7 @@ export class VolumesOfGateway implements Volumes {
     const id = volumeIdOf(head);
     if (options.force !== true) this.held.checkUnused(head.id);
     // With `cascade`, the purge deletes the snapshots.
-    const [snapshot] = options.cascade === true ? [] : await this.points.snapshots(head.id);
+    const [snapshot] = options.cascade === true ? [] : await this.points.lastingSnapshots(head.id);
     if (snapshot !== undefined) {
       const message = 'The volume has snapshots. Delete them first';
       throw new Failure('conflict', 'snapshot-in-use', message, {
@@ -283,6 +285,7 @@ export class VolumesOfGateway implements Volumes {
     const head = await this.router.atHolder(before, (holder, now) => holder.change(now, change));
     await settleIndex(this.options.tables, head);
     if (head.project !== before.project) await settleIndex(this.options.tables, before);
+    if (change.retentionS !== undefined) await this.expiry.noteHead(head);
     return this.infoOf(head);
   }
 
@@ -296,36 +299,16 @@ export class VolumesOfGateway implements Volumes {
   }
 
   async usage(id: string): Promise<VolumeUsage> {
-    const { points, reader, router, options } = this;
-    return await usageOf(await this.head(id), { points, reader, router, clock: options.clock });
+    const { points, reader, router, engine } = this;
+    return await usageOf(await this.head(id), { points, reader, router, context: engine.context });
   }
 
-  async snapshot(
-    id: string,
-    request: { readonly id?: string; readonly name?: string; readonly atMs?: number },
-  ): Promise<SnapshotInfo> {
-    const head = await this.head(id);
-    checkReady(head);
-    const { name = '', id: snapshot = randomUuid(this.options.random) } = request;
-    checkSnapshot(snapshot, name);
-    const when = request.atMs === undefined ? {} : { atMs: request.atMs };
-    const pin = await this.points.pin(head, { id: snapshot, name, state: 'live', ...when });
-    return snapshotOf(id, pin);
+  async snapshot(id: string, request: CreateSnapshot): Promise<SnapshotInfo> {
+    return await this.snapshots.take(await this.head(id), request);
   }
 
-  async snapshotTogether(request: ReadonlyMap<string, string>): Promise<readonly SnapshotInfo[]> {
-    const heads: VolumeHead[] = [];
-    const byContent = new Map<string, string>();
-    for (const [id, snapshot] of request) {
-      checkSnapshot(snapshot, '');
-      const head = await this.head(id);
-      checkReady(head);
-      heads.push(head);
-      byContent.set(head.id, snapshot);
-    }
-    const volumes = new Map(heads.map((head) => [head.id, volumeIdOf(head)]));
-    const pins = await this.points.snapshotTogether(heads, byContent);
-    return pins.map((pin) => snapshotOf(volumes.get(pin.volume) ?? pin.volume, pin));
+  snapshotTogether(request: ReadonlyMap<string, string>): Promise<readonly SnapshotInfo[]> {
+    return this.snapshots.takeTogether(request, (id) => this.head(id));
   }
 
   async findSnapshot(volume: string, snapshot: string): Promise<SnapshotInfo | undefined> {
@@ -350,7 +333,9 @@ export class VolumesOfGateway implements Volumes {
   ): Promise<VolumeInfo> {
     const before = await this.head(volume);
     const call: HolderCall<VolumeHead> = (holder) => holder.revert(before, to, revertId);
-    return this.infoOf(await this.router.atHolder(before, call));
+    const head = await this.router.atHolder(before, call);
+    await this.expiry.noteHead(head);
+    return this.infoOf(head);
   }
 
   async open(id: string): Promise<OpenVolume> {

@@ -1,5 +1,5 @@
 /** Counts a volume's dead data, and ranks the segments that are worth emptying. Pure. */
-import type { PinSet } from '../points/pin-set.ts';
+import { never, type PinSet } from '../points/pin-set.ts';
 import type { Segment } from '../segments/segments.ts';
 import { sectorBytes } from '../units.ts';
 
@@ -17,6 +17,8 @@ export interface Census {
   readonly liveBytes: number;
   /** Dead segments that the next checkpoint deletes. */
   readonly freeableBytes: number;
+  /** Those and the pinned ones. Until a checkpoint records their death, new pins hold them too. */
+  readonly newlyDeadBytes: number;
   readonly exclusive: SegmentClass;
   /** Those that pins or retention hold. Emptying one frees it only when they let go. */
   readonly shared: SegmentClass;
@@ -28,24 +30,19 @@ export interface CensusView {
   /** The boundaries of the last checkpoint, and of one that would begin now. */
   readonly checkpointed: number;
   readonly next: number;
-  readonly liveShareMax: number;
+  /** The live share below which a segment of each class is a candidate. */
+  readonly liveShareMax: { readonly exclusive: number; readonly shared: number };
   readonly damaged: ReadonlySet<Segment>;
 }
 
-/**
- * With rolling snapshots there is always a pin, so shared segments must be emptied too. Their lower
- * threshold limits the copies to about a third of what was overwritten in them.
- */
-const sharedFactor = 1 / 3;
-
 export const isShared = (pins: PinSet, { number }: Segment): boolean =>
-  pins.needsSegment(number, Number.MAX_SAFE_INTEGER);
+  pins.needsSegment(number, never);
 
 export function takeCensus(view: CensusView): Census {
   const { pins, checkpointed, next, liveShareMax, damaged } = view;
   const exclusive: SegmentClass = { deadBytes: 0, gainBytes: 0, ranks: [] };
   const shared: SegmentClass = { deadBytes: 0, gainBytes: 0, ranks: [] };
-  let [liveBytes, freeableBytes] = [0, 0];
+  let [liveBytes, freeableBytes, newlyDeadBytes] = [0, 0, 0];
   for (const segment of view.segments) {
     const { owner, durable, number, death, dataBytes } = segment;
     if (owner !== undefined) continue;
@@ -53,20 +50,21 @@ export function takeCensus(view: CensusView): Census {
     liveBytes += live;
     if (!durable) continue;
     if (live === 0) {
-      const isNew = death === 0 || death > checkpointed;
-      if (isNew && !pins.needsSegment(number, death || next)) freeableBytes += dataBytes;
+      if (death > 0 && death <= checkpointed) continue;
+      newlyDeadBytes += dataBytes;
+      if (!pins.needsSegment(number, death || next)) freeableBytes += dataBytes;
       continue;
     }
     const kind = isShared(pins, segment) ? shared : exclusive;
     kind.deadBytes += dataBytes - live;
-    const shareMax = kind === shared ? liveShareMax * sharedFactor : liveShareMax;
+    const shareMax = kind === shared ? liveShareMax.shared : liveShareMax.exclusive;
     if (live >= dataBytes * shareMax || damaged.has(segment)) continue;
     kind.gainBytes += dataBytes - live;
     const rank = Math.floor((100 * live) / dataBytes);
     kind.ranks[rank] ??= [];
     kind.ranks[rank].push(segment);
   }
-  return { liveBytes, freeableBytes, exclusive, shared };
+  return { liveBytes, freeableBytes, newlyDeadBytes, exclusive, shared };
 }
 
 /** The dead data beyond the limit that emptying segments can remove, and the class that has it. */

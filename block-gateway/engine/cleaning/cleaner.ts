@@ -101,6 +101,26 @@ export class Cleaner implements SegmentListener {
     this.wake();
   }
 
+  /** Call after the release of a pin that ended at this boundary. */
+  noteReleased(border: number): void {
+    this.policy.turnover.noteReleased(border);
+    this.census = undefined;
+  }
+
+  /** Whether the oldest pins have lately been released in turn. */
+  get arePinsRolling(): boolean {
+    return Number.isFinite(this.policy.turnover.life);
+  }
+
+  copyBorrowed(): void {
+    this.policy.copyBorrowed();
+    this.wake();
+  }
+
+  get isCopyingBorrowed(): boolean {
+    return this.policy.isCopyingBorrowed && (this.isDue || this.hasWork);
+  }
+
   noteScan(offset: number, length: number): void {
     this.guest.noteScan(offset, length);
     if (this.guest.scanned.size > 0 && !this.isPending) this.wake();
@@ -151,12 +171,14 @@ export class Cleaner implements SegmentListener {
     // A slowed guest stores few segments, so its delay is also reviewed by time.
     if (pace.backlog > 0) this.wakeLater();
     if (this.sparesWriteGroup()) return this.wakeLater();
-    if (census.freeableBytes >= this.checkpointBytesMin(census)) this.checkpoint();
+    if (census.newlyDeadBytes >= this.checkpointBytesMin(census)) this.checkpoint();
     // The next stored segment wakes it.
     if (this.isAhead()) return;
     const task = this.policy.next(census);
-    if (task.kind === 'none' && census.freeableBytes >= this.checkpointBytesMin()) {
-      if (this.guest.isQuiet) this.checkpoint();
+    const isIdle = task.kind === 'none' || task.kind === 'later';
+    if (isIdle && census.newlyDeadBytes >= this.checkpointBytesMin()) {
+      if (this.hasUnrecordedCopies() || (task.kind === 'none' && this.guest.isQuiet))
+        this.checkpoint();
       else return this.wakeLater();
     }
     if (task.kind === 'later' || (task.kind === 'none' && isStale)) return this.wakeLater();
@@ -179,17 +201,17 @@ export class Cleaner implements SegmentListener {
       pins,
       checkpointed: checkpointer.next,
       next: queue.newest + 1,
-      liveShareMax: context.settings.reclaimLiveShare,
+      liveShareMax: this.policy.liveShareMax,
       damaged: this.policy.damaged,
     });
+    this.policy.noteCensus(of, Math.max(0, of.freeableBytes - this.checkpointBytesMin(of)));
     this.census = { of, untilMs: nowMs + Math.floor(state.segments.count / segmentsPerMs) };
     return of;
   }
 
   /** Returns the pressure. */
   private throttle(census: Census): number {
-    const overdueBytes = Math.max(0, census.freeableBytes - this.checkpointBytesMin(census));
-    const pressure = this.sparesWriteGroup() ? 0 : this.policy.pressure(census, overdueBytes);
+    const pressure = this.sparesWriteGroup() ? 0 : this.policy.pressure(census);
     this.options.pace.backlog = Math.max(0, (pressure - throttlePressure) / (1 - throttlePressure));
     return pressure;
   }
@@ -200,6 +222,12 @@ export class Cleaner implements SegmentListener {
     const isRecent =
       context.clock.monotonicMs() - this.checkpointedMs < context.settings.writeBackMs;
     return isRecent && this.guest.isAbsorbed && !queue.group.isEmpty;
+  }
+
+  /** The next pin would hold the originals of these copies too. */
+  private hasUnrecordedCopies(): boolean {
+    const { headWriter, checkpointer } = this.options;
+    return (headWriter.now.sharedCopies?.border ?? 0) > checkpointer.next;
   }
 
   private isAhead(): boolean {
@@ -218,12 +246,17 @@ export class Cleaner implements SegmentListener {
 
   /** It runs beside the next batches. */
   private checkpoint(): void {
-    const { context, checkpointer, freer, queue } = this.options;
+    const { context, checkpointer, freer, queue, writer } = this.options;
     const { clock, settings, storeSpace } = context;
-    // Segments that a revert abandoned die only after a further one, which `SpaceFreer` begins.
-    if (storeSpace.wasFullLately || queue.newest < checkpointer.next) freer.wake(0);
+    if (storeSpace.wasFullLately) freer.wake(0);
     else if (clock.monotonicMs() < this.checkpointRetryMs) this.wakeLater();
     else if (!this.isCheckpointing) {
+      // Segments that a revert abandoned die only after a further one.
+      if (queue.newest < checkpointer.next) writer.beginSegment();
+      if (queue.newest < checkpointer.next) {
+        this.wakeLater();
+        return;
+      }
       this.isCheckpointing = true;
       this.checkpointedMs = clock.monotonicMs();
       void checkpointer.attempt().then((isWritten) => {
@@ -282,7 +315,11 @@ export class Cleaner implements SegmentListener {
   }
 
   private async piecesOf(task: Task, hooks: MoveHooks): Promise<readonly Piece[]> {
-    if (task.kind === 'empty') return await this.livePiecesOf(task.segments, hooks);
+    if (task.kind === 'empty') {
+      const pieces = await this.livePiecesOf(task.segments, hooks);
+      if (this.arePinsRolling) await this.recordSharedCopies(pieces);
+      return pieces;
+    }
     if (task.kind !== 'order') return [];
     await this.recordSharedCopies(task.pieces);
     return task.pieces;
@@ -303,7 +340,7 @@ export class Cleaner implements SegmentListener {
     const { pins, headWriter, queue } = this.options;
     let bytes = 0;
     for (const { segment, sectors } of pieces)
-      if (isShared(pins, segment)) bytes += sectors * sectorBytes;
+      if (segment.owner === undefined && isShared(pins, segment)) bytes += sectors * sectorBytes;
     if (bytes === 0) return;
     const sharedCopies = { border: queue.newest + 2, bytes: bytes + this.policy.sharedCopyBytes() };
     await headWriter.change((head) => ({ ...head, sharedCopies }));

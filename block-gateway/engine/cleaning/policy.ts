@@ -4,7 +4,10 @@
  *   2. The ranges with the most extents, while the map exceeds its limit.
  *   3. Heavily fragmented ranges, in a lap that advances with the guest's writes.
  *   4. Fragmented ranges that the guest has read in order.
- *   5. Once the guest is quiet, all fragmented ranges in one lap, and then the emptiest segments.
+ *   5. Once the guest is quiet, all fragmented ranges in one lap.
+ *   6. Under short-lived pins, fragmented ranges in a lap that advances with the guest's writes.
+ *   7. What a deleted parent lends, on request.
+ *   8. Once the guest is quiet, the emptiest segments.
  */
 import type { EngineContext } from '../context.ts';
 import type { HeadWriter } from '../head/head-writer.ts';
@@ -12,10 +15,13 @@ import type { PinSet } from '../points/pin-set.ts';
 import type { VolumeState } from '../reading/reader.ts';
 import type { Segment } from '../segments/segments.ts';
 import { pageBytes, sectorBytes } from '../units.ts';
-import { type Census, emptiestOf, excessOf, isShared } from './census.ts';
+import type { Writer } from '../writer.ts';
+import { type Census, type CensusView, emptiestOf, excessOf, isShared } from './census.ts';
 import type { GuestActivity } from './guest-activity.ts';
+import { GuestDebt } from './guest-debt.ts';
 import { Lap, type RangeRule } from './lap.ts';
 import type { Piece, Survey } from './survey.ts';
+import { Turnover } from './turnover.ts';
 
 export interface PolicyOptions {
   readonly context: EngineContext;
@@ -23,6 +29,7 @@ export interface PolicyOptions {
   readonly pins: PinSet;
   readonly headWriter: HeadWriter;
   readonly guest: GuestActivity;
+  readonly writer: Writer;
 }
 
 /** `later`: there is work, but it waits for the guest. The pieces of a stretch may be none. */
@@ -40,6 +47,10 @@ const rangeBytesPerFragment = 512 * kib;
 const [lapWrites, busyDead] = [0.43, 0.5];
 /** The most that is duplicated, as a share of the live data, to put shared data in order. */
 const sharedCopyShare = 1 / 4;
+/** Pinned segments are always emptied below this share of the limit for the others. */
+const sharedFactor = 3 / 8;
+/** Under pins with a longer life (`turnover.ts`), laps would take more space than they free. */
+const shortLife = 0.1;
 /** With the segment table, this keeps a map below 256 MiB for each TiB. */
 export const extentsPerTib = 12 * 2 ** 20;
 /** Cleaning for the map's sake begins at this share of its limit. */
@@ -51,9 +62,13 @@ export class CleaningPolicy {
   /** Segments that could not be read. They are tried again in the next quiet lap. */
   readonly damaged = new Set<Segment>();
   private readonly options: PolicyOptions;
+  readonly turnover: Turnover;
+  private readonly debt: GuestDebt;
   private readonly lap: Lap;
+  /** Laps that move data which the others pass over must not share their position. */
+  private readonly ownLaps: Partial<Record<keyof typeof this.due, Lap>>;
   /** The live data that each kind of lap has yet to pass. */
-  private readonly due = { busy: 0, quiet: 0, map: 0 };
+  private readonly due = { busy: 0, quiet: 0, map: 0, rolling: 0, borrowed: 0 };
   /** The guest's writes since the last quiet lap began. An earlier holder's are estimated. */
   private agedBytes: number | undefined;
   /** The number of extents after the last lap for the map. */
@@ -66,7 +81,11 @@ export class CleaningPolicy {
   constructor(options: PolicyOptions) {
     const { state, context, headWriter } = options;
     this.options = options;
-    this.lap = new Lap(state, context.settings.segmentBytes, () => headWriter.now.sizeBytes);
+    const lap = () => new Lap(state, context.settings.segmentBytes, () => headWriter.now.sizeBytes);
+    this.lap = lap();
+    this.ownLaps = { rolling: lap(), borrowed: lap() };
+    this.turnover = new Turnover(options);
+    this.debt = new GuestDebt(options.writer);
   }
 
   private get segmentBytes(): number {
@@ -106,12 +125,36 @@ export class CleaningPolicy {
     const debt = this.due.busy + bytes / (this.quietDead + lapWrites);
     this.due.busy = Math.min(debt, this.lapDebtMax);
     if (this.agedBytes !== undefined) this.agedBytes += bytes;
+    // Twice the pace of quiet laps, since this one cannot catch up at once.
+    const rolling = this.due.rolling + (2 * bytes) / Math.max(this.quietDead, shortLife);
+    this.due.rolling = this.turnover.life <= shortLife ? Math.min(rolling, this.liveBytes) : 0;
   }
 
-  /** How far cleaning is behind, from 0 to 1. `overdueBytes` wait for a checkpoint. */
-  pressure(census: Census, overdueBytes: number): number {
-    const excess = excessOf(census, this.deadBytesMax(census, busyDead)).bytes;
-    const space = (excess + overdueBytes) / (census.liveBytes / 8 + 3 * this.segmentBytes);
+  /** `overdueBytes` wait for a checkpoint. */
+  noteCensus(census: Census, overdueBytes: number): void {
+    const excessBytes = excessOf(census, this.deadBytesMax(census, busyDead)).bytes;
+    this.debt.note(census, { excessBytes, overdueBytes });
+  }
+
+  /** The limit for pinned segments approximates the one that takes least space (DESIGN.md). */
+  get liveShareMax(): CensusView['liveShareMax'] {
+    const exclusive = this.options.context.settings.reclaimLiveShare;
+    const best = this.mayCopyShared() ? (1 + Math.sqrt(this.turnover.life)) ** -2 : 0;
+    return { exclusive, shared: Math.min(exclusive, Math.max(best, exclusive * sharedFactor)) };
+  }
+
+  /** Begins a lap that copies all borrowed data, except an image's. */
+  copyBorrowed(): void {
+    this.due.borrowed = this.liveBytes;
+  }
+
+  get isCopyingBorrowed(): boolean {
+    return this.due.borrowed > 0 && !this.options.context.storeSpace.wasFullLately;
+  }
+
+  /** How far cleaning is behind the guest, from 0 to 1. */
+  pressure(census: Census): number {
+    const space = this.debt.bytes / (census.liveBytes / 8 + 3 * this.segmentBytes);
     const lap = this.mayOrder ? (lapPressureMax * this.due.busy) / this.lapDebtMax : 0;
     return Math.min(1, Math.max(space, this.mapPressure(), lap));
   }
@@ -136,7 +179,12 @@ export class CleaningPolicy {
     if (mayOrder && guest.isQuiet && due.quiet > 0)
       return this.advance('quiet', this.rule(worthBytes.quiet));
     if (mayOrder && guest.scanned.size > 0) return this.forScans();
-    const isOrderDue = isBusyDue || due.quiet > 0 || guest.scanned.size > 0;
+    const isRollingDue =
+      due.rolling >= this.segmentBytes && this.turnover.life <= shortLife && this.mayCopyShared();
+    if (mayOrder && isRollingDue) return this.advance('rolling', this.rule(worthBytes.quiet, true));
+    if (mayOrder && due.borrowed > 0) return this.forBorrowed();
+    const isLapDue = isBusyDue || isRollingDue || due.quiet > 0 || due.borrowed > 0;
+    const isOrderDue = isLapDue || guest.scanned.size > 0;
     if (isOrderDue && !context.storeSpace.wasFullLately) return { kind: 'later' };
     const rest = this.emptiest(census, 0);
     if (rest === undefined) return { kind: 'none' };
@@ -147,7 +195,7 @@ export class CleaningPolicy {
     const { state, guest, context } = this.options;
     const { due, liveBytes } = this;
     const { extents } = state.map;
-    if (liveBytes === 0) Object.assign(due, { busy: 0, quiet: 0, map: 0 });
+    if (liveBytes === 0) Object.assign(due, { busy: 0, quiet: 0, map: 0, rolling: 0, borrowed: 0 });
     this.agedBytes ??= Math.max(exclusive.deadBytes, extents * pageBytes);
     if (this.agedBytes > Math.max(this.quietDead * liveBytes, this.segmentBytes)) {
       due.quiet = liveBytes;
@@ -169,7 +217,7 @@ export class CleaningPolicy {
   }
 
   private advance(lap: keyof typeof this.due, rule: RangeRule): Task & { kind: 'order' } {
-    const { pieces, passedBytes } = this.lap.advance(rule, this.due[lap]);
+    const { pieces, passedBytes } = (this.ownLaps[lap] ?? this.lap).advance(rule, this.due[lap]);
     this.due[lap] -= passedBytes;
     return { kind: 'order', pieces };
   }
@@ -184,6 +232,14 @@ export class CleaningPolicy {
     this.isMapShrinking = task.pieces.length > 0;
     this.lappedExtents = this.due.map > 0 ? 0 : this.options.state.map.extents;
     return task;
+  }
+
+  private forBorrowed(): Task {
+    return this.advance('borrowed', {
+      isMovable: (segment) =>
+        segment.owner !== undefined && segment.raw !== true && !this.damaged.has(segment),
+      pays: () => true,
+    });
   }
 
   private forScans(): Task {
@@ -218,7 +274,7 @@ export class CleaningPolicy {
     return fragments >= Math.max(2, this.segmentBytes / rangeBytesPerFragment);
   }
 
-  /** What a clone or an image lends is never copied. */
+  /** What a clone or an image lends is not copied for the sake of order. */
   private movable(copiesShared: boolean): RangeRule['isMovable'] {
     const { pins } = this.options;
     return (segment) =>

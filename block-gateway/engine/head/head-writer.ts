@@ -16,7 +16,7 @@ export class HeadWriter {
     this.pins = pins;
     this.holder = head;
     this.head = head;
-    pins.notePast(head);
+    pins.noteHead(head);
   }
 
   get now(): VolumeHead {
@@ -35,7 +35,7 @@ export class HeadWriter {
     heldSinceUs: number | undefined,
   ): Promise<VolumeHead> {
     this.head = await changeOwnHead(this.tables, this.holder, change, heldSinceUs);
-    this.pins.notePast(this.head);
+    this.pins.noteHead(this.head);
     return this.head;
   }
 }

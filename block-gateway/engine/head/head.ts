@@ -137,6 +137,8 @@ export interface VolumeHead extends Manifest, BorrowedData {
   readonly sharedCopies?: SharedCopies;
   /** A gateway without peers has waited for the holder of this epoch to close the volume. */
   readonly awaitedEpoch?: number;
+  /** Of a deleted volume: the size of the blobs that remain for its clones, once the rest is gone. */
+  readonly keptBytes?: number;
 }
 
 /** The `gateway` of a volume after a forced detach: it has no holder, but was not closed. */
@@ -149,9 +151,16 @@ export function headRef(volumeId: string): RowRef {
   return { table: volumeTable, partition: volumeId, sort: '' };
 }
 
-export function nextSegmentOf(head: VolumeHead): number {
-  const last = head.tail.at(-1);
-  return last === undefined ? (head.checkpoint?.next ?? 1) : (last.end ?? last.first);
+export function nextSegmentOf({ checkpoint, tail }: Manifest): number {
+  const last = tail.at(-1);
+  return last === undefined ? (checkpoint?.next ?? 1) : (last.end ?? last.first);
+}
+
+export const baseSinceUs = ({ sinceUs, createdUs }: VolumeHead): number => sinceUs ?? createdUs;
+
+/** The head's base, the content that reverts have abandoned, and its history. */
+export function manifestsOf(head: VolumeHead): readonly Manifest[] {
+  return [head, ...(head.abandoned ?? []), ...(head.history ?? [])];
 }
 
 export function closedHead({
@@ -168,7 +177,7 @@ export function hasSlices({ tail }: Manifest): boolean {
 
 /** An older release must refuse a volume whose journal or segments it would not find. */
 function versionOf(head: VolumeHead): number {
-  if ([head, ...(head.history ?? []), ...(head.abandoned ?? [])].some(hasSlices)) return 4;
+  if (manifestsOf(head).some(hasSlices)) return 4;
   return head.journal === true && head.durability === 'replicated' ? 3 : 2;
 }
 
@@ -221,7 +230,9 @@ function decodeNewer(fields: Fields): Partial<VolumeHead> {
   const space = fields.object('space');
   const copies = fields.object('sharedCopies');
   const awaitedEpoch = fields.maybeWhole('awaitedEpoch');
+  const keptBytes = fields.maybeWhole('keptBytes');
   return {
+    ...(keptBytes === undefined ? {} : { keptBytes }),
     ...(copies === undefined ? {} : { sharedCopies: decodeCopies(new Fields(copies)) }),
     ...(awaitedEpoch === undefined ? {} : { awaitedEpoch }),
     ...(space === undefined ? {} : { space: decodeSpace(new Fields(space)) }),

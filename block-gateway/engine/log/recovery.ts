@@ -164,7 +164,7 @@ class Recovery {
     const { before, context, epoch, pins, ciphers } = this.options;
     const { slice } = this;
     const logs = context.logFiles.claimsOf(volumeIdBytes(before.id).toString('hex'));
-    pins.notePast(before);
+    pins.noteHead(before);
     try {
       if (before.checkpoint !== undefined) await this.loader.loadCheckpoint(before.checkpoint);
       this.noteDead(before.checkpoint?.next ?? 0);

@@ -196,7 +196,7 @@ export class Checkpointer implements SegmentListener {
   }
 
   private take(next: number): Omit<Snapshot, 'storeThrough' | 'tailBytes'> {
-    const { state, context } = this.options;
+    const { state, context, pins, headWriter } = this.options;
     const { map, segments } = state;
     const rows: SegmentRow[] = [];
     for (const segment of segments.all()) {
@@ -206,7 +206,11 @@ export class Checkpointer implements SegmentListener {
       const kind = raw === true ? { raw } : { owner };
       rows.push({ slot, number, epoch, blobId, headerBytes, dataBytes, packed, death, ...kind });
     }
-    return { segments: rows, map: map.snapshot(), next, takenUs: context.clock.latestUs() };
+    // Dated at the last write, it replaces an expired base without adding it to the history.
+    const takenUs = pins.isBaseExpired
+      ? pins.unchangedSinceUs(headWriter.now)
+      : context.clock.latestUs();
+    return { segments: rows, map: map.snapshot(), next, takenUs };
   }
 
   private async write(snapshot: Snapshot): Promise<void> {
@@ -252,13 +256,14 @@ export class Checkpointer implements SegmentListener {
       const { checkpoint: now } = present;
       // A retry after a lost reply may find this checkpoint in the head already.
       if (now !== undefined && sameCheckpoint(now, checkpoint)) return present;
-      if (storeThrough < next - 1 && (present.retentionS ?? 0) > 0) {
+      const manifest = { checkpoint, tail: runsFrom(present.tail, next) };
+      const head = rebase(present, { manifest, next, nowUs, passedUs: context.clock.earliestUs() });
+      if (storeThrough < next - 1 && head.history !== undefined) {
         const message =
           'The checkpoint cannot skip segments, because retention was enabled on the volume';
         throw new Failure('conflict', 'retention-begun', message, { facts: { volumeId } });
       }
-      const manifest = { checkpoint, tail: runsFrom(present.tail, next) };
-      return rebase(present, { manifest, next, nowUs, passedUs: context.clock.earliestUs() });
+      return head;
     };
     await headWriter.change(pointed, heldSinceUs);
   }

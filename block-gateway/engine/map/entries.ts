@@ -38,6 +38,14 @@ function isKnown(kind: number): boolean {
   return kind <= timeEntry || isMoved(kind);
 }
 
+/** The `sectors` of a timestamp whose writes follow within this time. */
+export const timeLengthOf = (resolutionMs: number): number => resolutionMs + 1;
+
+/** The last millisecond of a timestamp's writes. Releases up to 0.5.0 record no resolution. */
+export function timeEndOf(start: number, sectors: number): number {
+  return start + (sectors === 1 ? 1000 : sectors - 1) - 1;
+}
+
 const growEntries = 512;
 
 export class EntryList {

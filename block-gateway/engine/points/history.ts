@@ -1,10 +1,13 @@
 /** The earlier bases that a head retains for point-in-time recovery. */
 import { farAheadUs } from '#common';
 import {
+  baseSinceUs,
   type CheckpointRef,
   type HistoryEntry,
   historyMax,
   type Manifest,
+  manifestsOf,
+  nextSegmentOf,
   type Run,
   runsMax,
   type VolumeHead,
@@ -66,16 +69,16 @@ export interface NewBase {
 
 /** Replaces the head's base. The old one joins the history, or its checkpoint is retired. */
 export function rebase(head: VolumeHead, base: NewBase): VolumeHead {
-  const { checkpoint: old, history: before = [], retired = [], abandoned = [], ...rest } = head;
+  const { checkpoint: old, history: _before, abandoned = [], ...rest } = head;
   const { passedUs, manifest, abandons } = base;
   const isConfirmed = passedUs >= base.nowUs;
   // A clock that is behind must not make the old base look expired.
-  const nowUs = isConfirmed ? base.nowUs : Math.max(base.nowUs, head.sinceUs ?? head.createdUs);
+  const nowUs = isConfirmed ? base.nowUs : Math.max(base.nowUs, baseSinceUs(head));
   // A time in the future would keep its entry, and every later one, until that date.
   const corrected = (atUs: number) => (isConfirmed && atUs > nowUs + farAheadUs ? nowUs : atUs);
   const left = abandons === undefined ? [] : [...abandoned, abandons];
   const entry: HistoryEntry = {
-    atUs: head.sinceUs ?? head.createdUs,
+    atUs: baseSinceUs(head),
     ...(old === undefined ? {} : { checkpoint: old }),
     tail: closeRuns(head.tail, base.next),
   };
@@ -91,7 +94,28 @@ export function rebase(head: VolumeHead, base: NewBase): VolumeHead {
     ...some('history', history),
     ...some('abandoned', left),
   };
-  const candidates = [old, ...[...before, ...abandoned].map((one) => one.checkpoint)];
+  return retiring(head, fresh);
+}
+
+/** When the oldest base expires. Undefined without history. */
+export function historyExpiryUs(head: VolumeHead): number | undefined {
+  const { history = [], retentionS = 0 } = head;
+  if (history.length === 0) return undefined;
+  return retentionS === 0 ? 0 : (history[1]?.atUs ?? baseSinceUs(head)) + retentionS * 1e6;
+}
+
+/** Drops the bases that ended more than the retention period before `passedUs`. */
+export function withoutExpired(head: VolumeHead, passedUs: number): VolumeHead {
+  const { history = [], ...rest } = head;
+  const retention = (head.retentionS ?? 0) * 1e6;
+  const left = retention === 0 ? [] : prune(history, baseSinceUs(head), passedUs - retention);
+  return retiring(head, { ...rest, ...some('history', left) });
+}
+
+/** Retires the checkpoints that `head` refers to and `fresh` does not. */
+function retiring(head: VolumeHead, fresh: VolumeHead): VolumeHead {
+  const { retired = [] } = head;
+  const candidates = manifestsOf(head).map(({ checkpoint }) => checkpoint);
   const unreferenced = candidates.filter(
     (one): one is CheckpointRef =>
       one !== undefined && one.volume === undefined && !headNeeds(fresh, one),
@@ -125,8 +149,7 @@ export function basesOf(
 }
 
 function continues(last: HistoryEntry, { checkpoint }: HistoryEntry): boolean {
-  const end = last.tail.at(-1)?.end ?? last.checkpoint?.next ?? 1;
-  return end === checkpoint?.next && checkpoint.volume === undefined;
+  return nextSegmentOf(last) === checkpoint?.next && checkpoint.volume === undefined;
 }
 
 /** Drops entries that ended before `oldestUs`, and the oldest ones beyond the limits. */

@@ -1,18 +1,24 @@
 /**
  * Point-in-time recovery. The content at a given time is the last base before it plus all entries
- * up to the first later timestamp. If the clock was set back and passed that time twice, the second
- * occurrence counts, so all segments after the base are examined.
+ * up to the first timestamp that may cover a later write. If the clock was set back and passed that
+ * time twice, the second occurrence counts, so all segments after the base are examined.
  */
 import { Failure } from '#common';
-import type { HistoryEntry, Manifest, Run, VolumeHead } from '../head/head.ts';
-import { timeEntry } from '../map/entries.ts';
+import {
+  baseSinceUs,
+  type HistoryEntry,
+  type Manifest,
+  type Run,
+  type VolumeHead,
+} from '../head/head.ts';
+import { timeEndOf, timeEntry } from '../map/entries.ts';
 import type { ManifestLoader } from '../map/manifest-loader.ts';
 import { basesOf, closeRuns } from './history.ts';
 
 /** The oldest recoverable time, or undefined without retention. */
 export function oldestInstantMs(head: VolumeHead, nowMs: number): number | undefined {
   if ((head.retentionS ?? 0) === 0) return undefined;
-  const base = head.history?.[0]?.atUs ?? head.sinceUs ?? head.createdUs;
+  const base = head.history?.[0]?.atUs ?? baseSinceUs(head);
   return Math.max(
     base / 1000,
     (head.keptSinceUs ?? 0) / 1000,
@@ -36,7 +42,7 @@ export async function findInstant(
     });
   }
   const now: HistoryEntry = {
-    atUs: head.sinceUs ?? head.createdUs,
+    atUs: baseSinceUs(head),
     ...(head.checkpoint === undefined ? {} : { checkpoint: head.checkpoint }),
     tail: closeRuns(head.tail, end),
   };
@@ -60,7 +66,7 @@ async function runsUntil(
       const { entries } = header;
       for (let at = 0; at < entries.count; at++) {
         if (entries.kind(at) !== timeEntry) continue;
-        if (entries.start(at) <= atMs) known = undefined;
+        if (timeEndOf(entries.start(at), entries.sectors(at)) <= atMs) known = undefined;
         else known ??= [...before, { ...run, end: header.number + 1, entries: at }];
       }
     }

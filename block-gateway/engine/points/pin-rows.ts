@@ -16,7 +16,7 @@ import { Fields, headFailure, parseObject } from '../fields.ts';
 import { checkTail, decodeManifest, hasSlices, type Manifest } from '../head/head.ts';
 
 const pinTable = 'volume-pin';
-const userTable = 'volume-pin-user';
+export const userTable = 'volume-pin-user';
 const pageRows = 1000;
 
 /** `live`: a snapshot. `hidden`: exists only for its users. `ending`: accepts no new users. */
@@ -36,6 +36,8 @@ export interface Pin extends Manifest {
    * volume was only written. A point in time has none, nor has a pin of a release up to 0.5.0.
    */
   readonly lineage?: string;
+  /** When the snapshot is deleted. Releases up to 0.5.0 drop it if they change the row. */
+  readonly expiresUs?: number;
   /** A client has seen the pin, so its creator must not roll it back after a later failure. */
   readonly isTold?: boolean;
   /** Its data may be deleted already, so it is neither listed nor usable. */
@@ -58,6 +60,7 @@ export function decodePin(meta: Buffer): Pin {
   const state = fields.text('state');
   if (state !== 'live' && state !== 'hidden' && state !== 'ending') throw headFailure('state');
   const lineage = fields.maybeText('lineage');
+  const expiresUs = fields.maybeWhole('expiresUs');
   const pin: Pin = {
     id: fields.text('id'),
     volume: fields.text('volume'),
@@ -68,6 +71,7 @@ export function decodePin(meta: Buffer): Pin {
     border: fields.whole('border'),
     ...decodeManifest(fields),
     ...(lineage === undefined ? {} : { lineage }),
+    ...(expiresUs === undefined ? {} : { expiresUs }),
     ...(fields.flag('isTold') ? { isTold: true } : {}),
     ...(fields.flag('isDraft') ? { isDraft: true } : {}),
   };
@@ -182,14 +186,13 @@ export async function listPins(tables: Tables, volume: string): Promise<Pin[]> {
   return pins;
 }
 
-async function* rowsOf(tables: Tables, table: string, partition: string, prefix?: string) {
+export async function* rowsOf(tables: Tables, table: string, partition: string) {
   let marker: string | undefined;
   for (;;) {
     const page = await tables.list({
       table,
       partition,
       limit: pageRows,
-      ...(prefix === undefined ? {} : { prefix }),
       ...(marker === undefined ? {} : { marker }),
     });
     let last: StoredRow | undefined;
@@ -236,6 +239,15 @@ export async function stopUsing(
   await tables.delete(userRef(volume, pin, user));
 }
 
+export async function isUsing(
+  tables: Tables,
+  volume: string,
+  pin: string,
+  user: string,
+): Promise<boolean> {
+  return (await tables.get(userRef(volume, pin, user))) !== undefined;
+}
+
 export async function hasUsers(tables: Tables, volume: string, pin: string): Promise<boolean> {
   const page = await tables.list({
     table: userTable,
@@ -244,6 +256,14 @@ export async function hasUsers(tables: Tables, volume: string, pin: string): Pro
     limit: 1,
   });
   return page.entries.length > 0;
+}
+
+/** The users of all pins of the volume. */
+export async function listUsers(tables: Tables, volume: string): Promise<string[]> {
+  const users: string[] = [];
+  for await (const { sort } of rowsOf(tables, userTable, volume))
+    users.push(sort.slice(sort.indexOf('/') + 1));
+  return users;
 }
 
 export function missingSnapshot(volume: string, snapshot: string): Failure {

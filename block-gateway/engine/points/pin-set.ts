@@ -1,22 +1,36 @@
 /**
- * Decides which segments and checkpoints are still needed by pins or retention.
+ * Decides which segments and checkpoints are still needed by pins. The rows of snapshots, clones
+ * and readers are pins, and so is each base of the history. With retention, the present base is a
+ * pin without an end, until the volume has not been written for the retention period.
  *
  * Segments are numbered in write order, and a dead segment never becomes live again (for reverts
  * see `recovery.ts`). A segment `b` found dead at boundary `d` can therefore belong only to a pin
- * at boundary n with b < n ≤ d, or to a retained time before d. Reading a pin replays all segments
- * from its checkpoint at boundary c, so the rule for pins is b < n and c < d. A snapshot thus needs
- * no list of segments.
+ * at boundary n with b < n ≤ d. Reading a pin replays all segments from its checkpoint at boundary
+ * c, so the rule is b < n and c < d. A pin thus needs no list of segments.
  */
-import type { CheckpointRef, VolumeHead } from '../head/head.ts';
+import {
+  baseSinceUs,
+  type CheckpointRef,
+  type Manifest,
+  manifestsOf,
+  nextSegmentOf,
+  type VolumeHead,
+} from '../head/head.ts';
 import type { Pin } from './pin-rows.ts';
+
+/** The death of a segment that is still live. */
+export const never = Number.MAX_SAFE_INTEGER;
 
 export class PinSet {
   private readonly pins = new Map<string, Pin>();
-  /** The pins' boundaries, ascending, and the lowest checkpoint of that pin and all later ones. */
-  private borders: number[] = [];
-  private bases: number[] = [];
-  /** Retention does not need segments that died at or before this boundary. */
-  private pastFrom = Number.POSITIVE_INFINITY;
+  private rows = new Spans([]);
+  private history = new Spans([]);
+  /** Set while the volume has retention. */
+  private retaining: VolumeHead | undefined;
+  /** The time of the guest's last write. Until the volume is open, it may be any. */
+  writtenUs = Number.POSITIVE_INFINITY;
+  /** A time that has certainly passed. */
+  passedUs = 0;
   private queue: Promise<unknown> = Promise.resolve();
 
   constructor(pins: Iterable<Pin>) {
@@ -47,33 +61,46 @@ export class PinSet {
     return this.pins.get(id);
   }
 
-  /** Updates the retention horizon after a change of the head. */
-  notePast(head: VolumeHead): void {
-    const base = head.history?.[0] ?? head;
-    const hasRetention = (head.retentionS ?? 0) > 0 || (head.history?.length ?? 0) > 0;
-    this.pastFrom = hasRetention ? (base.checkpoint?.next ?? 0) : Number.POSITIVE_INFINITY;
+  /** Call after each change of the head. */
+  noteHead(head: VolumeHead): void {
+    this.history = new Spans((head.history ?? []).map(spanOf));
+    this.retaining = (head.retentionS ?? 0) > 0 ? head : undefined;
   }
 
-  get keepsPast(): boolean {
-    return Number.isFinite(this.pastFrom);
+  /** When the pin of the present base expires, unless the guest writes. Needs retention. */
+  get baseExpiryUs(): number | undefined {
+    const head = this.retaining;
+    return head && this.unchangedSinceUs(head) + (head.retentionS ?? 0) * 1e6;
   }
 
-  /** Whether pins or retention need a segment that died at boundary `death`. */
+  /** Whether the volume has retention, and every time within it has the present content. */
+  get isBaseExpired(): boolean {
+    return (this.baseExpiryUs ?? never) <= this.passedUs;
+  }
+
+  /** Whether the present base is a pin. */
+  get keepsBase(): boolean {
+    return this.retaining !== undefined && !this.isBaseExpired;
+  }
+
+  unchangedSinceUs(head: VolumeHead): number {
+    return Math.max(this.writtenUs, baseSinceUs(head), head.keptSinceUs ?? 0);
+  }
+
+  /** Whether any pin needs a segment that died at boundary `death`. */
   needsSegment(number: number, death: number): boolean {
-    return death > this.pastFrom || this.pinned(number, death);
+    if (this.keepsBase && (this.retaining?.checkpoint?.next ?? 0) < death) return true;
+    return this.history.has(number, death) || this.pinned(number, death);
   }
 
-  /** Whether a pin references a segment that died at boundary `death`. */
+  /** Likewise, without the pins of the retention. */
   pinned(number: number, death: number): boolean {
-    const { borders, bases } = this;
-    let low = 0;
-    let high = borders.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((borders[middle] ?? 0) <= number) low = middle + 1;
-      else high = middle;
-    }
-    return (bases[low] ?? Number.POSITIVE_INFINITY) < death;
+    return this.rows.has(number, death);
+  }
+
+  /** Whether a row or a base of the history ends before this boundary. */
+  hasOlderThan(border: number): boolean {
+    return Math.min(this.rows.oldest, this.history.oldest) < border;
   }
 
   needsCheckpoint(checkpoint: CheckpointRef): boolean {
@@ -90,11 +117,41 @@ export class PinSet {
   }
 
   private sort(): void {
-    const sorted = [...this.pins.values()].sort((a, b) => a.border - b.border);
-    this.borders = sorted.map((pin) => pin.border);
-    this.bases = sorted.map((pin) => pin.checkpoint?.next ?? 0);
+    this.rows = new Spans([...this.pins.values()]);
+  }
+}
+
+type Span = Pick<Pin, 'border' | 'checkpoint'>;
+
+const spanOf = (base: Manifest): Span => ({ ...base, border: nextSegmentOf(base) });
+
+class Spans {
+  /** The boundaries, ascending, and the lowest checkpoint of that pin and all later ones. */
+  private readonly borders: number[];
+  private readonly bases: number[];
+
+  constructor(spans: readonly Span[]) {
+    const sorted = spans.toSorted((a, b) => a.border - b.border);
+    this.borders = sorted.map(({ border }) => border);
+    this.bases = sorted.map(({ checkpoint }) => checkpoint?.next ?? 0);
     for (let at = this.bases.length - 2; at >= 0; at--)
       this.bases[at] = Math.min(this.bases[at] ?? 0, this.bases[at + 1] ?? 0);
+  }
+
+  get oldest(): number {
+    return this.borders[0] ?? never;
+  }
+
+  has(number: number, death: number): boolean {
+    const { borders, bases } = this;
+    let low = 0;
+    let high = borders.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((borders[middle] ?? 0) <= number) low = middle + 1;
+      else high = middle;
+    }
+    return (bases[low] ?? Number.POSITIVE_INFINITY) < death;
   }
 }
 
@@ -104,8 +161,7 @@ export function sameCheckpoint(a: CheckpointRef, b: CheckpointRef): boolean {
 
 /** Whether the head's base, history or abandoned content references the checkpoint. */
 export function headNeeds(head: VolumeHead, checkpoint: CheckpointRef): boolean {
-  const manifests = [head, ...(head.history ?? []), ...(head.abandoned ?? [])];
-  return manifests.some(
+  return manifestsOf(head).some(
     ({ checkpoint: own }) => own !== undefined && sameCheckpoint(own, checkpoint),
   );
 }

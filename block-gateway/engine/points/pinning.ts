@@ -12,7 +12,7 @@
 import { assert, Failure, isFailure, isRecent } from '#common';
 import type { Ciphers } from '../ciphers.ts';
 import type { EngineContext } from '../context.ts';
-import type { Manifest, VolumeHead } from '../head/head.ts';
+import { type Manifest, nextSegmentOf, type VolumeHead } from '../head/head.ts';
 import { isFenced } from '../head/head-row.ts';
 import type { HeadWriter } from '../head/head-writer.ts';
 import type { Lease } from '../head/lease.ts';
@@ -20,7 +20,7 @@ import { type Checkpointer, deleteCheckpoint } from '../map/checkpointer.ts';
 import { ManifestLoader } from '../map/manifest-loader.ts';
 import type { SegmentQueue } from '../segments/segment-queue.ts';
 import type { BarrierParticipant } from './group-barrier.ts';
-import { closeRuns, withRunClosed } from './history.ts';
+import { closeRuns, withoutExpired, withRunClosed } from './history.ts';
 import { findInstant } from './instant.ts';
 import {
   confirmPin,
@@ -40,6 +40,7 @@ export interface PinRequest {
   readonly state: PinState;
   /** Pins a point in time within the retention period instead of the current state. */
   readonly atMs?: number;
+  readonly expiresUs?: number;
   /** The barrier of a group snapshot. */
   readonly meeting?: BarrierParticipant;
 }
@@ -119,6 +120,15 @@ export class Pinning {
     if (drafts.length > 0) await checkpointer.sweep();
   }
 
+  /** Drops the history that has expired, and deletes the blobs that only it needed. */
+  expireHistory(): Promise<void> {
+    const { pins, context, headWriter, checkpointer } = this.options;
+    return pins.exclusive(async () => {
+      await headWriter.change((head) => withoutExpired(head, context.clock.earliestUs()));
+      await checkpointer.sweep();
+    });
+  }
+
   /** Resolves when no pin is being created or released. */
   idle(): Promise<void> {
     return this.options.pins.exclusive(() => Promise.resolve());
@@ -181,7 +191,7 @@ export class Pinning {
     const loader = new ManifestLoader({ context, volumeId, sizeBytes, ciphers });
     const nowMs = context.clock.earliestUs() / 1000;
     const manifest = await findInstant(headWriter.now, loader, { atMs, nowMs, end });
-    const border = manifest.tail.at(-1)?.end ?? manifest.checkpoint?.next ?? 1;
+    const border = nextSegmentOf(manifest);
     return await this.write(request, border, Math.floor(atMs * 1000), manifest);
   }
 
@@ -212,8 +222,7 @@ export class Pinning {
   ): Promise<Pin> {
     const { headWriter, pins } = this.options;
     const { id: volume, sizeBytes } = headWriter.now;
-    const { id, name, state } = request;
-    const pin: Pin = { id, volume, name, state, sizeBytes, createdUs, border, ...point };
+    const pin: Pin = { ...termsOf(request), volume, sizeBytes, createdUs, border, ...point };
     // Added before the row is written, so that its data is protected if the reply is lost.
     pins.add(pin);
     return await this.store(pin);
@@ -234,6 +243,11 @@ export class Pinning {
     }
     throw contended();
   }
+}
+
+/** The fields that a pin takes from its request. */
+export function termsOf({ id, name, state, expiresUs }: PinRequest) {
+  return { id, name, state, ...(expiresUs === undefined ? {} : { expiresUs }) };
 }
 
 /** Deletes a pin's checkpoint when neither the head nor another pin needs it. */

@@ -1,31 +1,43 @@
 /**
  * Deletes a volume's blobs, in an order that lets a retry find the remainder:
  *   1. Mark the head, and raise the epoch and the fence.
- *   2. If clones still use pins, stop; deleting the last clone resumes the deletion.
- *   3. Delete the checkpoint's segments, including dead ones, then those of the tail, with the open
+ *   2. Delete the checkpoint's segments, including dead ones, then those of the tail, with the open
  *      run in reverse.
- *   4. Delete the checkpoints, last part first, since the first parts list the segments.
+ *   3. Delete the checkpoints, last part first, since the first parts list the segments.
+ * While clones use pins, these steps spare what the pins need, and the checkpoints that list it.
+ * The release of each pin repeats them.
  */
 
 import { isFailure } from '#common';
 import type { EngineContext } from '../context.ts';
 import { volumeIdBytes } from '../encoding.ts';
-import type { CheckpointRef, Manifest, Run, VolumeHead } from '../head/head.ts';
-import { missingVolume } from '../head/head-row.ts';
+import {
+  type CheckpointRef,
+  type Manifest,
+  manifestsOf,
+  type Run,
+  type VolumeHead,
+} from '../head/head.ts';
+import { changeThisHead, missingVolume } from '../head/head-row.ts';
 import { raiseEpoch } from '../head/raise-epoch.ts';
 import { strayWindow } from '../log/recovery.ts';
 import { deleteReplicatedLog } from '../log/replicated-log.ts';
 import { checkpointPartBytesMax, decodeCheckpointPart } from '../map/checkpoint-format.ts';
 import { deleteCheckpoint } from '../map/checkpointer.ts';
-import { dropState, newState } from '../map/manifest-loader.ts';
-import { listPins } from '../points/pin-rows.ts';
+import { dropState, newState, sequence } from '../map/manifest-loader.ts';
+import { withoutExpired } from '../points/history.ts';
+import { listPins, type Pin } from '../points/pin-rows.ts';
+import { headNeeds, never, PinSet } from '../points/pin-set.ts';
 import { checkpointBlobId, copyOf, segmentBlobId, segmentOfRun } from './blob-names.ts';
 import { readBlob } from './segment-source.ts';
+import type { Segment } from './segments.ts';
 
-/** False if pins still need the volume's data. Fails with `missing` if the ID was reused. */
+type Incarnation = Pick<VolumeHead, 'id' | 'createdUs'>;
+
+/** False, without deleting any, if there are pins. Fails with `missing` if the ID was reused. */
 export async function deleteVolumeBlobs(
   context: EngineContext,
-  { id: volumeId, createdUs }: Pick<VolumeHead, 'id' | 'createdUs'>,
+  { id: volumeId, createdUs }: Incarnation,
 ): Promise<boolean> {
   const head = await raiseEpoch(context, volumeId, (present) => {
     if (present.createdUs !== createdUs) throw missingVolume(volumeId);
@@ -33,25 +45,95 @@ export async function deleteVolumeBlobs(
   });
   for (const log of context.logFiles.claimsOf(volumeIdBytes(volumeId).toString('hex')))
     context.logFiles.release(log);
+  await context.openMarkers.remove(volumeId);
   if ((await listPins(context.tables, volumeId)).length > 0) return false;
-  const manifests: readonly Manifest[] = [head, ...(head.abandoned ?? [])];
-  for (const { checkpoint } of manifests)
-    if (checkpoint !== undefined && checkpoint.volume === undefined)
-      await deleteNamed(context, head, checkpoint);
-  for (const { tail } of manifests)
-    for (const run of tail) if (run.volume === undefined) await deleteRun(context, head, run);
-  const past = [...manifests, ...(head.history ?? [])].map(({ checkpoint }) => checkpoint);
-  for (const checkpoint of [...past, ...(head.retired ?? [])])
-    if (checkpoint !== undefined && checkpoint.volume === undefined)
-      await deleteCheckpoint(context, volumeId, checkpoint);
+  await deleteSegments(context, head, await listedSegments(context, head), new PinSet([]));
+  const past = manifestsOf(head).map(({ checkpoint }) => checkpoint);
+  for (const checkpoint of [...past, ...(head.retired ?? [])].filter(isOwn))
+    await deleteCheckpoint(context, volumeId, checkpoint);
   return true;
 }
 
-async function deleteNamed(
+/**
+ * Deletes what the pins do not need, after `deleteVolumeBlobs` has found some. No pin can be added
+ * by then. Returns the size of the rest, which the caller records as `keptBytes`.
+ */
+export async function deleteUnpinnedBlobs(
+  context: EngineContext,
+  volume: Incarnation,
+  rows: readonly Pin[],
+): Promise<number> {
+  const pins = new PinSet(rows);
+  const head = await changeThisHead(context.tables, volume, (now) => withoutExpired(now, never));
+  const listed = await listedSegments(context, head);
+  const keptBytes = await keptBytesOf(context, head, listed, pins);
+  if (keptBytes === head.keptBytes) return keptBytes;
+  // The ID may be reused meanwhile, and this call has not fenced the head's later epochs.
+  await deleteSegments(context, { ...head, epoch: 0 }, listed, pins);
+  for (const checkpoint of head.retired ?? [])
+    if (!pins.needsCheckpoint(checkpoint) && !headNeeds(head, checkpoint))
+      await deleteCheckpoint(context, head.id, checkpoint);
+  return keptBytes;
+}
+
+const isOwn = <T extends Run | CheckpointRef>(part: T | undefined): part is T =>
+  part !== undefined && part.volume === undefined;
+
+const contentsOf = (head: VolumeHead): readonly Manifest[] => [head, ...(head.abandoned ?? [])];
+
+const ownRunsOf = (head: VolumeHead): Run[] =>
+  contentsOf(head).flatMap(({ tail }) => tail.filter(isOwn));
+
+/** Until a checkpoint follows a revert, a recorded death may be that of another lineage. */
+function isPinned(head: VolumeHead, pins: PinSet, { number, death }: Segment): boolean {
+  return pins.needsSegment(number, head.abandoned === undefined ? death || never : never);
+}
+
+async function deleteSegments(
+  context: EngineContext,
+  head: VolumeHead,
+  listed: readonly Segment[],
+  pins: PinSet,
+): Promise<void> {
+  for (const segment of listed)
+    if (!isPinned(head, pins, segment)) await context.blobs.delete(segment.blobId);
+  for (const run of ownRunsOf(head)) await deleteRun(context, head, run, pins);
+}
+
+async function keptBytesOf(
+  { blobs }: EngineContext,
+  head: VolumeHead,
+  listed: readonly Segment[],
+  pins: PinSet,
+): Promise<number> {
+  const sizes = new Map<string, number>();
+  for (const segment of listed)
+    if (isPinned(head, pins, segment))
+      sizes.set(segment.blobId, segment.headerBytes + segment.dataBytes);
+  for (const run of ownRunsOf(head))
+    for (const number of sequence(run.first, run.end ?? run.first)) {
+      const id = segmentBlobId(segmentOfRun(head.id, run, number));
+      if (pins.needsSegment(number, never)) sizes.set(id, (await blobs.stat(id))?.length ?? 0);
+    }
+  const manifests = [...contentsOf(head), ...pins.where(() => true)];
+  for (const checkpoint of manifests.map((one) => one.checkpoint).filter(isOwn))
+    sizes.set(checkpointBlobId(head.id, checkpoint, 0), checkpoint.bytes);
+  return [...sizes.values()].reduce((sum, bytes) => sum + bytes, 0);
+}
+
+/** The volume's own segments in its checkpoints. */
+async function listedSegments(context: EngineContext, head: VolumeHead): Promise<Segment[]> {
+  const lists: Segment[][] = [];
+  for (const { checkpoint } of contentsOf(head))
+    if (isOwn(checkpoint)) lists.push(await segmentsIn(context, head, checkpoint));
+  return lists.flat();
+}
+
+async function segmentsIn(
   context: EngineContext,
   head: VolumeHead,
   checkpoint: CheckpointRef,
-): Promise<void> {
+): Promise<Segment[]> {
   const state = newState(context);
   const { epoch, serial } = checkpoint;
   const into = { ...state, sizeBytes: head.sizeBytes, volumeId: head.id };
@@ -70,19 +152,23 @@ async function deleteNamed(
         break;
       }
     }
-    for (const segment of state.segments.all())
-      if (segment.owner === undefined) await context.blobs.delete(segment.blobId);
+    return [...state.segments.all()].filter(({ owner }) => owner === undefined);
   } finally {
     dropState(context, state);
   }
 }
 
-async function deleteRun(context: EngineContext, head: VolumeHead, run: Run): Promise<void> {
+async function deleteRun(
+  context: EngineContext,
+  head: VolumeHead,
+  run: Run,
+  pins: PinSet,
+): Promise<void> {
   const end = run.end ?? (await lastOf(context, head.id, run)) + strayWindow;
   // A crashed recovery may have uploaded some again under its own epoch. The deletion's epoch has
   // no blobs, and is skipped because the next volume with this ID may use it.
-  const epochs = run.end === undefined ? head.epoch - 1 : run.epoch;
-  for (let number = end - 1; number >= run.first; number--) {
+  const epochs = run.end === undefined ? Math.max(run.epoch, head.epoch - 1) : run.epoch;
+  for (let number = end - 1; number >= run.first && !pins.needsSegment(number, never); number--) {
     const segment = segmentOfRun(head.id, run, number);
     for (let epoch = run.epoch; epoch <= epochs; epoch++)
       await context.blobs.delete(segmentBlobId(copyOf(segment, epoch)));

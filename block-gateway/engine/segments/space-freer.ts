@@ -222,7 +222,7 @@ export class SpaceFreer implements SegmentListener {
   private view(): VolumeView {
     const { state, queue, pins } = this.options;
     const { unstored } = queue;
-    const timed = queue.timed || pins.keepsPast;
+    const timed = pins.keepsBase || (queue.timed && !pins.isBaseExpired);
     return { segments: state.segments.all(), unstored, pins, next: queue.newest + 1, timed };
   }
 

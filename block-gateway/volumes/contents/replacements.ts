@@ -98,7 +98,7 @@ export class Replacements {
     const { id, snapshots, copyOf } = replacement;
     const old = await findCurrentHead(tables, volumeId);
     if (old?.state !== 'ready' || old.id === id) return;
-    const unknown = (await points.snapshots(old.id)).find(
+    const unknown = (await points.lastingSnapshots(old.id)).find(
       (pin) => pin.id !== copyOf && !snapshots.includes(pin.id),
     );
     if (unknown !== undefined)

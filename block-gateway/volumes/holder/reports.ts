@@ -11,6 +11,7 @@ import {
   type VolumeHead,
   type VolumeSpace,
 } from '../../engine/head/head.ts';
+import { deletedParentsOf } from '../../engine/points/deleted-parents.ts';
 import { closeRuns } from '../../engine/points/history.ts';
 import { oldestInstantMs } from '../../engine/points/instant.ts';
 import { listPins } from '../../engine/points/pin-rows.ts';
@@ -19,6 +20,8 @@ import { ReadOnlyVolume } from '../../engine/reading/read-only-volume.ts';
 import { spaceOf } from '../../engine/volume-stats.ts';
 import { type IoSpan, ioSpans, stepStartOf } from '../../nbd/io-meter.ts';
 import { findCurrentHead, volumeIdOf } from '../contents/content-row.ts';
+import type { DeletedParent } from '../service.ts';
+import { deletedParentOf } from '../views.ts';
 import type { GatewayActivity } from './holder-calls.ts';
 import { type IoPoint, ioSeriesOf } from './io-series.ts';
 import type { Router } from './router.ts';
@@ -32,6 +35,7 @@ export interface VolumeReport {
   readonly oldestMs: number | undefined;
   /** Absent while its holder is down, or its map has not been read in time. */
   readonly space: Omit<VolumeSpace, 'epoch'> | undefined;
+  readonly deletedParents: readonly DeletedParent[];
   readonly connections: readonly VolumeConnection[];
   /** Empty if no span was requested, or the volume had no request in it. */
   readonly io: readonly IoPoint[];
@@ -86,11 +90,14 @@ export function volumeReports(context: EngineContext, router: () => Router): Rep
     const untilS = stepStartOf(clock.nowUs() / 1e6, 'minutes');
     const query = span && { span, untilS };
     const heads: VolumeHead[] = [];
+    const parents = new Map<string, readonly VolumeHead[]>();
     const [answers] = await Promise.all([
       router().atEveryGateway((gateway) => gateway.activity(ids, query), gatewayLimitMs),
       attempt(ids, { lanes: inFlightMax.heads, untilMs }, async (id) => {
         const head = await findCurrentHead(tables, id);
-        if (head?.state === 'ready') heads.push(head);
+        if (head?.state !== 'ready') return;
+        parents.set(head.id, await deletedParentsOf(tables, head));
+        heads.push(head);
       }),
     ]);
     const unmeasured = heads.filter((head) => head.gateway === '' && !spaceAtRest(head));
@@ -108,6 +115,7 @@ export function volumeReports(context: EngineContext, router: () => Router): Rep
         durability: (isClosed ? withDefaultDurability(head, context.cluster) : head).durability,
         oldestMs: oldestInstantMs(head, clock.earliestUs() / 1000),
         space: spaceAtRest(head) ?? activity.spaceOf(head),
+        deletedParents: (parents.get(head.id) ?? []).map(deletedParentOf),
         ...activity.trafficOf(volumeIdOf(head)),
       };
     });
@@ -139,7 +147,7 @@ function combine(answers: readonly (GatewayActivity | undefined)[], query?: Traf
 async function measure(context: EngineContext, head: VolumeHead): Promise<VolumeSpace> {
   const { id, sizeBytes, encryption } = head;
   const pins = new PinSet(await listPins(context.tables, id));
-  pins.notePast(head);
+  pins.noteHead(head);
   // Without a pin, a concurrent writer can make this fail, but not succeed with a wrong map.
   const manifest = { ...head, tail: closeRuns(head.tail, nextSegmentOf(head)) };
   const point = { volumeId: id, sizeBytes, manifest, encryption };

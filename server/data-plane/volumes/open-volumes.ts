@@ -11,6 +11,7 @@ import type { DataPlaneParts } from '../parts.ts';
 import type { Storage } from '../storage.ts';
 import { blobHolds, markInternalContainers } from './blob-holds.ts';
 import { gatewayClusterTraits } from './cluster-traits.ts';
+import { startVolumeExpiry } from './expiry-jobs.ts';
 import { exportAccess } from './export-access.ts';
 import { openGateway } from './gateway.ts';
 import { volumeWorkers } from './volume-workers.ts';
@@ -35,6 +36,7 @@ export async function openVolumes(
   };
   const gateway = await openGateway(gatewayParts, context, opened);
   membership.followedBy([cluster, workers, replicator, gateway]);
+  startVolumeExpiry(gateway.volumes, parts, context, opened);
   const { serviceProject } = control;
   markInternalContainers({ objects: parts.objects, serviceProject }, context, opened);
   return gateway;

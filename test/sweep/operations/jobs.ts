@@ -6,6 +6,7 @@ import type { JobName } from '../machine/jobs.ts';
 import type { MemoryCloud } from '../machine/memory-cloud.ts';
 import { type Entry, type Operation, ofRegions } from './operation.ts';
 import { inventory, lifecycleOf, putting, replication } from './s3.ts';
+import { volumeExpiry } from './volumes.ts';
 
 /** Where the calls of `startJob`, `repeat` and `repeatPoll` need an entry. */
 export const jobSources = [
@@ -16,6 +17,7 @@ export const jobSources = [
 const ofDevices = {
   exempt: 'It works on devices, below the rows and blobs whose calls are failed here.',
 };
+const inVolumeExpiry = { exempt: 'The operations `job volumeExpiry` run it themselves.' };
 const storesNothing = { exempt: 'It changes no object or volume.' };
 
 /** One entry for each job of the file. */
@@ -30,6 +32,7 @@ export const jobStarts: Readonly<Record<string, readonly (JobName | { exempt: st
   'block-gateway/engine/cleaning/cleaner.ts': [
     { exempt: 'Each open volume runs it, so its calls are those of `volume open churn`.' },
   ],
+  'block-gateway/engine/points/releaser.ts': [inVolumeExpiry],
   'block-gateway/iscsi/iscsi.ts': [storesNothing],
   'cloud/volume/mirrors/mirror-jobs.ts': [ofRegions],
   'proxy/s3/iam/regions/peer-sender.ts': [ofRegions],
@@ -52,6 +55,7 @@ export const jobStarts: Readonly<Record<string, readonly (JobName | { exempt: st
   ],
   'server/data-plane/overview/open-overview.ts': [storesNothing],
   'server/data-plane/verifier.ts': [ofDevices],
+  'server/data-plane/volumes/expiry-jobs.ts': [inVolumeExpiry, inVolumeExpiry],
 };
 
 const rule = (actions: string, changes: string, filter?: string): Operation<ObjectCloud> => ({
@@ -91,6 +95,7 @@ export const jobTable: Readonly<Record<string, Entry<MemoryCloud>>> = {
       ),
     },
   },
+  volumeExpiry,
   replication: {
     on: 'object',
     changes: ['object replica/new', 'object new'],

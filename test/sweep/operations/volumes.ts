@@ -1,5 +1,6 @@
 /** An entry for each method of the volume service. */
 import type { BackupRecord, VolumeService } from '#block-gateway';
+import { runToIdle } from '../../../block-gateway/testing/gateways.ts';
 import type { CreateVolume } from '../../../block-gateway/volumes/service.ts';
 import type { Subject } from '../fixture/kinds.ts';
 import type { MemoryCloud } from '../machine/memory-cloud.ts';
@@ -94,6 +95,44 @@ const restore = ({ volumes, kind, cloud }: Scene, record: BackupRecord) =>
 const attach: Step = ({ volumes, id }) => volumes.attach({ id: attachment, volume: id, note: 'a' });
 const offer: Step = ({ volumes, id }) => volumes.offerAttachment(id, attachment);
 const inMemory = { exempt: 'It changes only connections, which no store records.' };
+
+/** The second round finds what the volumes that the first has opened have released. */
+async function expire({ cloud: { machine } }: Scene): Promise<void> {
+  const { expiry } = await machine.volumes();
+  await runToIdle(expiry.work());
+  await machine.parts.clock.sleep(60_000);
+  await runToIdle(expiry.work());
+}
+
+const keepMark: Step = (scene) =>
+  scene.volumes.snapshot(scene.id, { id: mark(scene), name: 'mark', keepS: 1 });
+
+const endRetention: Step = ({ volumes, id }) => volumes.change(id, { retentionS: 0 });
+
+export const volumeExpiry: Entry<MemoryCloud> = {
+  variants: {
+    taking: calling(['snapshot mark'], keepMark),
+    snapshot: calling(['snapshot mark'], expire, async (scene) => {
+      await keepMark(scene);
+      await scene.cloud.volumes.write(scene.volume, scene.cloud.contents.fresh);
+    }),
+    history: { ...calling([], expire, endRetention), on: ['history'] },
+    parent: {
+      ...calling(source, async (scene) => {
+        await withVolume(scene.cloud, scene.volume, (opened) => opened.zero(0, opened.sizeBytes));
+        await scene.cloud.machine.parts.clock.sleep(30_000);
+        await expire(scene);
+      }),
+      on: ['orphan'],
+    },
+    review: {
+      ...calling([], async ({ cloud, kind }) =>
+        runToIdle((await cloud.machine.volumes()).expiry.reviewWork(async () => [kind])),
+      ),
+      on: ['history', 'orphan'],
+    },
+  },
+};
 
 export const volumeTable: Readonly<Record<keyof VolumeService, Entry<MemoryCloud>>> = {
   create: {

@@ -1,0 +1,134 @@
+/**
+ * The timer that ends pins. It deletes expired snapshots, and purges deleted volumes whose clones
+ * have let go. A closed volume with expired history or a deleted parent is only opened, since an
+ * open volume releases those itself (`engine/points/releaser.ts`).
+ */
+import { type BackgroundWork, isFailure } from '#common';
+import type { VolumeHead } from '../engine/head/head.ts';
+import { findHead } from '../engine/head/head-row.ts';
+import { deletedParentsOf } from '../engine/points/deleted-parents.ts';
+import {
+  type ExpiryRow,
+  listExpiries,
+  scheduleExpiry,
+  settleExpiry,
+} from '../engine/points/expiry-rows.ts';
+import { historyExpiryUs } from '../engine/points/history.ts';
+import { listPins, type Pin } from '../engine/points/pin-rows.ts';
+import { findCurrentHead } from './contents/content-row.ts';
+import { pageIndex } from './index-rows.ts';
+import type { Points, PointsOptions } from './points.ts';
+
+type ExpiryOptions = Pick<PointsOptions, 'context' | 'router'>;
+
+/** The volumes that one step of the review reads. */
+const reviewedAtOnce = 100;
+
+export class Expiry {
+  private readonly points: Points;
+  private readonly options: ExpiryOptions;
+
+  constructor(points: Points, options: ExpiryOptions) {
+    this.points = points;
+    this.options = options;
+  }
+
+  /** Call after changing the history or retention of a volume that may be closed. */
+  async noteHead(head: VolumeHead): Promise<void> {
+    const dueUs = historyExpiryUs(head);
+    if (dueUs !== undefined) await scheduleExpiry(this.options.context.tables, head.id, dueUs);
+  }
+
+  /** A round reads the expiry list. A volume that fails is tried again in the next. */
+  work(): BackgroundWork {
+    const { tables, clock } = this.options.context;
+    let round: AsyncGenerator<ExpiryRow, void> | undefined;
+    let failure: unknown;
+    const work = {
+      name: 'volume-expiry',
+      lastError: undefined as unknown,
+      step: async () => {
+        round ??= listExpiries(tables);
+        for (let next = await round.next(); next.done !== true; next = await round.next()) {
+          if (next.value.dueUs > clock.earliestUs()) continue;
+          failure = (await this.attempt(next.value)) ?? failure;
+          return 'busy';
+        }
+        [work.lastError, round, failure] = [failure, undefined, undefined];
+        return 'idle';
+      },
+    } satisfies BackgroundWork;
+    return work;
+  }
+
+  /** Returns its failure. */
+  private async attempt(row: ExpiryRow): Promise<unknown> {
+    const { tables, log } = this.options.context;
+    try {
+      const head = await findHead(tables, row.volume);
+      if (head?.state === 'ready') await this.expire(head);
+      // A purge that fails near its end leaves a closed head in the state `deleting`.
+      else if (head?.gateway === '' && head.state !== 'creating') await this.points.purge(head);
+      const now = await findHead(tables, row.volume);
+      await settleExpiry(tables, row, now && (await this.nextUs(now)));
+      return undefined;
+    } catch (error) {
+      if (!isFailure(error) || error.kind === 'bug') throw error;
+      log.warn({ err: error, volumeId: row.volume }, "could not release a volume's expired data");
+      return error;
+    }
+  }
+
+  private async expire(head: VolumeHead): Promise<void> {
+    const { context, router } = this.options;
+    const { tables, clock } = context;
+    const isPast = (atUs: number | undefined) => atUs !== undefined && atUs <= clock.earliestUs();
+    // The row decides, since the snapshot may have been replaced by one with the same ID.
+    const expired = (pin: Pin): Pin =>
+      pin.state === 'live' && isPast(pin.expiresUs) ? { ...pin, state: 'hidden' } : pin;
+    for (const { id, expiresUs } of await listPins(tables, head.id))
+      if (isPast(expiresUs)) await this.points.change(head.id, id, expired);
+    if (head.gateway !== '' || head.sealed === true) return;
+    if (isPast(historyExpiryUs(head)) || (await deletedParentsOf(tables, head)).length > 0)
+      await router().atHolder(head, (holder, now) => holder.stats(now));
+  }
+
+  private async nextUs(head: VolumeHead): Promise<number | undefined> {
+    if (head.state !== 'ready') return undefined;
+    const times = (await this.points.snapshots(head.id)).map(({ expiresUs }) => expiresUs);
+    if (head.sealed !== true) times.push(historyExpiryUs(head));
+    const known = times.filter((atUs) => atUs !== undefined);
+    return known.length === 0 ? undefined : known.reduce((a, b) => Math.min(a, b));
+  }
+
+  /** Adds to the list what an earlier release or a crash has left out. It reads every volume. */
+  reviewWork(projectIds: () => Promise<readonly string[]>): BackgroundWork {
+    let left: string[] | undefined;
+    let marker: string | undefined;
+    const step = async () => {
+      left ??= [...(await projectIds())];
+      const project = left.at(-1);
+      if (project === undefined) {
+        left = undefined;
+        return 'idle';
+      }
+      const page = await pageIndex(this.options.context.tables, project, marker, reviewedAtOnce);
+      // It moves on first, so that one unreadable volume does not hide the other pages.
+      marker = page.next;
+      if (marker === undefined) left.pop();
+      for (const { id } of page.entries) await this.review(id);
+      return 'busy';
+    };
+    return { name: 'volume-expiry-review', step };
+  }
+
+  private async review(id: string): Promise<void> {
+    const { tables } = this.options.context;
+    const head = await findCurrentHead(tables, id);
+    if (head?.state !== 'ready') return;
+    const dueUs = await this.nextUs(head);
+    if (dueUs !== undefined) await scheduleExpiry(tables, head.id, dueUs);
+    for (const parent of await deletedParentsOf(tables, head))
+      if (parent.keptBytes === undefined) await scheduleExpiry(tables, parent.id, 0);
+  }
+}

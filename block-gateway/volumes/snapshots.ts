@@ -1,0 +1,65 @@
+/** Checks requests for snapshots, and pins them. */
+import { type Random, randomUuid } from '#common';
+import type { VolumeHead } from '../engine/head/head.ts';
+import { scheduleExpiry } from '../engine/points/expiry-rows.ts';
+import { isSamePin, type Pin } from '../engine/points/pin-rows.ts';
+import { volumeIdOf } from './contents/content-row.ts';
+import { GroupSnapshots } from './group-snapshots.ts';
+import { checkSnapshot, expiryAfter } from './new-volume.ts';
+import { checkReady, type Points, type PointsOptions } from './points.ts';
+import type { CreateSnapshot, SnapshotInfo } from './service.ts';
+import { snapshotOf } from './views.ts';
+
+interface SnapshotsParts extends Pick<PointsOptions, 'context' | 'router'> {
+  readonly points: Points;
+  readonly random: Random;
+}
+
+export class Snapshots {
+  private readonly parts: SnapshotsParts;
+  private readonly groups: GroupSnapshots;
+
+  constructor(parts: SnapshotsParts) {
+    this.parts = parts;
+    this.groups = new GroupSnapshots(parts.points, parts);
+  }
+
+  async take(head: VolumeHead, request: CreateSnapshot): Promise<SnapshotInfo> {
+    const { context, points, random } = this.parts;
+    checkReady(head);
+    const { name = '', id = randomUuid(random), atMs, keepS } = request;
+    checkSnapshot(id, name);
+    const expiresUs = keepS === undefined ? undefined : expiryAfter(context.clock, keepS);
+    const times = { ...(atMs !== undefined && { atMs }), ...(expiresUs && { expiresUs }) };
+    // A request that finds a snapshot with its ID must not give that an expiry.
+    const isNew = expiresUs !== undefined && (await points.findSnapshot(head.id, id)) === undefined;
+    let pin = await points.pin(head, { id, name, state: 'live', ...times });
+    if (isNew && pin.expiresUs === undefined) pin = await this.date(pin, expiresUs);
+    if (pin.expiresUs !== undefined) await scheduleExpiry(context.tables, head.id, pin.expiresUs);
+    return snapshotOf(volumeIdOf(head), pin);
+  }
+
+  /** A holder of a release up to 0.5.0 leaves out the expiry. */
+  private async date(pin: Pin, expiresUs: number): Promise<Pin> {
+    const dated = (present: Pin) => (isSamePin(present, pin) ? { ...present, expiresUs } : present);
+    return (await this.parts.points.change(pin.volume, pin.id, dated)) ?? pin;
+  }
+
+  async takeTogether(
+    request: ReadonlyMap<string, string>,
+    headOf: (id: string) => Promise<VolumeHead>,
+  ): Promise<readonly SnapshotInfo[]> {
+    const heads: VolumeHead[] = [];
+    const byContent = new Map<string, string>();
+    for (const [id, snapshot] of request) {
+      checkSnapshot(snapshot, '');
+      const head = await headOf(id);
+      checkReady(head);
+      heads.push(head);
+      byContent.set(head.id, snapshot);
+    }
+    const volumes = new Map(heads.map((head) => [head.id, volumeIdOf(head)]));
+    const pins = await this.groups.take(heads, byContent);
+    return pins.map((pin) => snapshotOf(volumes.get(pin.volume) ?? pin.volume, pin));
+  }
+}
