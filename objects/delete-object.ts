@@ -1,3 +1,4 @@
+import { checkHandoffs } from './check-handoffs.ts';
 import { checkDeletion, ruleNoLongerApplies } from './conditions.ts';
 import { type CurrentContainer, withCurrentContainer } from './containers/current-container.ts';
 import type { ObjectContext } from './context.ts';
@@ -58,6 +59,7 @@ async function deleteOnly(
   const ref = objectRef(target.container, target.name);
   const isConditional = conditions !== undefined || onlyIf !== undefined;
   const background = isBackground(options) ? options : undefined;
+  if (background && target.container.strictOnly !== true) await checkHandoffs(context, target);
   const request = { ...target, isConditional, background, ...(mode === undefined ? {} : { mode }) };
   const { previous } = await replaceUnversioned(context, request, ref, (live) => {
     if (conditions !== undefined) checkDeletion(conditions, live?.info, false);

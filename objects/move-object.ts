@@ -6,6 +6,7 @@
 import type { Code } from '#quorum';
 import { uploadDeadline } from './blobs/body-writer.ts';
 import { codeForLength, hasCode } from './blobs/coding-policies.ts';
+import { checkHandoffs, mayBeHandedOff } from './check-handoffs.ts';
 import type { ObjectContext } from './context.ts';
 import { discardBlobs } from './discard-replaced.ts';
 import { isRefusal, objectFailure } from './failures.ts';
@@ -31,11 +32,12 @@ export async function moveObject(
   const row = await findRow(context, ref, options.versionId);
   const { system } = change(await context.encryption.open(row.info));
   const code = context.coding.codeFor(ref.container.policy, system);
-  if (row.blobs.every((blob) => hasCode(blob, code)))
-    return await updateObject(context, ref, change, options);
-  return await replaceBlobs(context, { ref, row, code }, (blobs) =>
-    updateObject(context, ref, change, { ...options, blobs }),
-  );
+  if (!row.blobs.every((blob) => hasCode(blob, code)))
+    return await replaceBlobs(context, { ref, row, code }, (blobs) =>
+      updateObject(context, ref, change, { ...options, blobs }),
+    );
+  await checkRewrite(context, ref, row);
+  return await updateObject(context, ref, change, options);
 }
 
 /** Copies the row's blobs, lets `update` switch to the copies, and discards the originals. */
@@ -45,10 +47,15 @@ export async function replaceBlobs<T>(
   update: (blobs: ChangedBlobs) => Promise<T>,
 ): Promise<T> {
   await checkUpload(context, ref, row);
+  // The first check only saves a copy that would be refused.
+  await checkRewrite(context, ref, row);
   const release = context.garbage.hold(row.blobs);
   try {
     const from = row.blobs;
-    const result = await rewriteBlobs(context, from, code, (to) => update({ from, to }));
+    const result = await rewriteBlobs(context, from, code, async (to) => {
+      await checkRewrite(context, ref, row);
+      return await update({ from, to });
+    });
     if ('stored' in row) discardVersion(context, ref, row);
     else discardBlobs(context, objectRef(ref.container, ref.name), row);
     return result;
@@ -65,6 +72,10 @@ export async function findRow(
   if (versioningOf(ref.container) !== 'off')
     return await findVersion(context, { ...ref, versionId }, false);
   return liveRow(context, ref, await context.tables.get(objectRef(ref.container, ref.name)));
+}
+
+async function checkRewrite(context: ObjectContext, ref: ObjectRef, row: ObjectRow): Promise<void> {
+  if (await mayBeHandedOff(context, ref, row)) await checkHandoffs(context, ref);
 }
 
 /** An unfinished completion may write the row again, with the blobs of its parts. */

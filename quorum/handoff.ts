@@ -31,18 +31,21 @@ export function replaceWithHandoffs(core: Core, hash: number, what: 'row' | 'blo
     if (what === 'row' && (isFailure(error, 'busy') || isFailure(error, 'denied')))
       return undefined;
     if (spare === undefined) {
-      const primaries = targets.map(({ device }) => device);
-      const dispersion = core.domains.ofReplicas(primaries);
-      const candidates = (): Iterable<Replica> => {
-        if (dispersion === undefined) return what === 'row' ? [] : searchedHandoffs(core, hash);
-        return searchedHandoffs(core, hash).filter(
-          ({ device }) => what === 'blob' || !core.domains.sharesMachine(device, primaries),
-        );
-      };
+      const dispersion = core.domains.ofReplicas(targets.map(({ device }) => device));
+      const candidates = () => (what === 'row' ? rowHandoffs : searchedHandoffs)(core, hash);
       spare = countingHandoffs(core, what, chooseHandoffs({ targets, dispersion, candidates }));
     }
     return spare(failed);
   };
+}
+
+/** The devices that may acknowledge a row in place of its primaries. */
+export function rowHandoffs(core: Core, hash: number): readonly Replica[] {
+  const primaries = core.primariesOf(hash).map(({ device }) => device);
+  if (core.domains.ofReplicas(primaries) === undefined) return [];
+  return searchedHandoffs(core, hash).filter(
+    ({ device }) => !core.domains.sharesMachine(device, primaries),
+  );
 }
 
 export function chooseHandoffs({ targets, dispersion, candidates }: HandoffChoice): ReplaceFailed {

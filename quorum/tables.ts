@@ -105,6 +105,15 @@ export interface WriteOptions {
   readonly frees?: boolean;
 }
 
+export interface GetOptions {
+  readonly body?: boolean;
+  /**
+   * Also asks the handoffs. Fails `conflict` if one has a newer row, and `unreachable` if one does
+   * not answer.
+   */
+  readonly checksHandoffs?: boolean;
+}
+
 export interface UpdateOptions extends Pick<WriteOptions, 'resume'> {
   readonly body?: boolean;
   readonly frees?: boolean;
@@ -219,7 +228,7 @@ export interface PartitionTotals {
  */
 export interface Tables {
   /** A linearizable read. Undefined for a missing or deleted row. */
-  get(ref: RowRef, want?: { readonly body?: boolean }): Promise<StoredRow | undefined>;
+  get(ref: RowRef, want?: GetOptions): Promise<StoredRow | undefined>;
   /** Like `get`, but distinguishes a deleted row from one that never existed. */
   lookUp(ref: RowRef, want?: { readonly body?: boolean }): Promise<RowLookup>;
   /** An unconditional write, acknowledged when a majority has it on disk. */

@@ -11,7 +11,7 @@
  * repeated release removes no later holder. A failure can only leave a holder too many.
  */
 import { type Failure, isFailure, messageOf, randomHex } from '#common';
-import { readContainer } from '../containers/read-container-row.ts';
+import { mayBeHandedOff } from '../check-handoffs.ts';
 import type { ObjectContext } from '../context.ts';
 import { isRefusal, objectFailure } from '../failures.ts';
 import { findRow } from '../move-object.ts';
@@ -98,18 +98,9 @@ export function originOf(context: ObjectContext, ref: ObjectRef, row: ObjectRow)
     blobs,
     openedMs: context.clock.monotonicMs(),
     confirm: async (frees) => {
-      if (soleInOf(blobs) === context.lossEpoch() && (await mayRewrite(context, ref, row)))
+      if (soleInOf(blobs) === context.lossEpoch() && !(await mayBeHandedOff(context, ref, row)))
         await changeRow(context, ref, { versionId, frees }, lent);
       else lent(await findRow(context, ref, versionId));
     },
   };
-}
-
-/**
- * Handoff devices may have acknowledged a Swift write that the primaries have yet to get. The row
- * that it replaced would win over it, if that were written again.
- */
-async function mayRewrite(context: ObjectContext, ref: ObjectRef, row: ObjectRow) {
-  if (row.version !== undefined && row.version.legacy !== true) return true;
-  return (await readContainer(context, ref.container))?.strictOnly === true;
 }

@@ -11,6 +11,7 @@
 import { Failure, isFailure } from '#common';
 import {
   epochInForceOf,
+  type GetOptions,
   InterruptedWrite,
   isRowFenced,
   type ListPage,
@@ -63,7 +64,7 @@ export class ShardedTables implements Tables {
     this.options = options;
   }
 
-  get(ref: RowRef, readOptions?: { readonly body?: boolean }): Promise<StoredRow | undefined> {
+  get(ref: RowRef, readOptions?: GetOptions): Promise<StoredRow | undefined> {
     if (!isFenced(ref.table)) return this.tables.get(ref, readOptions);
     return this.within(ref.partition, true, ({ map, fence }) =>
       this.tables.get(locateRow(ref, map, fence), readOptions),

@@ -7,6 +7,7 @@ import { isMoved, rowMoved } from '../spread/moved-mark.ts';
 import { type MovingRowKeys, RowMover } from '../spread/row-mover.ts';
 import { scanShards } from '../spread/scan-shards.ts';
 import type {
+  GetOptions,
   ListPage,
   ListRequest,
   MovedRowsPage,
@@ -26,6 +27,7 @@ import type {
   WriteOptions,
   WriteOutcome,
 } from '../tables.ts';
+import { readUnlessHandedOff } from './handed-off-rows.ts';
 import { listRows } from './listing.ts';
 import { QuorumScan } from './quorum-scan.ts';
 import { raiseRowFence } from './row-fences.ts';
@@ -67,8 +69,12 @@ export class ReplicatedTables implements Tables {
     });
   }
 
-  async get(ref: RowRef, want?: { readonly body?: boolean }): Promise<StoredRow | undefined> {
-    return liveRow(await this.newest(ref, want?.body === true));
+  async get(ref: RowRef, want?: GetOptions): Promise<StoredRow | undefined> {
+    const read = () => this.newest(ref, want?.body === true);
+    if (want?.checksHandoffs !== true) return liveRow(await read());
+    const way = ref.passage && this.wayOf(ref, ref.passage);
+    const keys = way ? [way.from, way.to] : [keyOf(this.core.hasher, ref)];
+    return liveRow(await readUnlessHandedOff(this.core, keys, read));
   }
 
   async lookUp(ref: RowRef, want?: { readonly body?: boolean }): Promise<RowLookup> {

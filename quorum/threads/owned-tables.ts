@@ -84,7 +84,7 @@ export function ownedTables(
   return {
     get: (ref, want) => {
       const owner = ownerOf(ref);
-      if (owner === threads.self) return local.get(ref, want);
+      if (owner === threads.self || want?.checksHandoffs) return local.get(ref, want);
       return threads
         .call<PackedRow | undefined>(owner, 'get', [packRef(ref), want?.body === true])
         .then((row) => unpackRow(ref, row));

@@ -1,0 +1,96 @@
+/** Nothing that reads an object may undo a Swift write that only handoff devices have so far. */
+import { describe, expect, test } from 'vitest';
+import { defaultsOf, isFailure, seededRandom, silentLogger } from '#common';
+import { withCode } from '#common/testing/failures';
+import { TestReplicas } from '../quorum/testing/world.ts';
+import { createObjectService } from './create-service.ts';
+import type { ObjectInfo, ObjectRef, ObjectService } from './object-service.ts';
+import { convertContainer, recodeWork } from './recoding/recode-job.ts';
+import { storageClassField } from './rows/storage-class.ts';
+import { objectSettings } from './settings.ts';
+
+const mode = 'available';
+const colder = (info: ObjectInfo) => ({ ...info, system: { [storageClassField]: 'GLACIER_IR' } });
+
+async function start() {
+  const world = new TestReplicas({ devices: 6, fragments: 3, isSpread: true });
+  const { tables, blobs } = world.cluster();
+  const service = createObjectService({
+    tables,
+    blobs,
+    clock: world.clock,
+    log: silentLogger,
+    random: seededRandom(1),
+    settings: defaultsOf(objectSettings),
+    deviceCount: () => 6,
+  });
+  const creating = service.containers.create({ account: 'a', name: 'c', mode });
+  const ref = { container: (await world.run(creating)).container, name: 'source' };
+  const put = (bytes: number) => service.objects.put({ ...ref, mode, body: Buffer.alloc(bytes) });
+  const setDown = (...ids: number[]) => {
+    for (const id of [0, 1, 2, 3]) world.device(id).faults.down = ids.includes(id);
+  };
+  await world.run(put(300_000));
+  await world.run(world.clock.sleep(100));
+  return { world, service, ref, put, setDown };
+}
+
+const unlessConflict = (error: unknown) => {
+  if (!isFailure(error, 'conflict')) throw error;
+};
+
+const readers: Record<string, (service: ObjectService, ref: ObjectRef) => Promise<unknown>> = {
+  copy: async ({ objects }, ref) =>
+    objects.copy({ source: await objects.get(ref), target: { ...ref, name: 'copy' } }),
+  transition: ({ objects }, ref) =>
+    objects.move(ref, colder, { keepModified: true }).catch(unlessConflict),
+  'expiry by a rule': ({ objects }, ref) =>
+    objects.delete(ref, { onlyIf: ({ info }) => info.size === 300_000 }).catch(unlessConflict),
+  conversion: async (service, { container }) => {
+    await convertContainer(service, container, { k: 2, m: 1 });
+    const work = recodeWork(service);
+    for (let step = 0; step < 5; step++) await work.step(new AbortController().signal);
+  },
+};
+
+describe.for(Object.entries(readers))('after a %s that read stale primaries', ([, read]) => {
+  test.for([
+    ['overwritten', 300_001],
+    ['deleted', 'object-missing'],
+  ] as const)('an object stays %s', async ([how, left]) => {
+    const { world, service, ref, put, setDown } = await start();
+    const { objects } = service;
+    const third = world.device(2).memory;
+    const accept = third.acceptRow.bind(third);
+    const missed: Parameters<typeof accept>[] = [];
+    third.acceptRow = (...write) => {
+      missed.push(write);
+      return accept(...write);
+    };
+    setDown(0, 1);
+    await world.run<unknown>(how === 'deleted' ? objects.delete(ref, { mode }) : put(300_001));
+    setDown(2);
+    await world.run(world.clock.sleep(50));
+    expect((await world.run(objects.head(ref))).size).toBe(300_000);
+    await world.run(read(service, ref));
+    setDown();
+    // What repair does.
+    for (const write of missed)
+      for (const id of [0, 1]) await world.device(id).memory.acceptRow(...write);
+    await world.run(world.clock.sleep(120_000));
+    const found = objects.head(ref).then(
+      ({ size }) => size,
+      (error: unknown) => isFailure(error) && error.code,
+    );
+    expect(await world.run(found)).toBe(left);
+  });
+});
+
+test('a transition waits for a handoff device that is down', async () => {
+  const { world, service, ref, setDown } = await start();
+  setDown(3);
+  await expect(world.run(service.objects.move(ref, colder))).rejects.toThrow(withCode('no-quorum'));
+  setDown();
+  const { system } = await world.run(service.objects.move(ref, colder));
+  expect(system[storageClassField]).toBe('GLACIER_IR');
+});
