@@ -5,7 +5,6 @@ import { withCode } from '#common/testing/failures';
 import { TestReplicas } from '../quorum/testing/world.ts';
 import { createObjectService } from './create-service.ts';
 import type { ObjectInfo, ObjectRef, ObjectService } from './object-service.ts';
-import { convertContainer, recodeWork } from './recoding/recode-job.ts';
 import { storageClassField } from './rows/storage-class.ts';
 import { objectSettings } from './settings.ts';
 
@@ -47,8 +46,8 @@ const readers: Record<string, (service: ObjectService, ref: ObjectRef) => Promis
   'expiry by a rule': ({ objects }, ref) =>
     objects.delete(ref, { onlyIf: ({ info }) => info.size === 300_000 }).catch(unlessConflict),
   conversion: async (service, { container }) => {
-    await convertContainer(service, container, { k: 2, m: 1 });
-    const work = recodeWork(service);
+    await service.conversions.start(container, { k: 2, m: 1 });
+    const work = service.conversions.work;
     for (let step = 0; step < 5; step++) await work.step(new AbortController().signal);
   },
 };

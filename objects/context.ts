@@ -15,10 +15,10 @@ import type { ContainerFences } from './epochs/container-fences.ts';
 import type { ListingQueue } from './listing-queue.ts';
 import type { RecodeQueue } from './recoding/recode-queue.ts';
 import type { RegionHooks } from './regions/region-hooks.ts';
-import type { RestoreTasks } from './restore/restore-tasks.ts';
 import type { ObjectSettings } from './settings.ts';
 import type { ShardMaps } from './shards/shard-maps.ts';
 import type { UnfinishedChanges } from './versions/unfinished-changes.ts';
+import type { Headroom } from './walker/headroom.ts';
 
 export interface ObjectContext {
   readonly tables: Tables;
@@ -38,7 +38,7 @@ export interface ObjectContext {
   readonly reads: ReadLeases;
   readonly coding: CodingPolicies;
   readonly recodes: RecodeQueue;
-  readonly restores: RestoreTasks;
+  readonly headroom: Headroom;
   readonly unfinished: UnfinishedChanges;
   readonly locks: Locks;
   readonly listings: ListingQueue;

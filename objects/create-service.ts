@@ -5,8 +5,10 @@ import type { WorkFolder } from '#common/work/line-file';
 import { onceSuccessful } from '#common/work/once-successful';
 import { ownerLagMs, ReferenceClock } from '#quorum';
 import { createAccounts } from './accounts/accounts.ts';
+import { Census } from './accounts/census.ts';
 import { ChangedContainers } from './accounts/changed-containers.ts';
 import { RecentUsage } from './accounts/recent-usage.ts';
+import { exportSettings, importSettings } from './backup/settings-rows.ts';
 import { sharedHolds } from './blobs/blob-holds.ts';
 import { CodingPolicies } from './blobs/coding-policies.ts';
 import { DeletionQueue } from './blobs/deletion-queue.ts';
@@ -22,11 +24,13 @@ import { ObjectEncryption } from './encryption/object-encryption.ts';
 import { CacheInvalidations } from './epochs/cache-invalidations.ts';
 import { ContainerFences } from './epochs/container-fences.ts';
 import { type ImportHost, sourceFailure } from './import/import-service.ts';
+import { findAtDestination } from './import/send-back.ts';
 import { withImports } from './import/with-imports.ts';
 import { ListingQueue } from './listing-queue.ts';
 import type { ObjectService } from './object-service.ts';
 import { createObjects } from './objects.ts';
 import { Quotas } from './quotas/quotas.ts';
+import { Conversions } from './recoding/conversions.ts';
 import { RecodeQueue } from './recoding/recode-queue.ts';
 import { createRecords } from './records.ts';
 import {
@@ -37,14 +41,16 @@ import {
 import type { OpenReplication } from './replication/replication-service.ts';
 import { VersionCopies } from './replication/version-copies.ts';
 import { withoutReplication } from './replication/without-replication.ts';
-import { RestoreTasks } from './restore/restore-tasks.ts';
+import { Restores } from './restore/restores.ts';
 import { firstLossEpoch } from './rows/object-row.ts';
 import { createContainerShards } from './shards/container-shards.ts';
 import { mapLifeMs, ShardMaps } from './shards/shard-maps.ts';
 import { ShardedTables } from './shards/sharded-tables.ts';
+import { withStagedBody } from './stage-body.ts';
 import { createUploads } from './uploads/uploads.ts';
 import { finishChanges } from './versions/change-versions.ts';
 import { UnfinishedChanges } from './versions/unfinished-changes.ts';
+import { type Devices, Headroom } from './walker/headroom.ts';
 import { createWorkIndex } from './work-index.ts';
 
 export interface ObjectServiceOptions
@@ -59,6 +65,8 @@ export interface ObjectServiceOptions
   readonly secret?: Buffer;
   /** The number of devices. Without it, erasure-coded policies are refused. */
   readonly deviceCount?: () => number;
+  /** Those that take new data. Without them, background work leaves no headroom. */
+  readonly devices?: Devices;
   /** That of the cluster map, which has none until a loss is accepted. */
   readonly lossEpoch?: () => number | undefined;
   /** Set if each worker has a service. The main thread's outlives the others. */
@@ -146,7 +154,7 @@ export function createObjectService(input: ObjectServiceOptions): ObjectService 
       settings.classPolicies,
     ),
     recodes: new RecodeQueue(options),
-    restores: new RestoreTasks(createRecords(options), clock),
+    headroom: new Headroom(input.devices ?? (() => []), clock),
     unfinished,
     locks: threads === undefined ? new KeyedLocks() : new ThreadLocks(threads, 'objects'),
     listings: new ListingQueue(clock),
@@ -162,6 +170,8 @@ export function createObjectService(input: ObjectServiceOptions): ObjectService 
   const calls = threads ?? soleThread();
   const recentUsage = new RecentUsage(context, calls);
   const accounts = createAccounts(context, recentUsage);
+  const importHost = onceSuccessful(input.importHost ?? noImportHost);
+  const internals = { context, localContainers: containers, importHost };
   const local: ObjectService = {
     accounts,
     quotas: new Quotas(context, { accounts, recentUsage, threads: calls }),
@@ -185,11 +195,17 @@ export function createObjectService(input: ObjectServiceOptions): ObjectService 
     },
     replication,
     regions: context.regions,
-    internals: {
-      context,
-      localContainers: containers,
-      importHost: onceSuccessful(input.importHost ?? noImportHost),
+    conversions: new Conversions(context, containers),
+    restores: new Restores(context),
+    backup: {
+      exportSettings: (partitions) => exportSettings(context, partitions),
+      importSettings: (lines) => importSettings(context, lines),
     },
+    withStagedBody: (request, use) => withStagedBody(context, local.quotas, request, use),
+    findAtDestination: (version, destination) =>
+      findAtDestination({ internals }, version, destination),
+    createCensus: (accountNames) => new Census(context, accounts, accountNames),
+    internals,
     versions: new VersionCopies(context),
     close: async () => {
       await replication.close();

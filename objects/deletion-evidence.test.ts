@@ -52,7 +52,7 @@ async function start(system = {}) {
     verify: async (meanwhile?: () => Promise<unknown>) => {
       const { tables } = cluster;
       const isReadable = async () => true;
-      const opener = new ItemOpener({
+      const opener = new ItemOpener(service.internals.context, {
         objects: service,
         tables,
         isForecast: false,

@@ -2,7 +2,8 @@
 
 export * from './accounts/account-service.ts';
 export * from './accounts/census.ts';
-export { exportSettings, hasSettings, importSettings } from './backup/settings-rows.ts';
+export { containerNames } from './accounts/count-account.ts';
+export { hasSettings } from './backup/settings-rows.ts';
 export {
   builtInPolicyOf,
   type CodingPolicy,
@@ -31,28 +32,27 @@ export * from './failures.ts';
 export * from './fields.ts';
 export * from './import/import-service.ts';
 export { importedTimeUs, originOf as importOriginOf } from './import/origin.ts';
-export { findAtDestination, mayBeImported, withdrawnAtSource } from './import/send-back.ts';
+export { mayBeImported, withdrawnAtSource } from './import/send-back.ts';
 export * from './large-objects.ts';
 export * from './object-service.ts';
 export { quotaField } from './quotas/quota-limits.ts';
 export * from './quotas/quota-service.ts';
 export { withQuotas } from './quotas/with-quotas.ts';
-export { convertContainer, recodeWork } from './recoding/recode-job.ts';
+export type { ConversionState } from './recoding/conversions.ts';
 export * from './records.ts';
 export { isAtHome, regionsOf } from './regions/bucket-regions.ts';
 export * from './replication/replication-service.ts';
-export { type ListedVersion, versionTimeUs } from './replication/version-copies.ts';
+export type { ListedVersion } from './replication/version-copies.ts';
 export * from './resolve-content.ts';
-export { planRestore, type RestoreChange, type RestoreScope } from './restore/plan-restore.ts';
-export { restoreWork } from './restore/restore-job.ts';
-export { checkRestorable, type RestoreTask } from './restore/restore-tasks.ts';
+export type { RestoreChange, RestoreScope, Unrestorable } from './restore/plan-restore.ts';
+export { countsOf, type RestoreTask } from './restore/restore-tasks.ts';
 export { ownerField } from './rows/owner.ts';
 export * from './rows/s3-acl.ts';
 export * from './rows/s3-fields.ts';
 export { storageClassField } from './rows/storage-class.ts';
 export * from './settings.ts';
 export type { ContainerShards, ShardState } from './shards/container-shards.ts';
-export * from './stage-body.ts';
+export type { StageBody, StagedBody } from './stage-body.ts';
 export * from './symlinks.ts';
 export { OrphanUploads } from './uploads/orphan-uploads.ts';
 export * from './uploads/stale-uploads.ts';
@@ -60,7 +60,10 @@ export * from './uploads/upload-service.ts';
 export * from './verify/bucket-contents.ts';
 export * from './verify/item-opener.ts';
 export * from './versions/exclusions.ts';
+export { versionTimeUs } from './versions/history.ts';
 export { replicaField, replicaOfField } from './versions/put-replica.ts';
 export * from './versions/version-lock.ts';
 export * from './versions/versioning.ts';
+export type { Skipped, Turn } from './walker/bucket-walker.ts';
+export { type Marker, type RecurringWalker, walkBuckets } from './walker/walk-buckets.ts';
 export * from './work-index.ts';

@@ -3,6 +3,7 @@
  * are, encrypted or not. The row then switches to the copy if it still refers to the original. A
  * failure changes nothing.
  */
+import { sumOf } from '#common';
 import type { Code } from '#quorum';
 import { uploadDeadline } from './blobs/body-writer.ts';
 import { codeForLength, hasCode } from './blobs/coding-policies.ts';
@@ -52,10 +53,13 @@ export async function replaceBlobs<T>(
   const release = context.garbage.hold(row.blobs);
   try {
     const from = row.blobs;
-    const result = await rewriteBlobs(context, from, code, async (to) => {
-      await checkRewrite(context, ref, row);
-      return await update({ from, to });
-    });
+    const bytes = sumOf(from.map(({ length }) => length));
+    const result = await context.headroom.within(bytes, code, () =>
+      rewriteBlobs(context, from, code, async (to) => {
+        await checkRewrite(context, ref, row);
+        return await update({ from, to });
+      }),
+    );
     if ('stored' in row) discardVersion(context, ref, row);
     else discardBlobs(context, objectRef(ref.container, ref.name), row);
     return result;

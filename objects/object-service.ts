@@ -1,6 +1,8 @@
 /** The interface of the object service, which the S3 and Swift APIs call. */
 import type { BlobRef, RowRef, WriteMode } from '#quorum';
 import type { AccountService } from './accounts/account-service.ts';
+import type { Census } from './accounts/census.ts';
+import type { PartitionKey } from './backup/settings-rows.ts';
 import type { CodingPolicy } from './blobs/coding-policies.ts';
 import type { Container, ContainerService } from './containers/container-service.ts';
 import type { ObjectContext } from './context.ts';
@@ -9,12 +11,16 @@ import type { ObjectEncryption, WriteKey } from './encryption/object-encryption.
 import type { CacheInvalidations } from './epochs/cache-invalidations.ts';
 import type { Fields } from './fields.ts';
 import type { ImportHost } from './import/import-service.ts';
+import type { AtDestination, Destination } from './import/send-back.ts';
 import type { QuotaClaim, QuotaService } from './quotas/quota-service.ts';
+import type { Conversions } from './recoding/conversions.ts';
 import type { Records } from './records.ts';
 import type { RegionHooks } from './regions/region-hooks.ts';
 import type { Replication } from './replication/replication-service.ts';
 import type { VersionCopies } from './replication/version-copies.ts';
+import type { Restores } from './restore/restores.ts';
 import type { ContainerShards } from './shards/container-shards.ts';
+import type { StageBody, StagedBody } from './stage-body.ts';
 import type { UploadService } from './uploads/upload-service.ts';
 import type { WorkIndex } from './work-index.ts';
 
@@ -360,7 +366,22 @@ export interface ObjectService {
   readonly replication: Replication;
   readonly versions: VersionCopies;
   readonly regions: RegionHooks;
-  /** Only for `replicator/`. */
+  readonly conversions: Conversions;
+  readonly restores: Restores;
+  /** The rows of `backup/settings-rows.ts`, as lines. */
+  readonly backup: {
+    exportSettings(partitions: AsyncIterable<PartitionKey>): AsyncIterable<string>;
+    importSettings(lines: AsyncGenerator<string, void>): Promise<number>;
+  };
+  /** The body needs quota while it arrives, and is deleted when `use` ends. */
+  withStagedBody<T>(request: StageBody, use: (body: StagedBody) => Promise<T>): Promise<T>;
+  /** Whether a version that may have been imported is to be sent (`import/send-back.ts`). */
+  findAtDestination(
+    version: { readonly container: Container; readonly info: ObjectInfo },
+    destination: Destination,
+  ): Promise<AtDestination>;
+  createCensus(accountNames: () => Promise<readonly string[]>): Census;
+  /** Only for `replicator/`, and the imports that it drives. */
   readonly internals: ObjectInternals;
   readonly invalidations: Pick<CacheInvalidations, 'sendWith' | 'receive'>;
   /** Ends `soleCoordinator` for good. Another API node may start when this has resolved. */

@@ -6,10 +6,11 @@ import { Buffer } from 'node:buffer';
 import { giveBack } from '#common';
 import { type StoredBody, storeBody } from './blobs/body-writer.ts';
 import { openStored } from './blobs/stored-object.ts';
+import type { ObjectContext } from './context.ts';
 import { encryptBody } from './encryption/body-cipher.ts';
 import { infoOf } from './live-rows.ts';
-import type { ObjectService, PutObject } from './object-service.ts';
-import { withClaim } from './quotas/quota-service.ts';
+import type { PutObject } from './object-service.ts';
+import { type QuotaService, withClaim } from './quotas/quota-service.ts';
 
 export interface StageBody
   extends Pick<PutObject, 'container' | 'body' | 'length' | 'expectedMd5' | 'encryption'> {
@@ -24,9 +25,9 @@ export interface StagedBody {
   read(): AsyncIterable<Buffer>;
 }
 
-/** The body needs quota while it arrives, and is deleted when `use` ends. */
 export async function withStagedBody<T>(
-  { quotas, internals: { context } }: Pick<ObjectService, 'quotas' | 'internals'>,
+  context: ObjectContext,
+  quotas: QuotaService,
   request: StageBody,
   use: (body: StagedBody) => Promise<T>,
 ): Promise<T> {

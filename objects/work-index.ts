@@ -22,7 +22,7 @@ export interface WorkIndex {
   drop(kind: string, container: ContainerName): Promise<void>;
   list(kind: string, after: ContainerName | undefined, limit: number): Promise<Page<ContainerName>>;
   count(kind: string): Promise<number>;
-  /** The text that `note` last stored under this name. */
+  /** The text that `writeCursor` last stored under this name. */
   readCursor(name: string): Promise<string | undefined>;
   writeCursor(name: string, text: string): Promise<void>;
 }
@@ -34,8 +34,9 @@ export function containerNameOf({ account, name }: Container): ContainerName {
 export async function* indexedContainers(
   index: WorkIndex,
   kind: string,
+  start?: ContainerName,
 ): AsyncIterable<ContainerName> {
-  for (let after: ContainerName | undefined; ; ) {
+  for (let after = start; ; ) {
     const { entries, more } = await index.list(kind, after, 1_000);
     yield* entries;
     if (!more) return;

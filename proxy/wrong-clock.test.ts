@@ -8,7 +8,11 @@ import { createMemoryCluster } from '../objects/testing/memory-cluster.ts';
 import { lifecycleWork } from './s3/lifecycle/lifecycle-job.ts';
 import { silentNotifier } from './s3/notify/notifier.ts';
 import { s3Settings } from './s3/settings.ts';
-import { deletedField, queueAccountForReaping, Reaper } from './swift/accounts/account-reaper.ts';
+import {
+  deletedField,
+  queueAccountForReaping,
+  reaperWork,
+} from './swift/accounts/account-reaper.ts';
 import { readNote } from './swift/notes.ts';
 import { Expirer, queueExpiry } from './swift/objects/expirer.ts';
 
@@ -90,7 +94,7 @@ test('the reaper keeps what was written after a deletion that is dated in the fu
   const system = { [deletedField]: String(clock.nowUs() + 8 * dayUs) };
   await queueAccountForReaping({ objects }, await objects.accounts.update('a', () => ({ system })));
   await objects.objects.put({ ...ref, body });
-  await new Reaper({ objects, clock, log: silentLogger }).step(signal);
+  await reaperWork({ objects, clock, log: silentLogger }).step(signal);
   expect((await objects.objects.head(ref)).size).toBe(1);
   expect((await objects.accounts.get('a')).system).toEqual({});
 });

@@ -4,7 +4,6 @@ import { defaultsOf, Failure, seededRandom, silentLogger, VirtualClock } from '#
 import { createObjectService } from '../create-service.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
-import { Census } from './census.ts';
 
 test('counts by kind, project and bucket, and keeps its result through an outage', async () => {
   const clock = new VirtualClock();
@@ -22,7 +21,7 @@ test('counts by kind, project and bucket, and keeps its result through an outage
   await accounts.update('AUTH_b', () => ({ system: { 'quota-bytes': '5' } }));
   for (let at = 0; at < 120; at++) await containers.create({ account: 'AUTH_b', name: `b${at}` });
 
-  const census = new Census(service, async () => ['AUTH_b', 'AUTH_a']);
+  const census = service.createCensus(async () => ['AUTH_b', 'AUTH_a']);
   const count = await census.refresh();
   expect(count?.total).toMatchObject({ objectBytes: 500, versionBytes: 30, uploadBytes: 7 });
   expect(count?.accounts).toMatchObject([

@@ -8,8 +8,8 @@ import type { Code } from '#quorum';
 import { countedOf, countInDetail } from '../containers/container-holdings.ts';
 import type { Container } from '../containers/container-service.ts';
 import type { ObjectContext } from '../context.ts';
-import type { ObjectService } from '../object-service.ts';
 import { accountLimits, containerLimit, noLimit } from '../quotas/quota-limits.ts';
+import type { AccountService } from './account-service.ts';
 import { containerPages } from './count-account.ts';
 
 export interface Consumer {
@@ -50,16 +50,20 @@ const waitMsMax = 1_000;
 export class Census {
   /** Undefined until a count has succeeded. */
   latest: Count | undefined;
-  private readonly service: Pick<ObjectService, 'accounts' | 'internals'>;
+  private readonly accounts: AccountService;
   private readonly context: ObjectContext;
   private readonly accountNames: () => Promise<readonly string[]>;
   private counting: Promise<void> | undefined;
   private dueMs = 0;
   private isClosed = false;
 
-  constructor(service: Census['service'], accountNames: Census['accountNames']) {
-    this.service = service;
-    this.context = service.internals.context;
+  constructor(
+    context: ObjectContext,
+    accounts: AccountService,
+    accountNames: Census['accountNames'],
+  ) {
+    this.context = context;
+    this.accounts = accounts;
     this.accountNames = accountNames;
   }
 
@@ -117,7 +121,7 @@ export class Census {
         if (this.isClosed) return;
         containers = largest(containers, listedMax.containers);
       }
-      const limit = accountLimits(await this.service.accounts.get(account)).get('');
+      const limit = accountLimits(await this.accounts.get(account)).get('');
       accounts.push({ ...sum, quotaBytes: quotaOf(limit) });
     }
     const codes = [...policies].flatMap((policy) => context.coding.codeOf(policy) ?? []);

@@ -5,7 +5,8 @@ import type { Container, Holdings } from '../containers/container-service.ts';
 import type { ObjectContext } from '../context.ts';
 import { decodeContainer } from '../rows/container-row.ts';
 import { containerTable } from '../rows/tables.ts';
-import type { AccountUsage, PolicyUsage } from './account-service.ts';
+import type { ContainerName } from '../work-index.ts';
+import type { AccountService, AccountUsage, PolicyUsage } from './account-service.ts';
 
 /** Small enough that a page is counted before its cached shard maps expire. */
 const pageMax = 1_000;
@@ -71,6 +72,19 @@ export async function* containerPages(
     const page = await listAccount(context, account, { marker, limit: pageMax });
     yield page.containers;
     marker = page.containers.at(-1)?.name ?? marker;
+    more = page.more;
+  }
+}
+
+export async function* containerNames(
+  accounts: Pick<AccountService, 'listContainers'>,
+  account: string,
+  after = '',
+): AsyncIterable<ContainerName> {
+  for (let marker = after, more = true; more; ) {
+    const page = await accounts.listContainers(account, { marker, limit: pageMax });
+    for (const { name } of page.entries) if (name !== undefined) yield { account, name };
+    marker = page.entries.at(-1)?.name ?? marker;
     more = page.more;
   }
 }

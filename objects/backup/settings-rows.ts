@@ -16,7 +16,7 @@ import { listAll } from '../rows/list-all.ts';
 import { retryUnknownOutcome } from '../rows/retry-unknown-outcome.ts';
 import { containerTable, fenceTable } from '../rows/tables.ts';
 
-type PartitionKey = Pick<RowRef, 'table' | 'partition'>;
+export type PartitionKey = Pick<RowRef, 'table' | 'partition'>;
 type Parts = Pick<ObjectContext, 'tables' | 'random'>;
 
 /** By table, the partition keys. */

@@ -80,6 +80,17 @@ export class BlobShares {
     return unlisted;
   }
 
+  /** Whether the share rows list another holder of the blobs, or may lack one. */
+  async mayHaveOthers(blobs: readonly BodyBlob[], holder: Holder): Promise<boolean> {
+    for (const id of idsOf(blobs)) {
+      const row = await this.tables.get(refOf(id));
+      if (row === undefined) continue;
+      const { holders, completeIn } = decode(row.meta);
+      if (completeIn === noEpoch || [...holders].some((key) => key !== keyOf(holder))) return true;
+    }
+    return false;
+  }
+
   /** Lists a holder again after a loss, which may have hit other holders too. */
   restore(id: string, holder: Holder): Promise<void> {
     return this.change(id, (present) => ({

@@ -69,7 +69,7 @@ export interface CreateContainer {
 }
 
 export interface ContainerChange {
-  /** Only for `convertContainer`. */
+  /** Only for `Conversions`. */
   readonly policy?: string;
   readonly metadata?: Fields;
   readonly system?: Fields;

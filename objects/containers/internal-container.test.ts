@@ -4,7 +4,6 @@ import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
 import { withCode } from '#common/testing/failures';
 import { createObjectService } from '../create-service.ts';
 import { patterned } from '../object-service.contract.ts';
-import { convertContainer } from '../recoding/recode-job.ts';
 import { recodeObject } from '../recoding/recode-object.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
@@ -46,7 +45,7 @@ test('every change of a pin or its container is refused, and its owner frees it'
     async () => objects.copy({ source: await objects.get(source), target: pin }),
     () => uploads.create(pin, {}),
     () => containers.update(pin.container, () => ({ system: {} })),
-    () => convertContainer(service, pin.container, { k: 2, m: 1 }),
+    () => service.conversions.start(pin.container, { k: 2, m: 1 }),
   ];
   for (const change of changes)
     await expect(change()).rejects.toThrow(withCode('container-internal'));
@@ -62,7 +61,7 @@ test('a conversion that an earlier release began leaves the pins alone', async (
   const { objects, containers, internals } = service;
   await objects.lend({ sources: [source], target: pin });
   cluster.pinned.set('key', (await objects.get(pin)).origin?.blobs ?? []);
-  await convertContainer(service, pin.container, { k: 2, m: 1 });
+  await service.conversions.start(pin.container, { k: 2, m: 1 });
   await Promise.all([
     containers.makeInternal(pin.container),
     containers.makeInternal(pin.container),

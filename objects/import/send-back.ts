@@ -14,9 +14,9 @@ import { Failure } from '#common';
 import type { Container } from '../containers/container-service.ts';
 import { readContainer } from '../containers/read-container-row.ts';
 import type { ObjectInfo, ObjectService } from '../object-service.ts';
-import { isOrder, orderTimeUs } from '../rows/version-block.ts';
+import { isImported } from '../versions/history.ts';
 import { hasImport, isImporting } from './import-service.ts';
-import { importedOrderUs, listedDigest, originOf } from './origin.ts';
+import { listedDigest, originOf } from './origin.ts';
 
 export interface Destination {
   /** The bucket's name there, which is the same at every address of a store. */
@@ -38,7 +38,7 @@ export type AtDestination = 'present' | 'absent' | 'withdrawn' | 'unknown';
  * no such order if it was imported without versioning, so it may always have been imported.
  */
 export function mayBeImported(container: Container, info: ObjectInfo, order: string): boolean {
-  if (isOrder(order) && orderTimeUs(order) === importedOrderUs) return true;
+  if (isImported(order)) return true;
   if (originOf(info) !== undefined) return true;
   return hasImport(container) && (info.versionId ?? 'null') === 'null';
 }

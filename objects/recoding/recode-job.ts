@@ -1,130 +1,94 @@
-/** Works off the queue of `recode-queue.ts`. Tasks take turns, so a large container delays none. */
-import { type BackgroundWork, isFailure, messageOf, type RoundProgress } from '#common';
-import type { Code } from '#quorum';
-import { builtInPolicyOf } from '../blobs/coding-policies.ts';
-import type { Container } from '../containers/container-service.ts';
+/**
+ * One turn of a task of `recode-queue.ts`. A pass over a container skips what does not fit, since
+ * smaller objects may make room for it. It is repeated while the space of those is being freed.
+ */
+import { isFailure, messageOf } from '#common';
 import type { ObjectContext } from '../context.ts';
-import { objectFailure } from '../failures.ts';
-import type { ObjectService } from '../object-service.ts';
-import { isAtHome, regionsOf } from '../regions/bucket-regions.ts';
+import { isAtHome } from '../regions/bucket-regions.ts';
 import { objectTable, versionTable } from '../rows/tables.ts';
 import { toVersionRow } from '../versions/version-rows.ts';
+import type { Turn } from '../walker/bucket-walker.ts';
+import { noHeadroom } from '../walker/headroom.ts';
 import { findMissingCode, recodeObject } from './recode-object.ts';
-import type { RecodeTask } from './recode-queue.ts';
-
-type Service = Pick<ObjectService, 'containers' | 'internals'>;
+import { newPass, type RecodeTask } from './recode-queue.ts';
 
 const pageRowsMax = 1_000;
-const stepMsMax = 1_000;
-
-/** New objects get the code at once, and stored ones in the background. */
-export async function convertContainer(
-  { internals: { context, localContainers } }: Service,
-  { account, name }: Pick<Container, 'account' | 'name'>,
-  code: Code,
-): Promise<void> {
-  const container = await localContainers.open(account, name);
-  const policy = builtInPolicyOf(code);
-  context.coding.check(policy);
-  const converted = await localContainers.update(container, (present) => {
-    if (regionsOf(present) === undefined) return { policy };
-    const message = `Bucket ${name} has copies in other regions, so its storage policy cannot change. Transition its objects to a coded storage class instead`;
-    throw objectFailure('policy-unavailable', message);
-  });
-  context.changed.note('created', converted);
-  await context.recodes.addContainer(converted);
-}
-
-export function recodeWork(service: Service): BackgroundWork {
-  const { recodes } = service.internals.context;
-  let marker = '';
-  /** A task of this round has more to do. */
-  let isUnfinished = false;
-  let done = 0;
-  let progress: RoundProgress | undefined;
-  return {
-    name: 'erasure coding',
-    progress: () => progress,
-    step: async (signal) => {
-      const [task] = await recodes.list(marker, 1);
-      marker = task?.key ?? '';
-      if (task === undefined) {
-        const outcome = isUnfinished ? 'busy' : 'idle';
-        if (!isUnfinished) [done, progress] = [0, undefined];
-        isUnfinished = false;
-        return outcome;
-      }
-      try {
-        const next = await runTask(service, task, signal);
-        await recodes.advance(task, next);
-        isUnfinished ||= next !== undefined;
-        done += next === undefined ? 1 : next.visited - task.visited;
-        progress = { done, unit: 'objects' };
-        return 'busy';
-      } catch (error) {
-        // The end of a multipart upload is awaited by its task alone.
-        if (isFailure(error, 'conflict')) return 'busy';
-        if (!isFailure(error, 'busy')) throw error;
-        progress = { done, unit: 'objects', pausedBecause: messageOf(error) };
-        return 'idle';
-      }
-    },
-  };
-}
+const turnMsMax = 1_000;
+/** Compaction frees the space of a deleted blob. */
+const compactionMs = 120_000;
 
 /** Returns what is left of the task. */
-async function runTask(
-  { containers, internals: { context } }: Service,
+export async function recodeTurn(
+  context: ObjectContext,
+  turn: Turn,
   task: RecodeTask,
-  signal: AbortSignal,
 ): Promise<RecodeTask | undefined> {
-  if (task.object === '') containers.forget(task.account, task.container);
-  const container = await containers.open(task.account, task.container).catch((error: unknown) => {
-    if (!isFailure(error, 'missing')) throw error;
-  });
-  if (container === undefined || !isAtHome(container)) return undefined;
-  if (task.object === '') return await visitPage(context, container, { task, signal });
-  await recodeUnlessGone(context, container, task);
-  return undefined;
+  if (!isAtHome(turn.container)) return undefined;
+  if (task.object === '')
+    return await visitPage(context, turn, task.passedUs === 0 ? task : { ...task, ...newPass });
+  const outcome = await recode(context, turn, task);
+  if (outcome === 'tooLarge')
+    turn.skipped(`${task.container}/${task.object}`, noHeadroom('Its coded copy does not fit'));
+  return outcome === 'tooLarge' || outcome === 'changing' ? task : undefined;
 }
 
 /** Versions move from the first table to the second, so this order misses none. */
-async function visitPage(
-  context: ObjectContext,
-  container: Container,
-  { task, signal }: { readonly task: RecodeTask; readonly signal: AbortSignal },
-): Promise<RecodeTask | undefined> {
-  const { clock, tables } = context;
-  const untilMs = clock.monotonicMs() + stepMsMax;
-  const table = task.table || objectTable;
-  let { after, visited } = task;
-  const range = { table, partition: container.id, marker: after, limit: pageRowsMax };
-  const page = await tables.list({ ...range, skippedMax: 16 * pageRowsMax });
+async function visitPage(context: ObjectContext, turn: Turn, task: RecodeTask) {
+  const { clock, tables, recodes } = context;
+  const { container } = turn;
+  const untilMs = clock.monotonicMs() + turnMsMax;
+  const next = { ...task, table: task.table || objectTable };
+  const range = { table: next.table, partition: container.id, marker: task.after };
+  const page = await tables.list({ ...range, limit: pageRowsMax, skippedMax: 16 * pageRowsMax });
   for (const stored of page.entries.flatMap(({ row }) => row ?? [])) {
     const row = toVersionRow(stored);
     if (findMissingCode(context, container, row) !== undefined) {
-      const { name: object, versionId = 'null' } = row.info;
-      await recodeUnlessGone(context, container, { object, versionId });
+      const version = { object: row.info.name, versionId: row.info.versionId ?? 'null' };
+      const outcome = await recode(context, turn, version);
+      if (outcome === 'rewritten') next.rewrittenUs = clock.latestUs();
+      else if (outcome === 'changing')
+        await recodes.addObject(container, { ...version, blobId: row.blobs[0]?.id ?? '' });
+      else if (outcome !== 'unneeded') next[outcome] += 1;
     }
-    [after, visited] = [stored.sort, visited + 1];
-    if (signal.aborted || clock.monotonicMs() >= untilMs) return { ...task, after, visited };
+    [next.after, next.visited] = [stored.sort, next.visited + 1];
+    if (turn.isOver() || clock.monotonicMs() >= untilMs) return next;
   }
-  if (page.more) return { ...task, after: page.stoppedAfter ?? after, visited };
-  return table === objectTable ? { ...task, table: versionTable, after: '', visited } : undefined;
+  if (page.more) return { ...next, after: page.stoppedAfter ?? next.after };
+  if (next.table === objectTable) return { ...next, table: versionTable, after: '' };
+  return endPass(context, turn, next);
 }
 
-/** An object that cannot be copied stays as it is. `verify` reports it if it is damaged. */
-async function recodeUnlessGone(
+function endPass({ clock, log, settings }: ObjectContext, turn: Turn, task: RecodeTask) {
+  const { account, container, shared, tooLarge, unreadable } = task;
+  const nowUs = clock.latestUs();
+  const freedUs = task.rewrittenUs + (settings.blobDeleteDelayMs + compactionMs) * 1000;
+  if (tooLarge > 0 && nowUs < freedUs) {
+    turn.pause(noHeadroom(`Until old copies are freed, ${tooLarge} objects do not fit`));
+    return { ...task, passedUs: nowUs };
+  }
+  if (shared + tooLarge + unreadable === 0) return undefined;
+  const facts = { account, container, shared, tooLarge, unreadable };
+  log.warn(facts, 'the conversion of a bucket has ended, and has left some objects as they were');
+  return { ...task, passedUs: nowUs, endedUs: nowUs };
+}
+
+async function recode(
   context: ObjectContext,
-  container: Container,
+  { container }: Turn,
   { object, versionId }: Pick<RecodeTask, 'object' | 'versionId'>,
-): Promise<void> {
+) {
   try {
-    await recodeObject(context, { container, name: object }, versionId);
+    return await recodeObject(context, { container, name: object }, versionId);
   } catch (error) {
-    if (!isFailure(error) || !['missing', 'corrupt', 'invalid'].includes(error.kind)) throw error;
-    if (error.kind === 'missing' && error.code !== 'blob-missing') return;
+    if (!isFailure(error)) throw error;
+    if (error.code === 'no-headroom') return 'tooLarge';
+    // The completion of its upload, or a newer write, is awaited by a task of its own.
+    if (error.kind === 'conflict') return 'changing';
+    if (error.kind === 'missing' && error.code !== 'blob-missing') return 'unneeded';
+    if (!['missing', 'corrupt', 'invalid'].includes(error.kind)) throw error;
+    // `verify` reports it if it is damaged.
     const facts = { account: container.account, container: container.name, object };
     context.log.warn({ ...facts, reason: messageOf(error) }, 'an object was not erasure-coded');
+    return 'unreadable';
   }
 }

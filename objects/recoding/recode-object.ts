@@ -1,6 +1,7 @@
 /** Rewrites one version with the erasure code that a new object would get. */
 import { Failure } from '#common';
 import { type Code, codeOfId } from '#quorum';
+import { BlobShares, claimOf } from '../blobs/blob-shares.ts';
 import { hasCode } from '../blobs/coding-policies.ts';
 import type { Container } from '../containers/container-service.ts';
 import { isInternal } from '../containers/internal-container.ts';
@@ -9,6 +10,7 @@ import { objectFailure } from '../failures.ts';
 import { findRow, replaceBlobs } from '../move-object.ts';
 import type { ObjectInfo, ObjectRef } from '../object-service.ts';
 import type { ObjectRow } from '../rows/object-row.ts';
+import { objectRef } from '../rows/tables.ts';
 import { updateObject } from '../update-object.ts';
 
 /** The code that the row's blobs lack. Coded blobs never return to replicas. */
@@ -35,15 +37,20 @@ export async function queueUnlessCoded(
   await context.recodes.addObject(container, { blobId: first.id, object, versionId });
 }
 
-/** Fails `busy` while too few devices accept fragments. */
+/**
+ * Fails `busy` while too few devices accept fragments, or have room. A shared object stays, since
+ * its coded copy would free nothing.
+ */
 export async function recodeObject(
   context: ObjectContext,
   ref: ObjectRef,
   versionId: string,
-): Promise<void> {
+): Promise<'rewritten' | 'shared' | 'unneeded'> {
   const row = await findRow(context, ref, versionId);
   const code = findMissingCode(context, ref.container, row);
-  if (code === undefined) return;
+  if (code === undefined) return 'unneeded';
+  const holder = { ...objectRef(ref.container, ref.name), claim: claimOf(row) };
+  if (await new BlobShares(context.tables).mayHaveOthers(row.blobs, holder)) return 'shared';
   const probe = await context.blobs.open({ code });
   await probe.abort();
   if (codeOfId(probe.id) === undefined) throw tooFewDevices(code);
@@ -57,6 +64,7 @@ export async function recodeObject(
   }).catch((error: unknown) => {
     throw isCoded ? error : tooFewDevices(code);
   });
+  return 'rewritten';
 }
 
 function tooFewDevices({ k, m }: Code): Failure {

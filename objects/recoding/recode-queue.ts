@@ -2,11 +2,13 @@
  * What remains to be erasure-coded: containers whose policy has changed, and single objects that
  * were written as replicas. A lost task costs only space.
  */
-import { Buffer } from 'node:buffer';
-import { type Logger, messageOf } from '#common';
+import { type Clock, type Logger, messageOf, type RoundProgress, sumOf } from '#common';
 import type { RowRef, RowValue, StoredRow, Tables } from '#quorum';
 import type { Container } from '../containers/container-service.ts';
-import { encodeJsonRow, JsonRow } from '../rows/json-row.ts';
+import type { ObjectContext } from '../context.ts';
+import { JsonRow, jsonRowValue } from '../rows/json-row.ts';
+import { listAll } from '../rows/list-all.ts';
+import type { BucketTask, Skipped, TaskQueue } from '../walker/bucket-walker.ts';
 
 export interface RecodeTask {
   /** The sort key of its row. */
@@ -22,20 +24,40 @@ export interface RecodeTask {
   readonly visited: number;
   /** Tells a conversion from an earlier one of the same container. */
   readonly queuedUs: number;
+  /** The rows of this pass that stay as they are, by the reason. */
+  readonly shared: number;
+  readonly tooLarge: number;
+  readonly unreadable: number;
+  /** When an object was last rewritten. Its space is freed later. */
+  readonly rewrittenUs: number;
+  /** When the pass ended. Another follows unless the task has ended too. Both are 0 until then. */
+  readonly passedUs: number;
+  readonly endedUs: number;
 }
+
+export const newPass = {
+  table: '',
+  after: '',
+  visited: 0,
+  shared: 0,
+  tooLarge: 0,
+  unreadable: 0,
+  passedUs: 0,
+};
 
 const rows = { table: 'object-duty', partition: 'recode' };
 const refOf = (key: string): RowRef => ({ ...rows, sort: key });
-const keyOf = ({ id }: Container): string => `container ${id}`;
-const blank = { object: '', versionId: '', table: '', after: '', visited: 0, queuedUs: 0 };
+export const keyOf = ({ id }: Container): string => `container ${id}`;
+const blank = { ...newPass, object: '', versionId: '', queuedUs: 0, rewrittenUs: 0, endedUs: 0 };
+const keptUs = 7 * 86_400_000_000;
 
-export class RecodeQueue {
-  /** Called when a container is added. */
-  onAdded: (() => void) | undefined;
+export class RecodeQueue implements TaskQueue<RecodeTask> {
+  private readonly clock: Clock;
   private readonly tables: Tables;
   private readonly log: Logger;
 
-  constructor({ tables, log }: { readonly tables: Tables; readonly log: Logger }) {
+  constructor({ tables, clock, log }: Pick<ObjectContext, 'tables' | 'clock' | 'log'>) {
+    this.clock = clock;
     this.tables = tables;
     this.log = log;
   }
@@ -44,7 +66,6 @@ export class RecodeQueue {
   async addContainer(container: Container): Promise<void> {
     const { account, name, modifiedUs: queuedUs } = container;
     await this.put({ ...blank, key: keyOf(container), account, container: name, queuedUs });
-    this.onAdded?.();
   }
 
   /** Never fails, because the object is stored already. */
@@ -60,20 +81,42 @@ export class RecodeQueue {
     }
   }
 
-  async find(container: Container): Promise<RecodeTask | undefined> {
-    const row = await this.tables.get(refOf(keyOf(container)));
+  async find(key: string): Promise<RecodeTask | undefined> {
+    const row = await this.tables.get(refOf(key));
     return row && decodeTask(row);
   }
 
-  async list(marker: string, limit: number): Promise<RecodeTask[]> {
-    const { entries } = await this.tables.list({ ...rows, marker, limit });
-    return entries.flatMap(({ row }) => (row === undefined ? [] : decodeTask(row)));
+  /** Also deletes the tasks that ended long ago. */
+  async *list(skipped: Skipped): AsyncIterable<BucketTask> {
+    for await (const row of listAll(this.tables, rows))
+      try {
+        const task = decodeTask(row);
+        const listed = { key: task.key, bucket: { account: task.account, name: task.container } };
+        if (task.endedUs === 0) yield listed;
+        else if (this.clock.earliestUs() - task.endedUs > keptUs)
+          await this.advance(listed, task, undefined);
+      } catch (error) {
+        skipped(`the conversion of ${row.sort}`, error);
+      }
   }
 
-  /** Replaces or ends the task, unless it was started again meanwhile. */
-  async advance(task: RecodeTask, next: RecodeTask | undefined): Promise<void> {
+  async read({ key }: Pick<BucketTask, 'key'>): Promise<RecodeTask | undefined> {
+    const task = await this.find(key);
+    return task?.endedUs === 0 ? task : undefined;
+  }
+
+  containerIdOf({ key, object }: RecodeTask): string | undefined {
+    return object === '' ? key.split(' ')[1] : undefined;
+  }
+
+  progress(tasks: readonly RecodeTask[]): RoundProgress {
+    return { done: sumOf(tasks.map(({ visited }) => visited)), unit: 'objects' };
+  }
+
+  /** Replaces or ends the task, unless it was cancelled or started again meanwhile. */
+  async advance({ key }: Pick<BucketTask, 'key'>, task: RecodeTask, next: RecodeTask | undefined) {
     await this.tables.update(
-      refOf(task.key),
+      refOf(key),
       (present) => {
         if (present === undefined || decodeTask(present).queuedUs !== task.queuedUs) return 'keep';
         return next === undefined ? 'delete' : encodeTask(next);
@@ -88,11 +131,13 @@ export class RecodeQueue {
 }
 
 function encodeTask({ key: _, ...fields }: RecodeTask): RowValue {
-  return { meta: encodeJsonRow('d', fields), bytes: 0, body: Buffer.alloc(0) };
+  return jsonRowValue('d', fields);
 }
 
 function decodeTask({ sort, meta }: StoredRow): RecodeTask {
   const row = new JsonRow('d', meta);
+  // Release 0.5.0 does not write these.
+  const added = (name: string) => (row.has(name) ? row.number(name) : 0);
   return {
     key: sort,
     account: row.text('account'),
@@ -103,5 +148,11 @@ function decodeTask({ sort, meta }: StoredRow): RecodeTask {
     after: row.text('after'),
     visited: row.number('visited'),
     queuedUs: row.number('queuedUs'),
+    shared: added('shared'),
+    tooLarge: added('tooLarge'),
+    unreadable: added('unreadable'),
+    rewrittenUs: added('rewrittenUs'),
+    passedUs: added('passedUs'),
+    endedUs: added('endedUs'),
   };
 }

@@ -9,7 +9,6 @@ import { rewriteBlobs } from '../move-object.ts';
 import type { ObjectInfo, ObjectRef } from '../object-service.ts';
 import { stampRevision } from '../regions/stamps/local-writes.ts';
 import type { BodyBlob } from '../rows/object-row.ts';
-import { isOrder, orderTimeUs } from '../rows/version-block.ts';
 import { changeVersions } from '../versions/change-versions.ts';
 import { readVersions, type VersionedRef, versionMissing } from '../versions/find-version.ts';
 import { insertVersion, reviseVersion } from '../versions/insert-version.ts';
@@ -30,10 +29,6 @@ export interface CopyVersion {
   /** Computes the copy's system fields. `present` is an earlier copy, if any. */
   readonly system: (present: ObjectInfo | undefined) => Fields;
 }
-
-/** When a version was created; 0 for the `null` version. */
-export const versionTimeUs = (versionId: string): number =>
-  isOrder(versionId) ? orderTimeUs(versionId) : 0;
 
 export class VersionCopies {
   private readonly context: ObjectContext;

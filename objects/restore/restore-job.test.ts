@@ -12,8 +12,8 @@ import { updateNamed } from '../testing/update-named.ts';
 import { lockUntilField } from '../versions/version-lock.ts';
 import { withVersioning } from '../versions/versioning.ts';
 import type { RestoreScope } from './plan-restore.ts';
-import { type RestoreParts, restoreWork } from './restore-job.ts';
-import { parseRestoreTask } from './restore-tasks.ts';
+import type { RestoreParts } from './restore-job.ts';
+import { countsOf, parseRestoreTask } from './restore-tasks.ts';
 
 const large = Buffer.alloc(5_000, 'a large body ');
 const closing: (() => Promise<void>)[] = [];
@@ -35,12 +35,17 @@ async function start(system = withVersioning({}, 'enabled')) {
   const ref = (name: string) => ({ container, name });
   const run = async (hooks: Partial<RestoreParts> = {}) => {
     const plainly = <T>(_: unknown, write: () => Promise<T>) => write();
-    const work = restoreWork({ objects: service, creating: plainly, deleting: plainly, ...hooks });
+    const work = service.restores.work({
+      objects: service,
+      creating: plainly,
+      deleting: plainly,
+      ...hooks,
+    });
     while ((await work.step(new AbortController().signal)) === 'busy');
-    return await context.restores.find(container);
+    return await service.restores.find(container);
   };
   const begin = (scope: Partial<RestoreScope>) =>
-    context.restores.start(container, { prefix: '', mode: 'revert', atMs: 0, ...scope }, 0);
+    service.restores.start(container, { prefix: '', mode: 'revert', atMs: 0, ...scope }, 0);
   return {
     ...{ service, container, context, ref, run, begin },
     put: (name: string, body: string | Buffer, more = {}) =>
@@ -150,8 +155,11 @@ test('an interrupted restore continues, and writes each key once', async () => {
     await write();
     if (++writes === 600) throw new Failure('unreachable', 'no-quorum', 'No answer');
   };
-  expect(await run({ creating })).toMatchObject({ state: 'running', error: 'No answer' });
-  await until(async () => (await run())?.state === 'done');
+  const stuck = await run({ creating });
+  expect(stuck).toMatchObject({ state: 'running', error: 'No answer' });
+  // The write whose answer was lost is counted by the next plan.
+  expect(stuck && countsOf(stuck).undelete).toBe(writes - 1);
+  expect(await run()).toMatchObject({ state: 'done', counts: { undelete: names.length } });
   expect(await contents()).toEqual(before);
   const { entries } = await service.containers.listVersions(container, { limit: 5_000 });
   expect(entries).toHaveLength(3 * names.length);
@@ -198,13 +206,60 @@ test('suspending versioning meanwhile costs no version', async () => {
 test('a restore without effect, or a second one, is refused', async () => {
   const refused = withCode('restore-refused');
   await expect((await start({})).begin({ mode: 'undelete' })).rejects.toThrow(refused);
-  const { begin, context, container, run } = await start();
+  const { begin, service, container, run } = await start();
   for (const atMs of [1, 9e12]) await expect(begin({ atMs })).rejects.toThrow(refused);
   const first = await begin({ mode: 'undelete' });
   expect(await begin({ mode: 'undelete' })).toEqual(first);
   await expect(begin({ mode: 'undelete', prefix: 'a' })).rejects.toThrow(refused);
-  await context.restores.cancel(container);
+  await service.restores.cancel(container);
   expect(await run()).toMatchObject({ state: 'cancelled' });
+});
+
+test('a restore that a quota stops is paused, and counts what it has done', async () => {
+  const { service, container, put, remove, begin, contents } = await start();
+  for (let at = 0; at < 10; at++) await put(`k${at}`, 'old').then(() => remove(`k${at}`));
+  await begin({ mode: 'undelete' });
+  let room = 5;
+  const creating: RestoreParts['creating'] = (_, write) =>
+    room-- > 0 ? write() : Promise.reject(new Failure('denied', 'quota-exceeded', 'Over quota'));
+  const work = service.restores.work({ objects: service, creating, deleting: (_, run) => run() });
+  for (let rounds = 0; rounds < 2; rounds++) await work.step(new AbortController().signal);
+  expect(work.progress()).toMatchObject({ done: 5, pausedBecause: 'bucket c: Over quota' });
+  expect(work.lastError).toBeUndefined();
+  await service.restores.cancel(container);
+  const task = await service.restores.find(container);
+  expect([task && countsOf(task).undelete, Object.keys(await contents()).length]).toEqual([5, 5]);
+});
+
+test('a cancellation ends the running page, and returns when that is counted', async () => {
+  const { service, container, put, remove, begin, run, contents } = await start();
+  for (let at = 0; at < 100; at++) await put(`k${at}`, 'old').then(() => remove(`k${at}`));
+  await begin({ mode: 'undelete' });
+  const [writing, cancelled] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const running = run({
+    creating: (_, write) => {
+      writing.resolve();
+      return cancelled.promise.then(write);
+    },
+  });
+  await writing.promise;
+  const counted = service.restores.cancel(container).then(() => service.restores.find(container));
+  await until(async () => (await service.restores.find(container))?.state === 'cancelled');
+  cancelled.resolve();
+  const [task] = await Promise.all([counted, running]);
+  expect([task && countsOf(task).undelete, Object.keys(await contents()).length]).toEqual([32, 32]);
+});
+
+test('a key whose version of that time is gone is left alone, and reported', async () => {
+  const { put, remove, restore, contents } = await start();
+  await put('k', 'first');
+  const { info } = await put('k', 'second');
+  const atMs = await mark();
+  await put('k', 'third');
+  await remove('k', { versionId: info.versionId });
+  const failures = [{ name: 'k', reason: 'The version of that time has been deleted' }];
+  expect(await restore({ atMs })).toMatchObject({ state: 'done', counts: { failed: 1 }, failures });
+  expect(await contents()).toEqual({ k: 'third' });
 });
 
 test('reads the golden task', () => {

@@ -15,7 +15,7 @@ async function started() {
   onTestFinished(service.close);
   const system = withVersioning({}, 'enabled');
   const { container } = await service.containers.create({ account: 'a', name: 'c', system });
-  const { restores } = service.internals.context;
+  const { restores } = service;
   const task = await restores.start(container, scope, 9);
   const next = { ...task, after: 'k', counts: { ...task.counts, undelete: 3 } };
   return { clock: parts.clock, container, restores, task, next };

@@ -15,6 +15,7 @@ import {
   hasOwnerFlag,
   isOrder,
   kindAt,
+  type PastChange,
   publicVersionId,
   type RowVersion,
   readVersionBlock,
@@ -56,6 +57,8 @@ export interface ObjectRow {
   readonly version?: RowVersion;
   /** In a head: the effect of its last change on other versions of the name. */
   readonly pending?: PendingChange | undefined;
+  /** In a name's top entry, the oldest first (`versions/history.ts`). */
+  readonly past?: readonly PastChange[] | undefined;
 }
 
 export interface PendingChange {
@@ -101,6 +104,7 @@ interface Tail {
   readonly i?: string;
   readonly v?: string | undefined;
   readonly o?: number | undefined;
+  readonly t?: readonly PastChange[] | undefined;
 }
 
 function isEmpty(fields: Fields): boolean {
@@ -115,6 +119,7 @@ function tailOf(row: ObjectRow): string {
     soleIn === 0 &&
     row.uploadId === undefined &&
     row.pending === undefined &&
+    row.past === undefined &&
     row.version?.foreignId === undefined &&
     isEmpty(metadata) &&
     isEmpty(headers) &&
@@ -133,6 +138,7 @@ function tailOf(row: ObjectRow): string {
     ...(row.pending?.insertedBody && { i: row.pending.insertedBody.toString('base64') }),
     v: row.version?.foreignId,
     o: soleIn === 0 ? undefined : soleIn,
+    t: row.past,
   };
   return JSON.stringify(tail);
 }
@@ -427,6 +433,7 @@ export function decodeObjectRow(row: StoredRow): ObjectRow {
     ...(tail.u === undefined ? {} : { uploadId: tail.u }),
     ...(version === undefined ? {} : { version }),
     ...(tail.d === undefined ? {} : { pending: pendingOf(tail.d, tail) }),
+    ...(tail.t === undefined ? {} : { past: tail.t }),
   };
 }
 
@@ -453,7 +460,7 @@ function parseTail(row: StoredRow, text: string): Tail {
     throw malformed(row, 'tail', cause);
   }
   if (typeof tail !== 'object' || tail === null) throw malformed(row, 'tail');
-  const { m, h, s, c, u, d, r, i, v, o }: { readonly [Name in keyof Tail]?: unknown } = tail;
+  const { m, h, s, c, u, d, r, i, v, o, t }: { readonly [Name in keyof Tail]?: unknown } = tail;
   const fields = {
     m: fieldsOf(row, m),
     h: fieldsOf(row, h),
@@ -461,6 +468,7 @@ function parseTail(row: StoredRow, text: string): Tail {
     c: fieldsOf(row, c),
     v: typeof v === 'string' ? v : undefined,
     o: o === undefined || typeof o === 'number' ? o : noEpoch,
+    t: Array.isArray(t) && t.every(isPastChange) ? t : undefined,
   };
   const known = typeof u === 'string' ? { ...fields, u } : fields;
   if (d === undefined) return known;
@@ -469,6 +477,9 @@ function parseTail(row: StoredRow, text: string): Tail {
   if (typeof r !== 'string') return { ...known, d };
   return typeof i === 'string' ? { ...known, d, r, i } : { ...known, d, r };
 }
+
+const isPastChange = (value: unknown): value is PastChange =>
+  Array.isArray(value) && typeof value[0] === 'number' && typeof value[1] === 'string';
 
 function isFields(value: object): value is Fields {
   for (const held of Object.values(value)) if (typeof held !== 'string') return false;

@@ -26,6 +26,19 @@ export interface RowVersion {
   readonly legacy?: true;
 }
 
+/**
+ * A change of what is current that the times of a name's versions do not show. From `atUs` on:
+ *
+ * - `current`: the object with that order was current.
+ * - `none`: no object was. The order is that of a delete marker or an absence.
+ * - `expired`: none was, since the object with that order had expired.
+ * - `gone`: an object was current that has been deleted for good.
+ * - `unknown`: the changes are not known, until the given time.
+ */
+export type PastChange =
+  | readonly [atUs: number, what: 'current' | 'none' | 'expired' | 'gone', order?: string]
+  | readonly [atUs: number, what: 'unknown', untilUs: number];
+
 export const versionBlockBytes = 1 + 16 + 12 + 16;
 
 const present = 0x80;
@@ -92,7 +105,7 @@ export function readVersionBlock(
 
 // Counted down from here, so that newer sorts first: 52 bits of microseconds last until 2112.
 const timeEndUs = 2 ** 52 - 1;
-const timeDigits = 13;
+export const timeDigits = 13;
 
 /** `random` is 19 hex digits. */
 export function orderOf(timeUs: number, random: string): string {

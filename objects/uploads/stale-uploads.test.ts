@@ -30,7 +30,13 @@ test('only uploads without a recent part are aborted, and their blobs deleted', 
   await clock.advance(5 * hourMs);
 
   const accountNames = async () => ['AUTH_a'];
-  const work = staleUploadsWork({ service, accountNames, ageMs: 24 * hourMs });
+  const work = staleUploadsWork({
+    ...parts,
+    objects: service,
+    accountNames,
+    ageMs: 24 * hourMs,
+    everyMs: hourMs,
+  });
   const { signal } = new AbortController();
   expect([await work.step(signal), await work.step(signal)]).toEqual(['busy', 'idle']);
   const { entries } = await uploads.list(container, { limit: 10 });

@@ -1,75 +1,64 @@
 /** Aborts the multipart uploads of all projects that have had no new part for a given time. */
-import { type BackgroundWork, isFailure } from '#common';
-import { containerPages } from '../accounts/count-account.ts';
+import { isFailure } from '#common';
+import { containerNames } from '../accounts/count-account.ts';
 import type { Container } from '../containers/container-service.ts';
 import type { ObjectService } from '../object-service.ts';
-import { listAll } from '../rows/list-all.ts';
-import { uploadTable } from '../rows/tables.ts';
-import { allParts, decodeUpload } from './upload-rows.ts';
+import type { WalkerParts } from '../walker/bucket-walker.ts';
+import { type RecurringWalker, walkBuckets } from '../walker/walk-buckets.ts';
 import type { Upload } from './upload-service.ts';
 
-export interface StaleUploadsParts {
-  readonly service: Pick<ObjectService, 'uploads' | 'internals'>;
+export interface StaleUploadsParts extends WalkerParts {
+  readonly objects: ObjectService;
   accountNames(): Promise<readonly string[]>;
   readonly ageMs: number;
+  readonly everyMs: number;
 }
 
-/** A round reads each bucket's uploads once. One bucket's failure fails it only at its end. */
-export function staleUploadsWork(parts: StaleUploadsParts): BackgroundWork {
-  let round: AsyncIterator<void> | undefined;
-  return {
+const pageMax = 100;
+const partsMax = 10_000;
+
+export function staleUploadsWork(parts: StaleUploadsParts): RecurringWalker {
+  const { accounts, uploads } = parts.objects;
+  return walkBuckets(parts, {
     name: 'stale-uploads',
-    step: async () => {
-      const running = round ?? visitAll(parts);
-      round = undefined;
-      if ((await running.next()).done === true) return 'idle';
-      round = running;
-      return 'busy';
-    },
-  };
-}
-
-const readsPerStep = 100;
-
-async function* visitAll(parts: StaleUploadsParts): AsyncGenerator<void> {
-  const { context } = parts.service.internals;
-  let [reads, failure]: [number, unknown] = [0, undefined];
-  for (const account of await parts.accountNames())
-    for await (const page of containerPages(context, account))
-      for (const container of page) {
-        if (++reads % readsPerStep === 0) yield;
+    everyMs: parts.everyMs,
+    async *buckets(after = { account: '', name: '' }, skipped) {
+      for (const account of (await parts.accountNames()).toSorted())
         try {
-          for await (const row of listAll(context.tables, {
-            table: uploadTable,
-            partition: container.id,
-          })) {
-            if (++reads % readsPerStep === 0) yield;
-            await abortIfStale(parts, container, decodeUpload(row).upload);
-          }
+          if (account >= after.account)
+            yield* containerNames(accounts, account, account === after.account ? after.name : '');
         } catch (error) {
-          if (!isFailure(error, 'corrupt')) throw error;
-          failure ??= error;
+          skipped(`account ${account}`, error);
         }
-      }
-  if (failure !== undefined) throw failure;
+    },
+    visitPage: async ({ container }, [nameMarker, uploadIdMarker = '']) => {
+      const range = { limit: pageMax, ...(nameMarker && { nameMarker, uploadIdMarker }) };
+      const page = await uploads.list(container, range);
+      const entries = page.entries.filter((entry) => entry.prefix === undefined);
+      for (const upload of entries) await abortIfStale(parts, container, upload);
+      const last = entries.at(-1);
+      return page.more && last ? [last.name, last.uploadId] : undefined;
+    },
+  });
 }
 
 async function abortIfStale(
-  { service, ageMs }: StaleUploadsParts,
+  { objects: { uploads }, clock, log, ageMs }: StaleUploadsParts,
   container: Container,
   { name, uploadId, startedUs }: Upload,
 ): Promise<void> {
-  const { context } = service.internals;
-  const limitUs = context.clock.earliestUs() - ageMs * 1000;
+  const limitUs = clock.earliestUs() - ageMs * 1000;
   if (startedUs > limitUs) return;
-  if ((await allParts(context, uploadId)).some(({ part }) => part.modifiedUs > limitUs)) return;
+  const ref = { container, name, uploadId };
   try {
-    await service.uploads.abort({ container, name, uploadId });
+    const { entries, more } = await uploads.listParts(ref, { limit: partsMax });
+    if (more || entries.some(({ modifiedUs }) => modifiedUs > limitUs)) return;
+    await uploads.abort(ref);
   } catch (error) {
     // A client has ended it, or is completing it.
     if (isFailure(error, 'missing') || isFailure(error, 'conflict')) return;
     throw error;
   }
   const facts = { account: container.account, container: container.name, object: name };
-  context.log.info(facts, 'aborted a multipart upload that got no new part (s3.staleUploadMs)');
+  log.info(facts, 'aborted a multipart upload that got no new part (s3.staleUploadMs)');
 }

@@ -49,16 +49,16 @@ export class ItemOpener {
   private readonly context: ObjectContext;
   private readonly failedKeys = new Map<string, Failure>();
 
-  constructor(parts: OpenerParts) {
-    const { keys, internals } = parts.objects;
-    const encryption = new ObjectEncryption(keys.over(parts.tables), internals.context.random);
+  constructor(context: ObjectContext, parts: OpenerParts) {
+    const encryption = new ObjectEncryption(parts.objects.keys.over(parts.tables), context.random);
     this.parts = parts;
-    this.context = { ...internals.context, encryption };
+    this.context = { ...context, encryption };
   }
 
   /** Fails if a row that it needs cannot be read. */
   async check(bucket: StoredBucket, item: StoredItem): Promise<Lack | undefined> {
-    if (!this.parts.isForecast) await restoreHolder(this.parts.objects, bucket, item);
+    if (!this.parts.isForecast)
+      await restoreHolder(this.context, this.parts.objects.containers, bucket, item);
     return (await this.checkKey(item)) ?? (await this.checkSegments(bucket, item));
   }
 

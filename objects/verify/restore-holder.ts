@@ -4,15 +4,17 @@
  */
 import { isFailure, messageOf } from '#common';
 import { BlobShares, claimOf, referencesOf } from '../blobs/blob-shares.ts';
+import type { ContainerService } from '../containers/container-service.ts';
+import type { ObjectContext } from '../context.ts';
 import { findRow } from '../move-object.ts';
-import type { ObjectService } from '../object-service.ts';
 import { noEpoch, sameBlobs, soleInOf } from '../rows/object-row.ts';
 import { objectRef } from '../rows/tables.ts';
 import { toVersionRow } from '../versions/version-rows.ts';
 import type { StoredBucket, StoredItem } from './bucket-contents.ts';
 
 export async function restoreHolder(
-  { containers, internals: { context } }: Pick<ObjectService, 'containers' | 'internals'>,
+  context: ObjectContext,
+  containers: ContainerService,
   bucket: StoredBucket,
   { name: item, blobs, row: stored }: StoredItem,
 ): Promise<void> {

@@ -27,6 +27,7 @@ import { withDormantExpiry } from '../regions/stamps/dormant-expiry.ts';
 import { stampChange } from '../regions/stamps/local-writes.ts';
 import { objectRef, versionRef } from '../rows/tables.ts';
 import { checkLock, type LockOverride } from './check-locks.ts';
+import { pastAfter } from './history.ts';
 import { deleteLeftovers, migrate } from './legacy-versions.ts';
 import { NameVersions } from './name-versions.ts';
 import { isUnsettled, settleHead } from './settle-head.ts';
@@ -191,6 +192,7 @@ async function commit(
   const headValue = rowValue({
     ...next,
     version: { ...version, nullAt: version.isNull ? undefined : nullAt },
+    past: pastAfter(context, top, { ...change, top: next, deleted }),
     pending:
       orders.length > 0 || noncurrent !== undefined
         ? { deleted: orders, replaced: noncurrent?.meta, insertedBody: inserted?.body }

@@ -9,6 +9,7 @@ import type { ListEntry, ListPage, ListRequest, StoredRow } from '#quorum';
 import type {
   Container,
   ListVersions,
+  PrefixEntry,
   VersionListEntry,
   VersionSummary,
 } from '../containers/container-service.ts';
@@ -18,6 +19,7 @@ import { hasImport } from '../import/import-service.ts';
 import { decodeRowVersion, decodeSummary } from '../rows/object-row.ts';
 import { objectTable, versionTable } from '../rows/tables.ts';
 import { isOrder, publicVersionId } from '../rows/version-block.ts';
+import type { History } from './history.ts';
 import { isLeftover } from './legacy-versions.ts';
 import { NameVersions } from './name-versions.ts';
 import { applyPendingChange, nullOrderOf, toVersionRow, type VersionRow } from './version-rows.ts';
@@ -35,6 +37,8 @@ interface Listing {
   readonly request: ListVersions;
 }
 
+type Add = (row: VersionRow, isLatest: boolean) => void;
+
 interface Start {
   /** Inclusive starts, among the heads and in the version table. */
   readonly heads?: string;
@@ -43,24 +47,78 @@ interface Start {
   readonly inside?: { readonly name: string; readonly after: string; readonly hasNull: boolean };
 }
 
-export async function listVersions(
+export function listVersions(
   context: ObjectContext,
   container: Container,
   request: ListVersions,
 ): Promise<Page<VersionListEntry>> {
-  const listing = { context, container, request };
+  return listEntries({ context, container, request }, summaryOf);
+}
+
+function summaryOf({ stored, version }: VersionRow, isLatest: boolean): VersionSummary | undefined {
+  if (version.kind === 'absence') return undefined;
+  return {
+    ...decodeSummary(stored),
+    versionId: publicVersionId(version),
+    position: version.order,
+    isLatest,
+    isDeleteMarker: version.kind === 'marker',
+  };
+}
+
+/** The histories of the names in one page of entries, and the last name if more follow. */
+export async function listHistories(
+  context: ObjectContext,
+  container: Container,
+  request: Pick<ListVersions, 'prefix' | 'nameMarker' | 'limit'>,
+): Promise<{ readonly histories: readonly History[]; readonly next: string | undefined }> {
+  const page = await listEntries({ context, container, request }, (row, isTop) => ({ row, isTop }));
+  const entries = page.entries.filter((entry) => 'row' in entry);
+  const byName = Map.groupBy(entries, ({ row }) => row.info.name);
+  const histories = [...byName].map(
+    ([name, own]): History => ({
+      name,
+      top: own.find(({ isTop }) => isTop)?.row,
+      first: async (matches) => own.find(({ row }) => matches(row))?.row,
+    }),
+  );
+  // The page may end within its last name, which can have any number of versions.
+  const name = page.more ? histories.pop()?.name : undefined;
+  if (name !== undefined) {
+    const versions = await NameVersions.read(context, { container, name }, false);
+    histories.push({
+      name,
+      top: await versions.top(),
+      first: (matches) => versions.first(matches),
+    });
+  }
+  return { histories, next: name };
+}
+
+/** `show` returns undefined to omit an entry. */
+async function listEntries<T extends object>(
+  listing: Listing,
+  show: (row: VersionRow, isLatest: boolean) => T | undefined,
+): Promise<Page<T | PrefixEntry>> {
+  const { request } = listing;
   const start = await startOf(listing);
-  const entries: VersionListEntry[] = [];
+  const entries: (T | PrefixEntry)[] = [];
+  const add: Add = (row, isLatest) => {
+    const entry = row.version.kind === 'none' ? undefined : show(row, isLatest);
+    if (entry !== undefined) entries.push(entry);
+  };
   if (start === undefined || request.limit < 1) return { entries, more: false };
   let lines: NameLines | undefined;
+  let lastPrefix: string | undefined;
   for await (const { row, prefix } of rowsOf(listing, start)) {
     const name = row && nameOf(row);
     if (lines?.name !== name) {
       lines?.end();
-      lines = name === undefined ? undefined : new NameLines(listing, { name, start, entries });
+      lines = name === undefined ? undefined : new NameLines(listing, { name, start, add });
     }
     if (row !== undefined) lines?.take(row);
-    else if (entries.at(-1)?.prefix !== prefix) entries.push({ prefix });
+    else if (lastPrefix !== prefix) entries.push({ prefix });
+    lastPrefix = prefix ?? lastPrefix;
     if (entries.length > request.limit) break;
   }
   lines?.end();
@@ -167,7 +225,7 @@ function after(entry: ListEntry | undefined, suffix: string): string | undefined
 /** Adds the versions of one name to a listing, newest first. */
 class NameLines {
   readonly name: string;
-  private readonly entries: VersionListEntry[];
+  private readonly add: Add;
   private readonly markUnfinished: () => void;
   private readonly after: string;
   private head: VersionRow | undefined;
@@ -178,15 +236,11 @@ class NameLines {
 
   constructor(
     { context, container }: Listing,
-    {
-      name,
-      start,
-      entries,
-    }: { readonly name: string; readonly start: Start; readonly entries: VersionListEntry[] },
+    { name, start, add }: { readonly name: string; readonly start: Start; readonly add: Add },
   ) {
     const inside = start.inside?.name === name ? start.inside : undefined;
     this.name = name;
-    this.entries = entries;
+    this.add = add;
     this.markUnfinished = () => context.unfinished.add({ container, name });
     this.after = inside?.after ?? '';
     this.hasNull = inside?.hasNull ?? false;
@@ -225,17 +279,5 @@ class NameLines {
     if (this.waiting !== undefined && this.waiting.version.order > this.after)
       this.add(this.waiting, true);
     this.waiting = undefined;
-  }
-
-  private add({ stored, version }: VersionRow, isLatest: boolean): void {
-    if (version.kind !== 'object' && version.kind !== 'marker') return;
-    const summary: VersionSummary = {
-      ...decodeSummary(stored),
-      versionId: publicVersionId(version),
-      position: version.order,
-      isLatest,
-      isDeleteMarker: version.kind === 'marker',
-    };
-    this.entries.push(summary);
   }
 }

@@ -76,6 +76,8 @@ export function noncurrentValue(entry: Entry): RowValue {
     info,
     version: { order, isNull, kind, nullAt, foreignId },
     pending: undefined,
+    // Only a delete marker or an absence is the top entry while it is in the table.
+    past: kind === 'object' ? undefined : entry.past,
   });
 }
 

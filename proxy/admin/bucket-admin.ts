@@ -10,7 +10,6 @@ import {
   builtInPolicyOf,
   type Container,
   type ContainerChange,
-  convertContainer,
   encodeAcl,
   type Fields,
   isPublicGrant,
@@ -64,8 +63,7 @@ const readsInFlightMax = 16;
 const aclLengthMax = 8_000;
 
 export function bucketAdmin(service: ObjectService) {
-  const { accounts, containers, shards } = service;
-  const { coding, recodes } = service.internals.context;
+  const { accounts, containers, shards, conversions } = service;
   const stateOf = async (container: Container): Promise<BucketState> => {
     const { objects, versions, uploads, bytes } = await containers.holdings(container);
     return {
@@ -97,14 +95,11 @@ export function bucketAdmin(service: ObjectService) {
   return {
     show: async ({ account, container: name }: BucketPath) => {
       const container = await containers.open(account, name);
-      const code = coding.codeOf(container.policy);
-      const conversion = code && (await recodes.find(container));
       return {
         ...(await stateOf(container)),
         ...optionsOf(container),
         sharding: await shards.show(container),
-        erasure_code: code ? `${code.k}+${code.m}` : null,
-        converted_objects: conversion?.visited ?? null,
+        ...(await conversions.show(container)),
       };
     },
     /** `next` is the marker of the next page, if there is one. */
@@ -138,8 +133,10 @@ export function bucketAdmin(service: ObjectService) {
         exclusive: true,
       });
     },
-    convert: ({ account, container: name }: BucketPath, code: Code) =>
-      convertContainer(service, { account, name }, code),
+    convert: async ({ account, container }: BucketPath, code: Code) =>
+      await conversions.start(await containers.open(account, container), code),
+    cancelConversion: async ({ account, container }: BucketPath) =>
+      await conversions.cancel(await containers.open(account, container)),
     delete: ({ account, container }: BucketPath) => containers.delete(account, container),
     setOptions: (path: BucketPath, options: BucketOptions) =>
       change(path, (present) => ({

@@ -1,12 +1,13 @@
 /** Previews, starts and follows the restore of a bucket. Arguments and results are plain data. */
+import type { Clock } from '#common';
 import {
   type Container,
-  checkRestorable,
+  countsOf,
   type ObjectService,
-  planRestore,
   type RestoreChange,
   type RestoreScope,
   type RestoreTask,
+  type Unrestorable,
 } from '#objects';
 import { documentOf } from '../s3/config/bucket-document.ts';
 import { lifecycleDocument } from '../s3/config/lifecycle.ts';
@@ -21,6 +22,8 @@ export interface RestorePreview {
   readonly bytes: number;
   /** The first changes of each kind. */
   readonly examples: readonly { readonly key: string; readonly action: Action }[];
+  /** The keys that are left as they are, because their earlier state is unknown or gone. */
+  readonly unrestorable?: { readonly count: number; readonly examples: readonly Unrestorable[] };
   readonly warnings: readonly string[];
   /** The `after` of the next page. */
   readonly next: string | null;
@@ -40,11 +43,10 @@ export interface RestoreStatus {
 }
 
 const examplesMax = 10;
-const previewMsMax = 500;
 const timeOf = (ms: number) => new Date(ms).toISOString();
 
-export function bucketRestores(service: ObjectService) {
-  const { restores, clock } = service.internals.context;
+export function bucketRestores(service: ObjectService, clock: Clock) {
+  const { restores } = service;
   const open = ({ account, container }: BucketPath) => service.containers.open(account, container);
   const show = async (path: BucketPath) => {
     const task = await restores.find(await open(path));
@@ -55,9 +57,8 @@ export function bucketRestores(service: ObjectService) {
     preview: async (path: BucketPath, scope: RestoreScope, after: string) => {
       const container = await open(path);
       const nowMs = clock.latestUs() / 1000;
-      checkRestorable(container, scope, nowMs);
       const warnings = scope.mode === 'revert' ? gapsIn(container, scope.atMs, nowMs) : [];
-      return { ...(await previewPages(service, container, { ...scope, after })), warnings };
+      return { ...(await sumPages(restores.preview(container, scope, after))), warnings };
     },
     start: async (path: BucketPath, scope: RestoreScope, expected: number) =>
       statusOf(await restores.start(await open(path), scope, expected)),
@@ -68,30 +69,28 @@ export function bucketRestores(service: ObjectService) {
   };
 }
 
-async function previewPages(
-  service: ObjectService,
-  container: Container,
-  request: RestoreScope & { readonly after: string },
+async function sumPages(
+  pages: ReturnType<ObjectService['restores']['preview']>,
 ): Promise<Omit<RestorePreview, 'warnings'>> {
-  const { clock } = service.internals.context;
-  const untilMs = clock.monotonicMs() + previewMsMax;
   const counts = { undelete: 0, revert: 0, delete: 0 };
   const examples: { key: string; action: Action }[] = [];
+  const unrestorable = { count: 0, examples: [] as Unrestorable[] };
   let [examined, bytes] = [0, 0];
-  let after: string | undefined = request.after;
-  do {
-    const page = await planRestore(service, container, { ...request, after, startedMs: Infinity });
+  let next: string | null = null;
+  for await (const page of pages) {
     for (const { name: key, action, wanted } of page.changes) {
       if (counts[action]++ < examplesMax) examples.push({ key, action });
       bytes += wanted?.size ?? 0;
     }
+    for (const one of page.unrestorable)
+      if (unrestorable.count++ < examplesMax) unrestorable.examples.push(one);
     examined += page.names;
-    after = page.next;
-  } while (after !== undefined && clock.monotonicMs() < untilMs);
-  return { examined, counts, bytes, examples, next: after ?? null };
+    next = page.next ?? null;
+  }
+  return { examined, counts, bytes, examples, unrestorable, next };
 }
 
-/** An object whose version of that time is gone looks as if it had been created later. */
+/** A key whose deleted versions have left no record looks as if it had been created later. */
 function gapsIn(container: Container, atMs: number, nowMs: number): string[] {
   const { versioningSinceUs = 0, createdUs } = container;
   const rules = documentOf(lifecycleDocument, container) ?? [];
@@ -103,12 +102,14 @@ function gapsIn(container: Container, atMs: number, nowMs: number): string[] {
     nowMs - atMs > days * 86_400_000 && `A lifecycle rule deletes old versions after ${days} days`,
     keepsFew && 'A lifecycle rule keeps only the newest versions',
   ];
-  const effect = 'so some versions of that time may be gone. Their objects would be deleted.';
+  const effect =
+    'so some versions of that time may be gone. Their objects are left as they are if that is recorded, and deleted otherwise.';
   return causes.flatMap((cause) => (cause ? `${cause}, ${effect}` : []));
 }
 
 function statusOf(task: RestoreTask): RestoreStatus {
-  const { state, prefix, mode, expected, counts, failures } = task;
+  const { state, prefix, mode, expected, failures } = task;
+  const counts = countsOf(task);
   const times = { at: timeOf(task.atMs), started_at: timeOf(task.startedMs) };
   return { state, prefix, mode, ...times, expected, counts, failures, error: task.error || null };
 }

@@ -75,7 +75,7 @@ export class Judge {
     this.parts = parts;
     this.buckets = new BucketContents(parts.store.tables, parts.clock);
     this.volumes = parts.volumes;
-    this.opener = new ItemOpener({
+    this.opener = new ItemOpener(parts.objects.internals.context, {
       objects: parts.objects,
       tables: parts.store.tables,
       isForecast: parts.assumedLost !== undefined,

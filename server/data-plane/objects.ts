@@ -1,11 +1,10 @@
 /** The object service, with the copy of identity that S3 and Swift authenticate against. */
 
 import type { ObjectIdentity } from '#cloud/identity/follower';
-import { startJob, type Undo } from '#common';
+import type { Undo } from '#common';
 import {
-  Census,
+  type Census,
   type ObjectService,
-  recodeWork,
   type StaleUploadsParts,
   staleUploadsWork,
 } from '#objects';
@@ -53,12 +52,10 @@ export function openObjects(
   // In a new folder, the control plane has yet to write the list of projects.
   const isPaused = () =>
     parts.isPaused() || !folder.files.existsSync(folder.path('state', 'identity.copy'));
-  expireUploads({ service: objects, accountNames, isPaused }, context, opened);
-  const pace = { ...context, restRatio: 3, idleMs: 60_000, isPaused: parts.isPaused };
-  const recoding = startJob(recodeWork(objects), pace);
-  objects.internals.context.recodes.onAdded = recoding.wake;
+  expireUploads({ objects, accountNames, isPaused }, context, opened);
+  const recoding = objects.conversions.work.start({ restRatio: 3, isPaused: parts.isPaused });
   opened.add(() => recoding.stop());
-  const census = new Census(objects, accountNames);
+  const census = objects.createCensus(accountNames);
   opened.add(() => census.close());
   meterUsage(census, context.metrics);
   return {
@@ -78,14 +75,17 @@ export function openObjects(
 }
 
 function expireUploads(
-  { isPaused, ...parts }: Omit<StaleUploadsParts, 'ageMs'> & Pick<Storage, 'isPaused'>,
+  {
+    isPaused,
+    ...parts
+  }: Pick<StaleUploadsParts, 'objects' | 'accountNames'> & Pick<Storage, 'isPaused'>,
   { settings: { s3 }, clock, log }: ServerContext,
   opened: Undo,
 ): void {
   if (s3.staleUploadMs === 0) return;
   const ageMs = (s3.staleUploadMs * s3.lifecycleDayS) / 86_400;
-  const idleMs = Math.ceil(Math.min(s3.lifecycleRestS * 1000, Math.max(1000, ageMs / 2)));
-  const pace = { clock, log, restRatio: 20, idleMs, isPaused };
-  const job = startJob(staleUploadsWork({ ...parts, ageMs }), pace);
+  const everyMs = Math.ceil(Math.min(s3.lifecycleRestS * 1000, Math.max(1000, ageMs / 2)));
+  const work = staleUploadsWork({ ...parts, clock, log, ageMs, everyMs });
+  const job = work.start({ restRatio: 20, isPaused });
   opened.add(() => job.stop());
 }

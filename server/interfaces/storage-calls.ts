@@ -56,7 +56,7 @@ export function objectCalls(
     ) => mayReadObject({ ...rules, objects: service }, reader, account, source),
     authorize: controlAuthorizer({ ...rules, objects: service }),
     buckets: bucketAdmin(service),
-    restores: bucketRestores(service),
+    restores: bucketRestores(service, rules.clock),
     iamUsers: iamUserAdmin({ ...rules, records: service.records }),
     access: bucketAccess({ ...rules, objects: service }),
     accounts: methodsOf(accounts, ['usage', 'listContainers']),

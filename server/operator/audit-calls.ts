@@ -38,6 +38,7 @@ const described: Partial<Record<CallName, string>> = {
   'bucket-quota': 'set quota of bucket',
   'user-iam-create': 'create IAM user',
   'bucket-restore-start': 'restore bucket',
+  'bucket-conversion-cancel': 'cancel conversion of bucket',
   'bucket-restore-cancel': 'cancel restore of bucket',
   'bucket-set': 'change bucket',
   'bucket-public': 'set public access of bucket',

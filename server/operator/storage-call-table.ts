@@ -1,6 +1,6 @@
 /** The operator calls behind `pileus bucket`, `pileus quota` and `pileus verify`. */
 import { Type } from 'typebox';
-import type { FolderUsage, ShardState, UsagePosition } from '#objects';
+import type { ConversionState, FolderUsage, ShardState, UsagePosition } from '#objects';
 import type {
   AccessAnswer,
   AccessList,
@@ -28,9 +28,10 @@ export interface BucketDetails extends BucketSummary {
   readonly sharding: ShardState;
   /** Such as `4+2`. */
   readonly erasure_code: string | null;
-  /** The objects and versions that a running conversion has visited. */
+  /** The objects and versions that a running conversion has finished. */
   readonly converted_objects: number | null;
   /** These are absent in a cloud of an earlier release. */
+  readonly unconverted?: ConversionState['unconverted'];
   readonly expire_days?: number | null;
   readonly expire_versions_days?: number | null;
   readonly lifecycle_rules?: number;
@@ -124,6 +125,7 @@ export const storageCallTable = {
     code: optional(erasureCode),
   }).returns<BucketDetails>(),
   'bucket-delete': takes(bucket).returns<OfProject & { readonly name: string }>(),
+  'bucket-conversion-cancel': takes(bucket).returns<BucketDetails>(),
   'bucket-quota': takes({ ...bucket, ...quota }).returns<BucketDetails>(),
   'bucket-set': takes({
     ...bucket,

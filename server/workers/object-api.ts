@@ -94,6 +94,10 @@ export function createObjects(
     secret: salt,
     lossEpoch: () => membership.map.lossEpoch,
     deviceCount: () => weightedDevices(membership.view),
+    devices: () =>
+      membership.view.devices.flatMap(
+        (device) => (device?.weight && membership.devices.get(device.id)) || [],
+      ),
     clock,
     random,
     log,

@@ -55,6 +55,10 @@ export function bucketCommand(): Command {
   const show = ofBucket('show', "show a bucket's usage, quota and access")
     .alias('usage')
     .action(showing((input) => call(folderOf(input), 'bucket-show', named(input))));
+  const cancel = ofBucket(
+    'cancel-conversion',
+    'stop converting the stored objects to an erasure code; new objects keep getting it',
+  ).action(showing((input) => call(folderOf(input), 'bucket-conversion-cancel', named(input))));
   const remove = ofBucket('delete', 'delete an empty bucket').action(
     withInput(async (input: Input) => {
       const deleted = await call(folderOf(input), 'bucket-delete', named(input));
@@ -67,7 +71,7 @@ export function bucketCommand(): Command {
     [
       ...[listCommand(), createCommand(), show, setCommand(), duCommand(), quotaCommand()],
       ...[...restoreCommands(), accessCommand(), publicCommand()],
-      ...[...grantCommands(), remove, importCommand(byName), ...shardCommands(byName)],
+      ...[...grantCommands(), cancel, remove, importCommand(byName), ...shardCommands(byName)],
     ],
   ).addHelpText('after', examples);
 }
@@ -232,7 +236,18 @@ function renderBucket(bucket: BucketDetails): string {
       typeof bucket.converted_objects === 'number'
         ? `to ${bucket.erasure_code}, ${bucket.converted_objects} of ${bucket.objects + versions} objects and versions done`
         : undefined,
+    'not converted': renderUnconverted(bucket),
   });
+}
+
+function renderUnconverted({ unconverted }: BucketDetails): string | undefined {
+  const { shared = 0, too_large: large = 0, unreadable = 0 } = unconverted ?? {};
+  const reasons = [
+    shared > 0 && `${shared} share their data with copies, and would take more space`,
+    large > 0 && `${large} do not fit into the free space`,
+    unreadable > 0 && `${unreadable} cannot be read (see \`pileus verify\`)`,
+  ];
+  return reasons.filter(Boolean).join('; ') || undefined;
 }
 
 function renderExpiry(bucket: BucketDetails): string | undefined {

@@ -24,7 +24,7 @@ interface Input extends BucketInput {
 }
 
 type Scope = { readonly mode: RestoreStatus['mode']; readonly atMs: number };
-type Preview = Omit<RestorePreview, 'next'>;
+type Preview = Required<Omit<RestorePreview, 'next'>>;
 
 const restoreHelp = `
 It shows the changes first. The server makes them as new versions, so a second restore undoes them.
@@ -75,7 +75,8 @@ async function start(input: Input, scope: Scope): Promise<void> {
     return await follow(input, await call(folderOf(input), 'bucket-restore-start', request));
   const preview = await readPreview(input, request);
   const expected = sumOf(preview.counts);
-  if (input.json !== true) print(renderPreview(preview, scope));
+  if (input.json !== true)
+    print([renderPreview(preview, scope), ...unrestorableLines(preview)].join('\n'));
   if (expected > 0 && (input.yes === true || (await isConfirmed(input))))
     return await follow(
       input,
@@ -88,6 +89,7 @@ async function start(input: Input, scope: Scope): Promise<void> {
 async function readPreview(input: Input, request: object): Promise<Preview> {
   const counts = { undelete: 0, revert: 0, delete: 0 };
   const all = { examined: 0, counts, bytes: 0, examples: [] as Preview['examples'][number][] };
+  const unrestorable = { count: 0, examples: [] as Preview['unrestorable']['examples'][number][] };
   const line = progressLine();
   try {
     for (let after = ''; ; ) {
@@ -97,9 +99,12 @@ async function readPreview(input: Input, request: object): Promise<Preview> {
         all.examples.push(...page.examples.filter((one) => one.action === action).slice(0, room));
         counts[action] += page.counts[action];
       }
+      unrestorable.count += page.unrestorable?.count ?? 0;
+      if (unrestorable.examples.length < 5)
+        unrestorable.examples.push(...(page.unrestorable?.examples ?? []));
       all.examined += page.examined;
       all.bytes += page.bytes;
-      if (page.next === null) return { ...all, warnings: page.warnings };
+      if (page.next === null) return { ...all, unrestorable, warnings: page.warnings };
       after = page.next;
       line.show({ what: 'Keys compared:', done: all.examined, total: 0, unit: 'steps' });
     }
@@ -113,6 +118,13 @@ const meanings = {
   revert: 'changed objects get their earlier content',
   delete: 'objects that did not exist then are deleted',
 } as const;
+
+function unrestorableLines({ unrestorable: { count, examples } }: Preview): string[] {
+  return count === 0 ? [] : [`Left as they are: ${count}, such as:`, ...examples.map(keyLine)];
+}
+
+const keyLine = ({ name, reason }: RestoreStatus['failures'][number]) =>
+  printableLine(`  ${name}: ${reason}`);
 
 function renderPreview({ examined, counts, bytes, examples, warnings }: Preview, scope: Scope) {
   const state =
@@ -165,7 +177,7 @@ function renderStatus(status: RestoreStatus, { bucket, project }: Input): string
       ? [`Left as clients wrote them meanwhile: ${counts.superseded}.`]
       : []),
     ...(counts.failed > 0 ? [`${counts.failed} could not be restored, such as:`] : []),
-    ...failures.map(({ name, reason }) => printableLine(`  ${name}: ${reason}`)),
+    ...failures.map(keyLine),
     runnable(
       `To undo it: pileus bucket restore ${words.map(shellWord).join(' ')} --at ${started_at}`,
     ),

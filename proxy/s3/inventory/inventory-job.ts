@@ -1,15 +1,14 @@
-/** Writes inventories daily, weekly and when they are configured, one file per step. */
+/** Writes inventories daily, weekly and when they are configured, one file per turn. */
 
 import { hash } from 'node:crypto';
+import { isInFuture, type Logger } from '#common';
 import {
-  type BackgroundWork,
-  isFailure,
-  isInFuture,
-  type Logger,
-  messageOf,
-  type StepOutcome,
-} from '#common';
-import { type Container, type ContainerName, isAtHome } from '#objects';
+  type Container,
+  indexedContainers,
+  isAtHome,
+  type RecurringWalker,
+  walkBuckets,
+} from '#objects';
 import {
   type Inventory,
   inventoriesOf,
@@ -29,54 +28,28 @@ export const inventoryDuty = 'inventory';
 
 const dayMs = 86_400_000;
 
-export function inventoryWork(context: ReportContext & { readonly log: Logger }): BackgroundWork {
-  let after: ContainerName | undefined;
-  let failedInRound: Error | undefined;
-  const work = {
+export function inventoryWork(
+  context: ReportContext & { readonly log: Logger },
+  everyMs = 60_000,
+): RecurringWalker {
+  const { workIndex } = context.objects;
+  return walkBuckets(context, {
     name: 'inventory',
     dependsOnProject: true,
     remedy: "correct the bucket's inventory configuration or its destination bucket",
-    lastError: undefined as Error | undefined,
-    step: async (): Promise<StepOutcome> => {
-      const [entry] = (await context.objects.workIndex.list(inventoryDuty, after, 1)).entries;
-      if (entry === undefined) {
-        after = undefined;
-        work.lastError = failedInRound;
-        failedInRound = undefined;
-        return 'idle';
-      }
-      try {
-        if (await visit(context, entry)) after = entry;
-      } catch (error) {
-        after = entry;
-        context.log.warn(
-          { err: error, bucket: entry.name },
-          'failed to write an S3 inventory report',
-        );
-        // Only the project can correct that, so it is no problem of the cloud.
-        if (!isFailure(error) || error.code !== 'quota-exceeded')
-          failedInRound = new Error(`bucket ${entry.name}: ${messageOf(error)}`);
-      }
-      return 'busy';
-    },
-  };
-  return work;
+    everyMs,
+    buckets: (after) => indexedContainers(workIndex, inventoryDuty, after),
+    onMissing: (bucket) => workIndex.drop(inventoryDuty, bucket),
+    // Each report has a position of its own, which goes with its files.
+    visitPage: async ({ container }) => ((await visit(context, container)) ? undefined : []),
+  });
 }
 
 /** False while the bucket has an inventory that is not finished. */
-async function visit(context: ReportContext, entry: ContainerName): Promise<boolean> {
+async function visit(context: ReportContext, source: Container): Promise<boolean> {
   const { objects } = context;
-  objects.containers.forget(entry.account, entry.name);
-  let source: Container;
-  try {
-    source = await objects.containers.open(entry.account, entry.name);
-  } catch (error) {
-    if (!isFailure(error, 'missing')) throw error;
-    await objects.workIndex.drop(inventoryDuty, entry);
-    return true;
-  }
   const all = Object.values(inventoriesOf(source.system[inventoryField]));
-  if (all.length === 0) await objects.workIndex.drop(inventoryDuty, entry);
+  if (all.length === 0) await objects.workIndex.drop(inventoryDuty, source);
   if (!isAtHome(source)) return true;
   for (const inner of all) {
     const inventory = parseInventory(parseStoredXml(inner));

@@ -1,6 +1,6 @@
 /** The context shared by the lifecycle phases. */
 import type { Clock, Gate, Logger } from '#common';
-import type { ObjectService } from '#objects';
+import type { ObjectService, Skipped } from '#objects';
 import type { Notifier } from '../notify/notifier.ts';
 import type { S3Settings } from '../settings.ts';
 
@@ -13,8 +13,7 @@ export interface LifecycleParts {
 }
 
 export interface LifecycleContext extends LifecycleParts {
-  /** Skips an object or bucket. The round continues, and is reported as failing. */
-  readonly skipped: (what: string, error: unknown) => void;
+  readonly skipped: Skipped;
   /** Transitions copy bodies, so fewer run at once than deletions. */
   readonly transitions: Gate;
   /** On the monotonic clock. Until then, the links to other regions may still be connecting. */

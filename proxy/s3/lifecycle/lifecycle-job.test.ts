@@ -41,7 +41,7 @@ function open() {
         await service.objects.put({ container, name: `k${at}`, body: Buffer.alloc(1) });
     return () => service.containers.usage(container);
   };
-  return { clock, cluster, deletions, start, bucket };
+  return { service, clock, cluster, deletions, start, bucket };
 }
 
 test('a large bucket expires many objects at once, and resumes after a restart', async () => {
@@ -51,7 +51,7 @@ test('a large bucket expires many objects at once, and resumes after a restart',
   const first = start();
   expect(await first.step(signal)).toBe('busy');
   expect(deletions.runningMax).toBeGreaterThan(64);
-  expect(first.progress?.()).toEqual({ done: 0.5, total: 1 });
+  expect(first.progress()).toEqual({ done: 0.5, total: 1 });
   expect((await usage()).objects).toBe(100);
   expect(await start().step(signal)).toBe('idle');
   expect((await usage()).objects).toBe(0);
@@ -76,4 +76,25 @@ test('small buckets share a step and its checkpoint', async () => {
   const work = start();
   while ((await work.step(signal)) === 'busy');
   expect(writes).toBe(2);
+});
+
+test('a round of release 0.5.0 goes on from its bucket and marker', async () => {
+  const { service, clock, start, bucket } = open();
+  const usages = [];
+  for (const name of ['a', 'b', 'c']) usages.push(await bucket(name, expiration, 3));
+  await clock.advance(3_000);
+  const position = { place: { account: 'a', name: 'b' }, phase: 'objects', marker: ['k0'] };
+  await service.workIndex.writeCursor('lifecycle', JSON.stringify(position));
+  expect(await start().step(signal)).toBe('idle');
+  const left = await Promise.all(usages.map(async (usage) => (await usage()).objects));
+  expect(left).toEqual([3, 1, 0]);
+  expect(await service.workIndex.readCursor('lifecycle')).toBe('');
+});
+
+test('a large bucket takes turns with the buckets that follow it', async () => {
+  const { clock, start, bucket } = open();
+  const usages = [await bucket('a', expiration, 1_001), await bucket('b', expiration, 1)];
+  await clock.advance(3_000);
+  await start().step(signal);
+  expect(await Promise.all(usages.map(async (usage) => (await usage()).objects))).toEqual([1, 0]);
 });

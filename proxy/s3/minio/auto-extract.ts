@@ -10,7 +10,7 @@ import { buffer } from 'node:stream/consumers';
 import type { Header } from 'tar-stream';
 import { isFailure, Pacer } from '#common';
 import { headerOfText } from '#common/http/header-text';
-import { type StagedBody, withStagedBody } from '#objects';
+import type { StagedBody } from '#objects';
 import { guessContentType } from '../../content-types.ts';
 import { singleChunk } from '../../exchange.ts';
 import { openBody } from '../body/open-body.ts';
@@ -60,7 +60,7 @@ export async function autoExtract(extracting: Extracting, putObject: Operation):
     ...(opened.md5 === undefined ? {} : { expectedMd5: opened.md5 }),
     ...(encryption === undefined ? {} : { encryption }),
   };
-  return await withStagedBody(services.objects, upload, async (archive) => {
+  return await services.objects.withStagedBody(upload, async (archive) => {
     await extraction.check(archive);
     await extraction.store(archive, putObject);
     return emptyReply(200, { etag: `"${archive.md5}"`, ...checksumHeaders(opened.checksums()) });

@@ -4,7 +4,6 @@ import { Failure, isFailure } from '#common';
 import { uriEncode } from '#common/http/uri-encode';
 import {
   encryptionField,
-  findAtDestination,
   importOriginOf,
   mayBeImported,
   type ObjectRef,
@@ -87,7 +86,7 @@ async function checkImported(
   const has = target === '' ? hasLocalVersion : hasForeignVersion;
   const found = await asAuthor(parts, source, async () => {
     const destination = { bucket, hasVersion: () => has(parts, source) };
-    const at = await findAtDestination(parts.objects, { ...ref, info }, destination);
+    const at = await parts.objects.findAtDestination({ ...ref, info }, destination);
     if (at !== 'unknown') return at;
     const message = `${arn} may be the source that ${ref.name} was imported from, and refuses to say which versions it has. Allow the target's key s3:GetObjectVersion and s3:ListBucket`;
     throw new Failure('denied', 'replication-refused', message);

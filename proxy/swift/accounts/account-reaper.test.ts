@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
 import { createObjectService, objectSettings, withVersioning } from '#objects';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
-import { deletedField, queueAccountForReaping, Reaper } from './account-reaper.ts';
+import { deletedField, queueAccountForReaping, reaperWork } from './account-reaper.ts';
 
 test('a deleted account keeps its locked versions, and shows them again', async () => {
   const base = { clock: systemClock, random: seededRandom(1), log: silentLogger };
@@ -19,8 +19,8 @@ test('a deleted account keeps its locked versions, and shows them again', async 
   await objects.objects.put({ container, name: 'plain', body });
   const system = { [deletedField]: String(systemClock.latestUs()) };
   await queueAccountForReaping({ objects }, await objects.accounts.update('a', () => ({ system })));
-  const reaper = new Reaper({ ...base, objects });
-  await reaper.step(new AbortController().signal);
+  const reaper = reaperWork({ ...base, objects });
+  while ((await reaper.step(new AbortController().signal)) === 'busy');
   expect(reaper.lastError).toBeUndefined();
   const { entries } = await objects.containers.listVersions(container, { limit: 10 });
   expect(entries.map(({ name }) => name)).toEqual(['held']);

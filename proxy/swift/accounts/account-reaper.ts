@@ -6,24 +6,20 @@
  * So are locked versions.
  */
 
-import {
-  type BackgroundWork,
-  inParallel,
-  isFailure,
-  isInFuture,
-  messageOf,
-  type RunningJob,
-  type StepOutcome,
-  startJob,
-} from '#common';
+import { inParallel, isFailure, isInFuture, type RunningJob } from '#common';
 import {
   type Account,
-  type Container,
+  type ContainerName,
+  containerNames,
+  type Marker,
   type ObjectSummary,
+  type RecurringWalker,
+  type Turn,
   type VersionSummary,
   versioningOf,
+  walkBuckets,
 } from '#objects';
-import { allNotes, finishNote, writeNote } from '../notes.ts';
+import { allNotes, finishNote, type Note, writeNote } from '../notes.ts';
 import type { OperationServices, SwiftServices } from '../swift-request.ts';
 
 const deletedSet = 'deleted-account';
@@ -34,6 +30,7 @@ export const deletedField = 'deleted-us';
 const restRatio = 1;
 const pageMax = 1_000;
 const inFlightMax = 128;
+const keepingCodes = ['condition-failed', 'version-locked', 'container-internal'];
 
 export async function queueAccountForReaping(
   { objects }: Pick<OperationServices, 'objects'>,
@@ -45,133 +42,132 @@ export async function queueAccountForReaping(
 
 /** Undefined where accounts cannot be deleted. */
 export function startAccountReaper(services: SwiftServices): RunningJob | undefined {
-  const { clock, log, swift, isPaused } = services;
+  const { swift, isPaused } = services;
   if (!swift.accountManagement) return undefined;
-  const pace = { restRatio, idleMs: swift.reapIntervalMs, isPaused };
-  return startJob(new Reaper(services), { clock, log, ...pace });
+  return reaperWork(services, swift.reapIntervalMs).start({ restRatio, isPaused });
 }
 
 type ReaperParts = Pick<SwiftServices, 'objects' | 'clock' | 'log'>;
 
-export class Reaper implements BackgroundWork {
-  readonly name = 'account reaper';
-  lastError: unknown;
-  private readonly services: ReaperParts;
+interface Reaping extends ReaperParts {
+  /** By account: its mark, and the containers that are finished and stay. */
+  readonly kept: Map<string, { readonly mark: string; readonly names: Set<string> }>;
+}
 
-  constructor(services: ReaperParts) {
-    this.services = services;
-  }
+export function reaperWork(
+  { objects, clock, log }: ReaperParts,
+  everyMs = 60_000,
+): RecurringWalker {
+  const reaping: Reaping = { objects, clock, log, kept: new Map() };
+  return walkBuckets(reaping, {
+    name: 'account reaper',
+    everyMs,
+    // What a round has finished is gone, so it needs no position among the accounts.
+    async *buckets(_, skipped) {
+      for await (const note of allNotes(objects, deletedSet))
+        try {
+          yield* reap(reaping, note);
+        } catch (error) {
+          skipped(`account ${note.key}`, error);
+        }
+    },
+    visitPage: (turn, marker) => emptyPage(reaping, turn, marker),
+  });
+}
 
-  async step(signal: AbortSignal): Promise<StepOutcome> {
-    const { objects, log } = this.services;
-    this.lastError = undefined;
-    for await (const note of allNotes(objects, deletedSet)) {
-      if (signal.aborted) break;
-      try {
-        await this.reap(note.key, signal);
-        await finishNote(objects, deletedSet, note);
-      } catch (error) {
-        if (signal.aborted) break;
-        log.warn(
-          { account: note.key, reason: messageOf(error) },
-          'failed to purge a deleted Swift account; will retry',
-        );
-        this.lastError = new Error(`account ${note.key}: ${messageOf(error)}`);
-      }
-    }
-    return 'idle';
-  }
-
-  /** Fails if it is interrupted or a deletion fails. The next step resumes. */
-  private async reap(account: string, signal: AbortSignal): Promise<void> {
-    const { accounts, containers } = this.services.objects;
-    const mark = (await accounts.get(account)).system[deletedField];
-    if (mark === undefined) return;
-    const deletedUs = Number(mark);
-    if (isInFuture(this.services.clock, deletedUs)) return await this.cancel(account, mark);
-    for (let marker: string | undefined = ''; marker !== undefined; ) {
-      const page = await accounts.listContainers(account, { limit: pageMax, marker });
-      for (const { name } of page.entries) {
-        if (name === undefined) continue;
-        const container = await containers.open(account, name);
-        if (container.createdUs > deletedUs) continue;
-        if (await this.empty({ container, deletedUs, signal }))
-          await containers.delete(account, name);
-      }
-      marker = page.more ? page.entries.at(-1)?.name : undefined;
-    }
+/** Yields the account's containers, and removes it if they are all finished after their turns. */
+async function* reap(reaping: Reaping, note: Note): AsyncIterable<ContainerName> {
+  const { objects, clock, kept } = reaping;
+  const { accounts } = objects;
+  const account = note.key;
+  const mark = (await accounts.get(account)).system[deletedField];
+  if (mark !== undefined && isInFuture(clock, Number(mark))) await cancel(reaping, account, mark);
+  else if (mark !== undefined) {
+    if (kept.get(account)?.mark !== mark) kept.set(account, { mark, names: new Set() });
+    const isLeft = ({ name }: ContainerName) => !kept.get(account)?.names.has(name);
+    for await (const bucket of containerNames(accounts, account)) if (isLeft(bucket)) yield bucket;
+    for await (const bucket of containerNames(accounts, account)) if (isLeft(bucket)) return;
     await accounts.remove(account, ({ system }) => system[deletedField] === mark);
   }
+  await finishNote(objects, deletedSet, note);
+  kept.delete(account);
+}
 
-  /** A mark from a clock that was ahead does not tell which writes came after the deletion. */
-  private async cancel(account: string, mark: string): Promise<void> {
-    await this.services.objects.accounts.update(
-      account,
-      ({ system }) => {
-        const { [deletedField]: present, ...rest } = system;
-        return { system: present === mark ? rest : system };
-      },
-      { frees: true },
+/** A mark from a clock that was ahead does not tell which writes came after the deletion. */
+async function cancel({ objects, log }: Reaping, account: string, mark: string): Promise<void> {
+  await objects.accounts.update(
+    account,
+    ({ system }) => {
+      const { [deletedField]: present, ...rest } = system;
+      return { system: present === mark ? rest : system };
+    },
+    { frees: true },
+  );
+  log.warn(
+    { account },
+    'a Swift account was deleted while the clock was ahead, and is kept; delete it again',
+  );
+}
+
+/** The marker has the account's mark, `kept` once a version stays, and the last entry. */
+async function emptyPage(
+  reaping: Reaping,
+  turn: Turn,
+  marker: Marker,
+): Promise<Marker | undefined> {
+  const { accounts, containers } = reaping.objects;
+  const { container } = turn;
+  const mark = (await accounts.get(container.account)).system[deletedField];
+  if (mark === undefined) return undefined;
+  const [, state = '', nameMarker = '', versionMarker = ''] = marker[0] === mark ? marker : [];
+  let isKept = container.createdUs > Number(mark);
+  if (!isKept) {
+    const page =
+      versioningOf(container) === 'off'
+        ? await containers.list(container, { limit: pageMax, marker: nameMarker })
+        : await containers.listVersions(container, { limit: pageMax, nameMarker, versionMarker });
+    const entries: Entry[] = page.entries.flatMap((entry) =>
+      entry.name === undefined ? [] : [entry],
     );
-    this.services.log.warn(
-      { account },
-      'a Swift account was deleted while the clock was ahead, and is kept; delete it again',
-    );
+    isKept = !(await deleteAll(reaping, turn, { entries, mark })) || state === 'kept';
+    if (turn.isOver()) return marker;
+    const last = entries.at(-1);
+    const after = last ? [last.name, 'position' in last ? last.position : ''] : marker.slice(2);
+    if (page.more) return [mark, isKept ? 'kept' : '', ...after];
   }
+  const kept = reaping.kept.get(container.account);
+  if (!isKept) await containers.delete(container.account, container.name);
+  else if (kept?.mark === mark) kept.names.add(container.name);
+  return undefined;
+}
 
-  /** False when the container holds a locked version, or one written after the deletion. */
-  private async empty({ container, deletedUs, signal }: Emptying): Promise<boolean> {
-    const { clock } = this.services;
-    const { containers, objects } = this.services.objects;
-    const isVersioned = versioningOf(container) !== 'off';
-    let isEmpty = true;
-    const remove = async (entry: ObjectSummary | VersionSummary): Promise<void> => {
-      const { name, versionId, modifiedUs } = entry;
-      // A delete marker holds no data, whenever it was written.
-      const isMarker = 'isDeleteMarker' in entry && entry.isDeleteMarker;
-      const conditions = { ifUnmodifiedSinceUs: isMarker ? modifiedUs : deletedUs };
-      const version = isVersioned && versionId !== undefined ? { versionId } : {};
-      try {
-        await objects.delete({ container, name }, { conditions, ...version });
-      } catch (error) {
-        if (
-          isFailure(error) &&
-          ['condition-failed', 'version-locked', 'container-internal'].includes(error.code)
-        )
-          isEmpty = false;
-        else if (!isFailure(error, 'missing')) throw error;
-      }
-    };
-    for (let after: ObjectSummary | VersionSummary | undefined; ; ) {
-      const page = isVersioned
-        ? await containers.listVersions(container, { limit: pageMax, ...versionsAfter(after) })
-        : await containers.list(container, { limit: pageMax, marker: after?.name ?? '' });
-      const entries = page.entries.flatMap((entry) => (entry.name === undefined ? [] : [entry]));
-      const startedMs = clock.monotonicMs();
-      // A name's versions are deleted oldest first, so that none becomes current.
-      const byName = Map.groupBy(entries.toReversed(), ({ name }) => name);
-      await inParallel([...byName.values()], inFlightMax, async (versions) => {
-        for (const entry of versions) {
-          signal.throwIfAborted();
-          if (isInFuture(clock, deletedUs)) throw new Error('the clock was set back');
-          await remove(entry);
-        }
-      });
-      if (!page.more) return isEmpty;
-      after = entries.at(-1) ?? after;
-      // One step can last for days, so it pauses as the job does between steps.
-      await clock.sleep(restRatio * (clock.monotonicMs() - startedMs), signal);
+type Entry = ObjectSummary | VersionSummary;
+
+/** False if a version stays, because it is locked or was written after the deletion. */
+async function deleteAll(
+  { objects: { objects }, clock }: Reaping,
+  { container, isOver }: Turn,
+  { entries, mark }: { readonly entries: readonly Entry[]; readonly mark: string },
+): Promise<boolean> {
+  const deletedUs = Number(mark);
+  let isEmpty = true;
+  const remove = async (entry: Entry): Promise<void> => {
+    if (isInFuture(clock, deletedUs)) throw new Error('the clock was set back');
+    // A delete marker holds no data, whenever it was written.
+    const isMarker = 'isDeleteMarker' in entry && entry.isDeleteMarker;
+    const conditions = { ifUnmodifiedSinceUs: isMarker ? entry.modifiedUs : deletedUs };
+    const version = 'position' in entry ? { versionId: entry.versionId } : {};
+    try {
+      await objects.delete({ container, name: entry.name }, { conditions, ...version });
+    } catch (error) {
+      if (isFailure(error) && keepingCodes.includes(error.code)) isEmpty = false;
+      else if (!isFailure(error, 'missing')) throw error;
     }
-  }
-}
-
-interface Emptying {
-  readonly container: Container;
-  readonly deletedUs: number;
-  readonly signal: AbortSignal;
-}
-
-function versionsAfter(last: ObjectSummary | VersionSummary | undefined) {
-  if (last === undefined || !('position' in last)) return {};
-  return { nameMarker: last.name, versionMarker: last.position };
+  };
+  // A name's versions are deleted oldest first, so that none becomes current.
+  const byName = Map.groupBy(entries.toReversed(), ({ name }) => name);
+  await inParallel([...byName.values()], inFlightMax, async (versions) => {
+    for (const entry of versions) if (!isOver()) await remove(entry);
+  });
+  return isEmpty;
 }

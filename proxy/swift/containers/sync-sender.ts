@@ -6,7 +6,6 @@ import { parseRetryAfterMs } from '#common/http/retry-after';
 import { isThrottled, sendToStore } from '#common/http/store-client';
 import {
   type Container,
-  findAtDestination,
   importOriginOf,
   isDynamic,
   type ObjectInfo,
@@ -92,7 +91,7 @@ async function isAtTarget(job: SyncJob, { info, inline }: StoredObject): Promise
   };
   if (!isImported) return inline === undefined && (await hasVersion());
   const bucket = target.path.slice(target.path.lastIndexOf('/') + 1);
-  const found = await findAtDestination(objects, { container, info }, { bucket, hasVersion });
+  const found = await objects.findAtDestination({ container, info }, { bucket, hasVersion });
   if (found === 'withdrawn') throw withdrawnAtSource(info.name);
   return found === 'present';
 }

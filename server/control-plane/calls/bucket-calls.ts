@@ -87,6 +87,7 @@ export function bucketCalls(
       });
       return { name: bucket.container, ...ofProject(bucket.owner) };
     },
+    'bucket-conversion-cancel': (args) => changing(args, (one) => buckets.cancelConversion(one)),
     'bucket-quota': (args) => changing(args, (bucket) => buckets.setQuota(bucket, quotaOf(args))),
     'bucket-set': (args) => changing(args, (bucket) => buckets.setOptions(bucket, args)),
     ...versionCalls(parts),

@@ -4,7 +4,7 @@ import { type Disk, startJob, type Undo } from '#common';
 import { LineEncoder, readLineFile } from '#common/work/line-file';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { storedSettingsFile } from '#membership/folder/restore-marker';
-import { exportSettings, hasSettings, importSettings, type ObjectService } from '#objects';
+import { hasSettings, type ObjectService } from '#objects';
 import type { Verifier } from '#replicator/verify/index';
 import type { Handlers } from '../../operator/call-table.ts';
 import type { ServerContext } from '../../process/context.ts';
@@ -22,11 +22,10 @@ export function openBackup(
   { clock, log }: ServerContext,
   opened: Undo,
 ): Handlers<'settings-export'> {
-  const { context } = objects.internals;
   const restored = folder.path(storedSettingsFile);
   const step = async (): Promise<'idle'> => {
     if (!folder.files.existsSync(restored)) return 'idle';
-    const rows = await importSettings(context, readLines(folder.disk, restored));
+    const rows = await objects.backup.importSettings(readLines(folder.disk, restored));
     objects.containers.forget();
     if (rows > 0) log.warn({ rows }, 'restored the settings of buckets and IAM from the backup');
     folder.files.rmSync(restored);
@@ -39,7 +38,7 @@ export function openBackup(
   }
   return {
     'settings-export': async ({ path }) => {
-      const lines = exportSettings(context, verifier.partitionKeys(hasSettings));
+      const lines = objects.backup.exportSettings(verifier.partitionKeys(hasSettings));
       await writeLines(folder.disk, path, lines);
       return {};
     },

@@ -1,17 +1,11 @@
 /** The storage jobs that a machine in memory can run. Each returns when it has no work left. */
 import type { BackgroundWork } from '#common';
-import {
-  importWorkKind,
-  indexedContainers,
-  recodeWork,
-  restoreWork,
-  staleUploadsWork,
-} from '#objects';
+import { importWorkKind, indexedContainers, staleUploadsWork } from '#objects';
 import { inventoryWork } from '../../../proxy/s3/inventory/inventory-job.ts';
 import { lifecycleWork } from '../../../proxy/s3/lifecycle/lifecycle-job.ts';
 import { silentNotifier } from '../../../proxy/s3/notify/notifier.ts';
 import { replicationConsumer } from '../../../proxy/s3/replication/consumer.ts';
-import { Reaper } from '../../../proxy/swift/accounts/account-reaper.ts';
+import { reaperWork } from '../../../proxy/swift/accounts/account-reaper.ts';
 import { Expirer } from '../../../proxy/swift/objects/expirer.ts';
 import { Violation } from '../fixture/fixture.ts';
 import { settings } from './machine.ts';
@@ -43,17 +37,23 @@ function stepping(workOf: (cloud: MemoryCloud) => BackgroundWork) {
 export const jobs = {
   lifecycle: stepping((cloud) => lifecycleWork(partsOf(cloud))),
   inventory: stepping((cloud) => inventoryWork(partsOf(cloud))),
-  conversion: stepping(({ machine }) => recodeWork(machine.objects)),
+  conversion: stepping(({ machine }) => machine.objects.conversions.work),
   resharding: stepping(({ machine }) => machine.objects.shards.work),
   expiry: stepping((cloud) => new Expirer(partsOf(cloud))),
-  reaper: stepping((cloud) => new Reaper(partsOf(cloud))),
+  reaper: stepping((cloud) => reaperWork(partsOf(cloud))),
   restore: stepping(({ machine: { objects } }) =>
-    restoreWork({ objects, creating: (_, write) => write(), deleting: (_, remove) => remove() }),
+    objects.restores.work({
+      objects,
+      creating: (_, write) => write(),
+      deleting: (_, remove) => remove(),
+    }),
   ),
   // The account has only the uploads of the operation.
   staleUploads: stepping(({ machine }) =>
     staleUploadsWork({
-      service: machine.objects,
+      ...machine.parts,
+      objects: machine.objects,
+      everyMs: 60_000,
       accountNames: async () => ['AUTH_red'],
       ageMs: 1,
     }),

@@ -43,7 +43,9 @@ test('each storage job has an entry', () => {
     .filter((path) => !/\.test\.ts$|\/(testing|bench)\//.test(path))
     .flatMap((path) => {
       const text = readFileSync(join(root, path), 'utf8');
-      const count = text.match(/(?<![.\w])(startJob|repeat|repeatPoll)\(/g)?.length;
+      const count = text.match(
+        /(?<![.\w])(startJob|repeat|repeatPoll)\(|\.start\((pace\)|\{[^}]*restRatio)/g,
+      )?.length;
       return count === undefined ? [] : [[path, count]];
     });
   const entries = Object.entries(jobStarts).map(([path, { length }]) => [path, length]);

@@ -8,7 +8,7 @@ import { type Entry, type Operation, ofRegions } from './operation.ts';
 import { inventory, lifecycleOf, putting, replication } from './s3.ts';
 import { volumeExpiry } from './volumes.ts';
 
-/** Where the calls of `startJob`, `repeat` and `repeatPoll` need an entry. */
+/** Where the calls of `startJob`, `repeat`, `repeatPoll` and `BucketWalker.start` need an entry. */
 export const jobSources = [
   '{objects,proxy,replicator,block-gateway,cloud/volume,server/data-plane}/**/*.ts',
   'server/control-plane/{services/volume.ts,volumes/**/*.ts}',
@@ -33,6 +33,7 @@ export const jobStarts: Readonly<Record<string, readonly (JobName | { exempt: st
     { exempt: 'Each open volume runs it, so its calls are those of `volume open churn`.' },
   ],
   'block-gateway/engine/points/releaser.ts': [inVolumeExpiry],
+  'objects/walker/bucket-walker.ts': [{ exempt: 'Each job is listed where it starts its walker.' }],
   'block-gateway/iscsi/iscsi.ts': [storesNothing],
   'cloud/volume/mirrors/mirror-jobs.ts': [ofRegions],
   'proxy/s3/iam/regions/peer-sender.ts': [ofRegions],

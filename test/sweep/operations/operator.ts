@@ -114,6 +114,13 @@ export const operatorTable: Readonly<Partial<Record<CallName, Entry>>> = {
       },
     },
   },
+  'bucket-conversion-cancel': after(setting('bucket-create', { code: { k: 2, m: 1 } }), {
+    on: ['plain'],
+    changes: [],
+    act: (cloud, at) => cloud.operator('bucket-conversion-cancel', bucketOf(at)),
+    shows: async (cloud, at) =>
+      (await cloud.operator('bucket-show', bucketOf(at))).converted_objects,
+  }),
   'bucket-delete': {
     variants: {
       full: { ...setting('bucket-delete', {}), changes: [], isRefused: true },
