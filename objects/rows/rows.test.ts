@@ -135,6 +135,18 @@ const heads: Readonly<Record<string, ObjectRow>> = {
     version: { order, isNull: false, kind: 'object', nullAt: olderNull, hasCopy: true },
     pending: { deleted: [], replaced: encodeObjectRow(noncurrent) },
   },
+  past: {
+    info: { ...plain.info, name: 'past', versionId: order },
+    blobs: [],
+    version: { order, isNull: false, kind: 'object', restored: true },
+    past: [
+      [1_700_000_000_000_000, 'unknown', 1_700_000_001_000_000],
+      [1_700_000_001_000_000, 'gone'],
+      [1_700_000_002_000_000, 'expired', olderNull],
+      [1_700_000_003_000_000, 'none'],
+      [1_700_000_004_000_000, 'current', order],
+    ],
+  },
   emptied: {
     info: { ...plain.info, name: 'emptied', size: 0, versionId: order },
     blobs: [],
