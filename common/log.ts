@@ -1,9 +1,20 @@
 /** Structured logging with pino. Each module gets a child logger with its name. */
 import { type Logger as PinoLogger, pino } from 'pino';
+import type { Idleness } from './work/idleness.ts';
 import { LogFile } from './work/log-file.ts';
-import { reportFailure, reportSuccess } from './work/work-health.ts';
+import { reportFailure, reportSuccess, type WorkHealth } from './work/work-health.ts';
 
-export type Logger = PinoLogger;
+/**
+ * Where the background work of a process reports besides the log. Every loop has a logger, so none
+ * is left out for lack of wiring. Without them, as in most tests, nothing is recorded or slowed.
+ */
+export interface WorkObservers {
+  readonly work?: WorkHealth | undefined;
+  readonly idleness?: Idleness | undefined;
+}
+
+/** A child has the observers of its parent. */
+export type Logger = PinoLogger & WorkObservers;
 
 export const logLevels = ['trace', 'debug', 'info', 'warn', 'error', 'silent'] as const;
 export type LogLevel = (typeof logLevels)[number];
@@ -13,7 +24,7 @@ const secretPaths = ['password', 'secret', 'secretKey', 'token', 'key', 'authori
   (name) => [name, `*.${name}`, `headers["x-auth-${name}"]`],
 );
 
-export interface LogOptions {
+export interface LogOptions extends WorkObservers {
   readonly level: LogLevel;
   /** A file path. The default is `stream`, or else standard output. */
   readonly file?: string;
@@ -35,14 +46,17 @@ export function createLogger(options: LogOptions): Logger {
     mixin: (_fields: object, _level: number, from: Logger) => bindings.get(from) ?? {},
     mixinMergeStrategy: mergeFields,
   };
-  if (options.file === undefined) return withMergedBindings(pino(settings, options.stream));
-  const file = new LogFile({
-    path: options.file,
-    bytesMax: options.fileBytesMax ?? fileBytesMaxDefault,
-    onWrite: (error) =>
-      error === undefined ? reportSuccess(log, work) : reportFailure(log, work, error),
-  });
-  const log: Logger = withMergedBindings(pino(settings, file));
+  const file =
+    options.file === undefined
+      ? undefined
+      : new LogFile({
+          path: options.file,
+          bytesMax: options.fileBytesMax ?? fileBytesMaxDefault,
+          onWrite: (error) =>
+            error === undefined ? reportSuccess(log, work) : reportFailure(log, work, error),
+        });
+  const root = withMergedBindings(pino(settings, file ?? options.stream));
+  const log: Logger = Object.assign(root, { work: options.work, idleness: options.idleness });
   return log;
 }
 

@@ -1,16 +1,15 @@
 /** The Swift and S3 listeners. */
 
-import {
-  type Address,
-  type Clock,
-  idlenessOf,
-  type Logger,
-  type Metrics,
-  type Net,
-  type Random,
-  type ServerTls,
-  type ThreadCalls,
-  type TrustedProxies,
+import type {
+  Address,
+  Clock,
+  Logger,
+  Metrics,
+  Net,
+  Random,
+  ServerTls,
+  ThreadCalls,
+  TrustedProxies,
 } from '#common';
 import type { AuditSink } from '#common/audit/audit-record';
 import type { ConnectionBalance } from '#common/threads/connection-balance';
@@ -206,7 +205,7 @@ async function openListener(
   const observed = notifyingStored(options, pipeline);
   const handler = traffic === undefined ? observed : counted(traffic, observed);
   const balance = workers?.balance;
-  const idleness = idlenessOf(options.log);
+  const idleness = options.log.idleness;
   const server = await listenHttp({ ...options, balance, handler, refuse, idleness }, address);
   return {
     ...server,

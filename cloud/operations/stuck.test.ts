@@ -1,7 +1,6 @@
-import { pino } from 'pino';
 import Type from 'typebox';
 import { expect, test } from 'vitest';
-import { Failure, VirtualClock, WorkHealth } from '#common';
+import { createLogger, Failure, VirtualClock, WorkHealth } from '#common';
 import { until } from '#common/testing/until';
 import { TestDatabase } from '../state/testing/engines.ts';
 import { declareWorkflow, operationMigrations } from './index.ts';
@@ -11,8 +10,9 @@ test.each([
   ['past its point of no return', { pointOfNoReturn: 'copy' }, 'succeeded'],
   ['while it is undone', {}, 'failed'],
 ])('an operation that keeps failing %s is listed until it ends', async (_when, more, state) => {
-  const [clock, log] = [new VirtualClock(), pino({ level: 'silent' })];
-  const health = new WorkHealth(log, clock);
+  const clock = new VirtualClock();
+  const health = new WorkHealth(clock);
+  const log = createLogger({ level: 'silent', work: health });
   let isBroken = true;
   const run = async (): Promise<undefined> => {
     await clock.advance(20_000);

@@ -1,12 +1,13 @@
 import { expect, test } from 'vitest';
 import { VirtualClock } from '../clock.ts';
-import { silentLogger } from '../log.ts';
+import { createLogger } from '../log.ts';
 import { Idleness, noteActivity, pollAfter } from './idleness.ts';
 import { startJob } from './jobs.ts';
 
 test('polls slow down in an idle process, and run at once at its next activity', async () => {
-  const [clock, log] = [new VirtualClock(), silentLogger.child({})];
-  const idleness = new Idleness(log, clock);
+  const clock = new VirtualClock();
+  const idleness = new Idleness(clock);
+  const log = createLogger({ level: 'silent', idleness });
   const counts = { poll: 0, timer: 0, other: 0 };
   const start = (name: 'poll' | 'other') => {
     const step = async () => {

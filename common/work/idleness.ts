@@ -3,7 +3,6 @@
  * those polls are all that it costs. After a minute without activity they run together, twice a
  * minute, until the next request or event.
  *
- * Like `WorkHealth`, it is attached to the process's logger. Without it, polls keep their pace.
  * No guarantee may depend on the pace of a poll that is slowed.
  */
 import type { Clock, Timer } from '../clock.ts';
@@ -11,9 +10,6 @@ import type { Logger } from '../log.ts';
 
 const idleAfterMs = 60_000;
 export const idlePollMs = 30_000;
-
-const attached = Symbol('idleness');
-type TrackingLogger = Logger & { [attached]?: Idleness };
 
 export class Idleness {
   private readonly clock: Clock;
@@ -23,11 +19,10 @@ export class Idleness {
   private ownMs: number;
   private heardMs: number;
 
-  constructor(log: TrackingLogger, clock: Clock) {
+  constructor(clock: Clock) {
     this.clock = clock;
     this.ownMs = clock.monotonicMs();
     this.heardMs = this.ownMs;
-    log[attached] = this;
   }
 
   /** The time since the last activity in this process, as far as a poll has seen it. */
@@ -71,11 +66,9 @@ export class Idleness {
   }
 }
 
-export const idlenessOf = (log: TrackingLogger): Idleness | undefined => log[attached];
-
 /** Returns all polls of the process to their usual pace. */
 export function noteActivity(log: Logger): void {
-  idlenessOf(log)?.note();
+  log.idleness?.note();
 }
 
 /** `clock.after` for a poll that is no job. */
@@ -84,7 +77,7 @@ export function pollAfter(
   delayMs: number,
   run: () => void,
 ): Timer {
-  const idleness = idlenessOf(log);
+  const { idleness } = log;
   if (idleness === undefined) return clock.after(delayMs, run);
   const fire = () => {
     idleness.forget(wake);

@@ -1,6 +1,6 @@
-import { pino } from 'pino';
 import { expect, test } from 'vitest';
 import { VirtualClock } from '../clock.ts';
+import { createLogger } from '../log.ts';
 import { JobProgress } from './job-progress.ts';
 import { startJob } from './jobs.ts';
 import { WorkHealth } from './work-health.ts';
@@ -51,8 +51,9 @@ test('the parts of a job are added up, and it ends with the slowest', async () =
 
 test('a job is listed through its round, as idle after it, and no longer once it has stopped', async () => {
   const clock = new VirtualClock();
-  const log = pino({ level: 'silent' });
-  const { jobs } = new WorkHealth(log, clock);
+  const health = new WorkHealth(clock);
+  const { jobs } = health;
+  const log = createLogger({ level: 'silent', work: health });
   let done = 0;
   const running = startJob(
     {

@@ -3,7 +3,6 @@ import type { Clock } from '../clock.ts';
 import { isFailure } from '../failure.ts';
 import type { Logger } from '../log.ts';
 import type { Undo } from '../undo.ts';
-import { idlenessOf } from './idleness.ts';
 import type { RoundProgress } from './job-progress.ts';
 import { reportFailure, reportSuccess, trackJob, type Work } from './work-health.ts';
 
@@ -99,7 +98,7 @@ async function run(work: BackgroundWork, options: JobOptions, signals: Signals):
   const { signal, alarm } = signals;
   const { clock, restRatio } = options;
   const attempts = new Attempts(work, options);
-  const idleness = options.isPoll === true ? idlenessOf(options.log) : undefined;
+  const idleness = options.isPoll === true ? options.log.idleness : undefined;
   const wake = () => alarm.controller.abort();
   const job = trackJob(options.log, { name: work.job ?? work.name, subject: options.subject });
   while (!signal.aborted) {

@@ -1,7 +1,7 @@
-import { pino } from 'pino';
 import { afterEach, expect, test } from 'vitest';
 import { VirtualClock } from '../clock.ts';
 import { Failure } from '../failure.ts';
+import { createLogger } from '../log.ts';
 import { type BackgroundWork, type RunningJob, startJob } from './jobs.ts';
 import { reportFailure, WorkHealth } from './work-health.ts';
 
@@ -11,8 +11,8 @@ afterEach(() => job?.stop());
 
 function process() {
   const clock = new VirtualClock();
-  const root = pino({ level: 'silent' });
-  const health = new WorkHealth(root, clock);
+  const health = new WorkHealth(clock);
+  const root = createLogger({ level: 'silent', work: health });
   const log = root.child({ room: 'any' }).child({ device: 'd1' });
   const start = (work: BackgroundWork, idleMs = hourMs) => {
     job = startJob(work, { clock, log, restRatio: 1, idleMs });

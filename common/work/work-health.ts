@@ -1,10 +1,6 @@
 /**
  * Which background work of a process keeps failing. A loop reports each failure and each success;
  * work is listed once it has failed three times over half a minute with no success in between.
- *
- * The record is attached to the process's logger, and child loggers inherit it. Every loop has a
- * logger already, so none is left out for lack of wiring. Where no record is attached, as in most
- * tests, reports are ignored.
  */
 import type { Clock } from '../clock.ts';
 import { isFailure, messageOf, systemCodeOf } from '../failure.ts';
@@ -45,20 +41,15 @@ const subjectQuietMs = 180_000;
 const streaksMax = 1000;
 export const errorLengthMax = 400;
 
-const attached = Symbol('work health');
-type TrackingLogger = Logger & { [attached]?: WorkHealth };
-
 export class WorkHealth {
   readonly jobs: JobProgress;
   private readonly clock: Clock;
   /** The least recently failed comes first. */
   private readonly streaks = new Map<string, Streak>();
 
-  /** Receives the reports made through `log` and its children. */
-  constructor(log: TrackingLogger, clock: Clock) {
+  constructor(clock: Clock) {
     this.clock = clock;
     this.jobs = new JobProgress(clock);
-    log[attached] = this;
   }
 
   /** The longest failing first. */
@@ -100,18 +91,18 @@ export class WorkHealth {
   }
 }
 
-export function reportFailure(log: TrackingLogger, work: Work, error: unknown): void {
-  log[attached]?.failed(work, error);
+export function reportFailure(log: Logger, work: Work, error: unknown): void {
+  log.work?.failed(work, error);
 }
 
 /** Also for work that has ended for good. */
-export function reportSuccess(log: TrackingLogger, work: Work): void {
-  log[attached]?.succeeded(work);
+export function reportSuccess(log: Logger, work: Work): void {
+  log.work?.succeeded(work);
 }
 
 /** Lists a job in `pileus status` from its first report until the tracker is closed. */
-export function trackJob(log: TrackingLogger, job: JobName): JobTracker {
-  return log[attached]?.jobs.track(job) ?? { report: () => {}, close: () => {} };
+export function trackJob(log: Logger, job: JobName): JobTracker {
+  return log.work?.jobs.track(job) ?? { report: () => {}, close: () => {} };
 }
 
 const keyOf = ({ name, subject = '' }: Work): string => `${name}\n${subject}`;

@@ -6,7 +6,6 @@
 
 import { dirname } from 'node:path';
 import { crc32 } from 'node:zlib';
-import { idlenessOf } from '#common';
 import type { Clock } from '#common/clock';
 import { systemCodeOf } from '#common/failure';
 import type { Logger } from '#common/log';
@@ -83,7 +82,7 @@ export function restoredFiles(folder: DataFolder): string[] {
 export function startFileScrubber(folder: DataFolder, clock: Clock, log: Logger): RunningJob {
   const step = async () => {
     // Once the page cache has dropped the file, reading it would wake a resting disk.
-    const ofDevices = idlenessOf(log)?.isIdle === true ? [] : await scrubDeviceFiles(folder);
+    const ofDevices = log.idleness?.isIdle === true ? [] : await scrubDeviceFiles(folder);
     for (const name of [...scrubFiles(folder), ...ofDevices])
       log.error({ name }, 'restored a corrupt file of the data folder from its copy');
     return 'idle' as const;

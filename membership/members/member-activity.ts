@@ -1,5 +1,5 @@
 /** A member is idle only while its cluster is whole and all other members are idle too. */
-import { idlenessOf, type Logger, noteActivity } from '#common';
+import { type Logger, noteActivity } from '#common';
 import { findLeader, type Verdict } from './liveness/verdict.ts';
 import type { HeartbeatReports } from './mesh/heartbeat-reports.ts';
 
@@ -8,7 +8,7 @@ const reportedMs = 5_000;
 
 /** A member of release 0.4 sends no report, and counts as active. */
 export function shareActivity(reports: HeartbeatReports, log: Logger): void {
-  const idleness = idlenessOf(log);
+  const { idleness } = log;
   if (idleness === undefined) return;
   reports.add<boolean>('idle', {
     write: () => idleness.quietMs > reportedMs,

@@ -1,6 +1,14 @@
 /** What the deletion queue checks before it deletes, on rows that are written by hand. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { Failure, MemoryDisk, seededRandom, silentLogger, VirtualClock, WorkHealth } from '#common';
+import {
+  createLogger,
+  Failure,
+  MemoryDisk,
+  seededRandom,
+  silentLogger,
+  VirtualClock,
+  WorkHealth,
+} from '#common';
 import { isReclaimingSpace } from '#quorum';
 import { noEpoch } from '../rows/object-row.ts';
 import { partRef, versionTable } from '../rows/tables.ts';
@@ -217,9 +225,10 @@ test('only blobs that will certainly be freed make a full device a passing fault
 });
 
 test('the progress starts over whenever the queue has been empty', async () => {
-  const log = silentLogger.child({});
+  const health = new WorkHealth(new VirtualClock());
+  const log = createLogger({ level: 'silent', work: health });
   const report = vi.fn();
-  vi.spyOn(new WorkHealth(log, new VirtualClock()).jobs, 'track').mockReturnValue({
+  vi.spyOn(health.jobs, 'track').mockReturnValue({
     report,
     close: () => undefined,
   });

@@ -108,7 +108,8 @@ async function serve(base: OpenedIdentity, handover: Handover): Promise<ServedCo
 
 function contextOf({ context }: Handover): ServerContext {
   const level = context.settings.cloud.logLevel;
-  log = createLogger({ level, file: folder.path('log', 'pileus.log') });
+  const work = new WorkHealth(systemClock);
+  log = createLogger({ level, file: folder.path('log', 'pileus.log'), work });
   const metrics = createMetrics({ process: true, processPrefix: 'pileus_control_plane_' });
   const system = {
     machine: systemMachine(),
@@ -116,7 +117,7 @@ function contextOf({ context }: Handover): ServerContext {
     random: systemRandom,
     net: systemNet,
   };
-  return { ...context, ...system, log, metrics, work: new WorkHealth(log, systemClock) };
+  return { ...context, ...system, log, metrics, work };
 }
 
 function remoteObjectApi(): ObjectApi {

@@ -90,20 +90,20 @@ class ComputeRole {
   private readonly members: KnownMembers;
   private readonly sockets = new Map<TLSSocket, KnownMembers['current']>();
   private closed = false;
+  private readonly work = new WorkHealth(systemClock);
 
   constructor(config: HostConfig) {
     this.config = config;
     this.run = join(config.data, 'run');
     const file = join(config.data, 'log', 'pileus.log');
     const level = config.settings.cloud.logLevel;
-    this.log = createLogger({ level, file }).child({ node: config.name });
+    this.log = createLogger({ level, file, work: this.work }).child({ node: config.name });
     this.tls = readNodeCertificate({ secrets: config.secrets, name: 'host' });
     this.members = new KnownMembers(config.controller, join(config.data, 'members.json'));
   }
 
   async open(opened: Undo): Promise<void> {
-    const { config, log } = this;
-    const work = new WorkHealth(log, systemClock);
+    const { config, log, work } = this;
     const timed = { folder: dataFolder(config.data), settings: config.settings.cloud, log };
     const time = await openProcessClock(
       { ...timed, machine: systemMachine(), role: 'node' },

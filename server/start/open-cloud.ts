@@ -67,7 +67,10 @@ export async function openCloud(
   const { clock, random, net } = machine;
   scrubFiles(folder);
   const settings = readSettings(folder);
+  const work = new WorkHealth(clock);
   const log = machine.createLogger({
+    work,
+    idleness: new Idleness(clock),
     level: settings.cloud.logLevel,
     file: folder.path('log', 'pileus.log'),
   });
@@ -100,9 +103,8 @@ export async function openCloud(
       machine,
       log,
       metrics: machine.createMetrics(),
-      work: new WorkHealth(log, clock),
+      work,
     };
-    new Idleness(log, clock);
     const { processes } = settings.cloud;
     const isSeparate = processes === 'two' || (processes === 'auto' && only === 'all');
     const retriesFirstStart = isMember || supervisor.restarts > 0;

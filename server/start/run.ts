@@ -76,7 +76,8 @@ function hasSalt(config: NodeConfig): boolean {
 async function contextOf(config: NodeConfig, opened: Undo): Promise<ServerContext> {
   const { clusterId, name, settings } = config;
   const file = join(config.data, 'log', 'pileus.log');
-  const log = createLogger({ level: settings.cloud.logLevel, file }).child({ node: config.name });
+  const [level, work] = [settings.cloud.logLevel, new WorkHealth(systemClock)];
+  const log = createLogger({ level, file, work }).child({ node: config.name });
   const machine = systemMachine();
   machine.prepare(settings, log, opened);
   const role = controllerOf(config) === undefined ? 'single' : 'node';
@@ -92,7 +93,7 @@ async function contextOf(config: NodeConfig, opened: Undo): Promise<ServerContex
     machine,
     log,
     metrics: machine.createMetrics(),
-    work: new WorkHealth(log, systemClock),
+    work,
   };
 }
 

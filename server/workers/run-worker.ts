@@ -29,12 +29,12 @@ export function runWorker(
   const { clock, random } = machine;
   const folder = dataFolder(root, machine);
   const file = folder.path('log', 'pileus.log');
+  const work = new WorkHealth(clock);
   const log = machine
-    .createLogger({ level: settings.cloud.logLevel, file })
+    .createLogger({ level: settings.cloud.logLevel, file, work })
     .child({ worker: self });
   const metrics = createMetrics();
   meterWorker(self, metrics);
-  const work = new WorkHealth(log, clock);
   const context = { clusterId, name, settings, log, metrics, work, machine, clock, random, net };
   const threads = new ThreadCalls(transport);
   const workers = workerShare(threads, counters, machine);

@@ -48,7 +48,7 @@ async function open(name: string): Promise<ControlCore> {
     clock: systemClock,
     net: systemNet,
     machine: systemMachine(),
-    work: new WorkHealth(silentLogger.child({}), systemClock),
+    work: new WorkHealth(systemClock),
   };
   const controller = await openControlCore(
     folder,

@@ -14,7 +14,7 @@
  *    once they are unused.
  */
 
-import { backoffMs, Failure, Gate, idlenessOf, type Logger, messageOf, unlessLate } from '#common';
+import { backoffMs, Failure, Gate, type Logger, messageOf, unlessLate } from '#common';
 import type { Greeting } from '../codec/replies.ts';
 import type { DeviceService } from '../device-service.ts';
 import { dialGrpc } from '../grpc/grpc-transport.ts';
@@ -94,7 +94,7 @@ class Connection implements NodeClient {
     this.connect();
     const probe = async () => this.connected && (await this.current('control').probe());
     const onLongSilence = () => this.dialSpare();
-    const isIdle = () => idlenessOf(parts.log)?.isIdle === true;
+    const isIdle = () => parts.log.idleness?.isIdle === true;
     const { clock } = parts;
     this.heartbeat = new Heartbeat({ clock, heartbeatMs, probe, onLongSilence, isIdle });
   }

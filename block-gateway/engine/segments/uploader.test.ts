@@ -1,12 +1,12 @@
-import { pino } from 'pino';
 import { expect, test } from 'vitest';
-import { Failure, WorkHealth } from '#common';
+import { createLogger, Failure, WorkHealth } from '#common';
 import { EngineFixture, volumeId } from '../../testing/engine-fixture.ts';
 
 test('failed uploads are no longer reported once the volume is taken over', async () => {
-  const log = pino({ level: 'silent' });
+  const log = createLogger({ level: 'silent' });
   const world = new EngineFixture({ log });
-  const health = new WorkHealth(log, world.clock);
+  const health = new WorkHealth(world.clock);
+  Object.assign(log, { work: health });
   await world.addVolume(1 << 20);
   const volume = await (await world.engine()).open(volumeId);
   let failure = new Failure('unreachable', 'no-quorum', 'No quorum');

@@ -1,13 +1,13 @@
 /** The delivery of notifications on a virtual clock, with crashes, pauses and outages. */
 import { expect, test } from 'vitest';
 import {
+  createLogger,
   createMetrics,
   defaultsOf,
   Failure,
   isFailure,
   type Random,
   seededRandom,
-  silentLogger,
   VirtualClock,
   WorkHealth,
 } from '#common';
@@ -91,8 +91,8 @@ class Worker {
   constructor(world: World, notificationsMax: number, names: readonly string[]) {
     const { clock, random, cluster } = world;
     this.world = world;
-    const log = silentLogger.child({});
-    this.health = new WorkHealth(log, clock);
+    this.health = new WorkHealth(clock);
+    const log = createLogger({ level: 'silent', work: this.health });
     const slow =
       (call: (...values: never[]) => Promise<unknown>, isWrite: boolean) =>
       async (...values: never[]) => {

@@ -138,7 +138,8 @@ function machineOf(process: Process, thread: Thread, random: Random): Machine {
     busyMs: () => world.busyMs(),
     readLoad: () => ({ hostname, busyMs: 0, totalMs: 0, memoryUsedBytes: 0, memoryBytes }),
     findBlockDevices: async () => ({ drives: [] }),
-    createLogger: () => createLogger({ level: world.logLevel, stream }),
+    createLogger: ({ work, idleness }) =>
+      createLogger({ level: world.logLevel, stream, work, idleness }),
     createMetrics,
     prepare: () => {},
     restart: (how) =>
