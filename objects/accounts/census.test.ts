@@ -19,7 +19,7 @@ test('counts by kind, project and bucket, and keeps its result through an outage
   const { uploadId } = await uploads.create(ref, {});
   await uploads.putPart({ ...ref, uploadId, number: 1, body: Buffer.alloc(7) });
   await accounts.update('AUTH_b', () => ({ system: { 'quota-bytes': '5' } }));
-  for (let at = 0; at < 120; at++) await containers.create({ account: 'AUTH_b', name: `b${at}` });
+  for (let at = 0; at < 1_020; at++) await containers.create({ account: 'AUTH_b', name: `b${at}` });
 
   const census = service.createCensus(async () => ['AUTH_b', 'AUTH_a']);
   const count = await census.refresh();
@@ -28,7 +28,7 @@ test('counts by kind, project and bucket, and keeps its result through an outage
     { account: 'AUTH_a', bytes: 537, objects: 1, quotaBytes: undefined },
     { account: 'AUTH_b', bytes: 0, quotaBytes: 5 },
   ]);
-  expect(count?.containers).toHaveLength(100);
+  expect(count?.containers).toHaveLength(1_000);
   expect(count?.containers[0]).toMatchObject({ container: 'large', bytes: 537, quotaBytes: 900 });
 
   await objects.put({ ...ref, body: Buffer.alloc(1) });

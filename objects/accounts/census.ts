@@ -1,6 +1,7 @@
 /**
- * What all projects store, for `status` and the metrics. It costs a few reads for each bucket, so
- * it is taken only when someone asks, and reused in proportion to its cost.
+ * What all projects store, for `status`, the metrics and the list of the largest buckets. It costs
+ * a few reads for each bucket, so it is taken only when someone asks, and reused in proportion to
+ * its cost.
  */
 
 import { inParallel, isFailure, messageOf, unlessLate } from '#common';
@@ -41,10 +42,9 @@ export interface Count {
   readonly containers: readonly Consumer[];
 }
 
-const listedMax = { accounts: 1_000, containers: 100 };
-/** A count is reused for this multiple of its duration. */
-const reuseRatio = 100;
-const reuseMsMin = 2_000;
+const listedMax = 1_000;
+/** A count is reused for a multiple of its duration. */
+const usualReuse = { ratio: 100, msMin: 2_000 };
 const waitMsMax = 1_000;
 
 export class Census {
@@ -54,7 +54,7 @@ export class Census {
   private readonly context: ObjectContext;
   private readonly accountNames: () => Promise<readonly string[]>;
   private counting: Promise<void> | undefined;
-  private dueMs = 0;
+  private last = { endedMs: Number.NEGATIVE_INFINITY, tookMs: 0, hasFailed: false };
   private isClosed = false;
 
   constructor(
@@ -68,21 +68,24 @@ export class Census {
   }
 
   /** Begins a count if one is due, and waits briefly for it. */
-  async refresh(): Promise<Count | undefined> {
+  async refresh(reuse = usualReuse): Promise<Count | undefined> {
     const { clock, log } = this.context;
     const startedMs = clock.monotonicMs();
-    if (this.counting !== undefined || startedMs < this.dueMs) return this.latest;
+    const { endedMs, tookMs, hasFailed } = this.last;
+    const dueMs = endedMs + Math.max(reuse.msMin, tookMs * (hasFailed ? 1 : reuse.ratio));
+    if (this.counting !== undefined || startedMs < dueMs) return this.latest;
     this.counting = this.count()
       .then(
-        () => reuseRatio * (clock.monotonicMs() - startedMs),
+        () => false,
         (err: unknown) => {
           if (isFailure(err)) log.debug({ reason: messageOf(err) }, 'buckets were not counted');
           else log.error({ err }, 'buckets were not counted');
-          return clock.monotonicMs() - startedMs;
+          return true;
         },
       )
-      .then((reuseMs) => {
-        this.dueMs = clock.monotonicMs() + Math.max(reuseMsMin, reuseMs);
+      .then((hasFailed) => {
+        const endedMs = clock.monotonicMs();
+        this.last = { endedMs, tookMs: endedMs - startedMs, hasFailed };
         this.counting = undefined;
       });
     await unlessLate(clock, waitMsMax, this.counting);
@@ -119,13 +122,13 @@ export class Census {
           policies.add(container.policy);
         });
         if (this.isClosed) return;
-        containers = largest(containers, listedMax.containers);
+        containers = largest(containers, listedMax);
       }
       const limit = accountLimits(await this.accounts.get(account)).get('');
       accounts.push({ ...sum, quotaBytes: quotaOf(limit) });
     }
     const codes = [...policies].flatMap((policy) => context.coding.codeOf(policy) ?? []);
-    this.latest = { total, codes, accounts: largest(accounts, listedMax.accounts), containers };
+    this.latest = { total, codes, accounts: largest(accounts, listedMax), containers };
   }
 }
 

@@ -34,7 +34,6 @@ import { doctorCalls } from './calls/doctor-calls.ts';
 import { containerFinder } from './calls/find-containers.ts';
 import { createBuckets, firstBucketCalls } from './calls/first-buckets.ts';
 import { withIamUsers } from './calls/iam-user-calls.ts';
-import { largestBuckets } from './calls/largest-buckets.ts';
 import { operationCalls } from './calls/operation-calls.ts';
 import { quotaCalls } from './calls/quota-calls.ts';
 import { userCalls } from './calls/user-calls.ts';
@@ -182,7 +181,6 @@ export async function openServices(
     ...quotaCalls({ identity, quotas: core.quotas, objects }),
     ...operationCalls(core),
     ...firstBucketCalls({ identity, admin, objects }),
-    'largest-buckets': largestBuckets({ identity, objects, clock: context.clock }),
     'bucket-traffic': async ({ account, container, span }) => {
       await objects.containers.open(account, container);
       return (await parts.traffic.recent()).report(account, container, span);

@@ -11,18 +11,20 @@ import type { Membership } from '#membership/membership';
 import { capacityOf } from '#membership/status/capacity';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { deviceStatuses } from '#membership/status/device-status';
-import type { CodingPolicy, ObjectService } from '#objects';
+import type { Census, CodingPolicy, ObjectService } from '#objects';
 import type { TrafficCounts } from '#proxy/traffic';
 import { expectedBytesPerSecond, type Replicator } from '#replicator';
 import type { Handlers } from '../../operator/call-table.ts';
 import type { ServerContext } from '../../process/context.ts';
 import { replicationBacklog } from './replication-backlog.ts';
+import { largestBuckets } from './usage-metrics.ts';
 
 export interface OverviewParts {
   readonly folder: DataFolder;
   readonly membership: Membership;
   readonly replicator: Replicator;
   readonly objects: ObjectService;
+  readonly census: Census;
   readonly policies: readonly CodingPolicy[];
   readonly traffic: TrafficCounts;
   status(): Promise<CloudStatus>;
@@ -33,7 +35,7 @@ export interface OverviewParts {
 export interface Overview {
   readonly recorder: HistoryRecorder;
   readonly calls: Handlers<
-    'history' | 'load-list' | 'log-list' | 'forecast-' | 'replication-backlog'
+    'history' | 'load-list' | 'log-list' | 'forecast-' | 'replication-backlog' | 'largest-buckets'
   >;
 }
 
@@ -94,6 +96,7 @@ export async function openOverview(
         const { forecastJoin } = await import('#membership/record/join-forecast');
         return await forecastJoin({ ...parts, ...limits }, deviceBytes);
       },
+      'largest-buckets': ({ limit }) => largestBuckets(parts.census, limit),
       'replication-backlog': (request) => replicationBacklog(parts.objects, request),
     },
   };

@@ -1,13 +1,27 @@
 /** The usage of projects and of the largest buckets, as of the latest census. */
 import { Gauge, type Metrics } from '#common';
-import type { Census } from '#objects';
+import type { Census, Consumer } from '#objects';
 import { accountOf } from '#proxy/authenticator';
+import type { LargestBuckets } from '../../operator/call-results.ts';
 
 const figures = [
   ['bytes', 'bytes', 'Stored bytes, with versions and unfinished uploads'],
   ['objects', 'objects', 'Current objects'],
   ['quota_bytes', 'quotaBytes', 'The quota of bytes, if there is one'],
 ] as const;
+
+const bucketsMax = 100;
+const projectOf = ({ account }: Consumer) => account.slice(accountOf('').length);
+
+/** Someone is looking at the list, so it is counted again sooner than for the metrics. */
+export async function largestBuckets(census: Census, limit: number): Promise<LargestBuckets> {
+  const count = await census.refresh({ ratio: 20, msMin: 0 });
+  const buckets = (count?.containers ?? []).slice(0, limit).map((one) => {
+    const { container: name, objects, bytes } = one;
+    return { name, project_id: projectOf(one), objects, bytes };
+  });
+  return { buckets, complete: count !== undefined };
+}
 
 export function meterUsage(census: Pick<Census, 'latest'>, metrics: Metrics): void {
   for (const [name, field, help] of figures)
@@ -19,8 +33,9 @@ export function meterUsage(census: Pick<Census, 'latest'>, metrics: Metrics): vo
         registers: [metrics],
         collect() {
           this.reset();
-          for (const one of census.latest?.[isBucket ? 'containers' : 'accounts'] ?? []) {
-            const [project, value] = [one.account.slice(accountOf('').length), one[field]];
+          const { containers = [], accounts = [] } = census.latest ?? {};
+          for (const one of isBucket ? containers.slice(0, bucketsMax) : accounts) {
+            const [project, value] = [projectOf(one), one[field]];
             if (value === undefined) continue;
             this.set(isBucket ? { project, bucket: one.container } : { project }, value);
           }
