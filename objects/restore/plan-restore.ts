@@ -1,6 +1,7 @@
 /** Finds the changes that return a versioned container's objects to an earlier state. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Container } from '../containers/container-service.ts';
+import { withoutBlockedGrants } from '../containers/public-access.ts';
 import { readInContainer } from '../containers/read-container.ts';
 import type { ObjectContext } from '../context.ts';
 import type { ObjectInfo } from '../object-service.ts';
@@ -65,7 +66,7 @@ export async function planRestore(
   );
   const [changes, unrestorable]: [RestoreChange[], Unrestorable[]] = [[], []];
   for (const history of histories.filter(({ name }) => !isExcluded(container, name))) {
-    const change = await changeOf(context, history, request);
+    const change = await changeOf(context, history, { ...request, container });
     if (change !== undefined && 'reason' in change) unrestorable.push(change);
     else if (change !== undefined) changes.push(change);
   }
@@ -75,7 +76,7 @@ export async function planRestore(
 async function changeOf(
   context: ObjectContext,
   history: History,
-  { mode, atMs, startedMs }: PageRequest,
+  { container, mode, atMs, startedMs }: PageRequest & { readonly container: Container },
 ): Promise<RestoreChange | Unrestorable | undefined> {
   const { name, top } = history;
   const now = await currentAt(context, history, Number.POSITIVE_INFINITY);
@@ -86,13 +87,18 @@ async function changeOf(
     ? currentAt(context, history, atMs)
     : currentAt(context, history, startedMs, { skipsDeletions: true }));
   const wanted = object?.info;
-  const isUnchanged = isEqual(before.object?.info, wanted);
+  const restored = wanted && {
+    ...wanted,
+    system: withoutBlockedGrants(container, wanted.system),
+  };
+  const isWanted = (info?: ObjectInfo) => isEqual(info, wanted) || isEqual(info, restored);
+  const isUnchanged = isWanted(before.object?.info);
   if (obstacle !== undefined && !(wanted && isUnchanged))
     return { name, reason: reasons[obstacle] };
   if (isUnchanged) return undefined;
   const action = wanted === undefined ? 'delete' : before.object ? 'revert' : 'undelete';
   const current = top === undefined || top.version.kind === 'absence' ? '' : top.version.order;
-  const state = !isNewer ? 'open' : isEqual(now.object?.info, wanted) ? 'done' : 'superseded';
+  const state = !isNewer ? 'open' : isWanted(now.object?.info) ? 'done' : 'superseded';
   return { name, action, wanted, current, state };
 }
 

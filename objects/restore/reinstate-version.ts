@@ -5,6 +5,7 @@
 import { Buffer } from 'node:buffer';
 import { borrowedField } from '../blobs/blob-shares.ts';
 import { originOf, shareBlobs } from '../blobs/share-blobs.ts';
+import { withoutBlockedGrants } from '../containers/public-access.ts';
 import type { ObjectContext } from '../context.ts';
 import type { Fields } from '../fields.ts';
 import { originField } from '../import/origin.ts';
@@ -41,7 +42,7 @@ export async function reinstateVersion(
   const { container, name, ifCurrent } = request;
   const row = await findVersion(context, request, true);
   const { versionId: _, deleteAtS: __, ...lasting } = row.info;
-  const system = lastingFields(lasting.system);
+  const system = withoutBlockedGrants(container, lastingFields(lasting.system));
   const describe = () => ({ ...lasting, system, modifiedUs: context.clock.latestUs() });
   const target = { container, name, ifCurrent };
   const write = (blobs: readonly BodyBlob[]) =>

@@ -4,8 +4,10 @@ import { afterEach, expect, test } from 'vitest';
 import { defaultsOf, Failure, inParallel, seededRandom, silentLogger, systemClock } from '#common';
 import { withCode } from '#common/testing/failures';
 import { until } from '#common/testing/until';
+import { publicAccessField } from '../containers/public-access.ts';
 import { createObjectService } from '../create-service.ts';
 import { findRow } from '../move-object.ts';
+import { aclField, encodeAcl, privateAcl } from '../rows/s3-acl.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
 import { updateNamed } from '../testing/update-named.ts';
@@ -266,3 +268,28 @@ test('reads the golden task', () => {
   const text = fs.readFileSync(new URL('golden/restore-task-1.json', import.meta.url), 'utf8');
   expect(parseRestoreTask(text)).toEqual(JSON.parse(text));
 });
+
+test.each(['BlockPublicAcls', 'BlockPublicPolicy'])(
+  'a public ACL returns unless it is blocked: %s',
+  async (block) => {
+    const { service, put, restore, ref } = await start({
+      versioning: 'enabled',
+      [publicAccessField]: block,
+    });
+    const own = privateAcl('a');
+    const open = encodeAcl({
+      ...own,
+      grants: [...own.grants, { grantee: { group: 'AllUsers' }, permission: 'READ' }],
+    });
+    await put('k', 'old', { system: { [aclField]: open } });
+    const atMs = await mark();
+    await put('k', 'new');
+    await restore({ atMs });
+    const { system, versionId } = await service.objects.head(ref('k'));
+    expect(system[aclField]).toBe(block === 'BlockPublicAcls' ? encodeAcl(own) : open);
+    // The version without the grant counts as restored.
+    await mark();
+    await restore({ atMs });
+    expect((await service.objects.head(ref('k'))).versionId).toBe(versionId);
+  },
+);

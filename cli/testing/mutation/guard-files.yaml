@@ -51,16 +51,12 @@
   files:
     - objects/versions/check-locks.ts
     - objects/versions/version-lock.ts
+    - objects/containers/check-bucket-change.ts
     - proxy/s3/config/object-lock.ts
   tests:
     - objects/versions/check-locks
+    - objects/containers/check-bucket-change
     - proxy/s3/config/object-lock.http
-- subject: locks
-  files:
-    - objects/containers/check-bucket-change.ts
-  tests:
-    - proxy/bucket-settings.http
-    - proxy/swift/versions.http
 
 - subject: checksums
   files:

@@ -17,6 +17,8 @@ export interface RestorePreview {
   readonly examined: number;
   readonly counts: Readonly<Record<Action, number>>;
   readonly examples: readonly { readonly key: string; readonly action: Action }[];
+  /** Objects that are left alone, because their past is unknown or has expired. */
+  readonly unrestorable?: { readonly count: number };
   readonly warnings: readonly string[];
   readonly next: string | null;
 }
@@ -36,7 +38,7 @@ const examplesMax = 5;
 export async function* previewRestore(bucket: string, scope: RestoreScope) {
   const counts = { undelete: 0, revert: 0, delete: 0 };
   const examples: RestorePreview['examples'][number][] = [];
-  let examined = 0;
+  let [examined, count] = [0, 0];
   for (let after: string | null = ''; after !== null; ) {
     const { preview }: { preview: RestorePreview } = await call(pathOf(bucket, 'restore/preview'), {
       method: 'POST',
@@ -49,8 +51,9 @@ export async function* previewRestore(bucket: string, scope: RestoreScope) {
       counts[action] += preview.counts[action];
     }
     examined += preview.examined;
+    count += preview.unrestorable?.count ?? 0;
     after = preview.next;
-    yield { ...preview, examined, counts: { ...counts }, examples };
+    yield { ...preview, examined, counts: { ...counts }, examples, unrestorable: { count } };
   }
 }
 

@@ -88,7 +88,7 @@ function RestoreDialog({ bucket, mode, prefix: folder, at }: BucketProps & Resto
 }
 
 const Changes = ({
-  of: { counts, examples, examined, warnings, next },
+  of: { counts, examples, examined, unrestorable, warnings, next },
 }: {
   of: RestorePreview;
 }) => (
@@ -113,6 +113,11 @@ const Changes = ({
           </ul>
         </div>
       ))}
+    {unrestorable !== undefined && unrestorable.count > 0 && (
+      <p class="notice">
+        {words.failed}: {integer(unrestorable.count)}
+      </p>
+    )}
     {warnings.map((warning) => (
       <p key={warning} class="notice" lang="en">
         {warning}
