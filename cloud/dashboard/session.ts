@@ -3,7 +3,7 @@
  * the server, so any API node can serve a session, also after a restart.
  *
  * Cookies ignore ports, so a tenant's site on the same host can set one. A session is therefore
- * bound to a key from the storage of the dashboard's origin, which the page sends with each request.
+ * bound to a key from the storage of the dashboard's origin, which each request carries.
  */
 
 import { createHash } from 'node:crypto';

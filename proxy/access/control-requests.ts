@@ -1,4 +1,4 @@
-/** Authorizes the control API's requests for a bucket, as S3's dispatcher would the same request. */
+/** Authorizes the control API's requests for a bucket, as S3's dispatcher would. */
 import { Failure } from '#common';
 import type { BucketPath } from '../admin/bucket-admin.ts';
 import { backgroundRequest } from '../s3/access/delegation.ts';

@@ -122,7 +122,7 @@ function headerFields<T>({ header }: BucketDocument<T>, { head }: S3Request): Fi
 /** An undefined value removes its field. */
 type FieldChanges = Readonly<Record<string, string | undefined>>;
 
-/** Sets a bucket's system fields. A function sees the row that is replaced, and throws to refuse. */
+/** Sets a bucket's system fields. A function sees the replaced row, and throws to refuse. */
 export async function changeSystem(
   container: Container,
   services: S3Services,

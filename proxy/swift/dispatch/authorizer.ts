@@ -6,7 +6,7 @@
  * 3. The handler runs with what the target found, and sees only the declared inputs.
  * 4. The authorizer removes the response headers that the caller may not see.
  *
- * A stage that acts before the handler does, as by queuing an expiry, uses the same authorizer first.
+ * A stage that acts before the handler does, as by queuing an expiry, asks the authorizer first.
  */
 import type { IncomingHttpHeaders } from 'node:http';
 import { assert } from '#common';
