@@ -47,6 +47,7 @@ export class Attachments {
   async attach(request: AttachRequest): Promise<AttachmentCredentials> {
     const { tables, clock, random } = this.options;
     const { volume, mode = 'rw', note = '', id = randomUuid(random), multiattach } = request;
+    const { snapshot } = request;
     if (!idPattern.test(id) || note.length > 1024) {
       const message = 'An attachment ID may contain only letters, digits, - and _';
       throw new Failure('invalid', 'bad-attachment', message);
@@ -54,7 +55,7 @@ export class Attachments {
     const row: AttachmentRow = {
       id,
       volume,
-      mode,
+      ...(snapshot === undefined ? { mode } : { mode: 'ro', snapshot }),
       note,
       createdUs: clock.nowUs(),
       nonce: randomHex(random, 16),
@@ -202,8 +203,8 @@ const missingAttachment = (volumeId: string, attachment: string) =>
     { facts: { volumeId, attachment } },
   );
 
-function withoutNonces({ id, volume, mode, note, createdUs }: AttachmentRow): Attachment {
-  return { id, volume, mode, note, createdUs };
+function withoutNonces({ id, volume, mode, note, createdUs, snapshot }: AttachmentRow): Attachment {
+  return { id, volume, mode, note, createdUs, ...(snapshot !== undefined && { snapshot }) };
 }
 
 function authenticated(row: AttachmentRow, nonce: string): AuthenticatedAttachment {
@@ -214,14 +215,17 @@ function refOf(volume: string, id: string): RowRef {
   return { table: attachmentTable, partition: volume, sort: id };
 }
 
+/** An older gateway must refuse a snapshot's attachment, or it would serve the volume instead. */
 function encodeRow(row: AttachmentRow): Buffer {
-  return Buffer.from(JSON.stringify({ format: 'pileus-volume-attachment', version: 1, ...row }));
+  const version = row.snapshot === undefined ? 1 : 2;
+  return Buffer.from(JSON.stringify({ format: 'pileus-volume-attachment', version, ...row }));
 }
 
 function decodeRow(meta: Buffer): AttachmentRow {
   const json = parseObject(meta.toString('utf8'));
   const fields = new Fields(json);
-  if (fields.text('format') !== 'pileus-volume-attachment' || fields.whole('version') !== 1)
+  const version = fields.whole('version');
+  if (fields.text('format') !== 'pileus-volume-attachment' || ![1, 2].includes(version))
     throw headFailure('format');
   const mode = fields.text('mode');
   if (mode !== 'rw' && mode !== 'ro') throw headFailure('mode');
@@ -234,6 +238,7 @@ function decodeRow(meta: Buffer): AttachmentRow {
     createdUs: fields.whole('createdUs'),
     nonce: fields.text('nonce'),
     ...(next === undefined ? {} : { next }),
+    ...(version === 2 && { snapshot: fields.text('snapshot') }),
     ...(typeof json.multiattach === 'boolean' && { multiattach: json.multiattach }),
   };
 }

@@ -345,8 +345,10 @@ class VolumeExports implements NbdExports {
   }
 }
 
-function grantOf({ volume, id, nonce, mode, multiattach }: AuthenticatedAttachment): Granted {
-  return { volume, attachment: id, nonce, multiattach, readOnly: mode === 'ro' };
+function grantOf(known: AuthenticatedAttachment): Granted {
+  const { volume, id, nonce, mode, multiattach, snapshot } = known;
+  const point = snapshot !== undefined && { snapshot };
+  return { volume, attachment: id, nonce, multiattach, ...point, readOnly: mode === 'ro' };
 }
 
 function isOf(by: Granted, { attachment, butNonce }: ConnectionFilter): boolean {
@@ -354,7 +356,7 @@ function isOf(by: Granted, { attachment, butNonce }: ConnectionFilter): boolean 
   return attachment === by.attachment && (butNonce === undefined || butNonce !== by.nonce);
 }
 
-/** A pin that cannot be released now is released at the gateway's next start. */
+/** The reader retries a release that fails. */
 const releaseInBackground = (point: OpenPoint): void => void bestEffort(() => point.release());
 
 function dirtyRun(run: { readonly bytes: number; readonly differs: boolean }): StatusRun {
