@@ -1,5 +1,5 @@
 /** Reads snapshots and points in time under pins, recorded so that a restart releases them. */
-import { type Random, randomUuid } from '#common';
+import { isFailure, type Random, randomUuid, type Timer } from '#common';
 import type { EngineContext } from '../engine/context.ts';
 import { Fields, parseObject } from '../engine/fields.ts';
 import type { VolumeHead } from '../engine/head/head.ts';
@@ -9,6 +9,7 @@ import type { OpenPoint } from './service.ts';
 
 const readerTable = 'volume-reader';
 const readersMax = 10_000;
+const retryMs = 30_000;
 
 export type PointName = { readonly snapshot: string } | { readonly atMs: number } | undefined;
 
@@ -16,6 +17,10 @@ export class PointReader {
   private readonly context: EngineContext;
   private readonly points: Points;
   private readonly random: Random;
+  /** The readers of this process that have not been released. Every other row is a leftover. */
+  private readonly active = new Set<string>();
+  private retry: Timer | undefined;
+  private isStopped = false;
 
   constructor(context: EngineContext, points: Points, random: Random) {
     this.context = context;
@@ -45,8 +50,9 @@ export class PointReader {
     const user = `reader-${randomUuid(this.random)}`;
     const id = at !== undefined && 'snapshot' in at ? at.snapshot : user;
     const release = () => this.release(user, head.id, id);
-    await this.note(user, head.id, id);
+    this.active.add(user);
     try {
+      await this.note(user, head.id, id);
       if (at === undefined || !('snapshot' in at)) {
         const when = at === undefined ? {} : { atMs: at.atMs };
         await this.points.pin(head, { id, name: '', state: 'hidden', ...when });
@@ -58,15 +64,44 @@ export class PointReader {
     }
   }
 
-  /** Called at startup to release the pins of the previous process's readers. */
-  async forgetAll(): Promise<void> {
+  /**
+   * Releases the pins of the previous process's readers, and of those whose release failed. At a
+   * member's start the rows or a volume's holder may be out of reach, so it repeats until done.
+   */
+  async releaseLeftovers(): Promise<void> {
     const { tables, gateway } = this.context;
-    const page = await tables.list({ table: readerTable, partition: gateway, limit: readersMax });
-    for (const { row } of page.entries) {
-      if (row === undefined) continue;
+    const request = { table: readerTable, partition: gateway, limit: readersMax };
+    const page = await this.orLater(tables.list(request));
+    for (const { row } of page?.entries ?? []) {
+      if (row === undefined || this.active.has(row.sort) || this.isStopped) continue;
       const fields = new Fields(parseObject(row.meta.toString('utf8')));
-      await this.release(row.sort, fields.text('volume'), fields.text('pin'));
+      await this.orLater(this.release(row.sort, fields.text('volume'), fields.text('pin')));
     }
+    if (page?.more === true) this.retryLater();
+  }
+
+  stop(): void {
+    this.isStopped = true;
+    this.retry?.cancel();
+  }
+
+  private async orLater<T>(work: Promise<T>): Promise<T | undefined> {
+    try {
+      return await work;
+    } catch (error) {
+      if (!isFailure(error) || error.kind === 'bug') throw error;
+      this.context.log.debug({ err: error }, "could not release a reader's pin; retrying");
+      this.retryLater();
+      return undefined;
+    }
+  }
+
+  private retryLater(): void {
+    if (this.isStopped) return;
+    this.retry ??= this.context.clock.after(retryMs, () => {
+      this.retry = undefined;
+      void this.releaseLeftovers();
+    });
   }
 
   private async note(user: string, volume: string, pin: string): Promise<void> {
@@ -76,8 +111,14 @@ export class PointReader {
   }
 
   private async release(user: string, volume: string, pin: string): Promise<void> {
-    await this.points.stopUsing(volume, pin, user);
-    await this.context.tables.delete(this.refOf(user));
+    this.active.delete(user);
+    try {
+      await this.points.stopUsing(volume, pin, user);
+      await this.context.tables.delete(this.refOf(user));
+    } catch (error) {
+      this.retryLater();
+      throw error;
+    }
   }
 
   private refOf(user: string) {

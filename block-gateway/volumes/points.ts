@@ -87,7 +87,7 @@ export class Points {
   }
 
   /** Undefined if the volume was opened meanwhile, or must be opened for this pin. */
-  private async pinAtRest(head: VolumeHead, request: PinRequest): Promise<Pin | undefined> {
+  async pinAtRest(head: VolumeHead, request: PinRequest): Promise<Pin | undefined> {
     const { tables } = this.options.context;
     const mine = request.atMs === undefined ? this.pinOf(head, request) : undefined;
     const present = mine

@@ -10,6 +10,8 @@ import type { Pin } from '../engine/points/pin-rows.ts';
 
 const revertsMax = 16;
 
+export type RevertTarget = { readonly snapshot: string } | { readonly atMs: number };
+
 export interface Revert {
   readonly id: string;
   readonly pin: Pin;
@@ -29,16 +31,18 @@ export function afterRevert(present: VolumeHead, revert: Revert): VolumeHead {
     const message = 'Another request reverted the volume. Check its content before retrying';
     throw new Failure('conflict', 'volume-reverted', message, { facts });
   }
-  if (!isHeldBy(present, closed) || present.gateway !== '') {
-    const message = 'The volume was opened during the revert. Detach it and retry';
-    throw new Failure('conflict', 'volume-in-use', message, { facts });
-  }
+  if (!isHeldBy(present, closed) || present.gateway !== '') throw openedDuringRevert(present);
   const earlier = revertsOf(present).slice(0, revertsMax - 1);
   return {
     ...revertedHead(present, revert),
     revertedBy: id,
     ...(earlier.length === 0 ? {} : { revertedEarlierBy: earlier }),
   };
+}
+
+export function openedDuringRevert({ id }: VolumeHead): Failure {
+  const message = 'The volume was opened during the revert. Detach it and retry';
+  return new Failure('conflict', 'volume-in-use', message, { facts: { volumeId: id } });
 }
 
 /** The IDs of the last reverts, newest first. */

@@ -114,6 +114,14 @@ export type SnapshotInfo = Pick<
   'id' | 'volume' | 'name' | 'sizeBytes' | 'createdUs' | 'expiresUs'
 >;
 
+/** Keeps the state before a revert as a snapshot that expires. */
+export interface UndoPoint {
+  /** The start of the snapshot's ID, which no other revert or snapshot of the volume may share. */
+  readonly prefix: string;
+  readonly name: string;
+  readonly keepS: number;
+}
+
 /** A deleted volume whose data remains for its clones, which may be several. */
 export interface DeletedParent {
   readonly id: string;
@@ -139,6 +147,8 @@ export interface Attachment {
   readonly id: string;
   readonly volume: string;
   readonly mode: 'rw' | 'ro';
+  /** The snapshot that it serves in place of the volume. */
+  readonly snapshot?: string;
   /** Free text, such as a server ID or host. */
   readonly note: string;
   readonly createdUs: number;
@@ -159,6 +169,8 @@ export interface AttachRequest {
   readonly id?: string;
   readonly volume: string;
   readonly mode?: 'rw' | 'ro';
+  /** Serves this snapshot, read-only. */
+  readonly snapshot?: string;
   readonly note?: string;
   /** It may write beside other clients. If given, it also changes an existing attachment. */
   readonly multiattach?: boolean;
@@ -234,6 +246,8 @@ export interface VolumeService {
     volume: string,
     to: { readonly snapshot: string } | { readonly atMs: number },
     id?: string,
+    /** Needs `id`. */
+    undo?: UndoPoint,
   ): Promise<VolumeInfo>;
 
   /** Opens it here, once another gateway has handed it over or has been fenced. */

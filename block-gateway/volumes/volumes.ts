@@ -30,7 +30,7 @@ import { type IndexPage, idsByName, pageIndex, settleIndex } from './index-rows.
 import { checkVolumeRequest, type NewContent, sectorAlignedSize } from './new-volume.ts';
 import type { OpenVolumes } from './open-volumes.ts';
 import { type PointName, PointReader } from './point-reader.ts';
-import { bestEffort, checkReady, Points, requireHead } from './points.ts';
+import { checkReady, Points, requireHead } from './points.ts';
 import type {
   Attachment,
   AttachmentCredentials,
@@ -50,6 +50,7 @@ import { Snapshots } from './snapshots.ts';
 import { releaseStaleLogs } from './stale-logs.ts';
 import type { BlobHolds } from './stored-bytes.ts';
 import { findUnclosedVolumes, UnclosedVolumes } from './unclosed-volumes.ts';
+import { revertUndoably } from './undoable-revert.ts';
 import { infoOf, snapshotOf } from './views.ts';
 import { VolumeCreator } from './volume-creator.ts';
 
@@ -71,7 +72,7 @@ export async function createVolumes(options: VolumesOptions): Promise<VolumesOfG
   const engine = await createEngine({ ...options, thread: options.workers?.threads });
   await releaseStaleLogs(engine.context);
   const volumes = new VolumesOfGateway(options, engine);
-  await bestEffort(() => volumes.reader.forgetAll());
+  await volumes.reader.releaseLeftovers();
   return volumes;
 }
 
@@ -326,14 +327,12 @@ export class VolumesOfGateway implements Volumes {
     await this.points.hide(await this.contentOf(volume), snapshot);
   }
 
-  async revert(
-    volume: string,
-    to: { readonly snapshot: string } | { readonly atMs: number },
-    revertId?: string,
-  ): Promise<VolumeInfo> {
+  async revert(...[volume, to, id, undo]: Parameters<Volumes['revert']>): Promise<VolumeInfo> {
     const before = await this.head(volume);
-    const call: HolderCall<VolumeHead> = (holder) => holder.revert(before, to, revertId);
-    const head = await this.router.atHolder(before, call);
+    const parts = { ...this.routerParts, points: this.points, router: this.router };
+    const head = await (id === undefined || undo === undefined
+      ? this.router.atHolder(before, (holder) => holder.revert(before, to, id))
+      : revertUndoably(parts, before, { id, to, undo }));
     await this.expiry.noteHead(head);
     return this.infoOf(head);
   }
@@ -469,6 +468,7 @@ export class VolumesOfGateway implements Volumes {
 
   async close(): Promise<void> {
     this.left.stop();
+    this.reader.stop();
     this.defaultDurability.stop();
     try {
       await this.held.close();

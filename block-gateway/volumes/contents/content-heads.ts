@@ -8,7 +8,7 @@ import { badVolume } from '../new-volume.ts';
 import type { OpenVolumes } from '../open-volumes.ts';
 import type { PointReader } from '../point-reader.ts';
 import { checkReady, requireHead } from '../points.ts';
-import { afterRevert, revertsOf } from '../revert.ts';
+import { afterRevert, type RevertTarget, revertsOf } from '../revert.ts';
 import type { VolumesOptions } from '../volumes.ts';
 
 interface HeadsParts {
@@ -108,10 +108,15 @@ export class ContentHeads {
     if (head.gateway === noHolder) await clock.sleep(settings.leaseMs);
   }
 
-  async revert(
+  revert(before: VolumeHead, to: RevertTarget, id: string | undefined): Promise<VolumeHead> {
+    return this.revertAfter(before, { id, to }, async () => {});
+  }
+
+  /** `prepare` gets the closed head that is reverted, unless another revert has come first. */
+  async revertAfter(
     before: VolumeHead,
-    to: { readonly snapshot: string } | { readonly atMs: number },
-    revertId: string | undefined,
+    { id: revertId, to }: { readonly id: string | undefined; readonly to: RevertTarget },
+    prepare: (closed: VolumeHead) => Promise<void>,
   ): Promise<VolumeHead> {
     const { random, tables, clock } = this.options;
     const { id } = before;
@@ -123,16 +128,17 @@ export class ContentHeads {
     const { pin, release } = await this.reader.hold(before, to);
     try {
       const revert = { id: revertId ?? `revert-${randomUuid(random)}`, pin, before };
-      return await this.atRest(before, (closed) =>
-        changeHead(tables, id, (present) =>
+      return await this.atRest(before, async (closed) => {
+        if (closed.revertedBy === before.revertedBy) await prepare(closed);
+        return await changeHead(tables, id, (present) =>
           afterRevert(present, {
             ...revert,
             closed,
             nowUs: clock.latestUs(),
             passedUs: clock.earliestUs(),
           }),
-        ),
-      );
+        );
+      });
     } finally {
       await release();
     }
