@@ -30,3 +30,4 @@ export type * from './service-interfaces.ts';
 export { type ApiSettings, apiSettings } from './settings.ts';
 export * from './soft-delete.ts';
 export type { UnavailableService } from './unavailable.ts';
+export * from './undo-points.ts';

@@ -102,6 +102,9 @@ export interface VolumeTermination {
   readonly unusedSinceUs: number | undefined;
 }
 
+/** An image, or a volume of the engine that holds an earlier state of the volume to reimage. */
+export type ReimageSource = ImageSource | { readonly copyOf: string };
+
 export interface ReimageOptions {
   readonly signal: AbortSignal;
   /** Runs in the transaction that begins the operation, and may refuse it. */
@@ -137,7 +140,7 @@ export interface ServerVolumes {
   /** Detaches by force, and deletes the volume unless it has other attachments or snapshots. */
   releaseAndDelete(request: VolumeTermination): Promise<void>;
   /** Fails with `invalid` if the image cannot replace the volume's content. */
-  checkReimage(volumeId: string, image: ImageSource, transaction?: AnyTransaction): Promise<void>;
+  checkReimage(volumeId: string, image: ReimageSource, transaction?: AnyTransaction): Promise<void>;
   /** Replaces the volume's content with the image's, or fails and leaves it unchanged. */
-  reimage(volumeId: string, image: ImageSource, options: ReimageOptions): Promise<void>;
+  reimage(volumeId: string, image: ReimageSource, options: ReimageOptions): Promise<void>;
 }

@@ -71,6 +71,10 @@ export class VolumeCore extends ServiceCore<VolumeTables> {
   readonly space: VolumeCoreOptions['space'];
   /** Called before an extension completes, so that attached guests see the new size. */
   readonly onGrown: OnGrown[] = [];
+  /** Called when a volume of the project has been deleted. */
+  readonly onDeleted: ((projectId: string) => void)[] = [];
+  /** Called when a snapshot schedule has been set. */
+  readonly onScheduled: (() => void)[] = [];
   readonly regions: MirrorLink | undefined;
   /** Starts the mirrors at its first call. */
   readonly mirrors: () => Promise<VolumeMirrors>;

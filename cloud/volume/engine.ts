@@ -63,11 +63,15 @@ export interface EngineSnapshot {
   readonly id: string;
   readonly name: string;
   readonly sizeBytes: number;
+  readonly createdUs: number;
+  /** When the engine deletes it. It does not keep its volume from being deleted. */
+  readonly expiresUs?: number;
 }
 
 export interface EngineCredentials {
   readonly id: string;
   readonly volume: string;
+  readonly snapshot?: string;
   readonly mode: 'rw' | 'ro';
   readonly exportName: string;
   /** Valid only over TLS. */
@@ -136,6 +140,8 @@ export interface EngineReport {
   readonly space:
     | { readonly liveBytes: number; readonly pinnedBytes: number; readonly storedBytes?: number }
     | undefined;
+  /** The deleted volumes whose data stays for this clone. Other clones may share them. */
+  readonly deletedParents: readonly { readonly id: string; readonly keptBytes: number }[];
   readonly connections: readonly EngineConnection[];
   readonly io: readonly EngineIoPoint[];
 }
@@ -197,7 +203,12 @@ export interface VolumeEngine {
   rekey(id: string, keyId: string): Promise<EngineVolume>;
   snapshot(
     volume: string,
-    spec: { readonly id?: string; readonly name?: string; readonly atMs?: number },
+    spec: {
+      readonly id?: string;
+      readonly name?: string;
+      readonly atMs?: number;
+      readonly keepS?: number;
+    },
   ): Promise<EngineSnapshot>;
   /** Snapshots several volumes atomically. The map is from volume ID to snapshot ID. */
   snapshotTogether(snapshotIds: ReadonlyMap<string, string>): Promise<readonly EngineSnapshot[]>;
@@ -209,6 +220,8 @@ export interface VolumeEngine {
     volume: string,
     to: { readonly snapshot: string } | { readonly atMs: number },
     id: string,
+    /** Keeps the state before it as a snapshot whose ID begins with `prefix`. */
+    undo?: { readonly prefix: string; readonly name: string; readonly keepS: number },
   ): Promise<EngineVolume>;
   attach(request: {
     readonly id?: string;
@@ -216,6 +229,8 @@ export interface VolumeEngine {
     readonly mode?: 'rw' | 'ro';
     readonly note?: string;
     readonly multiattach?: boolean;
+    /** Serves this snapshot, read-only. */
+    readonly snapshot?: string;
   }): Promise<EngineCredentials>;
   credentials(volume: string, attachment: string): Promise<EngineCredentials>;
   detach(volume: string, attachment: string, options?: { readonly force?: boolean }): Promise<void>;

@@ -1,6 +1,7 @@
 /** The block storage service (Cinder v3). */
 export type { VolumeKeys } from '#cloud/api';
 export type { VolumeCaller } from './caller.ts';
+export { keptBytesOf } from './deleted-parents.ts';
 export type {
   BackupStores,
   EngineBackupStore,
@@ -18,6 +19,7 @@ export type { OperatorVolumes } from './operator/for-operator.ts';
 export type { OperatorAttachment, OperatorSnapshot, OperatorVolume } from './operator/lookups.ts';
 export { type BackupCatalog, cataloguedBackup } from './recovery/backup-catalog.ts';
 export type { VolumeRecovery } from './recovery/volume-recovery.ts';
+export type { ScheduleView } from './schedules/schedule-rows.ts';
 export { volumeSettings } from './settings.ts';
 export { currentVolumeUsage } from './status/usage.ts';
 export { type BlockStorage, createBlockStorage } from './volume-service.ts';

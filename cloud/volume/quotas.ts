@@ -6,7 +6,7 @@ import { volumeFailure } from './failures.ts';
 import { operatorUser } from './operator/parts.ts';
 import type { VolumeSettings } from './settings.ts';
 import { recordVolumeUsage } from './status/usage.ts';
-import type { VolumeRow } from './tables.ts';
+import type { SnapshotRow, VolumeRow } from './tables.ts';
 
 /** Amounts by quota name. */
 export type VolumeQuotaAmounts = Readonly<Record<string, number>>;
@@ -46,14 +46,20 @@ export function volumeAmounts(typeName: string, gib: number): VolumeQuotaAmounts
   };
 }
 
-export function snapshotAmounts(typeName: string, gib: number): VolumeQuotaAmounts {
+/** Scheduled snapshots count only with their size, since their schedule limits their number. */
+export function snapshotAmounts(
+  typeName: string,
+  { size_gib: gib, scheduled }: Pick<SnapshotRow, 'size_gib' | 'scheduled'>,
+): VolumeQuotaAmounts {
   return {
-    snapshots: 1,
+    ...(scheduled !== 1 && { snapshots: 1, [`snapshots_${typeName}`]: 1 }),
     gigabytes: gib,
-    [`snapshots_${typeName}`]: 1,
     [`gigabytes_${typeName}`]: gib,
   };
 }
+
+/** The holder of a volume's `kept_gib`. */
+export const keptHolderOf = (volumeId: string): string => `${volumeId}/kept`;
 
 export function backupAmounts(gib: number): VolumeQuotaAmounts {
   return { backups: 1, backup_gigabytes: gib };

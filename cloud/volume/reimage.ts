@@ -1,5 +1,5 @@
 /** Reimaging: replacing an existing volume's content with an image's, by reference. */
-import type { ImageSource, ReimageOptions } from '#cloud/api';
+import type { ImageSource, ReimageOptions, ReimageSource } from '#cloud/api';
 import { Failure } from '#common';
 import type { Tx, VolumeCore } from './core.ts';
 import { volumeFailure } from './failures.ts';
@@ -28,29 +28,29 @@ export function imageMetadata(image: ImageSource): Record<string, string> {
 export async function refuseReimage(
   transaction: Pick<Tx, 'selectFrom'>,
   volume: VolumeRow,
-  image: ImageSource,
+  image: ReimageSource,
 ): Promise<void> {
   if (await hasSnapshots(transaction, volume.id))
     throw volumeFailure('invalid-volume', {
       why: `Volume ${volume.id} has snapshots. Delete them before reimaging the volume.`,
     });
   await refuseWhileCloning(transaction, 'source_volid', volume.id);
+  if ('copyOf' in image) return;
   if (Math.max(Math.ceil(image.virtualBytes / 2 ** 30), image.minDiskGib) > volume.size_gib)
     throw volumeFailure('refused', {
       why: `Image ${image.id} does not fit into volume ${volume.id}. Extend the volume first.`,
     });
 }
 
-export const reimageInput = (volumeId: string, image: ImageSource) => ({
-  volumeId,
-  imageId: image.id,
-  imageMetadata: imageMetadata(image),
-});
+export const reimageInput = (volumeId: string, image: ReimageSource) =>
+  'copyOf' in image
+    ? { volumeId, copyOf: image.copyOf }
+    : { volumeId, imageId: image.id, imageMetadata: imageMetadata(image) };
 
 /** Reimages a stopped server's volume and waits. A retry waits for the running operation. */
 export async function reimageForServer(
   core: VolumeCore,
-  { volumeId, image }: { readonly volumeId: string; readonly image: ImageSource },
+  { volumeId, image }: { readonly volumeId: string; readonly image: ReimageSource },
   { signal, check }: ReimageOptions,
 ): Promise<void> {
   const id = await core.change(async (transaction) => {

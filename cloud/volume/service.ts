@@ -25,6 +25,7 @@ import { manageSnapshotRoutes } from './resources/manage/manage-snapshots.ts';
 import { manageVolumeRoutes } from './resources/manage/manage-volumes.ts';
 import { metadataRoutes } from './resources/metadata.ts';
 import { quotaRoutes } from './resources/quota-sets.ts';
+import { scheduleRoutes } from './resources/schedules.ts';
 import { serviceRoutes } from './resources/services.ts';
 import { snapshotActionRoutes } from './resources/snapshot-actions.ts';
 import { snapshotRoutes } from './resources/snapshots.ts';
@@ -35,6 +36,7 @@ import { typeAccessRoutes } from './resources/types/type-access.ts';
 import { typeEncryptionRoutes } from './resources/types/type-encryption.ts';
 import { typeSpecRoutes } from './resources/types/type-specs.ts';
 import { typeRoutes } from './resources/types/types.ts';
+import { undoPointRoutes } from './resources/undo-points.ts';
 import { absentRoutes } from './resources/unimplemented.ts';
 import { volumeActionRoutes } from './resources/volume-actions.ts';
 import { volumeRoutes } from './resources/volumes.ts';
@@ -53,6 +55,8 @@ export function volumeApiRoutes(core: VolumeCore): Route<VolumeCaller>[] {
     ...snapshotActionRoutes(core),
     ...attachmentRoutes(core),
     ...exportRoutes(core),
+    ...scheduleRoutes(core),
+    ...undoPointRoutes(core),
     ...statisticsRoutes(core),
     ...backupRoutes(core),
     ...transferRoutes(core),

@@ -47,6 +47,8 @@ export type VolumeRow = ResourceColumns & {
   readonly mirror_of?: string | null | undefined;
   /** 1 until what an earlier release changed only in the engine has been adopted. */
   readonly needs_adoption?: number | undefined;
+  /** What it counts against the quota beyond its size (`deleted-parents.ts`). */
+  readonly kept_gib?: number | undefined;
   readonly updated_at_us: number;
 };
 
@@ -57,7 +59,28 @@ export type SnapshotRow = ResourceColumns & {
   readonly group_snapshot_id: string | null;
   /** The progress that a hypervisor has reported. */
   readonly said_progress?: string | null | undefined;
+  /** 1 if the volume's schedule took it, and may delete it. */
+  readonly scheduled?: number | undefined;
   readonly updated_at_us: number;
+};
+
+/** A volume's snapshot schedule, with the volume's ID. */
+export type ScheduleRow = {
+  readonly id: string;
+  /** Who set it, and so owns its snapshots. */
+  readonly user_id: string;
+  /** As in `hourly=24,daily=7`. */
+  readonly counts: string;
+  readonly set_at_us: number;
+  /** When the next snapshot is due. It advances once that exists. */
+  readonly due_at_us: number;
+  /** When the scheduler looks at it again. */
+  readonly visit_at_us: number;
+  /** Why the snapshot that is due does not exist yet. */
+  readonly failure: string | null;
+  /** The start and the end of the last gap, or 0. */
+  readonly missed_at_us: number;
+  readonly resumed_at_us: number;
 };
 
 export type AttachmentStage = 'reserved' | 'attaching' | 'attached' | 'detaching';
@@ -80,6 +103,8 @@ export type AttachmentRow = {
   readonly export_name?: string | null | undefined;
   /** Also `iscsi` for a connector's attachment that has a target. */
   readonly export_protocol?: ExportProtocol | null | undefined;
+  /** The snapshot that an export serves in place of the volume. */
+  readonly export_snapshot?: string | null | undefined;
   readonly created_at_us: number;
   readonly attached_at_us: number | null;
 };
@@ -230,6 +255,7 @@ export type VolumeTables = {
   volume_mirror: MirrorRow;
   volume: VolumeRow;
   volume_snapshot: SnapshotRow;
+  volume_schedule: ScheduleRow;
   volume_attachment: AttachmentRow;
   volume_backup: BackupRow;
   volume_type: TypeRow;

@@ -1,6 +1,7 @@
 /** The entry point of the volume service. */
 import type { MountableService, ServerVolumes } from '#cloud/api';
 import { type OnGrown, VolumeCore, type VolumeCoreOptions } from './core.ts';
+import { DeletedParents } from './deleted-parents.ts';
 import { volumeFailure } from './failures.ts';
 import { volumesForServers } from './for-servers.ts';
 import type { VolumeMirrors } from './mirrors/mirror-link.ts';
@@ -8,6 +9,7 @@ import { type OperatorVolumes, volumesForOperator } from './operator/for-operato
 import type { OperatorParts } from './operator/parts.ts';
 import { findLocalVolumes, recordLocalDurability } from './recovery/chosen-durability.ts';
 import { type VolumeRecovery, volumeRecovery } from './recovery/volume-recovery.ts';
+import { Scheduler } from './schedules/scheduler.ts';
 import { type Authenticate, volumeService } from './service.ts';
 import { withStuckMessage } from './status/operations.ts';
 import { consistentType } from './volume-details.ts';
@@ -32,6 +34,9 @@ export interface BlockStorage {
   readonly forServers: ServerVolumes;
   forOperator(parts: OperatorParts): OperatorVolumes;
   readonly recovery: VolumeRecovery;
+  /** The background jobs, which run once they are started. */
+  readonly scheduler: Scheduler;
+  readonly deletedParents: DeletedParents;
   /** The listener is called for each extended volume, before the extension completes. */
   onGrown(listener: OnGrown): void;
   /** Starts the mirrors at its first call. Fails in a cloud that has joined no region. */
@@ -73,6 +78,8 @@ export async function createBlockStorage(options: BlockStorageOptions): Promise<
     forServers: volumesForServers(core),
     forOperator: (parts) => volumesForOperator(core, parts),
     recovery: volumeRecovery(core),
+    scheduler: new Scheduler(core),
+    deletedParents: new DeletedParents(core),
     onGrown: (listener) => core.onGrown.push(listener),
     mirrors: core.mirrors,
     close: async () => (await mirrors)?.close(),

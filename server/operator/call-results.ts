@@ -2,7 +2,12 @@
 
 import type { AttachmentCredentials } from '#block-gateway';
 import type { auditView, eventView, operationView } from '#cloud/control';
-import type { ExportConnection, OperatorAttachment, OperatorSnapshot } from '#cloud/volume';
+import type {
+  ExportConnection,
+  OperatorAttachment,
+  OperatorSnapshot,
+  ScheduleView,
+} from '#cloud/volume';
 import type { SuspectDocument } from '#common';
 import type { PublishedEndpoints, ServiceSet } from '#membership/endpoints';
 import type { ShardState } from '#objects';
@@ -39,8 +44,19 @@ export interface VolumeSummary {
   /** What its own data takes on each replica, and the part that only snapshots and clones keep. */
   readonly stored?: number;
   readonly snapshot_bytes?: number;
+  /** What deleted volumes keep on each replica for this clone and others. Absent if nothing. */
+  readonly deleted_parent_bytes?: number;
+  /** Absent in listings. */
+  readonly schedule?: ScheduleView;
   readonly nbd?: string;
   readonly nbd_unix?: string;
+}
+
+/** A control plane of release 0.5.0 sends neither field. Times are in ISO 8601. */
+export interface RevertedVolume extends VolumeSummary {
+  readonly reverted_to?: { readonly time: string; readonly snapshot?: string };
+  /** The snapshot of the state before the revert. */
+  readonly undo?: { readonly snapshot: string; readonly expires: string };
 }
 
 export interface CreatedUser {
@@ -172,6 +188,8 @@ export interface UserSummary {
 /** A control plane of release 0.3 sends no snippets. */
 export interface VolumeExportInfo extends Partial<Pick<ExportConnection, 'snippets' | 'warning'>> {
   readonly attachment: string;
+  /** The ID of the snapshot that it serves in place of the volume. */
+  readonly snapshot?: string;
   readonly portal?: string;
   readonly target?: string;
   readonly lun?: number;

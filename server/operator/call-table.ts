@@ -74,6 +74,7 @@ const point = { volume, snapshot: optional(name), atMs: optional(Type.Number({ m
 const volumeSettings = {
   retentionS: optional(Type.Integer({ minimum: 0 })),
   durability: optional(Type.Enum(['local', 'replicated'])),
+  snapshots: optional(text(100)),
 };
 /** An absolute path on the cloud's machine, or a container of the admin project. */
 const backupTarget = { folder: optional(path), container: optional(name) };
@@ -267,7 +268,7 @@ export const callTable = {
   'volume-snapshots': takes({ volume, all: flag }).returns<readonly answers.SnapshotSummary[]>(),
   'volume-snapshot-delete': takes({ volume, snapshot: name }).returns<void>(),
   'volume-clone': takes({ ...point, name, size: optional(size) }).returns<answers.VolumeSummary>(),
-  'volume-revert': takes(point).returns<answers.VolumeSummary>(),
+  'volume-revert': takes(point).returns<answers.RevertedVolume>(),
   'volume-extend': takes({ volume, size, reconnect: flag }).returns<answers.VolumeSummary>(),
   'volume-set': takes({
     volume,
@@ -289,6 +290,7 @@ export const callTable = {
     readOnly: flag,
     iscsi: flag,
     tls: flag,
+    snapshot: optional(name),
   }).returns<answers.VolumeExportInfo>(),
   'volume-attachments': takes({ volume }).returns<readonly answers.AttachmentSummary[]>(),
   'volume-detach': takes({ volume, attachment: name, force: flag }).returns<void>(),

@@ -51,7 +51,10 @@ const pages: Readonly<Record<string, Page>> = {
   'recipes/expiry': { prints: ['objects after 90 days'] },
   'recipes/encryption': { prints: ['AES256', 'vault'] },
   'recipes/erasure-coding': { prints: ['policy ec-'] },
-  'recipes/volume-rollback': { prints: ['before-upgrade'] },
+  'recipes/volume-rollback': { prints: ['before-upgrade', /(To undo this.*){2}/s] },
+  'recipes/volume-schedule': {
+    prints: ['hourly=24,daily=7', /^auto-\S+ .* scheduled /m, 'nbd://'],
+  },
   'recipes/add-disks': {
     before: `for d in ${disks.join(' ')}; do mkdir -p disks/$d; truncate -s 4G $d.img
       mkfs.ext4 -q $d.img; mount -o loop $d.img disks/$d; done`,

@@ -21,6 +21,7 @@ interface ExportOptions extends OutputOptions {
   readonly readOnly?: boolean;
   readonly iscsi?: boolean;
   readonly tls?: boolean;
+  readonly snapshot?: string;
   readonly snippet?: keyof typeof snippets;
 }
 
@@ -34,9 +35,10 @@ export function exportCommand(): Command {
     .option('--tls', 'require TLS, and print the pre-shared key')
     .option(
       '--id <id>',
-      'a name for the attachment (default: nbd, nbd-tls or iscsi, with -ro if read-only)',
+      'a name for the attachment (default: nbd, nbd-tls or iscsi, with -ro if read-only, and the end of the id of a snapshot)',
     )
     .option('--read-only', 'export read-only')
+    .option('--snapshot <snapshot>', 'export this snapshot, read-only, instead of the volume')
     .addOption(
       new Option('--snippet <client>', 'print only the text to paste for this client')
         .choices(Object.keys(snippets))

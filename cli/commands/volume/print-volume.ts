@@ -1,7 +1,8 @@
 /** Prints a volume as text or JSON. */
 
 import { renderBytes } from '#common/amounts';
-import type { VolumeSummary } from '#server/operator/call-results';
+import type { RevertedVolume, VolumeSummary } from '#server/operator/call-results';
+import { runnable } from '../../hints.ts';
 import { print } from '../options.ts';
 import { printableLine } from '../printable.ts';
 import { renderTable } from '../table.ts';
@@ -18,14 +19,34 @@ export function printVolume(volume: VolumeSummary, json: boolean | undefined): v
     const snapshots = held === 0 ? '' : `, of which ${renderBytes(held)} only for snapshots`;
     lines.push(`takes ${renderBytes(volume.stored)} on each replica${snapshots}`);
   }
+  if (volume.deleted_parent_bytes !== undefined)
+    lines.push(
+      `keeps ${renderBytes(volume.deleted_parent_bytes)} of deleted volumes that it was cloned from`,
+    );
   // A control plane of the previous release sends neither.
   if (volume.state) lines.push(`owner ${volume.project}`, `state ${volume.state}`);
   if (volume.shares === true) lines.push('data  shared with the source object');
   if (volume.durability !== undefined) lines.push(`flush ${volume.durability}`);
+  if (volume.schedule !== undefined) {
+    const { keep, due_at, missed, failure } = volume.schedule;
+    const next = missed ? `missed the snapshot of ${due_at}` : `next snapshot at ${due_at}`;
+    lines.push(`auto  ${keep}; ${next}${failure === null ? '' : `: ${failure}`}`);
+  }
   if (volume.holder !== undefined) lines.push(`open  on ${volume.holder}`);
   if (volume.nbd !== undefined) lines.push(`nbd   ${volume.nbd}`);
   if (volume.nbd_unix !== undefined) lines.push(`      ${volume.nbd_unix}`);
   print(lines.map(printableLine).join('\n'));
+}
+
+export function printReverted(volume: RevertedVolume, json: boolean | undefined): void {
+  printVolume(volume, json);
+  const { id, reverted_to: to, undo } = volume;
+  if (json === true || to === undefined || undo === undefined) return;
+  print(
+    `\nReverted to ${to.snapshot === undefined ? 'its state at' : 'the snapshot of'} ${to.time}.`,
+  );
+  print(`To undo this, until ${undo.expires}:`);
+  print(runnable(`  pileus volume revert ${id} --snapshot ${undo.snapshot}`));
 }
 
 export function printVolumes(volumes: readonly VolumeSummary[]): void {

@@ -23,7 +23,7 @@ import {
 import { printableLine } from '../printable.ts';
 import { renderTable } from '../table.ts';
 import { exportCommand } from './export-volume.ts';
-import { printVolume } from './print-volume.ts';
+import { printReverted, printVolume } from './print-volume.ts';
 
 export function volumePointCommands(): Command[] {
   return [
@@ -60,10 +60,14 @@ function snapshotCommand(): Command {
 
 function snapshotsCommand(): Command {
   return commandOnVolume('snapshots', 'list the snapshots of a volume')
-    .option('--all', "also those that Cinder's backups and mirrors keep")
+    .option(
+      '--all',
+      "also those that Cinder's backups and mirrors keep, and with --json the states before reverts",
+    )
     .action(async (volume: string, { data, json, ...rest }: OutputOptions & { all?: boolean }) => {
       const list = await call(folderOf({ data }), 'volume-snapshots', { volume, ...rest });
-      if (json === true) print(list);
+      // Scripts for earlier releases expect that a revert adds no snapshot.
+      if (json === true) print(list.filter(({ state }) => rest.all === true || state !== 'undo'));
       else printSnapshots(list);
     });
 }
@@ -82,9 +86,15 @@ function printSnapshots(snapshots: readonly SnapshotSummary[]): void {
     one.name || '-',
     takenAt(one),
     renderBytes(one.sizeBytes),
+    keptUntil(one),
     one.id,
   ]);
-  print(renderTable(['name', 'created', 'size', 'id'], rows));
+  print(renderTable(['name', 'created', 'size', 'expires', 'id'], rows));
+}
+
+function keptUntil({ expiresUs, scheduled }: SnapshotSummary): string {
+  if (expiresUs !== undefined) return new Date(expiresUs / 1000).toISOString();
+  return scheduled === true ? 'scheduled' : '-';
 }
 
 function snapshotDeleteCommand(): Command {
@@ -130,7 +140,7 @@ function branchCommand(): Command {
 function revertCommand(): Command {
   return commandOnVolume(
     'revert',
-    'revert a volume that is not in use to a snapshot or an earlier time',
+    'revert a volume that is not in use to a snapshot or an earlier time; it can be undone for a day',
   )
     .option('--snapshot <snapshot>', 'id or name')
     .option('--at <time>', 'a time within the retention period', instantArgument)
@@ -143,8 +153,7 @@ function revertCommand(): Command {
         if ((snapshot === undefined) === (at === undefined))
           command.error('error: specify either --snapshot or --at');
         const point = snapshot === undefined ? { atMs: at } : { snapshot };
-        const line = await call(folderOf({ data }), 'volume-revert', { volume, ...point });
-        printVolume(line, json);
+        printReverted(await call(folderOf({ data }), 'volume-revert', { volume, ...point }), json);
       },
     );
 }
@@ -176,8 +185,17 @@ export const durabilityOption = (): Option =>
     'whether a flush waits for the local disk or for the replicas',
   ).choices(['local', 'replicated']);
 
+export const scheduleOption = (): Option =>
+  new Option(
+    '--snapshots <schedule>',
+    'take snapshots and keep so many, such as hourly=24,daily=7; also minutely, weekly and monthly, or none',
+  );
+
 function setCommand(): Command {
-  return commandOnVolume('set', 'change the name, limits, retention or durability of a volume')
+  return commandOnVolume(
+    'set',
+    'change the name, limits, snapshot schedule, retention or durability of a volume',
+  )
     .option('--name <name>', 'a new name')
     .option('--iops <n>', 'requests per second', integerArgument(1, 10_000_000))
     .option('--bandwidth <bytes>', 'bytes per second, such as 100MiB', bytesArgument)
@@ -187,6 +205,7 @@ function setCommand(): Command {
       integerArgument(1, 3600),
     )
     .option('--unlimited', 'remove all limits that this command does not set')
+    .addOption(scheduleOption())
     .addOption(retentionOption())
     .addOption(durabilityOption())
     .action(
@@ -200,6 +219,7 @@ function setCommand(): Command {
           unlimited?: boolean;
           retention?: number;
           durability?: string;
+          snapshots?: string;
         },
       ) => {
         const { data, json, bandwidth, burst, retention, ...rest } = options;
@@ -248,7 +268,10 @@ function printAttachment({ id, mode, exportName, pskIdentity, pskKey }: Attachme
 }
 
 function printAttachments(attachments: readonly AttachmentSummary[]): void {
-  const rows = attachments.map(({ id, mode }) => [id, mode]);
+  const rows = attachments.map(({ id, mode, snapshot }) => [
+    id,
+    snapshot === undefined ? mode : `${mode}, snapshot ${snapshot}`,
+  ]);
   print(renderTable(['attachment', 'mode'], rows));
 }
 

@@ -20,7 +20,12 @@ import {
   sizeArgument,
 } from '../options.ts';
 import { printVolume, printVolumes } from './print-volume.ts';
-import { durabilityOption, retentionOption, volumePointCommands } from './volume-points.ts';
+import {
+  durabilityOption,
+  retentionOption,
+  scheduleOption,
+  volumePointCommands,
+} from './volume-points.ts';
 
 interface CreateOptions extends OutputOptions {
   readonly name?: string;
@@ -31,6 +36,7 @@ interface CreateOptions extends OutputOptions {
   readonly encrypt?: string | true;
   readonly retention?: number;
   readonly durability?: string;
+  readonly snapshots?: string;
 }
 
 const examples = `
@@ -63,6 +69,7 @@ function createCommand(): Command {
     .option('--raw', 'take the bytes of the file or object as they are, whatever their format')
     .option('--export', 'export it over NBD, so that it is in use until it is detached')
     .option('--encrypt [key]', 'encrypt the volume with this key, which is created if necessary')
+    .addOption(scheduleOption())
     .addOption(retentionOption())
     .addOption(durabilityOption())
     .addOption(dataOption())

@@ -10,11 +10,14 @@ export interface ExportSpec {
   readonly name?: string | undefined;
   readonly protocol: ExportProtocol;
   readonly mode: 'rw' | 'ro';
+  /** The ID of a snapshot to serve in place of the volume. The mode must be `ro`. */
+  readonly snapshot?: string | undefined;
 }
 
 export type ExportRow = AttachmentRow & {
   readonly export_name: string;
   readonly export_protocol: ExportProtocol;
+  readonly export_snapshot: string | null | undefined;
 };
 
 /**
@@ -70,6 +73,7 @@ export function exportRow(
     connected: 1,
     export_name: name,
     export_protocol: protocol,
+    export_snapshot: spec.snapshot ?? null,
     created_at_us: createdUs,
     attached_at_us: createdUs,
   };

@@ -14,6 +14,8 @@ export interface VolumeExport {
   /** What `pileus volume attachments` and `detach` call it. */
   readonly name: string;
   readonly volume_id: string;
+  /** The snapshot that it serves in place of the volume. */
+  readonly snapshot_id?: string;
   readonly protocol: 'nbd' | 'iscsi';
   /** The client must use TLS. */
   readonly tls: boolean;
@@ -65,6 +67,7 @@ export function exportView(row: ExportRow): VolumeExport {
     id: row.id,
     name: row.export_name,
     volume_id: row.volume_id,
+    ...(row.export_snapshot != null && { snapshot_id: row.export_snapshot }),
     protocol: row.export_protocol === 'iscsi' ? 'iscsi' : 'nbd',
     tls: row.export_protocol === 'nbd-tls',
     read_only: row.mode === 'ro',

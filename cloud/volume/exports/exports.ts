@@ -13,6 +13,8 @@ import { isFailure } from '#common';
 import { disconnect, endConnection, isMultiattach } from '../attachments.ts';
 import type { Tx, VolumeCore } from '../core.ts';
 import { notFound, volumeFailure } from '../failures.ts';
+import { findRow } from '../rows.ts';
+import { snapshotStatus } from '../status/status.ts';
 import type { VolumeRow } from '../tables.ts';
 import {
   type ExportRow,
@@ -34,9 +36,16 @@ export async function reserveExport(
   const rows = await findRows(transaction, 'volume_attachment', { volume_id: volume.id });
   const present = rows.find((row) => engineIdOf(row) === spec.name);
   if (present !== undefined) {
-    if (isExport(present) && present.mode === mode && present.stage !== 'detaching') return present;
+    const isSame =
+      present.mode === mode && (present.export_snapshot ?? undefined) === spec.snapshot;
+    if (isExport(present) && isSame && present.stage !== 'detaching') return present;
     throw nameTaken(volume.id, engineIdOf(present));
   }
+  const snapshot = await findRow(transaction, 'volume_snapshot', spec.snapshot ?? '');
+  if (snapshot !== undefined && snapshotStatus(snapshot) !== 'available')
+    throw volumeFailure('invalid-snapshot', {
+      why: `Snapshot ${snapshot.id} must be available to export it, but it is ${snapshotStatus(snapshot)}.`,
+    });
   const row: ExportRow = {
     ...exportRow(volume, { ...spec, mode, id: core.newId(), createdUs: core.clock.nowUs() }),
     stage: 'attaching',
@@ -80,9 +89,12 @@ async function issueCredentials(core: VolumeCore, row: ExportRow): Promise<void>
   }
   const multiattach = await isMultiattach(core, volume);
   const note = noteOf(protocol);
-  const credentials = await core.engine.attach({ id, volume, mode, note, multiattach });
+  const snapshot = row.export_snapshot ?? undefined;
+  const request = { id, volume, mode, note, multiattach, ...(snapshot && { snapshot }) } as const;
+  const credentials = await core.engine.attach(request);
   // Credentials that existed before the row, as the volume's own address does, keep their mode.
-  if (mode === 'ro' && credentials.mode === 'rw') throw nameTaken(volume, id);
+  if ((mode === 'ro' && credentials.mode === 'rw') || credentials.snapshot !== snapshot)
+    throw nameTaken(volume, id);
   if (protocol === 'iscsi') await iscsiTargetOf(core, row);
 }
 

@@ -10,6 +10,7 @@ import { addMirrorChecks } from './0007-mirror-checks.ts';
 import { addExports } from './0008-exports.ts';
 import { createTypePeers } from './0009-type-peers.ts';
 import { recheckMirrors } from './0010-recheck-mirrors.ts';
+import { createSchedules } from './0011-schedules.ts';
 
 export const volumeMigrations: ModuleMigrations = {
   room: 'volume',
@@ -24,5 +25,6 @@ export const volumeMigrations: ModuleMigrations = {
     { number: 8, name: 'exports', apply: addExports },
     { number: 9, name: 'type-peers', apply: createTypePeers },
     { number: 10, name: 'recheck-mirrors', apply: recheckMirrors },
+    { number: 11, name: 'schedules', apply: createSchedules },
   ],
 };

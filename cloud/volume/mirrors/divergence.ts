@@ -122,7 +122,7 @@ async function addSnapshot(
       metadata_json: '{}',
       group_snapshot_id: null,
     });
-    const amounts = snapshotAmounts(await typeNameOf(transaction, volume.type_id), size_gib);
+    const amounts = snapshotAmounts(await typeNameOf(transaction, volume.type_id), { size_gib });
     await countExisting(core, transaction, project_id, id, amounts);
     await recordVolumeUsage(core, transaction, 'snapshot', id);
     await report(transaction);

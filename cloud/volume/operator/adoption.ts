@@ -193,7 +193,7 @@ export async function recordSnapshot(
   core: VolumeCore,
   transaction: Tx,
   volume: VolumeRow,
-  own: Pick<SnapshotRow, 'id' | 'name' | 'size_gib' | 'created_at_us' | 'made'>,
+  own: Pick<SnapshotRow, 'id' | 'name' | 'size_gib' | 'created_at_us' | 'made' | 'scheduled'>,
 ): Promise<void> {
   await insertRows(transaction, 'volume_snapshot', {
     ...newRowColumns(core.clock.nowUs(), 0),
@@ -205,7 +205,7 @@ export async function recordSnapshot(
     metadata_json: '{}',
     group_snapshot_id: null,
   });
-  const amounts = snapshotAmounts(await typeNameOf(transaction, volume.type_id), own.size_gib);
+  const amounts = snapshotAmounts(await typeNameOf(transaction, volume.type_id), own);
   await countExisting(core, transaction, volume.project_id, own.id, amounts);
   await recordVolumeUsage(core, transaction, 'snapshot', own.id);
 }

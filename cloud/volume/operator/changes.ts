@@ -21,13 +21,14 @@ import { completeExport, nameTaken, reserveExport } from '../exports/exports.ts'
 import { refuseMirror } from '../mirrors/mirror-rules.ts';
 import { countExisting, volumeAmounts } from '../quotas.ts';
 import { gibOf } from '../recovery/comparison.ts';
-import { beginSnapshotDelete } from '../resources/snapshots.ts';
+import { beginSnapshotDelete, refuseWhileExported } from '../resources/snapshots.ts';
 import { beginDelete, refuseWhileCloning } from '../resources/volumes.ts';
 import { findRow, hasSnapshots, touchRow } from '../rows.ts';
 import { whyConnected } from '../status/connected.ts';
 import { failureMessage } from '../status/operation-failure.ts';
 import { beginRowOperation, type Requester } from '../status/operations.ts';
 import type { VolumeRow } from '../tables.ts';
+import { listUndoPoints, type RevertTarget, revertWithUndo, undoPrefixOf } from '../undo-points.ts';
 import { volumeDetailsOf } from '../volume-details.ts';
 import { typeNameOf } from '../workflows/change-volume.ts';
 import { requireVolumeRow } from '../workflows/create-volume.ts';
@@ -45,7 +46,7 @@ async function run(
   core: VolumeCore,
   volumeId: string,
   begin: (transaction: Tx, volume: VolumeRow, by: Requester) => Promise<string>,
-): Promise<void> {
+): Promise<string> {
   const by = { caller: { userId: operatorUser }, requestId: `req-${core.newId()}` };
   const { project_id: projectId } = await requireVolumeRow(core, volumeId);
   const id = await core.changeOf(projectId, async (transaction) =>
@@ -61,7 +62,7 @@ async function run(
     const message = `The change of volume ${volumeId} is still running. Follow it with pileus operation show ${id}`;
     throw new Failure('busy', 'operation-running', message);
   }
-  if (ended.state === 'succeeded') return;
+  if (ended.state === 'succeeded') return id;
   const { kind = 'conflict', code = 'operation-cancelled' } = ended.error ?? {};
   throw new Failure(kind, code, failureMessage(ended));
 }
@@ -74,7 +75,7 @@ async function failIfStuck({ db }: VolumeCore, id: string): Promise<void> {
 }
 
 /** A backup or an upload reads a snapshot, so it is not in the way of an export or a snapshot. */
-async function refuseChanging(transaction: Tx, volume: VolumeRow): Promise<void> {
+export async function refuseChanging(transaction: Tx, volume: VolumeRow): Promise<void> {
   const { status, transferring } = await volumeDetailsOf(transaction, volume);
   const isIdle = volume.operation_id === null || ['backing-up', 'uploading'].includes(status);
   if (isIdle && volume.made === 1 && !transferring) return;
@@ -107,8 +108,10 @@ export async function createSnapshot(core: VolumeCore, volumeId: string, name = 
 }
 
 export async function deleteSnapshot(core: VolumeCore, volumeId: string, id: string) {
-  if ((await findRow(core.db, 'volume_snapshot', id)) === undefined)
+  if ((await findRow(core.db, 'volume_snapshot', id)) === undefined) {
+    await refuseWhileExported(core.db, volumeId, id);
     return await core.engine.deleteSnapshot(volumeId, id);
+  }
   await run(core, volumeId, async (transaction, _volume, by) => {
     const row = await findRow(transaction, 'volume_snapshot', id);
     if (row !== undefined) return await beginSnapshotDelete(core, transaction, by, row);
@@ -134,17 +137,16 @@ export async function extendVolume(core: VolumeCore, volumeId: string, toBytes: 
   });
 }
 
-/** Unlike the API, it takes any snapshot or time, and allows exports without a client. */
-export async function revertVolume(
-  core: VolumeCore,
-  volumeId: string,
-  to: { readonly snapshot: string } | { readonly atMs: number },
-) {
-  if (!(await isRecorded(core, volumeId)))
-    return void (await core.engine.revert(volumeId, to, core.newId()));
-  await run(core, volumeId, (transaction, volume, by) =>
-    beginRevertTo(core, transaction, by, { volume, to }),
-  );
+/** Takes any snapshot or time, and allows exports without a client. Returns its undo point. */
+export async function revertVolume(core: VolumeCore, volumeId: string, to: RevertTarget) {
+  let id = core.newId();
+  if (await isRecorded(core, volumeId))
+    id = await run(core, volumeId, (transaction, volume, by) =>
+      beginRevertTo(core, transaction, by, { volume, to }),
+    );
+  else await revertWithUndo(core, volumeId, to, id);
+  const points = await listUndoPoints(core, volumeId);
+  return points.findLast((one) => one.id.startsWith(undoPrefixOf(id)));
 }
 
 /** To any snapshot or time, unlike Cinder's action. The engine refuses a volume with clients. */
@@ -152,7 +154,7 @@ export async function beginRevertTo(
   core: VolumeCore,
   transaction: Tx,
   by: Parameters<typeof beginRowOperation>[2],
-  { volume, to }: { readonly volume: VolumeRow; readonly to: Parameters<typeof revertVolume>[2] },
+  { volume, to }: { readonly volume: VolumeRow; readonly to: RevertTarget },
 ) {
   await refuseChanging(transaction, volume);
   const { id, project_id: projectId } = volume;
@@ -199,12 +201,13 @@ export async function exportVolume(
   volumeId: string,
   spec: ExportSpec,
 ): Promise<{ readonly name: string; readonly connection: ExportConnection }> {
-  const { protocol, mode, name = core.newId() } = spec;
+  const { protocol, mode, snapshot, name = core.newId() } = spec;
   if (name === ownAddress.id && (mode === 'ro' || protocol !== 'nbd'))
     throw nameTaken(volumeId, name);
   if (!(await isRecorded(core, volumeId))) {
     const request = { id: name, volume: volumeId, mode, note: noteOf(protocol) };
-    if ((await core.engine.attach(request)).mode !== mode) throw nameTaken(volumeId, name);
+    const stored = await core.engine.attach({ ...request, ...(snapshot && { snapshot }) });
+    if (stored.mode !== mode || stored.snapshot !== snapshot) throw nameTaken(volumeId, name);
     const own = { id: name, volume_id: volumeId, export_name: name, export_protocol: protocol };
     return { name, connection: await exportConnection(core, { ...own, mode }) };
   }

@@ -1,6 +1,8 @@
 /** The interface through which `pileus volume` reads and changes the volume service's records. */
 import type { VolumeCore } from '../core.ts';
 import { ownAddress } from '../exports/export-rows.ts';
+import { parseSchedule } from '../schedules/schedule.ts';
+import { findSchedule, setSchedule } from '../schedules/schedule-rows.ts';
 import { adopt, adoptAll } from './adoption.ts';
 import {
   createSnapshot,
@@ -19,7 +21,7 @@ import {
   listSnapshots,
   listVolumes,
 } from './lookups.ts';
-import type { OperatorParts } from './parts.ts';
+import { type OperatorParts, operatorUser } from './parts.ts';
 
 export type OperatorVolumes = ReturnType<typeof volumesForOperator>;
 
@@ -43,6 +45,13 @@ export function volumesForOperator(core: VolumeCore, parts: OperatorParts) {
     revert: revertVolume.bind(null, core),
     delete: deleteVolume.bind(null, operator),
     snapshots: listSnapshots.bind(null, operator),
+    /** Checks the text before a command changes anything, and returns a function that sets it. */
+    prepareSchedule(text: string | undefined) {
+      if (text === undefined) return undefined;
+      const schedule = parseSchedule(text);
+      return (volume: string) => setSchedule(core, volume, { schedule, userId: operatorUser });
+    },
+    findSchedule: findSchedule.bind(null, core),
     getSnapshot: getSnapshot.bind(null, operator),
     createSnapshot: createSnapshot.bind(null, core),
     deleteSnapshot: deleteSnapshot.bind(null, core),

@@ -9,6 +9,7 @@ import { findRow } from '../rows.ts';
 import { withConnections } from '../status/connected.ts';
 import { snapshotStatus } from '../status/status.ts';
 import type { VolumeRow } from '../tables.ts';
+import { isUndoPoint } from '../undo-points.ts';
 import { readVolumeDetails } from '../volume-details.ts';
 import { commandPinPrefix } from '../workflows/delete-volume.ts';
 import { adopt, adoptIfStandalone } from './adoption.ts';
@@ -135,8 +136,12 @@ export interface OperatorSnapshot {
   readonly name: string;
   readonly sizeBytes: number;
   readonly createdUs: number;
-  /** Cinder's status, or `internal` for one that has no row. */
+  /** Cinder's status. One without a row is `undo`, the state before a revert, or `internal`. */
   readonly state: string;
+  /** When it is deleted by itself. */
+  readonly expiresUs?: number;
+  /** The volume's schedule took it, and will delete it. */
+  readonly scheduled?: true;
 }
 
 /** Oldest first. Those that Cinder's backups, mirrors and operations keep need `withInternal`. */
@@ -152,11 +157,17 @@ export async function listSnapshots(
     const { id, name, created_at_us: createdUs } = row;
     const sizeBytes = stored.get(id)?.sizeBytes ?? row.size_gib * gib;
     stored.delete(id);
-    return { id, volume, name: name ?? '', sizeBytes, createdUs, state: snapshotStatus(row) };
+    const state = {
+      state: snapshotStatus(row),
+      ...(row.scheduled === 1 && { scheduled: true as const }),
+    };
+    return { id, volume, name: name ?? '', sizeBytes, createdUs, ...state };
   });
-  for (const { id, name, sizeBytes, createdUs } of stored.values())
-    if (withInternal || !isRecorded || id.startsWith(commandPinPrefix))
-      all.push({ id, volume, name, sizeBytes, createdUs, state: 'internal' });
+  for (const { id, name, sizeBytes, createdUs, expiresUs } of stored.values()) {
+    const state = isUndoPoint(id) ? 'undo' : 'internal';
+    if (withInternal || !isRecorded || state === 'undo' || id.startsWith(commandPinPrefix))
+      all.push({ id, volume, name, sizeBytes, createdUs, state, ...(expiresUs && { expiresUs }) });
+  }
   return all.sort((a, b) => a.createdUs - b.createdUs);
 }
 
@@ -187,6 +198,8 @@ export interface OperatorAttachment {
   /** Its ID in the volume API. */
   readonly attachment_id?: string;
   readonly protocol?: string;
+  /** The snapshot that it serves in place of the volume. */
+  readonly snapshot?: string;
 }
 
 export async function listAttachments(
@@ -206,5 +219,6 @@ export async function listAttachments(
     createdUs: row.created_at_us,
     attachment_id: row.id,
     ...(isExport(row) && { protocol: row.export_protocol }),
+    ...(row.export_snapshot != null && { snapshot: row.export_snapshot }),
   }));
 }

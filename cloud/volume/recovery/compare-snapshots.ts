@@ -8,6 +8,7 @@ import { countExisting, snapshotAmounts } from '../quotas.ts';
 import { findRow, newRowColumns } from '../rows.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
 import type { SnapshotRow, VolumeRow } from '../tables.ts';
+import { isUndoPoint } from '../undo-points.ts';
 import { typeNameOf } from '../workflows/change-volume.ts';
 import { isCommandPin } from '../workflows/delete-volume.ts';
 import {
@@ -52,7 +53,9 @@ export async function* compareSnapshots(
     ]),
   );
   const { operation_id: operationId } = (await findRow(core.db, 'volume', volume.id)) ?? {};
-  for (const snapshot of stored.filter(({ id }) => !isMirrorPin(id) && !isCommandPin(id))) {
+  for (const snapshot of stored) {
+    if ([isMirrorPin, isCommandPin, isUndoPoint].some((hasNoRow) => hasNoRow(snapshot.id)))
+      continue;
     if (known.has(snapshot.id) || inUse.has(snapshot.id) || snapshot.id === operationId) continue;
     // The pin of a backup that could not be adopted yet is listed with that backup.
     if ((await core.backupCatalog?.find(snapshot.id)) === undefined)
@@ -127,7 +130,7 @@ async function adoptSnapshot(
     created_at_us: snapshot.createdUs,
   };
   await core.changeOf(row.project_id, async (transaction) => {
-    const amounts = snapshotAmounts(await typeNameOf(transaction, volume.type_id), row.size_gib);
+    const amounts = snapshotAmounts(await typeNameOf(transaction, volume.type_id), row);
     await countExisting(core, transaction, row.project_id, row.id, amounts);
     await transaction
       .insertInto('volume_snapshot')

@@ -153,10 +153,11 @@ async function transfer(
       .updateTable('volume_snapshot')
       .set(owner)
       .where('volume_id', '=', row.id)
-      .returning(['id', 'size_gib'])
+      .returning(['id', 'size_gib', 'scheduled'])
       .execute();
-    for (const { id, size_gib } of snapshots) {
-      await countExisting(core, transaction, to.projectId, id, snapshotAmounts(typeName, size_gib));
+    await updateRows(transaction, 'volume_schedule', { id: row.id }, { user_id: to.userId });
+    for (const { id, ...snapshot } of snapshots) {
+      await countExisting(core, transaction, to.projectId, id, snapshotAmounts(typeName, snapshot));
       await recordVolumeUsage(core, transaction, 'snapshot', id);
     }
     await updateRows(transaction, 'volume_attachment', { volume_id: row.id }, { project_id });

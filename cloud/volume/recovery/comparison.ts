@@ -16,14 +16,13 @@ export interface StoredAttachment {
   readonly id: string;
   readonly mode: 'rw' | 'ro';
   readonly note: string;
+  readonly snapshot?: string;
   readonly createdUs: number;
 }
 
 export interface VolumeStore {
   get(id: string): Promise<StoredVolume>;
-  listSnapshots(
-    volume: string,
-  ): Promise<readonly (EngineSnapshot & { readonly createdUs: number })[]>;
+  listSnapshots(volume: string): Promise<readonly EngineSnapshot[]>;
   listAttachments(volume: string): Promise<readonly StoredAttachment[]>;
   delete(id: string, options: { readonly cascade: boolean }): Promise<void>;
 }

@@ -15,10 +15,10 @@ import {
 import { exportDetail, exportView } from '../exports/export-views.ts';
 import { completeExport, nameTaken, reserveExport } from '../exports/exports.ts';
 import { notFound, volumeFailure } from '../failures.ts';
-import { isUuid } from '../fields.ts';
+import { isUuid, uuid } from '../fields.ts';
 import { refuseTooManyTargets } from '../iscsi/target-quota.ts';
 import { refuseMirror } from '../mirrors/mirror-rules.ts';
-import { targetOf, visibleRow } from '../rows.ts';
+import { findRow, targetOf, visibleRow } from '../rows.ts';
 import type { VolumeRow } from '../tables.ts';
 import { volumeDetailsOf } from '../volume-details.ts';
 
@@ -30,6 +30,7 @@ const createBody = closedObject({
     protocol: Type.Optional(Type.Union([Type.Literal('nbd'), Type.Literal('iscsi')])),
     tls: Type.Optional(Type.Boolean()),
     read_only: Type.Optional(Type.Boolean()),
+    snapshot_id: Type.Optional(uuid),
   }),
 });
 
@@ -101,8 +102,14 @@ function specOf(input: {
   readonly protocol?: 'nbd' | 'iscsi';
   readonly tls?: boolean;
   readonly read_only?: boolean;
+  readonly snapshot_id?: string;
 }): ExportSpec {
-  const { name, protocol = 'nbd', tls = false } = input;
+  const { name, protocol = 'nbd', tls = false, snapshot_id: snapshot } = input;
+  const { read_only: isReadOnly = snapshot !== undefined } = input;
+  if (snapshot !== undefined && !isReadOnly)
+    throw volumeFailure('invalid-input', {
+      why: 'A snapshot cannot be written. Omit read_only, or export a clone of it.',
+    });
   if (tls && protocol === 'iscsi')
     throw volumeFailure('invalid-input', { why: 'iSCSI has no TLS. Omit tls, or use NBD.' });
   // The engine has other attachments under such names.
@@ -110,7 +117,7 @@ function specOf(input: {
     throw volumeFailure('invalid-input', {
       why: `An export cannot be named ${ownAddress.id} or by a UUID. Choose another name.`,
     });
-  return { name, protocol: tls ? 'nbd-tls' : protocol, mode: input.read_only ? 'ro' : 'rw' };
+  return { name, protocol: tls ? 'nbd-tls' : protocol, mode: isReadOnly ? 'ro' : 'rw', snapshot };
 }
 
 /** A repeated request with the same name and options returns the same export. */
@@ -121,6 +128,12 @@ async function admit(
   spec: ExportSpec,
 ): Promise<ExportRow> {
   refuseMirror(volume);
+  const { snapshot } = spec;
+  if (
+    snapshot &&
+    (await findRow(transaction, 'volume_snapshot', snapshot))?.volume_id !== volume.id
+  )
+    throw notFound('Snapshot', snapshot);
   const { attachments, status } = await volumeDetailsOf(transaction, volume);
   const row = await reserveExport(core, transaction, volume, spec);
   if (row.export_protocol !== spec.protocol) throw nameTaken(volume.id, row.export_name);

@@ -2,6 +2,7 @@
 import { sql } from 'kysely';
 import Type from 'typebox';
 import { type ApiReply, closedObject, type Route } from '#cloud/api';
+import { findRows, updateRows } from '#cloud/state';
 import {
   callerOf,
   flagOf,
@@ -18,7 +19,7 @@ import { asOfName, retainedInstant } from '../instants.ts';
 import { listRows, type Page } from '../listing.ts';
 import { refuseMirror } from '../mirrors/mirror-rules.ts';
 import { reserveVolumeQuota, snapshotAmounts } from '../quotas.ts';
-import { findRow, newRowColumns, targetOf, visibleRow } from '../rows.ts';
+import { findRow, newRowColumns, type Reader, targetOf, visibleRow } from '../rows.ts';
 import { beginRowOperation, type Requester } from '../status/operations.ts';
 import { snapshotStatus } from '../status/status.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
@@ -27,6 +28,7 @@ import { atLeast } from '../versions.ts';
 import { pageReply, type View } from '../views.ts';
 import { volumeDetailsOf } from '../volume-details.ts';
 import { typeNameOf } from '../workflows/change-volume.ts';
+import { requireVolumeRow } from '../workflows/create-volume.ts';
 import { refuseFrozen } from './frozen.ts';
 import { refuseWhileCloning } from './volumes.ts';
 
@@ -106,8 +108,13 @@ export function snapshotRoutes(core: VolumeCore): Route<VolumeCaller>[] {
           ...(named.has('description') ? { description: spec.description } : {}),
           updated_at_us: core.clock.nowUs(),
         };
-        await db.updateTable('volume_snapshot').set(after).where('id', '=', row.id).execute();
-        return reply(request, { ...row, ...after });
+        return await core.changeOf(row.project_id, async (transaction) => {
+          const present = await theSnapshot(request, transaction);
+          const isRenamed = named.has('name') && spec.name !== present.name;
+          const own = isRenamed && (await takeFromSchedule(core, transaction, request, present));
+          await updateRows(transaction, 'volume_snapshot', { id: row.id }, after);
+          return reply(request, { ...present, ...own, ...after });
+        });
       },
     }),
     ...scoped.delete('/snapshots/:snapshot_id', {
@@ -121,6 +128,26 @@ export function snapshotRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       },
     }),
   ];
+}
+
+/** A scheduled snapshot that is renamed becomes an ordinary one, which stays until deleted. */
+async function takeFromSchedule(
+  core: VolumeCore,
+  transaction: Tx,
+  request: Request,
+  row: SnapshotRow,
+): Promise<Partial<SnapshotRow>> {
+  if (row.scheduled !== 1) return {};
+  const own = { scheduled: 0, user_id: callerOf(request).userId };
+  await updateRows(transaction, 'volume_snapshot', { id: row.id }, own);
+  const volume = await requireVolumeRow({ db: transaction }, row.volume_id);
+  const amounts = snapshotAmounts(await typeNameOf(transaction, volume.type_id), {
+    ...row,
+    ...own,
+  });
+  await reserveVolumeQuota(core, transaction, row.project_id, row.id, amounts);
+  await recordVolumeUsage(core, transaction, 'snapshot', row.id);
+  return own;
 }
 
 const namesOf = (spec: Described) => ({
@@ -149,7 +176,7 @@ async function refuseBusy(
 
 type SnapshotFields = Pick<
   SnapshotRow,
-  'name' | 'description' | 'metadata_json' | 'group_snapshot_id'
+  'name' | 'description' | 'metadata_json' | 'group_snapshot_id' | 'scheduled'
 >;
 
 /** Reserves the quota, inserts the row and starts the operation. */
@@ -177,7 +204,7 @@ async function beginSnapshot(
 export async function writeSnapshot(
   core: VolumeCore,
   transaction: Tx,
-  request: Request,
+  request: Requester,
   volume: VolumeRow,
   more: SnapshotFields,
 ): Promise<SnapshotRow> {
@@ -192,7 +219,7 @@ export async function writeSnapshot(
     ...more,
     ...newRowColumns(core.clock.nowUs(), 0),
   };
-  const amounts = snapshotAmounts(await typeNameOf(transaction, volume.type_id), volume.size_gib);
+  const amounts = snapshotAmounts(await typeNameOf(transaction, volume.type_id), row);
   await reserveVolumeQuota(core, transaction, volume.project_id, row.id, amounts);
   await transaction.insertInto('volume_snapshot').values(row).execute();
   await recordVolumeUsage(core, transaction, 'snapshot', row.id);
@@ -214,6 +241,7 @@ export async function beginSnapshotDelete(
     });
   await refuseWhileCloning(transaction, 'snapshot_id', row.id);
   await refuseWhileRead(transaction, row);
+  await refuseWhileExported(transaction, row.volume_id, row.id);
   if (row.group_snapshot_id !== null)
     throw volumeFailure('invalid-snapshot', {
       why: `Snapshot is part of group snapshot ${row.group_snapshot_id}. Delete the group snapshot instead.`,
@@ -225,6 +253,15 @@ export async function beginSnapshotDelete(
     input: { snapshotId: row.id, volumeId: row.volume_id },
     projectId: row.project_id,
   });
+}
+
+export async function refuseWhileExported(db: Reader, volumeId: string, id: string): Promise<void> {
+  const own = { volume_id: volumeId, export_snapshot: id };
+  const [exported] = await findRows(db, 'volume_attachment', own);
+  if (exported !== undefined)
+    throw volumeFailure('invalid-snapshot', {
+      why: `Snapshot ${id} is exported as ${exported.export_name}. Remove that export of volume ${volumeId} first.`,
+    });
 }
 
 /** A revert and a backup read the snapshot, but their operations hold only the volume's row. */
@@ -275,6 +312,7 @@ function snapshotSummary(_request: Request, row: SnapshotRow): View {
     metadata: fields.parseMap(row.metadata_json),
     created_at: fields.timeOf(row.created_at_us),
     updated_at: fields.timeOf(row.updated_at_us),
+    ...(row.scheduled === 1 && { 'pileus:scheduled': true }),
   };
 }
 

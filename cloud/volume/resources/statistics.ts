@@ -2,6 +2,7 @@
 import type { Route } from '#cloud/api';
 import { isVisible, scoped, type VolumeCaller } from '../caller.ts';
 import type { VolumeCore } from '../core.ts';
+import { keptBytesOf } from '../deleted-parents.ts';
 import type { EngineConnection, EngineIoPoint, EngineReport } from '../engine.ts';
 import { engineIdOf } from '../exports/export-rows.ts';
 import { volumeFailure } from '../failures.ts';
@@ -30,6 +31,8 @@ export function statisticsRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       const attachmentsOf = Map.groupBy(attachments, ({ volume_id }) => volume_id);
       const statistics = reports.volumes.map((report) => ({
         ...spaceView(report),
+        deleted_parent_bytes: keptBytesOf(report),
+        extra_quota_gib: rows.find(({ id }) => id === report.id)?.kept_gib ?? 0,
         mirror: mirrorView(lags.get(report.id), core.clock.latestUs()),
         clients: clientViews(report.connections, attachmentsOf.get(report.id) ?? []),
         io: ioView(report.io),

@@ -21,11 +21,12 @@ import type { Db, Tx, VolumeCore } from '../core.ts';
 import { ownAddress } from '../exports/export-rows.ts';
 import { notFound, volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
-import { reserveVolumeQuota, snapshotAmounts, volumeAmounts } from '../quotas.ts';
+import { keptHolderOf, reserveVolumeQuota, snapshotAmounts, volumeAmounts } from '../quotas.ts';
 import { visibleRow } from '../rows.ts';
 import { snapshotStatus } from '../status/status.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
 import type { TransferRow, VolumeRow } from '../tables.ts';
+import { deleteUndoPoints } from '../undo-points.ts';
 import { atLeast } from '../versions.ts';
 import { linksOf, type View } from '../views.ts';
 import { volumeDetailsOf } from '../volume-details.ts';
@@ -171,6 +172,8 @@ async function offer(
     await insertRows(transaction, 'volume_transfer', created);
     return created;
   });
+  // The recipient cannot see them, and must not get what a revert has removed.
+  await deleteUndoPoints(core, volumeId);
   return { row, key };
 }
 
@@ -233,10 +236,7 @@ async function move(
   noSnapshots: boolean,
 ): Promise<void> {
   const projectId = projectOf(request);
-  const snapshots = await findRows(transaction, 'volume_snapshot', { volume_id: volume.id }, [
-    'id',
-    'size_gib',
-  ]);
+  const snapshots = await findRows(transaction, 'volume_snapshot', { volume_id: volume.id });
   if (snapshots.length > 0 && noSnapshots)
     throw volumeFailure('invalid-volume', {
       why: `Volume ${volume.id} has snapshots, but the transfer excludes them. Delete the snapshots first.`,
@@ -251,11 +251,15 @@ async function move(
     volume.id,
     volumeAmounts(typeName, volume.size_gib),
   );
+  const kept = { gigabytes: volume.kept_gib ?? 0 };
+  await core.quotas.release(transaction, keptHolderOf(volume.id));
+  await reserveVolumeQuota(core, transaction, projectId, keptHolderOf(volume.id), kept);
   await updateRows(transaction, 'volume', { id: volume.id }, change);
   await recordVolumeUsage(core, transaction, 'volume', volume.id);
-  for (const { id, size_gib: gib } of snapshots) {
+  await updateRows(transaction, 'volume_schedule', { id: volume.id }, { user_id: change.user_id });
+  for (const { id, ...snapshot } of snapshots) {
     await core.quotas.release(transaction, id);
-    await reserveVolumeQuota(core, transaction, projectId, id, snapshotAmounts(typeName, gib));
+    await reserveVolumeQuota(core, transaction, projectId, id, snapshotAmounts(typeName, snapshot));
     await updateRows(transaction, 'volume_snapshot', { id }, change);
     await recordVolumeUsage(core, transaction, 'snapshot', id);
   }

@@ -3,7 +3,7 @@ import type { ImageSource, NewImage, ServerVolumes } from '#cloud/api';
 import type { Operations } from '#cloud/operations';
 import type { State } from '#cloud/state';
 import { usageMigrations } from '#cloud/usage';
-import { defaultsOf, Failure } from '#common';
+import { type Clock, defaultsOf, Failure } from '#common';
 import {
   projects,
   type ServiceResponse,
@@ -26,6 +26,8 @@ export interface VolumeCloud {
   readonly engine: MemoryEngine;
   readonly forServers: ServerVolumes;
   readonly forOperator: BlockStorage['forOperator'];
+  readonly scheduler: BlockStorage['scheduler'];
+  readonly deletedParents: BlockStorage['deletedParents'];
   readonly state: State;
   readonly operations: Operations;
   readonly images: Map<string, ImageSource>;
@@ -77,6 +79,7 @@ export async function startVolumeCloud(
     /** A real engine instead of the in-memory one. */
     readonly gateway?: VolumeEngine;
     readonly regions?: MirrorLink;
+    readonly clock?: Clock;
   } = {},
 ): Promise<VolumeCloud> {
   const { database, engine, keys, images, imageVolumes, objects } =
@@ -91,6 +94,7 @@ export async function startVolumeCloud(
     close,
   } = await startServiceCloud({
     database,
+    ...(life.clock === undefined ? {} : { clock: life.clock }),
     migrations: [volumeMigrations, usageMigrations],
     ...(life.reached === undefined ? {} : { reached: life.reached }),
     start: async (parts) => {
@@ -181,6 +185,8 @@ export async function startVolumeCloud(
     settled,
     forServers: made.forServers,
     forOperator: made.forOperator,
+    scheduler: made.scheduler,
+    deletedParents: made.deletedParents,
     mirrors: made.mirrors,
     call: async (token, method, path, body, version) => {
       const headers = version === undefined ? {} : { 'OpenStack-API-Version': `volume ${version}` };

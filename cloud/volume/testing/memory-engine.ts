@@ -108,12 +108,17 @@ export function memoryEngine(): MemoryEngine {
     snapshot: async (volume, { id = '' }) => {
       check('snapshot');
       the(volume).snapshots.set(id, the(volume).sizeBytes);
-      return { id, name: '', sizeBytes: the(volume).sizeBytes };
+      return { id, name: '', sizeBytes: the(volume).sizeBytes, createdUs: 0 };
     },
     snapshotTogether: (spec) =>
       Promise.all([...spec].map(([volume, id]) => engine.snapshot(volume, { id }))),
     listSnapshots: async (volume) =>
-      [...the(volume).snapshots].map(([id, sizeBytes]) => ({ id, name: '', sizeBytes })),
+      [...the(volume).snapshots].map(([id, sizeBytes]) => ({
+        id,
+        name: '',
+        sizeBytes,
+        createdUs: 0,
+      })),
     deleteSnapshot: async (volume, snapshot) => {
       the(volume).snapshots.delete(snapshot);
     },

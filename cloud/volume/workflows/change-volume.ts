@@ -3,11 +3,13 @@ import Type from 'typebox';
 import { declareWorkflow, rerunLater, type Workflow } from '#cloud/operations';
 import { tablesOf } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
+import { operatorUser } from '../operator/parts.ts';
 import { reserveVolumeQuota, volumeAmounts } from '../quotas.ts';
 import { type Reader, requireType, touchRow } from '../rows.ts';
 import { finishRowOperation } from '../status/operations.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
 import type { VolumeTables } from '../tables.ts';
+import { limitUndoPoints, revertWithUndo } from '../undo-points.ts';
 import { requireVolumeRow } from './create-volume.ts';
 
 const oneVolume = { volumeId: Type.String() };
@@ -82,7 +84,8 @@ function revertWorkflow(core: VolumeCore): Workflow {
         retriesMax: 5,
         run: async ({ input, operation }) => {
           const to = 'atMs' in input ? { atMs: input.atMs } : { snapshot: input.snapshotId };
-          await core.engine.revert(input.volumeId, to, operation.id);
+          await revertWithUndo(core, input.volumeId, to, operation.id);
+          if (operation.userId !== operatorUser) await limitUndoPoints(core, input.volumeId);
           return undefined;
         },
       },

@@ -13,7 +13,7 @@ import { Failure, isFailure, waitMsUntil } from '#common';
 import type { Tx, VolumeCore } from '../core.ts';
 import { releaseKey } from '../key-holders.ts';
 import { mirrorPinsOf } from '../mirrors/mirror-rules.ts';
-import { reinstateVolumeQuota } from '../quotas.ts';
+import { keptHolderOf, reinstateVolumeQuota } from '../quotas.ts';
 import { findRow, setOperationColumns } from '../rows.ts';
 import { refuseConnected, whyConnected } from '../status/connected.ts';
 import { addUserMessage } from '../status/messages.ts';
@@ -168,7 +168,9 @@ export async function refuseOtherSnapshots(core: VolumeCore, input: Deletion): P
   if (cascade === true) return;
   const known = new Set(await snapshotsOf(core, volumeId));
   await ignoreMissingResource(async () => {
-    const other = (await core.engine.listSnapshots(volumeId)).find(({ id }) => !known.has(id));
+    const other = (await core.engine.listSnapshots(volumeId)).find(
+      ({ id, expiresUs }) => !known.has(id) && expiresUs === undefined,
+    );
     if (other === undefined) return;
     throw new Failure(
       'conflict',
@@ -196,6 +198,7 @@ export async function removeData(core: VolumeCore, input: Deletion): Promise<voi
   await ignoreMissingResource(() => core.engine.delete(volumeId, how));
   const row = await findRow(core.db, 'volume', volumeId);
   await releaseKey(core, row?.encryption_key_id, { kind: 'volumes', id: volumeId });
+  if (row !== undefined) for (const listener of core.onDeleted) listener(row.project_id);
 }
 
 async function snapshotsOf(core: VolumeCore, volumeId: string): Promise<string[]> {
@@ -249,7 +252,8 @@ export async function removeRows(
   await clearBackupPins(transaction, volumeId);
   for (const table of ['volume', 'volume_unmanaged'] as const)
     await deleteRows(transaction, table, { id: volumeId });
-  await core.quotas.release(transaction, volumeId);
+  for (const holder of [volumeId, keptHolderOf(volumeId)])
+    await core.quotas.release(transaction, holder);
   await recordVolumeUsage(core, transaction, 'volume', volumeId);
 }
 

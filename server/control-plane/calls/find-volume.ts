@@ -3,7 +3,7 @@
 import type { AdminCredentials, Identity } from '#cloud/identity';
 import type { LocalImages } from '#cloud/image';
 import { unlessMissing } from '#cloud/operations';
-import type { OperatorVolume, OperatorVolumes } from '#cloud/volume';
+import { keptBytesOf, type OperatorVolume, type OperatorVolumes } from '#cloud/volume';
 import type { ProcessContext } from '#common';
 import { assert, Failure } from '#common';
 import { findOnlyMatch } from '#common/input/only-match';
@@ -42,16 +42,18 @@ export async function listRowsOf(
   volumes: readonly OperatorVolume[],
 ): Promise<VolumeSummary[]> {
   const reports = await gateway.volumes.report(volumes.map(({ id }) => id));
-  const spaces = new Map(reports.volumes.map(({ id, space }) => [id, space]));
+  const reportOf = new Map(reports.volumes.map((report) => [report.id, report]));
   const names = new Map<string, string | undefined>();
   for (const id of new Set(volumes.map(({ projectId }) => projectId)))
     names.set(id, (await identity.findOwner({ id }))?.name);
   return volumes.map(({ id, name, sizeBytes: size, projectId, state }) => {
-    const space = spaces.get(id);
+    const { space, deletedParents = [] } = reportOf.get(id) ?? {};
+    const keptBytes = keptBytesOf({ deletedParents });
+    const kept = keptBytes > 0 && { deleted_parent_bytes: keptBytes };
     const used = space && { used: space.liveBytes, snapshot_bytes: space.pinnedBytes };
     const stored = space?.storedBytes === undefined ? {} : { stored: space.storedBytes };
     const project = { project: names.get(projectId) ?? projectId, project_id: projectId };
-    return { id, name, size, ...project, state, ...used, ...stored };
+    return { id, name, size, ...project, state, ...used, ...stored, ...kept };
   });
 }
 
@@ -68,8 +70,10 @@ export async function volumeSummaryOf(
   if (info?.state !== 'ready') return row;
   // A tenant's volume gets no credentials that its project cannot see.
   const isOwn = volume.projectId === (await adminProjectOf(parts));
+  const schedule = await parts.records.findSchedule(id);
   return {
     ...row,
+    ...(schedule && { schedule }),
     size: info.sizeBytes,
     ...(info.shares === true ? { shares: true } : {}),
     created: new Date(Math.floor(info.createdUs / 1000)).toISOString(),
@@ -85,8 +89,10 @@ export async function recordNew(
   parts: VolumeCallParts,
   { id }: { readonly id: string },
   isExported = false,
+  configure?: (id: string) => Promise<void>,
 ): Promise<VolumeSummary> {
   await parts.records.record(id, isExported);
+  await configure?.(id);
   return await volumeSummaryOf(parts, id);
 }
 

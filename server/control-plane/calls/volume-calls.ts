@@ -19,7 +19,8 @@ export function volumeCalls(parts: SourceParts): Handlers<'volume-'> {
     'volume-create': async (request, report) => {
       const project = await adminProjectOf(parts);
       await checkNameFree(parts, request.name);
-      const { size, encrypt, retentionS, durability } = request;
+      const { size, encrypt, retentionS, durability, snapshots } = request;
+      const schedule = parts.records.prepareSchedule(snapshots);
       if (encrypt !== undefined) await parts.gateway.keys.ensure(encrypt);
       const more = {
         ...(size === undefined ? {} : { sizeBytes: size }),
@@ -31,7 +32,7 @@ export function volumeCalls(parts: SourceParts): Handlers<'volume-'> {
       };
       return await withSource(parts, request, report, async (source) => {
         const created = await volumes.create({ name: request.name, project, ...more, ...source });
-        return await recordNew(parts, created, request.export);
+        return await recordNew(parts, created, request.export, schedule);
       });
     },
     // Without arguments it lists what earlier releases did: the admin project with its root disks.

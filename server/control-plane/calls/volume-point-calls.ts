@@ -12,7 +12,11 @@ import { commandPinPrefix, type OperatorVolume } from '#cloud/volume';
 import { Failure } from '#common';
 import { accountOf } from '#proxy/authenticator';
 import type { Progress } from '#wire/operator/protocol';
-import type { VolumeExportInfo, VolumeSummary } from '../../operator/call-results.ts';
+import type {
+  RevertedVolume,
+  VolumeExportInfo,
+  VolumeSummary,
+} from '../../operator/call-results.ts';
 import type { CallArguments, Handlers } from '../../operator/call-table.ts';
 import { containerBackups } from '../volumes/container-backups.ts';
 import {
@@ -62,17 +66,15 @@ export function volumePointCalls(
       });
       return await recordNew(parts, created);
     }),
-    'volume-revert': on(async ({ id }, request) => {
-      await records.revert(id, (await pointOf(id, request)) ?? { atMs: 0 });
-      return await volumeSummaryOf(parts, id);
-    }),
+    'volume-revert': on(({ id }, request) => revert(parts, id, request)),
     'volume-extend': on(async ({ id }, { size, reconnect }) => {
       await records.extend(id, size);
       if (reconnect === true) await volumes.reconnect(id);
       return await volumeSummaryOf(parts, id);
     }),
     'volume-set': on(async ({ id }, request) => {
-      const { volume: _named, iops, bytesPerS, burstS, unlimited, ...change } = request;
+      const { volume: _named, iops, bytesPerS, burstS, unlimited, snapshots, ...change } = request;
+      await records.prepareSchedule(snapshots)?.(id);
       const limits = {
         ...(unlimited === true ? {} : (await volumes.get(id)).qos),
         ...defined({ iops, bytesPerS, burstS }),
@@ -97,24 +99,48 @@ export function volumePointCalls(
   };
 }
 
+const isoOf = (us: number): string => new Date(Math.floor(us / 1000)).toISOString();
+
+async function revert(
+  parts: VolumeCallParts,
+  id: string,
+  { snapshot: name, atMs = 0 }: CallArguments<'volume-revert'>,
+): Promise<RevertedVolume> {
+  const { records } = parts;
+  const target = name === undefined ? undefined : await records.getSnapshot(id, name);
+  const point = await records.revert(id, target ? { snapshot: target.id } : { atMs });
+  return {
+    ...(await volumeSummaryOf(parts, id)),
+    reverted_to: {
+      time: isoOf(target?.createdUs ?? atMs * 1000),
+      ...(target && { snapshot: target.id }),
+    },
+    ...(point?.expiresUs && { undo: { snapshot: point.id, expires: isoOf(point.expiresUs) } }),
+  };
+}
+
 async function exportVolume(
   { records }: VolumeCallParts,
-  { volume, iscsi, tls, readOnly, id }: CallArguments<'volume-export'>,
+  { volume, iscsi, tls, readOnly, id, snapshot: name }: CallArguments<'volume-export'>,
 ): Promise<VolumeExportInfo> {
   if (iscsi === true && tls === true)
     throw new Failure('invalid', 'bad-arguments', 'iSCSI has no TLS. Omit --tls or --iscsi');
   const protocol = iscsi === true ? 'iscsi' : tls === true ? 'nbd-tls' : 'nbd';
-  const mode = readOnly === true ? 'ro' : 'rw';
-  const attachment = id ?? `${protocol}${mode === 'ro' ? '-ro' : ''}`;
-  const { connection } = await records.export(volume, { name: attachment, protocol, mode });
+  const snapshot = name === undefined ? undefined : (await records.getSnapshot(volume, name)).id;
+  const mode = readOnly === true || snapshot !== undefined ? 'ro' : 'rw';
+  const attachment =
+    id ?? [protocol, mode === 'ro' && 'ro', snapshot?.slice(-12)].filter(Boolean).join('-');
+  const spec = { name: attachment, protocol, mode, snapshot } as const;
+  const { connection } = await records.export(volume, spec);
+  const names = { attachment, ...(snapshot && { snapshot }) };
   const { uri, snippets, warning } = connection;
   const advice = { snippets, ...(warning !== undefined && { warning }) };
   if (connection.protocol === 'nbd') {
     const psk = `${connection.psk_identity}:${connection.psk_key}`;
-    return { attachment, ...(tls === true && { psk }), uri, ...advice };
+    return { ...names, ...(tls === true && { psk }), uri, ...advice };
   }
   const { portal, target, lun, username, password } = connection;
-  return { attachment, portal, target, lun, username, password, uri, ...advice };
+  return { ...names, portal, target, lun, username, password, uri, ...advice };
 }
 
 function defined(limits: Readonly<Record<string, number | undefined>>): Record<string, number> {

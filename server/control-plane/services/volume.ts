@@ -68,9 +68,15 @@ export const open: OpenService<'volume'> = async (parts) => {
   return {
     provides: blockStorage,
     listen: { beforeApi: (opened) => startAdoption(records, parts, opened) },
-    status: async () => ({
-      problems: identity.isJoined() ? await (await blockStorage.mirrors()).problems() : [],
-    }),
+    startWork: async () => {
+      blockStorage.scheduler.start(parts.opened);
+      blockStorage.deletedParents.start(parts.opened);
+    },
+    status: async () => {
+      const { problems, notes } = await blockStorage.scheduler.status();
+      const mirrors = identity.isJoined() ? await (await blockStorage.mirrors()).problems() : [];
+      return { problems: [...mirrors, ...problems], notes };
+    },
     apis: { '/volume': blockStorage.service },
     calls: volumeCalls({
       gateway,

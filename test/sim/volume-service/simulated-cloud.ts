@@ -71,6 +71,8 @@ export async function startSimulatedCloud(
     forServers: storage.forServers,
     forOperator: storage.forOperator,
     mirrors: storage.mirrors,
+    scheduler: storage.scheduler,
+    deletedParents: storage.deletedParents,
     call: async (token, method, path, body, version = '3.0') => {
       const { status, text } = await server.callFor({
         from: '127.0.0.1',

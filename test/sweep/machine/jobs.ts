@@ -34,6 +34,13 @@ function stepping(workOf: (cloud: MemoryCloud) => BackgroundWork) {
   };
 }
 
+async function volumeOperations(cloud: MemoryCloud): Promise<void> {
+  const api = await cloud.volumeApi('');
+  await api.settled();
+  await api.records.adoptAll(new AbortController().signal);
+  await deleteFailed(api);
+}
+
 export const jobs = {
   lifecycle: stepping((cloud) => lifecycleWork(partsOf(cloud))),
   inventory: stepping((cloud) => inventoryWork(partsOf(cloud))),
@@ -66,11 +73,25 @@ export const jobs = {
       if (container.name.endsWith('-new')) (await cloud.imports()).resume(container);
     await cloud.machine.drain();
   },
-  volumeOperations: async (cloud: MemoryCloud) => {
+  volumeOperations,
+  deletedParents: async (cloud: MemoryCloud) => {
+    await volumeOperations(cloud);
+    const { deletedParents } = await cloud.volumeApi('');
+    while ((await deletedParents.step()) === 'busy');
+  },
+  // Every schedule of the sweep keeps one snapshot.
+  snapshotSchedules: async (cloud: MemoryCloud) => {
     const api = await cloud.volumeApi('');
-    await api.settled();
-    await api.records.adoptAll(new AbortController().signal);
-    await deleteFailed(api);
+    const { clock } = cloud.machine.parts;
+    const count = (rows: string) => cloud.machine.stores.sql?.count(rows) ?? 0;
+    for (let steps = 0; steps < stepsMax; steps++) {
+      await api.scheduler.step(new AbortController().signal);
+      await api.settled();
+      const isDue = count(`volume_schedule where due_at_us <= ${clock.nowUs()}`) > 0;
+      if (!isDue && count('volume_snapshot where scheduled = 1') <= 1) return;
+      await clock.sleep(10_000);
+    }
+    throw new Violation('the schedule never catches up');
   },
   replication: async (cloud: MemoryCloud) => {
     const stop = cloud.machine.objects.replication.register(replicationConsumer(partsOf(cloud)));

@@ -1,5 +1,6 @@
 /** Volumes and images of a machine, by the calls that the control plane makes for them. */
 import { hash } from 'node:crypto';
+import { crc32 } from 'node:zlib';
 import type { StoredBytes, Volume, VolumeInfo, VolumeService } from '#block-gateway';
 import { unlessMissing } from '#cloud/operations';
 import { accountOf } from '#proxy/authenticator';
@@ -66,8 +67,29 @@ export async function settingsOf(
   info: Omit<VolumeInfo, 'encryption'> & { readonly encryption?: unknown },
 ): Promise<string> {
   const { id, sizeBytes, qos, retentionS, encryption, durability } = info;
-  const attached = (await volumes.listAttachments(id)).map(({ note }) => note);
+  const attached = (await volumes.listAttachments(id)).filter(isOfVolume).map(({ note }) => note);
   return JSON.stringify([sizeBytes, qos, retentionS, encryption, durability, attached]);
+}
+
+/** Views leave them out, since their IDs differ from run to run. `undoneSum` reads them. */
+const isUndoPoint = ({ id }: { readonly id: string }): boolean => id.startsWith('undo-');
+
+/** A snapshot's export is removed with the snapshot, so it is no part of the volume's view. */
+export const isOfVolume = (one: { readonly snapshot?: string }) => one.snapshot === undefined;
+
+/** The checksum of a snapshot, or else of the volume. */
+export async function sumOf(cloud: MemoryCloud, name: string, snapshot?: string): Promise<number> {
+  const volumes = await cloud.machine.volumes();
+  const { volume, release } = await (snapshot === undefined
+    ? volumes.open(idOf(name))
+    : volumes.openReadOnly(idOf(name), { snapshot }));
+  return crc32(await readAll(volume).finally(release));
+}
+
+/** The checksum after undoing all reverts, which no revert may change, however it ends. */
+export async function undoneSum(cloud: MemoryCloud, { volume }: { readonly volume: string }) {
+  const snapshots = await (await cloud.machine.volumes()).listSnapshots(idOf(volume));
+  return await sumOf(cloud, volume, snapshots.find(isUndoPoint)?.id);
 }
 
 export function memoryVolumes(cloud: MemoryCloud): CloudVolumes {
@@ -109,7 +131,9 @@ export function memoryVolumes(cloud: MemoryCloud): CloudVolumes {
         const info = await unlessMissing(volumes.get(id));
         if (info?.state !== 'ready') continue;
         const [{ name, oldestMs }, settings] = [info, await settingsOf(volumes, info)];
-        const snapshots = (await volumes.listSnapshots(id)).map((snapshot) => snapshot.name);
+        const snapshots = (await volumes.listSnapshots(id))
+          .filter((snapshot) => !isUndoPoint(snapshot))
+          .map((snapshot) => snapshot.name);
         listed.push({ name, settings, snapshots, oldestMs });
       }
       return listed;

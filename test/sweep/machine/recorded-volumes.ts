@@ -3,7 +3,7 @@ import { crc32 } from 'node:zlib';
 import type { CloudVolumes, ListedVolume } from '../fixture/cloud.ts';
 import { Violation } from '../fixture/fixture.ts';
 import type { MemoryCloud } from './memory-cloud.ts';
-import { readAll, settingsOf } from './memory-volumes.ts';
+import { isOfVolume, readAll, settingsOf } from './memory-volumes.ts';
 import type { VolumeApi } from './volume-api.ts';
 
 export interface Resource {
@@ -62,8 +62,11 @@ export function recordedVolumes(cloud: MemoryCloud, api: VolumeApi): Omit<CloudV
     snapshot: async (volume, name) =>
       void (await cloud.operator('volume-snapshot', { volume, name })),
     list: () => listRecorded(cloud, api),
-    deleteSnapshot: (volume, snapshot) =>
-      cloud.operator('volume-snapshot-delete', { volume, snapshot }),
+    deleteSnapshot: async (volume, snapshot) => {
+      for (const one of await api.records.attachments(await idOf(volume)))
+        if (!isOfVolume(one)) await cloud.operator('volume-detach', { volume, attachment: one.id });
+      await cloud.operator('volume-snapshot-delete', { volume, snapshot });
+    },
     delete: async (name) => {
       await leaveGroups(api);
       if (isBackup(name)) await deleteBackup(api, name);
@@ -88,7 +91,10 @@ async function listRecorded(cloud: MemoryCloud, api: VolumeApi): Promise<ListedV
     const { keyId } = info.encryption ?? {};
     if (keyId !== undefined && keyId !== 'key' && (await api.keys.find(keyId)) === undefined)
       throw new Violation(`the key of volume ${name} was deleted`);
-    const snapshots = await api.records.snapshots(id, true);
+    // The names of these differ from run to run, so their operations show their content.
+    const snapshots = (await api.records.snapshots(id, true)).filter(
+      ({ state, scheduled }) => state !== 'undo' && scheduled !== true,
+    );
     // Those of a group are deleted together, so they are part of the volume here.
     const isOfGroup = (one: { id: string }) => ofGroups.some((other) => other.id === one.id);
     const named = snapshots.filter((one) => one.state !== 'internal' && !isOfGroup(one));
@@ -98,7 +104,7 @@ async function listRecorded(cloud: MemoryCloud, api: VolumeApi): Promise<ListedV
     const settings = JSON.stringify([
       await settingsOf(volumes, { ...info, encryption: keyId && { keyId: 'key' } }),
       [state, row?.size, row?.volume_type, Boolean(row?.group_id)],
-      (await api.records.attachments(id)).map((one) => one.id),
+      (await api.records.attachments(id)).filter(isOfVolume).map((one) => one.id),
       snapshots.map((one) => one.state).sort(),
       sums,
     ]);

@@ -113,6 +113,8 @@ export async function openVolumeApi(cloud: MemoryCloud, sql: MemorySql) {
   return {
     project,
     records,
+    scheduler: storage.scheduler,
+    deletedParents: storage.deletedParents,
     keys,
     quotas,
     workflows: operations.workflowNames(),

@@ -3,8 +3,9 @@ import type { CallName } from '../../../server/operator/call-table.ts';
 import type { CommandArguments } from '../../../server/operator/client.ts';
 import type { Subject } from '../fixture/kinds.ts';
 import { Refusal } from '../fixture/requests.ts';
+import { jobs } from '../machine/jobs.ts';
 import type { MemoryCloud } from '../machine/memory-cloud.ts';
-import { idOf } from '../machine/memory-volumes.ts';
+import { idOf, sumOf, undoneSum } from '../machine/memory-volumes.ts';
 import { type Collection, idByName, listOf } from '../machine/recorded-volumes.ts';
 import type { VolumeApi } from '../machine/volume-api.ts';
 import type { Entry, Operation } from './operation.ts';
@@ -56,24 +57,68 @@ const snapshotting: Step = async (scene) => {
     await calling('volume-snapshot', { name: 'new' })(scene);
 };
 const old = { snapshot: 'old' };
+const deleting = recorded(whole, calling('volume-delete', { cascade: true }));
+const hourly = calling('volume-set', { snapshots: 'hourly=1' });
+
+/** It shows the content of the scheduled snapshots. */
+const scheduling = (act: Step, prepare?: Step): Operation<MemoryCloud> => ({
+  ...recorded([], act, prepare),
+  job: 'snapshotSchedules',
+  shows: async (cloud, { kind, volume }) => {
+    const all = await (await cloud.volumeApi(kind)).records.snapshots(idOf(volume), false);
+    const sums: number[] = [];
+    for (const { id } of all.filter(({ scheduled }) => scheduled))
+      sums.push(await sumOf(cloud, volume, id));
+    return sums;
+  },
+});
+
+async function scheduledAndChanged(scene: Scene): Promise<void> {
+  await hourly(scene);
+  await jobs.snapshotSchedules(scene.cloud);
+  await scene.cloud.volumes.write(scene.volume, scene.cloud.contents.fresh);
+}
 
 export const volumeCallTable: Readonly<Partial<Record<CallName, Entry<MemoryCloud>>>> = {
   'volume-create': recorded(fresh, calling('volume-create', { size: 4096 })),
   'volume-clone': recorded(fresh, calling('volume-clone', old)),
   'volume-delete': {
-    ...recorded(whole, calling('volume-delete', { cascade: true })),
-    on: 'volume',
+    variants: {
+      any: { ...deleting, on: 'volume' },
+      counted: { ...deleting, job: 'deletedParents' },
+    },
   },
   'volume-snapshot': recorded(['snapshot new', ...source], snapshotting),
   'volume-snapshot-delete': recorded(
     ['snapshot old', ...source],
     calling('volume-snapshot-delete', old),
   ),
-  'volume-revert': recorded(source, calling('volume-revert', old)),
+  'volume-revert': { ...recorded(source, calling('volume-revert', old)), shows: undoneSum },
   'volume-extend': recorded(source, calling('volume-extend', { size: 2 ** 31 })),
-  'volume-set': recorded(source, calling('volume-set', { iops: 1e6, retentionS: 60 })),
+  'volume-set': {
+    variants: {
+      limits: recorded(source, calling('volume-set', { iops: 1e6, retentionS: 60 })),
+      schedule: scheduling(hourly),
+      'next hour': scheduling(
+        ({ cloud }) => cloud.machine.parts.clock.sleep(3_600_000),
+        scheduledAndChanged,
+      ),
+    },
+  },
   'volume-attach': recorded(source, calling('volume-attach', { id: 'host' })),
-  'volume-export': recorded(source, exporting),
+  'volume-export': {
+    variants: {
+      volume: recorded(source, exporting),
+      snapshot: {
+        ...recorded([], calling('volume-export', old)),
+        shows: async (cloud, { kind, volume }) => {
+          const rows = await (await cloud.volumeApi(kind)).records.attachments(idOf(volume));
+          const stored = await (await cloud.machine.volumes()).listAttachments(idOf(volume));
+          return [rows, stored].map((all) => all.flatMap((one) => one.snapshot ?? []));
+        },
+      },
+    },
+  },
   'volume-detach': recorded(source, calling('volume-detach', { attachment: 'nbd' }), exporting),
 };
 

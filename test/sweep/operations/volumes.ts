@@ -4,7 +4,7 @@ import { runToIdle } from '../../../block-gateway/testing/gateways.ts';
 import type { CreateVolume } from '../../../block-gateway/volumes/service.ts';
 import type { Subject } from '../fixture/kinds.ts';
 import type { MemoryCloud } from '../machine/memory-cloud.ts';
-import { idOf, requestOf, withVolume } from '../machine/memory-volumes.ts';
+import { idOf, requestOf, undoneSum, withVolume } from '../machine/memory-volumes.ts';
 import { type Entry, type Operation, readsOnly } from './operation.ts';
 
 interface Scene extends Subject {
@@ -91,6 +91,13 @@ async function backedUp(scene: Scene): Promise<string> {
 
 const restore = ({ volumes, kind, cloud }: Scene, record: BackupRecord) =>
   volumes.restore({ ...requestOf(`${kind}-new`), record, store: cloud.machine.stores.backups });
+
+/** A failed revert must leave nothing that a restart does not release. */
+function undoable(toOf: (scene: Scene) => Parameters<VolumeService['revert']>[1], prepare?: Step) {
+  const undo = { prefix: 'undo-', name: 'undo', keepS: 86_400 };
+  const revert: Step = (scene) => scene.volumes.revert(scene.id, toOf(scene), idOf('revert'), undo);
+  return { ...calling(source, revert, prepare), isResumed: false, shows: undoneSum };
+}
 
 const attach: Step = ({ volumes, id }) => volumes.attach({ id: attachment, volume: id, note: 'a' });
 const offer: Step = ({ volumes, id }) => volumes.offerAttachment(id, attachment);
@@ -199,6 +206,8 @@ export const volumeTable: Readonly<Record<keyof VolumeService, Entry<MemoryCloud
       instant: calling(source, ({ volumes, id, atMs = 0 }) =>
         volumes.revert(id, { atMs }, idOf('revert')),
       ),
+      'undoable snapshot': undoable((scene) => ({ snapshot: mark(scene) }), marked),
+      'undoable instant': undoable(({ atMs = 0 }) => ({ atMs })),
     },
   },
   open: {

@@ -10,6 +10,7 @@ import { refuseTooLarge, reserveVolumeQuota, volumeAmounts } from '../../quotas.
 import { touchRow, visibleRow } from '../../rows.ts';
 import { beginRowOperation } from '../../status/operations.ts';
 import { snapshotStatus } from '../../status/status.ts';
+import { listUndoPoints } from '../../undo-points.ts';
 import { volumeDetailsOf } from '../../volume-details.ts';
 import { typeNameOf } from '../../workflows/change-volume.ts';
 import { restoreVolume } from '../discarded.ts';
@@ -43,6 +44,7 @@ export function changeActions(core: VolumeCore): readonly Action[] {
       body: Type.Object({
         snapshot_id: Type.Optional(fields.uuid),
         as_of: Type.Optional(Type.String({ maxLength: 64 })),
+        undo_point_id: Type.Optional(Type.String({ maxLength: 64 })),
       }),
       run: async (request, { id }, point) => {
         await beginAnyRevert(core, request, id, point);
@@ -136,6 +138,8 @@ async function beginRevert(core: VolumeCore, request: Request, snapshotId: strin
       .selectFrom('volume_snapshot')
       .selectAll()
       .where('volume_id', '=', volumeId)
+      // A schedule must not keep a client from returning to the latest snapshot that it took.
+      .where((row) => row.or([row('scheduled', '=', 0), row('id', '=', snapshotId)]))
       .orderBy('created_at_us', 'desc')
       .executeTakeFirst();
     if (latest === undefined)
@@ -168,12 +172,18 @@ async function beginAnyRevert(
   core: VolumeCore,
   request: Request,
   id: string,
-  { snapshot_id: snapshot, as_of: time }: { snapshot_id?: string; as_of?: string },
+  point: { snapshot_id?: string; as_of?: string; undo_point_id?: string },
 ): Promise<void> {
   const refused = (why: string) => volumeFailure('refused', { why });
+  const { snapshot_id: snapshot, as_of: time, undo_point_id: undo } = point;
   const atMs = Date.parse(time ?? '');
-  if (snapshot === undefined ? Number.isNaN(atMs) : time !== undefined)
-    throw refused('Give either snapshot_id, or as_of as an ISO 8601 time.');
+  const given = [snapshot, undo, time].filter((one) => one !== undefined);
+  if (given.length !== 1 || (time !== undefined && Number.isNaN(atMs)))
+    throw refused('Give either snapshot_id, undo_point_id, or as_of as an ISO 8601 time.');
+  if (undo !== undefined && !(await listUndoPoints(core, id)).some((one) => one.id === undo))
+    throw refused(
+      `Volume ${id} has no undo point ${undo}, or it has expired. List them with GET /volumes/${id}/undo-points.`,
+    );
   if ((await core.engine.connected([id])).length > 0)
     throw volumeFailure('refused-conflict', {
       why: `Volume ${id} has a connected client, so it cannot be reverted. Disconnect the client or stop its server.`,
@@ -183,7 +193,8 @@ async function beginAnyRevert(
     const row = snapshot && (await visibleRow(transaction, request, 'volume_snapshot', snapshot));
     if (row && (row.volume_id !== id || snapshotStatus(row) !== 'available'))
       throw refused(`Snapshot ${snapshot} is not an available snapshot of volume ${id}.`);
-    const to = snapshot === undefined ? { atMs } : { snapshot };
+    const pin = snapshot ?? undo;
+    const to = pin === undefined ? { atMs } : { snapshot: pin };
     await beginRevertTo(core, transaction, request, { volume, to });
   });
 }

@@ -13,7 +13,7 @@ import { recordVolumeUsage } from '../../status/usage.ts';
 import type { SnapshotRow } from '../../tables.ts';
 import { typeNameOf } from '../../workflows/change-volume.ts';
 import { onDuplicate } from '../constraint-errors.ts';
-import { snapshotView } from '../snapshots.ts';
+import { refuseWhileExported, snapshotView } from '../snapshots.ts';
 import { refuseWhileCloning } from '../volumes.ts';
 import { byReference, manageableSnapshots, snapshotsOf } from './manageable.ts';
 import { manageableRoutes } from './manageable-routes.ts';
@@ -64,7 +64,7 @@ async function manage(
     group_snapshot_id: null,
     ...newRowColumns(core.clock.nowUs(), 1),
   };
-  const amounts = snapshotAmounts(await typeNameOf(core.db, volume.type_id), row.size_gib);
+  const amounts = snapshotAmounts(await typeNameOf(core.db, volume.type_id), row);
   const taken = () => volumeFailure('invalid-snapshot', { why: 'it is already managed' });
   await onDuplicate(taken, () =>
     core.changeOf(row.project_id, async (transaction) => {
@@ -100,6 +100,7 @@ export async function unmanageSnapshot(
       why: 'Snapshot status must be available or error and must not be part of a group.',
     });
   await refuseWhileCloning(transaction, 'snapshot_id', row.id);
+  await refuseWhileExported(transaction, row.volume_id, row.id);
   await transaction.deleteFrom('volume_snapshot').where('id', '=', row.id).execute();
   await core.quotas.release(transaction, row.id);
   await recordVolumeUsage(core, transaction, 'snapshot', row.id);

@@ -14,6 +14,7 @@ import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { isMirrorPin } from '../../mirrors/mirror-rules.ts';
 import { operatorUser } from '../../operator/parts.ts';
+import { isUndoPoint } from '../../undo-points.ts';
 import type { View } from '../../views.ts';
 import { poolOf } from '../volume-views.ts';
 
@@ -101,7 +102,7 @@ export async function snapshotsOf(core: VolumeCore, volumeId: string): Promise<M
   const managed = new Set(known.flatMap((row) => (row.user_id === operatorUser ? [] : row.id)));
   const held = new Set([...pins.map(({ id }) => id), volume?.operation_id]);
   return snapshots
-    .filter(({ id }) => !held.has(id) && !isMirrorPin(id))
+    .filter(({ id }) => !held.has(id) && !isMirrorPin(id) && !isUndoPoint(id))
     .map(({ id, name, sizeBytes }) => ({
       id,
       name,

@@ -1,0 +1,320 @@
+/** Schedules, undo points, exports of snapshots and deleted parents, over the real gateway. */
+import { afterAll, afterEach, expect, test, vi } from 'vitest';
+import { Failure, systemClock, systemRandom } from '#common';
+import { withCode } from '#common/testing/failures';
+import { MemoryStore } from '../../block-gateway/testing/memory-store.ts';
+import { volumeExports } from '../../block-gateway/volumes/nbd-exports.ts';
+import {
+  newVolumeTestStorage,
+  projects,
+  startVolumeCloud,
+} from '../../cloud/volume/testing/cloud.ts';
+import { gatewayOver } from './gateway-cloud.ts';
+
+const hourUs = 3_600_000_000;
+const gib = 2 ** 30;
+let aheadUs = 0;
+const clock = { ...systemClock, nowUs: () => systemClock.nowUs() + aheadUs };
+const { volumes: engine, gateway } = await gatewayOver(new MemoryStore(), undefined, {
+  clock,
+  random: systemRandom,
+});
+const remains = newVolumeTestStorage();
+const start = () =>
+  startVolumeCloud({ snapshotsPerProject: 2 }, 'sqlite', { gateway, remains, clock });
+let cloud = await start();
+const operator = () =>
+  cloud.forOperator({
+    store: engine,
+    adminProject: async () => projects.one,
+    isServerDisk: async () => false,
+  });
+
+afterEach(async () => {
+  vi.restoreAllMocks();
+  await ask(
+    200,
+    'PUT',
+    `/os-quota-sets/${projects.one}`,
+    { quota_set: { gigabytes: 1000 } },
+    'admin',
+  );
+  for (const { id } of (await ask(200, 'GET', '/volumes')).volumes)
+    await ask(202, 'DELETE', `/volumes/${id}?cascade=true`);
+  expect(await usage()).toEqual({ snapshots: 0, gigabytes: 0 });
+});
+afterAll(async () => {
+  await cloud.close();
+  await remains.database.remove();
+  await engine.close();
+});
+
+async function ask(status: number, method: string, path: string, body?: object, token = 'member') {
+  const answer = await cloud.call(token, method, path, body, '3.70');
+  expect(answer.status, answer.text).toBe(status);
+  await cloud.settled();
+  return answer.body;
+}
+
+const newVolume = async (more = {}): Promise<string> =>
+  (await ask(202, 'POST', '/volumes', { volume: { size: 1, ...more } })).volume.id;
+const snapshot = async (volume_id: string, name: string): Promise<string> =>
+  (await ask(202, 'POST', '/snapshots', { snapshot: { volume_id, name } })).snapshot.id;
+const listed = async (): Promise<{ id: string; name: string }[]> =>
+  (await ask(200, 'GET', '/snapshots?sort=created_at:asc')).snapshots;
+const names = async () =>
+  (await listed()).map(({ name }) => name.replace(/^auto-.*-(..)..$/, '$1'));
+const act = (status: number, id: string, body: object, token?: string) =>
+  ask(status, 'POST', `/volumes/${id}/action`, body, token);
+const schedule = (id: string, keep: string, status = 200, token?: string) =>
+  ask(status, 'PUT', `/volumes/${id}/snapshot-schedule`, { schedule: { keep } }, token);
+const undoPoints = async (id: string): Promise<{ id: string; expires_at: string }[]> =>
+  (await ask(200, 'GET', `/volumes/${id}/undo-points`)).undo_points;
+
+async function usage() {
+  const { quota_set: set } = await ask(200, 'GET', `/os-quota-sets/${projects.one}?usage=true`);
+  return { snapshots: set.snapshots.in_use, gigabytes: set.gigabytes.in_use };
+}
+
+async function write(id: string, byte: number): Promise<void> {
+  const { volume, release } = await engine.open(id);
+  await volume.write(0, Buffer.alloc(4096, byte), 0, 4096);
+  await volume.flush();
+  release();
+}
+
+async function read(id: string): Promise<number | undefined> {
+  const { volume, release } = await engine.openReadOnly(id);
+  const bytes = Buffer.alloc(4096);
+  await volume.read(0, 4096, bytes, 0);
+  await release();
+  return bytes[0];
+}
+
+/** Sets the clock to the next time that this hour of UTC begins. */
+function goTo(hour: number): void {
+  const dayUs = 24 * hourUs;
+  aheadUs += dayUs - ((clock.nowUs() - hour * hourUs) % dayUs);
+}
+
+/** One visit starts a snapshot, and the next finds it. */
+async function runScheduler(): Promise<void> {
+  for (let visit = 0; visit < 2; visit++) {
+    await cloud.scheduler.step(new AbortController().signal);
+    await cloud.settled();
+    aheadUs += 1_000_000;
+  }
+}
+
+async function runAt(...hours: number[]): Promise<void> {
+  for (const hour of hours) {
+    goTo(hour);
+    await runScheduler();
+  }
+}
+
+async function scheduledVolume(keep: string): Promise<string> {
+  const id = await newVolume();
+  goTo(1);
+  await schedule(id, keep);
+  await runScheduler();
+  return id;
+}
+
+test('a schedule keeps its count through a restart, and deletes only its own snapshots', async () => {
+  const id = await scheduledVolume('hourly=2');
+  await write(id, 1);
+  const mine = await snapshot(id, 'auto-mine');
+  await runAt(2);
+  const [, , second] = await listed();
+  await ask(200, 'PUT', `/snapshots/${second?.id}`, { snapshot: { name: 'keeper' } });
+  await cloud.close();
+  cloud = await start();
+  await runAt(3, 4, 5);
+  expect(await names()).toEqual(['auto-mine', 'keeper', '04', '05']);
+  expect((await engine.listSnapshots(id)).length).toBe(4);
+  expect(await usage()).toEqual({ snapshots: 2, gigabytes: 5 });
+  expect(await cloud.scheduler.status()).toEqual({ problems: [], notes: [] });
+
+  const [, , scheduled] = await listed();
+  await ask(413, 'PUT', `/snapshots/${scheduled?.id}`, { snapshot: { name: 'a third' } });
+  expect(await read(await newVolume({ snapshot_id: scheduled?.id }))).toBe(1);
+  await act(400, id, { revert: { snapshot_id: mine } });
+  await act(202, id, { revert: { snapshot_id: second?.id } });
+
+  await schedule(id, 'hourly=1');
+  await runScheduler();
+  expect(await names()).toEqual(['auto-mine', 'keeper', '04', '05']);
+  await runAt(6);
+  expect(await schedule(id, 'none')).toEqual({ schedule: null });
+  await runAt(7);
+  expect(await names()).toEqual(['auto-mine', 'keeper', '06']);
+});
+
+test('a schedule that fails is reported, loses no snapshot, and resumes', async () => {
+  const id = await scheduledVolume('hourly=2');
+  await runAt(2);
+  const refusal = new Failure('conflict', 'refused', 'The disks are full');
+  const failing = vi.spyOn(gateway, 'snapshot').mockRejectedValue(refusal);
+  await runAt(3, 2, 1);
+  expect(await names()).toEqual(['01', '02']);
+  expect((await cloud.scheduler.status()).problems).toEqual([
+    expect.stringMatching(`volume ${id} has missed .*T03:00:00Z: The disks are full`),
+  ]);
+  const shown = await ask(200, 'GET', `/volumes/${id}/snapshot-schedule`);
+  expect(shown.schedule).toMatchObject({ missed: true, failure: refusal.message });
+  failing.mockRestore();
+  await runAt(9);
+  expect(await names()).toEqual(['02', '09']);
+  expect(await cloud.scheduler.status()).toEqual({
+    problems: [],
+    notes: [expect.stringMatching(/from .*T03:00:00Z until .*T09:00/)],
+  });
+});
+
+test('a schedule continues after the clock has gone back, and rests with a deleted volume', async () => {
+  const id = await scheduledVolume('hourly=1');
+  aheadUs -= 5 * hourUs;
+  await runScheduler();
+  await runAt(21);
+  expect(await names()).toEqual(['21', '01']);
+  await cloud.call('member', 'DELETE', `/volumes/${id}?cascade=true&retire_for=86400`);
+  goTo(22);
+  await cloud.scheduler.step(new AbortController().signal);
+  expect((await engine.listSnapshots(id)).length).toBe(2);
+  expect((await cloud.scheduler.status()).problems).toEqual([]);
+  await act(202, id, { restore: null });
+});
+
+test("a project's schedule stays within its quota, and the operator's need not", async () => {
+  const id = await scheduledVolume('hourly=3');
+  await ask(200, 'PUT', `/os-quota-sets/${projects.one}`, { quota_set: { gigabytes: 2 } }, 'admin');
+  await schedule(id, 'hourly=1', 413);
+  await schedule(id, 'hourly', 400);
+  await schedule(id, 'none', 403, 'reader');
+  await schedule(id, 'none', 404, 'other');
+  await runAt(2, 3);
+  expect((await cloud.scheduler.status()).problems).toEqual([expect.stringContaining('quota')]);
+  await operator().prepareSchedule('hourly=3')?.(id);
+  await runScheduler();
+  expect(await names()).toEqual(['01', '03']);
+});
+
+test('nothing is pruned during a recovery', async () => {
+  await scheduledVolume('hourly=1');
+  vi.spyOn(cloud.operations.restore, 'holdsDeletions').mockResolvedValue(true);
+  await runAt(2);
+  expect(await names()).toEqual(['01', '02']);
+});
+
+test("a revert can be undone for a day, and changes none of Cinder's lists or quotas", async () => {
+  const id = await newVolume();
+  await write(id, 1);
+  const good = await snapshot(id, 'good');
+  const lists = async () => [
+    await listed(),
+    await usage(),
+    await ask(200, 'GET', '/manageable_snapshots?host=here', undefined, 'admin'),
+  ];
+  const before = await lists();
+  await write(id, 2);
+  await act(202, id, { revert: { snapshot_id: good } });
+  expect([await read(id), await lists()]).toEqual([1, before]);
+  const [point] = await undoPoints(id);
+  const leftMs = Date.parse(`${point?.expires_at}Z`) - clock.nowUs() / 1000;
+  expect(Math.round(leftMs / 3_600_000)).toBe(24);
+  await act(400, id, { 'pileus-revert': { undo_point_id: good } });
+  await act(202, id, { 'pileus-revert': { undo_point_id: point?.id } });
+  expect(await read(id)).toBe(2);
+
+  for (let count = 0; count < 4; count++) await act(202, id, { revert: { snapshot_id: good } });
+  const kept = await undoPoints(id);
+  expect([kept.length, kept[0]]).toEqual([4, point]);
+  await write(id, 3);
+  const last = await operator().revert(id, { snapshot: good });
+  await operator().revert(id, { snapshot: last?.id ?? '' });
+  expect([await read(id), (await undoPoints(id)).length]).toEqual([3, 6]);
+  await ask(202, 'DELETE', `/snapshots/${good}`);
+  await ask(202, 'DELETE', `/volumes/${id}`);
+  await expect(engine.get(id)).rejects.toThrow(withCode('volume-missing'));
+});
+
+test('a refused revert leaves no undo point, and a transfer passes none on', async () => {
+  const id = await newVolume();
+  const good = await snapshot(id, 'good');
+  const { release } = await engine.open(id);
+  await expect(operator().revert(id, { snapshot: good })).rejects.toThrow(
+    withCode('volume-in-use'),
+  );
+  release();
+  await expect(operator().revert(id, { atMs: 1 })).rejects.toThrow(withCode('not-in-retention'));
+  expect(await undoPoints(id)).toEqual([]);
+  await operator().revert(id, { snapshot: good });
+  const { transfer } = await ask(202, 'POST', '/volume-transfers', { transfer: { volume_id: id } });
+  expect(await undoPoints(id)).toEqual([]);
+  await ask(202, 'DELETE', `/volume-transfers/${transfer.id}`);
+});
+
+test('an export serves a snapshot read-only to the network, and keeps it from the schedule', async () => {
+  const id = await scheduledVolume('hourly=1');
+  await write(id, 1);
+  await runAt(2);
+  await write(id, 2);
+  const [{ id: snapshot_id = '' } = {}] = await listed();
+  const path = `/volumes/${id}/exports`;
+  await ask(400, 'POST', path, { export: { snapshot_id, read_only: false } });
+  await ask(404, 'POST', `/volumes/${await newVolume()}/exports`, { export: { snapshot_id } });
+  const created = (await ask(201, 'POST', path, { export: { name: 'old', snapshot_id } })).export;
+  await ask(409, 'POST', path, { export: { name: 'old', read_only: true } });
+  const { export_name, psk_identity } = created.connection;
+  for (const client of [
+    { local: false, tls: false },
+    { local: false, tls: true, identity: psk_identity },
+  ]) {
+    const options = { client, contexts: [], cut: () => {} };
+    const { device, readOnly, release } = await volumeExports(engine).attach(export_name, options);
+    const bytes = Buffer.alloc(4096);
+    await device.read(0, 4096, bytes, 0);
+    release();
+    expect([bytes[0], readOnly]).toEqual([1, true]);
+  }
+  await ask(400, 'DELETE', `/snapshots/${snapshot_id}`);
+  await runAt(3);
+  expect(await names()).toEqual(['02', '03']);
+  await ask(204, 'DELETE', `${path}/old`);
+  await runAt(4);
+  expect(await names()).toEqual(['04']);
+});
+
+test('what a deleted parent keeps is shown, and counted beyond the size of its clones', async () => {
+  const parent = await newVolume();
+  await write(parent, 1);
+  const clones = [
+    await newVolume({ source_volid: parent }),
+    await newVolume({ source_volid: parent }),
+  ];
+  await ask(202, 'DELETE', `/volumes/${parent}`);
+  const measure = async () => {
+    aheadUs += hourUs;
+    await ask(202, 'DELETE', `/volumes/${await newVolume()}`);
+    while ((await cloud.deletedParents.step()) === 'busy');
+    return (await ask(200, 'GET', `/volume-statistics?ids=${clones[0]}`)).statistics[0];
+  };
+  expect((await measure()).deleted_parent_bytes).toBeGreaterThanOrEqual(4096);
+  expect((await usage()).gigabytes).toBe(2);
+
+  const inflated = vi.spyOn(gateway, 'report').mockImplementation(async (ids) => {
+    const reports = await engine.report(ids);
+    const volumes = reports.volumes.map((one) => ({
+      ...one,
+      deletedParents: one.deletedParents.map((kept) => ({ ...kept, keptBytes: 6 * gib })),
+    }));
+    return { ...reports, volumes };
+  });
+  expect([(await measure()).extra_quota_gib, (await usage()).gigabytes]).toEqual([2, 6]);
+  await ask(200, 'PUT', `/os-quota-sets/${projects.one}`, { quota_set: { gigabytes: 6 } }, 'admin');
+  await ask(413, 'POST', '/volumes', { volume: { size: 1 } });
+  await ask(202, 'DELETE', `/volumes/${clones[1]}`);
+  inflated.mockRestore();
+  expect([(await measure()).extra_quota_gib, (await usage()).gigabytes]).toEqual([0, 1]);
+});
