@@ -20,10 +20,13 @@ export function serverDisksOf(state: State): ServerDisks {
     isAt: (host, disk) => isDiskAt(db, host, disk),
     hasVolume: async (volumeId) => {
       const disks = db.selectFrom('compute_disk').select('id').where('volume_id', '=', volumeId);
-      return (await disks.executeTakeFirst()) !== undefined;
+      return (await disks.unionAll(undoPointOf(db, volumeId)).executeTakeFirst()) !== undefined;
     },
   };
 }
+
+export const undoPointOf = (db: Kysely<ComputeTables>, volumeId: string) =>
+  db.selectFrom('compute_undo_point').select('id').where('id', '=', volumeId);
 
 const activeStatuses = ['running', 'migrating', 'pre-migrating'];
 

@@ -11,7 +11,8 @@ export interface DiskEngine {
     readonly id: string;
     readonly name: string;
     readonly project: string;
-    readonly sizeBytes: number;
+    /** The default is the size of the source. */
+    readonly sizeBytes?: number;
     readonly from?: { readonly volume: string };
   }): Promise<{ readonly id: string; readonly sizeBytes: number }>;
   delete(

@@ -33,6 +33,7 @@ import { serverGroupRoutes } from './resources/server-groups.ts';
 import { createServerRoutes } from './resources/servers/create-server.ts';
 import { serverDetailRoutes } from './resources/servers/server-details.ts';
 import { serverPasswordRoutes } from './resources/servers/server-password.ts';
+import { serverUndoPointRoutes } from './resources/servers/server-undo-points.ts';
 import { serverRoutes } from './resources/servers/servers.ts';
 import { usageRoutes } from './resources/usages.ts';
 import { volumeAttachmentRoutes } from './resources/volume-attachments.ts';
@@ -62,6 +63,7 @@ export function computeApiRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     ...olderServiceRoutes(core),
     ...extensionRoutes(),
     ...serverPasswordRoutes(core),
+    ...serverUndoPointRoutes(core),
     ...externalEventRoutes(core),
     ...aggregateRoutes(core),
     ...quotaRoutes(core),

@@ -246,9 +246,19 @@ export type EnrolledHostRow = {
   readonly created_at_us: number;
 };
 
+/** A boot disk as it was before a revert (`undo-points.ts`). */
+export type UndoPointRow = Pick<ServerRow, 'image_id' | 'image_json'> & {
+  /** The engine's volume. It is not written any more. */
+  readonly id: string;
+  readonly server_id: string;
+  readonly created_at_us: number;
+  readonly expires_at_us: number;
+};
+
 export type ComputeTables = {
   compute_server: ServerRow;
   compute_disk: DiskRow;
+  compute_undo_point: UndoPointRow;
   compute_port: PortRow;
   compute_flavor: FlavorRow;
   compute_flavor_access: FlavorAccessRow;

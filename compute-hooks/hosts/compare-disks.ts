@@ -9,7 +9,7 @@ import { changeServers } from '../server-rows.ts';
 import type { DiskRow, ServerRow } from '../tables.ts';
 
 export interface ServerComparison {
-  getVolume(id: string): Promise<{ readonly state: string }>;
+  getVolume(id: string): Promise<{ readonly state: string; readonly createdUs: number }>;
   hasAttachment(id: string): Promise<boolean>;
   foundAttachments(
     server: ServerRow,
@@ -33,7 +33,8 @@ export async function diskChange(
   server: ServerRow,
   disk: DiskRow,
 ): Promise<DiskChange> {
-  const exists = (await unlessMissing(comparison.getVolume(disk.volume_id)))?.state === 'ready';
+  const stored = await unlessMissing(comparison.getVolume(disk.volume_id));
+  const exists = stored?.state === 'ready';
   if (disk.kind === 'volume' || disk.kind === 'rescue') {
     // A retired server has given up its attachments.
     const needsNone = disk.kind === 'rescue' || server.retired_until_us !== null;
@@ -54,10 +55,12 @@ export async function diskChange(
       }).then(() => 'the volume is no longer listed on the server');
     return { detail: `no longer has volume ${disk.volume_id}`, repair };
   }
-  if (exists) return undefined;
   // A rebuild creates a new volume, and attaches it under the disk's ID.
   const volumeId = await comparison.findAttached(server.project_id, disk.id);
-  if (volumeId === undefined) return 'lost';
+  if (volumeId === undefined) return exists ? undefined : 'lost';
+  // A revert keeps the old volume for a day.
+  if (exists && (await comparison.getVolume(volumeId)).createdUs <= stored.createdUs)
+    return undefined;
   const repair = () =>
     ifUnchanged(core, server, async (transaction) => {
       await updateRows(transaction, 'compute_disk', { id: disk.id }, { volume_id: volumeId });

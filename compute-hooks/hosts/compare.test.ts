@@ -43,7 +43,8 @@ async function differences(attached = new Map<string, string>()): Promise<Map<st
   const found = new Map<string, Difference>();
   const comparing = cloud.compare({
     getVolume: async (id) => {
-      if (cloud.disks.kept.has(id)) return { state: 'ready' };
+      if (cloud.disks.kept.has(id))
+        return { state: 'ready', createdUs: [...cloud.disks.kept.keys()].indexOf(id) };
       throw new Failure('missing', 'volume-missing', 'There is no such volume');
     },
     hasAttachment: async () => false,
@@ -127,4 +128,18 @@ test('nothing is deleted before the recovery is finished, and each difference ca
   expect((await guests()).sort()).toEqual([same, binned, moved, rebuilt, detached].sort());
   expect(await status(deleted)).toBeUndefined();
   expect(cloud.disks.kept.has((await rootOf(newer)).volume_id)).toBe(true);
+});
+
+test('a root disk that a revert has kept is told from the one that the server uses', async () => {
+  const id = await make();
+  const root = await rootOf(id);
+  const kindWith = async (volume: string) =>
+    (await differences(new Map([[root.id, volume]]))).get(id)?.kind;
+  await cloud.disks.create({ id: 'later', name: '', project: '' });
+  expect(await kindWith('later')).toBe('changed');
+  // The failed deletion of an earlier disk leaves its attachment.
+  expect([await kindWith(root.volume_id), await kindWith('content')]).toEqual([
+    undefined,
+    undefined,
+  ]);
 });

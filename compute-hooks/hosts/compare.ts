@@ -5,6 +5,7 @@ import { updateRows } from '#cloud/state';
 import { isFailure, messageOf } from '#common';
 import { ownerOf } from '../availability/eligibility.ts';
 import type { ComputeCore } from '../core.ts';
+import { undoPointOf } from '../disk-access.ts';
 import { restoreQuota } from '../quotas.ts';
 import { beginDelete } from '../resources/servers/servers.ts';
 import { disksOf } from '../rows.ts';
@@ -74,6 +75,7 @@ export async function isServerDisk(core: ComputeCore, volumeId: string): Promise
     .select('id')
     .where('volume_id', '=', volumeId)
     .where('kind', '<>', 'volume')
+    .unionAll(undoPointOf(core.db, volumeId))
     .executeTakeFirst();
   return disk !== undefined;
 }

@@ -1,7 +1,8 @@
-/** Deletes soft-deleted servers whose retention time has passed. */
+/** Deletes soft-deleted servers and undo points whose retention time has passed. */
 import { ownerOf } from '../availability/eligibility.ts';
 import type { ComputeCore, Db, Tx } from '../core.ts';
 import { beginDelete, softDeleteMs } from '../resources/servers/servers.ts';
+import { deleteExpiredUndoPoints } from '../undo-points.ts';
 
 const atOnceMax = 100;
 
@@ -14,6 +15,7 @@ export async function reclaimServers(core: ComputeCore): Promise<void> {
       if (server === undefined) return;
       await beginDelete(core, transaction, ownerOf(core, server), server);
     });
+  await deleteExpiredUndoPoints(core);
 }
 
 function due(core: ComputeCore, db: Db | Tx) {

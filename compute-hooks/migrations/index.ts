@@ -12,6 +12,7 @@ import { addDiskImages } from './0009-disk-images.ts';
 import { addRetirement } from './0010-retirement.ts';
 import { addDrivers } from './0011-drivers.ts';
 import { addDefaults } from './0012-defaults.ts';
+import { createUndoPoints } from './0013-undo-points.ts';
 
 export const computeMigrations: ModuleMigrations = {
   room: 'compute',
@@ -28,5 +29,6 @@ export const computeMigrations: ModuleMigrations = {
     { number: 10, name: 'retirement', apply: addRetirement },
     { number: 11, name: 'drivers', apply: addDrivers },
     { number: 12, name: 'defaults', apply: addDefaults },
+    { number: 13, name: 'undo-points', apply: createUndoPoints },
   ],
 };

@@ -25,7 +25,7 @@ export function memoryDisks(): MemoryDisks {
   const engine: MemoryDisks = {
     kept: stored,
     failing: undefined,
-    create: async ({ id, sizeBytes, from }) => {
+    create: async ({ id, sizeBytes = 0, from }) => {
       if (engine.failing !== undefined) throw engine.failing;
       const created = stored.get(id) ?? {
         from,

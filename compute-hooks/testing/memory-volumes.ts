@@ -72,11 +72,11 @@ export function memoryVolumes(): MemoryVolumes {
       if (isOurs && attachments?.size === 0) kept.delete(volumeId);
     },
     checkReimage: async (id, image) => {
-      if (image.virtualBytes > get(id).sizeGib * 2 ** 30)
+      if ('id' in image && image.virtualBytes > get(id).sizeGib * 2 ** 30)
         throw new Failure('invalid', 'refused', 'The image does not fit');
     },
     reimage: async (id, image) => {
-      get(id).imageId = image.id;
+      get(id).imageId = 'id' in image ? image.id : image.copyOf;
     },
   };
 }

@@ -7,6 +7,7 @@ import { finish } from '../operations.ts';
 import { attachmentOf, disksOf } from '../rows.ts';
 import { release } from '../scheduler.ts';
 import type { ComputeTables, DiskRow, ServerRow } from '../tables.ts';
+import { deleteUndoPoints } from '../undo-points.ts';
 import { dropDisk, getServer, releasePorts, removeGuest } from './parts.ts';
 
 export function deleteServerWorkflow(core: ComputeCore): Workflow {
@@ -53,6 +54,7 @@ export function deleteServerWorkflow(core: ComputeCore): Workflow {
               await deleteVolume(core, server, disk);
             else await dropDisk(core, disk, { force: true });
           }
+          await deleteUndoPoints(core, serverId);
           return undefined;
         },
       },

@@ -1,6 +1,7 @@
-/** Rebuild and rescue. */
+/** Rebuild, the undo of a revert, and rescue. */
 
 import Type from 'typebox';
+import type { ReimageSource } from '#cloud/api';
 import { isFailure } from '#common';
 import { callerOf, type Request } from '../../caller.ts';
 import type { ComputeCore, Tx } from '../../core.ts';
@@ -11,11 +12,12 @@ import { filesJson, personality } from '../../guests/injected-files.ts';
 import { refuseUnavailableProtections } from '../../guests/protections.ts';
 import { requireDriverAccess } from '../../hosts/container-access.ts';
 import { refuseOtherDriver } from '../../hosts/driver-choice.ts';
-import type { BootImage, ServerVolumes } from '../../neighbours.ts';
+import type { BootImage } from '../../neighbours.ts';
 import { keepPassword, newPassword } from '../../passwords.ts';
 import { countAttachments, disksOf, findServer } from '../../rows.ts';
 import { vmState } from '../../status.ts';
-import type { ServerRow } from '../../tables.ts';
+import type { DiskRow, ServerRow } from '../../tables.ts';
+import { listUndoPoints } from '../../undo-points.ts';
 import { findKeypair } from '../keypairs.ts';
 import { hostnameOf } from '../servers/create-server.ts';
 import { findImage } from '../servers/find-image.ts';
@@ -28,6 +30,7 @@ import {
 import { changedReply } from '../servers/servers.ts';
 import {
   type Action,
+  accepted,
   beginChange,
   changeAction,
   lazyValidator,
@@ -70,8 +73,37 @@ async function newRoot(core: ComputeCore, transaction: Tx, server: ServerRow, im
     return undefined;
   }
   checkImageFits(parseFlavor(server.flavor_json), image);
-  const input = { newVolumeId: core.newId(), oldVolumeId: root.volume_id };
+  const input = { ...swapOf(core, root), isRevert: isSnapshotOf(server, image) };
   return { change: 'rebuild', input: { ...input, ...sourceOf(image) } };
+}
+
+const swapOf = (core: ComputeCore, root: DiskRow) => ({
+  diskId: root.id,
+  newVolumeId: core.newId(),
+  oldVolumeId: root.volume_id,
+});
+
+const isSnapshotOf = (server: ServerRow, image: BootImage): boolean =>
+  image.properties.instance_uuid === server.id;
+
+/** Plans a rebuild from an undo point. */
+async function planUndo(core: ComputeCore, transaction: Tx, server: ServerRow, id: string) {
+  const point = (await listUndoPoints(core, transaction, server.id)).find((one) => one.id === id);
+  const boot = (await disksOf(transaction, server.id)).find(({ boot_index }) => boot_index === 0);
+  if (point === undefined || boot === undefined)
+    throw refused(
+      `Server ${server.id} has no undo point ${id}, or it has expired. List them with GET /servers/${server.id}/undo-points.`,
+    );
+  const { image_id, image_json } = point;
+  const common = { rests: vmState(server) === 'stopped', row: { image_id, image_json } };
+  if (boot.kind === 'root') {
+    const source = { sourceId: id, imageId: image_id, isRevert: true };
+    return { change: 'rebuild', input: { ...common, ...swapOf(core, boot), ...source } };
+  }
+  const [volumeId, image] = [boot.volume_id, { copyOf: id }];
+  await checkReimage(core, transaction, volumeId, image);
+  const input = { ...common, volumeId, image, undoPointId: core.newId() };
+  return { change: 'rebuild-volume', input };
 }
 
 /** Plans to reuse the boot volume. */
@@ -88,8 +120,9 @@ async function sameVolume(
     throw refused(`Instance ${row.id} has no boot disk to rebuild. Create a new server instead.`);
   const { volume_id: volumeId } = volume;
   if (request.minor >= reimageFrom) {
-    await checkReimage(transaction, core.volumes, volumeId, image);
-    return { change: 'rebuild-volume', input: { volumeId, image } };
+    await checkReimage(core, transaction, volumeId, image);
+    const undo = isSnapshotOf(row, image) && { undoPointId: core.newId() };
+    return { change: 'rebuild-volume', input: { volumeId, image, ...undo } };
   }
   const { imageProperties } = await findVolume(core, row.project_id, volumeId, transaction);
   if (imageProperties.image_id !== image.id)
@@ -98,17 +131,17 @@ async function sameVolume(
 }
 
 async function checkReimage(
+  { volumes }: ComputeCore,
   transaction: Tx,
-  volumes: ServerVolumes,
   volumeId: string,
-  image: BootImage,
+  image: ReimageSource,
 ): Promise<void> {
   if ((await countAttachments(transaction, volumeId)) > 1)
     throw refused(
       `Invalid volume: Volume ${volumeId} is attached to other servers as well. Detach it from them first.`,
     );
   try {
-    await volumes.checkReimage(volumeId, image, transaction);
+    await volumes?.checkReimage(volumeId, image, transaction);
   } catch (error) {
     if (!isFailure(error, 'invalid')) throw error;
     throw refused(error.message);
@@ -190,6 +223,18 @@ export const rebuildActions: Readonly<Record<string, Action>> = {
         ...(request.minor >= 57 ? { user_data: now.user_data } : {}),
       };
       return { status: 202, body: { server } };
+    },
+  },
+  'pileus-undo-revert': {
+    policy: 'os_compute_api:servers:rebuild',
+    check: lazyValidator(fields.object({ id: fields.uuid })),
+    run: async (core, request, row, { id }: { id: string }) => {
+      await requireDriverAccess(core, request, row.driver);
+      await withIdleServer(core, request, row, rebuilding, async (tx, server) => {
+        const plan = await planUndo(core, tx, server, id);
+        await startChange(core, tx, request, server, { ...rebuilding, ...plan });
+      });
+      return accepted;
     },
   },
   rescue: {

@@ -1,13 +1,14 @@
 /** Rebuild, which replaces a server's root disk, and rescue, which boots it from another disk. */
 
+import type { ReimageSource } from '#cloud/api';
 import type { Operation } from '#cloud/operations';
 import { deleteRows, findRow, tablesOf } from '#cloud/state';
 import { Failure } from '#common';
 import type { ComputeCore, Tx } from '../../core.ts';
-import type { BootImage } from '../../neighbours.ts';
 import { change } from '../../operations.ts';
 import { disksOf, findServer, noSwapColumns } from '../../rows.ts';
 import type { DiskRow, ServerRow } from '../../tables.ts';
+import { addUndoPoint, limitUndoPoints } from '../../undo-points.ts';
 import type { Change, ChangeStep } from '../change-server.ts';
 import { ignoreMissing } from '../missing.ts';
 import { dropDisk, ensureDisk, removeGuest, startGuest, stopGuest, withSource } from '../parts.ts';
@@ -24,7 +25,21 @@ async function finishRebuild(core: ComputeCore, step: ChangeStep) {
   const row = { ...(input.row as object), power };
   await step.write(row);
   if (power === 'running') await startGuest(core, { ...server, ...row }, signal);
-  return { row: { mode: 'normal' as const, power, launched_at_us: core.clock.latestUs() } };
+  return {
+    row: { mode: 'normal' as const, power, launched_at_us: core.clock.latestUs() },
+    commit: (transaction: Tx) => limitUndoPoints(core, transaction, server.id),
+  };
+}
+
+/** The row comes first, so that it leads to the clone's deletion whatever fails. */
+async function keepBootVolume(core: ComputeCore, step: ChangeStep, id: string): Promise<void> {
+  const { server, input } = step;
+  await core.change(async (transaction) => {
+    await checkRunning(transaction, step);
+    await addUndoPoint(core, transaction, server, id);
+  });
+  const from = { volume: String(input.volumeId) };
+  await core.engine.create({ id, name: `${server.name} undo`, project: server.project_id, from });
 }
 
 /** The server's and root disk's previous values, kept in `before_json` during a rebuild. */
@@ -86,9 +101,11 @@ export const rebuildChanges: Readonly<Record<string, Change>> = {
     run: async (core, step) => {
       const { server, signal, input, operation } = step;
       await removeGuest(core, server);
-      const image = input.image as BootImage | undefined;
+      const image = input.image as ReimageSource | undefined;
       if (image === undefined || operation.memory.isReimaged === true)
         return await finishRebuild(core, step);
+      if (typeof input.undoPointId === 'string')
+        await keepBootVolume(core, step, input.undoPointId);
       await core.volumes?.reimage(String(input.volumeId), image, {
         signal,
         check: (transaction) => checkRunning(tablesOf(transaction), step),
@@ -97,7 +114,7 @@ export const rebuildChanges: Readonly<Record<string, Change>> = {
       return { again: true, remember: { isReimaged: true } };
     },
   },
-  /** The old root disk is kept until the guest has started on the new one. */
+  /** The old root disk is kept until the guest has started on the new one, or as an undo point. */
   rebuild: {
     run: async (core, step) => {
       const { server, input } = step;
@@ -116,9 +133,10 @@ export const rebuildChanges: Readonly<Record<string, Change>> = {
           if (!(await swapRoot(transaction, old, after))) throw superseded(server.id);
           const before_json = JSON.stringify(beforeRebuild(step, old));
           await change(core, transaction, server.id, step.operation, { before_json });
+          if (input.isRevert === true) await addUndoPoint(core, transaction, server, old.volume_id);
         });
-      const { row } = await finishRebuild(core, step);
-      return { row: { ...row, before_json: '{}' } };
+      const { row, commit } = await finishRebuild(core, step);
+      return { row: { ...row, before_json: '{}' }, commit };
     },
     undo: async (core, { server, input, operation }) => {
       const root = await rootOf(core, server.id);
@@ -130,6 +148,7 @@ export const rebuildChanges: Readonly<Record<string, Change>> = {
         await removeGuest(core, server);
         await core.change(async (transaction) => {
           await swapRoot(transaction, created, before.disk);
+          await deleteRows(transaction, 'compute_undo_point', { id: before.disk.volume_id });
           await change(core, transaction, server.id, operation, before.server);
         });
       }
@@ -137,7 +156,11 @@ export const rebuildChanges: Readonly<Record<string, Change>> = {
     },
     release: async (core, { input }) => {
       const old = String(input.oldVolumeId);
-      await ignoreMissing(() => core.engine.delete(old, { force: true, cascade: true }));
+      await ignoreMissing(() =>
+        input.isRevert === true
+          ? core.engine.detach(old, String(input.diskId), { force: true })
+          : core.engine.delete(old, { force: true, cascade: true }),
+      );
     },
   },
   rescue: {

@@ -1,0 +1,26 @@
+/** `/servers/{id}/undo-points`, an extension: the disks that the server's reverts have replaced. */
+import type { Route } from '#cloud/api';
+import { type ComputeCaller, compute } from '../../caller.ts';
+import type { ComputeCore } from '../../core.ts';
+import { serverInPath, serverTarget } from '../../rows.ts';
+import { listUndoPoints } from '../../undo-points.ts';
+
+const timeOf = (us: number): string => new Date(Math.floor(us / 1000)).toISOString();
+
+export function serverUndoPointRoutes(core: ComputeCore): Route<ComputeCaller>[] {
+  return [
+    compute.get('/servers/:server_id/undo-points', {
+      policy: 'os_compute_api:servers:show',
+      target: serverTarget(core),
+      handle: async (request) => {
+        const rows = await listUndoPoints(core, core.db, (await serverInPath(core, request)).id);
+        const undo_points = rows.map(({ id, created_at_us, expires_at_us }) => ({
+          id,
+          created_at: timeOf(created_at_us),
+          expires_at: timeOf(expires_at_us),
+        }));
+        return { body: { undo_points } };
+      },
+    }),
+  ];
+}

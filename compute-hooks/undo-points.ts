@@ -1,0 +1,68 @@
+/**
+ * A rebuild from one of the server's own snapshots is a revert, and keeps the boot disk that it
+ * replaces as an *undo point*. Undoing it is a rebuild from that disk, and so a revert itself.
+ */
+import { surplusUndoPoints, undoPeriodS } from '#cloud/api';
+import { deleteRows, findRows, sortedRows, updateRows } from '#cloud/state';
+import type { ComputeCore, Db, Tx } from './core.ts';
+import type { ServerRow, UndoPointRow } from './tables.ts';
+import { ignoreMissing } from './workflows/missing.ts';
+
+const atOnceMax = 100;
+
+/** Those that have not expired, oldest first. */
+export async function listUndoPoints(
+  { clock }: ComputeCore,
+  db: Db | Tx,
+  serverId: string,
+): Promise<UndoPointRow[]> {
+  const own = { server_id: serverId };
+  const rows = await sortedRows(db, 'compute_undo_point', own, ['created_at_us']);
+  return rows.filter(({ expires_at_us }) => expires_at_us > clock.latestUs());
+}
+
+/** Idempotent. `server` is the row before the revert. */
+export async function addUndoPoint(
+  { clock }: ComputeCore,
+  transaction: Tx,
+  server: ServerRow,
+  volumeId: string,
+): Promise<void> {
+  const nowUs = clock.latestUs();
+  const { id: server_id, image_id, image_json } = server;
+  const times = { created_at_us: nowUs, expires_at_us: nowUs + undoPeriodS * 1_000_000 };
+  await transaction
+    .insertInto('compute_undo_point')
+    .values({ id: volumeId, server_id, image_id, image_json, ...times })
+    .onConflict((conflict) => conflict.column('id').doNothing())
+    .execute();
+}
+
+/** After a revert has succeeded. */
+export async function limitUndoPoints(core: ComputeCore, tx: Tx, serverId: string): Promise<void> {
+  for (const { id } of surplusUndoPoints(await listUndoPoints(core, tx, serverId)))
+    await updateRows(tx, 'compute_undo_point', { id }, { expires_at_us: 0 });
+}
+
+/** A server's running operation may be reading one, or may yet return to it. */
+export async function deleteExpiredUndoPoints(core: ComputeCore): Promise<void> {
+  const expired = await core.db
+    .selectFrom('compute_undo_point')
+    .innerJoin('compute_server', 'compute_server.id', 'compute_undo_point.server_id')
+    .select('compute_undo_point.id')
+    .where('expires_at_us', '<=', core.clock.earliestUs())
+    .where('operation_id', 'is', null)
+    .limit(atOnceMax)
+    .execute();
+  for (const { id } of expired) await deleteUndoPoint(core, id);
+}
+
+export async function deleteUndoPoints(core: ComputeCore, serverId: string): Promise<void> {
+  for (const { id } of await findRows(core.db, 'compute_undo_point', { server_id: serverId }))
+    await deleteUndoPoint(core, id);
+}
+
+async function deleteUndoPoint({ db, engine }: ComputeCore, id: string): Promise<void> {
+  await ignoreMissing(() => engine.delete(id, { force: true, cascade: true }));
+  await deleteRows(db, 'compute_undo_point', { id });
+}
