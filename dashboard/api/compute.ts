@@ -5,6 +5,7 @@ import { type PageRequest, pageQuery } from '../live/use-loaded.ts';
 import { saveAs } from '../transfers/save.ts';
 import { type Call, call, type Method, unless } from './http.ts';
 import { unlessStorageOnly } from './session.ts';
+import type { UndoPoint } from './volumes/volumes.ts';
 
 const headers = { 'OpenStack-API-Version': 'compute 2.93' };
 const root = '/api/compute/v2.1';
@@ -192,6 +193,10 @@ export async function settleDeletedServer(id: string, shouldRestore: boolean): P
   else await callCompute('DELETE', `/servers/${id}`);
   deletedServers.touch();
 }
+
+export const serverUndoPoints = async (id: string): Promise<readonly UndoPoint[]> =>
+  (await callCompute<{ undo_points: readonly UndoPoint[] }>('GET', `/servers/${id}/undo-points`))
+    .undo_points;
 
 export async function runServerAction<T = undefined>(
   id: string,

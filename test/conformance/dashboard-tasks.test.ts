@@ -147,14 +147,14 @@ test('an exported volume is reverted to a snapshot that is not its latest', asyn
   const clicks = await clicksOf(async () => {
     await person.click(person.nav('Volumes'));
     await person.click(person.button('Revert to snapshot first'));
+    await person.click(person.page.getByRole('dialog').locator('button[type=submit]'));
   });
-  await person.skipUndo();
   await until(async () =>
     expect(await json('operation list --workflow volume.revert')).toMatchObject([
       { state: 'succeeded' },
     ]),
   );
-  expect([clicks, (await json('volume attachments disk')).length]).toEqual([2, 1]);
+  expect([clicks, (await json('volume attachments disk')).length]).toEqual([3, 1]);
   await checkPage(person, 'volumes');
 });
 

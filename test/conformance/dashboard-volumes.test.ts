@@ -113,8 +113,8 @@ test('the list has the figures of all its rows from one request', async () => {
 test('a revert is refused while a client is connected', async () => {
   await person.show(path);
   await person.button('Revert to snapshot monday').click();
-  await person.skipUndo();
-  await sees('has a connected client');
+  await person.submit({}, /has a connected client/);
+  await person.button('Cancel').click();
   expect(person.faults.splice(0)).toEqual([expect.stringContaining('409')]);
 });
 
@@ -138,7 +138,7 @@ test('a late failure appears with its cause, also after a reload, until it is di
     volume: path.slice('volumes/'.length),
   });
   client = await Client.open(nbd_unix);
-  await person.skipUndo();
+  await person.submit();
   const failure = person.page.getByRole('alert').filter({ hasText: /Revert volume.*in use/s });
   await failure.waitFor();
   await person.page.unrouteAll();
@@ -171,6 +171,33 @@ test('the timeline clones a snapshot and a point in time', async () => {
   await person.submit({ Name: 'from history' });
   await person.page.getByRole('heading', { name: 'from history' }).waitFor();
   await tile('Used', '4 MiB');
+});
+
+test('a revert asks first, and the timeline offers to undo it', async () => {
+  await person.show(path);
+  await person.button('Revert to snapshot monday').click();
+  await sees(/ledger.? returns to its state of .* kept for a day/);
+  await checkPage(person, 'volume-revert');
+  await person.submit();
+  await person.button('Undo revert Before the revert').click();
+  await person.submit();
+  await until(async () => expect(await person.button(/^Undo revert/).count()).toBe(2));
+});
+
+test('a form sets a schedule, whose snapshot can be exported', async () => {
+  await person.show('volumes');
+  await person.link('from snapshot').first().click();
+  await person.button('Snapshot schedule').click();
+  await sees('They count as 31 GiB');
+  await checkPage(person, 'volume-schedule');
+  await person.submit();
+  await sees('Hourly: 24 · Daily: 7');
+  await until(async () => expect(await person.button(/^Clone auto-/).isEnabled()).toBe(true));
+  await person.button('Export').click();
+  await person.field('Content').selectOption({ index: 1 });
+  await person.submit();
+  await person.button('Close').click();
+  await sees(/Read-only · Snapshot .?auto-/);
 });
 
 test('deleting asks first, unless the volume is empty', async () => {

@@ -7,6 +7,7 @@ export interface ExportSpec {
   readonly protocol: 'nbd' | 'iscsi';
   readonly tls: boolean;
   readonly read_only: boolean;
+  readonly snapshot_id?: string;
 }
 
 export interface ExportConnection {

@@ -31,6 +31,9 @@ export interface VolumeStatistics {
   readonly used_bytes: number | null;
   readonly stored_bytes: number | null;
   readonly snapshot_bytes: number | null;
+  /** What deleted volumes keep for this clone, and how much of that the quota counts. */
+  readonly deleted_parent_bytes: number;
+  readonly extra_quota_gib: number;
   readonly durability: 'local' | 'replicated';
   /** Null unless the volume's type has a retention period. */
   readonly restorable_since: string | null;

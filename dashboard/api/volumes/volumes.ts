@@ -28,6 +28,7 @@ export interface Snapshot extends Named {
   readonly status: string;
   readonly volume_id: string;
   readonly created_at: string;
+  readonly 'pileus:scheduled'?: true;
 }
 
 const headers = { 'OpenStack-API-Version': 'volume 3.59' };
@@ -155,13 +156,40 @@ export async function createSnapshot(volume_id: string, name: string): Promise<v
 /** By the rules of `pileus volume revert`, which are wider than those of Cinder's own action. */
 export async function revertTo(
   id: string,
-  point: { readonly snapshot_id: string } | { readonly as_of: string },
-  keepalive = false,
+  point: Readonly<Partial<Record<'snapshot_id' | 'undo_point_id' | 'as_of', string>>>,
 ): Promise<void> {
   const body = { 'pileus-revert': point };
-  await callVolumeApi(`/volumes/${id}/action`, { method: 'POST', body, keepalive });
+  await callVolumeApi(`/volumes/${id}/action`, { method: 'POST', body });
   volumes.touch();
 }
+
+/** The state of a volume or of a server's disk before a revert. */
+export interface UndoPoint {
+  readonly id: string;
+  readonly created_at: string;
+  readonly expires_at: string;
+}
+
+export const undoPointsOf = async (id: string): Promise<readonly UndoPoint[]> =>
+  (await callVolumeApi<{ undo_points: readonly UndoPoint[] }>(`/volumes/${id}/undo-points`))
+    .undo_points;
+
+export interface Schedule {
+  /** As in `hourly=24,daily=7`. */
+  readonly keep: string;
+  readonly due_at: string;
+  readonly missed: boolean;
+  readonly failure: string | null;
+}
+
+export const scheduleOf = async (id: string): Promise<Schedule | null> =>
+  (await callVolumeApi<{ schedule: Schedule | null }>(`/volumes/${id}/snapshot-schedule`)).schedule;
+
+export const setSchedule = (id: string, keep: string): Promise<unknown> =>
+  callVolumeApi(`/volumes/${id}/snapshot-schedule`, {
+    method: 'PUT',
+    body: { schedule: { keep } },
+  });
 
 export const deleteSnapshot = (id: string, keepalive = false): Promise<void> =>
   callVolumeApi(`/snapshots/${id}`, { method: 'DELETE', keepalive });

@@ -33,8 +33,6 @@ export const words: Words = {
     'Diese Ressourcen sind für begrenzte Zeit wiederherstellbar. So lange behalten sie Kontingent, angehängte Datenträger und Adressen.',
   putBack: 'Wiederherstellen',
   deleteForGood: (name) => `${name} endgültig löschen`,
-  goingBack: (name, to) =>
-    `${name} wird auf den Snapshot ${to} zurückgesetzt. Seitdem geschriebene Daten gehen verloren.`,
   log: {
     title: 'Anmelden',
     user: 'Benutzername',

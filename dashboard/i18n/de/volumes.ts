@@ -24,6 +24,11 @@ export const volumes: PageWords['volumes'] = {
   storedWhy: 'Eigene Daten samt überschriebenen, je Replikat',
   snapshotSpace: 'Nur Snapshots',
   snapshotSpaceWhy: 'Überschriebene Daten, die Snapshots oder Klone halten',
+  deletedParents: 'Gelöschte Quellen',
+  deletedParentsWhy: (gibs) =>
+    gibs === 0
+      ? 'Für diesen Klon aufbewahrt, innerhalb seiner Größe'
+      : `Für diesen Klon aufbewahrt; ${gibs} GiB zählen zusätzlich zum Kontingent`,
   durability: 'Dauerhaftigkeit',
   durabilities: { local: 'Lokal', replicated: 'Repliziert' },
   durabilityWhy: {
@@ -49,17 +54,52 @@ export const volumes: PageWords['volumes'] = {
   },
   points: {
     title: 'Wiederherstellungspunkte',
-    hint: 'Ein Klon ist ein neuer Datenträger. Zurücksetzen lässt sich nur ein unbenutzter Datenträger, und nur auf seinen neuesten Snapshot.',
+    hint: 'Ein Klon ist ein neuer Datenträger. Zurücksetzen geht nur ohne verbundene Clients und lässt sich einen Tag lang rückgängig machen.',
     empty: 'Noch keine Wiederherstellungspunkte. Erstellen Sie einen Snapshot oder eine Sicherung.',
-    kinds: { snapshot: 'Snapshot', backup: 'Sicherung' },
+    kinds: { snapshot: 'Snapshot', scheduled: 'Geplanter Snapshot', backup: 'Sicherung' },
     now: 'Jetzt',
     anyTime: 'Jeder Zeitpunkt der Aufbewahrungsfrist lässt sich klonen',
     retention: 'Beginn der Aufbewahrungsfrist',
     cloneAt: 'Zeitpunkt klonen',
     revertAt: 'Auf Zeitpunkt zurücksetzen',
     revertWhy:
-      'Spätere Schreibvorgänge werden verworfen. Clients müssen getrennt sein; Exporte und Snapshots bleiben.',
+      'Clients müssen getrennt sein; Exporte und Snapshots bleiben. Der jetzige Stand bleibt einen Tag lang erhalten, unter Wiederherstellungspunkte auf der Seite des Datenträgers.',
     between: (time) => `Zwischen ${time} und jetzt, in Ihrer Zeitzone.`,
+    reverting: (name, time) => `${name} wird auf den Stand vom ${time} zurückgesetzt.`,
+    revertingServer: (name, time) =>
+      `Der Startdatenträger von ${name} wird auf den Stand vom ${time} zurückgesetzt. Ein laufender Server wird ausgeschaltet und neu gestartet.`,
+    serverKeeps:
+      'Seine übrigen und angehängten Datenträger behalten ihre jetzigen Daten. Adressen und Größe bleiben ebenfalls.',
+    serverUndo:
+      'Der jetzige Startdatenträger bleibt einen Tag lang erhalten, unter Snapshots auf dieser Seite.',
+    beforeRevert: 'Vor dem Zurücksetzen',
+    keptUntil: (time) => `Aufbewahrt bis ${time}`,
+    undo: 'Zurücksetzen aufheben',
+  },
+  schedule: {
+    title: 'Snapshot-Zeitplan',
+    hint: 'Geben Sie an, wie viele Snapshots je Zeitraum bleiben, oder 0 für keine. Der Zeitplan löscht nur seine eigenen; umbenannte bleiben erhalten.',
+    none: 'Es sind keine Snapshots geplant.',
+    periods: {
+      minutely: 'Minütlich',
+      hourly: 'Stündlich',
+      daily: 'Täglich',
+      weekly: 'Wöchentlich',
+      monthly: 'Monatlich',
+    },
+    periodHints: {
+      minutely: 'Jede Minute.',
+      hourly: 'Zur vollen Stunde.',
+      daily: 'Um 00:00 UTC.',
+      weekly: 'Montags um 00:00 UTC.',
+      monthly: 'Am Monatsersten um 00:00 UTC.',
+    },
+    next: (time) => `Nächster Snapshot: ${time}`,
+    missed: (time) =>
+      `Der Snapshot vom ${time} fehlt und wird erneut versucht. Die früheren bleiben.`,
+    quota: (count, gibs) =>
+      `Aufbewahrte Snapshots: bis zu ${count}. Sie zählen mit ${gibs} GiB zum Kontingent.`,
+    ends: 'Es entstehen keine weiteren Snapshots. Die vorhandenen bleiben.',
   },
   exports: {
     title: 'Exporte',
@@ -75,6 +115,10 @@ export const volumes: PageWords['volumes'] = {
       tls: 'Dasselbe, verschlüsselt',
       iscsi: 'Windows, VMware, andere',
     },
+    content: 'Inhalt',
+    contentHint:
+      'Ein Snapshot wird schreibgeschützt exportiert und lässt sich so lange nicht löschen.',
+    volumeItself: 'Der Datenträger selbst',
     access: 'Zugriff',
     readOnly: 'Nur lesen',
     readWrite: 'Lesen und schreiben',

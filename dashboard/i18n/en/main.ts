@@ -30,8 +30,6 @@ export const words = {
     'These resources can be restored for a limited time. Until then they keep their quota, attached volumes and addresses.',
   putBack: 'Restore',
   deleteForGood: (name: string) => `Permanently delete ${name}`,
-  goingBack: (name: string, to: string) =>
-    `Reverting ${name} to snapshot ${to}. Data written since then will be lost.`,
   log: {
     title: 'Log in',
     user: 'User name',

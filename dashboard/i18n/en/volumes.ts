@@ -22,6 +22,11 @@ export const volumes = {
   storedWhy: 'On each replica, with overwritten data',
   snapshotSpace: 'Snapshots only',
   snapshotSpaceWhy: 'Overwritten data that snapshots or clones keep',
+  deletedParents: 'Deleted sources',
+  deletedParentsWhy: (gibs: number) =>
+    gibs === 0
+      ? 'Kept for this clone, within its size'
+      : `Kept for this clone; ${gibs} GiB more count against the quota`,
   durability: 'Durability',
   durabilities: { local: 'Local', replicated: 'Replicated' },
   durabilityWhy: {
@@ -45,17 +50,51 @@ export const volumes = {
   },
   points: {
     title: 'Restore points',
-    hint: 'A clone is a new volume. Reverting needs a volume that is not in use, and its latest snapshot.',
+    hint: 'A clone is a new volume. A revert needs a volume without connected clients, and can be undone for a day.',
     empty: 'No restore points yet. Create a snapshot or a backup.',
-    kinds: { snapshot: 'Snapshot', backup: 'Backup' },
+    kinds: { snapshot: 'Snapshot', scheduled: 'Scheduled snapshot', backup: 'Backup' },
     now: 'Now',
     anyTime: 'Every moment of the retention period can be cloned',
     retention: 'Start of the retention period',
     cloneAt: 'Clone a point in time',
     revertAt: 'Revert to a time',
     revertWhy:
-      'Later writes are discarded. Clients must be disconnected; exports and snapshots stay.',
+      'Clients must be disconnected; exports and snapshots stay. The present state is kept for a day, under Restore points on the page of the volume.',
     between: (time: string) => `Between ${time} and now, in your time zone.`,
+    reverting: (name: string, time: string) => `${name} returns to its state of ${time}.`,
+    revertingServer: (name: string, time: string) =>
+      `The boot disk of ${name} returns to its state of ${time}. A running server is powered off and started again.`,
+    serverKeeps:
+      'Its other disks and attached volumes keep their present data. Its addresses and flavor stay too.',
+    serverUndo: 'The present boot disk is kept for a day, under Snapshots on this page.',
+    beforeRevert: 'Before the revert',
+    keptUntil: (time: string) => `Kept until ${time}`,
+    undo: 'Undo revert',
+  },
+  schedule: {
+    title: 'Snapshot schedule',
+    hint: 'Enter how many snapshots to keep for each period, or 0 for none. The schedule deletes only its own snapshots; rename one to keep it.',
+    none: 'No snapshots are scheduled.',
+    periods: {
+      minutely: 'Minutely',
+      hourly: 'Hourly',
+      daily: 'Daily',
+      weekly: 'Weekly',
+      monthly: 'Monthly',
+    },
+    periodHints: {
+      minutely: 'Taken every minute.',
+      hourly: 'Taken on the hour.',
+      daily: 'Taken at 00:00 UTC.',
+      weekly: 'Taken on Mondays at 00:00 UTC.',
+      monthly: 'Taken on the first of the month at 00:00 UTC.',
+    },
+    next: (time: string) => `Next snapshot: ${time}`,
+    missed: (time: string) =>
+      `The snapshot of ${time} was missed, and is retried. The earlier ones stay.`,
+    quota: (count: number, gibs: number) =>
+      `Snapshots kept: up to ${count}. They count as ${gibs} GiB against the quota.`,
+    ends: 'No more snapshots are taken. The existing ones stay.',
   },
   exports: {
     title: 'Exports',
@@ -70,6 +109,9 @@ export const volumes = {
       tls: 'The same, encrypted',
       iscsi: 'Windows, VMware, others',
     },
+    content: 'Content',
+    contentHint: 'A snapshot is exported read-only, and cannot be deleted meanwhile.',
+    volumeItself: 'The volume itself',
     access: 'Access',
     readOnly: 'Read-only',
     readWrite: 'Read-write',

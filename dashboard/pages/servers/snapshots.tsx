@@ -1,24 +1,36 @@
-/** A server's snapshots. */
+/** A server's snapshots, and the states before its reverts. */
 
-import { runServerAction, type Server } from '../../api/compute.ts';
+import { runServerAction, type Server, serverUndoPoints } from '../../api/compute.ts';
 import { type Image, images } from '../../api/images.ts';
+import type { UndoPoint } from '../../api/volumes/volumes.ts';
 import { Button } from '../../components/button.tsx';
+import { confirmAction } from '../../components/form.tsx';
 import { Card } from '../../components/layout.tsx';
 import { Name } from '../../components/name.tsx';
-import { runWithUndo } from '../../components/toasts.tsx';
-import { formatDateTime, w } from '../../i18n/index.ts';
+import { LoadProblem } from '../../components/problem.tsx';
+import { formatDateTime, inlineName } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
+import { useLoaded } from '../../live/use-loaded.ts';
+
+const words = p.volumes.points;
 
 export function Snapshots({ server }: { readonly server: Server }) {
   const made = (useCollection(images) ?? [])
     .filter((image) => image.instance_uuid === server.id)
     .toSorted((a, b) => b.created_at.localeCompare(a.created_at));
-  // Overwritten data cannot be recovered, so the action is delayed for an undo.
-  const goBack = (image: Image) =>
-    runWithUndo(w.goingBack(server.name, image.name), () =>
-      runServerAction(server.id, 'rebuild', { imageRef: image.id }),
-    );
+  const [undoPoints = [], source] = useLoaded(server.id, () => serverUndoPoints(server.id));
+  const ask = (title: string, time: string, revert: () => Promise<unknown>) => {
+    const text = words.revertingServer(inlineName(server.name), formatDateTime(time));
+    const warning = [text, words.serverKeeps, words.serverUndo].map((one) => (
+      <p key={one}>{one}</p>
+    ));
+    confirmAction(title, warning, revert);
+  };
+  const goBack = ({ id, created_at }: Image) =>
+    ask(p.server.goBack, created_at, () => runServerAction(server.id, 'rebuild', { imageRef: id }));
+  const undo = ({ id, created_at }: UndoPoint) =>
+    ask(words.undo, created_at, () => runServerAction(server.id, 'pileus-undo-revert', { id }));
   const canMake = server.status === 'ACTIVE' || server.status === 'SHUTOFF';
   const isBusy = server['OS-EXT-STS:task_state'] !== null;
   const make = async () => {
@@ -36,7 +48,20 @@ export function Snapshots({ server }: { readonly server: Server }) {
       }
     >
       {made.length === 0 && <p class="muted">{p.server.noSnapshots}</p>}
+      <LoadProblem of={source} />
       <ul class="rows">
+        {undoPoints.toReversed().map((point) => (
+          <li key={point.id}>
+            <span>
+              {words.beforeRevert} <small>{formatDateTime(point.created_at)}</small>
+              <br />
+              <small>{words.keptUntil(formatDateTime(point.expires_at))}</small>
+            </span>
+            <Button disabled={isBusy} do={() => undo(point)}>
+              {words.undo}
+            </Button>
+          </li>
+        ))}
         {made.map((image) => (
           <li key={image.id}>
             <span>

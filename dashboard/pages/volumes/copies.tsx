@@ -12,7 +12,7 @@ import {
 } from '../../api/volumes/volumes.ts';
 import { type Action, deleteAction } from '../../components/actions.tsx';
 import { matchesFilter } from '../../components/fields.tsx';
-import { namingAction } from '../../components/form.tsx';
+import { confirmAction, namingAction } from '../../components/form.tsx';
 import { Section } from '../../components/layout.tsx';
 import { displayName, Name } from '../../components/name.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
@@ -23,8 +23,7 @@ import {
   Table,
   timeColumn,
 } from '../../components/table.tsx';
-import { runWithUndo } from '../../components/toasts.tsx';
-import { w } from '../../i18n/index.ts';
+import { formatDateTime, inlineName, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 import { isDeleting } from '../../live/pending-deletes.ts';
@@ -47,18 +46,22 @@ const rename = (kind: 'snapshot' | 'backup', row: Snapshot | Backup): Action => 
 });
 
 /** The server refuses to revert a volume that has a connected client. */
+export const mayRevert = (volume: Volume | undefined): boolean =>
+  ['available', 'in-use'].includes(volume?.status ?? '');
+
 export function snapshotActions(row: Snapshot, volume: Volume | undefined): readonly Action[] {
-  const text = w.goingBack(volume?.name || row.volume_id, displayName(row));
+  const { reverting, revertWhy } = p.volumes.points;
+  const name = inlineName(volume?.name || row.volume_id);
+  const text = `${reverting(name, formatDateTime(row.created_at))} ${revertWhy}`;
   return [
     {
       label: p.server.goBack,
       icon: 'history',
       isInline: true,
-      disabled:
-        !['available', 'in-use'].includes(volume?.status ?? '') || row.status !== 'available',
+      disabled: !mayRevert(volume) || row.status !== 'available',
       run: () =>
-        runWithUndo(text, (isClosing) =>
-          revertTo(row.volume_id, { snapshot_id: row.id }, isClosing),
+        confirmAction(p.server.goBack, text, () =>
+          revertTo(row.volume_id, { snapshot_id: row.id }),
         ),
     },
     rename('snapshot', row),

@@ -7,16 +7,24 @@ import {
   exportsOf,
   type VolumeExport,
 } from '../../api/volumes/exports.ts';
-import type { Volume } from '../../api/volumes/volumes.ts';
+import { snapshots, type Volume } from '../../api/volumes/volumes.ts';
 import { CodeBlock } from '../../components/copy.tsx';
 import { Dialog, showDialog } from '../../components/dialog.tsx';
-import { Checkbox, Choice, Field, FieldError, useFields } from '../../components/fields.tsx';
+import {
+  Checkbox,
+  Choice,
+  Field,
+  FieldError,
+  Select,
+  useFields,
+} from '../../components/fields.tsx';
 import { confirmAction, FormDialog } from '../../components/form.tsx';
 import { Section } from '../../components/layout.tsx';
 import { KnownState } from '../../components/state.tsx';
 import { nameColumn, Table, textColumn, timeColumn } from '../../components/table.tsx';
-import { w } from '../../i18n/index.ts';
+import { inlineName, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
+import { useCollection } from '../../live/collection.ts';
 import { useLoaded } from '../../live/use-loaded.ts';
 
 const words = p.volumes.exports;
@@ -31,14 +39,18 @@ export function NewExport({ volume }: { readonly volume: Volume }) {
   const taken = new Set(volume.attachments.map(({ device }) => device));
   let number = 1;
   while (taken.has(`host-${number}`)) number++;
-  const initial = { name: `host-${number}`, kind: 'nbd', isReadOnly: false };
-  const [{ name, kind, isReadOnly }, bind] = useFields(initial);
+  const initial = { name: `host-${number}`, kind: 'nbd', isReadOnly: false, snapshot: '' };
+  const [{ name, kind, isReadOnly, snapshot }, bind] = useFields(initial);
   const submit = async () => {
     if (!validName.test(name) || taken.has(name)) throw new FieldError('name', words.badName);
     const protocol = kind === 'iscsi' ? 'iscsi' : 'nbd';
     const spec = { name, protocol, tls: kind === 'tls', read_only: isReadOnly } as const;
-    showConnection(await createExport(volume.id, spec));
+    const point = snapshot !== '' && { snapshot_id: snapshot, read_only: true };
+    showConnection(await createExport(volume.id, { ...spec, ...point }));
   };
+  const own = (useCollection(snapshots) ?? []).filter(
+    ({ volume_id, status }) => volume_id === volume.id && status === 'available',
+  );
   const options = (['nbd', 'tls', 'iscsi'] as const).map((id) => ({
     id,
     name: protocols[id],
@@ -49,13 +61,23 @@ export function NewExport({ volume }: { readonly volume: Volume }) {
       <p class="muted">{words.hint}</p>
       <Field label={w.name} hint={p.hints.exportName} {...bind('name')} focus required />
       <Choice label={words.protocol} options={options} {...bind('kind')} />
-      <Checkbox label={words.readOnly} {...bind('isReadOnly')} />
+      {own.length > 0 && (
+        <Select
+          label={words.content}
+          hint={words.contentHint}
+          options={[{ id: '', name: words.volumeItself }, ...own]}
+          {...bind('snapshot')}
+        />
+      )}
+      {snapshot === '' && <Checkbox label={words.readOnly} {...bind('isReadOnly')} />}
     </FormDialog>
   );
 }
 
 export function Exports({ volume }: { readonly volume: Volume }) {
   const [rows, source] = useLoaded(volume.id, () => exportsOf(volume.id));
+  const all = useCollection(snapshots);
+  const nameOf = (id: string) => inlineName(all?.find((one) => one.id === id)?.name || id);
   return (
     <Section title={words.title}>
       <Table<VolumeExport>
@@ -75,7 +97,11 @@ export function Exports({ volume }: { readonly volume: Volume }) {
               ),
           },
           textColumn(words.protocol, (row) => protocols[row.tls ? 'tls' : row.protocol]),
-          textColumn(words.access, (row) => accessOf(row.read_only)),
+          textColumn(words.access, (row) =>
+            row.snapshot_id === undefined
+              ? accessOf(row.read_only)
+              : `${words.readOnly} · ${p.volumes.points.kinds.snapshot} ${nameOf(row.snapshot_id)}`,
+          ),
           timeColumn(w.created, (row) => row.created_at),
         ]}
         actions={(row) => [

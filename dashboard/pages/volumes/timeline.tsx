@@ -1,4 +1,4 @@
-/** A volume's restore points, newest first: snapshots, backups and its retention period. */
+/** A volume's restore points, newest first: snapshots, backups, undo points and retention. */
 import { useSignal } from '@preact/signals';
 import { useMemo } from 'preact/hooks';
 import { type Backup, backups, restoreBackup } from '../../api/volumes/backups.ts';
@@ -7,6 +7,7 @@ import {
   revertTo,
   type Snapshot,
   snapshots,
+  undoPointsOf,
   type Volume,
 } from '../../api/volumes/volumes.ts';
 import { operands } from '../../command-arguments.ts';
@@ -15,24 +16,28 @@ import { Button } from '../../components/button.tsx';
 import { Commands } from '../../components/command.tsx';
 import { showDialog } from '../../components/dialog.tsx';
 import { Field, localTime, useFields } from '../../components/fields.tsx';
-import { FormDialog, namingAction } from '../../components/form.tsx';
+import { confirmAction, FormDialog, namingAction } from '../../components/form.tsx';
 import { Icon } from '../../components/icon.tsx';
 import { Card, Empty } from '../../components/layout.tsx';
 import { displayName, Name } from '../../components/name.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
 import { KnownState } from '../../components/state.tsx';
-import { dateOf, moment, w } from '../../i18n/index.ts';
+import { dateOf, formatDateTime, inlineName, moment, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 import { isDeleting } from '../../live/pending-deletes.ts';
+import { useLoaded } from '../../live/use-loaded.ts';
 import { go } from '../../routes.ts';
-import { backupActions, snapshotActions } from './copies.tsx';
+import { backupActions, mayRevert, snapshotActions } from './copies.tsx';
+import { SnapshotSchedule } from './schedule.tsx';
 
 interface RestorePoint {
   readonly id: string;
   readonly kind: 'snapshot' | 'backup' | 'history';
   readonly name: string;
   readonly time: string;
+  /** What kind of point it is, in words. */
+  readonly detail?: string;
   readonly status: string;
   readonly actions: readonly Action[];
 }
@@ -65,12 +70,28 @@ export function Timeline({ volume, since }: TimelineProps) {
   for (const row of useCollection(snapshots)?.filter(isOwn) ?? []) {
     const [point, clone] = pointOf(row, (name) => beginVolume({ name, snapshot_id: row.id }));
     const actions = [clone, ...snapshotActions(row, volume)];
-    points.push({ ...point, kind: 'snapshot', time: row.created_at, actions });
+    const detail = words.kinds[row['pileus:scheduled'] ? 'scheduled' : 'snapshot'];
+    points.push({ ...point, kind: 'snapshot', detail, time: row.created_at, actions });
+  }
+  const [undoPoints = [], undoSource] = useLoaded(volume.id, () => undoPointsOf(volume.id));
+  for (const { id, created_at: time, expires_at } of undoPoints) {
+    const text = `${words.reverting(inlineName(displayName(volume)), formatDateTime(time))} ${words.revertWhy}`;
+    const undo: Action = {
+      label: words.undo,
+      icon: 'history',
+      isInline: true,
+      disabled: !mayRevert(volume),
+      run: () => confirmAction(words.undo, text, () => revertTo(volume.id, { undo_point_id: id })),
+    };
+    const detail = words.keptUntil(formatDateTime(expires_at));
+    const point = { id, name: words.beforeRevert, status: 'available', actions: [undo] };
+    points.push({ ...point, detail, kind: 'snapshot', time });
   }
   for (const row of useCollection(backups)?.filter(isOwn) ?? []) {
     const [point, clone] = pointOf(row, (name) => restoreBackup(row.id, name));
     const time = row.data_timestamp ?? row.created_at;
-    points.push({ ...point, kind: 'backup', time, actions: [clone, ...backupActions(row)] });
+    const actions = [clone, ...backupActions(row)];
+    points.push({ ...point, kind: 'backup', detail: words.kinds.backup, time, actions });
   }
   if (since !== undefined) {
     const point = { id: '', name: words.retention, status: 'available', actions: [] };
@@ -83,6 +104,8 @@ export function Timeline({ volume, since }: TimelineProps) {
     <Card title={words.title} hint={words.hint}>
       <LoadProblem of={snapshots} />
       <LoadProblem of={backups} />
+      <LoadProblem of={undoSource} />
+      <SnapshotSchedule volume={volume} />
       {points.length === 0 && <Empty icon="history" text={words.empty} />}
       <ol class="timeline">
         {since !== undefined && (
@@ -117,7 +140,7 @@ export function Timeline({ volume, since }: TimelineProps) {
 }
 
 function Entry({
-  point: { kind, name, time, status, actions },
+  point: { kind, name, time, detail, status, actions },
   isRetained,
 }: {
   readonly point: RestorePoint;
@@ -133,7 +156,7 @@ function Entry({
         </span>
         <small>
           {moment(time)}
-          {kind !== 'history' && ` · ${words.kinds[kind]}`}
+          {detail !== undefined && ` · ${detail}`}
         </small>
       </div>
       <RowActions of={actions} name={name} />

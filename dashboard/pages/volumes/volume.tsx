@@ -91,6 +91,11 @@ const Tiles = ({ volume, figures }: TilesProps) => (
     >
       <small>{p.volumes.snapshotSpaceWhy}</small>
     </Tile>
+    {figures !== undefined && figures.deleted_parent_bytes > 0 && (
+      <Tile label={p.volumes.deletedParents} icon="copy" value={size(figures.deleted_parent_bytes)}>
+        <small>{p.volumes.deletedParentsWhy(figures.extra_quota_gib)}</small>
+      </Tile>
+    )}
     <Tile
       label={p.volumes.durability}
       icon="shield"

@@ -123,15 +123,14 @@ export const userTasks: readonly Task[] = [
   },
   {
     name: 'back to the snapshot',
-    effort: effort(2),
+    effort: effort(3),
     only: 'keys',
     run: async (person, as) => {
       await person.click(person.link(as).first());
       await person.click(person.button('Revert to snapshot'));
-      await person.button('Undo').waitFor();
-      // Closing the page commits actions that are in their undo delay.
-      await person.page.evaluate("dispatchEvent(new Event('pagehide'))");
-      await person.button('Undo').waitFor({ state: 'detached' });
+      await person.page.getByText('attached volumes keep their present data').waitFor();
+      await person.submit();
+      await person.button('Undo revert').waitFor();
       await until(async () =>
         expect(await person.button('Create snapshot').isEnabled()).toBe(true),
       );
