@@ -49,6 +49,9 @@ test('space is reported while a volume is open, closed, cloned and reverted', as
   expect(await figuresOf(id)).toMatchObject(space(8192, 0));
   await write(4096);
   await scene.ask('DELETE', `/snapshots/${snapshot.id}`);
+  expect(await figuresOf(id)).toMatchObject(space(8192, 20_480));
+  const [undo] = (await scene.ask('GET', `/volumes/${id}/undo-points`)).undo_points;
+  await scene.volumes.deleteSnapshot(id, undo.id);
   expect(await figuresOf(id)).toMatchObject(space(8192, 0));
 });
 

@@ -44,5 +44,9 @@ export const exemptions: ReadonlyMap<string, string> = new Map([
     'It is a call of the volume service above the gateway. `VolumeUsers` sends its own.',
     ...[...operations.keys()].filter((name) => /^(operator volume-|workflow )/.test(name)),
   ),
+  ...because(
+    "The operator's reverts of `VolumeUsers` take an undo point.",
+    ...['volume revert undoable snapshot', 'volume revert undoable instant'],
+  ),
   ...because('It changes no sector.', 'volume change limits'),
 ]);
