@@ -111,3 +111,8 @@ test("only the bucket's own project is admitted, whatever the policy allows", as
   for (const token of ['token-red', 'invalid'])
     expect(await allowed(bucket, { token })).toEqual([]);
 });
+
+test("a bucket's policy does not decide an action of IAM", async () => {
+  const bucket = await bucketWith({ Action: undefined, NotAction: 's3:GetBucketPolicy' });
+  expect(await allowed(bucket)).toEqual(['list-access']);
+});
