@@ -2,7 +2,7 @@
  * A revert that keeps the state before it as an expiring snapshot, its *undo point*:
  *   1. The holder hands the volume over, since one of release 0.5.0 would revert without the pin.
  *   2. While the volume is closed here, its state is pinned.
- *   3. The revert's compare-and-set fails if the volume was opened since, so the pin lacks no write.
+ *   3. The compare-and-set fails if the volume was opened since, so the pin has all writes.
  *
  * Each attempt names its pin by the epoch. The last one therefore belongs to the attempt that
  * reverted, and a stalled attempt cannot replace it.

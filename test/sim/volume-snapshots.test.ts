@@ -1,4 +1,6 @@
 /** Schedules, undo points, exports of snapshots and deleted parents, over the real gateway. */
+// @slow
+
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
 import { Failure, systemClock, systemRandom } from '#common';
 import { withCode } from '#common/testing/failures';

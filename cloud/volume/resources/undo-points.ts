@@ -1,4 +1,4 @@
-/** `/volumes/{id}/undo-points`, an extension: the states that the volume's reverts have replaced. */
+/** `/volumes/{id}/undo-points`, an extension: the states before the volume's reverts. */
 import type { Route } from '#cloud/api';
 import { unlessMissing } from '#cloud/operations';
 import { parameter, scoped, type VolumeCaller } from '../caller.ts';
