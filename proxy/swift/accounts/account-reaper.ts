@@ -118,7 +118,7 @@ async function emptyPage(
   const { accounts, containers } = reaping.objects;
   const { container } = turn;
   const mark = (await accounts.get(container.account)).system[deletedField];
-  if (mark === undefined) return undefined;
+  if (mark === undefined || isInFuture(reaping.clock, Number(mark))) return undefined;
   const [, state = '', nameMarker = '', versionMarker = ''] = marker[0] === mark ? marker : [];
   let isKept = container.createdUs > Number(mark);
   if (!isKept) {
