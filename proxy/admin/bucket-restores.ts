@@ -97,7 +97,9 @@ function gapsIn(container: Container, atMs: number, nowMs: number): string[] {
   const days = Math.min(...rules.flatMap((rule) => (rule.enabled && rule.noncurrentDays) || []));
   const keepsFew = rules.some((rule) => rule.enabled && rule.noncurrentDays === 0);
   const causes = [
-    versioningSinceUs > Math.max(atMs * 1000, createdUs) &&
+    // Before its creation, an imported bucket had the versioning of its source.
+    createdUs <= atMs * 1000 &&
+      versioningSinceUs > atMs * 1000 &&
       `Versioning was enabled at ${timeOf(versioningSinceUs / 1000)}`,
     nowMs - atMs > days * 86_400_000 && `A lifecycle rule deletes old versions after ${days} days`,
     keepsFew && 'A lifecycle rule keeps only the newest versions',
