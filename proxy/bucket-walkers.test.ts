@@ -17,8 +17,6 @@ import {
   staleUploadsWork,
 } from '#objects';
 import { codeOfId, type Tables } from '#quorum';
-import { findRow } from '../objects/move-object.ts';
-import { uploadTable } from '../objects/rows/tables.ts';
 import { createMemoryCluster } from '../objects/testing/memory-cluster.ts';
 import { TestReplicas } from '../quorum/testing/world.ts';
 import { inventoryField } from './s3/config/inventory.ts';
@@ -116,8 +114,7 @@ const walks: Readonly<Record<string, Walk>> = {
         everyMs: 60_000,
       }),
     countLeft: async ({ containers, internals }, { name }) =>
-      (await internals.context.tables.totals(uploadTable, (await containers.open('a', name)).id))
-        .rows,
+      (await internals.context.tables.totals('upload', (await containers.open('a', name)).id)).rows,
   },
   'objects/recoding/conversions.ts': {
     isCoded: true,
@@ -126,12 +123,9 @@ const walks: Readonly<Record<string, Walk>> = {
     cancel: ({ conversions }, container) => conversions.cancel(container),
     work: ({ objects }) => objects.conversions.work,
     countLeft: async (objects, container) => {
-      const { context } = objects.internals;
       const names = namesOf(await countObjects(objects, container));
-      const rows = await Promise.all(
-        names.map((name) => findRow(context, { container, name }, undefined)),
-      );
-      return rows.filter(({ blobs }) => codeOfId(blobs[0]?.id ?? '') === undefined).length;
+      const rows = await Promise.all(names.map((name) => objects.objects.get({ container, name })));
+      return rows.filter(({ origin }) => codeOfId(origin?.blobs[0]?.id ?? '') === undefined).length;
     },
   },
   'objects/restore/restores.ts': {

@@ -46,8 +46,8 @@ export const productBugs: readonly Bug[] = [
     name: 'rows are handed off between the devices of one machine',
     only: 'product',
     file: 'quorum/handoff.ts',
-    from: "what === 'row' ? [] : searchedHandoffs(core, hash);",
-    to: 'searchedHandoffs(core, hash);',
+    from: '=== undefined) return [];',
+    to: '=== undefined) return searchedHandoffs(core, hash);',
   },
   {
     name: 'the deletion queue ignores the downloads of other members',
