@@ -96,6 +96,7 @@ test('a verified bucket is read only every few minutes until the last pass is du
   const { old, run, has } = await migrating();
   const copying = Promise.withResolvers<void>();
   old.large.before = (request) => request === 'read' && copying.promise;
+  onTestFinished(() => copying.resolve());
   await run();
   let requests = 0;
   old.small.before = () => requests++;
