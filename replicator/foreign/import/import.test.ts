@@ -235,6 +235,18 @@ describe.each(['off', 'enabled'] as const)('with versioning %s', (versioning) =>
   });
 });
 
+test('eight keys are copied at once, although the pages of the source are smaller', async () => {
+  const { clock, source } = await importing('off');
+  for (let n = 0; n < 20; n++) source.put(`key-${n}`, 'text');
+  const held = Promise.withResolvers<void>();
+  let reads = 0;
+  source.before = (request) => request === 'read' && ++reads && held.promise;
+  await clock.advance(10_000);
+  const atOnce = reads;
+  held.resolve();
+  expect(atOnce).toBe(8);
+});
+
 test('a locked copy does not follow its source', async () => {
   const { source, clock, imports, objects, ref, read, complete } = await importing('enabled', {
     follows: true,
@@ -324,7 +336,7 @@ test('the bandwidth limit holds, and another node continues when the first is cu
   await clock.advance(13_500);
   const { transferredBytes, pass } = await imports.show(place);
   expect(transferredBytes).toBeCloseTo(1_200, -2);
-  expect(pass.objects).toBeCloseTo(120, -1);
+  expect(pass.objects).toBe(100);
   copier.beforeUpdate = () => Promise.reject(new Failure('unreachable', 'no-quorum', 'cut off'));
   await complete();
   expect((await imports.show(place)).transferredBytes).toBeLessThan(1_600);

@@ -36,13 +36,12 @@ export async function runPass(pass: Pass): Promise<void> {
   const { active, progress } = pass;
   if (progress.cursor === '') progress.pass.startedUs = active.context.clock.nowUs();
   const range = { prefix: '', delimiter: '', marker: progress.cursor, limit: pageMax };
-  // A walk has a page for each folder, which may be too small to fill the slots.
-  const [list, batchMin] =
-    progress.phase === 'verifying' ? [walkedPages, batchMax] : [sourcePages, 1];
+  const list = progress.phase === 'verifying' ? walkedPages : sourcePages;
+  // A source's pages may be too small to fill the slots.
   const keys: SourceKey[] = [];
   for await (const page of sourceKeys(active, range, list)) {
     keys.push(...page.filter((key) => key.prefix === undefined));
-    while (keys.length >= batchMin) await runBatch(pass, keys.splice(0, batchMax));
+    while (keys.length >= batchMax) await runBatch(pass, keys.splice(0, batchMax));
   }
   if (keys.length > 0) await runBatch(pass, keys);
   await runBatch(pass, []);
