@@ -8,6 +8,7 @@ export type Feature =
   | 'containers'
   | 'containerImages'
   | 'iscsi'
+  | 'mounts'
   | 'libvirt'
   | 'guest'
   | 'demo'
@@ -100,6 +101,7 @@ const debian: DistributionFamily = {
       'zstd',
     ],
     libvirt: ['libvirt-clients', 'libnbd-bin', 'qemu-system-common', 'qemu-utils'],
+    mounts: ['e2fsprogs', 'libnbd-bin', 'qemu-system-common', 'qemu-utils'],
     iscsi: ['tgt', 'libnbd-bin', 'qemu-system-common', 'qemu-utils'],
     guest: ['qemu-system-x86', 'qemu-utils', 'e2fsprogs', 'util-linux'],
     demo: ['python3-openstackclient', 'openssh-client'],
@@ -148,6 +150,7 @@ const fedora: DistributionFamily = {
     ],
     containerImages: ['skopeo', 'umoci', 'bubblewrap', 'e2fsprogs', 'qemu-img', 'xz', 'zstd'],
     libvirt: ['libvirt-client', 'nbdfuse', 'qemu-img'],
+    mounts: ['e2fsprogs', 'nbdfuse', 'qemu-img'],
     iscsi: ['scsi-target-utils', 'nbdfuse', 'qemu-img'],
     guest: [],
     demo: ['python3-openstackclient', 'openssh-clients'],
@@ -204,6 +207,7 @@ const unknown: DistributionFamily = {
     ],
     containerImages: ['skopeo', 'umoci', 'bwrap', 'mkfs.ext4', 'qemu-img', 'xz', 'zstd'],
     libvirt: ['virsh', 'nbdfuse', 'qemu-storage-daemon'],
+    mounts: ['mkfs.ext4', 'nbdfuse', 'nbdinfo', 'qemu-storage-daemon', 'qemu-img'],
     iscsi: ['tgtd', 'nbdfuse', 'qemu-storage-daemon'],
     guest: [],
     demo: ['openstack', 'ssh'],

@@ -13,9 +13,10 @@ export const shellWord = (text: string): string =>
  */
 export const commandName = shellWord(process.env.PILEUS_COMMAND ?? './pileus');
 
+export const launcherPath = process.env.PILEUS_LAUNCHER ?? 'pileus';
+
 /** The program as a shell word that works in any folder of this machine. */
-export const absoluteCommandName =
-  commandName === 'pileus' ? commandName : shellWord(process.env.PILEUS_LAUNCHER ?? 'pileus');
+export const absoluteCommandName = commandName === 'pileus' ? commandName : shellWord(launcherPath);
 
 /** Set by the tests, and inherited by their threads and clouds. See `memory/poison.ts`. */
 export const poisonsBuffers = process.env.PILEUS_TEST_POISON === '1';

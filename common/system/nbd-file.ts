@@ -15,19 +15,31 @@ import { createInterface } from 'node:readline';
 import type { Clock } from '../clock.ts';
 import { Cgroup } from '../confinement/cgroups.ts';
 import { Failure } from '../failure.ts';
+import { ifThere } from '../if-there.ts';
 import { pollUntil } from '../time/poll.ts';
 import { startDaemon } from './daemon.ts';
 import { findProcess, signalProcess } from './processes.ts';
-import { runScript } from './tools.ts';
+import { runScript, runTool } from './tools.ts';
 
 export interface NbdExport {
-  readonly socketPath: string;
+  /** Either this or `server`. */
+  readonly socketPath?: string;
+  /** With `psk`, which is `IDENTITY:KEY`, the connection uses TLS. */
+  readonly server?: {
+    readonly host: string;
+    readonly port: string;
+    readonly psk?: string | undefined;
+  };
   /** A secret, which never appears on a command line. */
   readonly exportName: string;
   readonly readOnly: boolean;
+  /** The file accepts writes, and keeps them in its folder until it is closed. */
+  readonly overlay?: boolean;
   /** For an export that will not return, so that nothing keeps waiting for it. */
   readonly endsWithProcess?: boolean;
 }
+
+type Execute = (command: string, values?: object) => Promise<unknown>;
 
 const reconnectS = 3_600;
 const openMs = 60_000;
@@ -37,6 +49,8 @@ const limits = { memoryBytes: 512 * 2 ** 20, cpus: 2, tasks: 256 } as const;
 
 export class NbdFile {
   readonly path: string;
+  /** Serves the export under the empty name, and survives a reconnection. */
+  readonly socketPath: string;
   private readonly folder: string;
   private readonly clock: Clock;
   private readonly cgroup: Cgroup;
@@ -47,6 +61,7 @@ export class NbdFile {
     this.clock = clock;
     this.cgroup = new Cgroup('helpers', `disk-${hash('sha256', folder).slice(0, 24)}`);
     this.path = join(folder, 'mount', 'disk');
+    this.socketPath = join(folder, 'socket');
   }
 
   get isOpen(): boolean {
@@ -57,19 +72,22 @@ export class NbdFile {
   }
 
   async open(source: NbdExport): Promise<void> {
-    if (this.isOpen) return;
-    await this.close();
-    fs.mkdirSync(join(this.folder, 'mount'), { recursive: true, mode: 0o700 });
-    const deadline = this.clock.after(openMs, () => this.disconnect());
-    try {
-      await this.connect(source);
-      await this.mount(source);
-    } catch (error) {
-      await this.close();
-      throw error;
-    } finally {
-      deadline.cancel();
-    }
+    if (!this.isOpen) await this.begin(source, () => this.mount(source));
+  }
+
+  /** Offers the export only on `socketPath`, without the file. */
+  serve(source: NbdExport): Promise<void> {
+    return this.begin(source, async () => {});
+  }
+
+  /** The loop devices on the file, or on `device`. It does not touch either. */
+  loopDevices(device?: string): string[] {
+    return fs.readdirSync('/sys/block').flatMap((name) => {
+      const path = `/sys/block/${name}/loop/backing_file`;
+      const backing = ifThere(() => fs.readFileSync(path, 'utf8').trim());
+      const isOwn = backing?.startsWith(`${this.folder}/`) || (device && backing === device);
+      return isOwn ? [`/dev/${name}`] : [];
+    });
   }
 
   /** Fails all waiting and later I/O. */
@@ -88,22 +106,22 @@ export class NbdFile {
     await this.cgroup.remove(this.clock);
   }
 
+  private async begin(source: NbdExport, then: () => Promise<void>): Promise<void> {
+    await this.close();
+    fs.mkdirSync(join(this.folder, 'mount'), { recursive: true, mode: 0o700 });
+    const deadline = this.clock.after(openMs, () => this.disconnect());
+    try {
+      await this.connect(source);
+      await then();
+    } catch (error) {
+      await this.close();
+      throw error;
+    } finally {
+      deadline.cancel();
+    }
+  }
+
   private async connect(source: NbdExport): Promise<void> {
-    const { socketPath, exportName, readOnly } = source;
-    const node = { 'node-name': 'disk' };
-    const commands = Object.entries({
-      qmp_capabilities: {},
-      'blockdev-add': {
-        ...node,
-        driver: 'nbd',
-        server: { type: 'unix', path: socketPath },
-        export: exportName,
-        'reconnect-delay': reconnectS,
-        'read-only': readOnly,
-        discard: 'unmap',
-      },
-      'block-export-add': { ...node, type: 'nbd', id: 'disk', name: '', writable: !readOnly },
-    });
     const { stdin, stdout } = await this.start('qemu-storage-daemon', source, [
       '--chardev=stdio,id=qmp',
       '--monitor=qmp',
@@ -112,24 +130,72 @@ export class NbdFile {
     if (stdin === null || stdout === null) throw this.failure();
     // Its early exit also ends its output, and is reported below.
     stdin.on('error', () => stdin.destroy());
+    const lines = createInterface({ input: stdout })[Symbol.asyncIterator]();
+    const answer = async (): Promise<unknown> => {
+      const { value, done } = await lines.next();
+      if (done === true) throw this.failure();
+      const reply = JSON.parse(value) as {
+        error?: { desc: string };
+        event?: string;
+        return?: unknown;
+      };
+      if (reply.error) throw this.failure(reply.error.desc.replaceAll(source.exportName, '…'));
+      return reply.event === undefined ? reply.return : await answer();
+    };
     try {
-      for await (const line of createInterface({ input: stdout })) {
-        const { error, event } = JSON.parse(line) as { error?: { desc: string }; event?: string };
-        if (error !== undefined) throw this.failure(error.desc.replaceAll(exportName, '…'));
-        if (event !== undefined) continue;
-        const [execute, values] = commands.shift() ?? [];
-        if (execute === undefined) return;
+      await answer();
+      await this.configure(source, (execute, values = {}) => {
         stdin.write(JSON.stringify({ execute, arguments: values }));
-      }
-      throw this.failure();
+        return answer();
+      });
     } finally {
       stdin.destroy();
       stdout.destroy();
     }
   }
 
+  private async configure(source: NbdExport, execute: Execute): Promise<void> {
+    const { socketPath, server, exportName, readOnly, overlay = false } = source;
+    await execute('qmp_capabilities');
+    const psk = server?.psk;
+    if (psk !== undefined) {
+      fs.writeFileSync(join(this.folder, 'keys.psk'), `${psk}\n`, { mode: 0o600 });
+      const credentials = { id: 'psk', endpoint: 'client', dir: '.', username: psk.split(':')[0] };
+      await execute('object-add', { 'qom-type': 'tls-creds-psk', ...credentials });
+    }
+    await execute('blockdev-add', {
+      'node-name': 'disk',
+      driver: 'nbd',
+      server:
+        server === undefined
+          ? { type: 'unix', path: socketPath }
+          : { type: 'inet', host: server.host, port: server.port, 'keep-alive': true },
+      ...(psk !== undefined && { 'tls-creds': 'psk' }),
+      export: exportName,
+      'reconnect-delay': reconnectS,
+      'read-only': readOnly,
+      discard: 'unmap',
+    });
+    if (overlay) await this.addOverlay(execute);
+    const node = { 'node-name': overlay ? 'overlay' : 'disk', writable: overlay || !readOnly };
+    await execute('block-export-add', { ...node, type: 'nbd', id: 'disk', name: '' });
+  }
+
+  private async addOverlay(execute: Execute): Promise<void> {
+    const nodes = (await execute('query-named-block-nodes')) as { image: Record<string, number> }[];
+    const size = String(nodes[0]?.image['virtual-size']);
+    await runTool(['qemu-img', 'create', '-f', 'qcow2', 'overlay', size], { cwd: this.folder });
+    const file = { driver: 'file', filename: 'overlay' };
+    await execute('blockdev-add', {
+      'node-name': 'overlay',
+      driver: 'qcow2',
+      file,
+      backing: 'disk',
+    });
+  }
+
   private async mount(source: NbdExport): Promise<void> {
-    const { readOnly } = source;
+    const readOnly = source.readOnly && source.overlay !== true;
     const options = ['-C', '1', '-o', 'allow_other', '-P', 'ready', ...(readOnly ? ['-r'] : [])];
     await this.start('nbdfuse', source, [...options, this.path, '--unix', 'socket']);
     // The deadline in `open` kills nbdfuse, which ends this wait.
@@ -159,7 +225,7 @@ export class NbdFile {
     return new Failure(
       'unreachable',
       'nbd-file-failed',
-      `The volume could not be opened through FUSE: ${cause || 'timed out'}. Check pileus status, and that /dev/fuse exists`,
+      `The volume could not be opened: ${cause || 'timed out'}. Check the export, pileus status, and that /dev/fuse exists`,
     );
   }
 }

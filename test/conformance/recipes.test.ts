@@ -1,5 +1,5 @@
 /** The tutorial and every recipe, run as they are printed. */
-// @needs root awscli curl jq libnbd-bin openssl rclone
+// @needs root mounts awscli curl jq libnbd-bin openssl rclone
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -26,6 +26,8 @@ afterAll(async () => {
 interface Page {
   readonly before?: string;
   readonly after?: string;
+  /** It gets a mount namespace, so that those of other tests do not keep its mounts in use. */
+  readonly mounts?: boolean;
   readonly prints: readonly (string | RegExp)[];
 }
 
@@ -55,6 +57,16 @@ const pages: Readonly<Record<string, Page>> = {
   'recipes/volume-schedule': {
     prints: ['hourly=24,daily=7', /^auto-\S+ .* scheduled /m, 'nbd://'],
   },
+  'recipes/mount-volume': {
+    mounts: true,
+    before: 'mkdir -p mnt',
+    prints: ['formatted as ext4', 'Dear diary'],
+  },
+  'recipes/restore-file': {
+    mounts: true,
+    before: 'mkdir -p mnt',
+    prints: ['read-only', 'The first draft'],
+  },
   'recipes/add-disks': {
     before: `for d in ${disks.join(' ')}; do mkdir -p disks/$d; truncate -s 4G $d.img
       mkfs.ext4 -q $d.img; mount -o loop $d.img disks/$d; done`,
@@ -80,12 +92,16 @@ test('every page is run', () => {
 
 test.each(Object.entries(pages))(
   '%s',
-  async (page, { before = '', after = '', prints }) => {
+  async (page, { before = '', after = '', mounts = false, prints }) => {
     // The test's own disks take the place of the machine's.
     const own = scriptOf(`${page}.md`).replaceAll(/ \/(disks|mnt)\//g, ` ${cwd}/$1/`);
     const script = ['unset AWS_CA_BUNDLE', '. data/openrc', before, own, after].join('\n');
     const env = { HOME: cwd, XDG_CONFIG_HOME: cwd, AWS_EC2_METADATA_DISABLED: 'true' };
-    const ran = await run('bash', ['-exc', script], { cwd, env, timeoutMs: 240_000 });
+    const ran = await run('unshare', [...(mounts ? ['--mount'] : []), 'bash', '-exc', script], {
+      cwd,
+      env,
+      timeoutMs: 240_000,
+    });
     expect(ran.code, ran.stderr.slice(-1_500)).toBe(0);
     for (const text of prints) expect(ran.stdout).toMatch(text);
   },

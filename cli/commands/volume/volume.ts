@@ -19,6 +19,7 @@ import {
   print,
   sizeArgument,
 } from '../options.ts';
+import { mountCommands } from './mount/mount-commands.ts';
 import { printVolume, printVolumes } from './print-volume.ts';
 import {
   durabilityOption,
@@ -42,13 +43,21 @@ interface CreateOptions extends OutputOptions {
 const examples = `
 Examples:
   pileus volume create disk --size 10GiB
+  pileus volume mount disk /mnt/disk       formats it if it is empty
   pileus volume export disk                prints its NBD address; or add --iscsi`;
 
 export function volumeCommand(): Command {
   return groupCommand(
     'volume',
     'create block volumes, export them over NBD or iSCSI, snapshot them',
-    [createCommand(), listCommand(), showCommand(), deleteCommand(), ...volumePointCommands()],
+    [
+      createCommand(),
+      listCommand(),
+      showCommand(),
+      deleteCommand(),
+      ...mountCommands(),
+      ...volumePointCommands(),
+    ],
   ).addHelpText('after', examples);
 }
 

@@ -55,14 +55,8 @@ export class LoopDisks {
   async close(id: string): Promise<void> {
     fs.rmSync(this.linkOf(id), { force: true });
     if (!this.ids().includes(id)) return;
-    const directory = join(this.folder, prefix + id);
-    for (const name of fs.readdirSync('/sys/block')) {
-      const backing = ifThere(() =>
-        fs.readFileSync(`/sys/block/${name}/loop/backing_file`, 'utf8'),
-      );
-      if (backing?.startsWith(`${directory}/`))
-        await runTool(['losetup', '--detach', `/dev/${name}`]);
-    }
+    for (const device of this.fileOf(id).loopDevices())
+      await runTool(['losetup', '--detach', device]);
     await this.fileOf(id).close();
   }
 

@@ -1,0 +1,82 @@
+/** The systemd unit that repeats a mount at boot. The export's secret is in a file of its own. */
+import * as fs from 'node:fs';
+import { dirname, join } from 'node:path';
+import { Failure } from '#common/failure';
+import { launcherPath } from '#common/system/environment';
+import { runTool } from '#common/system/tools';
+import { type MountOptions, type MountPoint, type MountRecord, readRecord } from './mount-point.ts';
+
+export class BootUnit {
+  readonly name: string;
+  private readonly path: string;
+  private readonly recordPath: string;
+
+  constructor({ name }: MountPoint) {
+    this.name = `pileus-mount-${name}.service`;
+    this.path = join('/etc/systemd/system', this.name);
+    this.recordPath = join('/etc/pileus-mounts', name);
+  }
+
+  get record(): MountRecord | undefined {
+    return readRecord(this.recordPath);
+  }
+
+  async install(record: MountRecord, how: MountOptions): Promise<void> {
+    if (!fs.existsSync(dirname(this.path)))
+      throw new Failure('missing', 'tool-missing', 'This host has no systemd. Omit --boot');
+    fs.mkdirSync(dirname(this.recordPath), { recursive: true, mode: 0o700 });
+    fs.writeFileSync(this.recordPath, JSON.stringify(record), { mode: 0o600, flush: true });
+    fs.writeFileSync(this.path, this.textOf(record, how), { flush: true });
+    await runTool(['systemctl', 'enable', this.name]);
+  }
+
+  /** Only a started unit is stopped at shutdown. Its own commands take the mount point's lock. */
+  async start(): Promise<void> {
+    if (isSystemdRunning()) await runTool(['systemctl', 'start', this.name]);
+  }
+
+  async remove(): Promise<void> {
+    if (fs.existsSync(this.path)) {
+      const now = isSystemdRunning() ? ['--now'] : [];
+      await runTool(['systemctl', 'disable', ...now, this.name]);
+      fs.rmSync(this.path);
+    }
+    fs.rmSync(this.recordPath, { force: true });
+  }
+
+  private textOf({ folder, readOnly }: MountRecord, how: MountOptions): string {
+    const flags = [
+      ...(readOnly ? ['--read-only'] : []),
+      ...(how.partition === undefined ? [] : [`--partition=${how.partition}`]),
+      ...(how.options === undefined ? [] : [`--options=${how.options}`]),
+      ...(how.kernelNbd === true ? ['--kernel-nbd'] : []),
+    ];
+    const command = (...words: string[]) =>
+      [launcherPath, 'volume', ...words].map(quoted).join(' ');
+    return `[Unit]
+Description=Pileus volume on ${quoted(folder)}
+After=network-online.target pileus.service pileus-objects.service
+Wants=network-online.target
+RequiresMountsFor=${quoted(dirname(folder))}
+StartLimitIntervalSec=0
+
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+StandardInput=file:${this.recordPath}
+ExecStart=${command('mount', '-', folder, ...flags)}
+ExecStop=${command('unmount', folder, '--keep')}
+Restart=on-failure
+RestartSec=5
+
+[Install]
+WantedBy=multi-user.target
+`;
+  }
+}
+
+const isSystemdRunning = (): boolean => fs.existsSync('/run/systemd/system');
+
+/** systemd.syntax(7) has the escapes of JSON, and expands specifiers and variables. */
+const quoted = (word: string): string =>
+  /^[\w/.,=-]+$/.test(word) ? word : JSON.stringify(word).replace(/[%$]/g, '$&$&');
