@@ -44,6 +44,7 @@ const release = [
     'fault-storm',
     'full-disk/fill-and-empty',
     'worker-crashes',
+    'mounted-database',
     'oversized-requests',
     'reclaim',
     'replaced-device',

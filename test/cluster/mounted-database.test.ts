@@ -1,0 +1,176 @@
+/**
+ * PostgreSQL runs pgbench on a mounted volume of three members, whose holder is killed five times.
+ * At the end the database and the mount are cut off, so that recovery finds only what was stored.
+ * `PILEUS_TEST_RATE` is the number of transactions per second.
+ */
+// @needs root mounts postgresql
+import { once } from 'node:events';
+import * as fs from 'node:fs';
+import { type AddressInfo, connect, createServer } from 'node:net';
+import { basename, join } from 'node:path';
+import { pipeline } from 'node:stream';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
+import { portOf } from '#membership/ports';
+import { launcher, pileus, run, runOk, TestCloud } from '../support/cloud.ts';
+import { LoopbackMember } from '../support/loopback-member.ts';
+import { postgresUser, programPath } from './database/postgres-programs.ts';
+
+const rate = process.env.PILEUS_TEST_RATE ?? '100';
+const kills = 5;
+const patiently = { timeoutMs: 600_000 };
+/** pgbench's transaction, in which each client also numbers its commits. */
+const transaction = `\\set n :n + 1
+\\set aid random(1, 100000)
+\\set delta random(-5000, 5000)
+BEGIN;
+UPDATE pgbench_accounts SET abalance = abalance + :delta WHERE aid = :aid;
+UPDATE pgbench_branches SET bbalance = bbalance + :delta WHERE bid = 1;
+INSERT INTO pgbench_history (tid, bid, aid, delta) VALUES (:client_id, :n, :aid, :delta);
+END;
+`;
+
+let cloud: TestCloud;
+let members: LoopbackMember[];
+let work: string;
+const disk = () => join(work, 'disk');
+const data = () => join(disk(), 'data');
+
+/** A load balancer, which turns to the next member when one is gone. */
+let backend = 0;
+const balancer = createServer((client) => {
+  const chosen = backend;
+  const member = connect(
+    portOf(members[chosen % members.length]?.portBase ?? 0, 'nbd'),
+    '127.0.0.1',
+  );
+  member.once('error', () => {
+    backend = Math.max(backend, chosen + 1);
+  });
+  pipeline(client.setNoDelay(), member.setNoDelay(), client, () => member.destroy());
+});
+
+beforeAll(async () => {
+  cloud = await TestCloud.start('mounted', 'cloud: { partPower: 4 }', ['--only', 'storage']);
+  const first = new LoopbackMember(cloud);
+  members = [first, await first.sibling('b'), await first.sibling('c')];
+  const { token } = await first.call('member-invite');
+  for (const member of members.slice(1))
+    await member.join(token, '--name', basename(member.folder.root));
+  await once(balancer.listen(0, '127.0.0.1'), 'listening');
+  fs.chmodSync(join(cloud.data, '..'), 0o711);
+  work = join(cloud.data, '..', 'work');
+  fs.mkdirSync(work);
+  fs.chownSync(work, postgresUser().uid, postgresUser().gid);
+}, patiently.timeoutMs);
+
+afterAll(async () => {
+  await postgres('pg_ctl', '-D', data(), '-m', 'immediate', 'stop');
+  await pileus(['volume', 'unmount', disk(), '--force']);
+  balancer.close();
+  await Promise.all(members.map((member) => member.kill()));
+  await cloud.remove();
+});
+
+/** Asynchronous, because the volume's traffic passes through this process. */
+function postgres(program: string, ...args: string[]) {
+  const { uid, gid } = postgresUser();
+  const user = [`--reuid=${uid}`, `--regid=${gid}`, '--clear-groups'];
+  const options = {
+    cwd: work,
+    env: { PGHOST: work, PGDATABASE: 'postgres' },
+    timeoutMs: 3_600_000,
+  };
+  return run('setpriv', [...user, programPath(program), ...args], options);
+}
+
+async function postgresOk(program: string, ...args: string[]): Promise<string> {
+  const { code, stdout, stderr } = await postgres(program, ...args);
+  expect(code, `${program}: ${stdout}${stderr}`).toBe(0);
+  return stdout.trim();
+}
+
+const query = (sql: string) => postgresOk('psql', '-XAtc', sql);
+const commits = async () => Number(await query('SELECT count(*) FROM pgbench_history'));
+
+/** Without a checkpoint, recovery needs every write to the log. */
+function startServer(): Promise<string> {
+  const options = `-k ${work} -c listen_addresses= -c checkpoint_timeout=1d -c autovacuum=off`;
+  return postgresOk('pg_ctl', '-D', data(), '-l', 'log', '-o', options, '-w', '-t', '600', 'start');
+}
+
+async function awaitCommits(): Promise<void> {
+  const before = await commits();
+  await until(commits, (now) => now >= before + 20, patiently);
+}
+
+async function killHolder(): Promise<string> {
+  const [first] = members as [LoopbackMember];
+  const { holder = '' } = await until(() => first.call('volume-show', { volume: 'db' }), patiently);
+  const member = members.find(({ folder }) => basename(folder.root) === holder) ?? first;
+  expect([holder !== '', member.portBase]).toEqual([true, members[backend % 3]?.portBase]);
+  await member.kill();
+  // Another member must take the volume over while this one is down.
+  await awaitCommits();
+  await runOk(launcher, ['up', '--data', member.folder.root], patiently);
+  await awaitCommits();
+  return holder;
+}
+
+test(`pgbench sees no I/O error and loses no commit in ${kills} kills of the holder`, async () => {
+  const [first] = members as [LoopbackMember];
+  await first.call('volume-create', { name: 'db', size: 2 ** 30, durability: 'replicated' });
+  const address = new URL((await first.call('volume-export', { volume: 'db' })).uri);
+  address.port = String((balancer.address() as AddressInfo).port);
+  const mount = () => runOk(launcher, ['volume', 'mount', address.href, disk()], patiently);
+  await mount();
+  fs.writeFileSync(join(work, 'transaction'), transaction);
+  await runOk('chown', ['postgres', disk()]);
+  await postgresOk('initdb', '-D', data(), '--data-checksums', '--no-sync', '--wal-segsize=4');
+  await runOk('sync', ['-f', disk()], patiently);
+  await startServer();
+  await postgresOk('pgbench', '-i', '-q', '-s', '1');
+  const load = ['-n', '-f', 'transaction', '-D', 'n=0', '-c', '4', '-R', rate, '-T', '3600', '-l'];
+  const bench = postgres('pgbench', ...load);
+  await awaitCommits();
+  const holders: string[] = [];
+  while (holders.length < kills) holders.push(await killHolder());
+
+  expect(fs.readFileSync(join(work, 'log'), 'utf8')).not.toMatch(/ERROR|FATAL|PANIC|could not/);
+  const [device = '', options] = (await runOk('findmnt', ['-nro', 'SOURCE,OPTIONS', disk()])).split(
+    ' ',
+  );
+  const errors = fs.readFileSync(`/sys/fs/ext4/${basename(device)}/errors_count`, 'utf8');
+  expect([options?.slice(0, 2), Number(errors)]).toEqual(['rw', 0]);
+  await postgresOk('pg_ctl', '-D', data(), '-m', 'immediate', 'stop');
+  await bench;
+  await runOk(launcher, ['volume', 'unmount', disk(), '--force'], patiently);
+
+  await mount();
+  await startServer();
+  const stored = new Set(
+    (await query("SELECT tid || ' ' || bid FROM pgbench_history")).split('\n'),
+  );
+  // pgbench logs a line when a commit has been acknowledged.
+  const counts = new Map<string, number>();
+  const acknowledged = fs
+    .globSync('pgbench_log.*', { cwd: work })
+    .flatMap((name) => fs.readFileSync(join(work, name), 'utf8').trim().split('\n'))
+    .map((line) => {
+      const [client = ''] = line.split(' ');
+      counts.set(client, (counts.get(client) ?? 0) + 1);
+      return `${client} ${counts.get(client)}`;
+    });
+  const lost = acknowledged.filter((commit) => !stored.has(commit));
+  console.log(
+    `killed ${holders.join(', ')}; ${acknowledged.length} commits acknowledged, ${stored.size} stored, ${lost.length} lost; ${Number(errors)} file system errors`,
+  );
+  expect(lost).toEqual([]);
+  expect(acknowledged.length).toBeGreaterThan(kills * 40);
+  const sums = [
+    'abalance) FROM pgbench_accounts',
+    'bbalance) FROM pgbench_branches',
+    'delta) FROM pgbench_history',
+  ];
+  expect(await query(sums.map((sum) => `SELECT sum(${sum}`).join(' UNION '))).toMatch(/^-?\d+$/);
+}, 3_600_000);
