@@ -29,39 +29,20 @@ export const images = new Collection<Image>(
   ),
 );
 
-/** Magic bytes of the disk formats. Any other file is raw. */
-const beginnings: readonly (readonly [format: string, at: number, bytes: string])[] = [
-  ['qcow2', 0, 'QFI\u00fb'],
-  ['vmdk', 0, 'KDMV'],
-  ['vhdx', 0, 'vhdxfile'],
-  ['vhd', 0, 'conectix'],
-  ['vdi', 0x40, '\u007f\u0010\u00da\u00be'],
-  ['iso', 0x8001, 'CD001'],
-];
-
-async function formatOf(file: File): Promise<string> {
-  const bytes = new Uint8Array(await file.slice(0, 0x8010).arrayBuffer());
-  const text = (at: number, length: number) =>
-    String.fromCharCode(...bytes.subarray(at, at + length));
-  const found = beginnings.find(([, at, begins]) => text(at, begins.length) === begins);
-  return found?.[0] ?? 'raw';
-}
-
 /** Creates an image from a file, and deletes it again if the upload fails. */
 export async function sendImage(file: File, control: TransferControl): Promise<void> {
   const archive = /\.(tar(\.(gz|xz|zst))?|tgz)$/i;
-  const name = file.name.replace(archive, '').replace(/\.(img|raw|qcow2|vmdk|vdi|vhdx?|iso)$/i, '');
-  const body = {
-    name,
-    disk_format: await formatOf(file),
-    container_format: archive.test(file.name) ? 'docker' : 'bare',
-  };
+  const disk = /\.(img|raw|qcow2|vmdk|vdi|vhdx?|iso)(\.(gz|xz|zst))?$/i;
+  const name = file.name.replace(archive, '').replace(disk, '');
+  const body = archive.test(file.name)
+    ? { name, disk_format: 'raw', container_format: 'docker' }
+    : { name };
   const { id } = await call<Image>(root, { method: 'POST', body });
   images.touch();
   try {
     await upload(`${root}/${id}/file`, file, {
       ...control,
-      headers: { 'Content-Type': 'application/octet-stream' },
+      headers: { 'Content-Type': 'application/octet-stream', 'X-Pileus-Detect-Format': 'true' },
     });
   } catch (error) {
     await deleteImage(id);
