@@ -89,7 +89,7 @@ async function* throughTool(
     if (packed.errored !== null) throw packed.errored;
     if (status === 127) {
       const reason = `The image is compressed with ${tool}, which is not installed. Install it on the cloud's machine, or unpack the image first`;
-      throw new Failure('missing', 'tool-missing', reason, { facts: { reason } });
+      throw new Failure('missing', 'tool-missing', reason, { facts: { reason }, worded: true });
     }
     if (status !== 0) throw damaged(tool, complaint.trim() || `it ended with ${signal ?? status}`);
   } finally {
@@ -99,7 +99,7 @@ async function* throughTool(
 
 function damaged(compression: Compression, cause: string): Failure {
   const reason = `The ${compression} data cannot be unpacked: ${cause}. Download the file again`;
-  return new Failure('invalid', 'image-refused', reason, { facts: { reason } });
+  return new Failure('invalid', 'image-refused', reason, { facts: { reason }, worded: true });
 }
 
 const isZlib = (error: unknown): boolean =>

@@ -40,7 +40,7 @@ export function refuse(format: ContentFormat | 'file', reason: string): Failure 
 
 export function notADisk(format: string): Failure {
   const reason = `The file is in the format ${format}, which is not a supported disk format. Check the download, and unpack or convert it. To use its bytes as they are, declare the format raw`;
-  return new Failure('invalid', 'image-refused', reason, { facts: { reason } });
+  return new Failure('invalid', 'image-refused', reason, { facts: { reason }, worded: true });
 }
 
 /** Rejects a size from a header that is implausible or above the limit. */
