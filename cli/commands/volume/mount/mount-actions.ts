@@ -133,7 +133,7 @@ async function exportOf(name: string, { data, snapshot, point, known, undo }: Ex
   const address = parseAddress(exported.uri);
   const own = { data: cloud.root, volume: volumeIdOf(address), attachment };
   if (known?.uri !== address.uri) undo.push(() => revoke(own));
-  if (snapshot !== undefined && !('snapshot' in exported)) {
+  if (snapshot !== undefined && exported.snapshot === undefined) {
     const message =
       'The controller runs a release that cannot export snapshots. Finish the upgrade';
     throw new Failure('conflict', 'old-controller', message);
