@@ -171,7 +171,7 @@ export class MountPoint {
     return device;
   }
 
-  /** Invariant: only the server's block status allows formatting. A probe may fail for any reason. */
+  /** Invariant: only the server's block status allows formatting, and never a failed probe. */
   private async requireUnwritten(device: string, { readOnly }: MountRecord): Promise<void> {
     const uri = `nbd+unix:///?socket=${this.file.socketPath}`;
     const totals = await runTool(['nbdinfo', '--map', '--totals', uri], waiting);
