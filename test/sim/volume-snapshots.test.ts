@@ -17,7 +17,8 @@ const hourUs = 3_600_000_000;
 const gib = 2 ** 30;
 let aheadUs = 0;
 const clock = { ...systemClock, nowUs: () => systemClock.nowUs() + aheadUs };
-const { volumes: engine, gateway } = await gatewayOver(new MemoryStore(), undefined, {
+const store = new MemoryStore();
+const { volumes: engine, gateway } = await gatewayOver(store, undefined, {
   clock,
   random: systemRandom,
 });
@@ -268,6 +269,9 @@ test('an export serves a snapshot read-only to the network, and keeps it from th
   await ask(404, 'POST', `/volumes/${await newVolume()}/exports`, { export: { snapshot_id } });
   const created = (await ask(201, 'POST', path, { export: { name: 'old', snapshot_id } })).export;
   await ask(409, 'POST', path, { export: { name: 'old', read_only: true } });
+  // Release 0.5.0 reads only version 1, and would serve the volume.
+  const row = await store.tables.get({ table: 'volume-attach', partition: id, sort: 'old' });
+  expect(JSON.parse(String(row?.meta))).toMatchObject({ version: 2, snapshot: snapshot_id });
   const { export_name, psk_identity } = created.connection;
   for (const client of [
     { local: false, tls: false },

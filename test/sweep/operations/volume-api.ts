@@ -110,7 +110,7 @@ export const volumeCallTable: Readonly<Partial<Record<CallName, Entry<MemoryClou
     variants: {
       volume: recorded(source, exporting),
       snapshot: {
-        ...recorded([], calling('volume-export', old)),
+        ...recorded(source, calling('volume-export', old)),
         shows: async (cloud, { kind, volume }) => {
           const rows = await (await cloud.volumeApi(kind)).records.attachments(idOf(volume));
           const stored = await (await cloud.machine.volumes()).listAttachments(idOf(volume));
