@@ -8,7 +8,7 @@ import { confirmAction } from '../../components/form.tsx';
 import { Card } from '../../components/layout.tsx';
 import { Name } from '../../components/name.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
-import { formatDateTime, inlineName } from '../../i18n/index.ts';
+import { formatDateTime, inlineName, moment } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 import { useLoaded } from '../../live/use-loaded.ts';
@@ -25,7 +25,7 @@ export function Snapshots({ server }: { readonly server: Server }) {
     const warning = [text, words.serverKeeps, words.serverUndo].map((one) => (
       <p key={one}>{one}</p>
     ));
-    confirmAction(title, warning, revert);
+    confirmAction(title, <div class="stack">{warning}</div>, revert);
   };
   const goBack = ({ id, created_at }: Image) =>
     ask(p.server.goBack, created_at, () => runServerAction(server.id, 'rebuild', { imageRef: id }));
@@ -53,7 +53,7 @@ export function Snapshots({ server }: { readonly server: Server }) {
         {undoPoints.toReversed().map((point) => (
           <li key={point.id}>
             <span>
-              {words.beforeRevert} <small>{formatDateTime(point.created_at)}</small>
+              {words.beforeRevert} <small>{moment(point.created_at)}</small>
               <br />
               <small>{words.keptUntil(formatDateTime(point.expires_at))}</small>
             </span>
