@@ -187,7 +187,7 @@ export class Cleaner implements SegmentListener {
       return mover.rest();
     }
     await this.perform(task, signal);
-    const haste = Math.min(1, pressure / throttlePressure);
+    const haste = this.policy.isRollingLate(census) ? 1 : Math.min(1, pressure / throttlePressure);
     const restMs = (clock.monotonicMs() - this.steppedMs) * settings.reclaimRestRatio * (1 - haste);
     [this.isDue, this.restMs] = [true, Math.min(Math.max(restMs, Number(isStale)), restMsMax)];
   }
@@ -342,7 +342,7 @@ export class Cleaner implements SegmentListener {
     for (const { segment, sectors } of pieces)
       if (segment.owner === undefined && isShared(pins, segment)) bytes += sectors * sectorBytes;
     if (bytes === 0) return;
-    const sharedCopies = { border: queue.newest + 2, bytes: bytes + this.policy.sharedCopyBytes() };
+    const sharedCopies = this.policy.noteSharedCopies({ border: queue.newest + 2, bytes });
     await headWriter.change((head) => ({ ...head, sharedCopies }));
   }
 }

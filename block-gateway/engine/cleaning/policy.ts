@@ -10,6 +10,7 @@
  *   8. Once the guest is quiet, the emptiest segments.
  */
 import type { EngineContext } from '../context.ts';
+import type { SharedCopies } from '../head/head.ts';
 import type { HeadWriter } from '../head/head-writer.ts';
 import type { PinSet } from '../points/pin-set.ts';
 import type { VolumeState } from '../reading/reader.ts';
@@ -48,7 +49,9 @@ const [lapWrites, busyDead] = [0.43, 0.5];
 /** The most that is duplicated, as a share of the live data, to put shared data in order. */
 const sharedCopyShare = 1 / 4;
 /** Pinned segments are always emptied below this share of the limit for the others. */
-const sharedFactor = 3 / 8;
+const sharedFactor = 0.4;
+/** A few pieces among pinned data stay scattered, and the next pin may hold their originals. */
+const movableShareMin = 1 / 8;
 /** Under pins with a longer life (`turnover.ts`), laps would take more space than they free. */
 const shortLife = 0.1;
 /** With the segment table, this keeps a map below 256 MiB for each TiB. */
@@ -64,6 +67,8 @@ export class CleaningPolicy {
   private readonly options: PolicyOptions;
   readonly turnover: Turnover;
   private readonly debt: GuestDebt;
+  /** The batches of copied shared data, oldest first. The head has only their sum. */
+  private copies: readonly SharedCopies[];
   private readonly lap: Lap;
   /** Laps that move data which the others pass over must not share their position. */
   private readonly ownLaps: Partial<Record<keyof typeof this.due, Lap>>;
@@ -85,6 +90,8 @@ export class CleaningPolicy {
     this.lap = lap();
     this.ownLaps = { rolling: lap(), borrowed: lap() };
     this.turnover = new Turnover(options);
+    const { sharedCopies } = headWriter.now;
+    this.copies = sharedCopies === undefined ? [] : [sharedCopies];
     this.debt = new GuestDebt(options.writer);
   }
 
@@ -157,6 +164,13 @@ export class CleaningPolicy {
     const space = this.debt.bytes / (census.liveBytes / 8 + 3 * this.segmentBytes);
     const lap = this.mayOrder ? (lapPressureMax * this.due.busy) / this.lapDebtMax : 0;
     return Math.min(1, Math.max(space, this.mapPressure(), lap));
+  }
+
+  /** What a lap under short-lived pins leaves undone stays pinned, however idle the guest gets. */
+  isRollingLate(census: Census): boolean {
+    return (
+      this.turnover.life <= shortLife && census.shared.deadBytes > this.deadBytesMax(census, 0)
+    );
   }
 
   private mapPressure(): number {
@@ -266,7 +280,10 @@ export class CleaningPolicy {
   private rule(worth: number, copiesShared = false): RangeRule {
     return {
       isMovable: this.movable(copiesShared),
-      pays: (survey) => this.isFragmented(survey) && survey.fragments * worth >= survey.bytes,
+      pays: (survey) =>
+        this.isFragmented(survey) &&
+        survey.fragments * worth >= survey.bytes &&
+        survey.bytes >= movableShareMin * survey.ownBytes,
     };
   }
 
@@ -289,9 +306,19 @@ export class CleaningPolicy {
   }
 
   /** The copies of shared data whose originals may still be held. */
-  sharedCopyBytes(): number {
-    const { pins, headWriter } = this.options;
-    const { sharedCopies: copies } = headWriter.now;
-    return copies !== undefined && pins.needsSegment(0, copies.border) ? copies.bytes : 0;
+  private sharedCopyBytes(): number {
+    const { pins } = this.options;
+    this.copies = this.copies.filter(({ border }) => pins.needsSegment(0, border));
+    return this.copies.reduce((sum, { bytes }) => sum + bytes, 0);
+  }
+
+  /** Returns the account for the head row. */
+  noteSharedCopies({ border, bytes }: SharedCopies): SharedCopies {
+    const last = this.copies.at(-1);
+    // Joining batches bounds the list, and only delays their release.
+    const joins = last !== undefined && last.bytes + bytes <= this.liveBytes / 64;
+    const earlier = joins ? this.copies.slice(0, -1) : this.copies;
+    this.copies = [...earlier, { border, bytes: bytes + (joins ? last.bytes : 0) }];
+    return { border, bytes: this.sharedCopyBytes() };
   }
 }

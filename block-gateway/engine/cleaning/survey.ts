@@ -19,6 +19,8 @@ export interface Survey {
   readonly bytes: number;
   /** All data of the range, movable or not. */
   readonly liveBytes: number;
+  /** The part of it that the volume has written itself. */
+  readonly ownBytes: number;
   readonly extents: number;
   /** The extents that rewriting the pieces removes from the map. */
   readonly joins: number;
@@ -35,7 +37,7 @@ export function surveyRange(
   const pieces: Piece[] = [];
   /** Where the last piece in each segment ends. */
   const ends = new Map<number, number>();
-  let [moved, live, extents, joins, reads, lastEnd] = [0, 0, 0, 0, 0, -1];
+  let [moved, live, own, extents, joins, reads, lastEnd] = [0, 0, 0, 0, 0, 0, -1];
   for (let start = range.start; start < range.end; start += extent.sectors) {
     map.locate(start, extent);
     const { slot, offset } = extent;
@@ -43,6 +45,7 @@ export function surveyRange(
     const sectors = Math.min(extent.sectors, range.end - start);
     const segment = segments.get(slot);
     live += sectors;
+    if (segment.owner === undefined) own += sectors;
     extents++;
     if (!isMovable(segment)) continue;
     const gap = offset - (ends.get(slot) ?? Number.POSITIVE_INFINITY);
@@ -55,8 +58,8 @@ export function surveyRange(
   }
   // An overwrite inside an extent adds two.
   const fragments = Math.max(reads - 1, joins / 2);
-  const [bytes, liveBytes] = [moved * sectorBytes, live * sectorBytes];
-  return { pieces, bytes, liveBytes, extents, joins, fragments };
+  const [bytes, liveBytes, ownBytes] = [moved * sectorBytes, live * sectorBytes, own * sectorBytes];
+  return { pieces, bytes, liveBytes, ownBytes, extents, joins, fragments };
 }
 
 /** The parts of a piece that the map still has in the same place. */
