@@ -43,27 +43,31 @@ export class ParentRelease {
   private readonly wake: () => void;
   /** Whether each checkpoint that was loaded maps borrowed data. */
   private readonly verdicts = new Map<string, boolean>();
-  /** Step 1 or 2 is running. */
-  isUnderWay = false;
+  private isCopying = false;
+  private isCheckpointing = false;
 
   constructor(options: ParentReleaseOptions, wake: () => void) {
     this.options = options;
     this.wake = wake;
   }
 
+  get isUnderWay(): boolean {
+    return this.isCopying || this.isCheckpointing;
+  }
+
   async review(): Promise<void> {
     const { context, headWriter, state, cleaner } = this.options;
     const { parent } = headWriter.now;
-    const wasUnderWay = this.isUnderWay;
-    this.isUnderWay &&= cleaner.isCopyingBorrowed;
+    const wasCopying = this.isCopying;
+    this.isCopying &&= cleaner.isCopyingBorrowed;
     if (parent === undefined || this.isUnderWay) return;
     const deleted = await deletedParentsOf(context.tables, headWriter.now);
     if (deleted.length === 0) return;
     const borrowed = borrowedOf(state);
     if (borrowed.length === 0) await this.finish(parent);
     // What is left after a lap is damaged, or the cluster is full.
-    else if (!wasUnderWay && (await this.paysToCopy(borrowed, deleted))) {
-      this.isUnderWay = true;
+    else if (!wasCopying && (await this.paysToCopy(borrowed, deleted))) {
+      this.isCopying = true;
       cleaner.copyBorrowed();
     }
   }
@@ -97,7 +101,11 @@ export class ParentRelease {
     } else if (queue.newest >= checkpointer.next && !queue.isRefused) {
       if (!(await pins.exclusive(() => this.borrows(headWriter.now)))) return;
       // It may wait for uploads, and closing the volume waits for this step.
-      void checkpointer.attempt().then((isWritten) => isWritten && this.wake());
+      this.isCheckpointing = true;
+      void checkpointer.attempt().then((isWritten) => {
+        this.isCheckpointing = false;
+        if (isWritten) this.wake();
+      });
     }
   }
 
