@@ -92,9 +92,9 @@ async function watchSpace(server: AgedServer, work: Promise<unknown>): Promise<S
   return { peak, peak_on_disk };
 }
 
-class AgingVolume {
+export class AgingVolume {
   private readonly server: AgedServer;
-  private readonly uri: string;
+  readonly uri: string;
   private readonly sizeBytes: number;
   private runs = 0;
 

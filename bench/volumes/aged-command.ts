@@ -8,6 +8,7 @@ import { integerOption } from '../scale/number-options.ts';
 import { parseSize } from '../workload.ts';
 import { type AgedFigures, measureAging } from './aged-bench.ts';
 import { type AgedServer, pileusServer, qcow2Server } from './aged-servers.ts';
+import { measureSchedules, type ScheduleFigures } from './schedule-bench.ts';
 
 export interface AgedOptions {
   readonly span: string;
@@ -75,10 +76,13 @@ export async function benchAged(
     // qemu-nbd does nothing while it is idle.
     const reference = await measureAging(theirs, { spanBytes, idleS: 0, say });
     await ours.start();
-    const figures = await measureAging(ours, { spanBytes, idleS: options.idle, say });
-    const result = { span_bytes: spanBytes, idle_s: options.idle, servers: [figures, reference] };
+    const setup = { spanBytes, idleS: options.idle, say };
+    const figures = await measureAging(ours, setup);
+    const schedules = await measureSchedules(ours, setup);
+    const servers = [figures, reference];
+    const result = { span_bytes: spanBytes, idle_s: options.idle, servers, schedules };
     if (options.json !== undefined) fs.writeFileSync(options.json, `${JSON.stringify(result)}\n`);
-    return renderAged(figures, reference, spanBytes);
+    return `${renderAged(figures, reference, spanBytes)}\n${renderSchedules(schedules)}`;
   } finally {
     process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
     await stop(theirs, ours);
@@ -107,12 +111,30 @@ export function renderAged(ours: AgedFigures, theirs: AgedFigures, spanBytes: nu
     ['Writes a second, new', (of) => of.writes_per_s.before],
     ['  while the cleaner runs', (of) => of.writes_per_s.aged],
   ];
-  const text = (value: number) => (value >= 100 ? value.toFixed(0) : value.toPrecision(3));
-  const line = (title: string, ...cells: string[]) =>
-    [title.padEnd(46), ...cells.map((cell) => cell.padStart(19))].join('').trimEnd();
-  const lines = rows.map(([title, pick, most]) => {
-    const limit = most === undefined ? '' : `${pick(ours) > most ? 'MISSED ' : ''}${text(most)}`;
-    return line(title, text(pick(ours)), limit, text(pick(theirs)));
-  });
+  const lines = rows.map(([title, pick, most]) =>
+    line(title, text(pick(ours)), limit(pick(ours), most), text(pick(theirs))),
+  );
   return [line('', ours.server, 'at most', theirs.server), ...lines].join('\n');
 }
+
+export function renderSchedules(schedules: readonly ScheduleFigures[]): string {
+  const baseline = schedules.find(({ snapshots }) => snapshots === 0)?.read_calls ?? Number.NaN;
+  const lines = schedules.flatMap(({ snapshots, referred_bytes, stored_bytes, read_calls }) => {
+    const [referred, stored] = [referred_bytes / mib, stored_bytes / mib];
+    const title = `Snapshots: ${snapshots}. MiB for ${text(referred)} MiB of data`;
+    const callsMax = snapshots === 1 ? 2 * baseline : undefined;
+    return [
+      line(title, text(stored), limit(stored, 1.5 * referred + 64)),
+      line('  read calls for each MiB', text(read_calls), limit(read_calls, callsMax)),
+    ];
+  });
+  return lines.join('\n');
+}
+
+const text = (value: number) => (value >= 100 ? value.toFixed(0) : value.toPrecision(3));
+
+const limit = (value: number, most: number | undefined) =>
+  most === undefined ? '' : `${value > most ? 'MISSED ' : ''}${text(most)}`;
+
+const line = (title: string, ...cells: string[]) =>
+  [title.padEnd(46), ...cells.map((cell) => cell.padStart(19))].join('').trimEnd();

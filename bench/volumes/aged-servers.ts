@@ -29,6 +29,12 @@ export interface AgedServer {
   stop(): Promise<void>;
 }
 
+export interface PileusServer extends AgedServer {
+  /** The first member's data folder. */
+  readonly data: string;
+  start(): Promise<void>;
+}
+
 export interface Counters {
   readonly cpuS: number;
   readonly readCalls: number;
@@ -56,7 +62,7 @@ function gatewaySettingsFor(spanBytes: number): object {
 export function pileusServer(
   folder: string,
   setup: { readonly members: number; readonly portBase: number; readonly spanBytes: number },
-): AgedServer & { start(): Promise<void> } {
+): PileusServer {
   const first = join(folder, 'm1');
   const others = Array.from({ length: setup.members - 1 }, (_, at) => join(folder, `m${at + 2}`));
   const show = async (name: string) =>
@@ -65,6 +71,7 @@ export function pileusServer(
     name: setup.members === 1 ? 'Pileus' : `Pileus, ${setup.members} members`,
     replicas: 3,
     folder,
+    data: first,
     async start() {
       fs.mkdirSync(folder);
       const gateway = gatewaySettingsFor(setup.spanBytes);
