@@ -3,8 +3,8 @@ import { systemClock } from '#common/clock';
 import { Failure, isFailure, messageOf, systemCodeOf } from '#common/failure';
 import { retry } from '#common/time/retry';
 import { type DataFolder, findRunningPid } from '#membership/folder/data-folder';
-import type { CallName, CallResult } from '#server/operator/call-table';
-import { type CommandArguments, call } from '#server/operator/client';
+import type { CallName, CallResult, CommandArguments } from '#server/operator/call-table';
+import { call } from '#server/operator/client';
 
 const silenceMsMax = 600_000;
 const everySecond = { clock: systemClock, firstMs: 1_000, maxMs: 1_000, attemptsMax: Infinity };

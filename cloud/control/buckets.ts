@@ -42,7 +42,7 @@ export const bucketRoutes = (call: OperatorCall): Route<Caller>[] => [
         // No code fits the devices.
         if (!isFailure(error, 'conflict') && !isFailure(error, 'invalid')) throw error;
       });
-      return { body: { erasure_code: (forecast as { code?: object } | undefined)?.code ?? null } };
+      return { body: { erasure_code: forecast?.code ?? null } };
     },
   }),
   route.put('/v1/buckets/:name/erasure-code', {
@@ -55,7 +55,7 @@ export const bucketRoutes = (call: OperatorCall): Route<Caller>[] => [
     handle: async (request) => {
       const { project, container } = bucketOf(request);
       const { force = false, ...named } = request.body;
-      const { code } = (await call('forecast-code', { code: named, force })) as { code: object };
+      const { code } = await call('forecast-code', { code: named, force });
       return { body: { bucket: await call('bucket-create', { project, container, code }) } };
     },
   }),
@@ -72,12 +72,11 @@ export const bucketRoutes = (call: OperatorCall): Route<Caller>[] => [
       const { query } = request;
       const nameMarker = query.get('key_marker');
       const versionMarker = query.get('version_marker') ?? '';
-      const page = await call('bucket-folder-list', {
+      const { folders, next } = await call('bucket-folder-list', {
         ...bucketOf(request),
         prefix: query.get('prefix') ?? '',
         ...(nameMarker && { after: { nameMarker, versionMarker } }),
       });
-      const { folders, next } = page as { folders: unknown; next?: Record<string, string> };
       const markers = next && { key_marker: next.nameMarker, version_marker: next.versionMarker };
       return { body: { folders, next: markers ?? null } };
     },

@@ -52,7 +52,7 @@ function callerOf(token: string): Caller | undefined {
 
 /** Scripted responses of the operator calls and of the other services. */
 let asked: unknown[] = [];
-const call: OperatorCall = async (name, args) => {
+const answer = async (name: string, args: unknown): Promise<unknown> => {
   asked.push([name, args]);
   if (name === 'node-may-stop') throw new Failure('busy', 'node-needed', 'second is needed');
   if (name === 'ring-undo')
@@ -61,6 +61,7 @@ const call: OperatorCall = async (name, args) => {
   if (name === 'host-list') return [{ name: 'rack2', tunnel: '10.9.0.2/24', since: null }];
   return { devices: [], call: name };
 };
+const call = answer as OperatorCall;
 const ask: InProcessCall = async ({ method, path, body }) => {
   asked.push([method, path, body]);
   if (path.startsWith('/identity')) {

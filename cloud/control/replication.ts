@@ -6,6 +6,7 @@ import {
   type Route,
   routesFor,
 } from '#cloud/api';
+import type { CallResult } from '#server/operator/call-table';
 import type { OperatorCall } from './cloud/operator-calls.ts';
 import { callAsUser, type Json } from './service-calls.ts';
 
@@ -16,26 +17,10 @@ interface Backlog {
   readonly error: string | null;
 }
 
-interface RegionLine {
-  readonly name: string;
-  readonly state: string;
-  readonly replication: {
-    readonly lag_seconds: number;
-    readonly lag_unknown: boolean;
-    readonly resources: readonly (Backlog & { readonly kind: string; readonly name: string })[];
-  } | null;
-}
-
-interface BucketCopies {
-  readonly policy: string;
-  readonly home: string | null;
-  readonly regions: readonly string[];
-  readonly leaving: readonly string[];
-  readonly missing?: readonly string[];
-}
+type RegionLine = CallResult<'region-status'>[number];
 
 export function replicationRoutes(call: OperatorCall, ask: InProcessCall): Route<Caller>[] {
-  const regionLines = async () => (await call('region-status')) as readonly RegionLine[];
+  const regionLines = () => call('region-status');
   return [
     route.get('/v1/replication/policies', {
       policy: 'region:list',
@@ -54,7 +39,7 @@ export function replicationRoutes(call: OperatorCall, ask: InProcessCall): Route
           regions,
           leaving,
           missing = [],
-        } = (await call('policy-show', location)) as BucketCopies;
+        } = await call('policy-show', location);
         const resource = { kind: 'bucket', name: `${location.account}/${location.container}` };
         const copies = (await regionLines())
           .filter(({ name }) => regions.includes(name) || leaving.includes(name))
@@ -68,7 +53,7 @@ export function replicationRoutes(call: OperatorCall, ask: InProcessCall): Route
             }),
             leaving: leaving.includes(line.name),
           }));
-        const rules = (await call('replication-backlog', location)) as Backlog;
+        const rules = await call('replication-backlog', location);
         return { body: { policy, home, copies, missing, rules: backlogView(request, rules) } };
       },
     }),

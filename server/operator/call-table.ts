@@ -49,6 +49,10 @@ import { type CallPage, cursor, erasureCode, storageCallTable } from './storage-
 
 export type CallName = keyof typeof callTable;
 export type CallArguments<Name extends CallName> = ArgumentsOf<typeof callTable, Name>;
+/** The values are as the user typed them; the server validates them. */
+export type CommandArguments<Name extends CallName> = {
+  readonly [Key in keyof CallArguments<Name>]?: unknown;
+};
 export type CallResult<Name extends CallName> = ResultOf<typeof callTable, Name>;
 export type Handlers<Prefix extends string = ''> = HandlersOf<typeof callTable, Prefix>;
 

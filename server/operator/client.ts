@@ -6,12 +6,7 @@ import { Failure, type FailureKind, systemCodeOf } from '#common/failure';
 import { commandName, shellWord } from '#common/system/environment';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { Progress } from '#wire/operator/protocol';
-import type { CallArguments, CallName, CallResult } from './call-table.ts';
-
-/** The values are as the user typed them; the server validates them. */
-export type CommandArguments<Name extends CallName> = {
-  readonly [Key in keyof CallArguments<Name>]?: unknown;
-};
+import type { CallName, CallResult, CommandArguments } from './call-table.ts';
 
 export interface CallOptions {
   readonly onProgress?: (progress: Progress) => void;

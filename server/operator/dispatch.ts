@@ -3,11 +3,28 @@ import type { TSchema } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure } from '#common';
 import type { Progress } from '#wire/operator/protocol';
-import { type CallName, callTable, type Handlers } from './call-table.ts';
+import {
+  type CallName,
+  type CallResult,
+  type CommandArguments,
+  callTable,
+  type Handlers,
+} from './call-table.ts';
 
 const ofMembers = /^(address-|maintenance-|upgrade-|join-|controller-|recover$|member-find$)/;
 const isCallName = (name: string): name is CallName => Object.hasOwn(callTable, name);
 
+export function dispatch<Name extends CallName>(
+  handlers: Partial<Handlers>,
+  name: Name,
+  args?: CommandArguments<Name>,
+): Promise<CallResult<Name>>;
+export function dispatch(
+  handlers: Partial<Handlers>,
+  name: string,
+  args?: unknown,
+  report?: (progress: Progress) => void,
+): Promise<unknown>;
 export async function dispatch(
   handlers: Partial<Handlers>,
   name: string,

@@ -68,7 +68,7 @@ async function listen(controller: ControlCore): Promise<string> {
     port: 0,
     services: {},
     ofControl: {
-      call: async () => ({}),
+      call: () => Promise.reject(new Error('This test makes no operator call')),
       emptying: { plan: async () => [], begin: async () => [] },
       findContainers: async () => [],
     },

@@ -159,7 +159,7 @@ async function hostsOf({ call, ask }: HostParts, request: Request) {
     servicesOf(ask, request),
     callAsUser(ask, request, { path, version }),
   ]);
-  const members = new Map((joining as Json[]).map((one) => [String(one.name), one]));
+  const members = new Map(joining.map((one) => [one.name, { ...one }]));
   const known = listIn(hypervisors, 'hypervisors').map((one) => {
     const name = String(one.hypervisor_hostname);
     const service = services.find(({ host }) => host === name);

@@ -1,11 +1,12 @@
 /** Operator calls, as commands make them on the control socket, and their errors over HTTP. */
 import { Failure, type FailureKind, isFailure } from '#common';
+import type { CallName, CallResult, CommandArguments } from '#server/operator/call-table';
 
 /** Supplied by `server/`, with the same names and validation as on the control socket. */
-export type OperatorCall = (
-  name: string,
-  args?: Readonly<Record<string, unknown>>,
-) => Promise<unknown>;
+export type OperatorCall = <Name extends CallName>(
+  name: Name,
+  args?: CommandArguments<Name>,
+) => Promise<CallResult<Name>>;
 
 /** The messages of these kinds are meant for the operator; others only go to the log. */
 const codes: Partial<Record<FailureKind, string>> = {

@@ -17,14 +17,12 @@ const RegionChange = closedObject({
   force: Type.Optional(Type.Boolean()),
 });
 
-type RegionLine = Readonly<Record<'name' | 'state' | 'api' | 'dashboard', string>>;
-
 export function regionRoutes(call: OperatorCall): Route<Caller>[] {
   return [
     route.get('/v1/regions', {
       policy: 'region:list',
       handle: async () => {
-        const lines = (await call('region-status')) as readonly RegionLine[];
+        const lines = await call('region-status');
         const regions = lines.map(({ name, state, api, dashboard }) => ({
           name,
           local: state === 'local',

@@ -2,7 +2,6 @@
 import Type from 'typebox';
 import { type ApiReply, type Caller, closedObject, type Route, routesFor } from '#cloud/api';
 import { isFailure } from '#common';
-import type { Json } from '../service-calls.ts';
 import { machineRoutes } from './machines.ts';
 import type { OperatorCall } from './operator-calls.ts';
 import { overviewRoutes } from './overview.ts';
@@ -34,8 +33,6 @@ const NewDisks = closedObject({
 
 const NewNode = closedObject({ name: Name, zone: Zone });
 
-const statusOf = async (call: OperatorCall) => (await call('status')) as Json;
-
 export function cloudRoutes(call: OperatorCall): Route<Caller>[] {
   return [
     route.get('/v1/cloud/status', {
@@ -45,13 +42,13 @@ export function cloudRoutes(call: OperatorCall): Route<Caller>[] {
     route.get('/v1/cloud/machines', {
       policy: 'cloud:get',
       handle: async () => {
-        const { machines, regions, redundancy } = await statusOf(call);
+        const { machines, regions, redundancy } = await call('status');
         return { body: { machines, regions, redundancy } };
       },
     }),
     route.get('/v1/cloud/jobs', {
       policy: 'cloud:get',
-      handle: async () => ({ body: { jobs: (await statusOf(call)).jobs } }),
+      handle: async () => ({ body: { jobs: (await call('status')).jobs } }),
     }),
     ...deviceRoutes(call),
     ...ringRoutes(call),
@@ -66,7 +63,7 @@ function deviceRoutes(call: OperatorCall): Route<Caller>[] {
   return [
     route.get('/v1/cloud/devices', {
       policy: 'cloud:get',
-      handle: async () => ({ body: { devices: (await statusOf(call)).devices } }),
+      handle: async () => ({ body: { devices: (await call('status')).devices } }),
     }),
     route.post('/v1/cloud/devices', {
       policy: 'device:add',

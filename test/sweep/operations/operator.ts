@@ -1,8 +1,7 @@
 /** An entry for each of the operator's calls about buckets, keys, images and volumes. */
 
 import { accountOf } from '#proxy/authenticator';
-import type { CallName } from '../../../server/operator/call-table.ts';
-import type { CommandArguments } from '../../../server/operator/client.ts';
+import type { CallName, CommandArguments } from '../../../server/operator/call-table.ts';
 import type { Cloud } from '../fixture/cloud.ts';
 import type { Subject } from '../fixture/kinds.ts';
 import { s3 } from '../fixture/requests.ts';

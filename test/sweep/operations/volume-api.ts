@@ -1,6 +1,5 @@
 /** An entry for each workflow of the volume API, and for the operator's calls that run them. */
-import type { CallName } from '../../../server/operator/call-table.ts';
-import type { CommandArguments } from '../../../server/operator/client.ts';
+import type { CallName, CommandArguments } from '../../../server/operator/call-table.ts';
 import type { Subject } from '../fixture/kinds.ts';
 import { Refusal } from '../fixture/requests.ts';
 import { jobs } from '../machine/jobs.ts';
