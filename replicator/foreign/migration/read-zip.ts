@@ -1,5 +1,5 @@
 /** Reads the small ZIP archive in which MinIO exports its IAM. */
-import { inflateRawSync } from 'node:zlib';
+import { crc32, inflateRawSync } from 'node:zlib';
 
 const unpackedBytesMax = 256 * 2 ** 20;
 const [stored, entryBytes, headerBytes] = [0, 46, 30];
@@ -21,7 +21,10 @@ export function readZip(archive: Buffer): ReadonlyMap<string, Buffer> {
         : inflateRawSync(packed, { maxOutputLength: roomBytes });
     roomBytes -= content.length;
     const nameEnd = entry + entryBytes + short(entry + 28);
-    files.set(archive.toString('utf8', entry + entryBytes, nameEnd), content);
+    const name = archive.toString('utf8', entry + entryBytes, nameEnd);
+    if (crc32(content) !== archive.readUInt32LE(entry + 16))
+      throw new Error(`The checksum of ${name} in the archive is wrong`);
+    files.set(name, content);
     entry = nameEnd + short(entry + 30) + short(entry + 32);
   }
   return files;
