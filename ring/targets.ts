@@ -111,7 +111,7 @@ export function weightedChildren(tree: Tree, domain: number): number[] {
   return children;
 }
 
-interface Claim {
+interface ShareBounds {
   readonly weight: number;
   readonly least: number;
   readonly most: number;
@@ -121,7 +121,7 @@ interface Claim {
  * Splits `total` by weight within each share's bounds: share = clamp(weight × λ). It finds λ by
  * walking the points where a share enters or leaves its bounds.
  */
-export function splitByWeight(claims: readonly Claim[], total: number): number[] {
+export function splitByWeight(claims: readonly ShareBounds[], total: number): number[] {
   const steps = claims.flatMap((claim) => [
     { at: claim.least / claim.weight, slope: claim.weight, free: 1 },
     { at: claim.most / claim.weight, slope: -claim.weight, free: -1 },
@@ -147,7 +147,7 @@ export function splitByWeight(claims: readonly Claim[], total: number): number[]
 }
 
 /** Puts the last rounding error of the sum onto the shares that have space for it. */
-function settle(claims: readonly Claim[], shares: number[], total: number): number[] {
+function settle(claims: readonly ShareBounds[], shares: number[], total: number): number[] {
   let rest = total - shares.reduce((sum, share) => sum + share, 0);
   for (const [index, claim] of claims.entries()) {
     const share = shares[index] as number;

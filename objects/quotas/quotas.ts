@@ -77,7 +77,7 @@ export class Quotas implements QuotaService {
     if (scopes.length === 0) return unlimitedClaim;
     options?.authorize?.();
     const container = 'id' in place ? countedOf(place) : undefined;
-    const claim = new Claim(this.parts.threads, { account, container, scopes });
+    const claim = new HeldQuota(this.parts.threads, { account, container, scopes });
     await claim.add(need);
     return claim;
   }
@@ -152,7 +152,7 @@ function amountOf({ bytes, containers, parts, ...usage }: PolicyUsage): Amount {
   return { bytes, objects, entries: objects + parts + containers };
 }
 
-class Claim implements QuotaClaim {
+class HeldQuota implements QuotaClaim {
   isOpen = true;
   private readonly threads: ThreadCalls;
   private readonly request: Omit<Request, 'amount'>;

@@ -32,7 +32,7 @@ import { writeRow } from '../write-row.ts';
 import { chooseParts, combinedEtag } from './upload-parts.ts';
 import {
   allParts,
-  type Claim,
+  type Completer,
   completing,
   decodeUpload,
   encodeUpload,
@@ -160,7 +160,7 @@ function whileClaimed(context: ObjectContext, { name }: UploadRef): () => void {
   };
 }
 
-const sameClaim = (a: Claim | undefined, b: Claim | undefined) =>
+const sameClaim = (a: Completer | undefined, b: Completer | undefined) =>
   a?.by === b?.by && a?.atUs === b?.atUs;
 
 /**
@@ -168,7 +168,7 @@ const sameClaim = (a: Claim | undefined, b: Claim | undefined) =>
  * respected until it expires, so that one upload never becomes two versions. Returns the previous
  * state.
  */
-async function claim(context: ObjectContext, ref: UploadRef, mine: Claim): Promise<UploadRow> {
+async function claim(context: ObjectContext, ref: UploadRef, mine: Completer): Promise<UploadRow> {
   let before = await getUpload(context, ref);
   await context.tables.update(uploadRef(ref.container, ref.name, ref.uploadId), (present) => {
     if (present === undefined) throw uploadMissing(ref);
@@ -185,7 +185,7 @@ function isClaimed(context: ObjectContext, { state, claim }: UploadRow, self: st
   return isRecent(context.clock, claim.atUs, claimLifeUs);
 }
 
-async function reopen(context: ObjectContext, ref: UploadRef, mine: Claim): Promise<void> {
+async function reopen(context: ObjectContext, ref: UploadRef, mine: Completer): Promise<void> {
   await context.tables.update(uploadRef(ref.container, ref.name, ref.uploadId), (present) => {
     if (present === undefined) throw uploadMissing(ref);
     const { upload, claim } = decodeUpload(present);
@@ -216,7 +216,7 @@ export async function abortUpload(context: ObjectContext, ref: UploadRef): Promi
 async function end(
   context: ObjectContext,
   ref: UploadRef,
-  claim: Claim | undefined,
+  claim: Completer | undefined,
 ): Promise<boolean> {
   const at = uploadRef(ref.container, ref.name, ref.uploadId);
   const { changed } = await context.tables.update(at, (present) =>

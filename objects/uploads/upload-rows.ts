@@ -15,7 +15,7 @@ export const partNumberMax = 10_000;
 export type UploadState = 'open' | 'completing';
 
 /** The process that is completing an upload. Two at once would write the object twice. */
-export interface Claim {
+export interface Completer {
   readonly by: string;
   readonly atUs: number;
 }
@@ -23,7 +23,7 @@ export interface Claim {
 export interface UploadRow {
   readonly upload: Upload;
   readonly state: UploadState;
-  readonly claim?: Claim;
+  readonly claim?: Completer;
 }
 
 export interface PartRow {
@@ -65,7 +65,7 @@ export function decodeUpload(row: StoredRow): UploadRow {
   };
 }
 
-function claimOf({ by, atUs }: Fields): { readonly claim?: Claim } {
+function claimOf({ by, atUs }: Fields): { readonly claim?: Completer } {
   return by === undefined ? {} : { claim: { by, atUs: Number(atUs) } };
 }
 

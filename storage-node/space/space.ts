@@ -21,7 +21,7 @@ export interface SpaceOptions {
 }
 
 /** The space for the copies of one compaction. */
-export interface Claim {
+export interface CompactionSpace {
   /** Reports bytes that were written. */
   spend(bytes: number): void;
   end(): void;
@@ -161,7 +161,7 @@ export class Space {
    * Undefined while other compactions have the space, or if there is none. The only claim on a file
    * system may take the last free bytes and the ballast, since nothing else would free space.
    */
-  async claim(bytes: number): Promise<Claim | undefined> {
+  async claim(bytes: number): Promise<CompactionSpace | undefined> {
     const { account } = this;
     if (!this.isClaimed) await this.makeRoom(bytes);
     const othersBytes = account.claimedBytes;

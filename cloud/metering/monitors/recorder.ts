@@ -16,7 +16,7 @@ import { keepUsOf } from '../series/archive.ts';
 import type { Value } from '../store/varints.ts';
 import type { ResourceRow } from '../tables.ts';
 import type { Meter, Sample } from './monitor.ts';
-import { type Claim, isRecorderOwned, moveResourceAside } from './set-aside.ts';
+import { isRecorderOwned, moveResourceAside, type Ownership } from './set-aside.ts';
 
 /** The creator of built-in metrics, which users cannot change. */
 export const builtInCreator: Creator = { userId: 'pileus', projectId: '' };
@@ -171,7 +171,11 @@ export class Recorder {
     return fresh;
   }
 
-  private async rightfulRow(tx: Tx, id: string, claim: Claim): Promise<ResourceRow | undefined> {
+  private async rightfulRow(
+    tx: Tx,
+    id: string,
+    claim: Ownership,
+  ): Promise<ResourceRow | undefined> {
     const row = await presentResource(tx, id);
     if (row === undefined || (await isRecorderOwned(tx, row, claim))) return row;
     const movedTo = await moveResourceAside(tx, row, claim);

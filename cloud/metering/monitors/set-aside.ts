@@ -6,13 +6,17 @@ import type { Tx } from '../core.ts';
 import { creatorOfRow, derivedIdOf, presentResource } from '../resources/resource-rows.ts';
 import type { ResourceRow } from '../tables.ts';
 
-export interface Claim {
+export interface Ownership {
   readonly creator: Creator;
   readonly projectId: string | null;
 }
 
 /** Whether the recorder, or an operator for the same project, created the row. */
-export async function isRecorderOwned(tx: Tx, row: ResourceRow, claim: Claim): Promise<boolean> {
+export async function isRecorderOwned(
+  tx: Tx,
+  row: ResourceRow,
+  claim: Ownership,
+): Promise<boolean> {
   if (row.creator_project_id === claim.creator.projectId) return true;
   if (claim.projectId === null || row.creator_project_id === claim.projectId) return false;
   // Earlier versions overwrote the project of any row, so only the first revision is reliable.
@@ -20,7 +24,11 @@ export async function isRecorderOwned(tx: Tx, row: ResourceRow, claim: Claim): P
   return (first ?? row).project_id === claim.projectId;
 }
 
-export async function moveResourceAside(tx: Tx, row: ResourceRow, claim: Claim): Promise<string> {
+export async function moveResourceAside(
+  tx: Tx,
+  row: ResourceRow,
+  claim: Ownership,
+): Promise<string> {
   let id = row.id;
   do id = derivedIdOf(id, creatorOfRow(row));
   while ((await presentResource(tx, id)) !== undefined);

@@ -18,7 +18,7 @@
 import { type Clock, isFailure, type StepOutcome } from '#common';
 import { logHeaderBytes } from '../../log/log.ts';
 import { type LogItem, walkLog } from '../../log/walk-log.ts';
-import type { Claim, Space } from '../../space/space.ts';
+import type { CompactionSpace, Space } from '../../space/space.ts';
 import { Churn } from './churn.ts';
 import { CutPlan, type Stretch } from './cut-plan.ts';
 import { FileChoice, gainBytesMin, liveFractionOfFull } from './file-choice.ts';
@@ -46,7 +46,7 @@ interface Walk {
   readonly file: number;
   readonly from: number;
   /** Absent for a walk that copies nothing. */
-  readonly claim?: Claim;
+  readonly claim?: CompactionSpace;
   /** Absent if the range need not be read. */
   readonly visit: ((item: LogItem) => Promise<void> | undefined) | undefined;
   readonly finish: () => Promise<void>;
