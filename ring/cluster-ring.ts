@@ -6,6 +6,7 @@
  * 3. Rebalance until nothing moves. Several replicas of a partition may then differ from `old`;
  *    `waves.ts` moves them one at a time.
  */
+import { sumOf } from '#common';
 import { buildRing } from './builder.ts';
 import type { RingDevice } from './device.ts';
 import { largestGroup, machineOf, redundantDomainsMin } from './machines.ts';
@@ -162,5 +163,4 @@ function mostOnOneMachine(ring: Ring): number {
   return most;
 }
 
-const sumOf = (values: readonly number[]): number => values.reduce((sum, one) => sum + one, 0);
 const weightOf = (devices: Machine): number => sumOf(devices.map(({ weight }) => weight));

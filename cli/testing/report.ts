@@ -1,4 +1,5 @@
 /** The end of the output of `pileus test`: failures, costly files, counts, and what did not run. */
+import { sumOf } from '#common';
 import type { Check } from './checks.ts';
 import { kinds } from './kinds.ts';
 import { needsOf } from './needs.ts';
@@ -19,16 +20,15 @@ export interface Results {
 }
 
 const costliestMax = 15;
-const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
 export const filesOf = (count: number): string => `${count} test ${count === 1 ? 'file' : 'files'}`;
 
 export function totalsOf({ checks, outcomes }: Results) {
   const files = outcomes.flatMap((outcome) => outcome.files);
   const failedChecks = checks.filter(({ passed }) => !passed).length;
   return {
-    passed: checks.length - failedChecks + sum(files.map(({ passed }) => passed)),
-    failed: failedChecks + sum(outcomes.map(failedOf)),
-    skipped: sum(files.map(({ skipped }) => skipped.length)),
+    passed: checks.length - failedChecks + sumOf(files.map(({ passed }) => passed)),
+    failed: failedChecks + sumOf(outcomes.map(failedOf)),
+    skipped: sumOf(files.map(({ skipped }) => skipped.length)),
   };
 }
 
@@ -36,7 +36,7 @@ export function renderReport(results: Results): string {
   const files = results.outcomes.flatMap((outcome) => outcome.files);
   const { passed, failed, skipped } = totalsOf(results);
   const seconds = Math.round(results.seconds);
-  const detached = sum(files.map(({ detachedSeconds }) => detachedSeconds));
+  const detached = sumOf(files.map(({ detachedSeconds }) => detachedSeconds));
   const processorSeconds = Math.round(results.processorSeconds + detached);
   const sections = [
     costliest(files),
@@ -86,7 +86,7 @@ function table(checks: readonly Check[], files: readonly FileOutcome[]): string[
     name.padEnd(15) + cells.map((cell) => String(cell).padStart(9)).join('');
   const kindRows = [...kinds, 'postgresql'].flatMap((label) => {
     const own = files.filter((file) => file.label === label);
-    const total = (of: (file: FileOutcome) => number) => Math.round(sum(own.map(of)));
+    const total = (of: (file: FileOutcome) => number) => Math.round(sumOf(own.map(of)));
     const counts = [
       total(({ passed }) => passed),
       total(({ failed }) => failed),

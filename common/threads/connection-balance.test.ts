@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
+import { sumOf } from '../amounts.ts';
 import { VirtualClock } from '../clock.ts';
-import { ConnectionBalance, chooseWorker, sum } from './connection-balance.ts';
+import { ConnectionBalance, chooseWorker } from './connection-balance.ts';
 
 function processOf(weighted: readonly number[], isBusy: boolean) {
   const [clock, weights] = [new VirtualClock(), Float32Array.from(weighted)];
@@ -83,8 +84,8 @@ test('closed connections are not counted, and long requests count as streams', a
     worker?.end(brief);
     await clock.advance(5);
   }
-  expect([sum(counts.active), sum(counts.streaming)]).toEqual([1, 1]);
+  expect([sumOf(counts.active), sumOf(counts.streaming)]).toEqual([1, 1]);
   worker?.end(long);
   await clock.advance(200);
-  expect([sum(counts.active), sum(counts.streaming)]).toEqual([0, 0]);
+  expect([sumOf(counts.active), sumOf(counts.streaming)]).toEqual([0, 0]);
 });

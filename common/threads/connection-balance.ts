@@ -4,6 +4,7 @@
  * share of the active ones ends some after their next response, and their clients connect again. A
  * worker without weight ends all.
  */
+import { sumOf } from '../amounts.ts';
 import type { Clock } from '../clock.ts';
 
 /** In shared memory, by worker. */
@@ -92,15 +93,13 @@ export class ConnectionBalance {
     }
     Atomics.store(counts.active, self, own);
     Atomics.store(counts.streaming, self, streaming);
-    const fair = (sum(counts.active) * (weights[self] ?? 0)) / sum(weights);
+    const fair = (sumOf(counts.active) * (weights[self] ?? 0)) / sumOf(weights);
     // Without a tolerance of 10 %, large numbers of connections would never settle.
     const share = Math.floor(1.1 * Math.ceil(fair));
     // With fewer connections than workers, every share is small. Moving one would gain nothing.
-    const isRelieved = fair < 0.5 && sum(counts.active) >= sum(weights);
+    const isRelieved = fair < 0.5 && sumOf(counts.active) >= sumOf(weights);
     this.excess = wasBusy() ? Math.max(0, Math.ceil((own - (isRelieved ? 0 : share)) / 2)) : 0;
     this.isLooking = false;
     if (own > 0 || this.active.size > 0) this.look();
   }
 }
-
-export const sum = (values: Iterable<number>): number => [...values].reduce((a, b) => a + b, 0);

@@ -1,6 +1,7 @@
 /** Decides how many workers take connections, and in which proportions. Pure. */
+
 import type { Random } from '#common';
-import { sum } from '#common/threads/connection-balance';
+import { sumOf } from '#common';
 
 export interface Load {
   /** The event loop utilization of each worker that takes connections. */
@@ -71,7 +72,7 @@ export class Scaling {
 
   private wanted({ utilizations, clients, streams }: Load): number {
     const { workersMin, workersMax, cores } = this.limits;
-    const [serving, total] = [utilizations.length, sum(utilizations)];
+    const [serving, total] = [utilizations.length, sumOf(utilizations)];
     let needed = serving;
     if (total > serving * busyUtilization) needed = serving * growthFactor;
     else if (total < serving * idleUtilization) needed = Math.ceil(total / targetUtilization);
@@ -107,7 +108,7 @@ const weightMin = 0.01;
  * jobs. The busier ones therefore get a smaller share of the connections, down to none.
  */
 export function nextWeights(weights: readonly number[], utilizations: readonly number[]): number[] {
-  const mean = sum(utilizations) / utilizations.length;
+  const mean = sumOf(utilizations) / utilizations.length;
   if (mean < idleUtilization) return weights.map((weight) => Math.min(1, weight * stepMax));
   const next = weights.map((weight, worker) => {
     const factor = mean / (utilizations[worker] ?? mean);

@@ -11,10 +11,10 @@ import {
   type Logger,
   reportFailure,
   reportSuccess,
+  sumOf,
   type Undo,
   unlessLate,
 } from '#common';
-import { sum } from '#common/threads/connection-balance';
 import type { WorkerStores } from '#storage-node';
 import type { DeviceService } from '#wire';
 import type { SharedCounters } from '../process/context.ts';
@@ -113,9 +113,9 @@ export class WorkerScaler {
     const { pool, clock, counters, hasBackgroundLoad } = this.parts;
     const nowMs = clock.monotonicMs();
     const utilizations = pool.takeUtilizations().slice(0, this.serving);
-    const clients = sum(counters.http.active);
+    const clients = sumOf(counters.http.active);
     const background = clients > 0 && hasBackgroundLoad() ? 2 : 0;
-    const streams = sum(counters.http.streaming) + sum(counters.devices.active) + background;
+    const streams = sumOf(counters.http.streaming) + sumOf(counters.devices.active) + background;
     if (this.growing === undefined) {
       this.wanted = this.parts.scaling.next({ utilizations, clients, streams }, nowMs);
       if (this.wanted < this.serving) this.serve(this.wanted);
@@ -196,7 +196,7 @@ export class WorkerScaler {
     if (this.serving === 1 || this.window.push(utilizations) < samplesPerWeighing) return;
     const samples = this.window.splice(0);
     const means = utilizations.map(
-      (_, at) => sum(samples.map((one) => one[at] ?? 0)) / samples.length,
+      (_, at) => sumOf(samples.map((one) => one[at] ?? 0)) / samples.length,
     );
     const { weights } = this.parts.counters;
     weights.set(nextWeights([...weights.subarray(0, this.serving)], means));

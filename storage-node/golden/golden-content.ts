@@ -39,7 +39,6 @@ export const goldenRows: readonly RowWrite[] = [
   rowOf('large meta', 1_700_000_000_000_004, { meta: seededRandom(4).bytes(5000) }),
   rowOf('𐀀 gone', 1_700_000_000_000_005, { deleted: true, meta: Buffer.alloc(0), bytes: 0 }),
 ];
-export const goldenDigest = { partition: 'päth', hash: 0xfedcba98 };
 export const goldenPromise = {
   key: key('plain'),
   ballot: { timeUs: 1_800_000_000_000_000, coordinator: 7 },

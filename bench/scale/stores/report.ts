@@ -1,5 +1,5 @@
 /** The result of `pileus bench scale`: ratios, limits and an extrapolation. */
-import { defaultsOf } from '#common';
+import { defaultsOf, sumOf } from '#common';
 import { replicatorSettings } from '#replicator/settings';
 import { median } from '../../compare.ts';
 import { devicesOf, type StoreSpec } from './dataset.ts';
@@ -54,10 +54,9 @@ interface Definition extends Omit<Judged, 'met'> {
 export const largeServer = { objects: 500_000_000, replicas: 3, devices: 12 };
 const mebibyte = 1024 * 1024;
 
-const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
 const middle = (values: readonly number[]): number => median(values) ?? 0;
 /** For requests, whose background work comes in bursts that a median would leave out. */
-const mean = (values: readonly number[]): number => sum(values) / values.length;
+const mean = (values: readonly number[]): number => sumOf(values) / values.length;
 
 function timed(id: FigureId, name: string, unit: string, limit: number): Definition {
   const combine = unit === 'ms' ? mean : middle;
@@ -158,7 +157,7 @@ export function calculateLargeServer(
 /** The limit applies to the median, since a background index check can affect any sample. */
 export function summarizeReads(row: ReadsRow): DiskReadsRow {
   const total = (field: 'reads' | 'read_bytes' | 'writes') =>
-    middle(row.samples.map((disks) => sum(disks.map((disk) => disk[field]))));
+    middle(row.samples.map((disks) => sumOf(disks.map((disk) => disk[field]))));
   const busiest = row.samples.map((disks) => Math.max(...disks.map(({ reads }) => reads)));
   const limit = row.request === 'small GET' && row.state === 'steady' ? 2 : null;
   return {
