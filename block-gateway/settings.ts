@@ -1,5 +1,8 @@
 /** The settings of the block gateway. */
-import { declareSettings, type SettingsOf } from '#common';
+
+import { declareSettings, Failure, type SettingsOf } from '#common';
+import { batchBytes } from './engine/log/log-format.ts';
+import { pageBytes, sectorBytes } from './engine/units.ts';
 
 const kib = 1024;
 const mib = 1024 * kib;
@@ -306,3 +309,18 @@ export const blockGatewaySettings = declareSettings({
 });
 
 export type BlockGatewaySettings = SettingsOf<typeof blockGatewaySettings>;
+
+/** Checks the constraints that a single setting's range cannot express. */
+export function checkGatewaySettings(settings: BlockGatewaySettings): void {
+  const { segmentBytes, logFileBytes } = settings;
+  if (segmentBytes % sectorBytes !== 0 || logFileBytes % pageBytes !== 0) {
+    const message =
+      'gateway.segmentBytes must be a multiple of 512, and gateway.logFileBytes of 4096';
+    throw new Failure('invalid', 'bad-settings', message, {
+      facts: { segmentBytes, logFileBytes },
+    });
+  }
+  if (logFileBytes >= batchBytes(1, segmentBytes)) return;
+  const message = 'A segment does not fit in a write-log file. Raise gateway.logFileBytes';
+  throw new Failure('invalid', 'bad-settings', message, { facts: { segmentBytes, logFileBytes } });
+}

@@ -80,7 +80,7 @@ export function environmentWarnings(env: NodeJS.ProcessEnv): string[] {
 /** The warnings that a detached cloud has printed about its environment. */
 export function warningsOfStart(folder: DataFolder): string[] {
   const output = fs.readFileSync(folder.path('log', 'start.log'), 'utf8');
-  return output.match(/(?<=^warning: )The variable .*/gm) ?? [];
+  return output.match(/(?<=^warning: )(The variable|PILEUS_\w+:|\w+\.\w+[: ]).*/gm) ?? [];
 }
 
 async function missingBuckets(folder: DataFolder, names: readonly string[]): Promise<string[]> {

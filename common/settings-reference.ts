@@ -1,6 +1,6 @@
 /** The settings reference page, rendered from the declarations so that it cannot be out of date. */
 import { formatExactBytes, formatExactDuration } from './amounts.ts';
-import { amountOf, exampleOf, type Setting, type SettingsDeclaration } from './settings.ts';
+import { amountOf, type Setting, type SettingsDeclaration } from './settings.ts';
 
 const writers = { bytes: formatExactBytes, duration: formatExactDuration, number: String };
 
@@ -16,10 +16,8 @@ function rangeOf(name: string, setting: Setting): string {
       return setting.choices.join(', ');
     case 'switch':
       return 'true, false';
-    case 'text': {
-      const example = setting.pattern === undefined ? setting.example : exampleOf(setting);
-      return example === undefined ? 'text' : `text like \`${example}\``;
-    }
+    case 'text':
+      return setting.example === undefined ? 'text' : `text like \`${setting.example}\``;
   }
 }
 

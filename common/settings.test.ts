@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { formatExactBytes, formatExactDuration, parseBytes, parseDuration } from './amounts.ts';
-import { declareSettings, defaultsOf, parseSettings } from './settings.ts';
+import { lenient, listOf, matching, words } from './setting-parsers.ts';
+import { declareSettings, defaultsOf, examineSettings, parseSettings } from './settings.ts';
 import { renderSettingsReference } from './settings-reference.ts';
 import { withCode } from './testing/failures.ts';
 
@@ -11,7 +12,12 @@ const rooms = {
   }),
   proxy: declareSettings({
     mode: { type: 'choice', default: 'fast', choices: ['fast', 'slow'], about: 'How.' },
-    region: { type: 'text', default: 'one', pattern: /^[a-z]+$/, about: 'Where.' },
+    region: {
+      type: 'text',
+      default: 'one',
+      parse: matching(/^[a-z]+$/, 'letters'),
+      about: 'Where.',
+    },
     share: { type: 'number', default: 0.5, min: 0, max: 1, about: 'How much.' },
   }),
 };
@@ -35,7 +41,7 @@ test('all errors are reported together, with suggestions', () => {
   expect(() => parseSettings(rooms, document)).toThrow(
     withCode(
       'bad-settings',
-      /proxi: .*\(did you mean proxy\?\)[\s\S]*reserveByte: .*\(did you mean reserveBytes\?\)[\s\S]*reserveBytes: expected a whole number from 0 to 100, or a size such as .*, got 1.5[\s\S]*verify: expected true or false[\s\S]*mode: expected one of fast, slow[\s\S]*region: expected text like[\s\S]*share: expected a number from 0 to 1/,
+      /proxi: .*\(did you mean proxy\?\)[\s\S]*reserveByte: .*\(did you mean reserveBytes\?\)[\s\S]*reserveBytes: expected a whole number from 0 to 100, or a size such as .*, got 1.5[\s\S]*verify: expected true or false[\s\S]*mode: expected one of fast, slow[\s\S]*region: expected letters[\s\S]*share: expected a number from 0 to 1/,
     ),
   );
   expect(() => parseSettings(rooms, [])).toThrow(withCode('bad-settings', /expected a section/));
@@ -81,11 +87,15 @@ test('a dotted name is a setting in its section, and may be given only once', ()
   );
 });
 
-test('the error for a pattern shows an example', () => {
-  const range = { type: 'text', default: '10.0.0.0/8', pattern: /^[\d./]+$/ } as const;
+test('the error of a parser shows an example', () => {
+  const range = {
+    type: 'text',
+    default: '10.0.0.0/8',
+    parse: matching(/^[\d./]+$/, 'a range'),
+  } as const;
   const network = declareSettings({ range: { ...range, example: '10.0.0.0/8', about: 'Where.' } });
   expect(() => parseSettings({ network }, { network: { range: 'x' } })).toThrow(
-    withCode('bad-settings', 'network.range: expected text like 10.0.0.0/8, got "x"'),
+    withCode('bad-settings', 'network.range: expected a range (example: 10.0.0.0/8)'),
   );
   expect(renderSettingsReference({ network })).toContain('| text like `10.0.0.0/8` |');
 });
@@ -101,7 +111,7 @@ test('booleans accept the words of YAML 1.1', () => {
 
 test('sizes, durations and lists accept their usual notations', () => {
   const any = { type: 'integer', default: 0, min: 0, max: 2 ** 40, about: 'x' } as const;
-  const ports = { type: 'text', default: '', pattern: /^[\w.,]*$/, about: 'x' } as const;
+  const ports = { type: 'text', default: '', parse: words, about: 'x' } as const;
   const room = declareSettings({
     copyBytesPerSecond: any,
     graceMs: any,
@@ -125,10 +135,27 @@ test('sizes, durations and lists accept their usual notations', () => {
     copyBytesPerSecond: 50 * 2 ** 20,
     graceMs: 172_800_000,
     idleMsMax: 90_000,
-    ports: '5432',
-    hosts: 'a.org,b.org',
-    names: 'a,b',
+    ports: ['5432'],
+    hosts: ['a.org', 'b.org'],
+    names: ['a', 'b'],
   });
   for (const wrong of [{ count: '5s' }, { graceMs: '5MiB' }, { graceMs: '5' }, { ports: [{}] }])
     expect(() => parse(wrong)).toThrow(withCode('bad-settings', 'expected'));
+});
+
+test('a mistake with which a release started is a doubt, and its entry is left out', () => {
+  const room = declareSettings({
+    ports: {
+      type: 'text',
+      default: '',
+      parse: listOf(lenient(matching(/^\d+$/, 'a port'))),
+      about: 'x',
+    },
+    idleMs: { type: 'integer', default: 0, min: 0, max: 1e6, about: 'x' },
+  });
+  expect(examineSettings({ room }, { room: { ports: '80, web, 443', idleMs: '5.000s' } })).toEqual({
+    settings: { room: { ports: ['80', '443'], idleMs: 5000 } },
+    written: { room: { ports: '80, web, 443', idleMs: 5000 } },
+    doubts: ['room.ports: entry 2: expected a port', expect.stringMatching(/^room.idleMs: 5.000/)],
+  });
 });

@@ -1,6 +1,9 @@
 /** Declares settings, and parses a document into frozen values with all errors reported. */
 import { parseBytes, parseDuration } from './amounts.ts';
 import { Failure } from './failure.ts';
+import { badInput, isBadInput } from './input/bad-input.ts';
+import { type Range, refuseGroupedDigits } from './input/numbers.ts';
+import { lenient, oneOf, type Parser } from './setting-parsers.ts';
 
 interface SettingBase {
   readonly about: string;
@@ -19,8 +22,9 @@ export interface NumberSetting extends Omit<IntegerSetting, 'type'> {
 export interface TextSetting extends SettingBase {
   readonly type: 'text';
   readonly default: string;
-  readonly pattern?: RegExp;
-  /** Shown in errors instead of the pattern. The default value is shown if it is absent. */
+  /** Gives the value that consumers get. Without it, they get any text as it is. */
+  readonly parse?: Parser<unknown>;
+  /** Shown in errors and in the reference. */
   readonly example?: string;
 }
 export interface ChoiceSetting extends SettingBase {
@@ -43,7 +47,9 @@ type ValueOf<S extends Setting> = S extends { type: 'integer' | 'number' }
     ? boolean
     : S extends { type: 'choice'; choices: readonly (infer C)[] }
       ? C
-      : string;
+      : S extends { parse: Parser<infer T> }
+        ? T
+        : string;
 
 export type SettingsOf<D extends SettingsDeclaration> = { readonly [K in keyof D]: ValueOf<D[K]> };
 
@@ -52,28 +58,43 @@ export function declareSettings<const D extends SettingsDeclaration>(declaration
 }
 
 export function defaultsOf<D extends SettingsDeclaration>(declaration: D): SettingsOf<D> {
-  return parseSection('', declaration, {}, []);
+  return parseSettings({ section: declaration }, {}).section;
 }
 
+/** A value as a file holds it, and as `pileus settings show` prints it. */
+export type Written = string | number | boolean;
+
+type Declarations = Readonly<Record<string, SettingsDeclaration>>;
+
+export interface ExaminedSettings<R extends Declarations> {
+  readonly settings: { readonly [K in keyof R]: SettingsOf<R[K]> };
+  readonly written: { readonly [K in keyof R]: Readonly<Record<keyof R[K], Written>> };
+  /** Mistakes that do not prevent a start. */
+  readonly doubts: readonly string[];
+}
+
+export const parseSettings = <R extends Declarations>(sections: R, document: unknown) =>
+  examineSettings(sections, document).settings;
+
 /** Parses `{section: {name: value}}`. Throws one `invalid` failure that names every problem. */
-export function parseSettings<R extends Readonly<Record<string, SettingsDeclaration>>>(
+export function examineSettings<R extends Declarations>(
   sections: R,
   document: unknown,
-): { readonly [K in keyof R]: SettingsOf<R[K]> } {
+): ExaminedSettings<R> {
   const problems: string[] = [];
+  const doubts: string[] = [];
   const input = asRecord(nested(document), 'the settings document', problems);
   for (const name of Object.keys(input)) {
     if (!Object.hasOwn(sections, name))
       problems.push(`${name}: there is no such section${suggest(name, Object.keys(sections))}`);
   }
-  const parsed: Record<string, unknown> = {};
+  const settings: Record<string, unknown> = {};
+  const written: Record<string, Record<string, Written>> = {};
   for (const [section, declaration] of Object.entries(sections)) {
-    parsed[section] = parseSection(
-      section,
-      declaration,
-      asRecord(input[section] ?? {}, section, problems),
-      problems,
-    );
+    const given = asRecord(input[section] ?? {}, section, problems);
+    const read = parseSection(section, declaration, given, { problems, doubts });
+    settings[section] = Object.freeze(Object.fromEntries(read.map((one) => [one.name, one.value])));
+    written[section] = Object.fromEntries(read.map((one) => [one.name, one.written]));
   }
   if (problems.length > 0) {
     throw new Failure(
@@ -82,7 +103,8 @@ export function parseSettings<R extends Readonly<Record<string, SettingsDeclarat
       `The settings are wrong:\n  ${problems.join('\n  ')}`,
     );
   }
-  return Object.freeze(parsed) as { readonly [K in keyof R]: SettingsOf<R[K]> };
+  const examined: object = { settings: Object.freeze(settings), written, doubts };
+  return examined as ExaminedSettings<R>;
 }
 
 const isMap = (value: unknown): value is Record<string, unknown> =>
@@ -119,11 +141,11 @@ export function overlaid(below: unknown, above: unknown): unknown {
 export const variableOf = (section: string, name: string): string =>
   `PILEUS_${section}_${name}`.replace(/([a-z\d])([A-Z])/g, '$1_$2').toUpperCase();
 
-/** Reads the text of a variable, which has no type of its own. */
-export function checkedSetting(name: string, setting: Setting, text: string) {
+/** Reads the text of a variable or an argument, which has no type of its own. */
+export function parseTyped(name: string, setting: Setting, text: string, doubt: Doubt): Written {
   const isNumeric = ['integer', 'number'].includes(setting.type) && /^-?\d+(\.\d+)?$/.test(text);
-  const value = meant(name, setting, isNumeric ? Number(text) : text);
-  return { value, problem: problemOf(name, setting, value) };
+  if (isNumeric) lenient(refuseGroupedDigits)(text, doubt);
+  return parseValue(name, setting, isNumeric ? Number(text) : text, doubt).written;
 }
 
 function asRecord(value: unknown, name: string, problems: string[]): Record<string, unknown> {
@@ -133,12 +155,12 @@ function asRecord(value: unknown, name: string, problems: string[]): Record<stri
   return {};
 }
 
-function parseSection<D extends SettingsDeclaration>(
+function parseSection(
   section: string,
-  declaration: D,
+  declaration: SettingsDeclaration,
   input: Record<string, unknown>,
-  problems: string[],
-): SettingsOf<D> {
+  { problems, doubts }: Readonly<Record<'problems' | 'doubts', string[]>>,
+) {
   const aliases = Object.values(declaration).map(({ formerly }) => formerly);
   for (const name of Object.keys(input)) {
     if (!Object.hasOwn(declaration, name) && !aliases.includes(name)) {
@@ -147,24 +169,33 @@ function parseSection<D extends SettingsDeclaration>(
       );
     }
   }
-  const values: Record<string, unknown> = {};
-  for (const [name, setting] of Object.entries(declaration)) {
-    const [key, alias] = [name, setting.formerly].filter(
+  return Object.entries(declaration).flatMap(([name, setting]) => {
+    const read = (key: string) => {
+      const given = Object.hasOwn(input, key) ? input[key] : setting.default;
+      const doubt = (cause: string) => void doubts.push(`${section}.${key}: ${cause}`);
+      try {
+        return parseValue(name, setting, given, doubt);
+      } catch (error) {
+        if (!isBadInput(error)) throw error;
+        // A text may hold a password.
+        const got = setting.type === 'text' ? '' : `, got ${JSON.stringify(given)}`;
+        return void problems.push(`${section}.${key}: ${error.message}${got}`);
+      }
+    };
+    const [key = name, alias] = [name, setting.formerly].filter(
       (candidate) => candidate !== undefined && Object.hasOwn(input, candidate),
     );
-    const value = key === undefined ? setting.default : meant(name, setting, input[key]);
-    const problem = problemOf(name, setting, value);
-    if (problem !== undefined)
-      problems.push(`${section}.${key ?? name}: ${problem}, got ${JSON.stringify(value)}`);
-    else if (alias !== undefined && meant(name, setting, input[alias]) !== value)
+    const parsed = read(key);
+    if (parsed === undefined) return [];
+    if (alias !== undefined && read(alias)?.written !== parsed.written)
       problems.push(
         `${section}.${alias}: this is the former name of ${section}.${name}, and the two values differ. Remove one of them`,
       );
-    values[name] = value;
-  }
-  return Object.freeze(values) as SettingsOf<D>;
+    return { name, ...parsed };
+  });
 }
 
+type Doubt = (cause: string) => void;
 type Sections<T> = Readonly<Record<string, Readonly<Record<string, T>>>>;
 
 /** Repeats each renamed setting under its former name, for output that programs read. */
@@ -204,57 +235,48 @@ const switchWords = new Map([
   ['off', false],
 ]);
 
-/**
- * Normalizes common notations: `yes` for true, sizes and durations with units, and a list, a number
- * or blanks after commas for a comma-separated text.
- */
-function meant(name: string, setting: Setting, value: unknown): unknown {
-  if (setting.type === 'integer' && typeof value === 'string')
-    return parsers[amountOf(name)](value) ?? value;
-  if (setting.type === 'switch' && typeof value === 'string')
-    return switchWords.get(value.toLowerCase()) ?? value;
-  if (setting.type === 'choice' && typeof value === 'string')
-    return setting.choices.find((one) => one.toLowerCase() === value.toLowerCase()) ?? value;
-  if (setting.type !== 'text') return value;
-  const isPart = (part: unknown) => typeof part === 'string' || typeof part === 'number';
-  const text = Array.isArray(value) && value.every(isPart) ? value.join(',') : value;
-  if (!isPart(text)) return value;
-  const written = String(text);
-  // Blanks are removed only if the text is invalid with them.
-  return setting.pattern?.test(written) === false ? written.replaceAll(/,\s+/g, ',') : written;
-}
-
-function problemOf(name: string, setting: Setting, value: unknown): string | undefined {
-  switch (setting.type) {
-    case 'integer':
-      return Number.isSafeInteger(value) && inRange(setting, value)
-        ? undefined
-        : `expected a whole number from ${setting.min} to ${setting.max}${units[amountOf(name)]}`;
-    case 'number':
-      return inRange(setting, value)
-        ? undefined
-        : `expected a number from ${setting.min} to ${setting.max}`;
-    case 'switch':
-      return typeof value === 'boolean' ? undefined : 'expected true or false';
-    case 'choice':
-      return typeof value === 'string' && setting.choices.includes(value)
-        ? undefined
-        : `expected one of ${setting.choices.join(', ')}`;
-    case 'text':
-      if (typeof value !== 'string') return 'expected text';
-      return setting.pattern === undefined || setting.pattern.test(value)
-        ? undefined
-        : `expected text like ${exampleOf(setting) ?? setting.pattern}`;
+function parseValue(name: string, setting: Setting, given: unknown, doubt: Doubt) {
+  const written = writtenOf(name, setting, given, doubt);
+  if (setting.type !== 'text' || setting.parse === undefined) return { written, value: written };
+  try {
+    return { written, value: setting.parse(String(written), doubt) };
+  } catch (error) {
+    if (!isBadInput(error) || setting.example === undefined) throw error;
+    throw badInput(`${error.message} (example: ${setting.example})`);
   }
 }
 
-export function exampleOf({ example, default: value }: TextSetting): string | undefined {
-  return example ?? (value === '' ? undefined : value);
+/** Takes common notations: `yes` for true, units, and a list or a number for a text. */
+function writtenOf(name: string, setting: Setting, given: unknown, doubt: Doubt): Written {
+  switch (setting.type) {
+    case 'integer': {
+      if (typeof given === 'string') lenient(refuseGroupedDigits)(given, doubt);
+      const value = typeof given === 'string' ? parsers[amountOf(name)](given) : given;
+      if (isInRange(setting, value) && Number.isSafeInteger(value)) return value;
+      throw badInput(
+        `expected a whole number from ${setting.min} to ${setting.max}${units[amountOf(name)]}`,
+      );
+    }
+    case 'number':
+      if (isInRange(setting, given)) return given;
+      throw badInput(`expected a number from ${setting.min} to ${setting.max}`);
+    case 'switch': {
+      const value = typeof given === 'string' ? switchWords.get(given.toLowerCase()) : given;
+      if (typeof value === 'boolean') return value;
+      throw badInput('expected true or false');
+    }
+    case 'choice':
+      return oneOf(setting.choices)(typeof given === 'string' ? given : '');
+    case 'text': {
+      const parts: unknown[] = Array.isArray(given) ? given : [given];
+      if (parts.every((part) => ['string', 'number'].includes(typeof part))) return parts.join(',');
+      throw badInput('expected text');
+    }
+  }
 }
 
-function inRange(setting: { readonly min: number; readonly max: number }, value: unknown): boolean {
-  return typeof value === 'number' && value >= setting.min && value <= setting.max;
-}
+const isInRange = ({ min, max }: Range, value: unknown): value is number =>
+  typeof value === 'number' && value >= min && value <= max;
 
 /** Returns ` (did you mean …?)` if a known name is within a small edit distance. */
 export function suggest(name: string, known: readonly string[]): string {

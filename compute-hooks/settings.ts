@@ -1,5 +1,7 @@
 /** Settings of the compute service. */
-import { declareSettings, type SettingsOf } from '#common';
+
+import { declareSettings, Failure, type SettingsOf } from '#common';
+import { fieldsOf, listOf, matching, oneOf, orEmpty } from '#common/setting-parsers';
 
 const quota = (value: number, what: string) =>
   ({
@@ -11,7 +13,16 @@ const quota = (value: number, what: string) =>
   }) as const;
 
 const driverNames = ['qemu', 'container', 'libvirt', 'fake'] as const;
-const anyDriver = `(${driverNames.join('|')})`;
+const absolutePath = orEmpty(matching(/^\/./, 'an absolute path'));
+
+function parsePortGroup(text: string) {
+  const [name = '', device = ''] = fieldsOf(
+    text,
+    /^([\w.-]+):(\w[\w.-]{0,14})$/,
+    'GROUP:INTERFACE',
+  );
+  return { name, device };
+}
 
 export const computeSettings = declareSettings({
   hypervisor: {
@@ -23,8 +34,7 @@ export const computeSettings = declareSettings({
   drivers: {
     type: 'text',
     default: 'container',
-    pattern: new RegExp(`^(${anyDriver}(,${anyDriver})*)?$`),
-    example: 'container',
+    parse: listOf(oneOf(driverNames)),
     about:
       'Additional drivers of this host, separated by commas. An image or flavor selects one by `hypervisor_type`.',
   },
@@ -46,28 +56,30 @@ export const computeSettings = declareSettings({
   libvirtUri: {
     type: 'text',
     default: 'qemu:///system',
-    pattern: /^((qemu|xen)(\+unix)?:\/\/\/system|esx:\/\/[\w.%-]+@[\w.:[\]-]+\/?)(\?\S+)?$/,
+    parse: matching(
+      /^((qemu|xen)(\+unix)?:\/\/\/system|esx:\/\/[\w.%-]+@[\w.:[\]-]+\/?)(\?\S+)?$/,
+      'qemu:///system, xen:///system or esx://USER@HOST',
+    ),
     example: 'xen:///system',
     about: 'Hypervisor of the `libvirt` driver: QEMU or Xen on this machine, or `esx://USER@HOST`.',
   },
   esxPasswordFile: {
     type: 'text',
     default: '',
-    pattern: /^(|\/.+)$/,
+    parse: absolutePath,
     example: '/etc/pileus/esx-password',
     about: 'Absolute path of a file whose first line is the password of the ESXi user.',
   },
   esxDatastore: {
     type: 'text',
     default: 'datastore1',
-    pattern: /^\w[\w .()-]*$/,
-    example: 'datastore1',
+    parse: matching(/^\w[\w .()-]*$/, 'the name of a datastore'),
     about: 'ESXi datastore that receives the disks of servers.',
   },
   esxPortGroups: {
     type: 'text',
     default: '',
-    pattern: /^([\w.-]+:\w[\w.-]{0,14}(,[\w.-]+:\w[\w.-]{0,14})*)?$/,
+    parse: listOf(parsePortGroup),
     example: 'vlan101:eth1.101,vlan102:eth1.102',
     about:
       "ESXi port groups, each with this machine's interface in its VLAN. Every port of a server takes one.",
@@ -75,7 +87,7 @@ export const computeSettings = declareSettings({
   qemuProgram: {
     type: 'text',
     default: '',
-    pattern: /^(|\/.+)$/,
+    parse: absolutePath,
     example: '/opt/qemu/bin/qemu-system-x86_64',
     about: "Absolute path of QEMU's system emulator. Empty selects the distribution's.",
   },
@@ -96,7 +108,7 @@ export const computeSettings = declareSettings({
   cpuModels: {
     type: 'text',
     default: '',
-    pattern: /^(\w[\w.-]*(,\w[\w.-]*)*)?$/,
+    parse: listOf(matching(/^\w[\w.-]*$/, 'the name of a CPU model')),
     example: 'Westmere,Haswell-noTSX',
     about:
       'QEMU CPU models for `cpuMode: custom`. A guest gets the first one that has the CPU traits that its flavor and image require.',
@@ -104,15 +116,14 @@ export const computeSettings = declareSettings({
   cpuModelExtraFlags: {
     type: 'text',
     default: '',
-    pattern: /^([+-]?\w[\w.-]*(,[+-]?\w[\w.-]*)*)?$/,
+    parse: listOf((text) => matching(/^[+-]?\w[\w.-]*$/, 'a CPU feature')(text).toLowerCase()),
     example: '+pcid,-vmx',
     about: 'CPU features to enable (`+name` or `name`) or disable (`-name`) for guests.',
   },
   zone: {
     type: 'text',
     default: 'nova',
-    pattern: /^[^:\s]{1,64}$/,
-    example: 'nova',
+    parse: matching(/^[^:\s]{1,64}$/, '1 to 64 characters without a space or a colon'),
     about: 'Default availability zone of compute hosts. A host aggregate can override it.',
   },
   pageMax: {
@@ -234,3 +245,15 @@ export const computeSettings = declareSettings({
 });
 
 export type ComputeSettings = SettingsOf<typeof computeSettings>;
+
+export function checkCpuSettings(
+  settings: Pick<ComputeSettings, 'cpuMode' | 'cpuModels' | 'cpuModelExtraFlags'>,
+): void {
+  const refuse = (message: string) => new Failure('invalid', 'bad-settings', message);
+  if (settings.cpuMode === 'custom' && settings.cpuModels.length === 0)
+    throw refuse('compute.cpuMode is custom, but compute.cpuModels is empty. Name a CPU model');
+  if (settings.cpuMode === 'none' && settings.cpuModelExtraFlags.length > 0)
+    throw refuse(
+      'compute.cpuModelExtraFlags cannot be used with compute.cpuMode none. Choose another mode',
+    );
+}

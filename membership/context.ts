@@ -1,6 +1,8 @@
 /** The process's components, and the settings that this module reads. */
+
 import type { ApiSettings } from '#cloud/api/settings';
 import type { ProcessContext } from '#common';
+import type { ObjectSettings } from '#objects/settings';
 import type { ReplicatorSettings } from '#replicator/settings';
 import type { WireSettings } from '#wire/settings';
 
@@ -10,8 +12,8 @@ export interface MembershipSettings {
     readonly drainAfterMs: number;
     readonly waveMovesMax: number;
   };
-  readonly proxy: { readonly erasurePolicies: string };
-  readonly s3: { readonly baseDomains: string; readonly websiteDomains: string };
+  readonly proxy: Pick<ObjectSettings, 'erasurePolicies'>;
+  readonly s3: Readonly<Record<'baseDomains' | 'websiteDomains', readonly string[]>>;
   readonly api: ApiSettings;
   readonly replicator: ReplicatorSettings;
   readonly wire: WireSettings;

@@ -8,7 +8,6 @@ export {
   builtInPolicyOf,
   type CodingPolicy,
   findBuiltInPolicy,
-  parseCodingPolicies,
 } from './blobs/coding-policies.ts';
 export { ContainerRows } from './blobs/container-rows.ts';
 export { objectReferrers, sharedBlobCheck } from './blobs/references.ts';

@@ -1,5 +1,6 @@
 import { afterEach, expect, it } from 'vitest';
 import { createMetrics, defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
+import { settingsWith } from '#common/testing/settings';
 import { until } from '#common/testing/until';
 import { clusterSettings, codeOfId, createCluster } from '#quorum';
 import { buildRing, parseRingSpec } from '#ring';
@@ -12,8 +13,7 @@ import { objectRef } from './rows/tables.ts';
 import { objectSettings } from './settings.ts';
 import { locateRow, unshardedMap } from './shards/shard-map.ts';
 
-const settings = {
-  ...defaultsOf(objectSettings),
+const settings = settingsWith(objectSettings, {
   inlineBytesMax: 1000,
   blobBytesMax: 262_144,
   bodyBufferBytes: 65_536,
@@ -22,7 +22,7 @@ const settings = {
   blobDeleteDelayMs: 0,
   erasurePolicies: 'cold=2+1',
   classPolicies: 'GLACIER_IR=cold STANDARD_IA=copies',
-};
+});
 const code = { k: 2, m: 1 };
 const spec = {
   part_power: 4,

@@ -1,5 +1,19 @@
 /** Settings of the object service. Users set them in the `proxy` section. */
+
 import { declareSettings, type SettingsOf } from '#common';
+import { fieldsOf, listOf } from '#common/setting-parsers';
+import type { CodingPolicy } from './blobs/coding-policies.ts';
+
+export const parseCodingPolicies = listOf((text): CodingPolicy => {
+  const form = /^([\w-]+)=([1-9]\d?)\+([1-9]\d?)(=shared)?$/;
+  const [name = '', k, m, shared] = fieldsOf(text, form, 'NAME=K+M or NAME=K+M=shared');
+  return { name, code: { k: Number(k), m: Number(m) }, mayShareDevices: shared !== '' };
+});
+
+function parseClassPolicy(text: string): readonly [storageClass: string, policy: string] {
+  const [storageClass = '', policy = ''] = fieldsOf(text, /^([A-Z_]+)=([\w-]+)$/, 'CLASS=POLICY');
+  return [storageClass, policy];
+}
 
 export const objectSettings = declareSettings({
   inlineBytesMax: {
@@ -43,7 +57,7 @@ export const objectSettings = declareSettings({
   erasurePolicies: {
     type: 'text',
     default: '',
-    pattern: /^\s*(?:[A-Za-z0-9_-]+=[1-9]\d?\+[1-9]\d?(?:=shared)?(?:[\s,]+|$))*$/,
+    parse: parseCodingPolicies,
     example: 'cold=4+2 deep=8+4',
     about:
       'Erasure-coded storage policies, each with k data and m parity fragments on separate devices: `cold=4+2 deep=8+4`. With fewer than k + m devices, new containers of the policy are rejected and existing ones store replicas, unless fragments may share devices: `cold=4+2=shared`. Metadata, and objects below k times 16 KiB, are always replicated.',
@@ -51,7 +65,7 @@ export const objectSettings = declareSettings({
   classPolicies: {
     type: 'text',
     default: '',
-    pattern: /^\s*(?:[A-Z_]+=[A-Za-z0-9_-]+(?:[\s,]+|$))*$/,
+    parse: listOf(parseClassPolicy),
     example: 'GLACIER_IR=cold',
     about:
       "Storage policy per S3 storage class: `GLACIER_IR=cold`. A policy that is not in `erasurePolicies` is replicated. Other classes use the bucket's policy. A lifecycle transition rewrites the object under the policy of its new class.",

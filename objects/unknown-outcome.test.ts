@@ -1,7 +1,9 @@
 /** After a write with an unknown outcome, no blob that the row may refer to is deleted. */
+
 import { Buffer } from 'node:buffer';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { defaultsOf, Failure, seededRandom, silentLogger, VirtualClock } from '#common';
+import { Failure, seededRandom, silentLogger, VirtualClock } from '#common';
+import { settingsWith } from '#common/testing/settings';
 import type { Tables } from '#quorum';
 import type { Container } from './containers/container-service.ts';
 import { createObjectService } from './create-service.ts';
@@ -54,14 +56,13 @@ function start(seed: number): ObjectService {
     log: silentLogger,
     random: seededRandom(seed),
     deviceCount: () => 3,
-    settings: {
-      ...defaultsOf(objectSettings),
+    settings: settingsWith(objectSettings, {
       inlineBytesMax: 10,
       partBytesMin: 1,
       blobDeleteDelayMs: 100,
       erasurePolicies: 'cold=2+1',
       classPolicies: 'GLACIER_IR=cold',
-    },
+    }),
   });
 }
 

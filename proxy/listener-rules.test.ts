@@ -57,7 +57,11 @@ describe.each([
 ])('the %s listener, TLS %s', (kind, isTls) => {
   async function listen(header: ProxyConfig['header'] = 'x-forwarded'): Promise<number> {
     const options = {
-      proxies: new TrustedProxies({ ranges: [proxyAddress], header, tlsPorts: [443] }),
+      proxies: new TrustedProxies({
+        ranges: [{ address: proxyAddress, bits: 32 }],
+        header,
+        tlsPorts: [443],
+      }),
       ...(isTls && { tls: new ServerTls({ key: pair.key, cert: pair.certificate }) }),
     };
     if (kind === 'object') {

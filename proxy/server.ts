@@ -26,7 +26,7 @@ import {
   createS3Handler,
   createS3Refusal,
   type Notifier,
-  parseTargets,
+  openTargets,
   type S3Settings,
   startS3Work,
   withNotifications,
@@ -132,7 +132,7 @@ export async function createS3Server(input: S3ListenerOptions): Promise<S3Server
   const notifier = createNotifier({
     ...options,
     settings,
-    targets: parseTargets(settings.notificationTargets),
+    targets: openTargets(settings.notificationTargets),
     isMainThread: isMainThread(options),
   });
   const accessLog = new AccessLog({ objects, clock, log, random, region: settings.region });

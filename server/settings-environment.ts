@@ -1,6 +1,8 @@
 /** Settings from variables: `PILEUS_S3_BASE_DOMAINS` sets `s3.baseDomains`. */
+
 import { Failure } from '#common/failure';
-import { checkedSetting, type SettingsDeclaration, suggest, variableOf } from '#common/settings';
+import { isBadInput } from '#common/input/bad-input';
+import { parseTyped, type SettingsDeclaration, suggest, variableOf } from '#common/settings';
 import { readVariable } from '#common/system/environment';
 
 type Sections = Readonly<Record<string, SettingsDeclaration>>;
@@ -24,16 +26,20 @@ function* variablesOf(sections: Sections) {
 }
 
 /** A settings document with the values that the environment has. */
-export function settingsIn(env: Environment, sections: Sections): object {
+export function settingsIn(env: Environment, sections: Sections, doubts: string[]): object {
   const document: Record<string, object> = {};
   for (const { section, name, setting, variable } of variablesOf(sections)) {
     const text = readVariable(env, variable);
     if (text === undefined || isServiceLink(text)) continue;
-    const { value, problem } = checkedSetting(name, setting, text);
-    // The value is left out, since it may be a URL with a password.
-    if (problem !== undefined)
-      throw new Failure('invalid', 'bad-settings', `${variable} is wrong: ${problem}`);
-    document[section] = { ...document[section], [name]: value };
+    try {
+      const value = parseTyped(name, setting, text, (cause) =>
+        doubts.push(`${variable}: ${cause}`),
+      );
+      document[section] = { ...document[section], [name]: value };
+    } catch (error) {
+      if (!isBadInput(error)) throw error;
+      throw new Failure('invalid', 'bad-settings', `${variable} is wrong: ${error.message}`);
+    }
   }
   return document;
 }

@@ -1,4 +1,5 @@
 /** Edits `settings.yaml`, keeping its comments. A change that could not apply is refused. */
+
 import { X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
 import { isIP } from 'node:net';
@@ -6,10 +7,11 @@ import { isMap, parseDocument } from 'yaml';
 import { publicNamesOf } from '#cloud/api/settings';
 import { Failure } from '#common';
 import { readOperatorFile } from '#common/documents/operator-file';
-import { checkedSetting, type SettingsDeclaration, suggest, variableOf } from '#common/settings';
+import { badInput, isBadInput } from '#common/input/bad-input';
+import { parseTyped, type SettingsDeclaration, suggest, variableOf } from '#common/settings';
 import { type DataFolder, writePrivate } from '#membership/folder/data-folder';
 import { ownCertificate } from '#membership/tls/public-tls';
-import { readSettings, type Settings, settingsSections } from './settings.ts';
+import { examineFolder, readSettings, type Settings, settingsSections } from './settings.ts';
 
 const sections: Readonly<Record<string, SettingsDeclaration>> = settingsSections;
 const refused = (message: string) => new Failure('invalid', 'bad-settings', message);
@@ -37,8 +39,12 @@ export function editSettings(
     else document.setIn(place, value);
   }
   const after = changed.length === 0 ? before : String(document);
-  const settings = readSettings(folder, process.env, parseDocument(after).toJS() ?? {});
-  checkApplies(folder, settings, wanted);
+  const { settings, written } = examineFolder(
+    folder,
+    process.env,
+    parseDocument(after).toJS() ?? {},
+  );
+  checkApplies(folder, written, wanted);
   const warnings = checkNames(settings);
   if (changed.length > 0) writeAsOwner(folder, path, after);
   return { changed, warnings };
@@ -60,9 +66,14 @@ function parseChange(key: string, text: string | undefined) {
       `There is no setting ${key}${suggest(key, known.map(keyOf))}. See \`pileus settings show\``,
     );
   if (text === undefined) return { ...found, key, value: undefined };
-  const { value, problem } = checkedSetting(found.name, found.setting, text);
-  if (problem !== undefined) throw refused(`${key} is wrong: ${problem}`);
-  return { ...found, key, value };
+  try {
+    const value = parseTyped(found.name, found.setting, text, (cause) => {
+      throw badInput(cause);
+    });
+    return { ...found, key, value };
+  } catch (error) {
+    throw isBadInput(error) ? refused(`${key} is wrong: ${error.message}`) : error;
+  }
 }
 
 /** These shape a new cloud's ring, and are not read again. */
@@ -85,8 +96,7 @@ function checkApplies(
 
 /** Returns a warning for the names that the certificate lacks. */
 function checkNames({ api, s3 }: Settings): string[] {
-  const domainsOf = (text: string) => text.toLowerCase().match(/[^\s,.][^\s,]*/g) ?? [];
-  const [ofBuckets, ofSites] = [domainsOf(s3.baseDomains), domainsOf(s3.websiteDomains)];
+  const { baseDomains: ofBuckets, websiteDomains: ofSites } = s3;
   const own = publicNamesOf(api);
   for (const domain of ofSites) {
     const taken = [...own, ...ofBuckets.map((one) => `*.${one}`)].find((one) =>

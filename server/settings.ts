@@ -21,7 +21,8 @@ import { stateSettings } from '#cloud/state/settings';
 import { volumeSettings } from '#cloud/volume/settings';
 import { declareSettings, Failure, isFailure, parseSettings } from '#common';
 import { readYamlFile } from '#common/documents/yaml-file';
-import { nested, overlaid } from '#common/settings';
+import { listOf, matching } from '#common/setting-parsers';
+import { type ExaminedSettings, examineSettings, nested, overlaid } from '#common/settings';
 import { computeSettings } from '#compute-hooks/settings';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { s3Settings } from '#proxy/s3/settings';
@@ -152,7 +153,7 @@ const cloudSettings = declareSettings({
   peers: {
     type: 'text',
     default: '',
-    pattern: /^[\w.:,-]*$/,
+    parse: listOf(matching(/^[\w.:-]+$/, 'a DNS name')),
     example: 'store-0.example.org,store-1.example.org,store-2.example.org',
     about:
       'The DNS names of machines that form a cluster by themselves, this one included, in the same order on each. A machine with an empty data folder waits until it can join the others.',
@@ -269,8 +270,13 @@ export type Settings = ReturnType<typeof parseSettings<typeof settingsSections>>
  * Members share `settings.yaml`. A value in `settings.local.yaml` replaces it on this machine, and
  * a variable replaces both. `draft` takes the place of `settings.yaml`.
  */
-export function readSettings(folder: DataFolder, env = process.env, draft?: unknown): Settings {
-  const variables = settingsIn(env, settingsSections);
+export function examineFolder(
+  folder: DataFolder,
+  env = process.env,
+  draft?: unknown,
+): ExaminedSettings<typeof settingsSections> {
+  const doubts: string[] = [];
+  const variables = settingsIn(env, settingsSections, doubts);
   const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity);
   let merged: unknown = defaultsWithin(memoryBytes, settingsSections);
   const read = (document: unknown) => {
@@ -283,8 +289,16 @@ export function readSettings(folder: DataFolder, env = process.env, draft?: unkn
   for (const path of paths)
     if (folder.files.existsSync(path))
       readYamlFile(path, { code: 'bad-settings', read: naming(path, read) }, folder.files);
-  return settingsOf(overlaid(parseSettings(settingsSections, merged), variables));
+  const ofFiles = examineSettings(settingsSections, merged);
+  const { settings, written } = examineSettings(
+    settingsSections,
+    overlaid(ofFiles.written, variables),
+  );
+  return { settings: checked(settings), written, doubts: [...ofFiles.doubts, ...doubts] };
 }
+
+export const readSettings = (folder: DataFolder, env = process.env): Settings =>
+  examineFolder(folder, env).settings;
 
 const naming = (path: string, read: (document: unknown) => void) => (document: unknown) => {
   try {
@@ -296,8 +310,10 @@ const naming = (path: string, read: (document: unknown) => void) => (document: u
 };
 
 /** Fills in the defaults and rejects contradictions. */
-export function settingsOf(document: unknown): Settings {
-  const settings = parseSettings(settingsSections, document ?? {});
+export const settingsOf = (document: unknown): Settings =>
+  checked(parseSettings(settingsSections, document ?? {}));
+
+function checked(settings: Settings): Settings {
   checkGrace(settings);
   checkApiSettings(settings.api);
   return settings;

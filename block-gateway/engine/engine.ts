@@ -1,15 +1,15 @@
 /** Opens volumes, which share the gateway's buffers, read cache and write-log files. */
 
-import { type Clock, type Disk, Failure, Gate, type KeptMemory, type Logger } from '#common';
+import { type Clock, type Disk, Gate, type KeptMemory, type Logger } from '#common';
 import { type Blobs, ReferenceClock, type Tables } from '#quorum';
 import type { BlockGatewaySettings } from '../settings.ts';
+import { checkGatewaySettings } from '../settings.ts';
 import { type KeyStore, noKeyStore } from './ciphers.ts';
 import { extentsPerTib } from './cleaning/policy.ts';
 import type { EngineContext } from './context.ts';
 import { type ClusterTraits, singleMachine } from './head/durability.ts';
 import { OpenMarkers } from './head/open-markers.ts';
 import { LogFiles } from './log/log-files.ts';
-import { batchBytes } from './log/log-format.ts';
 import type { Continuation, OpenGuard } from './log/recovery.ts';
 import { BlockCache } from './reading/block-cache.ts';
 import { BlockFetcher } from './reading/block-fetcher.ts';
@@ -18,7 +18,7 @@ import { type Compress, zstd } from './segments/compression.ts';
 import { CacheIds } from './segments/segments.ts';
 import { SharedSegments, type ThreadNumber } from './segments/shared-segments.ts';
 import { StoreSpace } from './segments/store-space.ts';
-import { pageBytes, pieceBytesOf, sectorBytes } from './units.ts';
+import { pieceBytesOf } from './units.ts';
 import { Volume } from './volume.ts';
 
 export interface EngineOptions {
@@ -82,7 +82,7 @@ export type GatewayFiles = Pick<EngineContext, 'logFiles' | 'openMarkers'>;
 
 export async function createEngine(options: EngineOptions): Promise<Engine> {
   const { settings, disk, folder, log } = options;
-  checkSettings(settings);
+  checkGatewaySettings(settings);
   const logFiles = await LogFiles.open({
     disk,
     clock: options.clock,
@@ -186,19 +186,4 @@ function buffersMaxOf({
 }: Pick<EngineOptions, 'settings' | 'memoryBytes'>): number {
   const affordable = Math.floor(memoryBytes / 8 / settings.segmentBytes);
   return Math.min(settings.segmentBuffersMax, Math.max(affordable, buffersMin));
-}
-
-/** Checks the constraints that a single setting's range cannot express. */
-function checkSettings(settings: BlockGatewaySettings): void {
-  const { segmentBytes, logFileBytes } = settings;
-  if (segmentBytes % sectorBytes !== 0 || logFileBytes % pageBytes !== 0) {
-    const message =
-      'gateway.segmentBytes must be a multiple of 512, and gateway.logFileBytes of 4096';
-    throw new Failure('invalid', 'bad-settings', message, {
-      facts: { segmentBytes, logFileBytes },
-    });
-  }
-  if (logFileBytes >= batchBytes(1, segmentBytes)) return;
-  const message = 'A segment does not fit in a write-log file. Raise gateway.logFileBytes';
-  throw new Failure('invalid', 'bad-settings', message, { facts: { segmentBytes, logFileBytes } });
 }

@@ -5,7 +5,7 @@ import { afterAll, expect, test } from 'vitest';
 import { withCode } from '#common/testing/failures';
 import { dataFolder } from '#membership/folder/data-folder';
 import { readFirstStart } from '#server/control-plane/first-start';
-import { readSettings, settingsSections } from '#server/settings';
+import { examineFolder, settingsSections } from '#server/settings';
 import { unknownVariables } from '#server/settings-environment';
 import { expandDrives } from './drives.ts';
 import { type ServerOptions, translateServer } from './translate.ts';
@@ -29,7 +29,7 @@ function started(env: NodeJS.ProcessEnv, options: ServerOptions = {}, drive = fo
   const { variables, warnings, args } = translateServer([drive], options, env);
   const all = { ...env, ...variables };
   expect(unknownVariables(all, settingsSections)).toEqual([]);
-  const settings = readSettings(dataFolder(drive), all);
+  const settings = examineFolder(dataFolder(drive), all).written;
   return { ...readFirstStart(all), ...settings, variables, warnings, args };
 }
 

@@ -1,5 +1,7 @@
 /** Settings of the alarm service. */
+
 import { declareSettings, type SettingsOf } from '#common';
+import { hosts } from '#common/setting-parsers';
 
 export const alarmSettings = declareSettings({
   alarmsPerProject: {
@@ -26,6 +28,7 @@ export const alarmSettings = declareSettings({
   actionHosts: {
     type: 'text',
     default: '',
+    parse: hosts,
     about:
       'Comma-separated hosts with private addresses that alarm webhooks may call. Public hosts need no entry.',
   },

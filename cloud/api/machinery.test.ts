@@ -4,6 +4,7 @@ import { defaultsOf, Failure, systemClock } from '#common';
 import type { AuditRecord } from '#common/audit/audit-record';
 import { withCode } from '#common/testing/failures';
 import { request } from '#common/testing/http';
+import { settingsWith } from '#common/testing/settings';
 import { type Microversions, versionDocument } from './microversions.ts';
 import { Policy } from './policy.ts';
 import { type Caller, routesFor } from './routes.ts';
@@ -181,12 +182,11 @@ describe('every request', () => {
   });
 
   it('behind a trusted proxy is limited by the address of its client', async () => {
-    const settings = {
-      ...defaultsOf(apiSettings),
+    const settings = settingsWith(apiSettings, {
       requestsPerSecondMax: 1,
       requestsBurstMax: 1,
       trustedProxies: '127.0.0.1',
-    };
+    });
     server = await startTestServer(
       { routes },
       { settings, clock: { ...systemClock, monotonicMs: () => 0 } },
@@ -199,7 +199,7 @@ describe('every request', () => {
   });
 
   it('is allowed by CORS only from configured origins', async () => {
-    const settings = { ...defaultsOf(apiSettings), corsOrigins: 'https://ui.example' };
+    const settings = settingsWith(apiSettings, { corsOrigins: 'https://ui.example' });
     server = await startTestServer({ routes }, { settings });
     const asked = { origin: 'https://ui.example', 'access-control-request-method': 'PUT' };
     const preflight = await get('/by/x', asked, 'OPTIONS');

@@ -134,10 +134,9 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
   };
   // Upgraded connections, which no request tracks any more.
   const taken = new Set<Duplex>();
-  const corsOrigins = settings.corsOrigins === '' ? [] : settings.corsOrigins.split(',');
   const routers = new ServiceRouters({
     bounds,
-    corsOrigins,
+    corsOrigins: settings.corsOrigins,
     clock: options.clock,
     random: options.random,
   });
@@ -154,7 +153,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
     findName: options.findName,
     policies: options.policies ?? {},
     bounds,
-    publicOrigin: URL.parse(settings.publicUrl)?.origin,
+    publicOrigin: settings.publicUrl || undefined,
     creations: options.creations,
     ask: inProcessCalls(app),
     ...metersOf(options.metrics),

@@ -1,11 +1,16 @@
 /** Settings of the HTTP APIs. */
-import { declareSettings, Failure, type SettingsOf, TrustedProxies } from '#common';
 
-const publicUrl = {
-  type: 'text',
-  default: '',
-  pattern: /^$|^https?:\/\/([\w.-]+|\[[\da-f:]+\])(:\d+)?\/?$/i,
-} as const;
+import {
+  declareSettings,
+  Failure,
+  parseAddressRange,
+  type SettingsOf,
+  TrustedProxies,
+} from '#common';
+import { parseServerUrl } from '#common/input/urls';
+import { exactOrigins, listOf, matching, orEmpty, urlWith } from '#common/setting-parsers';
+
+const publicUrl = { type: 'text', default: '', parse: orEmpty(parseServerUrl) } as const;
 
 const movedPort = { type: 'integer', default: 0, min: 0, max: 65_535 } as const;
 
@@ -28,7 +33,7 @@ export const apiSettings = declareSettings({
   corsOrigins: {
     type: 'text',
     default: '',
-    pattern: /^$|^\*$|^https?:\/\/[^\s,]+(,https?:\/\/[^\s,]+)*$/,
+    parse: exactOrigins,
     example: 'https://example.org',
     about:
       'Origins whose pages may call the APIs from a browser, separated by commas; `*` for all, empty for none.',
@@ -45,7 +50,7 @@ export const apiSettings = declareSettings({
   publicHost: {
     type: 'text',
     default: '',
-    pattern: /^$|^[\w.-]+$|^[\da-f]*(:[\da-f]*){2,7}$/i,
+    parse: matching(/^[\w.-]*$|^[\da-f]*(:[\da-f]*){2,7}$/i, 'a DNS name or an IP address'),
     example: 'cloud.example.org',
     about:
       'The DNS name or IP address at which clients reach the ports of this machine, for the service catalog, `openrc` and the certificate. Empty: the value of `--host`.',
@@ -82,6 +87,7 @@ export const apiSettings = declareSettings({
   trustedProxies: {
     type: 'text',
     default: '',
+    parse: listOf(parseAddressRange),
     example: '127.0.0.1, 10.0.0.0/24',
     about:
       'IP addresses and CIDR ranges of the reverse proxies that may state the address, scheme and host of a request. Empty: none.',
@@ -113,7 +119,7 @@ export const apiSettings = declareSettings({
   acmeDirectory: {
     type: 'text',
     default: '',
-    pattern: /^$|^https:\/\/\S+$/,
+    parse: urlWith('https'),
     example: 'https://acme-v02.api.letsencrypt.org/directory',
     about:
       "Directory URL of an ACME CA, such as Let's Encrypt, that issues and renews the certificate. Empty disables ACME.",
@@ -121,7 +127,7 @@ export const apiSettings = declareSettings({
   acmeNames: {
     type: 'text',
     default: '',
-    pattern: /^$|^[a-z0-9.-]+(, ?[a-z0-9.-]+)*$/,
+    parse: listOf(matching(/^[a-z0-9.-]+$/, 'a DNS name in lower case')),
     example: 'cloud.example.org, s3.example.org',
     about:
       'DNS names in the ACME certificate, separated by commas. Empty: those of `publicHost` and the public URLs, or else `--host`.',
@@ -137,7 +143,7 @@ export const apiSettings = declareSettings({
   acmeContact: {
     type: 'text',
     default: '',
-    pattern: /^$|^[^\s@,]+@[^\s@,]+$/,
+    parse: orEmpty(matching(/^[^\s@,]+@[^\s@,]+$/, 'an email address')),
     example: 'admin@example.org',
     about: 'Contact email address of the ACME account.',
   },
@@ -162,26 +168,22 @@ export function publicNamesOf(api: ApiSettings): string[] {
 }
 
 export function trustedProxiesOf(api: ApiSettings): TrustedProxies | undefined {
-  const ranges = api.trustedProxies.match(/[^\s,]+/g);
-  if (ranges === null) return undefined;
+  if (api.trustedProxies.length === 0) return undefined;
   const tlsPorts = publicUrlsOf(api)
     .filter(({ protocol }) => protocol === 'https:')
     .map(({ port }) => Number(port || 443));
-  return new TrustedProxies({ ranges, header: api.proxyHeader, tlsPorts });
+  return new TrustedProxies({ ranges: api.trustedProxies, header: api.proxyHeader, tlsPorts });
 }
 
 export function checkApiSettings(api: ApiSettings): void {
   const refuse = (message: string) => new Failure('invalid', 'bad-settings', message);
-  if (trustedProxiesOf(api) === undefined && api.proxyHeader !== 'x-forwarded')
+  if (api.trustedProxies.length === 0 && api.proxyHeader !== 'x-forwarded')
     throw refuse(
       "api.proxyHeader applies only to trusted proxies. Add the proxy's address to api.trustedProxies",
     );
   for (const name of urlSettings.filter((one) => api[one] !== '')) {
-    const origin = URL.parse(api[name])?.origin;
-    if (origin === undefined)
-      throw refuse(`api.${name}: ${api[name]} is not a valid URL. Check its host and port`);
     // In particular, HTML that a user has stored must not run in the dashboard's origin.
-    const first = urlSettings.find((other) => URL.parse(api[other])?.origin === origin);
+    const first = urlSettings.find((other) => api[other] === api[name]);
     if (first !== name)
       throw refuse(
         `api.${name} is the same as api.${first}. Give each a host name or port of its own`,

@@ -1,5 +1,7 @@
 /** Settings of identity. */
+
 import { declareSettings, type SettingsOf } from '#common';
+import { regularExpression } from '#common/setting-parsers';
 
 export const identitySettings = declareSettings({
   tokenLifetimeS: {
@@ -80,6 +82,7 @@ export const identitySettings = declareSettings({
   passwordRegex: {
     type: 'text',
     default: '',
+    parse: regularExpression((text) => new RegExp(`^(?:${text})`)),
     about:
       'JavaScript regular expression that new passwords must match; empty accepts any password.',
   },

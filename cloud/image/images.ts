@@ -11,7 +11,7 @@ import { type LocalImages, localImages } from './local.ts';
 import { imageRules } from './policies.ts';
 import { type Authenticate, imageService } from './service.ts';
 import { importWorkflow } from './tasks/import.ts';
-import { injectedProperties } from './tasks/injection.ts';
+import { checkInjection } from './tasks/injection.ts';
 import { volumeWorkflow } from './tasks/volume-operation.ts';
 
 export interface ImagesOptions extends CoreOptions {
@@ -31,7 +31,7 @@ export interface Images {
 export async function createImages(options: ImagesOptions): Promise<Images> {
   const core = new ImageCore(options);
   // Report an invalid setting at startup, and not at the first import.
-  injectedProperties(options.settings);
+  checkInjection(options.settings);
   declareQuotas(core);
   await core.scratch.clear();
   const converter = qemuImgConverter(core.scratch, options.settings);

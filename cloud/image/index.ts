@@ -11,4 +11,5 @@ export { createImages, type Images } from './images.ts';
 export type { LocalImage, LocalImages } from './local.ts';
 export { imageMigrations } from './migrations/index.ts';
 export { imageSettings } from './settings.ts';
+export { checkInjection } from './tasks/injection.ts';
 export { currentImageUsage } from './usage.ts';

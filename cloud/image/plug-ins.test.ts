@@ -1,6 +1,8 @@
 /** Import plug-ins: property injection and decompression. */
+
 import { gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import type { Overrides } from '#common/testing/settings';
 import type { ImageSettings } from './settings.ts';
 import { qcow2 } from './testing/samples.ts';
 import {
@@ -31,7 +33,7 @@ interface Image {
 
 /** Stages and imports the data, and returns the resulting image. */
 async function imported(
-  settings: Partial<ImageSettings>,
+  settings: Overrides<ImageSettings>,
   bytes: Buffer,
   given: { readonly who?: string; readonly container?: string } = {},
 ) {
@@ -110,6 +112,6 @@ it('injecting a read-only property prevents startup', async () => {
     await expect(
       startImageTestService(remains, { settings: { injectProperties } }),
     ).rejects.toMatchObject({
-      code: 'bad-injection',
+      code: injectProperties === 'novalue' ? 'bad-settings' : 'bad-injection',
     });
 });

@@ -1,7 +1,14 @@
 /** Settings of the image service. */
+
 import { declareSettings, type SettingsOf } from '#common';
+import { fieldsOf, hosts, lenient, listOf, matching } from '#common/setting-parsers';
 
 const MiB = 1024 * 1024;
+
+function parseProperty(text: string): readonly [name: string, value: string] {
+  const [name = '', value = ''] = fieldsOf(text, /^([^=]{1,255}?)\s*=\s*(.*)$/s, 'name=value');
+  return [name, value];
+}
 
 export const imageSettings = declareSettings({
   imageBytesMax: {
@@ -121,12 +128,14 @@ export const imageSettings = declareSettings({
   webDownloadHosts: {
     type: 'text',
     default: '',
+    parse: hosts,
     about:
       'Hosts that `web-download` may reach even when their addresses are private or local (comma-separated); `*` is any.',
   },
   webDownloadPorts: {
     type: 'text',
     default: '80,443',
+    parse: listOf(lenient(matching(/^(\*|[1-9]\d{0,4})$/, 'a port, or *'))),
     about: 'Ports that `web-download` may reach (comma-separated); `*` is any.',
   },
   webDownloadTimeoutMs: {
@@ -139,6 +148,7 @@ export const imageSettings = declareSettings({
   registries: {
     type: 'text',
     default: '',
+    parse: listOf(lenient(matching(/^(http:\/\/)?[^/]+$/, 'HOST, HOST:PORT or http://HOST:PORT'))),
     about:
       'Container registries that users may import from, such as `docker.io,quay.io`. `http://HOST:PORT` allows one without TLS.',
   },
@@ -159,11 +169,13 @@ export const imageSettings = declareSettings({
   injectProperties: {
     type: 'text',
     default: '',
+    parse: listOf(parseProperty, /,/),
     about: 'Properties added to every imported image, as `name=value,name=value`.',
   },
   injectExemptRoles: {
     type: 'text',
     default: 'admin',
+    parse: listOf((role) => role, /,/),
     about: 'Roles whose imports are exempt from `injectProperties` (comma-separated).',
   },
   guest: {

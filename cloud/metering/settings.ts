@@ -1,5 +1,7 @@
 /** Settings of the metering service. */
+
 import { declareSettings, type SettingsOf } from '#common';
+import { urlWith } from '#common/setting-parsers';
 
 export const meteringSettings = declareSettings({
   sweepSeconds: {
@@ -13,7 +15,7 @@ export const meteringSettings = declareSettings({
   remoteWriteUrl: {
     type: 'text',
     default: '',
-    pattern: /^(https?:\/\/\S+)?$/,
+    parse: urlWith('http', 'https'),
     example: 'https://user:password@prometheus.example/api/v1/write',
     about:
       'Prometheus remote write URL that also receives the built-in metrics. It may include a user and password for basic authentication. Empty disables it.',

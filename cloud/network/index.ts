@@ -14,7 +14,6 @@ export {
 export type { HostNetwork, PlugPort } from './host/host-network.ts';
 export type { MetadataRequest } from './host/host-shapes.ts';
 export { meshOverhead } from './host/members/mesh.ts';
-export { physicalNetworksOf } from './host/physical.ts';
 export { type NetworkHost, openNetworkHost } from './host/serve-host.ts';
 export { tearDownNetworks } from './host/teardown.ts';
 export { networkMigrations } from './migrations.ts';

@@ -1,5 +1,9 @@
 /** Settings of the network service. */
+import { isIP } from 'node:net';
 import { declareSettings, type SettingsOf } from '#common';
+import { badInput } from '#common/input/bad-input';
+import { parseInteger } from '#common/input/numbers';
+import { fieldsOf, lenient, listOf, matching } from '#common/setting-parsers';
 
 export const balancerMemoryMib = 512;
 
@@ -14,9 +18,38 @@ const quota = (what: string, byDefault: number) =>
 
 /** An IPv4 network large enough for a gateway and one more address. */
 const range = {
-  pattern: /^(?:(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)(?:\.(?!\/)|(?=\/))){4}\/(?:[1-9]|[12]\d|30)$/,
+  parse: matching(
+    /^(?:(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)(?:\.(?!\/)|(?=\/))){4}\/(?:[1-9]|[12]\d|30)$/,
+    'an IPv4 network with a prefix of at most 30 bits',
+  ),
   example: '172.24.4.0/24',
 } as const;
+
+function parseGuestPort(text: string, doubt: (cause: string) => void) {
+  if (matching(/^(api|\d+)$/, 'a port or api, or all by itself')(text) === 'api') return 'api';
+  return lenient((port) => parseInteger(port, { min: 0, max: 65_535 }))(text, doubt);
+}
+
+function parseAddress(text: string): string {
+  if (isIP(text) === 0) throw badInput('expected an IP address');
+  return text;
+}
+
+/** Undefined for a physical network without a range. */
+function parseVlanRange(text: string) {
+  if (!text.includes(':')) return undefined;
+  const [physical = '', first, last] = fieldsOf(
+    text,
+    /^([^:]+):(\d+):(\d+)$/,
+    'physnet:first:last',
+  );
+  return { physical, first: Number(first), last: Number(last) };
+}
+
+function parsePhysicalNetwork(text: string) {
+  const [name = '', bridge = ''] = fieldsOf(text, /^([\w.-]+):([\w.-]{1,15})$/, 'physnet:bridge');
+  return { name, bridge };
+}
 
 export const networkSettings = declareSettings({
   backend: {
@@ -50,7 +83,7 @@ export const networkSettings = declareSettings({
     formerly: 'tunnelCard',
     type: 'text',
     default: '',
-    pattern: /^[^\s/]{0,15}$/,
+    parse: matching(/^[^\s/]{0,15}$/, 'the name of a network interface'),
     example: 'eth1',
     about:
       'NIC that carries tunnels to compute hosts on other machines. It must have no IP address, and can be a VLAN interface. Members do not need it to reach each other.',
@@ -66,7 +99,7 @@ export const networkSettings = declareSettings({
   guestPorts: {
     type: 'text',
     default: 'api',
-    pattern: /^(|all|(api|\d+)(,(api|\d+))*)$/,
+    parse: (text, doubt) => (text === 'all' ? text : listOf(parseGuestPort)(text, doubt)),
     example: 'api,5432',
     about:
       'TCP ports of this host that servers can reach through `public`, separated by commas. `api` stands for the ports of the APIs and object storage. `all` disables the filter and needs no nftables.',
@@ -85,6 +118,7 @@ export const networkSettings = declareSettings({
   dnsServers: {
     type: 'text',
     default: '',
+    parse: listOf(lenient(parseAddress)),
     about: 'Default DNS servers of subnets, separated by commas.',
   },
   mtu: {
@@ -98,13 +132,14 @@ export const networkSettings = declareSettings({
   vlanRanges: {
     type: 'text',
     default: '',
+    parse: listOf(lenient(parseVlanRange)),
     about:
       'VLAN IDs for tenant networks, as `physnet:first:last`, separated by commas. A physical network without a range allows only provider networks.',
   },
   physicalNetworks: {
     type: 'text',
     default: '',
-    pattern: /^(|[\w.-]+:[\w.-]{1,15}(,[\w.-]+:[\w.-]{1,15})*)$/,
+    parse: listOf(parsePhysicalNetwork),
     example: 'physnet1:br-data',
     about:
       'Linux bridges for flat and VLAN networks, as `physnet:bridge`, separated by commas. Add the NIC to the bridge yourself. A missing bridge is created empty and is never deleted.',

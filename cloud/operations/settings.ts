@@ -1,5 +1,14 @@
 /** Settings of the operation executor. */
+
 import { declareSettings, type SettingsOf } from '#common';
+import { parseUrl } from '#common/input/urls';
+import { lenient } from '#common/setting-parsers';
+
+/** The client also takes `HOST:PORT` and the path of a socket. */
+function parseRedisUrl(text: string, doubt: (cause: string) => void): string {
+  if (text.includes('://')) lenient((url) => parseUrl(url, ['redis', 'rediss']))(text, doubt);
+  return text;
+}
 
 export const operationSettings = declareSettings({
   inFlightMax: {
@@ -79,6 +88,7 @@ export const operationSettings = declareSettings({
   redisUrl: {
     type: 'text',
     default: '',
+    parse: parseRedisUrl,
     about:
       'A redis:// URL through which control planes notify each other of new operations. If empty, each polls every `pollMs`.',
   },

@@ -1,5 +1,7 @@
 /** Settings of the orchestration service. */
+
 import { declareSettings, type SettingsOf } from '#common';
+import { hosts } from '#common/setting-parsers';
 
 export const orchestrationSettings = declareSettings({
   stacksPerProject: {
@@ -86,6 +88,7 @@ export const orchestrationSettings = declareSettings({
   templateHosts: {
     type: 'text',
     default: '',
+    parse: hosts,
     about:
       'Hosts that `template_url` may name besides the object store of this cloud, separated by commas; `*` allows any public address.',
   },

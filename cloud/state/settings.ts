@@ -1,11 +1,13 @@
 /** Settings of the control plane's database. */
+
 import { declareSettings, type SettingsOf } from '#common';
+import { matching, orEmpty } from '#common/setting-parsers';
 
 export const stateSettings = declareSettings({
   url: {
     type: 'text',
     default: '',
-    pattern: /^$|^postgres(ql)?:\/\//,
+    parse: orEmpty(matching(/^postgres(ql)?:\/\//, 'a URL that begins with postgresql://')),
     example: 'postgresql://pileus@db.example/pileus',
     about:
       'The control plane database: empty for SQLite in the data folder, or a postgresql:// URL (keep its password in ~/.pgpass).',

@@ -1,5 +1,7 @@
 /** Settings of the volume service. */
+
 import { declareSettings, type SettingsOf } from '#common';
+import { matching } from '#common/setting-parsers';
 
 const quota = (what: string, byDefault: number, max: number) =>
   ({
@@ -35,22 +37,19 @@ export const volumeSettings = declareSettings({
   zone: {
     type: 'text',
     default: 'nova',
-    pattern: /^\S{1,64}$/,
-    example: 'nova',
+    parse: matching(/^\S{1,64}$/, '1 to 64 characters without a space'),
     about: 'Availability zone of all volumes.',
   },
   defaultType: {
     type: 'text',
     default: '__DEFAULT__',
-    pattern: /^\S{1,255}$/,
-    example: '__DEFAULT__',
+    parse: matching(/^\S{1,255}$/, '1 to 255 characters without a space'),
     about: 'Default volume type. It is created at the first start.',
   },
   backupContainer: {
     type: 'text',
     default: 'volumebackups',
-    pattern: /^[^/]{1,255}$/,
-    example: 'volumebackups',
+    parse: matching(/^[^/]{1,255}$/, '1 to 255 characters without a slash'),
     about: 'Default container for a project’s volume backups.',
   },
   restorableMs: {

@@ -68,7 +68,7 @@ test('an invalid address range is refused with the name of its setting', () => {
   const range = (text: string) => settings(`network: { externalRange: ${text} }`);
   for (const wrong of ['999.1.1.1/99', '10.0.0/24', '10.0.0.0/31', '10.0.0.0.0/24', '1.2.3./24'])
     expect(() => range(wrong)).toThrow(
-      withCode('bad-settings', 'network.externalRange: expected text like 172.24.4.0/24'),
+      withCode('bad-settings', 'network.externalRange: expected an IPv4 network'),
     );
   for (const right of ['10.0.0.0/8', '255.250.249.0/30', '192.168.100.0/24']) range(right);
 });

@@ -1,9 +1,13 @@
 import { expect, test } from 'vitest';
 import { parseProxyHeader } from './proxy-protocol.ts';
-import { type ProxyConfig, TrustedProxies } from './trusted-proxies.ts';
+import { type ProxyConfig, parseAddressRange, TrustedProxies } from './trusted-proxies.ts';
 
 function resolve(header: ProxyConfig['header'], sent: Record<string, string>): string {
-  const proxies = new TrustedProxies({ ranges: ['10.0.0.0/24', 'fd00::/8'], header, tlsPorts: [] });
+  const proxies = new TrustedProxies({
+    ranges: ['10.0.0.0/24', 'fd00::/8'].map(parseAddressRange),
+    header,
+    tlsPorts: [],
+  });
   const request = { headers: { host: 'h:8443', ...sent }, rawHeaders: ['host', 'h:8443'] };
   const client = proxies.resolve(request, { remoteAddress: '::ffff:10.0.0.1', secure: false });
   return `${client.remoteAddress} ${client.secure} ${request.rawHeaders[1]}`;

@@ -4,16 +4,25 @@
  */
 import type { IncomingHttpHeaders } from 'node:http';
 import { BlockList, isIP } from 'node:net';
-import { Failure } from '../failure.ts';
+import { badInput } from '../input/bad-input.ts';
 import { type HttpClient, isValidHost, type RequestHeaders, replaceHost } from './client.ts';
 import { unknownAddress } from './proxy-protocol.ts';
 
 /** Plain data, so that it can be sent to a thread. */
 export interface ProxyConfig {
-  readonly ranges: readonly string[];
+  readonly ranges: readonly ReturnType<typeof parseAddressRange>[];
   readonly header: 'x-forwarded' | 'forwarded' | 'proxy-protocol';
   /** The proxy's TLS ports, for PROXY headers without TLS information. */
   readonly tlsPorts: readonly number[];
+}
+
+/** An IP address, or a CIDR range. */
+export function parseAddressRange(text: string) {
+  const [, address = '', prefix] = /^([^/]+)(?:\/(\d+))?$/.exec(text) ?? [];
+  const bitsMax = isIP(address) === 4 ? 32 : 128;
+  const bits = Number(prefix ?? bitsMax);
+  if (isIP(address) !== 0 && bits <= bitsMax) return { address, bits };
+  throw badInput(`${JSON.stringify(text)} is not an IP address or CIDR range`);
 }
 
 /** Each proxy's report about its peer. The nearest proxy comes last. */
@@ -25,18 +34,8 @@ export class TrustedProxies {
 
   constructor(config: ProxyConfig) {
     this.config = config;
-    for (const range of config.ranges) {
-      const [, address = '', prefix] = /^([^/]+)(?:\/(\d+))?$/.exec(range) ?? [];
-      const bitsMax = isIP(address) === 4 ? 32 : 128;
-      const bits = Number(prefix ?? bitsMax);
-      if (isIP(address) === 0 || bits > bitsMax)
-        throw new Failure(
-          'invalid',
-          'bad-settings',
-          `api.trustedProxies: ${JSON.stringify(range)} is not an IP address or CIDR range. Write, for example, 127.0.0.1 or 10.0.0.0/24`,
-        );
+    for (const { address, bits } of config.ranges)
       this.ranges.addSubnet(address, bits, familyOf(address));
-    }
   }
 
   includes(address: string): boolean {

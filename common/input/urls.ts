@@ -24,7 +24,8 @@ export function parseServerUrl(text: string): string {
  */
 export function parseOrigin(text: string): string {
   const origin = text.trim().toLowerCase().replace(/\/$/, '');
-  if (!/^(null$|[a-z][a-z\d+.-]*:\/\/|(?=\*))[^\s/?#@]*(?<!\/)$/.test(origin))
+  const hasScheme = origin.includes('://') || origin.includes('*') || origin === 'null';
+  if (!hasScheme || !/^([a-z*][a-z\d+.*-]*:\/\/)?[^\s/?#@]+$/.test(origin))
     throw badInput('expected an origin such as https://app.example.org, without a path');
   if (origin.includes('*')) return origin.replace(/^(http:.*):80$|^(https:.*):443$/, '$1$2');
   return /^https?:/.test(origin) ? parseServerUrl(origin) : origin;

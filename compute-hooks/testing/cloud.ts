@@ -1,8 +1,10 @@
 /** The compute API on a temporary database, with fake hypervisors and disks. */
+
 import type { Operations } from '#cloud/operations';
 import type { State } from '#cloud/state';
 import { usageMigrations } from '#cloud/usage';
-import { type Clock, defaultsOf, Failure, systemClock } from '#common';
+import { type Clock, Failure, systemClock } from '#common';
+import { type Overrides, settingsWith } from '#common/testing/settings';
 import {
   projects,
   type ServiceResponse,
@@ -18,7 +20,7 @@ import type { GuestSignal } from '../metadata/signals.ts';
 import { computeMigrations } from '../migrations/index.ts';
 import type { BootImage, ServerPorts, ServerVolumes, ServiceCalls } from '../neighbours.ts';
 import { currentServerUsage } from '../server-rows.ts';
-import { computeSettings } from '../settings.ts';
+import { type ComputeSettings, computeSettings } from '../settings.ts';
 import { type MemoryDisks, memoryDisks } from './memory-disks.ts';
 
 export { projects, type ServiceResponse };
@@ -50,7 +52,7 @@ export interface ComputeCloud
 }
 
 export interface CloudOptions {
-  readonly settings?: Partial<Record<keyof typeof computeSettings, unknown>>;
+  readonly settings?: Overrides<ComputeSettings>;
   readonly engine?: EngineName;
   readonly clock?: Clock;
   readonly hosts?: readonly string[];
@@ -109,7 +111,7 @@ export async function startComputeCloud(options: CloudOptions = {}): Promise<Com
           nbdSocketPath: '/run/nbd.sock',
           space: async () => ({ totalBytes: 2 ** 50, freeBytes: 2 ** 49 }),
         })),
-        settings: { ...defaultsOf(computeSettings), ...options.settings } as never,
+        settings: settingsWith(computeSettings, options.settings),
         projects: {
           exists: async (id) => Object.values(projects).includes(id),
           isAdmin: async (userId) => userId === testUserOf('admin')?.userId,

@@ -81,8 +81,7 @@ export class AcmeCertificate {
   constructor(parts: AcmeCertificateParts) {
     this.parts = parts;
     const { settings, baseAddress, folder } = parts;
-    const names =
-      settings.acmeNames === '' ? publicNamesOf(settings) : settings.acmeNames.split(/, ?/);
+    const names = settings.acmeNames.length > 0 ? settings.acmeNames : publicNamesOf(settings);
     this.names = names.length > 0 ? names : [baseAddress.host];
     this.attemptPath = folder.path('secrets', 'acme-attempt.json');
     const address = this.names.find((name) => isIP(name) !== 0);

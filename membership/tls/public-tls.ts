@@ -215,10 +215,8 @@ async function publicTls(
 }
 
 /** Virtual-hosted buckets and websites are at `BUCKET.DOMAIN`. */
-const bucketNamesOf = (s3: { readonly baseDomains: string; readonly websiteDomains: string }) =>
-  (`${s3.baseDomains},${s3.websiteDomains}`.toLowerCase().match(/[^\s,.][^\s,]*/g) ?? []).flatMap(
-    (domain) => [domain, `*.${domain}`],
-  );
+const bucketNamesOf = (s3: MembershipContext['settings']['s3']) =>
+  [...s3.baseDomains, ...s3.websiteDomains].flatMap((domain) => [domain, `*.${domain}`]);
 
 /** A certificate that the operator provides and renews. */
 export function ownCertificate(certificateFile: string, keyFile: string): PublicTls {
@@ -260,7 +258,7 @@ export function clientCa(
   if (api.publicCaFile !== '') return { ca: resolve(folder.root, api.publicCaFile) };
   // A proxy that sets HTTP headers terminates TLS, with a certificate of its own.
   const isTerminated =
-    api.publicUrl !== '' && api.trustedProxies !== '' && api.proxyHeader !== 'proxy-protocol';
+    api.publicUrl !== '' && api.trustedProxies.length > 0 && api.proxyHeader !== 'proxy-protocol';
   return authority === undefined || isTerminated ? {} : { ca: path };
 }
 

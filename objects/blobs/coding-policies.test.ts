@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { withCode } from '#common/testing/failures';
-import { CodingPolicies, codeForLength, parseCodingPolicies } from './coding-policies.ts';
+import { parseCodingPolicies } from '../settings.ts';
+import { CodingPolicies, codeForLength } from './coding-policies.ts';
 
 describe('erasure-coded storage policies', () => {
   it('are parsed from the setting', () => {
@@ -12,17 +13,20 @@ describe('erasure-coded storage policies', () => {
   });
 
   it('are refused with too few devices, unless fragments may share devices', () => {
-    const policies = new CodingPolicies('cold=4+2 tiny=4+2=shared', () => 4);
+    const policies = new CodingPolicies(parseCodingPolicies('cold=4+2 tiny=4+2=shared'), () => 4);
     expect(() => policies.check('cold')).toThrow(withCode('policy-unavailable'));
     policies.check('tiny');
     policies.check('default');
-    new CodingPolicies('cold=4+2', () => 6).check('cold');
+    new CodingPolicies(parseCodingPolicies('cold=4+2'), () => 6).check('cold');
     expect(policies.codeOf('default')).toBeUndefined();
   });
 
   it('store replicas while the ring is smaller than the code', () => {
     let devices = 4;
-    const policies = new CodingPolicies('cold=3+1 lax=3+1=shared', () => devices);
+    const policies = new CodingPolicies(
+      parseCodingPolicies('cold=3+1 lax=3+1=shared'),
+      () => devices,
+    );
     expect(policies.codeFor('cold', undefined)).toEqual({ k: 3, m: 1 });
     devices = 3;
     expect(policies.codeFor('cold', undefined)).toBeUndefined();

@@ -1,8 +1,10 @@
 /** Erasure-coded storage policies: those of the settings, and `ec-K-M` for every code. */
+
 import { type BlobRef, type Code, codeOfId } from '#quorum';
 import { objectFailure } from '../failures.ts';
 import type { Fields } from '../fields.ts';
 import { storageClassField } from '../rows/storage-class.ts';
+import type { ObjectSettings } from '../settings.ts';
 
 export interface CodingPolicy {
   readonly name: string;
@@ -22,37 +24,19 @@ export function findBuiltInPolicy(name: string): CodingPolicy | undefined {
   return { name, code: { k: Number(k), m: Number(m) }, mayShareDevices: false };
 }
 
-/** Parses `cold=4+2 deep=8+4 small=4+2=shared`. */
-export function parseCodingPolicies(text: string): readonly CodingPolicy[] {
-  const policies: CodingPolicy[] = [];
-  for (const token of text.split(/[\s,]+/)) {
-    const [name = '', shape = '', sharing] = token.split('=');
-    const [k, m] = shape.split('+').map(Number);
-    if (name === '' || k === undefined || m === undefined) continue;
-    policies.push({ name, code: { k, m }, mayShareDevices: sharing === 'shared' });
-  }
-  return policies;
-}
-
-/** Parses the storage policy per storage class: `GLACIER_IR=cold DEEP_ARCHIVE=deep`. */
-export function parseClassPolicies(text: string): ReadonlyMap<string, string> {
-  const policies = new Map<string, string>();
-  for (const token of text.split(/[\s,]+/)) {
-    const [name, policy] = token.split('=');
-    if (name && policy) policies.set(name, policy);
-  }
-  return policies;
-}
-
 export class CodingPolicies {
   readonly all: readonly CodingPolicy[];
   private readonly byName: ReadonlyMap<string, CodingPolicy>;
   private readonly deviceCount: () => number;
   private readonly ofClass: ReadonlyMap<string, string>;
 
-  constructor(text: string, deviceCount: () => number, classes = '') {
-    this.ofClass = parseClassPolicies(classes);
-    this.all = parseCodingPolicies(text);
+  constructor(
+    all: readonly CodingPolicy[],
+    deviceCount: () => number,
+    classes: ObjectSettings['classPolicies'] = [],
+  ) {
+    this.ofClass = new Map(classes);
+    this.all = all;
     this.byName = new Map(this.all.map((policy) => [policy.name, policy]));
     this.deviceCount = deviceCount;
   }

@@ -1,7 +1,9 @@
 /** Copies share blobs, which live exactly as long as a reference. A fault can only leak one. */
+
 import { hash } from 'node:crypto';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { defaultsOf, Failure, isFailure, seededRandom, silentLogger, VirtualClock } from '#common';
+import { Failure, isFailure, seededRandom, silentLogger, VirtualClock } from '#common';
+import { settingsWith } from '#common/testing/settings';
 import type { Container } from '../containers/container-service.ts';
 import { createObjectService } from '../create-service.ts';
 import type { EncryptionRequest } from '../encryption/object-encryption.ts';
@@ -11,8 +13,7 @@ import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
 
 const blobBytes = 65_536;
-const settings = {
-  ...defaultsOf(objectSettings),
+const settings = settingsWith(objectSettings, {
   inlineBytesMax: 100,
   blobBytesMax: blobBytes,
   bodyBufferBytes: blobBytes,
@@ -20,7 +21,7 @@ const settings = {
   containerCacheMs: 0,
   blobDeleteDelayMs: 0,
   erasurePolicies: 'cold=2+1',
-};
+});
 const body = patterned(3 * blobBytes, 7);
 
 async function start(own: Partial<typeof settings> = {}) {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { defaultsOf } from '#common';
+import { settingsWith } from '#common/testing/settings';
 import { memberOf } from '../authenticator.ts';
 import { swiftSettings } from '../swift/settings.ts';
 import { accessRules, type Caller, findRole, isOwner, isReseller, projectOf } from './caller.ts';
@@ -21,7 +21,7 @@ test("an administrator of the cloud or of the account's ACL owns it, unless a si
 });
 
 test('a role counts only in its own project, which a token may lack', () => {
-  const rules = accessRules({ ...defaultsOf(swiftSettings), readerRoles: 'reader' });
+  const rules = accessRules(settingsWith(swiftSettings, { readerRoles: 'reader' }));
   const reader = { ...stranger, rules, identity: { ...memberOf('red'), roles: ['reader'] } };
   const mayRead = (caller: Caller, account: string) =>
     findRole(caller, account, 's3:GetObject') !== undefined;
@@ -34,6 +34,6 @@ test('a role counts only in its own project, which a token may lack', () => {
 });
 
 test('every prefix gets its service roles', () => {
-  const rules = accessRules({ ...defaultsOf(swiftSettings), serviceRoles: 'A=one,B=two' });
+  const rules = accessRules(settingsWith(swiftSettings, { serviceRoles: 'A=one,B=two' }));
   expect([...rules.serviceRoles.keys()]).toEqual(['A_', 'B_']);
 });

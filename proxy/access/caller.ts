@@ -4,7 +4,6 @@ import { defaultsOf } from '#common';
 import type { Identity } from '../authenticator.ts';
 import type { Exchange } from '../exchange.ts';
 import { type SwiftSettings, swiftSettings } from '../swift/settings.ts';
-import { splitList } from '../swift/text.ts';
 import { type Action, type ActionSet, includes } from './action-table.ts';
 import type { Reason } from './decision.ts';
 
@@ -60,24 +59,19 @@ export interface AccessRules {
   readonly projectsInAcls: boolean;
 }
 
-function rolesOf(text: string): ReadonlySet<string> {
-  return new Set(splitList(text.toLowerCase()));
-}
-
 export function accessRules(settings: SwiftSettings): AccessRules {
   const serviceRoles = new Map<string, Set<string>>();
-  for (const pair of splitList(settings.serviceRoles)) {
-    const [prefix = '', role = ''] = pair.split('=');
+  for (const { prefix, role } of settings.serviceRoles) {
     const roles = serviceRoles.get(`${prefix}_`) ?? new Set();
-    serviceRoles.set(`${prefix}_`, roles.add(role.toLowerCase()));
+    serviceRoles.set(`${prefix}_`, roles.add(role));
   }
   return {
-    prefixes: splitList(settings.resellerPrefixes).map((prefix) => `${prefix}_`),
+    prefixes: settings.resellerPrefixes.map((prefix) => `${prefix}_`),
     serviceRoles,
-    operators: rolesOf(settings.operatorRoles),
-    readers: rolesOf(settings.readerRoles),
-    systemReaders: rolesOf(settings.systemReaderRoles),
-    resellers: rolesOf(settings.resellerRoles),
+    operators: new Set(settings.operatorRoles),
+    readers: new Set(settings.readerRoles),
+    systemReaders: new Set(settings.systemReaderRoles),
+    resellers: new Set(settings.resellerRoles),
     namesInAcls: settings.namesInAcls,
     projectsInAcls: settings.projectsInAcls,
   };

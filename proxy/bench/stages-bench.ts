@@ -3,13 +3,15 @@
  *
  *     node proxy/bench/stages-bench.ts
  */
+
 import { defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
+import { parseSettings } from '#common/settings';
 import { createObjectService } from '#objects';
 import { createMemoryCluster } from '../../objects/testing/memory-cluster.ts';
 import { accessRules, type Caller } from '../access/caller.ts';
 import { proxySettings } from '../settings.ts';
-import { parsePolicies } from '../swift/containers/storage-policies.ts';
-import { composeStages, stageNames } from '../swift/pipeline.ts';
+import { storagePolicies } from '../swift/containers/storage-policies.ts';
+import { composeStages } from '../swift/pipeline.ts';
 import { defaultPipeline, swiftSettings } from '../swift/settings.ts';
 import { subRequest } from '../swift/sub-request.ts';
 import type { SwiftRequest, SwiftServices } from '../swift/swift-request.ts';
@@ -31,7 +33,7 @@ const authenticator = createTestAuthenticator();
 const identity = await authenticator.validateToken('token-alice');
 
 function servicesWith(pipeline: string): SwiftServices {
-  const swift = { ...defaultsOf(swiftSettings), pipeline };
+  const swift = parseSettings({ swift: swiftSettings }, { swift: { pipeline } }).swift;
   return {
     objects,
     authenticator,
@@ -40,8 +42,8 @@ function servicesWith(pipeline: string): SwiftServices {
     settings,
     swift,
     rules: accessRules(swift),
-    policies: parsePolicies(swift),
-    offers: new Set(stageNames(swift)),
+    policies: storagePolicies(swift),
+    offers: new Set(swift.pipeline),
   };
 }
 

@@ -31,7 +31,6 @@ import { KeyUses } from './iam/key-uses.ts';
 import { isQueryRequest, refuseQuery } from './iam/query-api.ts';
 import type { AdminRoute } from './minio/admin/admin-api.ts';
 import { refuseMinioExtensions } from './minio/extensions.ts';
-import { parseOpenIdProviders } from './minio/openid-providers.ts';
 import { type Notifier, silentNotifier } from './notify/notifier.ts';
 import {
   controlAddress,
@@ -52,13 +51,7 @@ import { crossOrigin, preflight } from './reply/cross-origin.ts';
 import { addSpelt } from './reply/header-spelling.ts';
 import { errorDocument, renderedError, type S3ErrorContext } from './reply/render-error.ts';
 import { S3Failure } from './reply/s3-failure.ts';
-import {
-  addressOf,
-  checkedKey,
-  parseBaseDomains,
-  type S3Address,
-  virtualBucket,
-} from './request/address.ts';
+import { addressOf, checkedKey, type S3Address, virtualBucket } from './request/address.ts';
 import {
   findRoute,
   levelOf,
@@ -100,7 +93,7 @@ const minioHeaders = { 'X-Content-Type-Options': 'nosniff', vary: 'Origin' };
 
 export function createS3Handler(options: S3Options): Handler {
   const { authenticator, clock, settings, objects, random } = options;
-  const baseDomains = parseBaseDomains(settings.baseDomains);
+  const baseDomains = settings.baseDomains;
   const proving: AuthenticateOptions = {
     authenticator,
     clock,
@@ -127,7 +120,7 @@ export function createS3Handler(options: S3Options): Handler {
     accounts: options.accounts,
     keyUses: new KeyUses({ records: objects.records, clock, log: options.log }),
     openId: authenticator.openId,
-    openIdProviders: parseOpenIdProviders(settings.openIdProviders),
+    openIdProviders: settings.openIdProviders,
     version: options.version ?? '',
     startedMs: clock.monotonicMs(),
     directory: directoryOf(authenticator, options.accounts?.store),
@@ -139,7 +132,7 @@ export function createS3Handler(options: S3Options): Handler {
   };
   const count = countOperations(options);
   const health = createHealthProbe(objects, clock);
-  const websites = parseBaseDomains(settings.websiteDomains);
+  const websites = settings.websiteDomains;
   // Identifies this process in its responses.
   const hostId = random.bytes(24).toString('base64');
   return async (exchange) => {

@@ -1,11 +1,16 @@
 /** Settings of the S3 dialect. */
+
 import { declareSettings, type SettingsOf } from '#common';
+import { parseOrigin } from '#common/input/urls';
+import { domains, lenient, listOf, matching } from '#common/setting-parsers';
+import { parseOpenIdProvider } from './minio/openid-providers.ts';
+import { parseTarget } from './notify/targets.ts';
 
 export const s3Settings = declareSettings({
   region: {
     type: 'text',
     default: '',
-    pattern: /^[a-z0-9-]{0,64}$/,
+    parse: matching(/^[a-z0-9-]{0,64}$/, 'up to 64 lower-case letters, digits and hyphens'),
     example: 'eu-west-1',
     about:
       'Region that S3 signatures must use. If empty, any region is accepted and buckets report us-east-1.',
@@ -13,14 +18,14 @@ export const s3Settings = declareSettings({
   baseDomains: {
     type: 'text',
     default: '',
-    pattern: /^[A-Za-z0-9.,-]*$/,
+    parse: domains,
     example: 's3.example.org',
     about: 'Comma-separated domains for virtual-hosted-style addressing (BUCKET.DOMAIN).',
   },
   corsOrigins: {
     type: 'text',
     default: '',
-    pattern: /^\S*$/,
+    parse: listOf(lenient(parseOrigin)),
     example: 'https://*.example.org',
     about:
       'Comma-separated origins whose pages may call buckets that have no CORS configuration; `*` for all, empty for none.',
@@ -58,7 +63,7 @@ export const s3Settings = declareSettings({
   storageClasses: {
     type: 'text',
     default: 'STANDARD,REDUCED_REDUNDANCY,STANDARD_IA,ONEZONE_IA,INTELLIGENT_TIERING,GLACIER_IR',
-    pattern: /^[A-Z_]+(,[A-Z_]+)*$/,
+    parse: listOf(matching(/^[A-Z_]+$/, 'a name in capitals')),
     example: 'STANDARD,GLACIER_IR',
     about:
       'Storage classes that clients can request. `proxy.classPolicies` maps them to storage policies; an unmapped class uses the policy of the bucket.',
@@ -88,13 +93,14 @@ export const s3Settings = declareSettings({
   websiteDomains: {
     type: 'text',
     default: '',
-    pattern: /^[A-Za-z0-9.,-]*$/,
+    parse: domains,
     example: 'web.example.org',
     about: 'Comma-separated domains under which BUCKET.DOMAIN serves a bucket as a static website.',
   },
   notificationTargets: {
     type: 'text',
     default: '',
+    parse: listOf(parseTarget, /,/),
     example: 'hook=https://example.org/hook',
     about:
       'Comma-separated NAME=URL targets of bucket notifications: http(s)://… for a webhook, redis://HOST:PORT/STREAM for a Redis stream. Options follow a #, as in `#token=SECRET&format=minio&timeout=30s`.',
@@ -110,6 +116,7 @@ export const s3Settings = declareSettings({
   openIdProviders: {
     type: 'text',
     default: '',
+    parse: listOf(parseOpenIdProvider, /,/),
     example: 'acme=https://login.example.org/.well-known/openid-configuration#client=s3',
     about:
       'Comma-separated NAME=URL#client=ID of OpenID providers whose tokens AssumeRoleWithWebIdentity accepts, by their discovery documents. Further options: `claim` names the policies (default `policy`), `policies=A+B` gives them to every user, and `project` has them (default `admin`).',

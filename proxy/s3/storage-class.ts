@@ -6,15 +6,11 @@ import type { S3Settings } from './settings.ts';
 
 export const standardClass = 'STANDARD';
 
-export function knownClasses(settings: Pick<S3Settings, 'storageClasses'>): readonly string[] {
-  return settings.storageClasses.split(',').map((word) => word.trim());
-}
-
 export function checkStorageClass(
   name: string,
   settings: Pick<S3Settings, 'storageClasses'>,
 ): void {
-  if (name !== standardClass && !knownClasses(settings).includes(name))
+  if (name !== standardClass && !settings.storageClasses.includes(name))
     throw new S3Failure('InvalidStorageClass', { details: { StorageClassRequested: name } });
 }
 

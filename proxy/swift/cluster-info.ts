@@ -5,13 +5,8 @@ import { isSameText } from './containers/sync-realms.ts';
 import { metadataMax } from './metadata.ts';
 import { deletesMax } from './objects/bulk-delete.ts';
 import { segmentsMax } from './objects/slo-manifest.ts';
-import { parseRates } from './stages/rate-limit.ts';
 import type { Query } from './swift-path.ts';
 import type { SwiftServices } from './swift-request.ts';
-
-function words(text: string): string[] {
-  return text.split(/\s+/).filter((word) => word !== '');
-}
 
 function core({ settings, swift, policies }: SwiftServices): unknown {
   const shown = policies.all
@@ -45,7 +40,7 @@ function core({ settings, swift, policies }: SwiftServices): unknown {
 
 /** What each stage adds, by its name in the pipeline. */
 function offered({ swift }: SwiftServices): Readonly<Record<string, object>> {
-  const digests = words(swift.digests).sort();
+  const digests = swift.digests.toSorted();
   return {
     'domain-remap': { domain_remap: { default_reseller_prefix: null } },
     'cname-lookup': swift.cnameLookups
@@ -57,25 +52,25 @@ function offered({ swift }: SwiftServices): Readonly<Record<string, object>> {
       name_check: {
         forbidden_chars: swift.nameForbiddenChars,
         maximum_length: swift.nameBytesMax,
-        forbidden_regexp: swift.nameForbiddenPattern,
+        forbidden_regexp: swift.nameForbiddenPattern.text,
       },
     },
-    'container-sync': { container_sync: { realms: realms(swift.syncRealms, swift.syncCluster) } },
+    'container-sync': { container_sync: { realms: realms(swift) } },
     ratelimit: {
       ratelimit: {
         account_ratelimit: swift.accountRateMax,
         max_sleep_time_seconds: swift.rateSleepMaxMs / 1000,
-        container_ratelimits: parseRates(swift.containerRates),
-        container_listing_ratelimits: parseRates(swift.listingRates),
+        container_ratelimits: swift.containerRates,
+        container_listing_ratelimits: swift.listingRates,
       },
     },
     tempurl: {
       tempurl: {
-        methods: words(swift.tempUrlMethods),
-        incoming_remove_headers: words(swift.tempUrlIncomingRemove),
-        incoming_allow_headers: words(swift.tempUrlIncomingAllow),
-        outgoing_remove_headers: words(swift.tempUrlOutgoingRemove),
-        outgoing_allow_headers: words(swift.tempUrlOutgoingAllow),
+        methods: swift.tempUrlMethods,
+        incoming_remove_headers: swift.tempUrlIncomingRemove,
+        incoming_allow_headers: swift.tempUrlIncomingAllow,
+        outgoing_remove_headers: swift.tempUrlOutgoingRemove,
+        outgoing_allow_headers: swift.tempUrlOutgoingAllow,
         allowed_digests: digests,
       },
     },
@@ -99,11 +94,10 @@ function offered({ swift }: SwiftServices): Readonly<Record<string, object>> {
 }
 
 /** Never keys: names of realms and clusters only. */
-function realms(text: string, current: string): object {
+function realms({ syncRealms, syncCluster: current }: SwiftServices['swift']): object {
   const found: Record<string, { clusters: Record<string, object> }> = {};
-  for (const word of words(text)) {
-    const [, realm, cluster] = /^([^=/]+)\/([^=/]+)=/.exec(word.toUpperCase()) ?? [];
-    if (realm === undefined || cluster === undefined) continue;
+  for (const entry of syncRealms.filter(({ cluster }) => cluster !== '')) {
+    const [realm, cluster] = [entry.realm.toUpperCase(), entry.cluster.toUpperCase()];
     found[realm] ??= { clusters: {} };
     const isCurrent = `${realm}/${cluster}` === current.toUpperCase();
     found[realm].clusters[cluster] = isCurrent ? { current: true } : {};
@@ -130,7 +124,7 @@ export function describeCluster(services: SwiftServices, admin: boolean): unknow
     ...(admin
       ? {
           admin: {
-            pipeline: words(swift.pipeline),
+            pipeline: swift.pipeline,
             disallowed_sections: [],
             requests_in_flight_max: settings.requestsInFlightMax,
             container_cache_ms: settings.containerCacheMs,

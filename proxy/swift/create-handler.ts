@@ -5,12 +5,12 @@ import type { Exchange, Handler, Reply } from '../exchange.ts';
 import { loadAccountRight } from './access/account-acl.ts';
 import { startAccountReaper } from './accounts/account-reaper.ts';
 import { createAudit } from './audit.ts';
-import { parsePolicies } from './containers/storage-policies.ts';
+import { storagePolicies } from './containers/storage-policies.ts';
 import { startSyncJob } from './containers/sync-job.ts';
 import { type Declaration, declarations } from './dispatch/declarations.ts';
 import { createHostNames } from './host-names.ts';
 import { startExpirer } from './objects/expirer.ts';
-import { composeStages, stageNames } from './pipeline.ts';
+import { composeStages } from './pipeline.ts';
 import { refusal, renderFailure, textReply } from './refusal.ts';
 import { dispatch } from './routes.ts';
 import { createServiceEndpoints } from './service-endpoints.ts';
@@ -50,12 +50,12 @@ function servicesOf(options: SwiftHandlerOptions): SwiftServices {
   return {
     ...options,
     rules: accessRules(swift),
-    policies: parsePolicies(
+    policies: storagePolicies(
       swift,
       options.settings.erasurePolicies,
       () => options.objects.regions.joined?.policyNames() ?? [],
     ),
-    offers: new Set(stageNames(swift)),
+    offers: new Set(swift.pipeline),
   };
 }
 

@@ -6,7 +6,6 @@ import { systemCodeOf } from '#common';
 import type { Exchange, Handler, Reply } from '../exchange.ts';
 import { textReply } from './refusal.ts';
 import { headerOf, type SwiftServices } from './swift-request.ts';
-import { splitList } from './text.ts';
 
 const plain = { 'Content-Type': 'text/plain' };
 
@@ -19,9 +18,7 @@ export function createHostNames(
   resolve: (name: string) => Promise<readonly string[]> = resolveCname,
 ): ((exchange: Exchange, next: Handler) => Promise<Reply>) | undefined {
   const { swift, offers } = services;
-  const domains = splitList(swift.storageDomains).map((domain) =>
-    domain.startsWith('.') ? domain : `.${domain}`,
-  );
+  const domains = swift.storageDomains.map((domain) => `.${domain}`);
   if (domains.length === 0) return undefined;
   const aliases =
     offers.has('cname-lookup') && swift.cnameLookups

@@ -1,5 +1,4 @@
 /** Composes Swift's middleware in the configured order. */
-import { Failure } from '#common';
 import type { SwiftSettings } from './settings.ts';
 import { createAccountQuotas } from './stages/account-quotas.ts';
 import { createAccountStatus } from './stages/account-status.ts';
@@ -20,7 +19,7 @@ import { createTempUrl } from './stages/temp-url.ts';
 import { createVersionedWrites } from './stages/versioned-writes.ts';
 import type { SwiftHandler, SwiftServices } from './swift-request.ts';
 
-const stages: Readonly<Record<string, CreateStage>> = {
+const stages: Readonly<Record<SwiftSettings['pipeline'][number], CreateStage | undefined>> = {
   'account-status': createAccountStatus,
   'name-check': createNameCheck,
   'etag-quoter': createEtagQuoter,
@@ -37,33 +36,16 @@ const stages: Readonly<Record<string, CreateStage>> = {
   'account-quotas': createAccountQuotas,
   'versioned-writes': createVersionedWrites,
   expirer: createExpirer,
+  // Handled before the path is parsed, in `host-names.ts` and `service-endpoints.ts`.
+  'cname-lookup': undefined,
+  'domain-remap': undefined,
+  crossdomain: undefined,
+  recon: undefined,
 };
 
-/** Handled before the path is parsed, in `host-names.ts` and `service-endpoints.ts`. */
-const earlyStages: ReadonlySet<string> = new Set([
-  'cname-lookup',
-  'domain-remap',
-  'crossdomain',
-  'recon',
-]);
-
-/** Fails on an unknown stage name. */
-export function stageNames({ pipeline }: Pick<SwiftSettings, 'pipeline'>): readonly string[] {
-  const names = pipeline.split(/\s+/).filter((name) => name !== '');
-  const unknown = names.filter((name) => !Object.hasOwn(stages, name) && !earlyStages.has(name));
-  if (unknown.length === 0) return names;
-  const known = [...earlyStages, ...Object.keys(stages)].join(' ');
-  throw new Failure(
-    'invalid',
-    'bad-settings',
-    `swift.pipeline has an unknown stage: ${unknown.join(', ')}. Choose from: ${known}`,
-  );
-}
-
 export function composeStages(services: SwiftServices, last: SwiftHandler): SwiftHandler {
-  const names = stageNames(services.swift);
-  return names.reduceRight<SwiftHandler>((next, name) => {
-    const stage = Object.hasOwn(stages, name) ? stages[name]?.(services) : undefined;
+  return services.swift.pipeline.reduceRight<SwiftHandler>((next, name) => {
+    const stage = stages[name]?.(services);
     return stage === undefined ? next : (request) => stage(request, next);
   }, last);
 }

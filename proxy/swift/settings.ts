@@ -1,54 +1,132 @@
 /** Settings of the Swift dialect. */
+
 import { declareSettings, type SettingsOf } from '#common';
+import { parseUrl } from '#common/input/urls';
+import {
+  domains,
+  exactOrigins,
+  fieldsOf,
+  lenient,
+  listOf,
+  matching,
+  oneOf,
+  orEmpty,
+  type Parser,
+  regularExpression,
+  words,
+} from '#common/setting-parsers';
 
 export const defaultPipeline =
   'account-status cname-lookup domain-remap crossdomain recon etag-quoter container-sync cors ratelimit tempurl formpost ' +
   'read-only staticweb bulk copy container-quotas account-quotas versioned-writes expirer';
 
-const names = /^\s*(?:[A-Za-z0-9_.-]+(?:[\s,]+|$))*$/;
+const stageNames = [
+  'account-status',
+  'cname-lookup',
+  'domain-remap',
+  'crossdomain',
+  'recon',
+  'name-check',
+  'etag-quoter',
+  'container-sync',
+  'cors',
+  'ratelimit',
+  'tempurl',
+  'formpost',
+  'read-only',
+  'staticweb',
+  'bulk',
+  'copy',
+  'container-quotas',
+  'account-quotas',
+  'versioned-writes',
+  'expirer',
+] as const;
+
+const parseName = matching(/^[\w.-]+$/, 'a name');
+const roles = listOf((text) => parseName(text).toLowerCase());
+
+function parseServiceRole(text: string) {
+  const [prefix = '', role = ''] = fieldsOf(text, /^([A-Za-z0-9-]+)=([\w.-]+)$/, 'PREFIX=role');
+  return { prefix, role: role.toLowerCase() };
+}
+
+function parsePolicy(text: string) {
+  const [name = '', ...rest] = matching(
+    /^[\w-]+(=[\w-]+)*$/,
+    'NAME or NAME=ALIAS',
+  )(text).split('=');
+  const aliases = rest.filter((alias) => alias !== 'deprecated');
+  return { name, aliases, deprecated: rest.includes('deprecated') };
+}
+
+function parseRate(text: string): readonly [size: number, rate: number] {
+  const [size, rate] = fieldsOf(text, /^(\d+)=(\d+(?:\.\d+)?)$/, 'OBJECT_COUNT=RATE');
+  return [Number(size), Number(rate)];
+}
+
+const parseRates = (text: string) => listOf(parseRate)(text).toSorted(([a], [b]) => a - b);
+
+const parseUrlBase: Parser<string> = (text, doubt) => {
+  lenient((url) => parseUrl(url))(text, doubt);
+  return text.replace(/\/+$/, '');
+};
+
+/** Names are in lower case. Without a cluster, the value is the realm's key. */
+function parseRealmEntry(text: string, doubt: (cause: string) => void) {
+  const form = /^([\w-]+)(?:\/([\w-]+))?=(.+)$/;
+  const [realm = '', cluster = '', value = ''] = fieldsOf(
+    text,
+    form,
+    'REALM=KEY or REALM/CLUSTER=URL',
+  );
+  const names = { realm: realm.toLowerCase(), cluster: cluster.toLowerCase() };
+  return { ...names, value: cluster === '' ? value : parseUrlBase(value, doubt) };
+}
 
 export const swiftSettings = declareSettings({
   pipeline: {
     type: 'text',
     default: defaultPipeline,
+    parse: listOf(oneOf(stageNames)),
     about:
       'Middleware stages of a Swift request, in order. A stage that is not listed is disabled.',
   },
   resellerPrefixes: {
     type: 'text',
     default: 'AUTH',
-    pattern: names,
+    parse: listOf(parseName),
     about: 'Prefixes of account names, such as `AUTH SERVICE`. Storage URLs use the first.',
   },
   serviceRoles: {
     type: 'text',
     default: 'SERVICE=service',
-    pattern: /^\s*(?:[A-Za-z0-9-]+=[A-Za-z0-9_.-]+(?:[\s,]+|$))*$/,
+    parse: listOf(parseServiceRole),
     about:
       'Roles that X-Service-Token must have for the accounts of a prefix, as `PREFIX=role` pairs.',
   },
   operatorRoles: {
     type: 'text',
     default: 'admin manager member _member_ swiftoperator',
-    pattern: names,
+    parse: roles,
     about: 'Roles with full access to the accounts of their project.',
   },
   readerRoles: {
     type: 'text',
     default: 'reader',
-    pattern: names,
+    parse: roles,
     about: 'Roles with read-only access to the accounts of their project.',
   },
   systemReaderRoles: {
     type: 'text',
     default: '',
-    pattern: names,
+    parse: roles,
     about: 'Roles with read-only access to all accounts.',
   },
   resellerRoles: {
     type: 'text',
     default: 'ResellerAdmin',
-    pattern: names,
+    parse: roles,
     about: 'Roles with full access to all accounts.',
   },
   namesInAcls: {
@@ -94,7 +172,7 @@ export const swiftSettings = declareSettings({
   policies: {
     type: 'text',
     default: 'default',
-    pattern: /^\s*(?:[A-Za-z0-9_-]+(?:=[A-Za-z0-9_-]+)*(?:[\s,]+|$))+$/,
+    parse: listOf(parsePolicy),
     about:
       'Storage policy names, with the default first: `gold silver old=deprecated`. Write an alias as `gold=yellow`.',
   },
@@ -125,17 +203,20 @@ export const swiftSettings = declareSettings({
   nameForbiddenPattern: {
     type: 'text',
     default: '/\\./|/\\.\\./|/\\.$|/\\.\\.$',
+    parse: regularExpression((text) => new RegExp(text, 'u')),
     about:
       'Regular expression for paths that the name-check stage rejects; empty disables the check.',
   },
   corsAllowOrigin: {
     type: 'text',
     default: '',
+    parse: exactOrigins,
     about: 'CORS origins allowed for all containers, in addition to those in container metadata.',
   },
   corsExposeHeaders: {
     type: 'text',
     default: '',
+    parse: words,
     about: 'Additional response headers that are exposed to CORS requests.',
   },
   corsStrict: {
@@ -146,34 +227,38 @@ export const swiftSettings = declareSettings({
   tempUrlMethods: {
     type: 'text',
     default: 'GET HEAD PUT POST DELETE',
-    pattern: /^[A-Z ]*$/,
+    parse: listOf(matching(/^[A-Z]+$/, 'an HTTP method in capitals')),
     about: 'HTTP methods allowed for temporary URLs.',
   },
   digests: {
     type: 'text',
     default: 'sha1 sha256 sha512',
-    pattern: /^(?:\s*(?:sha1|sha256|sha512))+\s*$/,
+    parse: listOf(oneOf(['sha1', 'sha256', 'sha512']), /[\s,]|(?=sha)/),
     about:
       'HMAC digests allowed for temporary URLs and form uploads. openstacksdk and the Docker registry require sha1.',
   },
   tempUrlIncomingRemove: {
     type: 'text',
     default: 'x-timestamp',
+    parse: words,
     about: 'Headers removed from requests to temporary URLs. A trailing `*` matches a prefix.',
   },
   tempUrlIncomingAllow: {
     type: 'text',
     default: '',
+    parse: words,
     about: 'Request headers that are exempt from `tempUrlIncomingRemove`.',
   },
   tempUrlOutgoingRemove: {
     type: 'text',
     default: 'x-object-meta-*',
+    parse: words,
     about: 'Headers removed from responses to temporary URLs.',
   },
   tempUrlOutgoingAllow: {
     type: 'text',
     default: 'x-object-meta-public-*',
+    parse: words,
     about: 'Response headers that are exempt from `tempUrlOutgoingRemove`.',
   },
   symlinkHopsMax: {
@@ -215,7 +300,7 @@ export const swiftSettings = declareSettings({
   containerRates: {
     type: 'text',
     default: '',
-    pattern: /^\s*(?:\d+=\d+(?:\.\d+)?(?:[\s,]+|$))*$/,
+    parse: parseRates,
     example: '0=100 1000=50',
     about:
       'Maximum object writes and deletions per second in a container, as `OBJECT_COUNT=RATE` pairs. Rates between two counts are interpolated linearly.',
@@ -223,7 +308,7 @@ export const swiftSettings = declareSettings({
   listingRates: {
     type: 'text',
     default: '',
-    pattern: /^\s*(?:\d+=\d+(?:\.\d+)?(?:[\s,]+|$))*$/,
+    parse: parseRates,
     example: '0=100 1000=50',
     about: 'Maximum listings per second of a container, in the format of `containerRates`.',
   },
@@ -244,11 +329,13 @@ export const swiftSettings = declareSettings({
   rateExempt: {
     type: 'text',
     default: '',
+    parse: words,
     about: 'Accounts that are exempt from rate limits.',
   },
   rateBlocked: {
     type: 'text',
     default: '',
+    parse: words,
     about: 'Accounts whose requests are refused with 497.',
   },
   readOnly: {
@@ -264,7 +351,7 @@ export const swiftSettings = declareSettings({
   storageDomains: {
     type: 'text',
     default: '',
-    pattern: names,
+    parse: domains,
     example: 'storage.example.org',
     about:
       'Domains for host names of the form `container.account.DOMAIN`; empty disables domain remapping.',
@@ -272,7 +359,7 @@ export const swiftSettings = declareSettings({
   remapPathRoot: {
     type: 'text',
     default: 'v1',
-    pattern: /^[A-Za-z0-9.]+$/,
+    parse: matching(/^[A-Za-z0-9.]+$/, 'letters, digits and dots'),
     about: 'First path segment that domain remapping adds to a request.',
   },
   cnameLookups: {
@@ -295,6 +382,7 @@ export const swiftSettings = declareSettings({
   staticWebUrlBase: {
     type: 'text',
     default: '',
+    parse: orEmpty(parseUrlBase),
     about:
       'Scheme and host for redirects of static websites, if they differ from those of the request.',
   },
@@ -306,7 +394,7 @@ export const swiftSettings = declareSettings({
   syncRealms: {
     type: 'text',
     default: '',
-    pattern: /^(?:\s*[A-Za-z0-9_-]+(?:\/[A-Za-z0-9_-]+)?=\S+)*\s*$/,
+    parse: listOf(parseRealmEntry, /\s/),
     example: 'realm=KEY realm/here=https://swift.example.org/v1/',
     about:
       'Container sync realms: `REALM=KEY` for each realm, and `REALM/CLUSTER=URL` for each of its clusters.',
@@ -314,7 +402,7 @@ export const swiftSettings = declareSettings({
   syncCluster: {
     type: 'text',
     default: '',
-    pattern: /^(?:[A-Za-z0-9_-]+\/[A-Za-z0-9_-]+)?$/,
+    parse: orEmpty(matching(/^[\w-]+\/[\w-]+$/, 'REALM/CLUSTER')),
     example: 'realm/here',
     about: 'The `REALM/CLUSTER` entry of `syncRealms` that identifies this cluster.',
   },

@@ -1,6 +1,7 @@
 /** A Swift test server over an in-memory cluster, with two projects. */
 
-import { createMetrics, defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
+import { createMetrics, seededRandom, silentLogger, systemClock } from '#common';
+import { type Overrides, settingsWith } from '#common/testing/settings';
 import { createObjectService, type ObjectService } from '#objects';
 import { feedReplication } from '#replicator/feed/lazy-replication';
 import { createMemoryCluster, type MemoryCluster } from '../../objects/testing/memory-cluster.ts';
@@ -75,11 +76,11 @@ export interface TestSwiftServer {
 }
 
 export async function startSwiftServer(
-  changes: Partial<ProxySettings> = {},
-  swift: Partial<SwiftSettings> = {},
+  changes: Overrides<ProxySettings> = {},
+  swift: Overrides<SwiftSettings> = {},
   clock = systemClock,
 ): Promise<TestSwiftServer> {
-  const settings = { ...defaultsOf(proxySettings), ...changes };
+  const settings = settingsWith(proxySettings, changes);
   const cluster = createMemoryCluster(seededRandom(7), clock);
   const shared = { clock, random: seededRandom(8), log: silentLogger, settings };
   const objects = createObjectService({
@@ -98,7 +99,7 @@ export async function startSwiftServer(
     },
     isNodeOnly,
     authenticator: createTestAuthenticator(),
-    swift: { ...defaultsOf(swiftSettings), ...swift },
+    swift: settingsWith(swiftSettings, swift),
     metrics: createMetrics(),
   });
   const { port } = server;

@@ -22,11 +22,11 @@ export async function addressWarnings(
       `api.publicHost is ${api.publicHost}, but the cloud listens only on the loopback address ${address}. Restart with --host 0.0.0.0`,
     );
   const https = publicUrlsOf(api).find(({ protocol }) => protocol === 'https:');
-  if (https !== undefined && !api.tls && api.trustedProxies === '')
+  if (https !== undefined && !api.tls && api.trustedProxies.length === 0)
     warnings.push(
       `Requests through ${https.origin} count as plain HTTP from the proxy's address. Add the proxy to api.trustedProxies`,
     );
-  if (api.trustedProxies !== '' && api.publicUrl === '' && api.publicHost === '')
+  if (api.trustedProxies.length > 0 && api.publicUrl === '' && api.publicHost === '')
     warnings.push(
       'The service catalog names the listening address, so OpenStack clients bypass the proxy after they log in. Set api.publicUrl',
     );

@@ -127,7 +127,7 @@ async function loadMigrations(parts: Parts, context: ServerContext, handler: Han
   const path = folder.path(migrationSourceFile);
   return new Migrations({
     ...{ ...context, objects, secret },
-    hasTrustedProxies: context.settings.api.trustedProxies !== '',
+    hasTrustedProxies: context.settings.api.trustedProxies.length > 0,
     isRootOff: process.env.PILEUS_MIGRATE_ROOT_ACCESS === 'off',
     imports: await parts.imports.load(),
     roomBytes: async () => (await parts.status()).capacity.freeBytes,

@@ -6,7 +6,7 @@ import { ringChangeStore } from '#membership/folder/change-file';
 import { NodeSessions } from '#membership/nodes/node-sessions';
 import { RingChange } from '#membership/ring/ring-change';
 import { ensureNbdCertificate, keepRenewed } from '#membership/tls/certificates';
-import { type CodingPolicy, parseCodingPolicies } from '#objects';
+import type { CodingPolicy } from '#objects';
 import type { Cluster } from '#quorum';
 import type { Replicator } from '#replicator';
 import type { TlsIdentity } from '#wire';
@@ -65,6 +65,6 @@ export async function openStorage(
     isPaused,
     links: new NodeSessions(membership, log, parts.guard),
     deviceIds: new DeviceIds(folder),
-    policies: parseCodingPolicies(settings.proxy.erasurePolicies),
+    policies: settings.proxy.erasurePolicies,
   };
 }

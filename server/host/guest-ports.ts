@@ -13,9 +13,7 @@ export function guestPortsOf(
   const apiPorts = publicServices.map(
     (one) => movedAddressOf({ host: '', portBase }, one, api).port,
   );
-  if (setting === 'all') return setting;
-  return setting
-    .split(',')
-    .filter((part) => part !== '')
-    .flatMap((part) => (part === 'api' ? apiPorts : Number(part)));
+  return setting === 'all'
+    ? setting
+    : setting.flatMap((part) => (part === 'api' ? apiPorts : part));
 }

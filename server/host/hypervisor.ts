@@ -54,7 +54,7 @@ const driverTable: Readonly<Record<DriverName, DriverEntry>> = {
       new (await loadContainers()).Containers({
         folder,
         consoleBytesMax: settings.compute.consoleLogMib * 2 ** 20,
-        dnsServers: settings.network.dnsServers.match(/[^\s,]+/g) ?? [],
+        dnsServers: settings.network.dnsServers,
         // The folder is `guests/container` of the data folder.
         ownerPidFile: occupantPidFile(dataFolder(join(folder, '..', '..'))),
         stallMs: settings.compute.containerStallMs,
@@ -80,10 +80,8 @@ const driverTable: Readonly<Record<DriverName, DriverEntry>> = {
   },
 };
 
-const isDriverName = (name: string): name is DriverName => Object.hasOwn(driverTable, name);
-
 const additionalDrivers = ({ hypervisor, drivers }: Settings['compute']): DriverName[] =>
-  [...new Set(drivers.split(','))].filter(isDriverName).filter((name) => name !== hypervisor);
+  [...new Set(drivers)].filter((name) => name !== hypervisor);
 
 export function openHypervisor(guests: string, context: Context): Promise<Hypervisor> {
   const offer = (name: DriverName): OfferedDriver => {

@@ -30,7 +30,7 @@ test('one public URL serves every API', () => {
 
 test.each([
   [{ publicUrl: 'https://a.example/cloud' }, 'api.publicUrl'],
-  [{ publicS3Url: 'https://a.example:99999' }, 'not a valid URL'],
+  [{ publicS3Url: 'https://a.example:99999' }, 'port of the URL is invalid'],
   [{ publicHost: 'a.example:80' }, 'api.publicHost'],
   [{ publicUrl: 'https://a.example', publicDashboardUrl: 'https://a.example/' }, 'is the same as'],
   [{ trustedProxies: ['::1', 'proxy.example'] }, '"proxy.example" is not an IP address'],

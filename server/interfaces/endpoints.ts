@@ -18,8 +18,6 @@ import {
 } from '#membership/ports';
 import type { Settings } from '../settings.ts';
 
-const publicOrigin = (setting: string): string | undefined => URL.parse(setting)?.origin;
-
 /** The addresses given to clients: the public ones if set, otherwise the listening ones. */
 export function endpointsAt(baseAddress: BaseAddress, settings: ApiSettings): Endpoints {
   // A wildcard address is for listening; clients on this machine reach it by loopback.
@@ -28,15 +26,13 @@ export function endpointsAt(baseAddress: BaseAddress, settings: ApiSettings): En
     `${host.includes(':') ? `[${host}]` : host}:${movedAddressOf(baseAddress, service, settings).port}`;
   const direct = (service: Service): string =>
     `${settings.tls ? 'https' : 'http'}://${at(service)}`;
-  const proxied = publicOrigin(settings.publicUrl);
+  const proxied = settings.publicUrl || undefined;
   const below = (path: string): string | undefined => proxied?.concat(path);
   const api = proxied ?? direct('identity');
-  const swift = publicOrigin(settings.publicSwiftUrl) ?? below('/object-store') ?? direct('swift');
+  const swift = settings.publicSwiftUrl || below('/object-store') || direct('swift');
   return {
-    dashboard: settings.dashboard
-      ? `${publicOrigin(settings.publicDashboardUrl) ?? direct('dashboard')}/`
-      : '',
-    s3: publicOrigin(settings.publicS3Url) ?? below('/s3') ?? direct('s3'),
+    dashboard: settings.dashboard ? `${settings.publicDashboardUrl || direct('dashboard')}/` : '',
+    s3: settings.publicS3Url || below('/s3') || direct('s3'),
     swift_auth_v1: `${swift}/auth/v1.0`,
     swift: `${swift}/v1`,
     identity: `${api}/v3`,
@@ -155,9 +151,9 @@ function fullCatalog(api: string): readonly CatalogEntry[] {
 /** Where a bucket's website is served. Only a name in lower case can be a host name. */
 export function websiteUrls(endpoint: string, s3: Settings['s3'], bucket: string): string[] {
   const { protocol, port } = new URL(endpoint);
-  const domains = /^[a-z0-9.-]+$/.test(bucket) ? s3.websiteDomains.match(/[^,.][^,]*/g) : [];
+  const domains = /^[a-z0-9.-]+$/.test(bucket) ? s3.websiteDomains : [];
   return [
     `${endpoint}/~${encodeURIComponent(bucket)}/`,
-    ...(domains ?? []).map((domain) => `${protocol}//${bucket}.${domain}${port && `:${port}`}/`),
+    ...domains.map((domain) => `${protocol}//${bucket}.${domain}${port && `:${port}`}/`),
   ];
 }

@@ -6,11 +6,7 @@
 import * as fs from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import type { Duplex } from 'node:stream';
-import {
-  type NetworkHost,
-  openMemberNetwork,
-  physicalNetworksOf,
-} from '#cloud/network/host/members/index';
+import { type NetworkHost, openMemberNetwork } from '#cloud/network/host/members/index';
 import { refuseTakenRange } from '#cloud/network/machine/external-range';
 import { prepareNetworkHost } from '#cloud/network/machine/requirements';
 import { type Clock, ifThere } from '#common';
@@ -49,7 +45,7 @@ export function openNetworkOf(
     ownNamespace: true,
     userspace: settings.datapath === 'userspace',
     uplink: uplinkOf(tunnel, cluster, settings.tunnelNic),
-    physical: physicalNetworksOf(settings.physicalNetworks),
+    physical: settings.physicalNetworks,
     guestPorts: guestPortsOf(context.settings, baseAddress.portBase),
     member: {
       publicBridge,

@@ -42,7 +42,6 @@ import { Invitations } from '#membership/nodes/invitations';
 import { isCurrentDisk } from '#membership/record/cluster-record';
 import { findOutOfService } from '#membership/record/planned-work';
 import { keepRenewed } from '#membership/tls/certificates';
-import { parseCodingPolicies } from '#objects';
 import type { OpenedDataPlane } from '../data-plane/data-plane.ts';
 import { publishedEndpoints } from '../interfaces/endpoints.ts';
 import type { ControlCalls, ControlPlane, DataPlane } from '../interfaces/plane-interfaces.ts';
@@ -324,7 +323,7 @@ export class RunningMember {
   private roleContext(): RoleMember {
     const { core, added, address, control } = this;
     const { leadership, reconciler, shared, joinChecks } = this.role;
-    const policies = parseCodingPolicies(this.parts.context.settings.proxy.erasurePolicies);
+    const policies = this.parts.context.settings.proxy.erasurePolicies;
     const { context, dataPlane } = this.parts;
     const { folder, baseAddress, only, salt, membership } = dataPlane;
     const { cluster, objects, gateway, recorder, refusals } = dataPlane;

@@ -12,7 +12,7 @@ import { connect as connectSocket, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import type { TLSSocket } from 'node:tls';
-import { type NetworkHost, openNetworkHost, physicalNetworksOf } from '#cloud/network';
+import { type NetworkHost, openNetworkHost } from '#cloud/network';
 import { prepareNetworkHost } from '#cloud/network/machine/requirements';
 import {
   createLogger,
@@ -179,7 +179,7 @@ class ComputeRole {
         ...uplinkOf(config.tunnel.address, '', tunnelNic),
         bridge: config.tunnel.bridge,
       },
-      physical: physicalNetworksOf(physicalNetworks),
+      physical: physicalNetworks,
       prepare: () => prepareNetworkHost(root),
       install: installPackages,
       answer: metadataRelay(() => joined(this.to(alpn.http)), log),

@@ -120,7 +120,7 @@ export class MemberSwitch implements MemberSlot {
 
   private async findPeers({ baseAddress: { host } }: OpenedDataPlane) {
     const { cloud } = this.context.settings;
-    if (cloud.peers === '') return undefined;
+    if (cloud.peers.length === 0) return undefined;
     const { findPeers } = await import('#membership/members/joining/peers');
     return findPeers(cloud, { host, hostName: this.context.machine.hostname });
   }

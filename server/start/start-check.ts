@@ -93,7 +93,7 @@ export async function checkStart(
 /** A machine with `cloud.peers` repeats an interrupted join by itself. */
 async function resumesJoin(folder: DataFolder): Promise<boolean> {
   if (findMemberId(folder) === undefined || fs.existsSync(folder.path('pileus.json'))) return false;
-  return (await import('../settings.ts')).readSettings(folder).cloud.peers !== '';
+  return (await import('../settings.ts')).readSettings(folder).cloud.peers.length > 0;
 }
 
 async function checkRegion(folder: DataFolder, region: number): Promise<void> {

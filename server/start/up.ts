@@ -76,5 +76,6 @@ export async function runCloud(
 async function waitForPeers(folder: DataFolder, choice: CloudStartOptions): Promise<void> {
   if (fs.existsSync(folder.path('pileus.json'))) return;
   const { cloud } = readSettings(folder);
-  if (cloud.peers !== '') await (await import('./meet-peers.ts')).meetPeers(folder, cloud, choice);
+  if (cloud.peers.length > 0)
+    await (await import('./meet-peers.ts')).meetPeers(folder, cloud, choice);
 }

@@ -7,7 +7,7 @@ import { silentLogger } from '#common';
 import { until } from '#common/testing/until';
 import { connectWaker } from '../../cloud/operations/redis-waker.ts';
 import { findTestProgram } from '../../common/testing/programs.ts';
-import { parseTargets } from '../../proxy/s3/notify/targets.ts';
+import { openTargets, parseTarget } from '../../proxy/s3/notify/targets.ts';
 import { freePortBase } from '../support/cloud.ts';
 import { daemonFolder, host, relayTo, startDaemon } from './daemon.ts';
 
@@ -35,7 +35,7 @@ async function startRedis() {
 }
 
 function streamAt(url: string) {
-  const target = parseTargets(`stream=${url}/events`).get('stream');
+  const target = openTargets([parseTarget(`stream=${url}/events`)]).get('stream');
   onTestFinished(() => target?.close());
   return async () => target?.send('{}').then(() => 'sent', String);
 }

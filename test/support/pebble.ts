@@ -8,14 +8,8 @@ import { createServer, request } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { type ApiSettings, apiSettings } from '#cloud/api/settings';
-import {
-  type Clock,
-  defaultsOf,
-  silentLogger,
-  systemClock,
-  systemNet,
-  systemRandom,
-} from '#common';
+import { type Clock, silentLogger, systemClock, systemNet, systemRandom } from '#common';
+import { type Overrides, settingsWith } from '#common/testing/settings';
 import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
 import { createCa, issueCertificate } from '#wire';
@@ -108,12 +102,12 @@ export async function startPebble(program = 'pebble') {
     /** The offset of the clients' clock. */
     aheadMs: 0,
     /** An ACME client like the one that a cloud in this folder creates. */
-    client: (folder: string, changes: Partial<ApiSettings> = {}, responseMsMax = 120_000) =>
+    client: (folder: string, changes: Overrides<ApiSettings> = {}, responseMsMax = 120_000) =>
       new AcmeCertificate({
         net: systemNet,
         folder: dataFolder(join(scratch, folder)),
         baseAddress: { host: '127.0.0.1', portBase: port },
-        settings: { ...defaultsOf(apiSettings), ...settings, ...changes },
+        settings: settingsWith(apiSettings, { ...settings, ...changes }),
         log: silentLogger,
         clock,
         responseMsMax,

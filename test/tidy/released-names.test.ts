@@ -7,6 +7,7 @@ import { parse } from 'yaml';
 import {
   createMetrics,
   declareSettings,
+  examineSettings,
   formerMetricNames,
   Gauge,
   parseSettings,
@@ -32,7 +33,7 @@ const released: Released = parse(
 );
 
 test('every released setting is printed and accepted', () => {
-  const shown = withFormerNames(settingsSections, settingsOf({}));
+  const shown = withFormerNames(settingsSections, examineSettings(settingsSections, {}).written);
   const missing = Object.entries(released.settings).flatMap(([section, names]) =>
     names
       .filter((name) => shown[section]?.[name] === undefined)

@@ -7,10 +7,10 @@ import { changeSettings } from './change-settings.ts';
 export function settingsCommand(): Command {
   const show = cloudCommand('show', 'print the effective settings, including defaults').action(
     async (options: OutputOptions) => {
-      const { readSettings, settingsSections } = await import('#server/settings');
+      const { examineFolder, settingsSections } = await import('#server/settings');
       const { withFormerNames } = await import('#common/settings');
       const settings = withoutSecrets(
-        withFormerNames(settingsSections, readSettings(folderOf(options))),
+        withFormerNames(settingsSections, examineFolder(folderOf(options)).written),
       );
       if (options.json === true) return print(settings);
       const { stringify } = await import('yaml');

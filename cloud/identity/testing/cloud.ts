@@ -15,6 +15,7 @@ import {
   systemDisk,
   systemRandom,
 } from '#common';
+import { type Overrides, settingsWith } from '#common/testing/settings';
 import { type EngineName, postgresServer } from '../../state/testing/engines.ts';
 import { ensureMigratedFile } from '../../state/testing/migrated-file.ts';
 import { openInSameThread } from '../../state/testing/same-thread.ts';
@@ -36,7 +37,7 @@ export interface TestCloud {
 
 export interface TestCloudOptions {
   readonly folder?: string;
-  readonly settings?: Partial<IdentitySettings>;
+  readonly settings?: Overrides<IdentitySettings>;
   readonly clock?: Clock;
   readonly log?: Logger;
   readonly port?: number;
@@ -59,7 +60,7 @@ export async function startTestCloud(options: TestCloudOptions = {}): Promise<Te
   const path = join(folder, 'state.sqlite');
   const settings =
     options.engine === 'postgres'
-      ? { ...defaultsOf(stateSettings), url: postgresServer().database() }
+      ? settingsWith(stateSettings, { url: postgresServer().database() })
       : (options.state ?? defaultsOf(stateSettings));
   if (settings.url === '') await ensureMigratedFile(path, [identityMigrations]);
   const state = await openState({
@@ -77,7 +78,7 @@ export async function startTestCloud(options: TestCloudOptions = {}): Promise<Te
     ...(options.notify === undefined ? {} : { notify: options.notify }),
     ...(options.copy === undefined ? {} : { copy: options.copy }),
     sealingKey: await ensureEncryptionKey(systemDisk, join(folder, 'sealing.key'), random),
-    settings: { ...defaultsOf(identitySettings), ...cheap, ...options.settings },
+    settings: settingsWith(identitySettings, { ...cheap, ...options.settings }),
     clock,
     random,
     log,

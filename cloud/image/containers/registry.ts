@@ -27,14 +27,13 @@ const pattern =
 
 export const isRegistryUri = (uri: string): boolean => uri.startsWith('docker://');
 
-export function parseReference(registries: string, uri: string): Reference {
+export function parseReference(allowed: readonly string[], uri: string): Reference {
   const [, repository, registry = '', version = ':latest'] = pattern.exec(uri) ?? [];
   // Any other first part would mean a user of Docker Hub.
   if (repository === undefined || !/[.:]|^localhost$/.test(registry))
     throw invalid(
       `${uri.slice(0, 255)} is not an image reference. Use docker://REGISTRY/NAME:TAG.`,
     );
-  const allowed = registries.split(',').map((entry) => entry.trim());
   const verifiesTls = allowed.includes(registry);
   if (!verifiesTls && !allowed.includes(`http://${registry}`))
     throw invalid(

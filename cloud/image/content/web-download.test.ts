@@ -5,10 +5,11 @@ import { networkInterfaces } from 'node:os';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { defaultsOf } from '#common';
 import { withCode } from '#common/testing/failures';
+import { settingsWith } from '#common/testing/settings';
 import { imageSettings } from '../settings.ts';
 import { checkUri, download, isNonPublicAddress } from './web-download.ts';
 
-const settings = { ...defaultsOf(imageSettings), webDownloadPorts: '*' };
+const settings = { ...defaultsOf(imageSettings), webDownloadPorts: ['*'] };
 let server: Server;
 let port = 0;
 let asked: string[] = [];
@@ -27,7 +28,8 @@ beforeAll(async () => {
 });
 afterAll(() => server.close());
 
-async function fetched(uri: string, webDownloadHosts = ''): Promise<string> {
+async function fetched(uri: string, hosts = ''): Promise<string> {
+  const { webDownloadHosts } = settingsWith(imageSettings, { webDownloadHosts: hosts });
   asked = [];
   const got = await download({ ...settings, webDownloadHosts }, uri, new AbortController().signal);
   try {
@@ -61,7 +63,7 @@ test('refuses other schemes, credentials and unlisted ports', () => {
     ...['https://example.org:22/x', 'http://example.org:443/x', 'http://example.org:8080/x'],
     `http://example.org/${'x'.repeat(5_000)}`,
   ])
-    expect(() => checkUri({ ...settings, webDownloadPorts: '80' }, uri), uri).toThrow(
+    expect(() => checkUri({ ...settings, webDownloadPorts: ['80'] }, uri), uri).toThrow(
       withCode('invalid'),
     );
 });

@@ -47,10 +47,8 @@ export function checkUri(settings: WebSettings, text: string): URL {
   return url;
 }
 
-const listed = (list: string, value: string): boolean =>
-  list
-    .split(',')
-    .some((one) => one.trim() === '*' || one.trim().toLowerCase() === value.toLowerCase());
+const listed = (list: readonly string[], value: string): boolean =>
+  list.includes('*') || list.includes(value.toLowerCase());
 
 const agentOptions = (settings: WebSettings) => ({
   connect: { ...systemTrust(), lookup: guardedLookup(settings), timeout: 10_000 },

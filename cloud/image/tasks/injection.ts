@@ -7,29 +7,15 @@ import type { ImageRecord } from '../images/records.ts';
 import { baseNames, isReservedProperty } from '../images/schema.ts';
 import type { ImageSettings } from '../settings.ts';
 
-const splitList = (text: string) =>
-  text
-    .split(',')
-    .map((item) => item.trim())
-    .filter((item) => item !== '');
-
-/** Parses `name=value,name=value`. Fails with `invalid` for a name that users may not set. */
-export function injectedProperties({
+/** Fails with `invalid` for a name that users may not set. */
+export function checkInjection({
   injectProperties,
-}: Pick<ImageSettings, 'injectProperties'>): ReadonlyMap<string, string> {
-  const properties = new Map<string, string>();
-  for (const pair of splitList(injectProperties)) {
-    const cut = pair.indexOf('=');
-    const name = pair.slice(0, Math.max(cut, 0)).trim();
-    if (name === '' || name.length > 255 || baseNames.has(name) || isReservedProperty(name))
-      throw new Failure(
-        'invalid',
-        'bad-injection',
-        `image.injectProperties has the invalid entry "${pair}". Use name=value, with a property that is not reserved`,
-      );
-    properties.set(name, pair.slice(cut + 1).trim());
-  }
-  return properties;
+}: Pick<ImageSettings, 'injectProperties'>): void {
+  const [name] =
+    injectProperties.find(([one]) => baseNames.has(one) || isReservedProperty(one)) ?? [];
+  if (name === undefined) return;
+  const message = `image.injectProperties names the reserved property ${name}. Remove it`;
+  throw new Failure('invalid', 'bad-injection', message);
 }
 
 /** Skips callers with an exempt role. */
@@ -39,11 +25,10 @@ export async function inject(
   request: Request,
   image: ImageRecord,
 ): Promise<void> {
-  const injected = injectedProperties(core.settings);
+  const { injectProperties: injected, injectExemptRoles: exempt } = core.settings;
   const { roles } = request.caller?.credentials ?? {};
-  const exempt = splitList(core.settings.injectExemptRoles);
   const isExempt = Array.isArray(roles) && roles.some((role) => exempt.includes(String(role)));
-  if (injected.size === 0 || isExempt) return;
+  if (injected.length === 0 || isExempt) return;
   const properties = new Map([...image.properties, ...injected]);
   await writeParts(tx, image.id, { tags: image.tags, properties });
 }

@@ -21,6 +21,7 @@ import {
   systemDisk,
   systemRandom,
 } from '#common';
+import { type Overrides, settingsWith } from '#common/testing/settings';
 import { until } from '#common/testing/until';
 import { parseTestToken } from '../../api/testing/service-cloud.ts';
 import { ensureMigratedFile } from '../../state/testing/migrated-file.ts';
@@ -64,7 +65,7 @@ export const removeImageTestStorage = ({ folder }: ImageTestStorage) =>
 export async function startImageTestService(
   remains: ImageTestStorage,
   options: {
-    readonly settings?: Partial<ImageSettings>;
+    readonly settings?: Overrides<ImageSettings>;
     readonly hook?: Hook;
     /** The data of the only user object. */
     readonly object?: Buffer;
@@ -87,7 +88,7 @@ export async function startImageTestService(
   });
   const operations = createOperations({
     state,
-    settings: { ...defaultsOf(operationSettings), pollMs: 100, retryMs: 10 },
+    settings: settingsWith(operationSettings, { pollMs: 100, retryMs: 10 }),
     owner: 'test',
     random: systemRandom,
     metrics: createMetrics(),
@@ -98,7 +99,7 @@ export async function startImageTestService(
     state,
     operations,
     quotas: createQuotas(state),
-    settings: { ...defaultsOf(imageSettings), sweepMs: 100, ...options.settings },
+    settings: settingsWith(imageSettings, { sweepMs: 100, ...options.settings }),
     random: systemRandom,
     store: memoryStore(remains.files, hook),
     volumes: memoryVolumes(remains.volumes, hook),

@@ -91,7 +91,7 @@ async function takeVlan(
   networkId: string,
   spec: SegmentSpec,
 ): Promise<Segment> {
-  const ranges = vlanRanges(core.settings.vlanRanges);
+  const ranges = core.settings.vlanRanges;
   if (spec.id !== undefined) {
     if (spec.physical === undefined)
       throw invalid('segmentation_id requires physical_network for VLAN provider network.');
@@ -158,22 +158,4 @@ async function takeFree(
       if (!taken.has(String(id)) && (await claim(tx, scope, String(id), networkId))) return id;
   }
   return undefined;
-}
-
-export interface VlanRange {
-  readonly physical: string;
-  readonly first: number;
-  readonly last: number;
-}
-
-/** Parses `physnet1:100:200,physnet2`. A name without a range has no VLANs to allocate. */
-export function vlanRanges(text: string): VlanRange[] {
-  return text
-    .split(',')
-    .map((part) => part.trim().split(':'))
-    .flatMap(([physical = '', first, last]) =>
-      physical === '' || first === undefined || last === undefined
-        ? []
-        : [{ physical, first: Number(first), last: Number(last) }],
-    );
 }

@@ -14,16 +14,6 @@ export interface PhysicalNetwork {
   readonly bridge: string;
 }
 
-/** Parses a setting such as `physnet1:br-data,physnet2:br-lab`. */
-export const physicalNetworksOf = (setting: string): PhysicalNetwork[] =>
-  setting
-    .split(',')
-    .filter((part) => part !== '')
-    .map((part) => {
-      const [name = '', bridge = ''] = part.split(':');
-      return { name, bridge };
-    });
-
 const markOf = (text: string, length: number) =>
   createHash('sha256').update(text).digest('hex').slice(0, length);
 

@@ -119,10 +119,6 @@ export class Reconciler {
       const { model, withheld } = effectiveModel(await this.cache.read());
       const chassis = chassisOf(southbound);
       const { settings } = core;
-      const dnsServers = settings.dnsServers
-        .split(',')
-        .map((one) => one.trim())
-        .filter((one) => one !== '');
       const selections = this.parts.vips?.select(model, southbound) ?? {};
       const desired = render(model, {
         selections,
@@ -130,7 +126,7 @@ export class Reconciler {
         distributesFloatingIps: this.parts.term !== undefined,
         dhcpLeaseS: settings.dhcpLeaseS,
         dnsDomain: settings.dnsDomain,
-        dnsServers,
+        dnsServers: settings.dnsServers,
       });
       const difference = await this.apply(desired);
       await forgetNeighbors(southbound, withheld);

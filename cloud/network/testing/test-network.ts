@@ -4,7 +4,7 @@ import type { NewEvent } from '#cloud/journal';
 import { PayloadCipher } from '#cloud/secret';
 import type { State } from '#cloud/state';
 import { usageMigrations } from '#cloud/usage';
-import { defaultsOf } from '#common';
+import { type Overrides, settingsWith } from '#common/testing/settings';
 import { parseTestToken, startServiceCloud } from '../../api/testing/service-cloud.ts';
 import type { EngineName } from '../../state/testing/engines.ts';
 import { checkUsage } from '../../usage/testing/check-usage.ts';
@@ -51,7 +51,7 @@ export const carol = 'aaaa/reader/carol';
 
 export async function openTestNetwork(
   engine: EngineName = 'sqlite',
-  settings: Partial<NetworkSettings> = {},
+  settings: Overrides<NetworkSettings> = {},
 ): Promise<TestNetwork> {
   const events: NewEvent[] = [];
   const cloud = await startServiceCloud({
@@ -60,7 +60,7 @@ export async function openTestNetwork(
     start: async (parts) => {
       const networks = await createNetworks({
         ...parts,
-        settings: { ...defaultsOf(networkSettings), ...settings },
+        settings: settingsWith(networkSettings, settings),
         emit: async (_tx, event) => void events.push(event),
         authenticate: parseTestToken,
         cipher: new PayloadCipher(

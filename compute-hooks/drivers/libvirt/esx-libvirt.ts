@@ -19,7 +19,7 @@ interface EsxOptions extends LibvirtOptions {
   readonly esxPasswordFile: string;
   readonly esxDatastore: string;
   /** `GROUP:INTERFACE,…` */
-  readonly esxPortGroups: string;
+  readonly esxPortGroups: readonly { readonly name: string; readonly device: string }[];
 }
 
 interface PortGroupBridge {
@@ -115,12 +115,9 @@ export class EsxLibvirt extends Libvirt<EsxOptions> {
   private takePortGroups({ id, ports }: GuestSpec): PortGroupBridge[] {
     const { folder, esxPortGroups } = this.options;
     const taken = guestsIn(folder).flatMap((other) => (other === id ? [] : this.linksOf(other)));
-    const free = esxPortGroups
-      .split(',')
-      .map((pair) => pair.split(':'))
-      .filter(([name]) => !taken.some(({ group }) => group === name));
+    const free = esxPortGroups.filter(({ name }) => !taken.some(({ group }) => group === name));
     const links = ports.map(({ tap: bridge }, at) => {
-      const [group, device] = free[at] ?? [];
+      const { name: group, device } = free[at] ?? {};
       if (group && device) return { group, device, bridge };
       throw new Failure(
         'conflict',

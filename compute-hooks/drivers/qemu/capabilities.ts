@@ -1,7 +1,9 @@
 /** Finds this host's CPUs and machine types by starting QEMU with a machine that never runs. */
+
 import { spawn } from 'node:child_process';
 import { Duplex } from 'node:stream';
 import { type Clock, Failure, isFailure } from '#common';
+import { checkCpuSettings } from '../../settings.ts';
 import type { HostCapabilities } from '../driver.ts';
 import type { Accelerator } from './arguments.ts';
 import { bootCpus, type CpuSettings, fullCpu, readCpu } from './cpu.ts';
@@ -21,7 +23,7 @@ interface Probe {
 
 /** Fails `invalid` if the host cannot provide the CPU that the settings describe. */
 export async function probeCapabilities(probe: Probe, settings: CpuSettings): Promise<ProbedCpus> {
-  checkSettings(settings);
+  checkCpuSettings(settings);
   const full = fullCpu(settings, probe.accelerator);
   const host = await withQemu(probe, full, async (monitor) => {
     const names = async (command: string) =>
@@ -39,23 +41,6 @@ export async function probeCapabilities(probe: Probe, settings: CpuSettings): Pr
   }
   const bootFeatures = [...new Set(choices.flatMap(({ features }) => features))].sort();
   return { capabilities: { ...host, bootFeatures, pciBridge: true }, choices };
-}
-
-const badSettings = (message: string): Failure => new Failure('invalid', 'bad-settings', message);
-
-function checkSettings({ cpuMode, cpuModels, cpuModelExtraFlags }: CpuSettings): void {
-  if (cpuMode === 'custom' && cpuModels === '')
-    throw badSettings(
-      'compute.cpuMode is custom, but compute.cpuModels is empty. Name a CPU model',
-    );
-  if (cpuMode !== 'custom' && cpuModels !== '')
-    throw badSettings(
-      `compute.cpuModels has no effect with compute.cpuMode ${cpuMode}. Set the mode to custom`,
-    );
-  if (cpuMode === 'none' && cpuModelExtraFlags !== '')
-    throw badSettings(
-      'compute.cpuModelExtraFlags cannot be used with compute.cpuMode none. Choose another mode',
-    );
 }
 
 async function withQemu<T>(
@@ -92,7 +77,9 @@ async function withQemu<T>(
       missing.length > 0
         ? `the host does not have ${missing.join(', ')}`
         : errors.trim().slice(-500);
-    throw badSettings(
+    throw new Failure(
+      'invalid',
+      'bad-settings',
       `QEMU cannot provide the CPU model ${cpu.split(',')[0]} with ${accelerator}: ${reason}. Check compute.cpuModels, compute.cpuModelExtraFlags and compute.accelerator`,
     );
   } finally {

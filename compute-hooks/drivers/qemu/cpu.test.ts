@@ -45,7 +45,7 @@ function hostWith(name: string, processor: string, cpu: Partial<CpuSettings> = {
     folder: join(folder, name),
     program,
     accelerator: 'tcg',
-    cpu: { cpuMode: 'host-model', cpuModels: '', cpuModelExtraFlags: '', ...cpu },
+    cpu: { cpuMode: 'host-model', cpuModels: [], cpuModelExtraFlags: [], ...cpu },
     consoleBytesMax: 65_536,
     net: systemNet,
     clock: systemClock,
@@ -80,8 +80,8 @@ test('an older processor refuses a live migration and a resume, and the guest su
 test('a guest boots with the first model that has its required features, and keeps that CPU on another host', async () => {
   const custom = hostWith('a', 'max', {
     cpuMode: 'custom',
-    cpuModels: 'Nehalem,Westmere',
-    cpuModelExtraFlags: 'MOVBE,-popcnt',
+    cpuModels: ['Nehalem', 'Westmere'],
+    cpuModelExtraFlags: ['movbe', '-popcnt'],
   });
   await custom.start({ ...spec, cpuFeatures: ['aes'] }, signal);
   const booted = await cpuOn(custom);
@@ -94,9 +94,8 @@ test('a guest boots with the first model that has its required features, and kee
 
 test.each<[Partial<CpuSettings>, RegExp]>([
   [{ cpuMode: 'custom' }, /cpuModels is empty/],
-  [{ cpuModels: 'Nehalem' }, /Set the mode to custom/],
-  [{ cpuMode: 'custom', cpuModels: 'Skylake-Server' }, /host does not have .*avx512f/],
-  [{ cpuModelExtraFlags: 'warp' }, /warp/],
+  [{ cpuMode: 'custom', cpuModels: ['Skylake-Server'] }, /host does not have .*avx512f/],
+  [{ cpuModelExtraFlags: ['warp'] }, /warp/],
 ])('reports the unusable settings %j', async (settings, problem) => {
   expect((await hostWith('a', 'max', settings).facts()).problem).toMatch(problem);
 });

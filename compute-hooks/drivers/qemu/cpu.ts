@@ -3,20 +3,18 @@ import type { VirtualCpu } from '../compatibility.ts';
 import type { Accelerator } from './arguments.ts';
 import type { Monitor } from './monitor.ts';
 
-/** Nova's `cpu_mode`, `cpu_models` and `cpu_model_extra_flags`, with comma-separated lists. */
+/** Nova's `cpu_mode`, `cpu_models` and `cpu_model_extra_flags`. */
 export interface CpuSettings {
   readonly cpuMode: 'host-model' | 'host-passthrough' | 'custom' | 'none';
-  readonly cpuModels: string;
-  readonly cpuModelExtraFlags: string;
+  readonly cpuModels: readonly string[];
+  readonly cpuModelExtraFlags: readonly string[];
 }
-
-const listOf = (text: string): string[] => text.split(',').filter((item) => item !== '');
 
 export const passthroughCpu = (accelerator: Accelerator): string =>
   accelerator === 'kvm' ? 'host' : 'max';
 
 const flagsOf = ({ cpuModelExtraFlags }: CpuSettings): string[] =>
-  listOf(cpuModelExtraFlags.toLowerCase()).map(
+  cpuModelExtraFlags.map(
     (flag) => `${flag.replace(/^[+-]/, '')}=${flag.startsWith('-') ? 'off' : 'on'}`,
   );
 
@@ -39,7 +37,7 @@ export function bootCpus(settings: CpuSettings, accelerator: Accelerator): strin
   const models = {
     'host-model': [[accelerator === 'kvm' ? 'host,pmu=off' : 'max']],
     'host-passthrough': [[passthroughCpu(accelerator)]],
-    custom: listOf(settings.cpuModels).map((model) => [model, ...limit]),
+    custom: settings.cpuModels.map((model) => [model, ...limit]),
     none: [['qemu64', ...limit]],
   }[settings.cpuMode];
   // Without it QEMU drops the features that the host does not have.

@@ -19,7 +19,7 @@ export interface QemuHostOptions {
   readonly clock: Clock;
 }
 
-const hostModel: CpuSettings = { cpuMode: 'host-model', cpuModels: '', cpuModelExtraFlags: '' };
+const hostModel: CpuSettings = { cpuMode: 'host-model', cpuModels: [], cpuModelExtraFlags: [] };
 
 export class QemuHost {
   readonly program: string;

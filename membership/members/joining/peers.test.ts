@@ -91,7 +91,7 @@ test('the first peer joins a cluster that exists, however often that refuses', a
 });
 
 test('a machine finds its own entry by --host or by its host name', () => {
-  const settings = { peers: all.join(','), peerSecretFile: '/secret' };
+  const settings = { peers: all, peerSecretFile: '/secret' };
   const own = (host: string, hostName: string) => findPeers(settings, { host, hostName })?.self;
   expect(own('0.0.0.0', 'B')).toBe('b.example');
   expect(own('c.example', 'b')).toBe('c.example');

@@ -15,7 +15,7 @@ import { nameFromHost } from './join-request.ts';
 import { isSameSignature, readPeerSecret, sign } from './peer-secret.ts';
 
 export interface PeerSettings {
-  readonly peers: string;
+  readonly peers: readonly string[];
   readonly peerSecretFile: string;
 }
 
@@ -40,7 +40,7 @@ export function findPeers(
   { peers, peerSecretFile }: PeerSettings,
   { host, hostName }: { readonly host: string; readonly hostName: string },
 ): Peers | undefined {
-  const all = [...new Set(peers.split(/[\s,]+/).filter((one) => one !== ''))];
+  const all = [...new Set(peers)];
   if (all.length === 0) return undefined;
   const refusal = (why: string) => new Failure('invalid', 'bad-settings', why);
   if (peerSecretFile === '')

@@ -134,9 +134,9 @@ function checkSense({ filter, expiration, expiredMarkers, transitions }: Lifecyc
 
 function checkTransition(
   storageClass: string,
-  settings: { readonly storageClasses: string },
+  settings: { readonly storageClasses: readonly string[] },
 ): void {
-  if (!settings.storageClasses.split(',').includes(storageClass))
+  if (!settings.storageClasses.includes(storageClass))
     throw malformedXml(
       `unknown StorageClass ${shortened(storageClass)}; expected ${settings.storageClasses}`,
     );

@@ -3,6 +3,7 @@
 import { Buffer } from 'node:buffer';
 import { expect, test } from 'vitest';
 import { defaultsOf, Failure, seededRandom, silentLogger, VirtualClock } from '#common';
+import { settingsWith } from '#common/testing/settings';
 import { createObjectService, type ObjectService, objectSettings, tagsField } from '#objects';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
 import { updateNamed } from '../../../objects/testing/update-named.ts';
@@ -30,11 +31,10 @@ async function bucket(versioning: string | undefined, action: string, filter = '
     log: silentLogger,
     soleCoordinator: true,
     deviceCount: () => 3,
-    settings: {
-      ...defaultsOf(objectSettings),
+    settings: settingsWith(objectSettings, {
       erasurePolicies: 'cold=2+1',
       classPolicies: 'GLACIER_IR=cold',
-    },
+    }),
   });
   const { objects, containers, workIndex } = service;
   const rules = `<Rule><ID>r</ID><Status>Enabled</Status><Filter>${filter}</Filter>${action}</Rule>`;

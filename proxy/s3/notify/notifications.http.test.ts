@@ -9,7 +9,7 @@ import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { type S3TestServer, startS3TestServer } from '../testing/s3-test-server.ts';
 import { type Call, send, texts } from '../testing/signed-client.ts';
-import { parseTargets } from './targets.ts';
+import { parseTarget } from './targets.ts';
 
 interface Delivery {
   readonly path: string | undefined;
@@ -80,15 +80,15 @@ test('webhooks get the credentials of their URL or their token, in the header on
 });
 
 test.each([
-  ['https://app:secret@host/?a=b', 'entry 1 is invalid'],
-  ['hook=http://host/#secret', 'the target hook has an unknown option'],
+  ['https://app:secret@host/?a=b', 'expected a URL'],
+  ['hook=http://host/#secret', 'has an unknown option'],
   ['hook=http://host/#format=secret', 'unknown format'],
   ['hook=http://host/#timeout=secret', 'invalid timeout'],
   ['hook=http://app:secret@host/#token=secret', 'cannot have a token'],
   ['hook=http://host/#token=secret%0Aline', 'invalid token'],
 ])('the target %s is refused without its secret', (setting, cause) => {
-  expect(() => parseTargets(setting)).toThrow(withCode('setting-invalid', cause));
-  expect(() => parseTargets(setting)).not.toThrow('secret');
+  expect(() => parseTarget(setting)).toThrow(withCode('bad-input', cause));
+  expect(() => parseTarget(setting)).not.toThrow('secret');
 });
 
 test("the default rule of `mc event add` gets events in MinIO's format", async () => {

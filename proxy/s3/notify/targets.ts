@@ -1,7 +1,11 @@
 /** Notification targets: webhooks and Redis streams. */
+
 import { unescape as decodePercent } from 'node:querystring';
 import { dispatcherFor, Failure, parseDuration, systemTrust } from '#common';
 import { parseRetryAfterMs } from '#common/http/retry-after';
+import { badInput } from '#common/input/bad-input';
+import { parseUrl } from '#common/input/urls';
+import { fieldsOf } from '#common/setting-parsers';
 
 export type EventFormat = 'amazon' | 'minio';
 
@@ -23,53 +27,55 @@ export type Targets = ReadonlyMap<string, Target>;
 const timeoutMsDefault = 5_000;
 const timeoutMsMax = 600_000;
 
-/**
- * Parses `NAME=URL#OPTION=VALUE&…,NAME=URL`. The options are in the fragment, which is never sent,
- * and which earlier releases ignore.
- */
-export function parseTargets(setting: string): Targets {
-  const targets = new Map<string, Target>();
-  for (const [at, piece] of setting.split(',').entries()) {
-    if (piece.trim() === '') continue;
-    const equals = piece.indexOf('=');
-    const name = piece.slice(0, Math.max(0, equals)).trim();
-    // Without a name, the text before `=` may be part of a URL with a password.
-    const shown = /^[\w.-]+$/.test(name) ? `the target ${name}` : `entry ${at + 1}`;
-    const invalid = (problem: string) =>
-      new Failure('invalid', 'setting-invalid', `s3.notificationTargets: ${shown} ${problem}`);
-    const url = URL.parse(piece.slice(equals + 1).trim());
-    if (name === '' || url === null || !/^(https?|rediss?):$/.test(url.protocol))
-      throw invalid(
-        'is invalid. Use NAME=http(s)://… or NAME=redis://HOST:PORT/STREAM, and write a comma as %2C',
-      );
-    targets.set(name, { name, ...parseTarget(url, invalid) });
-  }
-  return targets;
+export interface TargetSetting {
+  readonly name: string;
+  readonly format: EventFormat;
+  /** That of a webhook has no user and password. */
+  readonly url: string;
+  readonly authorization?: string | undefined;
+  readonly timeoutMs: number;
 }
 
-function parseTarget(url: URL, invalid: (problem: string) => Failure): Omit<Target, 'name'> {
+export const openTargets = (settings: readonly TargetSetting[]): Targets =>
+  new Map(
+    settings.map((one) => {
+      const transport = one.url.startsWith('http') ? webhook(one) : stream(one);
+      return [one.name, { name: one.name, format: one.format, ...transport }];
+    }),
+  );
+
+/**
+ * Parses `NAME=URL#OPTION=VALUE&…`. The options are in the fragment, which is never sent, and which
+ * earlier releases ignore.
+ */
+export function parseTarget(text: string): TargetSetting {
+  const expected = 'NAME=URL, with a comma in it written as %2C';
+  const [name = '', address = ''] = fieldsOf(text, /^([^=]+?)\s*=(.+)$/s, expected);
+  const url = parseUrl(address, ['http', 'https', 'redis', 'rediss']);
   const { format = 'amazon', timeout, token, ...unknown } = optionsOf(url);
   if (Object.keys(unknown).length > 0)
-    throw invalid('has an unknown option after #. Use format=…, timeout=… or token=…');
+    throw badInput('it has an unknown option after #. Use format=…, timeout=… or token=…');
   if (format !== 'amazon' && format !== 'minio')
-    throw invalid('has an unknown format. Use format=amazon or format=minio');
+    throw badInput('it has an unknown format. Use format=amazon or format=minio');
   const timeoutMs = timeout === undefined ? timeoutMsDefault : (parseDuration(timeout) ?? 0);
   if (timeoutMs < 1 || timeoutMs > timeoutMsMax)
-    throw invalid('has an invalid timeout. Use a duration of up to 10min, such as timeout=30s');
+    throw badInput('it has an invalid timeout. Use a duration of up to 10min, such as timeout=30s');
   const isWebhook = url.protocol.startsWith('http');
   const hasUser = url.username !== '' || url.password !== '';
   if (token !== undefined && (hasUser || !isWebhook))
-    throw invalid('cannot have a token. It is for a webhook whose URL has no user and password');
+    throw badInput(
+      'it cannot have a token. It is for a webhook whose URL has no user and password',
+    );
   if (token !== undefined && !/^[!-~]+( [!-~]+)?$/.test(token))
-    throw invalid('has an invalid token. Use TOKEN or SCHEME%20TOKEN, in ASCII');
+    throw badInput('it has an invalid token. Use TOKEN or SCHEME%20TOKEN, in ASCII');
   url.hash = '';
-  if (!isWebhook) return { format, ...stream(url, timeoutMs) };
+  if (!isWebhook) return { name, format, url: url.href, timeoutMs };
   const user = Buffer.from(`${decodePercent(url.username)}:${decodePercent(url.password)}`);
   // Like MinIO's `auth_token`, a token may name its own scheme.
   const bearer = token === undefined || token.includes(' ') ? token : `Bearer ${token}`;
   const authorization = hasUser ? `Basic ${user.toString('base64')}` : bearer;
   [url.username, url.password] = ['', ''];
-  return { format, ...webhook(url.href, { authorization, timeoutMs }) };
+  return { name, format, url: url.href, authorization, timeoutMs };
 }
 
 /** Unlike in a query, `+` is itself, as in base64. */
@@ -95,10 +101,7 @@ export function unknownTarget(name: string): Failure {
   return new Failure('missing', 'target-missing', message);
 }
 
-function webhook(
-  url: string,
-  { authorization, timeoutMs }: { authorization: string | undefined; timeoutMs: number },
-): Transport {
+function webhook({ url, authorization, timeoutMs }: TargetSetting): Transport {
   const running = new Set<AbortController>();
   const post = async (document: string, signal: AbortSignal) => {
     const { request } = await import('undici');
@@ -137,9 +140,9 @@ function webhook(
 const streamEntriesMax = 1_000_000;
 
 /** The library is loaded and the connection opened on first use. */
-function stream(url: URL, sendMs: number): Transport {
-  const name = decodeURIComponent(url.pathname.slice(1)) || 'pileus-notifications';
+function stream({ url, timeoutMs: sendMs }: TargetSetting): Transport {
   const server = new URL(url);
+  const name = decodePercent(server.pathname.slice(1)) || 'pileus-notifications';
   server.pathname = '';
   let client: Promise<import('ioredis').Redis> | undefined;
   const connect = async () => {

@@ -66,10 +66,10 @@ const exposed = [
 
 /** What `s3.corsOrigins` allows. It names the origin, since pages may send credentials. */
 function defaultRules(origin: string, { settings }: DispatchServices): CorsRule[] | undefined {
-  if (settings.corsOrigins === '') return undefined;
+  if (settings.corsOrigins.length === 0) return undefined;
   const methods = ['GET', 'HEAD', 'PUT', 'POST', 'DELETE'];
   const rule = { id: undefined, methods, headers: ['*'], exposed, maxAgeS: undefined };
-  const allowed = { ...rule, origins: settings.corsOrigins.split(',') };
+  const allowed = { ...rule, origins: settings.corsOrigins };
   const isAllowed = findCorsRule([allowed], { origin, method: 'GET', headers: [] }) !== undefined;
   return isAllowed ? [{ ...rule, origins: [origin] }] : [];
 }

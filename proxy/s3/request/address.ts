@@ -13,13 +13,6 @@ export interface S3Address {
 
 export const keyBytesMax = 1024;
 
-export function parseBaseDomains(setting: string): readonly string[] {
-  return setting
-    .split(',')
-    .map((domain) => domain.trim().toLowerCase().replace(/^\./, ''))
-    .filter((domain) => domain !== '');
-}
-
 export function addressOf(head: RequestHead, baseDomains: readonly string[]): S3Address {
   const virtual = virtualBucket(head.headers.get('host') ?? '', baseDomains);
   if (virtual !== undefined)

@@ -2,7 +2,6 @@
 
 import {
   createMetrics,
-  defaultsOf,
   type Logger,
   type Random,
   seededRandom,
@@ -10,6 +9,7 @@ import {
   systemClock,
 } from '#common';
 import type { AuditSink } from '#common/audit/audit-record';
+import { type Overrides, settingsWith } from '#common/testing/settings';
 import { createObjectService, type ImportHost, type ObjectService } from '#objects';
 import { feedReplication } from '#replicator/feed/lazy-replication';
 import {
@@ -88,9 +88,9 @@ export interface S3TestServer {
 }
 
 export interface S3TestServerOptions {
-  readonly s3?: Partial<S3Settings>;
-  readonly swift?: Partial<SwiftSettings>;
-  readonly proxy?: Partial<ProxySettings>;
+  readonly s3?: Overrides<S3Settings>;
+  readonly swift?: Overrides<SwiftSettings>;
+  readonly proxy?: Overrides<ProxySettings>;
   /** Instead of `S3TestServer.cluster`. */
   readonly store?: Pick<MemoryCluster, 'tables' | 'blobs'>;
   readonly random?: Random;
@@ -107,7 +107,7 @@ export interface S3TestServerOptions {
 
 export async function startS3TestServer(options: S3TestServerOptions = {}): Promise<S3TestServer> {
   const random = options.random ?? seededRandom(7);
-  const settings: ProxySettings = { ...defaultsOf(proxySettings), ...options.proxy };
+  const settings: ProxySettings = settingsWith(proxySettings, options.proxy);
   const cluster = createMemoryCluster(seededRandom(1), systemClock);
   const { refusals } = options;
   const shared = { clock: systemClock, log: options.log ?? silentLogger, random, refusals };
@@ -134,7 +134,7 @@ export async function startS3TestServer(options: S3TestServerOptions = {}): Prom
     foreignStores: options.foreignStores,
     authenticator,
     settings,
-    s3: { ...defaultsOf(s3Settings), ...options.s3 },
+    s3: settingsWith(s3Settings, options.s3),
     metrics: createMetrics(),
     secret: Buffer.alloc(32, 5),
     sessionKey: () => options.sessionKey?.(),
@@ -148,7 +148,7 @@ export async function startS3TestServer(options: S3TestServerOptions = {}): Prom
     authenticator,
     settings,
     audit,
-    swift: { ...defaultsOf(swiftSettings), ...options.swift },
+    swift: settingsWith(swiftSettings, options.swift),
     notifier: server.notifier,
     metrics: createMetrics(),
     ...shared,

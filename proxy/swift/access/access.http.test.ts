@@ -169,7 +169,7 @@ describe('a pipeline without a stage', () => {
     expect(await bare.status('PUT', '/c', { headers })).toBe(412);
     await bare.close();
     await expect(SwiftClient.open({ pipeline: 'bulk tempurls' })).rejects.toThrow(
-      withCode('bad-settings', /tempurls/),
+      withCode('bad-settings', /pipeline: entry 2: expected one of .*tempurl/),
     );
   });
 });

@@ -29,7 +29,10 @@ export function isSignature({ bytes }: Signature, expected: Buffer): boolean {
 }
 
 /** Undefined if the digest is allowed. The message reveals only what `/info` publishes. */
-export function digestProblem({ digest }: Signature, allowed: string): string | undefined {
+export function digestProblem(
+  { digest }: Signature,
+  allowed: readonly string[],
+): string | undefined {
   if (allowed.includes(digest)) return undefined;
-  return `the digest ${digest} is disabled by swift.digests; sign with one of: ${allowed.trim()}`;
+  return `the digest ${digest} is disabled by swift.digests; sign with one of: ${allowed.join(' ')}`;
 }

@@ -1,8 +1,6 @@
 /** The storage policies available to new containers. */
 
-import { parseCodingPolicies } from '#objects';
 import type { SwiftSettings } from '../settings.ts';
-import { splitList } from '../text.ts';
 
 export interface StoragePolicy {
   readonly name: string;
@@ -18,23 +16,18 @@ export interface StoragePolicies {
 }
 
 /**
- * Parses `gold silver=argent old=deprecated`. The first policy that is not deprecated is the
- * default. Erasure-coded policies (`erasure`) need not be listed.
+ * The first policy that is not deprecated is the default. Erasure-coded policies (`erasure`) need
+ * not be listed.
  */
-export function parsePolicies(
-  settings: Pick<SwiftSettings, 'policies'>,
-  erasure = '',
+export function storagePolicies(
+  { policies: named }: Pick<SwiftSettings, 'policies'>,
+  erasure: readonly { readonly name: string }[] = [],
   /** Multi-region policies, which can change at run time. */
   regionalNames: () => readonly string[] = () => [],
 ): StoragePolicies {
-  const named = splitList(settings.policies).map((word): StoragePolicy => {
-    const [name = '', ...rest] = word.split('=');
-    const deprecated = rest.includes('deprecated');
-    return { name, aliases: rest.filter((alias) => alias !== 'deprecated'), deprecated };
-  });
   const all = [
     ...named,
-    ...parseCodingPolicies(erasure)
+    ...erasure
       .filter(({ name }) => !named.some((policy) => policy.name === name))
       .map(({ name }) => ({ name, aliases: [], deprecated: false })),
   ];

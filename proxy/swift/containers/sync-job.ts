@@ -12,7 +12,7 @@ import {
 import { allNotes, finishNote, listNotes } from '../notes.ts';
 import type { SwiftServices } from '../swift-request.ts';
 import { syncKeyField } from './container-fields.ts';
-import { parseRealms, parseSyncTo } from './sync-realms.ts';
+import { findRealmKey, parseSyncTo } from './sync-realms.ts';
 import { type SyncJob, syncName } from './sync-sender.ts';
 import { deletionSet, syncedSet } from './synced-writes.ts';
 
@@ -30,7 +30,7 @@ const remedy =
 /** Undefined if no realm is configured. */
 export function startSyncJob(services: SwiftServices, random: Random): RunningJob | undefined {
   const { clock, log, offers, swift, objects } = services;
-  if (!offers.has('container-sync') || swift.syncRealms.trim() === '') return undefined;
+  if (!offers.has('container-sync') || swift.syncRealms.length === 0) return undefined;
   const gates = new Map<string, Gate>();
   const destinations = (container: Container): FeedDestination[] => {
     const job = jobOf(services, random, container);
@@ -71,7 +71,7 @@ function jobOf(
   const [to, userKey] = [container.system[syncToField], container.system[syncKeyField]];
   const target = parseSyncTo(to ?? '', swift);
   if (userKey === undefined || typeof target === 'string' || !isAtHome(container)) return undefined;
-  const realmKey = parseRealms(swift).key(target.realm) ?? '';
+  const realmKey = findRealmKey(swift, target.realm) ?? '';
   const pauseMs = Math.min(swift.syncIntervalMs, pauseMsMax);
   return { objects, random, container, target, userKey, realmKey, pauseMs };
 }

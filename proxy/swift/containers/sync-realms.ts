@@ -5,24 +5,13 @@ import type { SwiftSettings } from '../settings.ts';
 
 type SyncSettings = Pick<SwiftSettings, 'syncRealms' | 'syncCluster'>;
 
-export interface SyncRealms {
-  key(realm: string): string | undefined;
-  endpoint(realm: string, cluster: string): string | undefined;
-}
+const findValue = ({ syncRealms }: SyncSettings, realm: string, cluster: string) =>
+  syncRealms.findLast(
+    (one) => one.realm === realm.toLowerCase() && one.cluster === cluster.toLowerCase(),
+  )?.value;
 
-/** Parses space-separated `REALM=KEY` and `REALM/CLUSTER=URL`. */
-export function parseRealms({ syncRealms }: SyncSettings): SyncRealms {
-  const values = new Map<string, string>();
-  for (const word of syncRealms.split(/\s+/)) {
-    const cut = word.indexOf('=');
-    if (cut > 0) values.set(word.slice(0, cut).toLowerCase(), word.slice(cut + 1));
-  }
-  return {
-    key: (realm) => values.get(realm.toLowerCase()),
-    endpoint: (realm, cluster) =>
-      values.get(`${realm}/${cluster}`.toLowerCase())?.replace(/\/+$/, ''),
-  };
-}
+export const findRealmKey = (settings: SyncSettings, realm: string): string | undefined =>
+  findValue(settings, realm, '');
 
 /** A remote container, and the key that authenticates writes to its cluster. */
 export interface SyncTarget {
@@ -38,9 +27,9 @@ export function parseSyncTo(value: string, settings: SyncSettings): SyncTarget |
     /^\/\/([^/]+)\/([^/]+)\/([^/]+)\/([^/]+)$/.exec(value.trim()) ?? [];
   if (!realm || !cluster || !account || !container)
     return `Invalid X-Container-Sync-To format ${JSON.stringify(value)}`;
-  const realms = parseRealms(settings);
-  if (realms.key(realm) === undefined) return `No realm key for ${JSON.stringify(realm)}`;
-  const endpoint = realms.endpoint(realm, cluster);
+  if (findRealmKey(settings, realm) === undefined)
+    return `No realm key for ${JSON.stringify(realm)}`;
+  const endpoint = findValue(settings, realm, cluster);
   if (endpoint === undefined)
     return `No cluster endpoint for ${JSON.stringify(realm)} ${JSON.stringify(cluster)}`;
   const location = `${account}/${container}`;

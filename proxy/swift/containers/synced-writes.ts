@@ -51,7 +51,7 @@ export async function noteDeletion(
   ref: ObjectRef,
   syncedUs: number | undefined,
 ): Promise<void> {
-  if (offers.has('container-sync') && swift.syncRealms.trim() !== '')
+  if (offers.has('container-sync') && swift.syncRealms.length > 0)
     await noteIfCurrent({ objects, clock }, ref, { syncedUs });
 }
 

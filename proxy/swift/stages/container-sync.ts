@@ -6,7 +6,7 @@ import type { Grant } from '../../access/caller.ts';
 import type { Reply } from '../../exchange.ts';
 import { accountGrant } from '../access/signing-keys.ts';
 import { syncKeyField } from '../containers/container-fields.ts';
-import { isSameText, parseRealms, syncSignature } from '../containers/sync-realms.ts';
+import { findRealmKey, isSameText, syncSignature } from '../containers/sync-realms.ts';
 import { syncedSet, writeDeletionNote, writtenUs } from '../containers/synced-writes.ts';
 import { removeNote, writeNote } from '../notes.ts';
 import { isSuccess, page, refusal } from '../refusal.ts';
@@ -24,7 +24,7 @@ import {
 } from '../swift-request.ts';
 
 export function createContainerSync(services: SwiftServices): SwiftStage | undefined {
-  if (services.swift.syncRealms.trim() === '') return undefined;
+  if (services.swift.syncRealms.length === 0) return undefined;
   const admit = createAdmit(services);
   return async (request, next) => {
     const auth = headerOf(request.exchange, 'x-container-sync-auth');
@@ -46,11 +46,10 @@ export function createContainerSync(services: SwiftServices): SwiftStage | undef
 }
 
 function createAdmit(services: SwiftServices) {
-  const realms = parseRealms(services.swift);
   const check = async (request: SwiftRequest, auth: string): Promise<Grant | undefined> => {
     const { path, exchange } = request;
     const [realm = '', nonce = '', signature = '', ...rest] = auth.split(/\s+/);
-    const realmKey = realms.key(realm);
+    const realmKey = findRealmKey(services.swift, realm);
     if (rest.length > 0 || realmKey === undefined || path.container === undefined) return undefined;
     const { account, container } = path;
     const found = await services.objects.containers.open(account, container);

@@ -32,9 +32,8 @@ interface Rules {
 
 export function createCors(services: SwiftServices): SwiftStage {
   const { corsAllowOrigin, corsExposeHeaders, corsStrict } = services.swift;
-  const everywhere = splitList(corsAllowOrigin);
   const isAllowed = ({ origin }: Rules, requestOrigin: string) => {
-    const allowed = [...everywhere, ...origin.split(/\s+/)];
+    const allowed = [...corsAllowOrigin, ...origin.split(/\s+/)];
     return allowed.includes('*') || allowed.includes(requestOrigin);
   };
   const grant = ({ origin }: Rules, requestOrigin: string): ReplyHeaders =>
@@ -72,11 +71,7 @@ export function createCors(services: SwiftServices): SwiftStage {
     const metadata = Object.keys(reply.headers).filter((name) =>
       /^x-(?:container|object)-meta/i.test(name),
     );
-    const exposed = [
-      ...exposedAlways,
-      ...splitList(corsExposeHeaders),
-      ...splitList(rules.exposed),
-    ];
+    const exposed = [...exposedAlways, ...corsExposeHeaders, ...splitList(rules.exposed)];
     const names = new Set([...exposed, ...metadata].map((name) => name.toLowerCase()));
     const vary = [reply.headers.Vary, granted.Vary].filter((each) => each !== undefined).join(', ');
     const headers = {

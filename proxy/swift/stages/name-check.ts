@@ -7,15 +7,18 @@ import { decodePercent } from '../text.ts';
 const about = 'Object/Container/Account name';
 
 export function createNameCheck({ swift }: SwiftServices): SwiftStage {
-  const { nameForbiddenChars, nameBytesMax, nameForbiddenPattern } = swift;
-  const pattern = nameForbiddenPattern === '' ? undefined : parsePattern(nameForbiddenPattern);
+  const { nameForbiddenChars, nameBytesMax, nameForbiddenPattern: pattern } = swift;
+  if (pattern.regExp === undefined) {
+    const message = `swift.nameForbiddenPattern must be a valid regular expression pattern=${pattern.text}`;
+    throw new Failure('invalid', 'bad-settings', message);
+  }
   const problemOf = (path: string): string | undefined => {
     if ([...nameForbiddenChars].some((character) => path.includes(character)))
       return `contains forbidden chars from ${nameForbiddenChars}`;
     if (Buffer.byteLength(path) > nameBytesMax)
       return `longer than the allowed maximum ${nameBytesMax}`;
-    if (pattern?.test(path) === true)
-      return `contains a forbidden substring from regular expression ${nameForbiddenPattern}`;
+    if (pattern.text !== '' && pattern.regExp?.test(path))
+      return `contains a forbidden substring from regular expression ${pattern.text}`;
     return undefined;
   };
   return async (request, next) => {
@@ -28,13 +31,4 @@ export function createNameCheck({ swift }: SwiftServices): SwiftStage {
 function pathOf({ exchange }: SwiftRequest): string {
   const path = exchange.url.split('?', 1)[0] ?? '';
   return decodePercent(path) ?? path;
-}
-
-function parsePattern(text: string): RegExp {
-  try {
-    return new RegExp(text, 'u');
-  } catch (cause) {
-    const message = `swift.nameForbiddenPattern must be a valid regular expression pattern=${text}`;
-    throw new Failure('invalid', 'bad-settings', message, { cause });
-  }
 }

@@ -19,15 +19,6 @@ const blockedSleepMs = 1_000;
 
 type Rates = readonly (readonly [size: number, rate: number])[];
 
-/** `0=100 1000=50`, by size. */
-export function parseRates(text: string): Rates {
-  const pairs = text.split(/[\s,]+/).flatMap((word): (readonly [number, number])[] => {
-    const [size, rate] = word.split('=').map(Number);
-    return size === undefined || rate === undefined || word === '' ? [] : [[size, rate]];
-  });
-  return pairs.sort(([a], [b]) => a - b);
-}
-
 /** Interpolates linearly between the configured sizes; undefined below the first. */
 export function rateAt(rates: Rates, size: number): number | undefined {
   let rate: number | undefined;
@@ -42,9 +33,9 @@ export function rateAt(rates: Rates, size: number): number | undefined {
 
 export function createRateLimit(services: SwiftServices): SwiftStage | undefined {
   const { swift, clock, objects } = services;
-  const [written, listed] = [parseRates(swift.containerRates), parseRates(swift.listingRates)];
-  const exempt = new Set(swift.rateExempt.split(/[\s,]+/));
-  const blocked = new Set(swift.rateBlocked.split(/[\s,]+/).filter((name) => name !== ''));
+  const { containerRates: written, listingRates: listed } = swift;
+  const exempt = new Set(swift.rateExempt);
+  const blocked = new Set(swift.rateBlocked);
   const { accountRateMax } = swift;
   if (accountRateMax === 0 && written.length + listed.length + blocked.size === 0) return undefined;
   const book = new VirtualClockLimiter(clock, swift);

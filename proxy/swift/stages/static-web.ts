@@ -153,7 +153,7 @@ function redirect({ exchange, caller }: SwiftRequest, { swift }: SwiftServices):
   const [folder = '', query = ''] = exchange.url.split(/\?(.*)/s, 2);
   // The redirect keeps the signature, which also covers the folder.
   const path = caller.grant === undefined || query === '' ? `${folder}/` : `${folder}/?${query}`;
-  const base = swift.staticWebUrlBase.replace(/\/+$/, '');
+  const base = swift.staticWebUrlBase;
   const host = headerOf(exchange, 'host');
   const origin =
     base || (host === undefined ? '' : `${exchange.secure ? 'https' : 'http'}://${host}`);

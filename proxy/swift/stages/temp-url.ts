@@ -40,7 +40,7 @@ interface Signed {
 
 export function createTempUrl(services: SwiftServices): SwiftStage {
   const { swift } = services;
-  const methods = new Set(swift.tempUrlMethods.split(/\s+/));
+  const methods = new Set(swift.tempUrlMethods);
   const dropIncoming = headerFilter(swift.tempUrlIncomingRemove, swift.tempUrlIncomingAllow);
   const dropOutgoing = headerFilter(swift.tempUrlOutgoingRemove, swift.tempUrlOutgoingAllow);
 

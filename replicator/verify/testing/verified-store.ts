@@ -1,4 +1,5 @@
 /** Objects and volumes on six memory devices, whose blobs a test can destroy, with a verifier. */
+
 import { createVolumes, VolumeContents } from '#block-gateway';
 import {
   createMetrics,
@@ -8,6 +9,7 @@ import {
   systemClock,
   VirtualClock,
 } from '#common';
+import { settingsWith } from '#common/testing/settings';
 import { createObjectService, objectSettings } from '#objects';
 import { clusterSettings, createCluster } from '#quorum';
 import type { BlobKey } from '#wire';
@@ -29,12 +31,11 @@ export async function verifiedStore() {
   const objects = createObjectService({
     ...shared,
     ...cluster,
-    settings: {
-      ...defaultsOf(objectSettings),
+    settings: settingsWith(objectSettings, {
       ...sizes,
       partBytesMin: 100,
       erasurePolicies: 'cold=4+2',
-    },
+    }),
     deviceCount: () => 6,
     soleCoordinator: true,
   });

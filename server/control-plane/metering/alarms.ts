@@ -61,7 +61,7 @@ function actionsBy(
 ): CallAction {
   const guard = {
     webDownloadHosts: settings.alarm.actionHosts,
-    webDownloadPorts: '*',
+    webDownloadPorts: ['*'],
     webDownloadTimeoutMs: answerTimeoutMs,
     uploadIdleMs: answerTimeoutMs,
   };

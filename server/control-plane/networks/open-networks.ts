@@ -1,13 +1,7 @@
 /** Opens the network service, and creates the external network `public` of a new cloud. */
 
 import { authenticatorFor, type Identity } from '#cloud/identity';
-import {
-  createNetworks,
-  firstFreeRange,
-  meshOverhead,
-  type Networks,
-  physicalNetworksOf,
-} from '#cloud/network';
+import { createNetworks, firstFreeRange, meshOverhead, type Networks } from '#cloud/network';
 import { chooseRange, rangeTaken, refuseTakenRange } from '#cloud/network/machine/external-range';
 import { linkNamespaces } from '#cloud/network/machine/link-namespaces';
 import { claimRange } from '#cloud/network/machine/range-claims';
@@ -124,7 +118,7 @@ async function connect(
   const others = (await members.list()).length > 0;
   const { tunnelRange, tunnelNic } = context.settings.network;
   const guestPorts = guestPortsOf(context.settings, portBase);
-  const physical = physicalNetworksOf(context.settings.network.physicalNetworks);
+  const physical = context.settings.network.physicalNetworks;
   let carried: string | undefined;
   await networks.connect({
     net: context.net,

@@ -92,17 +92,16 @@ const bytesOf = (body: AsyncIterable<Uint8Array>, bytesMax: number): Promise<Uin
 /** As for image downloads, internal addresses are refused unless the setting names the host. */
 async function elsewhere(
   text: string,
-  hosts: string,
+  names: readonly string[],
   bytesMax: number,
 ): Promise<Uint8Array | undefined> {
-  const names = hosts.split(',').map((one) => one.trim().toLowerCase());
   const url = URL.parse(text) ?? undefined;
   const host = url?.hostname.toLowerCase() ?? '';
-  const named = names.filter((one) => one !== '*' && one !== '');
+  const named = names.filter((one) => one !== '*');
   if (url === undefined || !(names.includes('*') || named.includes(host))) return undefined;
   const guard = {
-    webDownloadHosts: named.join(','),
-    webDownloadPorts: '*',
+    webDownloadHosts: named,
+    webDownloadPorts: ['*'],
     webDownloadTimeoutMs: downloadTimeoutMs,
     uploadIdleMs: downloadTimeoutMs,
   };

@@ -127,7 +127,7 @@ describe('ESXi (vcsim)', () => {
       libvirtUri: vcsim.uri,
       esxPasswordFile,
       esxDatastore: 'LocalDS_0',
-      esxPortGroups: `vlan101:${device}`,
+      esxPortGroups: [{ name: 'vlan101', device }],
     };
     await runOk('ip', ['link', 'add', bridge, 'type', 'bridge']);
     await runOk('ip', ['tuntap', 'add', device, 'mode', 'tap']);

@@ -10,6 +10,7 @@ import {
   randomHex,
   silentLogger,
 } from '#common';
+import { settingsWith } from '#common/testing/settings';
 import { ContainerRows, type ObjectService, objectReferrers, sharedBlobCheck } from '#objects';
 import { type SharedByWorkers, sharedByWorkers } from '#objects/containers/shared-by-workers';
 import { proxySettings, s3Settings } from '#proxy';
@@ -29,8 +30,7 @@ const restMs = 60_000;
 const holdCounters = 64;
 
 const { storageClasses } = defaultsOf(s3Settings);
-export const settings = {
-  ...defaultsOf(proxySettings),
+export const settings = settingsWith(proxySettings, {
   // Inline objects are never erasure-coded, so they would never change storage class.
   inlineBytesMax: 200,
   blobBytesMax: 20_000,
@@ -40,7 +40,7 @@ export const settings = {
   bodyIdleMs: 600_000,
   erasurePolicies: 'cold=2+1',
   classPolicies: 'GLACIER_IR=cold',
-};
+});
 
 export class ObjectApiNode {
   readonly front: ApiNode;

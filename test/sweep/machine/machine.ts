@@ -1,4 +1,5 @@
 /** The product's storage services in this process, on virtual time, started from an image. */
+
 import { hash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { createVolumes, type VolumesOfGateway } from '#block-gateway';
@@ -11,6 +12,7 @@ import {
   silentLogger,
   VirtualClock,
 } from '#common';
+import { settingsWith } from '#common/testing/settings';
 import { createObjectService, type ImportHost, type ObjectService, sourceFailure } from '#objects';
 import { proxySettings, s3Settings, swiftSettings } from '#proxy';
 import { feedReplication } from '#replicator/feed/lazy-replication';
@@ -30,14 +32,13 @@ export interface MachineOptions {
 }
 
 export const settings = {
-  proxy: {
-    ...defaultsOf(proxySettings),
+  proxy: settingsWith(proxySettings, {
     inlineBytesMax: 100,
     partBytesMin: 1,
     blobBytesMax: 65_536,
     bodyBufferBytes: 65_536,
     classPolicies: 'GLACIER_IR=ec-2-1',
-  },
+  }),
   s3: { ...defaultsOf(s3Settings), lifecycleDayS: 300 },
   swift: { ...defaultsOf(swiftSettings), accountManagement: true },
 };

@@ -21,7 +21,7 @@ export const passwordsOf = (db: Db, userId: string): Promise<PasswordRow[]> =>
 /** Rejects a password that does not match the configured regular expression. */
 export function refuseWeak(core: IdentityCore, password: string): void {
   const { passwordRegex, passwordRegexDescription } = core.settings;
-  if (passwordRegex === '' || new RegExp(`^(?:${passwordRegex})`).test(password)) return;
+  if (passwordRegex.regExp?.test(password) === true) return;
   throw identityFailure('password-weak', { detail: passwordRegexDescription });
 }
 

@@ -137,7 +137,7 @@ function rules(settings: IdentitySettings, domainId: string, option: string | un
       'Reading security compliance information for any domain other than the default domain is not allowed or supported.',
     );
   const values = {
-    password_regex: settings.passwordRegex === '' ? null : settings.passwordRegex,
+    password_regex: settings.passwordRegex.text || null,
     password_regex_description:
       settings.passwordRegexDescription === '' ? null : settings.passwordRegexDescription,
   };

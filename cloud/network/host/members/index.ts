@@ -1,5 +1,4 @@
 /** The network code that a member's data plane loads, without the API and the database. */
 export { firstFreeRange } from '../../addresses/free-range.ts';
-export { physicalNetworksOf } from '../physical.ts';
 export type { NetworkHost } from '../serve-host.ts';
 export { openMemberNetwork } from './serve-member.ts';
