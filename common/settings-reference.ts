@@ -64,6 +64,8 @@ A variable of \`pileus up\` overrides the file: \`PILEUS_REPLICATOR_COPY_BYTES_P
 
 With less than 2 GiB of memory, or a container's limit below that, the defaults of caches and buffers shrink to fit.
 
+A start warns about an entry that it leaves out, and about a setting that has no effect.
+
 A change takes effect at the next start. An alias is a setting's name in an earlier release: it is still accepted, and \`pileus settings show\` prints both names.`;
 
 /** Markdown: a table of the most common settings, then one table per section. */

@@ -23,6 +23,8 @@ import {
   RingChangeRequest,
   type RingPlan,
   type RingProgress,
+  SettingsProposal,
+  type SettingsVerdict,
   type UpgradeReport,
 } from './call-types.ts';
 import { portBaseMax } from './ports.ts';
@@ -114,6 +116,7 @@ export const membershipCallTable = {
     ...machine,
     action: Type.Enum(['plan', 'disable', 'migrate', 'enable']),
   }).returns<string[]>(),
+  'members-check-settings': takes(SettingsProposal.properties).returns<SettingsVerdict>(),
   'upgrade-start': takes({
     package: optional(path),
     revision: optional(name),

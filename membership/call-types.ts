@@ -185,3 +185,24 @@ export interface CaReport {
   /** The machines that the last rotation did not wait for. */
   readonly without: readonly string[];
 }
+
+/** A change of `settings.yaml` that nobody has stored yet. Empty stands for the present file. */
+export const SettingsProposal = Type.Object({
+  text: Type.Optional(Type.String()),
+  /** The changed settings, by `SECTION.NAME`. Null is the default. */
+  values: Type.Optional(
+    Type.Record(
+      Type.String(),
+      Type.Union([Type.String(), Type.Number(), Type.Boolean(), Type.Null()]),
+    ),
+  ),
+  /** The chain that members without the files of `api.certificateFile` will get. */
+  certificate: Type.Optional(Type.String()),
+});
+export type SettingsProposal = Static<typeof SettingsProposal>;
+
+export interface SettingsVerdict {
+  readonly warnings: readonly string[];
+  /** Why the last restart failed, if it put the previous settings back. */
+  readonly undone?: string;
+}

@@ -1,53 +1,77 @@
-/** Edits `settings.yaml`, keeping its comments. A change that could not apply is refused. */
+/** Plans an edit of `settings.yaml` that keeps its comments, or refuses one that cannot apply. */
 
-import { X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
-import { isIP } from 'node:net';
 import { isMap, parseDocument } from 'yaml';
-import { publicNamesOf } from '#cloud/api/settings';
 import { Failure } from '#common';
 import { readOperatorFile } from '#common/documents/operator-file';
 import { badInput, isBadInput } from '#common/input/bad-input';
-import { parseTyped, type SettingsDeclaration, suggest, variableOf } from '#common/settings';
+import { parseTyped, type SettingsDeclaration, suggest, type Written } from '#common/settings';
+import type { SettingsProposal } from '#membership/call-types';
 import { type DataFolder, writePrivate } from '#membership/folder/data-folder';
-import { ownCertificate } from '#membership/tls/public-tls';
-import { examineFolder, readSettings, type Settings, settingsSections } from './settings.ts';
+import { findMemberId } from '#membership/folder/member-id';
+import { ownCertificate, sharedCopyPath } from '#membership/tls/own-certificate';
+import { examineFolder, readSettings, settingsSections } from './settings.ts';
+import { overridden } from './settings-check.ts';
+
+export interface SettingsChange {
+  /** For `checkSettings`, which must pass before `store`. */
+  readonly proposal: Required<Pick<SettingsProposal, 'text' | 'values'>> & SettingsProposal;
+  store(): void;
+  undo(): void;
+}
 
 const sections: Readonly<Record<string, SettingsDeclaration>> = settingsSections;
 const refused = (message: string) => new Failure('invalid', 'bad-settings', message);
 
-export function editSettings(
+/** `values` are texts by `SECTION.NAME`. Undefined returns a setting to its default. */
+export function planChange(
   folder: DataFolder,
   values: Readonly<Record<string, string | undefined>>,
-): { changed: string[]; warnings: string[] } {
+): SettingsChange {
   const path = folder.path('settings.yaml');
   const wanted = Object.entries(values).map(([key, text]) => parseChange(key, text));
   const before = fs.existsSync(path) ? readOperatorFile(path) : '';
   const document = parseDocument(before);
   // The reader names the error and its line.
   if (document.errors.length > 0) readSettings(folder);
-  const changed: string[] = [];
+  const changed: Record<string, Written | null> = {};
   for (const { key, section, name, value } of wanted) {
     const place = document.has(key) ? [key] : [section, name];
     const present: unknown = document.getIn(place);
     if (present === value || (present === undefined && value === '' && isEmptyByDefault(key)))
       continue;
-    changed.push(key);
+    changed[key] = value ?? null;
     if (place.length > 1 && !isMap(document.get(section)))
       document.set(section, document.createNode({}));
     if (value === undefined) document.deleteIn(place);
     else document.setIn(place, value);
   }
-  const after = changed.length === 0 ? before : String(document);
+  const text = Object.keys(changed).length === 0 ? before : String(document);
   const { settings, written } = examineFolder(
     folder,
     process.env,
-    parseDocument(after).toJS() ?? {},
+    parseDocument(text).toJS() ?? {},
   );
   checkApplies(folder, written, wanted);
-  const warnings = checkNames(settings);
-  if (changed.length > 0) writeAsOwner(folder, path, after);
-  return { changed, warnings };
+  const { api } = settings;
+  const isShared =
+    Object.keys(values).some((key) => /^api\.(tls|certificateFile|keyFile)$/.test(key)) &&
+    api.tls &&
+    findMemberId(folder) !== undefined &&
+    fs.existsSync(api.certificateFile);
+  const pair = isShared ? ownCertificate(api.certificateFile, api.keyFile) : undefined;
+  const write = (content: string) => {
+    if (text !== before) writeAsOwner(folder, path, content);
+  };
+  return {
+    proposal: { text, values: changed, ...(pair && { certificate: pair.certificate }) },
+    store: () => {
+      if (pair !== undefined)
+        writeAsOwner(folder, sharedCopyPath(folder, api), pair.certificate + pair.key);
+      write(text);
+    },
+    undo: () => write(before),
+  };
 }
 
 function isEmptyByDefault(key: string): boolean {
@@ -81,49 +105,15 @@ const ofFirstStart = ['cloud.devices', 'cloud.replicas', 'cloud.partPower'];
 
 function checkApplies(
   folder: DataFolder,
-  settings: Readonly<Record<string, Readonly<Record<string, unknown>>>>,
+  written: Parameters<typeof overridden>[0],
   wanted: readonly ReturnType<typeof parseChange>[],
 ): void {
-  for (const { key, section, name, value } of wanted) {
+  for (const { key, value = null } of wanted) {
     if (ofFirstStart.includes(key) && fs.existsSync(folder.path('pileus.json')))
       throw refused(`${key} applies only at the first start. See \`pileus ring --help\``);
-    if (value !== undefined && settings[section]?.[name] !== value)
-      throw refused(
-        `${key} is also set by ${variableOf(section, name)} or in settings.local.yaml, which take precedence. Change it there`,
-      );
+    const [sentence] = overridden(written, { [key]: value });
+    if (sentence !== undefined) throw refused(sentence);
   }
-}
-
-/** Returns a warning for the names that the certificate lacks. */
-function checkNames({ api, s3 }: Settings): string[] {
-  const { baseDomains: ofBuckets, websiteDomains: ofSites } = s3;
-  const own = publicNamesOf(api);
-  for (const domain of ofSites) {
-    const taken = [...own, ...ofBuckets.map((one) => `*.${one}`)].find((one) =>
-      one.endsWith(`.${domain}`),
-    );
-    if (taken !== undefined)
-      throw refused(
-        `With the website domain ${domain}, ${taken} would serve a website and not S3. Use a domain of its own, such as web.${domain}`,
-      );
-  }
-  if (!api.tls || (api.certificateFile === '' && api.acmeDirectory === '')) return [];
-  const wildcards = [...ofBuckets, ...ofSites].map((domain) => `*.${domain}`);
-  if (api.certificateFile === '')
-    return wildcards.map(
-      (name) =>
-        `An ACME certificate cannot cover ${name}. List each bucket's name in api.acmeNames, or use --certificate.`,
-    );
-  const certificate = new X509Certificate(
-    ownCertificate(api.certificateFile, api.keyFile).certificate,
-  );
-  const covers = (name: string) =>
-    isIP(name) ? certificate.checkIP(name) : certificate.checkHost(name.replace('*', 'any-bucket'));
-  return [...own, ...wildcards]
-    .filter((name) => covers(name) === undefined)
-    .map(
-      (name) => `${api.certificateFile} does not cover ${name}, so clients will refuse it there.`,
-    );
 }
 
 /** The command may run as root for a cloud that does not. */

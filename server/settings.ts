@@ -22,7 +22,13 @@ import { volumeSettings } from '#cloud/volume/settings';
 import { declareSettings, Failure, isFailure, parseSettings } from '#common';
 import { readYamlFile } from '#common/documents/yaml-file';
 import { listOf, matching } from '#common/setting-parsers';
-import { type ExaminedSettings, examineSettings, nested, overlaid } from '#common/settings';
+import {
+  type ExaminedSettings,
+  examineSettings,
+  nested,
+  overlaid,
+  type Written,
+} from '#common/settings';
 import { computeSettings } from '#compute-hooks/settings';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { s3Settings } from '#proxy/s3/settings';
@@ -295,6 +301,15 @@ export function examineFolder(
     overlaid(ofFiles.written, variables),
   );
   return { settings: checked(settings), written, doubts: [...ofFiles.doubts, ...doubts] };
+}
+
+/** `key` is `SECTION.NAME`. */
+export function writtenAt(
+  written: Readonly<Record<string, Readonly<Record<string, Written>>>>,
+  key: string,
+): Written | undefined {
+  const [section = '', name = ''] = key.split('.');
+  return written[section]?.[name];
 }
 
 export const readSettings = (folder: DataFolder, env = process.env): Settings =>

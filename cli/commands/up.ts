@@ -13,7 +13,7 @@ import { systemClock } from '#common/clock';
 import { Failure, isFailure } from '#common/failure';
 import { ifThere } from '#common/if-there';
 import { commandName, shellWord } from '#common/system/environment';
-import { recordProcess } from '#common/system/processes';
+import { recordProcess, startTimeOf } from '#common/system/processes';
 import type { MemberInvitation } from '#membership/call-table';
 import type { ServiceSet } from '#membership/endpoints';
 import {
@@ -336,10 +336,13 @@ export async function startDetached(
 /** Without `child`, another command started the cloud and may have stopped waiting. */
 export async function waitUntilHealthy(folder: DataFolder, child?: ChildProcess): Promise<void> {
   const startLog = folder.path('log', 'start.log');
+  // A failed start releases the folder before it prints the cause, and ends after that.
+  const supervisor = findRunningPid(folder);
   // Of two concurrent starts only one continues, and both commands wait for it.
   const hasEnded = () =>
     (child === undefined || child.exitCode !== null || child.signalCode !== null) &&
-    findRunningPid(folder) === undefined;
+    findRunningPid(folder) === undefined &&
+    (supervisor === undefined || startTimeOf(supervisor) === undefined);
   const hasStarted = await waitWithin({ everyMs: 30, limitMs: startMsMax }, async (line) => {
     if (await isReady(folder)) return true;
     if (hasEnded())
@@ -365,10 +368,13 @@ async function isReady(folder: DataFolder): Promise<boolean> {
 
 /** The child's last `pileus: …` message, or else the end of its output. */
 function lastMessage(path: string): string {
-  const text = ifThere(() => fs.readFileSync(path, 'utf8').trim()) ?? '';
-  const at = text.lastIndexOf('pileus: ');
-  return at >= 0
-    ? text.slice(at + 'pileus: '.length)
-    : text.slice(-2000) ||
-        'The cloud exited during startup without a message. Run up --foreground to see its output';
+  const all = ifThere(() => fs.readFileSync(path, 'utf8').trim()) ?? '';
+  // After a restart, the log begins with the summary of the start before.
+  const summaryAt = all.lastIndexOf('Pileus is up');
+  const at = all.lastIndexOf('pileus: ');
+  if (at > summaryAt) return all.slice(at + 'pileus: '.length);
+  return (
+    (summaryAt < 0 && all.slice(-2000)) ||
+    'The cloud exited during startup without a message. Run up --foreground to see its output'
+  );
 }

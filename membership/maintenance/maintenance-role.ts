@@ -1,9 +1,11 @@
 /** The member role for maintenance, rolling upgrades and restarts, and the automatic drain. */
+
 import { once } from 'node:events';
 import { Gate, Gauge, repeatPoll } from '#common';
 import type { MemberRole } from '../members/member-interfaces.ts';
 import { findOutOfService } from '../record/planned-work.ts';
 import { joinStatus } from '../status/status-parts.ts';
+import { offerSettingsCheck } from './check-members.ts';
 import { AutomaticDrain } from './drain/automatic-drain.ts';
 import { Maintenance } from './maintenance.ts';
 import { RollingUpgrade } from './upgrade/rolling-upgrade.ts';
@@ -22,6 +24,7 @@ export const maintenanceRole: MemberRole = async (member, opened) => {
   type Calls = Pick<RollingUpgrade, 'begin'>;
 
   offerAgent(member);
+  offerSettingsCheck(member);
   peers.offer<Calls>(service, { begin: (request) => turn.within(() => upgrade.begin(request)) });
   member.addCalls({
     'upgrade-start': async (...call) => {

@@ -53,7 +53,8 @@ export class FileReplica {
 
   /** Writes the difference of two records. A local edit that loses becomes `NAME.conflict`. */
   async apply(before: Files, after: Files): Promise<void> {
-    for (const path of Object.keys({ ...before, ...after })) {
+    // Sorted, so that a certificate in `secrets/` is there before the settings that need it.
+    for (const path of Object.keys({ ...before, ...after }).sort()) {
       if (before[path] === after[path] || !isShared(path)) continue;
       const isOwn = this.proposed.has(path) && this.proposed.get(path) === after[path];
       this.proposed.delete(path);

@@ -1,6 +1,8 @@
 /** What a member needs of the process that it runs in. `server/member/` supplies these. */
+
 import type { Census, ObjectService } from '#objects';
 import type { Replicator } from '#replicator';
+import type { SettingsProposal, SettingsVerdict } from '../call-types.ts';
 import type { DeviceIds } from '../device-ids.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
 import type { RingChange } from '../ring/ring-change.ts';
@@ -32,7 +34,8 @@ export type CheckSettings = (folder: DataFolder) => unknown;
 
 /** The running program, which a rolling upgrade replaces. */
 export interface Program {
-  readonly checkSettings: CheckSettings;
+  /** Throws if it would not start with the proposed settings. */
+  checkSettings(proposal: SettingsProposal): Promise<SettingsVerdict>;
   /** The `pileus` script that started it, and an ID that lasts until the next relaunch. */
   findLaunch(): { readonly launcher: string; readonly id: string } | undefined;
   /** Shuts down cleanly, and starts the program that is installed now. */

@@ -13,5 +13,6 @@ export const sharedDocuments: readonly RegExp[] = [
   /^(settings|policy|single-sign-on|backup-targets|replication-targets|import-sources)\.yaml$/,
   /^secrets\/(admin\.json|authority\.pem|metrics-token|acme\.pem|acme\.key|acme-directory)$/,
   /^secrets\/(s3-session-key|migration-source\.json)$/,
+  /^secrets\/certificate-[0-9a-f]{16}\.pem$/,
   /^monitors\/[\w.-]+$/,
 ];

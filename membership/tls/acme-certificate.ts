@@ -64,6 +64,19 @@ const renewal = {
   remedy: 'check that this machine and the CA can reach each other (docs/operator/tls.md)',
 };
 
+export function acmeNamesOf(settings: ApiSettings, host: string): readonly string[] {
+  const given = settings.acmeNames.length > 0 ? settings.acmeNames : publicNamesOf(settings);
+  const names = given.length > 0 ? given : [host];
+  const address = names.find((name) => isIP(name) !== 0);
+  if (address !== undefined)
+    throw new Failure(
+      'invalid',
+      'acme-no-name',
+      `ACME needs a DNS name, and ${address} is an IP address. Set api.publicHost or api.acmeNames`,
+    );
+  return names;
+}
+
 export class AcmeCertificate {
   /** Why the last order failed, and when the next is due. */
   problem: string | undefined;
@@ -81,16 +94,8 @@ export class AcmeCertificate {
   constructor(parts: AcmeCertificateParts) {
     this.parts = parts;
     const { settings, baseAddress, folder } = parts;
-    const names = settings.acmeNames.length > 0 ? settings.acmeNames : publicNamesOf(settings);
-    this.names = names.length > 0 ? names : [baseAddress.host];
+    this.names = acmeNamesOf(settings, baseAddress.host);
     this.attemptPath = folder.path('secrets', 'acme-attempt.json');
-    const address = this.names.find((name) => isIP(name) !== 0);
-    if (address !== undefined)
-      throw new Failure(
-        'invalid',
-        'acme-no-name',
-        `ACME needs a DNS name, and ${address} is an IP address. Set api.publicHost or api.acmeNames`,
-      );
   }
 
   /** The stored certificate, even if it has expired; not one whose key a crash has replaced. */

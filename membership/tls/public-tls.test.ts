@@ -8,7 +8,8 @@ import { afterAll, expect, test } from 'vitest';
 import { ServerTls, silentLogger, systemClock, systemRandom, Undo, VirtualClock } from '#common';
 import { withCode } from '#common/testing/failures';
 import { createCa, issueCertificate } from '#wire';
-import { expiryReport, followCertificate, ownCertificate } from './public-tls.ts';
+import { ownCertificate } from './own-certificate.ts';
+import { expiryReport, followCertificate } from './public-tls.ts';
 
 const scratch = fs.mkdtempSync(join(tmpdir(), 'pileus-tls-'));
 afterAll(() => fs.rmSync(scratch, { recursive: true }));

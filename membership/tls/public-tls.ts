@@ -10,8 +10,6 @@ import { resolve } from 'node:path';
 import { type ApiSettings, publicNamesOf } from '#cloud/api/settings';
 import {
   type Clock,
-  Failure,
-  isFailure,
   type Logger,
   messageOf,
   reportFailure,
@@ -21,12 +19,12 @@ import {
   type Undo,
   unlessLate,
 } from '#common';
-import { readCertificates, readPrivateKey } from '#common/documents/pem-file';
 import { type CertificateAndKey, issueCertificate } from '#wire';
 import type { MembershipContext } from '../context.ts';
 import { type DataFolder, writeIfChanged } from '../folder/data-folder.ts';
 import type { BaseAddress } from '../ports.ts';
 import { ensureCa, findPair, isPair as isMatching, trustedCas, writePair } from './certificates.ts';
+import { loadOwnCertificate, shareRenewal } from './own-certificate.ts';
 
 export interface PublicTls extends CertificateAndKey {
   /** The CA that clients must trust, if it is the cluster's own. */
@@ -192,8 +190,8 @@ async function publicTls(
   { folder, baseAddress, prepared, sharedAddress }: PublicTlsParts,
   context: MembershipContext,
 ): Promise<PublicTls> {
-  const { certificateFile, keyFile } = context.settings.api;
-  if (certificateFile !== '') return ownCertificate(certificateFile, keyFile);
+  const { api } = context.settings;
+  if (api.certificateFile !== '') return shareRenewal(folder, api, loadOwnCertificate(folder, api));
   if (prepared !== undefined) return prepared;
   folder.files.mkdirSync(folder.path('secrets'), { recursive: true, mode: 0o700 });
   const parts = { clock: context.clock, random: context.random };
@@ -217,32 +215,6 @@ async function publicTls(
 /** Virtual-hosted buckets and websites are at `BUCKET.DOMAIN`. */
 const bucketNamesOf = (s3: MembershipContext['settings']['s3']) =>
   [...s3.baseDomains, ...s3.websiteDomains].flatMap((domain) => [domain, `*.${domain}`]);
-
-/** A certificate that the operator provides and renews. */
-export function ownCertificate(certificateFile: string, keyFile: string): PublicTls {
-  const refuse = (why: string) =>
-    new Failure('invalid', 'bad-certificate', `Cannot load the TLS certificate: ${why}`);
-  const read = <T>(setting: string, path: string, reader: (path: string) => T): T => {
-    if (path === '') throw refuse(`${setting} is not set. Set it to the file's path`);
-    try {
-      return reader(path);
-    } catch (error) {
-      throw isFailure(error) ? refuse(`${setting} ${error.sentence}`) : error;
-    }
-  };
-  const chain = read('api.certificateFile', certificateFile, readCertificates);
-  const key = read('api.keyFile', keyFile, readPrivateKey);
-  // Some CAs deliver the chain with the root first.
-  const leaf = chain.find((certificate) => certificate.checkPrivateKey(key));
-  if (leaf === undefined)
-    throw refuse(
-      `the private key in ${keyFile} does not match the certificate in ${certificateFile}. Set api.certificateFile and api.keyFile to a matching pair`,
-    );
-  return {
-    certificate: [leaf, ...chain.filter((one) => one !== leaf)].join(''),
-    key: key.export({ type: 'pkcs8', format: 'pem' }).toString(),
-  };
-}
 
 /**
  * The CA file for `openrc` and `clouds.yaml`, if clients need one. Writes the cluster's CA to

@@ -1,6 +1,6 @@
 /** Settings of the Swift dialect. */
 
-import { declareSettings, type SettingsOf } from '#common';
+import { declareSettings, Failure, type SettingsOf } from '#common';
 import { parseUrl } from '#common/input/urls';
 import {
   domains,
@@ -416,3 +416,10 @@ export const swiftSettings = declareSettings({
 });
 
 export type SwiftSettings = SettingsOf<typeof swiftSettings>;
+
+/** An invalid pattern matters only to its stage. */
+export function checkNamePattern({ pipeline, nameForbiddenPattern: pattern }: SwiftSettings): void {
+  if (pattern.regExp !== undefined || !pipeline.includes('name-check')) return;
+  const message = `swift.nameForbiddenPattern must be a valid regular expression pattern=${pattern.text}`;
+  throw new Failure('invalid', 'bad-settings', message);
+}

@@ -117,8 +117,9 @@ async function openListenersTls(
 
 function storageCalls(
   parts: DataPlaneParts & Storage & Objects,
-  { settings }: ServerContext,
+  context: ServerContext,
 ): ControlCalls {
+  const { settings } = context;
   const { objects, replicator, openDevice } = parts;
   const partitionsMax = settings.cloud.waveMovesMax;
   const bytesPerSecond = expectedBytesPerSecond(settings.replicator);
@@ -126,7 +127,7 @@ function storageCalls(
     ...containerCalls(objects),
     ...importCalls(parts.imports),
     ...keyCalls(objects),
-    ...restartCalls(parts.folder),
+    ...restartCalls(parts.folder, context),
     ...roundCalls(replicator, settings.replicator),
     ...ringCalls({ ...parts, openDevice, partitionsMax, bytesPerSecond }),
   };

@@ -51,6 +51,7 @@ import type { LocalControlPlane } from '../planes/local-control-plane.ts';
 import type { ServerContext } from '../process/context.ts';
 import { findLaunch, relaunch } from '../process/supervisor.ts';
 import { readSettings } from '../settings.ts';
+import { checkSettings } from '../settings-check.ts';
 import { serveFromWorkers } from '../workers/device-workers.ts';
 import { processFailingWork, processJobs } from '../workers/worker-threads.ts';
 import { controllerData } from './controller-data.ts';
@@ -344,7 +345,11 @@ export class RunningMember {
       shared,
       address,
       control,
-      program: { checkSettings: readSettings, findLaunch, relaunch },
+      program: {
+        checkSettings: (proposal) => checkSettings(folder, context, proposal),
+        findLaunch,
+        relaunch,
+      },
       copierProgram: new URL('./copier-main.ts', import.meta.url),
       peers: core.mesh,
       reports: core.reports,

@@ -14,6 +14,7 @@ const reads: ReadonlySet<string> = new Set<CallName>([
   ...(['event-end', 'stack-plan', 'stack-files', 'stack-replay', 'stack-explain'] as const),
   ...(['volume-snapshots', 'volume-attachments', 'bucket-find', 'bucket-traffic'] as const),
   'bucket-restore-plan',
+  ...(['cloud-check-settings', 'members-check-settings'] as const),
 ]);
 
 export const isReadingCall = (name: string): boolean =>

@@ -10,6 +10,7 @@ import type { ActionResult, DifferenceEntry, RecoveryReport } from '#cloud/recov
 import { failoverCallTable } from '#failover/call-table';
 import { machine, membershipCallTable } from '#membership/call-table';
 import type { RingPlan } from '#membership/call-types';
+import { SettingsProposal, type SettingsVerdict } from '#membership/call-types';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import type { CodeForecast } from '#membership/status/code-choice';
 import type { LossForecast } from '#membership/status/machine-types';
@@ -93,6 +94,7 @@ export const callTable = {
   ...storageCallTable,
   info: takes({}).returns<CloudInfo>(),
   status: takes({}).returns<CloudStatus>(),
+  'cloud-check-settings': takes(SettingsProposal.properties).returns<SettingsVerdict>(),
   'cloud-restart': takes({}).returns<void>(),
   'doubtful-documents': takes({}).returns<readonly answers.InvalidDocumentReport[]>(),
   'missing-buckets': takes({ names: Type.Array(text(63)) }).returns<string[]>(),

@@ -41,13 +41,13 @@ while [ -z "$stopping" ]; do
     [ "$next" = 127 ] && [ -n "${status:-}" ] || status=$next
   done
   child=''
-  if [ -n "$stopping" ] || [ -z "$pause" ]; then exit "$status"; fi
+  [ -z "$stopping" ] || exit "$status"
   if [ "$status" = 99 ]; then
     while [ "$1" != up ]; do shift; done
     unset PILEUS_SUPERVISOR PILEUS_RESTARTS
     exec "$PILEUS_LAUNCHER" "$@"
   fi
-  [ -e "$folder/pileus.json" ] || exit "$status"
+  [ -n "$pause" ] && [ -e "$folder/pileus.json" ] || exit "$status"
   echo "the data plane ended with status $status and is being restarted" >&2
   # In steps, since the shell handles a signal only between commands.
   waited=0

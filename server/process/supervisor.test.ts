@@ -11,16 +11,24 @@ function supervise(script: string) {
   fs.writeFileSync(join(folder, 'pileus.json'), '');
   fs.writeFileSync(join(folder, 'sleep'), '#!/bin/sh\nprintf .\n', { mode: 0o755 });
   const supervisor = join(import.meta.dirname, 'supervisor.sh');
-  const { status, stdout } = spawnSync('/bin/sh', [supervisor, folder, '/bin/sh', '-c', script], {
-    cwd: folder,
-    env: { PATH: `${folder}:${process.env.PATH}` },
-    encoding: 'utf8',
-  });
+  const { status, stdout } = spawnSync(
+    '/bin/sh',
+    [supervisor, folder, '/bin/sh', '-c', script, 'up'],
+    {
+      cwd: folder,
+      env: { PATH: `${folder}:${process.env.PATH}`, PILEUS_LAUNCHER: 'echo' },
+      encoding: 'utf8',
+    },
+  );
   return { status, pauses: stdout.split('|').map(({ length }) => length) };
 }
 
 test('a failed first start is not repeated', () => {
   expect(supervise('printf "|"; exit 3')).toEqual({ status: 3, pauses: [0, 0] });
+});
+
+test('a first start that has put the previous settings back is launched again', () => {
+  expect(supervise('exit 99')).toEqual({ status: 0, pauses: ['up\n'.length] });
 });
 
 test('later starts are repeated with growing pauses until the data folder is gone', () => {

@@ -92,7 +92,7 @@ export function takeSupervisor(): Supervisor | undefined {
 }
 
 /** On this exit status `supervisor.sh` replaces itself with the launcher. */
-const relaunchStatus = 99;
+export const relaunchStatus = 99;
 
 /** The `pileus` script that started this cloud, and an ID that changes with each launch. */
 export function findLaunch(): { readonly launcher: string; readonly id: string } | undefined {

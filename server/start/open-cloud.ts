@@ -40,6 +40,7 @@ import { watchDataFolder } from '../process/folder-watch.ts';
 import type { Machine } from '../process/machine.ts';
 import type { Supervisor } from '../process/supervisor.ts';
 import { examineFolder, readSettings, settingsSections } from '../settings.ts';
+import { withoutEffect } from '../settings-effects.ts';
 import { unknownVariables } from '../settings-environment.ts';
 import { followCluster } from '../workers/create-stores.ts';
 import { startWorkers } from '../workers/worker-threads.ts';
@@ -66,7 +67,7 @@ export async function openCloud(
   const { onStep, supervisor, machine } = components;
   const { clock, random, net } = machine;
   scrubFiles(folder);
-  const { settings, doubts } = examineFolder(folder);
+  const { settings, written, doubts } = examineFolder(folder);
   const work = new WorkHealth(clock);
   const log = machine.createLogger({
     work,
@@ -74,7 +75,8 @@ export async function openCloud(
     level: settings.cloud.logLevel,
     file: folder.path('log', 'pileus.log'),
   });
-  for (const line of [...doubts, ...unknownVariables(process.env, settingsSections)])
+  const mistakes = [...doubts, ...withoutEffect({ settings, written })];
+  for (const line of [...mistakes, ...unknownVariables(process.env, settingsSections)])
     process.stderr.write(`warning: ${line}\n`);
   const opened = new Undo();
   try {

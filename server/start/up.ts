@@ -1,14 +1,15 @@
 /** The main function of `pileus up` under its supervisor. The caller holds the data folder. */
 
 import * as fs from 'node:fs';
-import { dieWithParent, systemClock } from '#common';
+import { dieWithParent, messageOf, systemClock } from '#common';
 import { burstPauseMs, watchIdleMemory } from '#common/system/idle-memory';
 import { type DataFolder, releaseDataFolder } from '#membership/folder/data-folder';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import type { CloudInfo } from '../operator/call-results.ts';
 import { writePidFile } from '../process/pid-files.ts';
-import type { Supervisor } from '../process/supervisor.ts';
+import { relaunchStatus, type Supervisor } from '../process/supervisor.ts';
 import { readSettings } from '../settings.ts';
+import { fallBack, prepareFallback, storedSettings } from '../settings-fallback.ts';
 import { systemMachine } from '../workers/system-machine.ts';
 import { openCloud } from './open-cloud.ts';
 import type { CloudStartOptions } from './start-check.ts';
@@ -47,7 +48,14 @@ export async function runCloud(
       process.exit(0);
     }
     const components = { machine: systemMachine(), onStep: reportStartStep, supervisor };
-    const cloud = await openCloud(folder, choice, components);
+    const startedWith = storedSettings(folder);
+    const cloud = await openCloud(folder, choice, components).catch((error: unknown) => {
+      if (!isFirst || !fallBack(folder, messageOf(error))) throw error;
+      process.stderr.write(
+        `warning: starting with the previous settings, after: ${messageOf(error)}\n`,
+      );
+      process.exit(relaunchStatus);
+    });
     isLast = false;
     if (isFirst) await showWelcome(async () => ready(await cloud.info(), await cloud.status()));
     notifySystemdReady();
@@ -57,6 +65,7 @@ export async function runCloud(
     });
     await stopped.promise;
     idleMemory.close();
+    if (process.exitCode === relaunchStatus) prepareFallback(folder, startedWith);
     const limit = setTimeout(() => {
       process.stderr.write(`the data plane did not close within ${closeMsMax / 1000} s\n`);
       // The exit itself waits for a hung disk, and `down` must not.

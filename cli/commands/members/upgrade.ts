@@ -21,6 +21,7 @@ import {
   print,
 } from '../options.ts';
 import { printableText } from '../printable.ts';
+import { refuseUndone } from '../settings/running-check.ts';
 import { waitUntilHealthy } from '../up.ts';
 
 interface Options extends OutputOptions {
@@ -67,6 +68,7 @@ async function restartAlone(options: Options): Promise<void> {
     return (now !== undefined && now !== before) || findRunningPid(folder) === undefined;
   });
   await waitUntilHealthy(folder);
+  await refuseUndone(folder);
   if (!options.isQuiet) print(options.json === true ? { state: 'done' } : 'Restarted.');
 }
 
@@ -100,6 +102,7 @@ async function roll(source: { package?: string; revision?: string }, options: Op
     const { machines } = await call(folder, 'status');
     const skipped = machines.flatMap(({ name }) => (done.includes(name) ? [] : name));
     line.end();
+    await refuseUndone(folder);
     if (options.isQuiet) return;
     if (options.json === true) return print({ state, done, skipped, release });
     print(`${text}.`);

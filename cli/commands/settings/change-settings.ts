@@ -1,8 +1,20 @@
-/** Changes `settings.yaml` for a command, and restarts the cloud so that the change applies. */
+/**
+ * Changes `settings.yaml` for a command, and restarts the cloud so that the change applies.
+ *
+ * 1. Every running member checks the proposed file, as its start would. Nothing is stored before.
+ * 2. The file is written, and the cloud restarts.
+ * 3. If that fails, the previous file is put back. A start that fails does so by itself
+ *    (`server/settings-fallback.ts`); members that took the change already restart once more.
+ */
+import { systemClock } from '#common/clock';
+import { Failure, isFailure, messageOf } from '#common/failure';
+import { systemNet } from '#common/net';
 import { findRunningPid } from '#membership/folder/data-folder';
+import { findMemberId } from '#membership/folder/member-id';
 import { runnable } from '../../hints.ts';
 import { restart } from '../members/upgrade.ts';
 import { folderOf, type OutputOptions, print } from '../options.ts';
+import { checkInCloud } from './running-check.ts';
 
 export interface SettingsOutcome {
   readonly changed: readonly string[];
@@ -15,15 +27,45 @@ export async function changeSettings(
   options: OutputOptions,
   values: Readonly<Record<string, string | undefined>>,
 ): Promise<SettingsOutcome> {
-  const { editSettings } = await import('#server/settings-file');
+  const { planChange } = await import('#server/settings-file');
+  const { checkSettings } = await import('#server/settings-check');
   const folder = folderOf(options);
-  const { changed, warnings } = editSettings(folder, values);
+  const { proposal, store, undo } = planChange(folder, values);
+  const isInForce = findRunningPid(folder) !== undefined;
+  const { warnings } =
+    (isInForce ? await checkInCloud(folder, proposal) : undefined) ??
+    (await checkSettings(folder, { clock: systemClock, net: systemNet }, proposal));
+  store();
+  const changed = Object.keys(proposal.values);
   const say = (text: string) => options.json === true || print(runnable(text));
   for (const warning of warnings) say(`Warning: ${warning}`);
   if (changed.length > 0) say(`Changed ${changed.join(', ')} in ${folder.path('settings.yaml')}.`);
-  const isInForce = findRunningPid(folder) !== undefined;
+  if (!isInForce) say('The settings apply from the next `pileus up`.');
   // Also without a change, because an earlier command may have ended before its restart.
-  if (isInForce) await restart({ ...options, timeout: 600, isQuiet: options.json === true });
-  else say('The settings apply from the next `pileus up`.');
+  else
+    await restartCloud(options).catch(async (error: unknown) => {
+      if (changed.length === 0 || !isFailure(error) || isUnfinished(error)) throw error;
+      undo();
+      throw await recover(options, error);
+    });
   return { changed, warnings, isInForce };
+}
+
+const restartCloud = (options: OutputOptions) =>
+  restart({ ...options, timeout: 600, isQuiet: options.json === true });
+
+/** The restart may still succeed without this command. */
+const isUnfinished = ({ kind }: Failure) => kind === 'busy' || kind === 'unreachable';
+
+/** With the previous file back in place. Returns the failure to report. */
+async function recover(options: OutputOptions, failure: Failure): Promise<Failure> {
+  const folder = folderOf(options);
+  const isUndone = failure.code === 'settings-undone';
+  const lines = [failure.message, ...(isUndone ? [] : ['The previous settings were put back.'])];
+  if (findRunningPid(folder) === undefined) lines.push('Start the cloud with `pileus up`.');
+  else if (findMemberId(folder) !== undefined && (isUndone || failure.code === 'upgrade-stopped'))
+    await restartCloud(options).catch((error: unknown) => {
+      lines.push(`The restart with the previous settings failed too: ${messageOf(error)}`);
+    });
+  return new Failure(failure.kind, failure.code, lines.join('\n'));
 }

@@ -50,7 +50,7 @@ export function offerAgent({ peers, folder, context, program }: MemberContext): 
   peers.offer<UpgradeAgent>(service, {
     stage: async (release, content) => {
       const installation = ownInstallation(program);
-      program.checkSettings(folder);
+      await program.checkSettings({});
       if (release === null) return checkVersion(installation.version);
       const file = fileOf(release);
       if (content !== undefined) {

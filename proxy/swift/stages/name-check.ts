@@ -1,6 +1,7 @@
 /** Rejects names by forbidden character, length or pattern. */
-import { Failure } from '#common';
+
 import { htmlHeaders, refusal } from '../refusal.ts';
+import { checkNamePattern } from '../settings.ts';
 import type { SwiftRequest, SwiftServices, SwiftStage } from '../swift-request.ts';
 import { decodePercent } from '../text.ts';
 
@@ -8,10 +9,7 @@ const about = 'Object/Container/Account name';
 
 export function createNameCheck({ swift }: SwiftServices): SwiftStage {
   const { nameForbiddenChars, nameBytesMax, nameForbiddenPattern: pattern } = swift;
-  if (pattern.regExp === undefined) {
-    const message = `swift.nameForbiddenPattern must be a valid regular expression pattern=${pattern.text}`;
-    throw new Failure('invalid', 'bad-settings', message);
-  }
+  checkNamePattern(swift);
   const problemOf = (path: string): string | undefined => {
     if ([...nameForbiddenChars].some((character) => path.includes(character)))
       return `contains forbidden chars from ${nameForbiddenChars}`;

@@ -4,16 +4,20 @@ import type { DataFolder } from '#membership/folder/data-folder';
 import { findMemberId } from '#membership/folder/member-id';
 import type { Handlers } from '../../operator/call-table.ts';
 import { findLaunch, relaunch } from '../../process/supervisor.ts';
-import { readSettings } from '../../settings.ts';
+import { type CheckContext, checkSettings } from '../../settings-check.ts';
 
-export const restartCalls = (folder: DataFolder): Handlers<'cloud-restart'> => ({
+export const restartCalls = (
+  folder: DataFolder,
+  context: CheckContext,
+): Handlers<'cloud-restart' | 'cloud-check-settings'> => ({
+  'cloud-check-settings': (proposal) => checkSettings(folder, context, proposal),
   'cloud-restart': async () => {
     if (findLaunch() === undefined || findMemberId(folder) !== undefined) {
       const message = 'This process cannot restart itself. Stop it, and start it as before';
       throw new Failure('conflict', 'not-a-cluster', message);
     }
     // Invalid settings are refused while the cloud still runs.
-    readSettings(folder);
+    await checkSettings(folder, context, {});
     relaunch();
   },
 });
