@@ -1,7 +1,7 @@
 /**
  * Measures volumes with rolling snapshots against one without any. Each round takes a snapshot,
- * deletes the oldest, and overwrites 3 % of the volume. It stands for an hour, but gives the cleaner
- * only a second.
+ * deletes the oldest, and overwrites 3 % of the volume. It stands for an hour, but gives the
+ * cleaner only a second.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { seededRandom } from '#common';

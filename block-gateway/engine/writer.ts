@@ -162,9 +162,8 @@ export class Writer {
   /** Adds a timestamp entry unless the last one is less than `instantMs` old. */
   private noteTime(open: PendingSegment, isGuests: boolean): void {
     const { clock, settings } = this.options.context;
-    const nowUs = clock.latestUs();
-    if (isGuests) this.options.pins.writtenUs = nowUs;
-    const nowMs = Math.floor(nowUs / 1000);
+    const nowMs = Math.floor(clock.latestUs() / 1000);
+    if (isGuests) this.options.pins.writtenUs = nowMs * 1000;
     if (nowMs < open.notedMs || nowMs - open.notedMs >= settings.instantMs)
       this.addTime(open, nowMs);
   }

@@ -137,7 +137,7 @@ export interface VolumeHead extends Manifest, BorrowedData {
   readonly sharedCopies?: SharedCopies;
   /** A gateway without peers has waited for the holder of this epoch to close the volume. */
   readonly awaitedEpoch?: number;
-  /** Of a deleted volume: the size of the blobs that remain for its clones, once the rest is gone. */
+  /** Of a deleted volume: the size of what remains for its clones, once the rest is gone. */
   readonly keptBytes?: number;
 }
 
