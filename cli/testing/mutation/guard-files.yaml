@@ -147,6 +147,12 @@
     - block-gateway/engine/segments/deletion.ts
   tests:
     - block-gateway/volumes/named-blobs
+    - block-gateway/volumes/deleted-parents
+- subject: deletion
+  files:
+    - block-gateway/engine/points/pin-set.ts
+  tests:
+    - block-gateway/engine/points/pin-set
 - subject: deletion
   files:
     - objects/versions/delete-version.ts
