@@ -21,6 +21,36 @@ async function start(retentionS = 0) {
   return { cloud, parent, clone, isKept, settle };
 }
 
+test('it stays for a snapshot that has only its segments, and no checkpoint', async () => {
+  const cloud = await PinnedCloud.start();
+  const parent = await cloud.create();
+  await cloud.write(parent, 1, 1);
+  const clone = await cloud.create({ from: { volume: parent } });
+  await cloud.volumes.snapshot(clone, { id: 's' });
+  await cloud.write(clone, 2, 6);
+  await cloud.volumes.delete(parent);
+  for (const seconds of [30, 0]) await cloud.expireAfter(seconds);
+  expect(await cloud.read(clone, { snapshot: 's' })).toBe('1'.padEnd(segments, '0'));
+});
+
+test('it keeps what is dead in the state that it was last reverted to', async () => {
+  const cloud = await PinnedCloud.start();
+  const { volumes, cluster, clock } = cloud;
+  const parent = await cloud.create();
+  for (const stamp of [1, 2]) {
+    await cloud.write(parent, stamp, 6);
+    await clock.advance(30_000);
+    await volumes.snapshot(parent, { id: `s${stamp}` });
+  }
+  await cluster.ended(volumes.revert(parent, { snapshot: 's1' }));
+  await cloud.write(parent, 3, 2);
+  await clock.advance(30_000);
+  const clone = await cloud.create({ from: { volume: parent } });
+  await cluster.ended(volumes.revert(parent, { snapshot: 's2' }));
+  await volumes.delete(parent, { cascade: true });
+  expect(await cloud.read(clone)).toBe('331111'.padEnd(segments, '0'));
+});
+
 test.each([0, 1000])('its own later data is freed at once (retention: %i)', async (retentionS) => {
   const { cloud, parent, clone } = await start(retentionS);
   for (const stamp of [2, 3]) await cloud.write(parent, stamp);
