@@ -48,5 +48,9 @@ export const exemptions: ReadonlyMap<string, string> = new Map([
     "The operator's reverts of `VolumeUsers` take an undo point.",
     ...['volume revert undoable snapshot', 'volume revert undoable instant'],
   ),
+  ...because(
+    'The model of `VolumeUsers` has no history and no expiry. The model of sequences has both.',
+    ...[...operations.keys()].filter((name) => name.startsWith('job volumeExpiry ')),
+  ),
   ...because('It changes no sector.', 'volume change limits'),
 ]);
