@@ -233,6 +233,20 @@ test('a restore that a quota stops is paused, and counts what it has done', asyn
   expect([task && countsOf(task).undelete, Object.keys(await contents()).length]).toEqual([5, 5]);
 });
 
+test("a restore that waits for its bucket's versioning is no failure of the cloud", async () => {
+  const { service, put, remove, begin } = await start();
+  await put('k', 'old').then(() => remove('k'));
+  await begin({ mode: 'undelete' });
+  await updateNamed(service, 'a', 'c', ({ system }) => ({
+    system: withVersioning(system, 'suspended'),
+  }));
+  const plainly = <T>(_: unknown, write: () => Promise<T>) => write();
+  const work = service.restores.work({ objects: service, creating: plainly, deleting: plainly });
+  await work.step(new AbortController().signal);
+  expect(work.progress()?.pausedBecause).toContain('is suspended');
+  expect(work.lastError).toBeUndefined();
+});
+
 test('a cancellation ends the running page, and returns when that is counted', async () => {
   const { service, container, put, remove, begin, run, contents } = await start();
   for (let at = 0; at < 100; at++) await put(`k${at}`, 'old').then(() => remove(`k${at}`));

@@ -89,7 +89,9 @@ const troublesMax = 1_000;
 const retryMs = 15_000;
 const interruptMsMax = 10_000;
 /** These pause a job in `status`, and do not make the cloud unhealthy. */
-const waitingCodes = new Set(['quota-exceeded', 'no-headroom', 'code-unavailable']);
+const waitingCodes = new Set(['no-headroom', 'code-unavailable']);
+/** A project can cause these: by its quota, its versioning, or its backlog of notifications. */
+const projectCodes = new Set(['quota-exceeded', 'restore-refused', 's3-slow-down']);
 
 export class BucketWalker<Position> implements BackgroundWork {
   readonly name: string;
@@ -285,4 +287,5 @@ interface Report<Position> extends Partial<Pick<Trouble<Position>, 'task' | 'pos
 const nameOf = ({ bucket }: BucketTask): string => `${bucket.account}/${bucket.name}`;
 
 const isWaiting = ({ task, error: { cause } }: Trouble<unknown>): boolean =>
-  task !== undefined && isFailure(cause) && waitingCodes.has(cause.code);
+  isFailure(cause) &&
+  (projectCodes.has(cause.code) || (task !== undefined && waitingCodes.has(cause.code)));
