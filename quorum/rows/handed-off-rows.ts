@@ -16,7 +16,8 @@ export async function readUnlessHandedOff(
         .call('row', 0, (device) => device.readRow(key, { body: false }))
         .catch((cause: unknown) => {
           const message = `Device d${replica.device + 1} may have a newer write, and does not answer. Bring it back, or remove it`;
-          throw new Failure('unreachable', 'no-quorum', message, { cause });
+          const options = { cause, facts: { handoff: true }, worded: true };
+          throw new Failure('unreachable', 'no-quorum', message, options);
         }),
     ),
   );

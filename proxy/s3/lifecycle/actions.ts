@@ -39,6 +39,10 @@ export function mayBeOfOtherRegion(container: Container, error: unknown): boolea
   return error.kind !== 'closed' && error.kind !== 'bug';
 }
 
+/** Other keys have other notification rules, and other handoff devices. */
+const isOfOneKey = (error: unknown): boolean =>
+  error instanceof BacklogFull || (isFailure(error) && error.facts.handoff === true);
+
 /** Deleting the replication configuration releases the versions that have failed. */
 function awaitsReplication(details: DeletionCandidate): boolean {
   if (details.container.system[replicationDocument.field] === undefined) return false;
@@ -66,7 +70,7 @@ export async function expire(
     return true;
   } catch (error) {
     if (isConcurrentChange(error)) return false;
-    if (!(error instanceof BacklogFull) && !mayBeOfOtherRegion(container, error)) throw error;
+    if (!isOfOneKey(error) && !mayBeOfOtherRegion(container, error)) throw error;
     skipped(`${container.name}/${name}`, error);
     return false;
   }

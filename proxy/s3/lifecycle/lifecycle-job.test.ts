@@ -3,7 +3,8 @@ import { expect, test } from 'vitest';
 import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
 import { createObjectService, type ObjectService, objectSettings } from '#objects';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
-import { silentNotifier } from '../notify/notifier.ts';
+import { TestReplicas } from '../../../quorum/testing/world.ts';
+import { BacklogFull, silentNotifier } from '../notify/notifier.ts';
 import { s3Settings } from '../settings.ts';
 import { lifecycleWork } from './lifecycle-job.ts';
 
@@ -23,10 +24,10 @@ function open() {
     deletions.runningMax = Math.max(deletions.runningMax, ++deletions.running);
     return await service.objects.delete(...args).finally(() => deletions.running--);
   };
-  const start = () =>
+  const start = (notifier = silentNotifier) =>
     lifecycleWork({
       ...parts,
-      notifier: silentNotifier,
+      notifier,
       objects: { ...service, objects: { ...service.objects, delete: remove } },
       settings: { ...defaultsOf(s3Settings), lifecycleDayS: 1 },
     });
@@ -97,4 +98,42 @@ test('a large bucket takes turns with the buckets that follow it', async () => {
   await clock.advance(3_000);
   await start().step(signal);
   expect(await Promise.all(usages.map(async (usage) => (await usage()).objects))).toEqual([1, 0]);
+});
+
+test("a project's full backlog of notifications is no failure of the cloud", async () => {
+  const { clock, start, bucket } = open();
+  const usage = await bucket('a', expiration, 1);
+  await clock.advance(3_000);
+  const work = start({ ...silentNotifier, deleting: () => Promise.reject(new BacklogFull('t')) });
+  await work.step(signal);
+  expect([(await usage()).objects, work.lastError]).toEqual([1, undefined]);
+});
+
+test('a handoff device that is down holds up only the deletions that must ask it', async () => {
+  const world = new TestReplicas({ devices: 6, fragments: 3, isSpread: true });
+  const parts = { clock: world.clock, random: seededRandom(1), log: silentLogger };
+  const { tables, blobs } = world.cluster();
+  const settings = defaultsOf(objectSettings);
+  const objects = createObjectService({ ...parts, tables, blobs, settings });
+  const abort =
+    '<AbortIncompleteMultipartUpload><DaysAfterInitiation>1</DaysAfterInitiation></AbortIncompleteMultipartUpload>';
+  const rules = `<Rule><ID>r</ID><Status>Enabled</Status><Filter></Filter>${expiration}${abort}</Rule>`;
+  const days = { ...defaultsOf(s3Settings), lifecycleDayS: 1 };
+  const work = lifecycleWork({ ...parts, objects, notifier: silentNotifier, settings: days });
+  const scenario = async () => {
+    const system = { 's3-lifecycle': rules };
+    const request = { account: 'a', name: 'c', mode: 'available', system } as const;
+    const { container } = await objects.containers.create(request);
+    const ref = { container, name: 'k' };
+    await objects.workIndex.ensure('lifecycle', container);
+    await objects.objects.put({ ...ref, mode: 'available', body: Buffer.alloc(1) });
+    await objects.uploads.create(ref, {});
+    await world.clock.sleep(3_000);
+    world.device(3).faults.down = true;
+    await work.step(signal);
+    const { entries } = await objects.uploads.list(container, { limit: 1 });
+    return [(await objects.objects.head(ref)).size, entries.length];
+  };
+  expect(await world.run(scenario())).toEqual([1, 0]);
+  expect(String(work.lastError)).toContain('Device d4 may have a newer write');
 });
