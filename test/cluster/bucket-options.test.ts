@@ -82,6 +82,17 @@ test('du sorts the folders by size, with old versions apart', async () => {
   expect(await rows('sizes b')).toEqual(['b/c/ 1 300 0 0', 'b/ 1 5 0 0', 'b/ 2 305 0 0']);
 });
 
+test('a restore fails if the versions of its time are gone', async () => {
+  await bucket('create thinned --versioning on');
+  const { headers } = await send('PUT', '/thinned/a', 'good');
+  const at = new Date(Date.now() + 1_000);
+  await until(() => Date.now() > at.getTime() + 1_000);
+  await send('PUT', '/thinned/a', 'damaged');
+  await send('DELETE', `/thinned/a?versionId=${headers['x-amz-version-id']}`);
+  const { code, stdout } = await bucket(`restore thinned --at ${at.toISOString()} --yes`);
+  expect([code, stdout]).toEqual([1, expect.stringContaining('Nothing can be restored')]);
+});
+
 test('a website is served below its path, with redirects that stay there', async () => {
   await bucket('create site --website on');
   for (const key of ['index.html', 'docs/index.html', '404.html'])

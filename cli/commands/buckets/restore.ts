@@ -82,6 +82,7 @@ async function start(input: Input, scope: Scope): Promise<void> {
       input,
       await call(folderOf(input), 'bucket-restore-start', { ...request, expected }),
     );
+  if (input.yes === true && preview.unrestorable.count > 0) process.exitCode = 1;
   if (input.json === true) print({ state: 'preview', ...preview });
   else if (expected > 0) print('Nothing was changed. To make these changes, add --yes.');
 }
@@ -126,10 +127,12 @@ function unrestorableLines({ unrestorable: { count, examples } }: Preview): stri
 const keyLine = ({ name, reason }: RestoreStatus['failures'][number]) =>
   printableLine(`  ${name}: ${reason}`);
 
-function renderPreview({ examined, counts, bytes, examples, warnings }: Preview, scope: Scope) {
+function renderPreview(preview: Preview, scope: Scope) {
+  const { examined, counts, bytes, examples, warnings, unrestorable } = preview;
   const state =
     scope.mode === 'revert' ? `as of ${new Date(scope.atMs).toISOString()}` : 'undelete';
-  if (sumOf(counts) === 0) return `Nothing to restore (${state}). Keys compared: ${examined}.`;
+  const nothing = unrestorable.count > 0 ? 'Nothing can be restored' : 'Nothing to restore';
+  if (sumOf(counts) === 0) return `${nothing} (${state}). Keys compared: ${examined}.`;
   const rows = (['undelete', 'revert', 'delete'] as const).flatMap((action) => {
     const keys = examples.filter((one) => one.action === action).map(({ key }) => key);
     if (counts[action] > keys.length) keys.push('…');
@@ -140,7 +143,7 @@ function renderPreview({ examined, counts, bytes, examples, warnings }: Preview,
   return [
     renderTable(['keys', `change (${state})`, 'such as'], rows),
     '',
-    `Unchanged keys: ${examined - sumOf(counts)}. All present versions are kept, and the new ones count ${renderBytes(bytes)} towards quotas.`,
+    `Unchanged keys: ${examined - sumOf(counts) - unrestorable.count}. All present versions are kept, and the new ones count ${renderBytes(bytes)} towards quotas.`,
     ...warnings.map((warning) => `Warning: ${warning}`),
   ].join('\n');
 }

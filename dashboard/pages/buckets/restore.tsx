@@ -94,7 +94,7 @@ const Changes = ({
 }) => (
   <div role="status" class="stack">
     {next !== null && <p>{p.buckets.processed(integer(examined))}</p>}
-    {next === null && sumOf(counts) === 0 && <p>{words.nothing}</p>}
+    {next === null && sumOf(counts) === 0 && !unrestorable?.count && <p>{words.nothing}</p>}
     {restoreActions
       .filter((action) => counts[action] > 0)
       .map((action) => (
