@@ -41,3 +41,21 @@ test('counts by kind, project and bucket, and keeps its result through an outage
   await clock.advance(2000);
   expect((await census.refresh())?.total).toMatchObject({ objectBytes: 1, versionBytes: 530 });
 });
+
+test('a count that had to wait is not reused for a multiple of that wait', async () => {
+  const [clock, random] = [new VirtualClock(), seededRandom(1)];
+  const parts = { ...createMemoryCluster(random), clock, random, log: silentLogger };
+  const service = createObjectService({ ...parts, settings: defaultsOf(objectSettings) });
+  onTestFinished(() => service.close());
+  const names = Promise.withResolvers<string[]>();
+  const census = service.createCensus(() => names.promise);
+  const first = census.refresh();
+  await clock.advance(60_000);
+  names.resolve(['AUTH_a']);
+  await first;
+  await clock.advance(10_000);
+  expect(census.latest?.containers).toEqual([]);
+  await service.containers.create({ account: 'AUTH_a', name: 'new' });
+  await clock.advance(10_000);
+  expect((await census.refresh())?.containers).toMatchObject([{ container: 'new' }]);
+});

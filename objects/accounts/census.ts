@@ -45,6 +45,8 @@ export interface Count {
 const listedMax = 1_000;
 /** A count is reused for a multiple of its duration. */
 const usualReuse = { ratio: 100, msMin: 2_000 };
+/** A longer duration for each project and bucket was a wait, such as for the start or a quorum. */
+const itemMsMax = 50;
 const waitMsMax = 1_000;
 
 export class Census {
@@ -55,6 +57,8 @@ export class Census {
   private readonly accountNames: () => Promise<readonly string[]>;
   private counting: Promise<void> | undefined;
   private last = { endedMs: Number.NEGATIVE_INFINITY, tookMs: 0, hasFailed: false };
+  /** The projects and buckets that the last count has reached. */
+  private items = 0;
   private isClosed = false;
 
   constructor(
@@ -85,7 +89,8 @@ export class Census {
       )
       .then((hasFailed) => {
         const endedMs = clock.monotonicMs();
-        this.last = { endedMs, tookMs: endedMs - startedMs, hasFailed };
+        const tookMs = Math.min(endedMs - startedMs, hasFailed ? Infinity : this.items * itemMsMax);
+        this.last = { endedMs, tookMs, hasFailed };
         this.counting = undefined;
       });
     await unlessLate(clock, waitMsMax, this.counting);
@@ -110,7 +115,9 @@ export class Census {
     const accounts: Consumer[] = [];
     let containers: Consumer[] = [];
     const policies = new Set<string>();
-    for (const account of await this.accountNames()) {
+    const names = await this.accountNames();
+    this.items = names.length;
+    for (const account of names) {
       const sum = { account, container: '', bytes: 0, objects: 0 };
       for await (const page of containerPages(context, account)) {
         await inParallel(page, context.settings.usageInFlightMax, async (container) => {
@@ -123,6 +130,7 @@ export class Census {
         });
         if (this.isClosed) return;
         containers = largest(containers, listedMax);
+        this.items += page.length;
       }
       const limit = accountLimits(await this.accounts.get(account)).get('');
       accounts.push({ ...sum, quotaBytes: quotaOf(limit) });
