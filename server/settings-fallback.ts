@@ -5,8 +5,10 @@
  * 1. Before it restarts, the cloud records the text with which it started.
  * 2. If the next start fails, it keeps the changed file as `settings.yaml.rejected`, writes that
  *    text back, records the cause, and starts again. Members share the file like any edit.
+ * 3. If it succeeds, it deletes the record, so that no later failure undoes the change.
  *
- * The record names the supervisor, whose PID lasts through restarts, so a later `up` ignores it.
+ * The record names the supervisor, whose PID lasts through restarts. That alone does not tell a
+ * later `up` from the restart: in a container, every supervisor has the same PID.
  */
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
@@ -52,6 +54,11 @@ export function fallBack(folder: DataFolder, cause: string): boolean {
   writePrivate(folder.files, folder.path('settings.yaml.rejected'), Buffer.from(changed, 'base64'));
   writePrivate(folder.files, folder.path('settings.yaml'), Buffer.from(record.previous, 'base64'));
   return true;
+}
+
+/** After a successful start. A cause stays, for the command to report. */
+export function endFallback(folder: DataFolder): void {
+  if (findUndoneCause(folder) === undefined) folder.files.rmSync(pathOf(folder), { force: true });
 }
 
 export const findUndoneCause = (folder: DataFolder): string | undefined =>

@@ -16,7 +16,13 @@ import { loadOwnCertificate, sharedCopyPath, shareRenewal } from '#membership/tl
 import { issueCertificate } from '#wire';
 import { readSettings, settingsSections } from './settings.ts';
 import { checkSettings } from './settings-check.ts';
-import { fallBack, findUndoneCause, prepareFallback, storedSettings } from './settings-fallback.ts';
+import {
+  endFallback,
+  fallBack,
+  findUndoneCause,
+  prepareFallback,
+  storedSettings,
+} from './settings-fallback.ts';
 import { planChange } from './settings-file.ts';
 
 let folder: DataFolder;
@@ -163,6 +169,15 @@ test('a member without the files checks and uses the shared copy, which follows 
   expect(await checkSettings(folder, context, shared)).toEqual({ warnings: [] });
 });
 
+test('a change with which the cloud has started outlives later failures', async () => {
+  claimDataFolder(folder, process.pid);
+  await set({ 'api.tls': 'true' });
+  prepareFallback(folder, '');
+  endFallback(folder);
+  expect(fallBack(folder, 'of a container whose supervisor has the same PID')).toBe(false);
+  expect(readSettings(folder).api.tls).toBe(true);
+});
+
 test('a failed restart puts the previous file back once, and keeps the cause', async () => {
   claimDataFolder(folder, process.pid);
   fs.writeFileSync(folder.path('settings.yaml'), '# mine\n');
@@ -171,6 +186,7 @@ test('a failed restart puts the previous file back once, and keeps the cause', a
   expect(fallBack(folder, 'of a start that is no restart')).toBe(false);
   prepareFallback(folder, startedWith);
   expect([fallBack(folder, 'first'), fallBack(folder, 'second')]).toEqual([true, false]);
+  endFallback(folder);
   expect([text(), findUndoneCause(folder)]).toEqual(['# mine\n', 'first']);
   expect(fs.readFileSync(folder.path('settings.yaml.rejected'), 'utf8')).toContain('new');
   prepareFallback(folder, startedWith);

@@ -9,7 +9,7 @@ import type { CloudInfo } from '../operator/call-results.ts';
 import { writePidFile } from '../process/pid-files.ts';
 import { relaunchStatus, type Supervisor } from '../process/supervisor.ts';
 import { readSettings } from '../settings.ts';
-import { fallBack, prepareFallback, storedSettings } from '../settings-fallback.ts';
+import { endFallback, fallBack, prepareFallback, storedSettings } from '../settings-fallback.ts';
 import { systemMachine } from '../workers/system-machine.ts';
 import { openCloud } from './open-cloud.ts';
 import type { CloudStartOptions } from './start-check.ts';
@@ -56,6 +56,7 @@ export async function runCloud(
       );
       process.exit(relaunchStatus);
     });
+    endFallback(folder);
     isLast = false;
     if (isFirst) await showWelcome(async () => ready(await cloud.info(), await cloud.status()));
     notifySystemdReady();
