@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { buildRing, parseRingSpec } from '#ring';
-import { withNodeAddresses } from './node-addresses.ts';
+import { isMisplaced, withNodeAddresses } from './node-addresses.ts';
 
 const devices = [...'abc'].map((ip, id) => {
   return { id, ip, port: 8090, region: 1, zone: id, device: `d${id + 1}`, weight: 1 };
@@ -19,4 +19,15 @@ test("the ring's devices get the addresses of their nodes", () => {
 
 test('the ring stays as it is while two machines would count as one', () => {
   expect(at('bbc')).toBe(ring);
+});
+
+test('a ring is planned again for a wrong zone, but not for zones that stand for drives', () => {
+  const own = [...devices, { ...devices[0], id: 3, zone: 3, device: 'd4' }];
+  const { ring } = buildRing(parseRingSpec({ part_power: 2, replicas: 2, devices: own }));
+  const nodesIn = (...zones: number[]) =>
+    [[0, 3], [1], [2]].map((devices, at) => {
+      return { name: `n${at}`, host: '', port: 8090, devices, region: 1, zone: zones[at] ?? 0 };
+    });
+  expect(isMisplaced(ring, nodesIn(0, 1, 2))).toBe(false);
+  expect(isMisplaced(ring, nodesIn(0, 2, 1))).toBe(true);
 });

@@ -34,7 +34,11 @@ export function isMisplaced({ devices }: Ring, nodes: readonly ClusterNode[]): b
   const used = owned.filter(({ device }) => device.weight > 0);
   // The zones of an only machine stand for its drives.
   if (new Set(used.map(({ node }) => node)).size < 2) return false;
-  return used.some(({ device, node }) => zoneName(device) !== zoneName(locate(device, node)));
+  return [...Map.groupBy(used, ({ node }) => node)].some(([node, own]) => {
+    // So do those of a first member whose storage nodes were converted, which moves no data.
+    if (new Set(own.map(({ device }) => device.zone)).size > 1) return false;
+    return own.some(({ device }) => zoneName(device) !== zoneName(locate(device, node)));
+  });
 }
 
 function isOneToOne(moves: readonly { readonly from: string; readonly to: string }[]): boolean {
