@@ -13,7 +13,7 @@ export interface CodeForecast {
   readonly survives: FailureDomain | null;
   /** What it should survive: as much as the replicas, and one of several machines or disks. */
   readonly largest: FailureDomain;
-  /** What the cloud would no longer survive with this code in use. */
+  /** What the replicas survive and this code does not, unless it is in use already. */
   readonly lowers?: string | undefined;
 }
 
@@ -64,7 +64,10 @@ export function judgeCode(hardware: Hardware, code: Code): CodeForecast {
     domainsOf(ring, sites),
     ({ devices: lost }) => exposureOf(ring).effectOn(code, { lost, missing: lost }) !== 'lost',
   );
-  const lowers = findLowering(intact(ring, codes), intact(ring, [...codes, code]), sites);
+  // Compared with replicas alone, or one weak code would let every other pass.
+  const lowers = codes.some(({ k, m }) => k === code.k && m === code.m)
+    ? undefined
+    : findLowering(intact(ring, []), intact(ring, [code]), sites);
   return { code, survives, largest: goalOf(hardware), lowers };
 }
 
