@@ -16,6 +16,7 @@ import {
   checkShrink,
   codesInUse,
   policiesLost,
+  recountCodes,
   weightedDevices,
 } from '../ring/code-width.ts';
 import type { Sites } from '../ring/failure-domains.ts';
@@ -90,6 +91,7 @@ export function ringCalls(parts: RingCallsParts): MembershipHandlers<'ring-'> {
 
 async function planned(parts: RingCallsParts, request: RingChangeRequest) {
   const { membership, change, replicator, partitionsMax } = parts;
+  await recountCodes(parts);
   const unhealthy = await findUnhealthy(membership.devices);
   const { ring } = membership.map;
   // A change that waits for dead devices would otherwise keep them from being removed.

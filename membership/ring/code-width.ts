@@ -19,7 +19,7 @@ export interface CodeSources {
   readonly membership: { readonly view: RingView };
   readonly replicator: Pick<Replicator, 'status'>;
   readonly policies: readonly CodingPolicy[];
-  readonly census?: Pick<Census, 'latest'> | undefined;
+  readonly census?: Pick<Census, 'latest' | 'refresh'> | undefined;
 }
 
 /** Those of stored blobs, and those of the storage policies and buckets that fit the ring. */
@@ -31,6 +31,11 @@ export function codesInUse(
   const usable = policies.filter(({ code, mayShareDevices }) => mayShareDevices || fits(code));
   const ofBuckets = census?.latest?.codes.filter(fits) ?? [];
   return [...replicator.status().fragments.codes, ...usable.map(({ code }) => code), ...ofBuckets];
+}
+
+/** Before a change is judged. The replicator learns of a bucket's code only from its blobs. */
+export async function recountCodes({ census }: Pick<CodeSources, 'census'>): Promise<void> {
+  await census?.refresh({ ratio: 1, msMin: 0 });
 }
 
 /** Refuses a ring that takes devices away from blobs that need them. */

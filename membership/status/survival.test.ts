@@ -242,3 +242,22 @@ test('what status says is survived, is survived, and no change lowers it unasked
   }
   expect([...seen]).toEqual(expect.arrayContaining([...kinds.slice(0, 4), null, refusals[0]]));
 });
+
+test('the code of a bucket that has no objects yet counts', async () => {
+  const cluster = new Cluster(seededRandom(1));
+  const member = (at: number): MemberEntry => {
+    const devices = [0, 1].map((disk) => ({ id: 2 * at + disk, sizeBytes: 2 ** 40 }));
+    return { ...cluster.newMember(), region: 1, zone: at, devices };
+  };
+  const members = [0, 1, 2, 3].map(member);
+  const leaving = new Set(cluster.ring.devices.keys());
+  cluster.adopt(members, cluster.form(members, { leaving }) ?? cluster.ring);
+  const census = {
+    latest: undefined as object | undefined,
+    refresh: async () => (census.latest = { codes: [{ k: 3, m: 1 }] }),
+  };
+  const calls = ringCalls({ ...cluster.parts, census: census as never });
+  await expect(
+    calls['ring-apply']({ weights: {}, remove: ['d7', 'd8'] }, () => {}),
+  ).rejects.toThrow('3+1 would no longer survive the loss of a machine');
+});
