@@ -59,6 +59,6 @@ test('a code that cannot be written without a disk is the last choice', () => {
   expect(chooseCode(hardwareOf('abc'))).toMatchObject({
     code: { k: 2, m: 1 },
     survives: 'disk',
-    lowers: expect.stringContaining('a disk'),
+    lowers: expect.stringContaining('could not be written after the loss of a disk'),
   });
 });

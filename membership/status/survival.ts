@@ -83,11 +83,15 @@ export function findLowering(
 ): string | undefined {
   const of = survivedDomain(before, domainsOf(before.view, sites));
   if (of === null || isSmaller(of, 'disk')) return undefined;
-  if (domainsOf(after.view, sites)[of].every((devices) => isSurvived(after, { of, devices })))
-    return undefined;
+  const harms = domainsOf(after.view, sites)
+    [of].flatMap((devices) => storageConsequences(after, { of, devices }))
+    .filter(({ severity }) => severity !== 'degraded');
+  if (harms.length === 0) return undefined;
   const code = after.codes.at(-1);
   const what = code ? `objects with the erasure code ${code.k}+${code.m}` : 'the data';
-  return `${what} would no longer survive the loss of a ${of}`;
+  return code && harms.every(({ severity }) => severity === 'outage')
+    ? `new ${what} could not be written after the loss of a ${of}`
+    : `${what} would no longer survive the loss of a ${of}`;
 }
 
 export function checkAccepted(lowers: string | undefined, isAccepted: boolean | undefined): void {
