@@ -5,6 +5,7 @@
  * 2. The file is written, and the cloud restarts.
  * 3. If that fails, the previous file is put back. A start that fails does so by itself
  *    (`server/settings-fallback.ts`); members that took the change already restart once more.
+ *    A restart that only the operator may begin is no failure of the settings, and they stay.
  */
 import { systemClock } from '#common/clock';
 import { Failure, isFailure, messageOf } from '#common/failure';
@@ -44,7 +45,11 @@ export async function changeSettings(
   // Also without a change, because an earlier command may have ended before its restart.
   else
     await restartCloud(options).catch(async (error: unknown) => {
-      if (changed.length === 0 || !isFailure(error) || isUnfinished(error)) throw error;
+      if (!isFailure(error) || isUnfinished(error)) throw error;
+      const remedy = manualRestarts[error.code];
+      if (remedy !== undefined)
+        throw new Failure(error.kind, error.code, `The settings are stored, but ${remedy}`);
+      if (changed.length === 0) throw error;
       undo();
       throw await recover(options, error);
     });
@@ -53,6 +58,14 @@ export async function changeSettings(
 
 const restartCloud = (options: OutputOptions) =>
   restart({ ...options, timeout: 600, isQuiet: options.json === true });
+
+/** By the code with which the cloud refuses to restart, whatever its settings are. */
+const manualRestarts: Readonly<Record<string, string>> = {
+  'needs-downtime':
+    'a cloud with fewer than three members stops while it restarts. To apply them, run `pileus restart --allow-downtime`',
+  'not-a-cluster':
+    'this process cannot restart itself. To apply them, stop it, and start it as before',
+};
 
 /** The restart may still succeed without this command. */
 const isUnfinished = ({ kind }: Failure) => kind === 'busy' || kind === 'unreachable';

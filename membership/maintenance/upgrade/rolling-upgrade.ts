@@ -14,7 +14,6 @@ import {
 import type { ControlStatus } from '../../status/status-parts.ts';
 import { version } from '../../version.ts';
 import { asPending, findStopBlockers, handOver } from '../handover.ts';
-import { cannotUpgrade } from './installation.ts';
 import { agentOf } from './upgrade-agent.ts';
 import { planUpgrade, runStep, type UpgradeCluster } from './upgrade-steps.ts';
 
@@ -36,7 +35,9 @@ export class RollingUpgrade {
     refuseOtherWork(shared);
     const cluster = this.cluster();
     if (cluster.members.length < 3 && !request.allowDowntime)
-      throw cannotUpgrade(
+      throw new Failure(
+        'conflict',
+        'needs-downtime',
         `The cloud would stop while ${cluster.controller} restarts, because it has fewer than three members. Add --allow-downtime to accept that`,
       );
     await this.save(await planUpgrade(request, last, cluster));
