@@ -147,6 +147,35 @@ describe('history', () => {
     expect(await cloud.read(id, { atMs: atMs + 99_000 })).toBe(all(1));
   });
 
+  test.each([
+    { isReverted: false, isRedated: false },
+    { isReverted: false, isRedated: true },
+    { isReverted: true, isRedated: true },
+  ])('has the writes after a clock that was ahead: %o', async ({ isReverted, isRedated }) => {
+    const cloud = await PinnedCloud.start();
+    const { clock, volumes } = cloud;
+    const id = await cloud.create({ retentionS: 200 });
+    await cloud.write(id, 1);
+    await clock.advance(300_000);
+    await cloud.write(id, 2, 1);
+    await volumes.snapshot(id, { id: 's' });
+    await cloud.write(id, 3, 1);
+    const beforeMs = clock.nowUs() / 1000;
+    clock.jumpUs = 8 * dayUs;
+    if (isReverted) await cloud.cluster.ended(volumes.revert(id, { snapshot: 's' }));
+    for (const stamp of [4, 5]) {
+      await cloud.write(id, stamp);
+      await clock.advance(30_000);
+    }
+    clock.jumpUs = 0;
+    await cloud.write(id, 6, 1);
+    const atMs = clock.nowUs() / 1000;
+    await clock.advance(1000);
+    await cloud.write(id, 7, isRedated ? segments : 1);
+    expect(await cloud.read(id, { atMs })).toBe(`6${all(5).slice(1)}`);
+    expect(await cloud.read(id, { atMs: beforeMs })).toBe(`3${all(1).slice(1)}`);
+  });
+
   test('that a revert has abandoned is freed too', async () => {
     const { cloud, id, atMs } = await start(false);
     await cloud.cluster.ended(cloud.volumes.revert(id, { atMs }));

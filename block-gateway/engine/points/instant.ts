@@ -8,12 +8,13 @@ import {
   baseSinceUs,
   type HistoryEntry,
   type Manifest,
+  nextSegmentOf,
   type Run,
   type VolumeHead,
 } from '../head/head.ts';
 import { timeEndOf, timeEntry } from '../map/entries.ts';
 import type { ManifestLoader } from '../map/manifest-loader.ts';
-import { basesOf, closeRuns } from './history.ts';
+import { basesOf, closeRuns, runsFrom } from './history.ts';
 
 /** The oldest recoverable time, or undefined without retention. */
 export function oldestInstantMs(head: VolumeHead, nowMs: number): number | undefined {
@@ -47,10 +48,49 @@ export async function findInstant(
     tail: closeRuns(head.tail, end),
   };
   const bases = basesOf(head, now, { spacingUs: 0, passedUs: nowMs * 1000 });
-  const base = bases.findLast((entry) => entry.atUs <= atMs * 1000) ?? now;
+  const base = (await findBase(bases, loader, request)) ?? now;
   const { checkpoint } = base;
   const tail = await runsUntil(base.tail, loader, atMs);
   return { ...(checkpoint === undefined ? {} : { checkpoint }), tail };
+}
+
+/**
+ * The last base that began by `atMs`. One that began while the clock was ahead has too late a date,
+ * so the timestamps that were written under it decide.
+ */
+async function findBase(
+  bases: readonly HistoryEntry[],
+  loader: ManifestLoader,
+  { atMs, nowMs }: { readonly atMs: number; readonly nowMs: number },
+): Promise<HistoryEntry | undefined> {
+  const index = bases.findLastIndex(({ atUs }) => atUs <= atMs * 1000);
+  let base = bases[index];
+  if (base === undefined) return undefined;
+  const period = { fromMs: base.atUs / 1000, toMs: atMs };
+  const later = bases.slice(index + 1);
+  let border = nextSegmentOf(base);
+  for (const [at, entry] of later.entries()) {
+    const limitUs = Math.min(nowMs * 1000, ...later.slice(at + 1).map(({ atUs }) => atUs));
+    if (entry.atUs < limitUs) break;
+    // A revert's base begins with older segments.
+    if (await hasTimestamp(runsFrom(entry.tail, border), loader, period)) base = entry;
+    border = Math.max(border, nextSegmentOf(entry));
+  }
+  return base;
+}
+
+async function hasTimestamp(
+  runs: readonly Run[],
+  loader: ManifestLoader,
+  { fromMs, toMs }: { readonly fromMs: number; readonly toMs: number },
+): Promise<boolean> {
+  for (const run of runs)
+    for await (const { entries } of loader.headers(run))
+      for (let at = 0; at < entries.count; at++) {
+        const endMs = timeEndOf(entries.start(at), entries.sectors(at));
+        if (entries.kind(at) === timeEntry && endMs > fromMs && endMs <= toMs) return true;
+      }
+  return false;
 }
 
 async function runsUntil(
