@@ -107,6 +107,15 @@ describe('a snapshot with an expiry', () => {
   });
 });
 
+test('the job leaves room for guests, however many closed volumes are due', async () => {
+  const cloud = await PinnedCloud.start({ openVolumesMax: 3 });
+  const parent = await cloud.create();
+  for (let count = 0; count < 4; count++) await cloud.create({ from: { volume: parent } });
+  await cloud.volumes.delete(parent);
+  await cloud.cluster.ended(runToIdle(cloud.volumes.expiry.work()));
+  await cloud.write(await cloud.create(), 1, 1);
+});
+
 describe('history', () => {
   async function start(isOpen: boolean, checkpointSegments = 5) {
     const cloud = await PinnedCloud.start({ checkpointSegments });

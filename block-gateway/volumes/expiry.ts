@@ -19,14 +19,20 @@ import { findCurrentHead } from './contents/content-row.ts';
 import { pageIndex } from './index-rows.ts';
 import type { Points, PointsOptions } from './points.ts';
 
-type ExpiryOptions = Pick<PointsOptions, 'context' | 'router'>;
+type ExpiryOptions = Pick<PointsOptions, 'context' | 'router' | 'open'>;
 
 /** The volumes that one step of the review reads. */
 const reviewedAtOnce = 100;
+/** The share of `openVolumesMax` that the job fills before it waits for its volumes to close. */
+const openShare = 1 / 64;
+/** They may stay open for long, as on a full cluster, where the next volume may free the space. */
+const waitSMax = 60;
 
 export class Expiry {
   private readonly points: Points;
   private readonly options: ExpiryOptions;
+  /** The volumes that the job has looked at, until they are closed or have a client. */
+  private readonly visited = new Set<string>();
 
   constructor(points: Points, options: ExpiryOptions) {
     this.points = points;
@@ -47,10 +53,12 @@ export class Expiry {
     const work = {
       name: 'volume-expiry',
       lastError: undefined as unknown,
-      step: async () => {
+      step: async (signal: AbortSignal) => {
         round ??= listExpiries(tables);
         for (let next = await round.next(); next.done !== true; next = await round.next()) {
           if (next.value.dueUs > clock.earliestUs()) continue;
+          await this.waitForRoom(signal);
+          this.visited.add(next.value.volume);
           failure = (await this.attempt(next.value)) ?? failure;
           return 'busy';
         }
@@ -59,6 +67,17 @@ export class Expiry {
       },
     } satisfies BackgroundWork;
     return work;
+  }
+
+  /** An open volume takes memory and a place that a guest may need, also while it is idle. */
+  private async waitForRoom(signal: AbortSignal): Promise<void> {
+    const { context, open } = this.options;
+    for (let waitedS = 0; waitedS < waitSMax; waitedS++) {
+      for (const id of this.visited)
+        if (!open.has(id) || open.clientsOf(id) > 0) this.visited.delete(id);
+      if (this.visited.size < openShare * context.settings.openVolumesMax) return;
+      await context.clock.sleep(1000, signal);
+    }
   }
 
   /** Returns its failure. */

@@ -125,7 +125,7 @@ export class VolumesOfGateway implements Volumes {
     });
     const { held, points } = this;
     this.reader = new PointReader(context, points, random);
-    this.expiry = new Expiry(points, { context, router });
+    this.expiry = new Expiry(points, { context, router, open: held });
     this.snapshots = new Snapshots({ context, router, points, random });
     this.heads = new ContentHeads(options, { held, reader: this.reader, router });
     const parts = { context, held, points, heads: this.heads, traffic: new Traffic(clock) };
