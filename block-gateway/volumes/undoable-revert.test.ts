@@ -63,6 +63,21 @@ test('the undo point has every write before the attempt that reverted, whichever
   }
 });
 
+test('a closed volume is reverted on a full cluster', async () => {
+  const { world, volumes, id, snapshots, revert } = await start();
+  const { local, heads, context } = volumes.routerParts;
+  await world.ended(local.handOver(await heads.get(id)));
+  const { update } = context.tables;
+  const full = vi
+    .spyOn(context.tables, 'update')
+    .mockImplementation((ref, change, options) =>
+      options?.frees === true ? update(ref, change, options) : Promise.reject(new Error('full')),
+    );
+  await revert();
+  full.mockRestore();
+  expect(await snapshots()).toEqual([1, 2]);
+});
+
 test('a holder that knows no undo points hands the volume over', async () => {
   const { world, volumes, id, snapshots, revert } = await start();
   const other = (await world.start()).volumes;

@@ -105,7 +105,7 @@ export function isSamePin(a: Pin, b: Pin): boolean {
 
 /**
  * Writes a draft if the row is absent or equals `stray`, and returns the resulting row. A hidden
- * pin may use the devices' reserve, so that a full cluster stays readable.
+ * or expiring pin may use the devices' reserve, so that a full cluster allows reads and reverts.
  */
 export async function draftPin(tables: Tables, pin: Pin, stray?: Pin): Promise<Pin> {
   let now = pin;
@@ -117,7 +117,7 @@ export async function draftPin(tables: Tables, pin: Pin, stray?: Pin): Promise<P
       now = stays ? present : { ...pin, isDraft: true };
       return stays ? 'keep' : rowOf(now);
     },
-    { frees: pin.state === 'hidden' },
+    { frees: pin.state === 'hidden' || pin.expiresUs !== undefined },
   );
   return now;
 }
