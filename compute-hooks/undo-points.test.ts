@@ -1,7 +1,9 @@
 /** A server's revert to its snapshot can be undone for a day. */
 import { afterAll, expect, test, vi } from 'vitest';
+import { updateRows } from '#cloud/state';
 import { Failure, systemClock } from '#common';
 import { serverDisksOf } from './disk-access.ts';
+import type { ComputeTables } from './tables.ts';
 import { imageId, startComputeCloud } from './testing/cloud.ts';
 import { memoryVolumes } from './testing/memory-volumes.ts';
 
@@ -84,6 +86,22 @@ test('a failed revert, and a rebuild from another image, leave no undo point', a
   expect(cloud.disks.kept.has(old)).toBe(true);
   await revert(imageId);
   expect([await points(), cloud.disks.kept.has(old)]).toEqual([[], false]);
+});
+
+test('an expired undo point stays if the server boots from it again', async () => {
+  const { bootDisk, revert, points } = await newServer();
+  const old = bootDisk();
+  await revert();
+  // As the comparison after a restore of the control plane does.
+  await updateRows(
+    cloud.state.db.$extendTables<ComputeTables>(),
+    'compute_disk',
+    { volume_id: bootDisk() },
+    { volume_id: old },
+  );
+  aheadUs += 25 * 3_600_000_000;
+  await cloud.reconcile();
+  expect([await points(), cloud.disks.kept.has(old)]).toEqual([[], true]);
 });
 
 test('a server keeps its oldest and its last three undo points, until it is deleted', async () => {

@@ -62,7 +62,10 @@ export async function deleteUndoPoints(core: ComputeCore, serverId: string): Pro
     await deleteUndoPoint(core, id);
 }
 
+/** After a restore of the control plane, the volume may have become a server's disk again. */
 async function deleteUndoPoint({ db, engine }: ComputeCore, id: string): Promise<void> {
-  await ignoreMissing(() => engine.delete(id, { force: true, cascade: true }));
+  const disks = await findRows(db, 'compute_disk', { volume_id: id });
+  if (disks.length === 0)
+    await ignoreMissing(() => engine.delete(id, { force: true, cascade: true }));
   await deleteRows(db, 'compute_undo_point', { id });
 }
