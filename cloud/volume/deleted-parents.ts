@@ -71,15 +71,19 @@ async function countProject(core: VolumeCore, projectId: string): Promise<void> 
     const report = reports.get(id);
     return report === undefined ? [] : { ...report, sizeBytes: size_gib * gib };
   });
-  const excess = planExcess(clones);
+  const excess = planExcess(projectId, clones);
   for (const { id, kept_gib: counted } of rows) {
     const keptGib = excess.get(id);
     if (keptGib !== undefined && keptGib !== counted) await count(core, projectId, id, keptGib);
   }
 }
 
-/** The GiB that each volume holds beyond its size. Clones share a parent by their sizes. */
+/**
+ * The GiB that each volume holds beyond its size. Clones share a parent by their sizes. Another
+ * project's volume may keep any amount for its other clones, so it counts up to the clone's size.
+ */
 function planExcess(
+  projectId: string,
   volumes: readonly Pick<EngineReport, 'id' | 'sizeBytes' | 'space' | 'deletedParents'>[],
 ): Map<string, number> {
   const sharing = new Map<string, number>();
@@ -87,10 +91,11 @@ function planExcess(
     for (const { id } of deletedParents) sharing.set(id, (sharing.get(id) ?? 0) + sizeBytes);
   return new Map(
     volumes.map(({ id, sizeBytes, space, deletedParents }) => {
-      const shareBytes = deletedParents.reduce(
-        (sum, parent) => sum + parent.keptBytes * (sizeBytes / (sharing.get(parent.id) ?? 1)),
-        0,
-      );
+      const shareOf = (isOwn: boolean) =>
+        deletedParents
+          .filter(({ project }) => (project === projectId) === isOwn)
+          .reduce((sum, one) => sum + one.keptBytes * (sizeBytes / (sharing.get(one.id) ?? 1)), 0);
+      const shareBytes = shareOf(true) + Math.min(shareOf(false), sizeBytes);
       // Snapshots have reservations of their own, and dead data is left to the cleaner.
       const storedBytes = (space?.storedBytes ?? 0) - (space?.pinnedBytes ?? 0);
       const ownBytes = Math.min(Math.max(storedBytes, 0), space?.liveBytes ?? 0, sizeBytes);

@@ -141,7 +141,11 @@ export interface EngineReport {
     | { readonly liveBytes: number; readonly pinnedBytes: number; readonly storedBytes?: number }
     | undefined;
   /** The deleted volumes whose data stays for this clone. Other clones may share them. */
-  readonly deletedParents: readonly { readonly id: string; readonly keptBytes: number }[];
+  readonly deletedParents: readonly {
+    readonly id: string;
+    readonly project: string;
+    readonly keptBytes: number;
+  }[];
   readonly connections: readonly EngineConnection[];
   readonly io: readonly EngineIoPoint[];
 }

@@ -309,14 +309,18 @@ test('what a deleted parent keeps is shown, and counted beyond the size of its c
   expect((await measure()).deleted_parent_bytes).toBeGreaterThanOrEqual(4096);
   expect((await usage()).gigabytes).toBe(2);
 
+  let project = 'another';
   const inflated = vi.spyOn(gateway, 'report').mockImplementation(async (ids) => {
     const reports = await engine.report(ids);
     const volumes = reports.volumes.map((one) => ({
       ...one,
-      deletedParents: one.deletedParents.map((kept) => ({ ...kept, keptBytes: 6 * gib })),
+      deletedParents: one.deletedParents.map((kept) => ({ ...kept, project, keptBytes: 6 * gib })),
     }));
     return { ...reports, volumes };
   });
+  // What another project's volume keeps for its other clones is not counted here.
+  expect([(await measure()).extra_quota_gib, (await usage()).gigabytes]).toEqual([0, 2]);
+  project = projects.one;
   expect([(await measure()).extra_quota_gib, (await usage()).gigabytes]).toEqual([2, 6]);
   await ask(200, 'PUT', `/os-quota-sets/${projects.one}`, { quota_set: { gigabytes: 6 } }, 'admin');
   await ask(413, 'POST', '/volumes', { volume: { size: 1 } });
