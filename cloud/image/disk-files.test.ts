@@ -41,6 +41,7 @@ const convert = (options: string, to = 'made') => `qemu-img convert -f raw -O ${
 test.each([
   ['qcow2', convert('qcow2 -c')],
   ['vmdk', convert('vmdk -o subformat=streamOptimized')],
+  ['vmdk', convert('vmdk')],
   ['vhdx', convert('vhdx')],
   ['vhd', convert('vpc -o force_size=on')],
   ['vhd', convert('vpc -o force_size=on,subformat=fixed')],
@@ -77,6 +78,30 @@ test.each([
   [convert('vmdk -o subformat=monolithicFlat'), 'other files'],
 ])('%s is rejected', async (script, words) => {
   await expect(read(script)).rejects.toThrow(withCode('image-refused', words));
+});
+
+test.each(['qcow2', 'qcow2 -c', 'vdi', 'vmdk'])('a truncated %s is rejected', async (format) => {
+  const script = `${convert(format)}; truncate -s -${format === 'vdi' ? 900 : 130}K made`;
+  const length = read(script).then((bytes) => bytes.length);
+  await expect(length).rejects.toThrow(withCode('conversion-failed', 'truncated'));
+});
+
+test('a qcow2 file may end inside its last cluster', async () => {
+  expect((await read(`${convert('qcow2')}; truncate -s -8K made`)).equals(disk)).toBe(true);
+});
+
+test('a VHD keeps the data beyond its last whole cylinder', async () => {
+  made(convert('vpc -o force_size=on,subformat=fixed'));
+  const file = fs.readFileSync(join(folder, 'made'));
+  const footer = file.subarray(disk.length);
+  file.write('end', disk.length - 3);
+  footer.write('vbox', 28);
+  // 60 cylinders, 4 heads and 17 sectors are 8 KiB less than the disk.
+  footer.set([0, 60, 4, 17], 56);
+  footer.writeUInt32BE(0, 64);
+  footer.writeUInt32BE(~footer.reduce((sum, byte) => sum + byte, 0) >>> 0, 64);
+  fs.writeFileSync(join(folder, 'vbox'), file);
+  expect((await read('cp vbox made')).toString('latin1', disk.length - 3)).toBe('end');
 });
 
 test('a parent that the inspector cannot see is not opened', async () => {

@@ -94,7 +94,7 @@ export function qemuImgConverter(scratch: ScratchSpace, settings: ConverterSetti
     wrap: (conversion, use) =>
       stored(conversion, async (file) => {
         const options = ['-f', 'raw', '-O', file.format, ...written[file.format], inputPath];
-        const target = await runLimited(file, settings, { options, outBytes: undefined });
+        const target = await runLimited(file, settings, { options });
         return await use(createReadStream(target, { highWaterMark }));
       }),
   };
@@ -109,17 +109,38 @@ export async function convertFile(
 ): Promise<SparseBytes> {
   const { format, diskBytes } = file;
   // Without `backing: null`, QEMU would open a parent that the inspector has missed.
-  const opened = { driver: format, backing: null, file: { driver: 'file', filename: inputPath } };
-  const options = [
-    '-n',
-    '--target-is-zero',
-    '-f',
-    format,
-    '-O',
-    'raw',
-    `json:${JSON.stringify(opened)}`,
-  ];
+  const opened = {
+    driver: format,
+    backing: null,
+    // QEMU would trust the geometry of most VHDs, which omits the end of the disk.
+    ...(format === 'vpc' && { force_size_calc: 'current_size' }),
+    file: { driver: 'file', filename: inputPath },
+  };
+  const name = `json:${JSON.stringify(opened)}`;
+  await refuseTruncated(file, settings, name);
+  const options = ['-n', '--target-is-zero', '-f', format, '-O', 'raw', name];
   return readSparse(await runLimited(file, settings, { options, outBytes: diskBytes }), diskBytes);
+}
+
+/**
+ * QEMU reads zeros beyond the end of a file, so every extent must lie within it. Compressed
+ * clusters and the other formats show their truncation by themselves.
+ */
+async function refuseTruncated(file: FileConversion, settings: ConverterSettings, name: string) {
+  const { source, format } = file;
+  if (format === 'vpc' || format === 'vhdx') return;
+  await using input = await open(source);
+  const { buffer: clusterBits } = await input.read(Buffer.alloc(4), 0, 4, 20);
+  // A valid qcow2 file may end inside its last cluster.
+  const unitBytes = format === 'qcow2' ? 2 ** clusterBits.readUInt32BE() : 512;
+  const endBytes = Math.ceil((await input.stat()).size / unitBytes) * unitBytes;
+  const options = ['--output=json', '-f', format, name];
+  await using map = await open(await runLimited(file, settings, { command: 'map', options }));
+  for await (const line of map.readLines()) {
+    const [, length, offset] = /"length": (\d+).*"data": true.*"offset": (\d+)/.exec(line) ?? [];
+    if (Number(offset) + Number(length) > endBytes)
+      throw refused('its file is truncated. Copy or download it again');
+  }
 }
 
 /** Returns the path of the output. */
@@ -163,10 +184,12 @@ export async function* readSparse(path: string, sizeBytes: number): SparseBytes 
 }
 
 interface Way {
+  /** The default is `convert`. `map` prints into the output file. */
+  readonly command?: 'map';
   /** They end with the input. */
   readonly options: readonly string[];
   /** The size of the output file, if it is known in advance. */
-  readonly outBytes: number | undefined;
+  readonly outBytes?: number;
 }
 
 /** Returns the file's length. */
@@ -219,12 +242,12 @@ async function run({ source, target, conversion, settings, way, limited }: Run):
     await output.truncate(way.outBytes ?? 0);
     // The child reopens them through `/dev/fd`, as the unprivileged user.
     if (root) for (const file of [input, output]) await file.chown(nobodyId, nobodyId);
-    const command = await jailed(settings, [
-      ...['/usr/bin/qemu-img', 'convert', ...way.options, '/dev/fd/4'],
-    ]);
+    const isMap = way.command === 'map';
+    const words = isMap ? ['map', ...way.options] : ['convert', ...way.options, '/dev/fd/4'];
+    const command = await jailed(settings, ['/usr/bin/qemu-img', ...words]);
     const [program = '', ...args] = [...limited, ...command];
     const child = spawn(program, args, {
-      stdio: ['ignore', 'ignore', 'pipe', input.fd, output.fd],
+      stdio: ['ignore', isMap ? output.fd : 'ignore', 'pipe', input.fd, output.fd],
       env: { MALLOC_ARENA_MAX: '2' },
       cwd: '/',
       timeout: settings.convertTimeoutMs,
@@ -301,7 +324,7 @@ async function endOf(child: ChildProcess): Promise<void> {
       else
         reject(
           refused(
-            `qemu-img ended with ${signal ?? code}: ${complaint.slice(0, 300).trim()}. Check the file with qemu-img check`,
+            `qemu-img ended with ${signal ?? code}: ${complaint.slice(0, 300).trim()}. The file may be truncated or damaged. Check it with qemu-img check`,
           ),
         );
     });
