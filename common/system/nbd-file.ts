@@ -71,6 +71,10 @@ export class NbdFile {
     );
   }
 
+  get isServed(): boolean {
+    return findProcess(join(this.folder, 'qemu-storage-daemon')) !== undefined;
+  }
+
   async open(source: NbdExport): Promise<void> {
     if (!this.isOpen) await this.begin(source, () => this.mount(source));
   }

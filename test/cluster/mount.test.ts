@@ -57,6 +57,39 @@ test('an empty volume is formatted, and cannot be mounted twice', async () => {
   await expectNothingOf(second);
 });
 
+test('a refused mount keeps an export that it did not create', async () => {
+  const before = await attachmentsOf('disk');
+  const [state = ''] = fs.readdirSync('/run/pileus-mounts').filter((one) => /^firstone-/.test(one));
+  const path = join('/run/pileus-mounts', state, 'record');
+  const record = fs.readFileSync(path, 'utf8');
+  // As if the cloud had moved to another address since.
+  fs.writeFileSync(path, record.replace('127.0.0.1', 'localhost'));
+  await expect(mount('disk', first)).rejects.toThrow('is in use for another file system');
+  fs.writeFileSync(path, record);
+  expect(await attachmentsOf('disk')).toEqual(before);
+});
+
+test('a volume is not mounted beside a client of its own address', async () => {
+  const { nbd = '' } = await machine.call('volume-create', { name: 'guest', size });
+  await withNbd(nbd, () => expect(mount('guest', second)).rejects.toThrow('may be writing'));
+  await expect(mount(nbd, second, '--options', 'ro')).rejects.toThrow('may still write');
+  expect(await attachmentsOf('guest')).toEqual([]);
+});
+
+test('a mount without a connection prevents a revert and a deletion', async () => {
+  const volume = 'idle';
+  await machine.call('volume-create', { name: volume, size });
+  await machine.call('volume-snapshot', { volume, name: 'old' });
+  await machine.call('volume-export', { volume, id: 'mount-web1' });
+  const revert = () => machine.call('volume-revert', { volume, snapshot: 'old' });
+  await expect(revert()).rejects.toThrow('is mounted');
+  await expect(machine.call('volume-delete', { volume, cascade: true })).rejects.toThrow(
+    'is mounted',
+  );
+  await machine.call('volume-detach', { volume, attachment: 'mount-web1' });
+  await revert();
+});
+
 test('a snapshot shows what was only in the journal, and is read-only', async () => {
   await machine.call('volume-snapshot', { volume: 'disk', name: 'before' });
   fs.writeFileSync(seen(first, 'file'), 'changed', { flush: true });

@@ -18,6 +18,7 @@ import {
 } from '../exports/export-rows.ts';
 import { type ExportConnection, exportConnection } from '../exports/export-views.ts';
 import { completeExport, nameTaken, reserveExport } from '../exports/exports.ts';
+import { isWritableMount, refuseMounted, refuseOtherWriter } from '../exports/mounts.ts';
 import { refuseMirror } from '../mirrors/mirror-rules.ts';
 import { countExisting, volumeAmounts } from '../quotas.ts';
 import { gibOf } from '../recovery/comparison.ts';
@@ -158,6 +159,7 @@ export async function beginRevertTo(
 ) {
   await refuseChanging(transaction, volume);
   const { id, project_id: projectId } = volume;
+  await refuseMounted(transaction, id);
   const input = { volumeId: id, ...('snapshot' in to ? { snapshotId: to.snapshot } : to) };
   const start = { id, kind: 'volume.revert', input, projectId };
   return await beginRowOperation(core, transaction, by, { ...start, table: 'volume' });
@@ -178,6 +180,7 @@ export async function deleteVolume({ core }: Operator, id: string, cascade: bool
   if ((await core.engine.connected([id])).length > 0) throw inUse(whyConnected(id));
   await refuseOtherSnapshots(core, { volumeId: id, cascade });
   await run(core, id, async (transaction, volume, by) => {
+    await refuseMounted(transaction, id);
     const attachments = await findRows(transaction, 'volume_attachment', { volume_id: id });
     const other = attachments.find((row) => !isExport(row) || volume.user_id !== operatorUser);
     if (other !== undefined)
@@ -204,6 +207,7 @@ export async function exportVolume(
   const { protocol, mode, snapshot, name = core.newId() } = spec;
   if (name === ownAddress.id && (mode === 'ro' || protocol !== 'nbd'))
     throw nameTaken(volumeId, name);
+  if (isWritableMount(spec)) await refuseOtherWriter(core, volumeId, name);
   if (!(await isRecorded(core, volumeId))) {
     const request = { id: name, volume: volumeId, mode, note: noteOf(protocol) };
     const stored = await core.engine.attach({ ...request, ...(snapshot && { snapshot }) });

@@ -5,6 +5,7 @@
  *   3. Installs the unit for boot.
  * A failure or a signal undoes the steps, apart from a completed formatting.
  */
+import { hash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { hostname } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
@@ -30,6 +31,15 @@ export async function mountVolume(source: string, folder: string, how: MountRequ
       : '--snapshot needs the name of a volume. On another host, export the snapshot, and mount that address with --read-only';
     throw new Failure('invalid', 'bad-arguments', message);
   }
+  if (
+    how.readOnly !== true &&
+    how.snapshot === undefined &&
+    /(^|,)ro(,|$)/.test(how.options ?? '')
+  ) {
+    const message =
+      'With --options ro the file system may still write to the volume. Use --snapshot, or --read-only for an address';
+    throw new Failure('invalid', 'bad-arguments', message);
+  }
   const address = isNamed
     ? undefined
     : parseAddress(source === '-' ? await text(process.stdin) : source);
@@ -42,11 +52,12 @@ export async function mountVolume(source: string, folder: string, how: MountRequ
       const known = point.record ?? unit.record;
       if (point.mountedDevice !== undefined && !point.isMounted)
         throw occupied(point, 'Unmount that first');
-      const found = address ?? (await exportOf(source, { ...how, point, known, undo }));
+      const found = address ?? (await exportOf(source, { ...how, point, undo }));
       const record = { own: known?.own, ...found, folder: point.folder, readOnly };
       if (known !== undefined && (known.uri !== record.uri || known.readOnly !== readOnly))
         throw occupied(point, `Release it with: pileus volume unmount ${point.folder}`);
-      if (!point.isMounted) await mountNew(point, { record, how, undo });
+      if (point.isMounted) point.requireConnected();
+      else await mountNew(point, { record, how, undo });
       if (how.boot !== true) return;
       if (unit.record === undefined) undo.push(() => unit.remove());
       await unit.install(record, how);
@@ -55,6 +66,10 @@ export async function mountVolume(source: string, folder: string, how: MountRequ
   if (how.boot === true) await unit.start();
   const atBoot = how.boot === true ? `, and at boot by ${unit.name}` : '';
   print(`Mounted ${readOnly ? 'read-only ' : ''}on ${point.folder}${atBoot}.`);
+  if (address !== undefined && !readOnly && !address.uri.includes(`.${mountPrefix}`))
+    print(
+      `Unmount it before you revert or delete the volume. The cloud enforces that only for an export whose name begins with ${mountPrefix}.`,
+    );
 }
 
 export async function unmountVolume(folder: string, how: { force?: boolean; keep?: boolean }) {
@@ -111,18 +126,23 @@ async function mountNew(
   if (await point.mount(record, how)) print('The volume was empty, and is now formatted as ext4.');
 }
 
-type ExportParts = MountRequest & {
-  point: MountPoint;
-  known: MountRecord | undefined;
-  undo: UndoSteps;
-};
+type ExportParts = MountRequest & { point: MountPoint; undo: UndoSteps };
+
+/** The volume service neither reverts nor deletes a volume that has an export with this prefix. */
+const mountPrefix = 'mount-';
+
+/** Hosts may share the beginning of their names, or the whole name. */
+function hostLabel(): string {
+  const machine = ifThere(() => fs.readFileSync('/etc/machine-id', 'utf8')) ?? '';
+  const digest = hash('sha256', `${hostname()} ${machine}`).slice(0, 8);
+  return `${hostname().replace(/\W/g, '-').slice(0, 18)}-${digest}`;
+}
 
 /** Its name is the same after a reboot, so a mount that was never released is found again. */
-async function exportOf(name: string, { data, snapshot, point, known, undo }: ExportParts) {
+async function exportOf(name: string, { data, snapshot, point, undo }: ExportParts) {
   const cloud = folderOf({ data });
   const attachments = await call(cloud, 'volume-attachments', { volume: name });
-  const host = hostname().replace(/\W/g, '-').slice(0, 24);
-  const attachment = `mount-${host}-${point.name}${snapshot === undefined ? '' : '-ro'}`;
+  const attachment = `${mountPrefix}${hostLabel()}-${point.name}${snapshot === undefined ? '' : '-ro'}`;
   const writer = attachments.find(({ id, mode }) => mode === 'rw' && id !== attachment);
   if (snapshot === undefined && writer !== undefined) {
     const message = `Volume ${name} has the attachment ${writer.id}, whose client may be writing. Mount a snapshot instead, or stop that client and run: pileus volume detach ${writer.volume} ${writer.id}`;
@@ -132,7 +152,7 @@ async function exportOf(name: string, { data, snapshot, point, known, undo }: Ex
   const exported = await call(cloud, 'volume-export', request);
   const address = parseAddress(exported.uri);
   const own = { data: cloud.root, volume: volumeIdOf(address), attachment };
-  if (known?.uri !== address.uri) undo.push(() => revoke(own));
+  if (!attachments.some(({ id }) => id === attachment)) undo.push(() => revoke(own));
   if (snapshot !== undefined && exported.snapshot === undefined) {
     const message =
       'The controller runs a release that cannot export snapshots. Finish the upgrade';

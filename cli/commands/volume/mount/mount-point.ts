@@ -132,6 +132,13 @@ export class MountPoint {
     return isNew;
   }
 
+  /** A file system stays in the mount table after its helper processes have died. */
+  requireConnected(): void {
+    if (this.kernelDevice === undefined ? this.file.isOpen : this.file.isServed) return;
+    const message = `The mount on ${this.folder} has lost its helper processes. Mount it again after: pileus volume unmount ${this.folder} --force`;
+    throw new Failure('conflict', 'mount-busy', message);
+  }
+
   /** Fails all waiting and later I/O. */
   disconnect(): void {
     this.file.disconnect();
