@@ -1,10 +1,10 @@
 /** Changes of a volume in place: extending it, and reverting it to a snapshot. */
 import Type from 'typebox';
-import { declareWorkflow, rerunLater, type Workflow } from '#cloud/operations';
-import { tablesOf } from '#cloud/state';
+import { declareWorkflow, rerunLater, unlessMissing, type Workflow } from '#cloud/operations';
+import { type AnyTransaction, tablesOf } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
 import { operatorUser } from '../operator/parts.ts';
-import { reserveVolumeQuota, volumeAmounts } from '../quotas.ts';
+import { countExisting, volumeAmounts } from '../quotas.ts';
 import { type Reader, requireType, touchRow } from '../rows.ts';
 import { finishRowOperation } from '../status/operations.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
@@ -20,6 +20,13 @@ export function volumeWorkflows(core: VolumeCore): readonly Workflow[] {
 }
 
 function extendWorkflow(core: VolumeCore): Workflow {
+  const recordingSize = (volumeId: string, size_gib: number) => ({
+    commit: async (untyped: AnyTransaction) => {
+      const transaction = tablesOf<VolumeTables>(untyped);
+      await touchRow(core, transaction, 'volume', volumeId, { size_gib });
+      await recordVolumeUsage(core, transaction, 'volume', volumeId);
+    },
+  });
   return declareWorkflow({
     name: 'volume.extend',
     input: Type.Object({
@@ -39,23 +46,23 @@ function extendWorkflow(core: VolumeCore): Workflow {
           if (await isBeingSnapshotted(core, volumeId)) return rerunLater(operation, core.clock);
           const { sizeBytes } = await core.engine.extend(volumeId, toBytes);
           for (const listener of core.onGrown) await listener(volumeId, sizeBytes / 2 ** 30);
-          return {
-            commit: async (untyped) => {
-              const transaction = tablesOf<VolumeTables>(untyped);
-              await touchRow(core, transaction, 'volume', volumeId, { size_gib: toGib });
-              await recordVolumeUsage(core, transaction, 'volume', volumeId);
-            },
-          };
+          return recordingSize(volumeId, toGib);
+        },
+        // A volume cannot shrink, so an extension whose answer was lost is recorded.
+        undo: async ({ input: { volumeId, fromGib, toGib } }) => {
+          const stored = await unlessMissing(core.engine.get(volumeId));
+          const hasGrown = stored !== undefined && stored.sizeBytes > fromGib * 2 ** 30;
+          return hasGrown ? recordingSize(volumeId, toGib) : undefined;
         },
       },
     ],
-    ended: async (untyped, operation, { volumeId, fromGib }) => {
+    ended: async (untyped, operation, { volumeId }) => {
       const transaction = tablesOf<VolumeTables>(untyped);
       await finishRowOperation(core, transaction, 'volume', volumeId, operation);
       if (operation.state === 'succeeded') return;
       const row = await requireVolumeRow({ db: transaction }, volumeId);
-      const amounts = volumeAmounts(await typeNameOf(transaction, row.type_id), fromGib);
-      await reserveVolumeQuota(core, transaction, row.project_id, volumeId, amounts);
+      const amounts = volumeAmounts(await typeNameOf(transaction, row.type_id), row.size_gib);
+      await countExisting(core, transaction, row.project_id, volumeId, amounts);
     },
   });
 }
