@@ -54,8 +54,9 @@ export const open: OpenService<'volume'> = async (parts) => {
     if (await services.find('host-registry')?.disks.hasVolume(volumeId))
       await services.get('compute').diskGrown(volumeId, sizeGib);
   });
-  const scratch = new ScratchSpace(folder.path('run', 'imports'), context.clock);
-  await scratch.clear();
+  const imports = folder.path('run', 'imports');
+  const scratch = new ScratchSpace(imports, context.clock);
+  if (folder.files.existsSync(imports)) await scratch.clear();
   const { convertTimeoutMs, convertMemoryBytesMax, importBytesMax } = context.settings.gateway;
   const settings = { convertTimeoutMs, convertMemoryBytesMax, convertBytesMax: importBytesMax };
   const { identity, admin } = core;

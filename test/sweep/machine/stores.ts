@@ -1,4 +1,4 @@
-/** A machine's rows, blobs, disk, SQL and foreign stores in memory. Every call passes by `Faults`. */
+/** A machine's rows, blobs, disk, SQL and foreign stores in memory, behind `Faults`. */
 import { crc32 } from 'node:zlib';
 import type { BackupStore } from '#block-gateway';
 import {
