@@ -3,7 +3,8 @@
  *
  * 1. All tests run without a mutant, which shows the tests in which each one changes anything.
  * 2. Each mutant runs against those, the last killer first and then the cheapest, until one fails.
- * 3. That test runs again without the mutant. The failure counts only if it now passes.
+ * 3. That test runs again without the mutant, and then with it. The failure counts only if the test
+ *    passes and then fails again, since it may come from load or from what an earlier mutant left.
  */
 import { Failure } from '#common/failure';
 import type { Cost, TestTrace, TrialProcess, TrialResult } from './trial-process.ts';
@@ -56,7 +57,10 @@ export class FileTrials {
   async judge(mutant: number): Promise<Verdict> {
     const reaching = this.tests.filter(({ hits }) => hits.has(mutant));
     const usable = reaching.filter(({ cost }) => cost.processorMs <= this.effort.testMsMax);
-    const first = usable.filter((test) => test === this.lastKiller);
+    // A costly killer would use up the time of the cheap tests.
+    const first = usable.filter(
+      (test) => test === this.lastKiller && test.cost.processorMs < this.effort.mutantMsMax / 2,
+    );
     let spentMs = 0;
     for (const test of new Set([...first, ...usable])) {
       if (spentMs > this.effort.mutantMsMax) break;
@@ -70,11 +74,13 @@ export class FileTrials {
   }
 
   private async kills(test: TestTrace, mutant: number): Promise<boolean> {
-    let first = await this.run(test, mutant);
-    // Such an error may come from what an earlier mutant left running.
-    if (first.failure === 'unhandled') first = await this.run(test, mutant);
+    const first = await this.run(test, mutant);
     if (first.failure === undefined) return false;
-    if ((await this.run(test)).failure === undefined) return true;
+    if ((await this.run(test)).failure === undefined) {
+      // These are measured in steps and processor time, and a repetition takes seconds.
+      if (first.failure === 'endless' || first.failure === 'looped') return true;
+      return (await this.run(test, mutant)).failure !== undefined;
+    }
     // Either the process is ruined, by this mutant or an earlier one, or the test is dependent.
     this.process.stop();
     if ((await this.run(test)).failure !== undefined) {

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { withCode } from '#common/testing/failures';
 import { FileTrials } from './file-trials.ts';
+import { KnownVerdicts } from './known-verdicts.ts';
 import { mutate } from './mutants.ts';
 import { findStale, renderMutation } from './mutation-report.ts';
 import { TrialProcess } from './trial-process.ts';
@@ -83,6 +84,36 @@ test('a test that passes only after earlier ones kills nothing by failing alone'
   expect(await trials.judge(mutants.find(({ name }) => name.endsWith('once'))?.id ?? 0)).toBe(
     'survived',
   );
+});
+
+test('a test that fails once by chance kills nothing', async () => {
+  const { mutants, trials } = trialsOf(`
+import { expect, test } from 'vitest';
+import { sum } from './source.ts';
+globalThis.runs = (globalThis.runs ?? 0) + 1;
+test('sum', () => expect([sum([3, 0]), globalThis.runs === 2]).toEqual([3, false]));`);
+  await trials.trace();
+  const once = mutants.find(({ name }) => name.endsWith('once'));
+  expect(await trials.judge(once?.id ?? 0)).toBe('survived');
+});
+
+test('a verdict holds until the test code that its test file imports changes', () => {
+  const root = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), 'pileus-mutation-')));
+  onTestFinished(() => fs.rmSync(root, { recursive: true }));
+  const write = (name: string, text: string) => fs.writeFileSync(join(root, name), text);
+  write('a.ts', source);
+  write('a.test.ts', "import { check } from './a.contract.ts';");
+  write('a.contract.ts', "import { limit } from './other.ts';");
+  write('other.ts', '');
+  const mutant = { id: 0, path: 'a.ts', firstLine: 1, lastLine: 1, name: 'any' };
+  const known = new KnownVerdicts(root);
+  known.set(mutant, 'a.test.ts', 'killed');
+  known.save();
+  const verdicts = ['other.ts', 'a.contract.ts'].map((name) => {
+    write(name, '// Changed');
+    return new KnownVerdicts(root).find(mutant, 'a.test.ts');
+  });
+  expect(verdicts).toEqual(['killed', undefined]);
 });
 
 test('a test that fails without a mutant ends the run', async () => {

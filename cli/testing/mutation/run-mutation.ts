@@ -41,7 +41,7 @@ export async function runMutation(request: MutationRequest): Promise<boolean> {
     return true;
   }
   const equivalents = Value.Parse(Equivalents, parse(read(equivalentList)));
-  const known = new KnownVerdicts();
+  const known = new KnownVerdicts(root);
   const isThorough = request.thorough === true;
   if (isThorough) known.forget(targets.map(({ path }) => path));
   const tried = candidates.filter((mutant) => isThorough || !isEquivalent(mutant, equivalents));
