@@ -160,7 +160,13 @@ async function run(world: World, seed: number): Promise<boolean> {
 }
 
 function findDivergence(run: SimulationReport, replay: SimulationReport): string[] {
-  if (run.trace === replay.trace) return [];
+  // In some simulations, the trace has neither the violations nor every request.
+  const outcomeOf = ({ violations, operations, messages }: SimulationReport) =>
+    `${operations} operations, ${messages} messages and the violations [${violations}]`;
+  if (run.trace === replay.trace)
+    return outcomeOf(run) === outcomeOf(replay)
+      ? []
+      : [`replay: the second run has ${outcomeOf(replay)}`];
   const notesOf = (report: SimulationReport | ProductReport) =>
     'notes' in report ? report.notes : [];
   const [one, other] = [notesOf(run), notesOf(replay)];
