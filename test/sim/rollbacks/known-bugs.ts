@@ -24,6 +24,13 @@ export const rollbackBugs: readonly Bug[] = [
     from: "return isRefillable ? 'refilled' : 'kept';",
     to: "return 'kept';",
   },
+  {
+    name: 'a store that went back ignores the verdict',
+    only: 'rollbacks',
+    file: 'storage-node/store/device-store.ts',
+    from: 'await (isFirst ? refill.beginAfterRollback() : refill.inherit());',
+    to: '',
+  },
   { ...awaited, name: 'a witness that was away vouches for a device', only: 'rollbacks' },
   { ...awaited, ...members, name: 'a witness that was away vouches for a member' },
   {
