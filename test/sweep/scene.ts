@@ -130,6 +130,9 @@ export class Scene {
       return await this.retry(cloud);
     const { seen, digest } = await this.observe(cloud, { mustFree, mayBeStale });
     if (answer === 'done') return checkSame('after a success', this.once, seen);
+    // A workflow that reports its failure has undone its steps.
+    if (plan.mode === 'outage after' && answer === '409')
+      checkSame('after a rollback', this.old, seen);
     checkEither(`after ${answer}`, [this.old, this.once], seen);
     if (this.answer !== 'done' || (answer === 'crashed' && this.restarts.has(digest))) return;
     if (answer === 'crashed') this.restarts.add(digest);

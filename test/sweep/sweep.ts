@@ -82,10 +82,16 @@ function subjectsOf({ on }: Pick<Operation, 'on'>, stored: SnapshotKind): readon
 const isOfWorkflow = (call: Call | undefined): boolean =>
   call?.store === 'gateway' || (call?.store === 'sql' && !call.name.startsWith('select operation'));
 
+// TODO(volumes): undo these. A failed extension leaves the volume larger than its row and quota
+// say, and deleting a failed backup leaves its objects in the store.
+const notUndone = ['extend gateway', 'backup gateway'];
+
 /** A read has no effect, so a failure or a crash after it is the same as one before it. */
 function plansOf(calls: readonly Call[]): Plan[] {
-  return calls.flatMap(({ writes }, at) => {
+  return calls.flatMap(({ store, name, writes }, at) => {
     const modes: Mode[] = writes ? ['before', 'after', 'crash', 'outage'] : ['before'];
+    // A workflow repeats a step that fails once, so only this mode undoes one that had its effect.
+    if (writes && store === 'gateway' && !notUndone.includes(name)) modes.push('outage after');
     return modes.map((mode) => ({ at, mode }));
   });
 }

@@ -1,15 +1,14 @@
 /** Counts a machine's calls to its stores, and fails the one that a plan names. */
 import type { Clock } from '#common';
 
-export const modes = ['before', 'after', 'crash', 'outage'] as const;
-
 /**
  * - `before`: the call fails, and has no effect.
  * - `after`: it has its effect, and fails.
  * - `crash`: it has its effect, and the machine loses power.
  * - `outage`: it fails, and so does every later call to that store for `outageMs`.
+ * - `outage after`: it has its effect and fails, and the outage begins.
  */
-export type Mode = (typeof modes)[number];
+export type Mode = 'before' | 'after' | 'crash' | 'outage' | 'outage after';
 
 export interface Plan {
   readonly at: number;
@@ -61,12 +60,7 @@ export class Faults {
     if (this.hasCrashed) return await never();
     if (!this.isArmed) return await effect.run();
     const mode = this.calls.push(call) - 1 === this.plan?.at ? this.plan.mode : undefined;
-    if (mode === 'outage') {
-      this.down = call.store;
-      this.clock.after(outageMs, () => {
-        this.down = undefined;
-      });
-    }
+    if (mode === 'outage') this.beginOutage(call);
     if (mode === 'before' || this.down === call.store) throw effect.failure();
     const running = (async () => await effect.run())();
     if (mode === 'crash') {
@@ -76,9 +70,17 @@ export class Faults {
       return await never();
     }
     const result = await running;
-    if (mode === 'after') throw effect.failure();
+    if (mode === 'outage after') this.beginOutage(call);
+    if (mode === 'after' || mode === 'outage after') throw effect.failure();
     call.outcome = effect.outcomeOf?.(result) ?? '';
     return result;
+  }
+
+  private beginOutage({ store }: Call): void {
+    this.down = store;
+    this.clock.after(outageMs, () => {
+      this.down = undefined;
+    });
   }
 }
 
