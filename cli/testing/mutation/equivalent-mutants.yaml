@@ -32,6 +32,14 @@ quorum/rows/row-writer.ts:
 quorum/erasure/put-fragments.ts:
   'store: frees === true -> true': Type. A device treats an absent and a false `frees` alike.
   'store: !mayWait -> true': A spare has just been chosen because it is not suspended.
+quorum/erasure/erasure-writer.ts:
+  'copyToOwners: owner === undefined -> false': Type. Every fragment has an owner.
+  'send: for (const runs of encoded) -> once': The garbage collector frees a buffer that does not return to its pool.
+quorum/gather.ts:
+  'remove: at >= 0 -> true': A replica is missing only after all were left behind, and the list then stays empty.
+  'readOrder: replica === undefined -> false': Type. The index is within the list.
+  'readOrder: last.length === 0 -> false': Shortcut. It saves a copy.
+  'decide: this.done -> false': The replies return before it when the round has ended.
 storage-node/register.ts:
   'decideAccept: order < 0 -> <=': The line before returns for 0.
   'newer: compareVersions(a, b) >= 0 -> >': It chooses between equal versions.
@@ -48,6 +56,9 @@ objects/epochs/container-fences.ts:
   'hasRisen: this.tick > sinceTick -> true': Shortcut. No slot has learned its epoch after the present tick.
   'atLeast: decodeCounter(present) < epoch -> <=': It writes the counter's own value.
 
+objects/versions/change-versions.ts:
+  'commit: version.isNull -> false': '`nullOrderOf` ignores the field of a null version.'
+  'commit: written === undefined -> false': Type. A row that was written has a version.
 proxy/s3/config/object-lock.ts:
   'lockOfWrite: mode !== undefined -> true': Type. `checkBoth` has refused a date without a mode.
   'lockOfWrite: until !== undefined -> true': Type. `checkBoth` has refused a mode without a date.
@@ -102,7 +113,23 @@ proxy/s3/access/evaluate-policy.ts:
   'named: ofAccount === undefined -> false': Shortcut. No number matches an undefined project.
   "substitute: !text.includes('${') -> false": Shortcut. There is nothing to replace.
   'substitute: question.effort.spend(filled.length) -> true': Shortcut. A spent budget denies, whatever the text is.
+proxy/s3/sigv4/authenticate.ts:
+  'authenticateHeader: found instanceof Promise -> true': Shortcut. It saves a microtask.
+  'authenticateHeader: beginning !== undefined -> true': Type. An undefined beginning is never looked up.
+  'headerTime: date === undefined -> false': Type. Undefined matches neither form of a date.
+proxy/s3/sigv4/request-time.ts:
+  'parseAmzDate: text !== lastText -> true': Shortcut. The same text has the same time.
 
+replicator/devices/copy/partition-repairer.ts:
+  'stillFresh: target === undefined -> false': Type. A row is copied only if it has a target.
+replicator/devices/copy/stripe-repairer.ts:
+  'repair: strange.length > 0 -> true': Shortcut. `repairOne` does nothing for a blob without defects.
+  'repair: !layout.isJoint -> true': Shortcut. `repairOne` checks it again before it deletes.
+  'repair: lacking.length > 0 || (strange.length > 0 && !layout.isJoint) -> true': Shortcut. `repairOne` checks all of it again.
+  'heal: code === undefined -> false': Type. The ID of a fragment has a code.
+  'repairBatch: batch.length === 0 -> false': Shortcut. An empty batch has no incomplete blobs.
+  'bring: holder !== owner -> true': A fragment is brought only if its owner is not among the holders.
+  'handBack: owner === undefined -> false': Type. The state of an undefined device is unknown, which keeps the fragment.
 replicator/devices/reclaim/roots.ts:
   'openPartition: from === undefined -> false': Type. A device treats an absent and an undefined `from` alike.
 replicator/devices/reclaim/suspects.ts:

@@ -21,6 +21,12 @@
     - quorum/machines
     - quorum/spread/row-mover
     - storage-node/memory/memory-device
+- subject: quorums
+  files:
+    - quorum/gather.ts
+    - quorum/blobs/blob-reader.ts
+    - quorum/erasure/erasure-writer.ts
+  tests: []
 
 - subject: fences
   files:
@@ -57,6 +63,14 @@
     - objects/versions/check-locks
     - objects/containers/check-bucket-change
     - proxy/s3/config/object-lock.http
+- subject: locks
+  files:
+    - objects/versions/change-versions.ts
+  tests:
+    - objects/versions/check-locks
+    - objects/versions/replicas
+    - objects/versions/delete-version
+    - objects/versions/versions
 
 - subject: checksums
   files:
@@ -100,6 +114,12 @@
     - proxy/swift/access/access.http
     - proxy/access/explain/explain.http
     - proxy/s3/header-permissions.http
+- subject: access
+  files:
+    - proxy/s3/sigv4/authenticate.ts
+    - proxy/s3/sigv4/request-time.ts
+  tests:
+    - proxy/s3/sigv4/sigv4
 
 - subject: deletion
   files:
@@ -160,6 +180,17 @@
     - objects/versions/check-locks
     - objects/versions/versions
     - proxy/s3/lifecycle/expiry
+- subject: deletion
+  files:
+    - replicator/devices/copy/partition-repairer.ts
+    - replicator/devices/copy/stripe-repairer.ts
+  tests:
+    - replicator/devices/copy/purged-rows
+- subject: deletion
+  files:
+    - storage-node/store/compaction/live-records.ts
+  tests:
+    - storage-node/store/compaction/cuts
 
 - subject: sharing
   files:

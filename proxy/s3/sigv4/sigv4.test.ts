@@ -1,8 +1,9 @@
 import { createHmac, hash } from 'node:crypto';
 import aws4 from 'aws4';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { isFailure, seededRandom, VirtualClock } from '#common';
 import { canonicalizePath, uriEncode } from '#common/http/uri-encode';
+import { replicaHeader } from '../replication/incoming-replica.ts';
 import { parseQuery } from '../request/query.ts';
 import { type RequestHead, readHead } from '../request/request-head.ts';
 import { blueKey, testAuthenticator } from '../testing/s3-test-server.ts';
@@ -272,6 +273,73 @@ describe('signature parameters', () => {
     expect(await codeOf(prove(edit('AWS4-HMAC-SHA256 ', 'AWS ')))).toBe('InvalidArgument');
     const aged = await codeOf(prove(edit('/20260304/', '/20260303/')));
     expect(aged).toBe('AuthorizationHeaderMalformed');
+  });
+
+  /** An undefined value removes the header. */
+  function withHeaders(head: RequestHead, changes: Record<string, string | undefined>) {
+    const headers = new Map(head.headers);
+    for (const [name, value] of Object.entries(changes))
+      if (value === undefined) headers.delete(name);
+      else headers.set(name, value);
+    return { ...head, headers };
+  }
+
+  test("a replica's mark must be signed, and the hash of the body need not be", async () => {
+    const head = signedHead({ ...plain, presign: true });
+    expect(await codeOf(prove(withHeaders(head, { [replicaHeader]: 'x' })))).toBe('AccessDenied');
+    const hashed = withHeaders(head, { 'x-amz-content-sha256': 'UNSIGNED-PAYLOAD' });
+    expect(await codeOf(prove(hashed))).toBe('accepted');
+  });
+
+  test('a presigned request has a valid date, its own region and exact time limits', async () => {
+    const head = signedHead({ ...plain, presign: true });
+    for (const ms of [-900_000, 600_000]) {
+      const clock = new VirtualClock((nowMs + ms) * 1000);
+      expect(await codeOf(prove(head, { clock }))).toBe('accepted');
+    }
+    expect(await codeOf(prove(head, { region: 'mars-1' }))).toBe('AuthorizationHeaderMalformed');
+    for (const date of ['20260304T990607Z', '20260303T050607Z']) {
+      const dated = { ...head, query: head.query.replace(amzDate, date) };
+      expect(await codeOf(prove(dated))).toBe('AuthorizationQueryParametersError');
+    }
+  });
+
+  test.each([
+    [{ 'x-amz-date': 'soon', date: amzDate }, 'AccessDenied'],
+    [{ 'x-amz-date': undefined }, 'AccessDenied'],
+    [{ 'x-amz-date': undefined, date: 'Wed, soon' }, 'AccessDenied'],
+    [{ 'x-amz-date': undefined, date: '2026-03-04T05:06:07Z' }, 'AccessDenied'],
+    [{ 'x-amz-date': undefined, date: 'Wed, 04 Mar 2026 09:00:00 GMT' }, 'RequestTimeTooSkewed'],
+    [{ authorization: 'AWS4-HMAC-SHA256 nonsense' }, 'AuthorizationHeaderMalformed'],
+    [{ authorization: `AWS NOBODY:${'A'.repeat(27)}=` }, 'InvalidAccessKeyId'],
+  ])('with the headers %o, a signed request gets %s', async (headers, code) => {
+    expect(await codeOf(prove(withHeaders(signedHead(plain), headers)))).toBe(code);
+  });
+
+  test("the hash of the body is optional in MinIO's dialect", async () => {
+    const head = withHeaders(signedHead(plain), { 'x-amz-content-sha256': undefined });
+    expect(await codeOf(prove(head, { followsMinio: true }))).not.toBe('InvalidRequest');
+  });
+
+  test.each([
+    ['', [], 'anonymous'],
+    ['Signature=s', [], 'anonymous'],
+    ['AWSAccessKeyId=NOBODY', [], 'anonymous'],
+    ['Signature=s&AWSAccessKeyId=NOBODY&Expires=1', [], 'AccessDenied'],
+    ['X-Amz-Signature=s', [], 'AuthorizationQueryParametersError'],
+    ['', ['x-auth-token', 'token-red'], 'AUTH_red'],
+    ['', ['x-auth-token', 'token-gone'], 'InvalidToken'],
+  ])('the query "%s" with the headers %j gives %s', async (query, headers, result) => {
+    const proving = prove(readHead('GET', `/bucket?${query}`, ['Host', 'h', ...headers]));
+    const account = proving.then(({ caller }) => caller?.account ?? 'anonymous');
+    expect(await account.catch(() => codeOf(proving))).toBe(result);
+  });
+
+  test('a header is parsed and its key derived only once', async () => {
+    const keys = new SigningKeys(10);
+    const spies = [vi.spyOn(keys, 'get'), vi.spyOn(keys, 'rememberProven')];
+    for (const _ of [1, 2]) await prove(signedHead(plain), { keys });
+    expect(spies.map(({ mock }) => mock.calls.length)).toEqual([1, 1]);
   });
 
   test('a changed secret bypasses the cached signing key', () => {
