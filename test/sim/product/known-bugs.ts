@@ -13,8 +13,8 @@ export const productBugs: readonly Bug[] = [
     name: 'compactions and deletions share one reserve on a full disk',
     only: 'product',
     file: 'storage-node/space/space.ts',
-    from: 'async claim(bytes: number): Promise<Claim | undefined> {',
-    to: 'async claim(bytes: number): Promise<Claim | undefined> { bytes = 0;',
+    from: 'async claim(bytes: number): Promise<CompactionSpace | undefined> {',
+    to: 'async claim(bytes: number): Promise<CompactionSpace | undefined> { bytes = 0;',
     also: [
       {
         file: 'storage-node/space/space.ts',
