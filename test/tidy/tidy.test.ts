@@ -58,13 +58,13 @@ describe('layers', () => {
   });
 });
 
-/** Why this import is not allowed. Use `#module` between modules, and a path within one. */
 /** The control API is given the operator's calls, and knows them only by their types. */
-const takesCallTypes = ({ module, text }: Source, specifier: string): boolean =>
-  module === 'cloud/control' &&
+const takesCallTypes = ({ path, text }: Source, specifier: string): boolean =>
+  moduleOf(path) === 'cloud/control' &&
   specifier === '#server/operator/call-table' &&
   !/^import (?!type )[^;]*'#server\//m.test(text);
 
+/** Why this import is not allowed. Use `#module` between modules, and a path within one. */
 function crossing(path: string, specifier: string, isTest: boolean): string | undefined {
   const module = moduleOf(path);
   if (specifier.startsWith('#'))
