@@ -5,6 +5,7 @@
 import { expect, test } from 'vitest';
 import { isFailure, type Random, seededRandom, systemClock } from '#common';
 import { seedsOf } from '#common/testing/cases';
+import { withCode } from '#common/testing/failures';
 import { type Code, fragmentPlacementOfRing } from '#quorum';
 import { buildClusterRing, parseRingSpec, type Ring } from '#ring';
 import type { RingChangeRequest } from '../call-types.ts';
@@ -259,5 +260,5 @@ test('the code of a bucket that has no objects yet counts', async () => {
   const calls = ringCalls({ ...cluster.parts, census: census as never });
   await expect(
     calls['ring-apply']({ weights: {}, remove: ['d7', 'd8'] }, () => {}),
-  ).rejects.toThrow('3+1 would no longer survive the loss of a machine');
+  ).rejects.toThrow(withCode('lowers-redundancy', '3+1 would no longer survive'));
 });
