@@ -82,9 +82,8 @@ function subjectsOf({ on }: Pick<Operation, 'on'>, stored: SnapshotKind): readon
 const isOfWorkflow = (call: Call | undefined): boolean =>
   call?.store === 'gateway' || (call?.store === 'sql' && !call.name.startsWith('select operation'));
 
-// TODO(volumes): undo these. A failed extension leaves the volume larger than its row and quota
-// say, and deleting a failed backup leaves its objects in the store.
-const notUndone = ['extend gateway', 'backup gateway'];
+// TODO(backups): deleting a failed backup leaves its objects in the store.
+const notUndone = ['backup gateway'];
 
 /** A read has no effect, so a failure or a crash after it is the same as one before it. */
 function plansOf(calls: readonly Call[]): Plan[] {
