@@ -51,7 +51,11 @@ export function unpack<Reference>(
 }
 
 const isCopied = (part: object): boolean =>
-  ArrayBuffer.isView(part) || part instanceof Map || part instanceof Set || part instanceof Date;
+  ArrayBuffer.isView(part) ||
+  part instanceof Map ||
+  part instanceof Set ||
+  part instanceof Date ||
+  part instanceof RegExp;
 
 /** A copy would silently lack the methods. */
 function checkPlain(part: object, path: Path): void {
