@@ -64,6 +64,34 @@ test.each([0, 1000])('its own later data is freed at once (retention: %i)', asyn
   expect(await cloud.read(clone)).toBe(over(1, 0));
 });
 
+test('of the checkpoints in its history, only that of the clone stays', async () => {
+  const cloud = await PinnedCloud.start();
+  const parent = await cloud.create({ retentionS: 1000 });
+  const writeAndClose = (stamp: number) =>
+    cloud.write(parent, stamp).then(() => cloud.clock.advance(30_000));
+  for (const stamp of [2, 3, 4, 5, 1]) await writeAndClose(stamp);
+  const clone = await cloud.create({ from: { volume: parent } });
+  await writeAndClose(6);
+  const { store } = cloud.cluster;
+  const [before, stored] = [store.contents.size, cloud.stored];
+  await cloud.volumes.delete(parent);
+  const { retired = [] } = (await findHead(store.tables, parent)) ?? {};
+  expect(retired.length).toBeGreaterThan(2);
+  expect(before - store.contents.size).toBe(stored - segments + retired.length - 1);
+  expect(await cloud.read(clone)).toBe(over(1, 0));
+});
+
+test('its size counts the segments that no checkpoint lists, if the clone reads them', async () => {
+  const cloud = await PinnedCloud.start();
+  const parent = await cloud.create();
+  await cloud.write(parent, 1, 2);
+  const clone = await cloud.create({ from: { volume: parent } });
+  await cloud.write(parent, 2, 1);
+  await cloud.volumes.delete(parent, { force: true });
+  const [shown] = (await cloud.volumes.usage(clone)).deletedParents;
+  expect(Math.round((shown?.keptBytes ?? 0) / segmentBytes)).toBe(2);
+});
+
 test('the data of each clone goes with it', async () => {
   const { cloud, parent, clone } = await start();
   await cloud.write(parent, 2);

@@ -176,3 +176,7 @@ objects/blobs/blob-shares.ts:
   'change: row === undefined -> false': Deleting a missing row writes nothing.
   'refAt: of === undefined -> false': Type. The third part is then missing too.
   'refAt: partition === undefined -> false': Type. The third part is then missing too.
+block-gateway/engine/segments/deletion.ts:
+  'deleteVolumeBlobs: await context.openMarkers.remove(volumeId) -> removed': The next start drops the marker of a volume that is not open here.
+  'deleteUnpinnedBlobs: keptBytes === head.keptBytes -> false': Shortcut. The deletions would be repeated.
+  'deleteUnpinnedBlobs: !headNeeds(head, checkpoint) -> true': A checkpoint is retired only when the head no longer refers to it.
