@@ -132,7 +132,7 @@ function createCommand(): Command {
         : created;
       if (input.json === true)
         print({ ...bucket, ...(forecast && { survives: forecast.survives }) });
-      else print(renderBucket(bucket) + (forecast ? `\n\n${renderForecast(forecast)}` : ''));
+      else print(renderBucket(bucket) + (forecast ? `\n\n${await renderForecast(forecast)}` : ''));
     }),
   );
 }

@@ -1,7 +1,6 @@
 /** The option `--erasure` of `pileus bucket create`. */
 
 import { InvalidArgumentError } from 'commander';
-import { isSmaller } from '#membership/ring/failure-domains';
 import type { CodeForecast } from '#membership/status/code-choice';
 import type { Code } from '#quorum';
 
@@ -13,12 +12,14 @@ export function parseCode(text: string): Code {
   );
 }
 
-export function renderForecast({
+export async function renderForecast({
   code: { k, m },
   survives,
   largest,
   lowers,
-}: CodeForecast): string {
+}: CodeForecast): Promise<string> {
+  // It loads the ring's code, which other commands do not need.
+  const { isSmaller } = await import('#membership/ring/failure-domains');
   const cost = `The erasure code ${k}+${m} stores ${Number(((k + m) / k).toFixed(2))} bytes for each byte`;
   if (largest === 'device')
     return `${cost}. All devices are on one disk, whose loss it cannot survive.`;
