@@ -129,7 +129,7 @@ export const userTasks: readonly Task[] = [
       await person.click(person.link(as).first());
       await person.click(person.button('Revert to snapshot'));
       await person.page.getByText('attached volumes keep their present data').waitFor();
-      await person.submit();
+      await person.click(person.page.getByRole('dialog').locator('button[type=submit]'));
       await person.button('Undo revert').waitFor();
       await until(async () =>
         expect(await person.button('Create snapshot').isEnabled()).toBe(true),
