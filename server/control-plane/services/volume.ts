@@ -1,6 +1,6 @@
 /** The volume service (Cinder), and the `pileus volume` commands. */
 
-import { ScratchSpace } from '#cloud/image/disk-files';
+import type { ScratchSpace } from '#cloud/image/disk-files';
 import { beginUsage } from '#cloud/usage';
 import {
   currentVolumeUsage,
@@ -55,8 +55,12 @@ export const open: OpenService<'volume'> = async (parts) => {
       await services.get('compute').diskGrown(volumeId, sizeGib);
   });
   const imports = folder.path('run', 'imports');
-  const scratch = new ScratchSpace(imports, context.clock);
-  if (folder.files.existsSync(imports)) await scratch.clear();
+  let space: Promise<ScratchSpace> | undefined;
+  const scratch = () =>
+    (space ??= import('#cloud/image/disk-files').then(
+      ({ ScratchSpace }) => new ScratchSpace(imports, context.clock),
+    ));
+  if (folder.files.existsSync(imports)) await (await scratch()).clear();
   const { convertTimeoutMs, convertMemoryBytesMax, importBytesMax } = context.settings.gateway;
   const settings = { convertTimeoutMs, convertMemoryBytesMax, convertBytesMax: importBytesMax };
   const { identity, admin } = core;
@@ -88,7 +92,7 @@ export const open: OpenService<'volume'> = async (parts) => {
       folder,
       endpoints,
       context,
-      imports: { scratch, settings },
+      imports: async () => ({ scratch: await scratch(), settings }),
       images: { volumeOf: async (image) => services.get('image').local.volumeOf(image) },
     }),
   };

@@ -4,7 +4,6 @@
  */
 import type { StoredBytes } from '#block-gateway';
 import type { SourceObject } from '#cloud/image';
-import { detectFormat } from '#cloud/image/disk-files';
 import type { VolumeObjects } from '#cloud/volume';
 import { holdContainer } from '../../interfaces/storage-calls.ts';
 import {
@@ -20,7 +19,8 @@ export function volumeObjects(parts: UserObjectsParts): VolumeObjects {
   const { find, open } = userObjects(parts);
   return {
     find,
-    formatOf: async (source) => detectFormat(await open(source)),
+    formatOf: async (source) =>
+      (await import('#cloud/image/disk-files')).detectFormat(await open(source)),
     bytes: (source) => storedBytes(parts, source),
   };
 }

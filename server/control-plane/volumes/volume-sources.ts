@@ -2,13 +2,7 @@
 import { statSync } from 'node:fs';
 import type { StoredBytes } from '#block-gateway';
 import type { StoredContent } from '#cloud/image';
-import {
-  type DiskImport,
-  detectFormat,
-  fileContent,
-  type RawDisk,
-  withRawDisk,
-} from '#cloud/image/disk-files';
+import type { DiskImport, RawDisk } from '#cloud/image/disk-files';
 import { Failure, ifThere, randomHex } from '#common';
 import type { SparseBytes } from '#common/system/sparse';
 import { accountOf } from '#proxy/authenticator';
@@ -19,7 +13,10 @@ import { findOwnObject, openObject } from '../images/image-objects.ts';
 import { serviceProject } from '../service-project.ts';
 import { storedBytes } from './volume-objects.ts';
 
-export type SourceParts = VolumeCallParts & { readonly imports: Omit<DiskImport, 'id'> };
+export type SourceParts = VolumeCallParts & { imports(): Promise<Omit<DiskImport, 'id'>> };
+
+/** Loaded at the first import, since a cloud may run without the image service. */
+const diskFiles = () => import('#cloud/image/disk-files');
 
 interface Source {
   readonly sizeBytes?: number;
@@ -61,7 +58,7 @@ async function open<T>(
   if (image !== undefined)
     return await use({ from: { volume: (await parts.images.volumeOf(image)).volumeId } });
   const { content, shared } =
-    object === undefined ? openFile(file) : await openOwnObject(parts, object);
+    object === undefined ? await openFile(file) : await openOwnObject(parts, object);
   if (content === undefined) return await use({});
   if (content.sizeBytes === 0)
     throw new Failure('invalid', 'disk-empty', `${object ?? file} is empty. Check the path`);
@@ -71,9 +68,10 @@ async function open<T>(
     const message = `The disk has ${sizeBytes} bytes, more than the volume. Request a larger size`;
     throw new Failure('invalid', 'bad-volume', message);
   };
+  const { detectFormat, withRawDisk } = await diskFiles();
   if (raw !== true && (await detectFormat(content)) !== 'raw') {
     const id = randomHex(parts.context.random, 8);
-    return await withRawDisk(content, { ...parts.imports, id }, copy);
+    return await withRawDisk(content, { ...(await parts.imports()), id }, copy);
   }
   if (shared !== undefined) return await use({ from: { bytes: shared } });
   return await copy({ sizeBytes: content.sizeBytes, bytes: content.read(0, content.sizeBytes) });
@@ -84,10 +82,11 @@ interface Opened {
   readonly shared?: StoredBytes;
 }
 
-function openFile(file: string | undefined): Opened {
+async function openFile(file: string | undefined): Promise<Opened> {
   if (file === undefined) return {};
   const found = ifThere(() => statSync(file));
-  if (found?.isFile() === true) return { content: fileContent(file, found.size) };
+  if (found?.isFile() === true)
+    return { content: (await diskFiles()).fileContent(file, found.size) };
   const message = `There is no file ${file}. Specify an existing file, CONTAINER/OBJECT or image:NAME`;
   throw new Failure('missing', 'source-missing', message);
 }
