@@ -105,6 +105,7 @@ test('ACLs and policies whose meaning has changed are listed', async () => {
 test('a stored Deny of nobody, and a foreign rule whose author is unknown, are listed', async () => {
   const Statement = { Effect: 'Deny', Principal: { AWS: 'gallery' }, Action: 's3:GetObject' };
   await stored('offsite', {
+    versioning: 'enabled',
     's3-policy': JSON.stringify({
       Statement: { ...Statement, Resource: 'arn:aws:s3:::offsite/*' },
     }),
