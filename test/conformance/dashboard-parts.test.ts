@@ -15,6 +15,7 @@ afterEach(() => vi.unstubAllGlobals());
 test('retries a request after a broken connection only if repeating it is safe', async () => {
   const sent: { method: string; key: string | undefined }[] = [];
   vi.stubGlobal('addEventListener', () => {});
+  vi.stubGlobal('localStorage', { getItem: () => 'key' });
   vi.stubGlobal('fetch', async (_: string, { method = '', headers }: RequestInit) => {
     sent.push({ method, key: new Headers(headers).get('Idempotency-Key') ?? undefined });
     if (sent.length % 2 === 1) throw new TypeError('Failed to fetch');
