@@ -1,6 +1,6 @@
 /**
- * The verdicts of earlier runs. Each holds until its source file changes, its test file, or the test
- * code that this imports, such as a fixture or a contract.
+ * The verdicts of earlier runs. Each holds until its source file changes, its test file, or the
+ * test code that this imports, such as a fixture or a contract.
  */
 import { hash } from 'node:crypto';
 import * as fs from 'node:fs';
