@@ -167,7 +167,7 @@ test('a container is not created with invalid settings', async () => {
   expect(await call('PUT', `${world.swift}/${account}/both`, headers)).toBe(400);
 });
 
-test('rules enter the work index, whoever writes them', async () => {
+test('rules enter the work index through every API', async () => {
   const { containers, workIndex } = world.objects;
   const { container } = await containers.create({ account, name: 'ruled' });
   await containers.update(container, () => ({ system: { 's3-inventory': '{}' } }));

@@ -1,4 +1,4 @@
-/** A stand-in for a running cloud, for tests of what a command does with its answers. */
+/** A fake of a running cloud, for tests of what a command does with its answers. */
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { createServer, type ServerResponse } from 'node:http';
