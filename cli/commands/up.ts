@@ -13,7 +13,7 @@ import { systemClock } from '#common/clock';
 import { Failure, isFailure } from '#common/failure';
 import { ifThere } from '#common/if-there';
 import { commandName, shellWord } from '#common/system/environment';
-import { recordProcess, startTimeOf } from '#common/system/processes';
+import { processorMsOfTree, recordProcess, startTimeOf } from '#common/system/processes';
 import type { MemberInvitation } from '#membership/call-table';
 import type { ServiceSet } from '#membership/endpoints';
 import {
@@ -50,6 +50,7 @@ import {
   sharedDriveNote,
   warningsOfStart,
 } from '../start-notes.ts';
+import { startRoundMs, waitWhileProgressing } from '../start-progress.ts';
 import { waitWithin } from '../wait.ts';
 import { renderInvitation, renderOutages, renderWelcome } from '../welcome.ts';
 import { allowSharedOption } from './disks/risk-options.ts';
@@ -63,8 +64,6 @@ import {
   print,
   regionOption,
 } from './options.ts';
-
-const startMsMax = 120_000;
 
 interface UpOptions extends OutputOptions {
   readonly portBase?: number;
@@ -343,15 +342,27 @@ export async function waitUntilHealthy(folder: DataFolder, child?: ChildProcess)
     (child === undefined || child.exitCode !== null || child.signalCode !== null) &&
     findRunningPid(folder) === undefined &&
     (supervisor === undefined || startTimeOf(supervisor) === undefined);
-  const hasStarted = await waitWithin({ everyMs: 30, limitMs: startMsMax }, async (line) => {
-    if (await isReady(folder)) return true;
-    if (hasEnded())
-      throw new Failure(failureOf(child?.exitCode ?? null), 'start-failed', lastMessage(startLog));
-    line.show(step(`Starting: ${lastStep(startLog)},`));
-    return false;
-  });
-  if (hasStarted) return;
-  const message = `The cloud has not started within ${startMsMax / 1000} s and is still starting; follow it with ${commandName} logs start --follow --data ${shellWord(folder.root)}`;
+  const progress = () => {
+    const pid = findRunningPid(folder) ?? child?.pid;
+    return {
+      step: lastStep(startLog),
+      processorMs: pid === undefined ? 0 : processorMsOfTree(pid),
+    };
+  };
+  const waitRound = () =>
+    waitWithin({ everyMs: 30, limitMs: startRoundMs }, async (line) => {
+      if (await isReady(folder)) return true;
+      if (hasEnded())
+        throw new Failure(
+          failureOf(child?.exitCode ?? null),
+          'start-failed',
+          lastMessage(startLog),
+        );
+      line.show(step(`Starting: ${lastStep(startLog)},`));
+      return false;
+    });
+  if (await waitWhileProgressing(progress, waitRound)) return;
+  const message = `The cloud is still starting, but makes no progress (${lastStep(startLog)}); follow it with ${commandName} logs start --follow --data ${shellWord(folder.root)}`;
   const facts = { log: folder.path('log', 'pileus.log') };
   throw new Failure('busy', 'start-slow', message, { facts });
 }

@@ -159,7 +159,7 @@ export class Rounds {
     }
   }
 
-  /** `up` gives up after two minutes, but a start may have to wait for the round's other fault. */
+  /** `up` gives up on a start that only waits, as it may have to for the round's other fault. */
   private boot(member: string): Promise<void> {
     const limits = { clock: systemClock, firstMs: 1_000, maxMs: 1_000, attemptsMax: 3 };
     const isRetryable = (error: unknown) => isFailure(error, 'busy');

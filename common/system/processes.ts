@@ -19,6 +19,7 @@ export interface StopOptions {
 }
 
 const exitPollMs = 10;
+const clockTickMs = 10;
 
 /** A file of `/proc/PID`; empty if the process has exited. */
 export const readProcessFile = (pid: number, name: string): string =>
@@ -36,6 +37,15 @@ export function statFieldsOf(pid: number, thread?: number): string[] {
 export function parentPidOf(pid: number): number | undefined {
   const parent = statFieldsOf(pid)[1];
   return parent === undefined ? undefined : Number(parent);
+}
+
+/** The processor time of a process and its descendants, including those that have exited. */
+export function processorMsOfTree(pid: number): number {
+  const ownMs = statFieldsOf(pid)
+    .slice(11, 15)
+    .reduce((sum, ticks) => sum + Number(ticks) * clockTickMs, 0);
+  const children: string[] = readProcessFile(pid, `task/${pid}/children`).match(/\d+/g) ?? [];
+  return children.reduce((sum, child) => sum + processorMsOfTree(Number(child)), ownMs);
 }
 
 /** In clock ticks since boot. Undefined once the process has exited, even if it is not reaped. */

@@ -5,6 +5,7 @@ import * as fs from 'node:fs';
 import type { Duplex } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import type { Clock, Logger, Timer } from '#common';
+import { processorMsOfTree } from '#common/system/processes';
 import { processTime } from '#common/time/timeline';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { RpcChannel } from '#wire/rpc/rpc-channel';
@@ -38,6 +39,8 @@ export class ControlChild implements ControlPlaneInstance {
   private readonly child: ChildProcess;
   private timer: Timer;
   private isPingPending = true;
+  /** The child's processor time at the last tick; undefined once it has loaded its modules. */
+  private loadingMs: number | undefined = 0;
   private killedFor: string | undefined;
 
   constructor(parts: ChildParts) {
@@ -99,9 +102,17 @@ export class ControlChild implements ControlPlaneInstance {
   private tick(): void {
     const { clock, stallMsMax } = this.parts;
     this.timer = clock.after(pingMs, () => this.tick());
-    if (this.isPingPending) this.silentMs += pingMs;
+    if (this.isPingPending) this.silentMs += this.isLoading() ? 0 : pingMs;
     else this.awaitReply(this.root.then((root) => root.ping(processTime.timeline)));
     if (this.silentMs >= stallMsMax) this.kill(`it did not respond for ${stallMsMax / 1000} s`);
+  }
+
+  /** A child cannot answer while it loads, which takes minutes on a busy machine. */
+  private isLoading(): boolean {
+    const { pid, loadingMs: beforeMs } = this;
+    if (pid === undefined || beforeMs === undefined) return false;
+    this.loadingMs = processorMsOfTree(pid);
+    return this.loadingMs > beforeMs;
   }
 
   private awaitReply(answer: Promise<unknown>): void {
@@ -109,6 +120,7 @@ export class ControlChild implements ControlPlaneInstance {
     const answered = () => {
       this.isPingPending = false;
       this.silentMs = 0;
+      this.loadingMs = undefined;
     };
     // A ping fails only when the process has ended, which `ended` reports.
     answer.then(answered, () => undefined);
