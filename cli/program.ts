@@ -1,7 +1,8 @@
 /** Registers all commands. */
 
 import type { Command } from 'commander';
-import { backupCommand, restoreCommand } from './commands/backup/backup.ts';
+import { backupCommand } from './commands/backup/backup.ts';
+import { restoreCommand } from './commands/backup/restore.ts';
 import { reviewCommand } from './commands/backup/review.ts';
 import { benchCommand } from './commands/bench.ts';
 import { bucketCommand } from './commands/buckets/bucket.ts';

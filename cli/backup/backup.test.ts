@@ -5,15 +5,16 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, expect, test } from 'vitest';
 import { seededRandom } from '#common';
+import { decrypt, encrypt } from '#common/crypto/encrypted-stream';
 import { withCode } from '#common/testing/failures';
 import { dataFolder } from '#membership/folder/data-folder';
 import { ensureMap } from '#membership/ring/first-map';
+import { packFolder } from '#server/operator/control-archive';
 import { settingsOf } from '#server/settings';
-import { packFolder, unpackInto } from './contents.ts';
 import { emptyDevices } from './device-links.ts';
-import { decrypt, encrypt } from './encrypted-stream.ts';
 import { refuseOwnEndpoint } from './own-endpoint.ts';
 import { replaceDataFolder } from './replace.ts';
+import { unpackInto } from './unpack.ts';
 
 const scratch = fs.mkdtempSync(join(tmpdir(), 'pileus-backup-'));
 afterAll(() => fs.rmSync(scratch, { recursive: true }));

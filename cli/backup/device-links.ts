@@ -1,37 +1,22 @@
-/** Backs up and restores the symbolic links in `devices/` of disks that were added by path. */
+/** Restores the symbolic links in `devices/` of disks that were added by path. */
 
 import * as fs from 'node:fs';
-import { basename, resolve } from 'node:path';
+import { basename } from 'node:path';
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure, systemFiles } from '#common';
-import { loadMap, viewOf } from '#membership/cluster-map';
+import { loadMap } from '#membership/cluster-map';
 import { deleteMountRecord, markMissing } from '#membership/disks/expected-mounts';
 import { type DataFolder, syncFolder } from '#membership/folder/data-folder';
 import { deviceName } from '#membership/folder/device-name';
 import { readDevicesInUse, writeDevicesInUse } from '#membership/folder/devices-in-use';
-import { linkedDevices } from '#membership/folder/link-device';
-
-/** Its name in the backup. */
-export const deviceLinksFile = 'ring/device-links.json';
+import { deviceLinksFile, ringDevices } from '#server/operator/control-archive';
 
 const DeviceLinks = Type.Record(
   Type.String({ pattern: '^d[0-9]+$' }),
   Type.String({ pattern: '^/' }),
   { additionalProperties: false },
 );
-
-/** The target of each link, by device. */
-export function findDeviceLinks(folder: DataFolder): Record<string, string> {
-  // The folder's listing tells links from mount points, without a call to a disk that may be bad.
-  const linked = new Set(linkedDevices(folder).values());
-  const links = ringDevices(folder).flatMap((device) => {
-    const path = folder.path('devices', device);
-    if (!linked.has(path)) return [];
-    return [[device, resolve(folder.path('devices'), fs.readlinkSync(path))]];
-  });
-  return Object.fromEntries(links);
-}
 
 /** Keeps entries that the operator has already created. Changes nothing if a disk is missing. */
 export function restoreDeviceLinks(folder: DataFolder, restored: DataFolder): void {
@@ -91,11 +76,6 @@ export function emptyDevices(folder: DataFolder): string[] {
     .filter((device) => inUse.has(device) || !ofNodes.has(device))
     .map((device) => folder.path('devices', device))
     .filter((path) => !fs.existsSync(`${path}/device.json`));
-}
-
-function ringDevices(folder: DataFolder): string[] {
-  const map = loadMap(folder);
-  return map === undefined ? [] : viewOf(map).devices.flatMap((one) => one?.device ?? []);
 }
 
 const entryAt = (path: string) => fs.lstatSync(path, { throwIfNoEntry: false });

@@ -7,7 +7,7 @@ import { findCluster } from '#membership/folder/cluster-file';
 import { type DataFolder, syncFolder, writePrivate } from '#membership/folder/data-folder';
 import { findMemberId } from '#membership/folder/member-id';
 import { restoreMarkerPath } from '#membership/folder/restore-marker';
-import { excludedFromBackup } from './contents.ts';
+import { excludedFromBackup } from '#server/operator/control-archive';
 import { restoreDeviceLinks } from './device-links.ts';
 
 /**

@@ -7,13 +7,13 @@ import { DatabaseSync } from 'node:sqlite';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
+import { decrypt } from '#common/crypto/encrypted-stream';
 import { withCode } from '#common/testing/failures';
 import { findCluster } from '#membership/folder/cluster-file';
 import { dataFolder } from '#membership/folder/data-folder';
 import { BucketBackup } from '../bucket-backup.ts';
-import { unpackInto } from '../contents.ts';
 import { restoreDeviceLinks } from '../device-links.ts';
-import { decrypt } from '../encrypted-stream.ts';
+import { unpackInto } from '../unpack.ts';
 import inBucket from './control-backup-manifest-1.json' with { type: 'json' };
 
 const golden = fs.readFileSync(join(import.meta.dirname, 'control-backup-1.bin'));

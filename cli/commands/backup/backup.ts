@@ -3,16 +3,13 @@ import * as fs from 'node:fs';
 import { resolve } from 'node:path';
 import { Command } from 'commander';
 import { Failure, messageOf } from '#common/failure';
-import { commandName, shellWord } from '#common/system/environment';
-import { type DataFolder, dataFolder, findOccupant } from '#membership/folder/data-folder';
+import type { DataFolder } from '#membership/folder/data-folder';
+import { withSharedScratch } from '#server/operator/scratch';
 import { type BackupFlag, recordBackup } from '../../backup/last-backup.ts';
-import { withScratch, withSharedScratch } from '../../backup/scratch.ts';
-import { readPassphrases, readPassword } from '../../password-input.ts';
+import { readPassword } from '../../password-input.ts';
 import { type DataOptions, dataOption, folderOf, groupCommand, print } from '../options.ts';
+import { locationHelp, restoreCommand } from './restore.ts';
 import { reviewCommand } from './review.ts';
-
-const locationHelp =
-  'a file, or s3://BUCKET/NAME (endpoint and keys come from the AWS_* variables)';
 
 /** `create` is the default, since releases up to 0.3 took the place right after `backup`. */
 export const backupCommand = (): Command =>
@@ -43,9 +40,9 @@ function createCommand(): Command {
       ] = await Promise.all([
         import('#common'),
         import('#membership/folder/cluster-file'),
-        import('../../backup/contents.ts'),
+        import('#server/operator/control-archive'),
         import('../../backup/backup-location.ts'),
-        import('../../backup/encrypted-stream.ts'),
+        import('#common/crypto/encrypted-stream'),
       ]);
       const cluster = findCluster(folder);
       if (cluster === undefined) throw noCloud(folder);
@@ -92,46 +89,6 @@ function noteForStatus(folder: DataFolder, place: string, flags: readonly Backup
   } catch (error) {
     print(`Warning: status will not show this backup: ${messageOf(error)}`);
   }
-}
-
-export function restoreCommand(): Command {
-  return new Command('restore')
-    .description('restore a backup into the folder of a stopped cloud, or into a new one')
-    .argument('<place>', locationHelp)
-    .option('--empty-disks', 'the data disks are lost: start on empty ones, with empty buckets')
-    .addOption(dataOption())
-    .action(async (address: string, options: DataOptions & { emptyDisks?: boolean }) => {
-      const folder = folderOf(options);
-      if ((await findOccupant(folder)) !== undefined)
-        throw new Failure(
-          'conflict',
-          'cloud-runs',
-          `Cannot restore while the cloud is running: stop it first with ${commandName} down --data ${shellWord(folder.root)}`,
-        );
-      const [{ unpackInto }, { openBackupLocation }, { decrypt }, { replaceDataFolder }] =
-        await Promise.all([
-          import('../../backup/contents.ts'),
-          import('../../backup/backup-location.ts'),
-          import('../../backup/encrypted-stream.ts'),
-          import('../../backup/replace.ts'),
-        ]);
-      const from = openBackupLocation(address);
-      const passphrases = await readPassphrases(process.stdin, process.stderr);
-      const aside = await withScratch(folder, async (scratch) => {
-        await unpackInto(scratch, decrypt(from.read(), ...passphrases));
-        return replaceDataFolder(folder, dataFolder(scratch));
-      });
-      if (aside !== undefined)
-        print(
-          `The previous state was moved to ${aside}. Delete it after you have verified the restore.`,
-        );
-      const { settleEmptyDevices } = await import('../../backup/device-links.ts');
-      for (const line of await settleEmptyDevices(folder, options.emptyDisks === true)) print(line);
-      print(`Restored. Start the cloud: ${commandName} up --data ${shellWord(folder.root)}`);
-      print(
-        `Automatic deletions are paused until you review the recovery: ${commandName} backup review list --data ${shellWord(folder.root)}`,
-      );
-    });
 }
 
 const noCloud = (folder: DataFolder): Failure =>

@@ -1,22 +1,25 @@
-/** Packs and unpacks a control plane backup: a gzipped tar of the data folder's unique files. */
+/** Packs a control plane backup: a gzipped tar of the data folder's unique files. */
 
 import * as fs from 'node:fs';
-import { basename, dirname, join, relative } from 'node:path';
+import { basename, join, relative, resolve } from 'node:path';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { createGunzip, createGzip } from 'node:zlib';
-import { extract, type Pack, pack } from 'tar-stream';
-import { Failure, isFailure, systemFiles } from '#common';
+import { createGzip } from 'node:zlib';
+import { type Pack, pack } from 'tar-stream';
+import { isFailure } from '#common';
 import { snapshotSqlite } from '#failover/database/sqlite-file';
-import { type DataFolder, syncFolder } from '#membership/folder/data-folder';
+import { loadMap, viewOf } from '#membership/cluster-map';
+import type { DataFolder } from '#membership/folder/data-folder';
+import { linkedDevices } from '#membership/folder/link-device';
 import { findMemberId } from '#membership/folder/member-id';
 import { storedSettingsFile } from '#membership/folder/restore-marker';
-import { call } from '#server/operator/client';
-import { deviceLinksFile, findDeviceLinks } from './device-links.ts';
+import { call } from './client.ts';
 
 /** Files that are rebuilt, are stored on the devices, or belong to running guests. */
 export const excludedFromBackup =
   /^(devices|mounted|gateway|run|log|kept|guests(-\d+)?|replicator|positions(\.new)?|openrc|clouds\.yaml|lost\+found|before-restore-\d+)$/;
+/** Exists only in the archive. */
+export const deviceLinksFile = 'ring/device-links.json';
 const database = 'state/pileus.sqlite';
 
 export const snapshotIn = (scratch: string): string => join(scratch, 'pileus.sqlite');
@@ -98,30 +101,19 @@ function filesBelow(folder: DataFolder, path: string): PackedFile[] {
     : [];
 }
 
-/** Unpacks into the empty folder `target`, and syncs the files and their directories. */
-export async function unpackInto(target: string, packed: AsyncIterable<Buffer>): Promise<void> {
-  const tar = extract();
-  const folders = new Set([target]);
-  tar.on('entry', (header, content, next) => {
-    const path = join(target, header.name);
-    if (header.type !== 'file' || relative(target, path).startsWith('..')) {
-      next(
-        new Failure(
-          'corrupt',
-          'backup-damaged',
-          `The backup contains an unexpected entry: ${JSON.stringify(header.name)}. Restore another backup`,
-        ),
-      );
-      return;
-    }
-    fs.mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-    for (let folder = dirname(path); !folders.has(folder); folder = dirname(folder))
-      folders.add(folder);
-    pipeline(content, fs.createWriteStream(path, { mode: 0o600, flush: true })).then(
-      () => next(),
-      next,
-    );
+/** The target of each link, by device. */
+function findDeviceLinks(folder: DataFolder): Record<string, string> {
+  // The folder's listing tells links from mount points, without a call to a disk that may be bad.
+  const linked = new Set(linkedDevices(folder).values());
+  const links = ringDevices(folder).flatMap((device) => {
+    const path = folder.path('devices', device);
+    if (!linked.has(path)) return [];
+    return [[device, resolve(folder.path('devices'), fs.readlinkSync(path))]];
   });
-  await pipeline(packed, createGunzip(), tar);
-  for (const folder of folders) syncFolder(systemFiles, folder);
+  return Object.fromEntries(links);
+}
+
+export function ringDevices(folder: DataFolder): string[] {
+  const map = loadMap(folder);
+  return map === undefined ? [] : viewOf(map).devices.flatMap((one) => one?.device ?? []);
 }

@@ -5,7 +5,9 @@
  */
 import { scrypt } from 'node:crypto';
 import { promisify } from 'node:util';
-import { decryptGcm, encryptGcm, Failure, gcmNonceBytes, gcmTagBytes, type Random } from '#common';
+import { Failure } from '../failure.ts';
+import type { Random } from '../random.ts';
+import { decryptGcm, encryptGcm, gcmNonceBytes, gcmTagBytes } from './aes-gcm.ts';
 
 const magic = Buffer.from('PILEUSCB');
 const version = 1;
