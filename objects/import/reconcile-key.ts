@@ -103,12 +103,34 @@ async function reconcileOnce(
     if (version.versionId === options.through) return { history, differences, superseded };
   }
   const retained = new Set([...history.map(({ versionId }) => versionId), ...deleted]);
-  for (const [versionId, old] of outdated(active, local, history)) {
-    if (retained.has(versionId)) continue;
+  const unlisted = outdated(active, local, history).filter(([id]) => !retained.has(id));
+  for (const [versionId, old] of await withoutHidden(active, { name, history }, unlisted)) {
     const removal = swapCopy(active, { name, versionId, old, next: undefined });
     if ((await unlessLocked(removal)) !== 'locked') differences += 1;
   }
   return { history, differences, superseded };
+}
+
+/**
+ * MinIO lists no version of `a/b` while an object `a` exists. So a copy stays if the source still
+ * serves it by its ID, and then so do the key's delete markers, for which nothing is served.
+ */
+async function withoutHidden(
+  active: ActiveImport,
+  { name, history }: SourceKey,
+  unlisted: readonly [string, Entry][],
+): Promise<readonly [string, Entry][]> {
+  const served = new Set<string>();
+  for (const [id, { version }] of active.config.hasVersions ? unlisted : [])
+    if (version.kind !== 'marker' && (await active.source.find(name, id))?.info.versionId === id)
+      served.add(id);
+  if (served.size === 0) return unlisted;
+  // No copy may cover the source's current version.
+  const ids = [...(await localVersions(active, name)).keys()];
+  const covering = new Set(ids.slice(0, ids.indexOf(history[0]?.versionId ?? '') + 1));
+  return unlisted.filter(
+    ([id, { version }]) => covering.has(id) || (version.kind !== 'marker' && !served.has(id)),
+  );
 }
 
 /** A locked copy stays as it is, whatever has happened to it at the source. */

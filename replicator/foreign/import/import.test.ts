@@ -370,3 +370,20 @@ test('deletions outlive a cancelled import, and go with the container', async ()
   await containers.delete(place.account, place.name);
   expect(kept()).toEqual([]);
 });
+
+test('copied versions stay while the source serves them, even if it lists none', async () => {
+  const { clock, source, imports, read } = await importing('enabled', { follows: true });
+  for (const body of ['purged', 'old', 'new']) source.put('a/kept', body);
+  for (const name of ['a/deleted', 'a/undeleted'])
+    for (const body of ['old', 'new', undefined]) source.put(name, body);
+  await clock.advance(20_000);
+  source.hides = () => true;
+  source.keys.get('a/kept')?.pop();
+  source.keys.get('a/undeleted')?.shift();
+  await imports.change(place, { follows: false });
+  await clock.advance(30_000);
+  expect((await imports.show(place)).state).toBe('completed');
+  expect([await read('a/kept', 'v1'), await read('a/kept', 'v2')]).toEqual([undefined, 'old']);
+  expect([await read('a/deleted'), await read('a/deleted', 'v5')]).toEqual([undefined, 'new']);
+  expect([await read('a/undeleted'), await read('a/undeleted', 'v7')]).toEqual(['new', 'old']);
+});
