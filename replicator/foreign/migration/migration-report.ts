@@ -86,8 +86,9 @@ export function obstacleOf(status: MigrationStatus): 'operator' | 'scanner' | un
 const isUnwitnessed = ({ state, verifiedUs }: ImportStatus): boolean =>
   state === 'completed' && verifiedUs === undefined;
 
-const isProven = ({ comparison, imports }: MigrationStatus): boolean =>
+const isProven = ({ comparison, imports, items }: MigrationStatus): boolean =>
   comparison?.differing === 0 &&
+  items.every(({ kind, state }) => kind !== 'bucket' || state === 'taken') &&
   imports.every((one) => one.state === 'completed' && !isUnwitnessed(one));
 
 const lacksVersions = ({ unit, listed }: Comparison['differences'][number]): boolean =>

@@ -76,7 +76,7 @@ async function migrating(versioning: 'off' | 'enabled' = 'off') {
     return (await objects.objects.get({ container, name }, {})).info;
   };
   const has = async (bucket: string, name: string) => (await infoOf(bucket, name)).size > 0;
-  return { old, scanner, migrations, imports, run, has, infoOf };
+  return { old, scanner, migrations, imports, objects, run, has, infoOf };
 }
 
 test('a small bucket follows its source until the large one is copied', async () => {
@@ -188,4 +188,15 @@ test('a bucket that release 0.5.0 completed early is reported as left', async ()
   const { state, report } = await run();
   expect([state, allDone.test(report)]).toEqual(['completed', false]);
   expect(report).toContain('bucket small: Release 0.5 completed it early');
+});
+
+test('a bucket that was deleted after its import was cancelled is reported as left', async () => {
+  const { old, imports, objects, run } = await migrating();
+  old.large.hides = () => true;
+  await run(1);
+  await imports.change({ account, name: 'large' }, { state: 'cancelled' });
+  await Promise.all([objects.containers.delete(account, 'large'), run()]);
+  const { state, report, items } = await run();
+  expect([state, allDone.test(report)]).toEqual(['completed', false]);
+  expect(items.filter((item) => item.state === 'left')).toMatchObject([{ name: 'large' }]);
 });

@@ -234,8 +234,19 @@ export class Migrations {
     await this.configure(migration, source);
     const now = await this.ownImports();
     if (now.length > imports.length || lastPassUsOf(now, clock.nowUs()) === undefined) return false;
+    await this.leaveCancelled(migration, now);
     await this.update(migration, { isDecided: true });
     return (await this.find())?.isDecided === true;
+  }
+
+  /** A cancelled import vanishes when its bucket is deleted, or imported from another source. */
+  private async leaveCancelled(migration: Migration, imports: readonly ImportStatus[]) {
+    const copied = new Set(imports.flatMap((one) => (one.state === 'cancelled' ? [] : one.bucket)));
+    for (const item of await this.records.items(migration)) {
+      if (item.kind !== 'bucket' || item.state !== 'taken' || copied.has(item.name)) continue;
+      const notes = [...item.notes, 'Its import was cancelled, so objects may be missing.'];
+      await this.records.putItem(migration, { ...item, state: 'left', notes });
+    }
   }
 
   private async configure(migration: Migration, source: MigrationSource): Promise<void> {
