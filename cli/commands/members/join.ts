@@ -153,6 +153,11 @@ async function joinAsMember(token: string, options: JoinOptions): Promise<void> 
   if (options.wait) await wait(folder, line).finally(line.end);
   const { name } = await call(folder, 'join-progress');
   const [info, status] = [await call(folder, 'info'), await call(folder, 'status')];
+  // While a cluster comes back, the absent machines explain its problems, and no remedy applies.
+  const absent = status.machines.flatMap((one) =>
+    outcome === 'returned' && one.state === 'down' ? one.name : [],
+  );
+  const awaited = `Still to come: ${absent.join(', ')}. Start each, or run \`join\` on it with its own disks.`;
   const summary = [
     `This machine ${options.wait ? 'is a member of' : 'is joining'} the cluster as ${name}.`,
     '',
@@ -160,11 +165,12 @@ async function joinAsMember(token: string, options: JoinOptions): Promise<void> 
     `  S3          ${info.endpoints.s3}`,
     `  Keystone    ${info.endpoints.identity}`,
     '',
-    ...status.notes,
+    ...(absent.length > 0 ? [] : status.notes),
     `Configuration for clients: ${folder.path('openrc')}. Status: ${commandName} status --data ${shellWord(folder.root)}`,
   ];
   print(options.json === true ? { name, ...info } : summary.join('\n'));
-  for (const problem of status.problems) process.stderr.write(`warning: ${problem}\n`);
+  for (const problem of absent.length > 0 ? [awaited] : status.problems)
+    process.stderr.write(`warning: ${problem}\n`);
 }
 
 async function waitUntilJoined(folder: DataFolder, line: ProgressLine): Promise<void> {
