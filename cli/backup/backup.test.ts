@@ -7,6 +7,7 @@ import { afterAll, expect, test } from 'vitest';
 import { seededRandom } from '#common';
 import { decrypt, encrypt } from '#common/crypto/encrypted-stream';
 import { withCode } from '#common/testing/failures';
+import { findCluster } from '#membership/folder/cluster-file';
 import { dataFolder } from '#membership/folder/data-folder';
 import { ensureMap } from '#membership/ring/first-map';
 import { packFolder } from '#server/operator/control-archive';
@@ -14,6 +15,7 @@ import { settingsOf } from '#server/settings';
 import { emptyDevices } from './device-links.ts';
 import { refuseOwnEndpoint } from './own-endpoint.ts';
 import { replaceDataFolder } from './replace.ts';
+import { restoreFolder } from './restore-folder.ts';
 import { unpackInto } from './unpack.ts';
 
 const scratch = fs.mkdtempSync(join(tmpdir(), 'pileus-backup-'));
@@ -166,4 +168,71 @@ test('a restore links an added disk again, and stops while that disk is missing'
   replaceDataFolder(target, restored);
   expect(fs.readlinkSync(target.path('devices/d2'))).toBe(disk);
   expect(emptyDevices(target)).toEqual([target.path('devices/d1')]);
+});
+
+/** The backup of a member whose second disk is at `disk`. */
+async function lostMember(name: string) {
+  const folder = madeFolder(name, 'cluster-1');
+  const cloud = { devices: 2, replicas: 2, partPower: 6 };
+  await ensureMap(folder, 'cluster-1', settingsOf({ cloud }));
+  const disk = join(scratch, `${name}-disk`);
+  fs.symlinkSync(disk, folder.path('devices/d2'));
+  const files = {
+    'pileus.json': JSON.stringify({ ...findCluster(folder), host: '192.0.2.77', only: 'storage' }),
+    'member-id': '0123456789abcdef\n',
+    'secrets/member.key': '',
+    'settings.local.yaml': 'network.tunnelNic: eth7',
+    'settings.yaml': `storage.indexFolder: ${disk}/index
+api: { tls: true, certificateFile: ${disk}/a.pem, keyFile: /dev/null, publicHost: 192.0.2.78 }`,
+  };
+  const packed = await all(packFolder(folder, fs.mkdtempSync(join(scratch, 'work-'))));
+  const target = dataFolder(join(scratch, `${name}-new`));
+  const restore = (emptyDisks: boolean) => restoreFolder(target, of(packed), { emptyDisks, files });
+  return { disk, target, restore };
+}
+
+test('on empty disks, a restore keeps the keys and nothing of the lost hardware', async () => {
+  const { target, restore } = await lostMember('site');
+  expect((await restore(true)).join()).toContain('Removed the setting api.certificateFile');
+  expect(fs.readdirSync(target.root, { recursive: true }).sort().join(' ')).toBe(
+    'pileus.json run secrets secrets/salt settings.local.yaml.old settings.yaml state state/new-site state/restored',
+  );
+  expect(fs.readFileSync(target.path('settings.yaml'), 'utf8')).toBe('api: { tls: true }\n');
+  expect(findCluster(target)).toMatchObject({ host: '127.0.0.1', only: 'storage' });
+  expect(findCluster(target)?.clusterId).not.toBe('cluster-1');
+});
+
+test('until the start, a restore can be repeated with or without --empty-disks', async () => {
+  const { disk, target, restore } = await lostMember('again');
+  fs.mkdirSync(disk);
+  for (const emptyDisks of [false, true, true, false]) {
+    await restore(emptyDisks);
+    for (const name of ['ring', 'member-id', 'devices/d2'])
+      expect(fs.existsSync(target.path(name)), name).toBe(!emptyDisks);
+  }
+  await restore(true);
+  fs.mkdirSync(target.path('ring'));
+  await expect(restore(false)).rejects.toThrow(withCode('another-cloud'));
+});
+
+test.each(['linked', 'mounted'])(
+  '--empty-disks keeps the ring of a %s disk with data',
+  async (how) => {
+    const { disk, target, restore } = await lostMember(`intact-${how}`);
+    const used = how === 'linked' ? disk : target.path('devices/d1');
+    for (const path of [disk, used]) fs.mkdirSync(path, { recursive: true });
+    fs.writeFileSync(join(used, 'device.json'), '{}');
+    expect((await restore(true))[0]).toContain(`${used} holds data`);
+    expect(findCluster(target)?.clusterId).toBe('cluster-1');
+    expect(fs.readlinkSync(target.path('devices/d2'))).toBe(disk);
+  },
+);
+
+test("--empty-disks leaves a running cluster's member in it", async () => {
+  const { disk, target, restore } = await lostMember('member');
+  fs.mkdirSync(disk);
+  await restore(false);
+  fs.rmSync(target.path('state/restored'));
+  expect((await restore(true))[0]).toContain('stays a member');
+  expect(fs.existsSync(target.path('member-id'))).toBe(true);
 });

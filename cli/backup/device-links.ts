@@ -5,11 +5,15 @@ import { basename } from 'node:path';
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure, systemFiles } from '#common';
+import { ifThere } from '#common/if-there';
 import { loadMap } from '#membership/cluster-map';
+import { findDisk } from '#membership/disks/disk-identity';
 import { deleteMountRecord, markMissing } from '#membership/disks/expected-mounts';
-import { type DataFolder, syncFolder } from '#membership/folder/data-folder';
+import { type DataFolder, entriesOf, syncFolder } from '#membership/folder/data-folder';
 import { deviceName } from '#membership/folder/device-name';
-import { readDevicesInUse, writeDevicesInUse } from '#membership/folder/devices-in-use';
+import { readDevicesInUse } from '#membership/folder/devices-in-use';
+import { linkDevices } from '#membership/folder/link-device';
+import { isMounted } from '#membership/folder/mounts';
 import { deviceLinksFile, ringDevices } from '#server/operator/control-archive';
 
 const DeviceLinks = Type.Record(
@@ -22,11 +26,7 @@ const DeviceLinks = Type.Record(
 export function restoreDeviceLinks(folder: DataFolder, restored: DataFolder): void {
   const file = restored.path(deviceLinksFile);
   if (!fs.existsSync(file)) return;
-  const links: unknown = JSON.parse(fs.readFileSync(file, 'utf8'));
-  if (!Value.Check(DeviceLinks, links)) {
-    const message = `The backup has an invalid ${deviceLinksFile}. Restore another backup`;
-    throw new Failure('corrupt', 'backup-damaged', message);
-  }
+  const links = readLinks(restored);
   const pathOf = (device: string) => folder.path('devices', device);
   const absent = Object.entries(links).filter(([device]) => entryAt(pathOf(device)) === undefined);
   for (const [device, target] of absent)
@@ -40,6 +40,44 @@ export function restoreDeviceLinks(folder: DataFolder, restored: DataFolder): vo
   fs.rmSync(file);
 }
 
+function readLinks(restored: DataFolder): Record<string, string> {
+  const file = restored.path(deviceLinksFile);
+  if (!fs.existsSync(file)) return {};
+  const links: unknown = JSON.parse(fs.readFileSync(file, 'utf8'));
+  if (!Value.Check(DeviceLinks, links)) {
+    const message = `The backup has an invalid ${deviceLinksFile}. Restore another backup`;
+    throw new Failure('corrupt', 'backup-damaged', message);
+  }
+  return links;
+}
+
+/** A disk of the data folder that is not empty, or one of the cluster where the backup had it. */
+export async function findUsedDisk(
+  folder: DataFolder,
+  restored: DataFolder,
+  clusterId: string,
+): Promise<string | undefined> {
+  const namesIn = (path: string) =>
+    (ifThere(() => fs.readdirSync(path)) ?? []).filter((name) => name !== 'lost+found');
+  for (const parent of ['devices', 'mounted'])
+    for (const name of namesIn(folder.path(parent)))
+      if (namesIn(folder.path(parent, name)).length > 0) return folder.path(parent, name);
+  for (const path of Object.values(readLinks(restored))) {
+    if (!namesIn(path).some((name) => ['device.json', 'ring.json'].includes(name))) continue;
+    if (((await findDisk(folder, path))?.clusterId ?? clusterId) === clusterId) return path;
+  }
+  return undefined;
+}
+
+/** Empty links and folders would be in the way of `up --device`. Mount points stay. */
+export function clearEmptyDevices(folder: DataFolder): void {
+  linkDevices(folder, [], []);
+  for (const name of entriesOf(systemFiles, folder.path('devices'))) {
+    const path = folder.path('devices', name);
+    if (!isMounted(path, systemFiles) && fs.readdirSync(path).length === 0) fs.rmdirSync(path);
+  }
+}
+
 /**
  * Decides what the next start does with empty device folders, and says so. One is refilled from
  * the others. Several are more likely not mounted, and formatting would disown the real disks.
@@ -49,12 +87,6 @@ export async function settleEmptyDevices(folder: DataFolder, areLost: boolean): 
   const names = paths.map((path) => basename(path));
   if (areLost) for (const name of names) await deleteMountRecord(folder, name);
   const areAll = paths.length === ringDevices(folder).length;
-  if (areLost && areAll) {
-    await writeDevicesInUse(folder, new Map());
-    return [
-      'All devices are empty. Buckets and IAM users will return, without objects or volumes.',
-    ];
-  }
   if (areLost || paths.length === 0 || (paths.length === 1 && !areAll))
     return paths.map(
       (path) =>

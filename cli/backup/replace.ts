@@ -3,27 +3,30 @@
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { Failure, systemFiles } from '#common';
-import { findCluster } from '#membership/folder/cluster-file';
+import { ifThere } from '#common/if-there';
+import { type ClusterFile, findCluster } from '#membership/folder/cluster-file';
 import { type DataFolder, syncFolder, writePrivate } from '#membership/folder/data-folder';
 import { findMemberId } from '#membership/folder/member-id';
-import { restoreMarkerPath } from '#membership/folder/restore-marker';
+import { newSiteMarkerPath, restoreMarkerPath } from '#membership/folder/restore-marker';
 import { excludedFromBackup } from '#server/operator/control-archive';
-import { restoreDeviceLinks } from './device-links.ts';
+import { clearEmptyDevices, restoreDeviceLinks } from './device-links.ts';
+import { ofLostSite } from './new-site.ts';
 
 /**
  * Moves the current files aside and returns their folder. `pileus.json` is restored last, so an
  * interrupted restore leaves no valid data folder, and repeating the command completes it.
  */
 export function replaceDataFolder(folder: DataFolder, restored: DataFolder): string | undefined {
-  const backupCluster = findCluster(restored);
-  if (backupCluster === undefined)
-    throw new Failure(
-      'corrupt',
-      'backup-damaged',
-      'The backup does not contain pileus.json. Restore another backup',
-    );
+  const backupCluster = getCluster(restored);
+  const isNewSite = fs.existsSync(newSiteMarkerPath(restored));
   const folderCluster = fs.existsSync(folder.path('pileus.json')) ? findCluster(folder) : undefined;
-  if (folderCluster !== undefined && folderCluster.clusterId !== backupCluster.clusterId)
+  const hasNoData =
+    isNewSite || (fs.existsSync(newSiteMarkerPath(folder)) && !fs.existsSync(folder.path('ring')));
+  if (
+    folderCluster !== undefined &&
+    folderCluster.clusterId !== backupCluster.clusterId &&
+    !(hasNoData && haveSameKey(folder, restored))
+  )
     throw new Failure(
       'conflict',
       'another-cloud',
@@ -33,15 +36,17 @@ export function replaceDataFolder(folder: DataFolder, restored: DataFolder): str
   const marker = restoreMarkerPath(restored);
   fs.mkdirSync(dirname(marker), { recursive: true, mode: 0o700 });
   writePrivate(systemFiles, marker, '');
-  if (folderCluster !== undefined && findMemberId(folder) !== undefined)
+  if (!isNewSite && folderCluster !== undefined && findMemberId(folder) !== undefined)
     return replaceDatabase(folder, restored);
   const names = fs.readdirSync(restored.root).filter((name) => name !== 'pileus.json');
   names.push('pileus.json');
+  const lost = isNewSite ? fs.readdirSync(folder.root).filter((name) => ofLostSite.test(name)) : [];
+  const expected = [...names, ...lost, 'settings.yaml', 'settings.local.yaml'];
   const foreign = fs
     .readdirSync(folder.root)
     .find(
       (name) =>
-        folderCluster === undefined && !names.includes(name) && !excludedFromBackup.test(name),
+        folderCluster === undefined && !expected.includes(name) && !excludedFromBackup.test(name),
     );
   if (foreign !== undefined)
     throw new Failure(
@@ -49,9 +54,12 @@ export function replaceDataFolder(folder: DataFolder, restored: DataFolder): str
       'not-a-data-folder',
       `${folder.root} is not a data folder: it contains ${foreign}. Pass an empty or new folder to --data`,
     );
-  restoreDeviceLinks(folder, restored);
+  if (isNewSite) clearEmptyDevices(folder);
+  else restoreDeviceLinks(folder, restored);
   // Redundant copies of the replaced files would otherwise be mistaken for current ones.
-  const old = ['pileus.json', ...names, 'kept'].filter((name) => fs.existsSync(folder.path(name)));
+  const old = ['pileus.json', ...names, ...lost, 'kept'].filter((name) =>
+    fs.existsSync(folder.path(name)),
+  );
   const aside = old.length === 0 ? undefined : freshFolder(folder);
   for (const name of new Set(old))
     if (aside !== undefined) fs.renameSync(folder.path(name), `${aside}/${name}`);
@@ -62,6 +70,25 @@ export function replaceDataFolder(folder: DataFolder, restored: DataFolder): str
   }
   syncFolder(systemFiles, folder.root);
   return aside;
+}
+
+export function getCluster(restored: DataFolder): ClusterFile {
+  const cluster = findCluster(restored);
+  if (cluster === undefined)
+    throw new Failure(
+      'corrupt',
+      'backup-damaged',
+      'The backup does not contain pileus.json. Restore another backup',
+    );
+  return cluster;
+}
+
+/** The master key outlasts the cluster ID, which a restore onto empty disks changes. */
+function haveSameKey(...folders: readonly [DataFolder, DataFolder]): boolean {
+  const [one, other] = folders.map(({ path }) =>
+    ifThere(() => fs.readFileSync(path('secrets', 'salt'), 'utf8')),
+  );
+  return one === other;
 }
 
 /** A member keeps its identity, and the cluster's current members, ring and keys. */

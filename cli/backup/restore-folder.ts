@@ -4,9 +4,12 @@ import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { systemFiles } from '#common';
 import { type DataFolder, dataFolder, writePrivate } from '#membership/folder/data-folder';
+import { findMemberId } from '#membership/folder/member-id';
+import { restoreMarkerPath } from '#membership/folder/restore-marker';
 import { withScratch } from '#server/operator/scratch';
-import { settleEmptyDevices } from './device-links.ts';
-import { replaceDataFolder } from './replace.ts';
+import { findUsedDisk, settleEmptyDevices } from './device-links.ts';
+import { prepareNewSite } from './new-site.ts';
+import { getCluster, replaceDataFolder } from './replace.ts';
 import { unpackInto } from './unpack.ts';
 
 export interface RestoreOptions {
@@ -29,6 +32,7 @@ export async function restoreFolder(
       fs.mkdirSync(dirname(restored.path(name)), { recursive: true, mode: 0o700 });
       writePrivate(systemFiles, restored.path(name), text);
     }
+    if (emptyDisks) notes.push(...(await dropLostSite(folder, restored)));
     const aside = replaceDataFolder(folder, restored);
     if (aside !== undefined)
       notes.push(
@@ -36,4 +40,22 @@ export async function restoreFolder(
       );
   });
   return [...notes, ...(await settleEmptyDevices(folder, emptyDisks))];
+}
+
+/** Keeps the ring while any of its data may be left. */
+async function dropLostSite(folder: DataFolder, restored: DataFolder): Promise<string[]> {
+  const cluster = getCluster(restored);
+  const used = await findUsedDisk(folder, restored, cluster.clusterId);
+  if (used !== undefined) return [`${used} holds data, so the cloud keeps its ring and members.`];
+  // With the marker, the member comes from a restore that found no disks.
+  const isMember =
+    fs.existsSync(folder.path('pileus.json')) &&
+    findMemberId(folder) !== undefined &&
+    !fs.existsSync(restoreMarkerPath(folder));
+  if (isMember)
+    return [
+      'This machine stays a member, and is refilled from the others. If their disks are lost too, restore into a new folder.',
+    ];
+  fs.mkdirSync(restored.path('state'), { recursive: true, mode: 0o700 });
+  return prepareNewSite(folder, restored, cluster);
 }

@@ -6,3 +6,6 @@ export const storedSettingsFile = 'state/stored-settings';
 
 /** Backups do not include it. */
 export const restoreMarkerPath = (folder: DataFolder): string => folder.path('state', 'restored');
+
+/** Left by a restore onto empty disks, until the database has forgotten the lost machines. */
+export const newSiteMarkerPath = (folder: DataFolder): string => folder.path('state', 'new-site');
