@@ -29,6 +29,7 @@ export async function requestS3(
       {
         clock,
         random,
+        ...(request.signal && { signal: request.signal }),
         firstMs: 500,
         maxMs: 120_000,
         limitAfterResponse: (response) =>
@@ -38,7 +39,7 @@ export async function requestS3(
       () => sendS3(target, request, limit),
     );
   } catch (error) {
-    if (isFailure(error)) throw error;
+    if (isFailure(error) || request.signal?.aborted === true) throw error;
     throw new Failure(
       'unreachable',
       'backup-target-away',

@@ -4,6 +4,7 @@ import { Agent, type Dispatcher, getGlobalDispatcher, setGlobalDispatcher } from
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { seededRandom, systemClock } from '#common';
 import type { BackupBucket } from '#common/http/s3-targets';
+import { withCode } from '#common/testing/failures';
 import { s3Backups } from './s3-backups.ts';
 
 const withoutPauses = { clock: { ...systemClock, sleep: async () => {} }, random: seededRandom(1) };
@@ -20,9 +21,12 @@ class Watched extends Agent {
 }
 
 const received: Buffer[] = [];
+let listings: string[] = [];
 let refusals = 0;
 const server = http.createServer(async (request, response) => {
   if (request.url === '/b') return void response.end();
+  if (request.url?.startsWith('/b?')) return void response.end(listings.shift());
+  if (request.headers.range) return void response.writeHead(206).end(request.headers.range);
   const pieces: Buffer[] = [];
   for await (const piece of request) pieces.push(piece);
   received.push(Buffer.concat(pieces));
@@ -66,4 +70,26 @@ it("retries an upload after S3's RequestTimeout", async () => {
 it('reports whether an object exists', async () => {
   const store = s3Backups(place, withoutPauses);
   expect([await store.has('o'), await store.has('gone')]).toEqual([true, false]);
+});
+
+it('reads a range', async () => {
+  const part = await s3Backups(place, withoutPauses).get('o', { offset: 2, length: 3 });
+  expect(String(part)).toBe('bytes=2-4');
+});
+
+it('lists all pages below its root, and refuses a listing that is cut short', async () => {
+  const page = (isTruncated: boolean, rest: string) =>
+    `<ListBucketResult><IsTruncated>${isTruncated}</IsTruncated><EncodingType>url</EncodingType>${rest}</ListBucketResult>`;
+  const object = '<Contents><Key>r/a+%2B</Key><Size>7</Size></Contents>';
+  const list = () =>
+    Array.fromAsync(s3Backups({ ...place, root: 'r/' }, withoutPauses).pages({ prefix: '' }));
+  listings = [
+    page(true, `${object}<NextContinuationToken>t</NextContinuationToken>`),
+    page(false, '<CommonPrefixes><Prefix>r/b/</Prefix></CommonPrefixes>'),
+  ];
+  expect(await list()).toEqual([[{ name: 'a +', bytes: 7 }], [{ name: 'b/' }]]);
+  for (const short of [page(true, object), page(false, object).slice(0, -19), '']) {
+    listings = [short];
+    await expect(list()).rejects.toThrow(withCode('backup-target-refused'));
+  }
 });

@@ -12,16 +12,41 @@ import type { RetryTiming } from '#common/http/store-client';
 import type { BackupStore } from '../backups.ts';
 import { backupObjectMissing, badBackupName } from './backup-failures.ts';
 import { expectStatus, requestS3 } from './backup-requests.ts';
+import { type ListingPage, type ListingRange, listingPages } from './s3-listing.ts';
 
-export type S3BackupStore = BackupStore & { delete(name: string): Promise<void> };
+export type S3BackupStore = Pick<BackupStore, 'put' | 'get' | 'has' | 'delete'>;
+
+export interface S3Store extends BackupStore {
+  get(name: string, range?: { readonly offset: number; readonly length: number }): Promise<Buffer>;
+  pages(range: ListingRange): AsyncIterable<ListingPage>;
+}
+
+interface S3Place {
+  readonly target: S3Endpoint;
+  readonly bucket: string;
+  /** All names are relative to it. It is empty or ends in a slash. */
+  readonly root?: string;
+  readonly signal?: AbortSignal | undefined;
+}
 
 /** The first `put` creates the bucket if it does not exist. */
 export function s3Backups(
-  { target, bucket }: { readonly target: S3Endpoint; readonly bucket: string },
+  { target, bucket, root = '', signal }: S3Place,
   timing: RetryTiming,
-): S3BackupStore {
-  const send = (method: S3Request['method'], key: string, body?: Buffer) =>
-    requestS3(target, { method, path: `/${bucket}${key}`, body }, timing);
+): S3Store {
+  const request = (one: S3Request) =>
+    requestS3(target, { ...one, path: `/${bucket}${one.path}`, ...(signal && { signal }) }, timing);
+  const send = (method: S3Request['method'], path: string, body?: Buffer) =>
+    request({ method, path, body });
+  async function* pages({ prefix, startAfter, ...rest }: ListingRange) {
+    const range = {
+      ...rest,
+      prefix: root + prefix,
+      ...(startAfter && { startAfter: root + startAfter }),
+    };
+    for await (const page of listingPages((query) => send('GET', query), range))
+      yield page.map((entry) => ({ ...entry, name: entry.name.slice(root.length) }));
+  }
   const createBucket = async () =>
     expectStatus(await send('PUT', '', newBucket(target)), [200, 409]);
   const upload = async (key: string, body: Buffer): Promise<S3Response> => {
@@ -40,7 +65,7 @@ export function s3Backups(
   let isBucketChecked = false;
   return {
     put: async (name, chunks) => {
-      const [key, body] = [pathOf(name), Buffer.concat(chunks)];
+      const [key, body] = [pathOf(root + name), Buffer.concat(chunks)];
       // Only 404 counts: a key without ListBucket gets 403 here and may still write.
       if (!isBucketChecked && (await send('HEAD', '')).status === 404) await createBucket();
       isBucketChecked = true;
@@ -51,18 +76,30 @@ export function s3Backups(
       }
       expectStatus(response, [200]);
     },
-    get: async (name) => {
-      const response = await send('GET', pathOf(name));
+    get: async (name, range) => {
+      const headers = range && {
+        Range: `bytes=${range.offset}-${range.offset + range.length - 1}`,
+      };
+      const response = await request({
+        method: 'GET',
+        path: pathOf(root + name),
+        ...(headers && { headers }),
+      });
       if (response.status === 404) throw backupObjectMissing(name);
-      expectStatus(response, [200]);
-      return response.body;
+      // As with a file, a range beyond the end gives fewer bytes.
+      if (range !== undefined && response.status === 416) return Buffer.alloc(0);
+      expectStatus(response, range === undefined ? [200] : [200, 206]);
+      if (range === undefined || response.status === 206) return response.body;
+      return response.body.subarray(range.offset, range.offset + range.length);
     },
+    pages,
     has: async (name) => {
-      const response = await send('HEAD', pathOf(name));
+      const response = await send('HEAD', pathOf(root + name));
       expectStatus(response, [200, 404]);
       return response.status === 200;
     },
-    delete: async (name) => expectStatus(await send('DELETE', pathOf(name)), [200, 204, 404]),
+    delete: async (name) =>
+      expectStatus(await send('DELETE', pathOf(root + name)), [200, 204, 404]),
   };
 }
 
