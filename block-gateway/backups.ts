@@ -1,9 +1,12 @@
 /** The format of backups, for the control plane, which does not load the volume engine. */
+export type { BackupCalls, BackupPlace, VerifiedBackup } from './volumes/backups/backup-calls.ts';
+export type { CreatedBackup, OpenPlace } from './volumes/backups/backup-series.ts';
 export {
+  type BackupEntry,
+  type BackupRecord,
+  type BackupStore,
   backupObjectBytesMax,
-  decodeBackupRecord,
-  encodeBackupRecord,
-} from './volumes/backups/backup-format.ts';
-export type { BackupRecord, BackupStore } from './volumes/backups/backup-types.ts';
-export { checkChain } from './volumes/backups/check-chain.ts';
-export { deleteBackup } from './volumes/backups/delete-backup.ts';
+} from './volumes/backups/backup-types.ts';
+export { checkBackup } from './volumes/backups/check-backup.ts';
+export { deleteBackup, type Freed } from './volumes/backups/delete-backup.ts';
+export { isOfCinder, type ListedBackup } from './volumes/backups/list-backups.ts';

@@ -9,6 +9,7 @@ export type { GatewayPeers } from './routing/dispatcher.ts';
 export { type BlockGatewaySettings, blockGatewaySettings } from './settings.ts';
 export type { VolumeThreadsOptions } from './threads/volume-threads.ts';
 export { offerVolumeWorker } from './threads/volume-worker.ts';
+export { type BackupCalls, backupCalls } from './volumes/backups/backup-calls.ts';
 export type { BackupRecord, BackupStore, RestoreRequest } from './volumes/backups/backup-types.ts';
 export type { HolderCalls } from './volumes/holder/holder-calls.ts';
 export type { ReportVolumes } from './volumes/holder/reports.ts';

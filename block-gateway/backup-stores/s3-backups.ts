@@ -12,6 +12,7 @@ import type { RetryTiming } from '#common/http/store-client';
 import type { BackupStore } from '../backups.ts';
 import { backupObjectMissing, badBackupName } from './backup-failures.ts';
 import { expectStatus, requestS3 } from './backup-requests.ts';
+import { entriesOf } from './folder-entries.ts';
 import { type ListingPage, type ListingRange, listingPages } from './s3-listing.ts';
 
 export type S3BackupStore = Pick<BackupStore, 'put' | 'get' | 'has' | 'delete'>;
@@ -93,6 +94,7 @@ export function s3Backups(
       return response.body.subarray(range.offset, range.offset + range.length);
     },
     pages,
+    list: (prefix) => entriesOf(prefix, pages({ prefix, delimiter: '/' })),
     has: async (name) => {
       const response = await send('HEAD', pathOf(root + name));
       expectStatus(response, [200, 404]);

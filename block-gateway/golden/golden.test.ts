@@ -22,7 +22,10 @@ import {
   locateBlock,
 } from '../engine/segments/segment-format.ts';
 import { CacheIds, SegmentTable } from '../engine/segments/segments.ts';
-import { decodeBackupObject, encodeBackupObject } from '../volumes/backups/backup-format.ts';
+import {
+  decodeBackupObject,
+  encodeBackupObject,
+} from '../volumes/backups/version-1/chain-format.ts';
 import { decodeContents, encodeContents } from '../volumes/contents/content-row.ts';
 import * as samples from './samples.ts';
 

@@ -17,7 +17,7 @@ import {
   splitIntoBlocks,
 } from '../engine/segments/segment-format.ts';
 import { bytesOf } from '../engine/units.ts';
-import type { BackupObject } from '../volumes/backups/backup-format.ts';
+import type { BackupObject } from '../volumes/backups/version-1/chain-format.ts';
 
 export const volumeId = '6f1c2a52-7d0e-4a57-9a3b-0c5d1e2f3a4b';
 export const otherId = '11111111-2222-4333-8444-555555555555';

@@ -8,6 +8,7 @@ import {
   silentLogger,
   VirtualClock,
 } from '#common';
+import { noKeyStore } from '../engine/ciphers.ts';
 import { singleMachine } from '../engine/head/durability.ts';
 import type { BlockGatewaySettings } from '../settings.ts';
 import { createVolumes, type VolumesOfGateway } from '../volumes/volumes.ts';
@@ -59,11 +60,12 @@ export class Gateways {
     return copy;
   }
 
-  async start(cluster = singleMachine): Promise<FreezingGateway> {
+  async start(cluster = singleMachine, keys = noKeyStore): Promise<FreezingGateway> {
     const { rows, contents, fences } = this.store;
     const view = Object.assign(new MemoryStore(), { rows, contents, fences });
     const volumes = await createVolumes({
       cluster,
+      keys,
       tables: view.tables,
       blobs: view.blobs,
       gateway: `gateway-${++this.started}`,

@@ -117,14 +117,8 @@ export class Attachments {
   }
 
   async list(volume: string): Promise<Attachment[]> {
-    const page = await this.options.tables.list({
-      table: attachmentTable,
-      partition: volume,
-      limit: attachmentsMax,
-    });
-    return page.entries.flatMap(({ row }) =>
-      row === undefined ? [] : [withoutNonces(decodeRow(row.meta))],
-    );
+    const rows = await exportAttachments(this.options.tables, volume);
+    return rows.map((text) => withoutNonces(decodeRow(Buffer.from(text))));
   }
 
   async revoke(volume: string, id: string): Promise<void> {
@@ -185,6 +179,21 @@ export class Attachments {
   private derive(what: string): Buffer {
     return createHmac('sha256', this.options.secret).update(what).digest();
   }
+}
+
+/** The rows, for a backup. Their nonces are useless without the cluster's secret. */
+export async function exportAttachments(tables: Tables, volume: string): Promise<string[]> {
+  const request = { table: attachmentTable, partition: volume, limit: attachmentsMax };
+  return (await tables.list(request)).entries.flatMap(({ row }) => row?.meta.toString() ?? []);
+}
+
+export async function importAttachment(tables: Tables, volume: string, text: string) {
+  const row = { ...decodeRow(Buffer.from(text)), volume };
+  await tables.put(refOf(volume, row.id), {
+    meta: encodeRow(row),
+    bytes: 0,
+    body: Buffer.alloc(0),
+  });
 }
 
 function same(a: string, b: string): boolean {

@@ -5,11 +5,13 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createMetrics, MemoryDisk, seededRandom, silentLogger, VirtualClock } from '#common';
 import { withCode } from '#common/testing/failures';
 import { dataEntry, EntryList, timeEntry, zeroEntry } from '../engine/map/entries.ts';
-import { smallSettings } from '../testing/engine-fixture.ts';
+import { compressSync, smallSettings } from '../testing/engine-fixture.ts';
 import { MemoryBackups } from '../testing/memory-backups.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
-import { encodeBackupObject, manifestName, objectName } from './backups/backup-format.ts';
 import type { BackupRecord } from './backups/backup-types.ts';
+import { encodeObject, nameOf } from './backups/stored/data-object.ts';
+import { encodeDocument, manifestName } from './backups/stored/manifest.ts';
+import { encodeBackupObject, objectName } from './backups/version-1/chain-format.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 
 const sizeBytes = 1024 * 1024;
@@ -82,8 +84,36 @@ describe('a forged backup', () => {
     await expect(restore(await backUp(), 'key-of-q')).rejects.toThrow(withCode('backup-key'));
   });
 
-  it('is rejected if it has ranges beyond its volume, or invalid entries', async () => {
+  it.each([
+    ['beyond its volume', [2044, 8, 0, 0], {}, 'backup-range'],
+    ['beyond its region', [2 ** 52, 8, 0, 0], {}, 'backup-damaged'],
+    ['beyond its pack', [0, 8, 0, 1], {}, 'backup-damaged'],
+    ['before its region', [-8, 8, 0, 0], {}, 'backup-damaged'],
+    ['without a pack', [0, 8, 1, 0], {}, 'backup-damaged'],
+    ['in a pack that is too short', [0, 16, 0, 0], { sectors: 16 }, 'backup-damaged'],
+    ['in another folder', [0, 8, 0, 0], { name: '../../x' }, 'backup-damaged'],
+  ])('is rejected if it has an extent %s', async (_name, extents, pack, code) => {
     const record = await backUp();
+    const put = async (area: string, content: string) => {
+      const stored = await encodeObject(Buffer.from(content), compressSync);
+      const name = nameOf('0'.repeat(16), stored);
+      store.objects.set(`v/data/${area}/${name}`, stored);
+      return name;
+    };
+    const packs = [{ name: await put('0', 'x'.repeat(4096)), sectors: 8, ...pack }];
+    const index = await put('0', JSON.stringify({ packs, extents }));
+    const tables = [await put('tables', JSON.stringify({ 0: index }))];
+    const { checksum: _old, ...manifest } = JSON.parse(
+      String(await store.get(manifestName('v/b'))),
+    );
+    store.objects.set(manifestName('v/b'), encodeDocument({ ...manifest, tables }));
+    await expect(restore(record, null)).rejects.toThrow(withCode(code));
+  });
+
+  it('of version 1 is rejected if it has ranges beyond its volume, or invalid entries', async () => {
+    const record = await backUp();
+    const manifest = { ...record, format: 'pileus-volume-backup', version: 1, dataBytes: 0 };
+    store.objects.set(manifestName('v/b'), Buffer.from(JSON.stringify(manifest)));
     const sectors = sizeBytes / 512;
     const forged = [
       [sectors, 8, dataEntry],
@@ -100,7 +130,6 @@ describe('a forged backup', () => {
       store.objects.set(objectName('v/b', 1), Buffer.concat(encodeBackupObject(object)));
       await expect(restore(record, null)).rejects.toThrow(withCode('backup-range'));
     }
-    const manifest = JSON.parse(String(store.objects.get(manifestName('v/b'))));
     const endless = { ...manifest, objects: Number.MAX_SAFE_INTEGER };
     const entries = new EntryList();
     entries.add(0, 8, zeroEntry);

@@ -149,19 +149,15 @@ it('data that was only moved is no change, also after a revert', async () => {
   expect(batch?.extents[0]).toBe(blockBytes);
 });
 
-it.each([
-  ['its full backup', 'v/s1'],
-  ['its incremental backup', 'v/s2'],
-])('a backup does not build on a chain if release 0.5.0 made %s', async (_name, prefix) => {
+it('a backup does not build on one that release 0.5.0 made', async () => {
   const { volumes, id, store, reasons, backUp } = await writtenTwice();
-  for (const snapshot of ['s1', 's2', 's3', 's4']) await volumes.snapshot(id, { id: snapshot });
-  const doubtful = await backUp('s2', await backUp('s1'));
-  const name = `${prefix}/manifest`;
-  const { mayBeParent: _unknown, ...old } = JSON.parse(String(store.objects.get(name)));
-  store.objects.set(name, Buffer.from(JSON.stringify(old)));
-  const full = await backUp('s3', doubtful);
-  const next = await backUp('s4', full);
-  expect([doubtful.chain, full.chain, next.chain]).toEqual([['v/s1'], [], ['v/s3']]);
+  for (const snapshot of ['s1', 's2', 's3']) await volumes.snapshot(id, { id: snapshot });
+  const doubtful = await backUp('s1');
+  const old = { ...doubtful, format: 'pileus-volume-backup', version: 1, dataBytes: 0 };
+  store.objects.set('v/s1/manifest', Buffer.from(JSON.stringify(old)));
+  const full = await backUp('s2', doubtful);
+  const next = await backUp('s3', full);
+  expect([full.chain, next.chain]).toEqual([[], ['v/s2']]);
   expect(reasons).toEqual([expect.stringContaining('release 0.5.0 or earlier')]);
 });
 

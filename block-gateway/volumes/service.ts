@@ -270,7 +270,7 @@ export interface VolumeService {
 
   /** Copies a snapshot to a backup store: all of it, or the changes since `parent`. */
   backup(request: BackupRequest): Promise<BackupRecord>;
-  /** Restores a backup chain into a new volume, or as a volume's replacement content. */
+  /** Restores a backup into a new volume, or as a volume's replacement content. */
   restore(request: RestoreRequest): Promise<VolumeInfo>;
 
   /** Checkpoints and closes every volume. */

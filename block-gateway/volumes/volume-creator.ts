@@ -1,19 +1,21 @@
 /** Creates volumes: empty, from a stream, or as clones. */
 
-import { randomHex } from '#common';
+import { Failure, randomHex } from '#common';
 import type { SparseBytes } from '#common/system/sparse';
 import type { Engine } from '../engine/engine.ts';
 import type { VolumeHead } from '../engine/head/head.ts';
-import { changeOwnHead, changeThisHead, missingVolume } from '../engine/head/head-row.ts';
+import { changeOwnHead, changeThisHead, findHead, missingVolume } from '../engine/head/head-row.ts';
 import { raiseEpoch } from '../engine/head/raise-epoch.ts';
 import { putCheckpoint, rawCheckpoint, rawContent } from '../engine/map/raw-checkpoint.ts';
 import type { Volume } from '../engine/volume.ts';
 import type { Attempts } from './attempts.ts';
 import type { RestoreRequest } from './backups/backup-types.ts';
-import { readManifest } from './backups/check-chain.ts';
-import { restoreInto } from './backups/restore.ts';
+import { originalSettings, restoreInto, restoreOriginal } from './backups/restore.ts';
+import { unwrapKey } from './backups/stored/backup-key.ts';
+import { keyIdOf, readManifest } from './backups/stored/manifest.ts';
 import { Cloning } from './cloning.ts';
 import { fillVolume } from './fill.ts';
+import { settleIndex } from './index-rows.ts';
 import {
   badVolume,
   checkVolumeRequest,
@@ -137,29 +139,46 @@ export class VolumeCreator {
     const { id, contentOf, name, project, record } = request;
     const present = await this.attempts.findCompleted(id);
     if (present !== undefined) return present;
-    const { keys } = this.parts.engine.context;
+    const { context } = this.parts.engine;
     const manifest = await readManifest(request, record.prefix);
     const sizeBytes = sectorAlignedSize(request.sizeBytes ?? manifest.sizeBytes);
     if (sizeBytes < manifest.sizeBytes)
       throw badVolume('The volume is smaller than its backup. Restore to a larger volume');
-    const { encryption } = manifest;
+    // Fails with a better reason than the new head would.
+    if (manifest.version === 2 && (request.passphrase === undefined || !manifest.key.byPassphrase))
+      await unwrapKey(manifest.key, { keys: context.keys, passphrase: undefined });
+    const keyId = request.newKeyId ?? keyIdOf(manifest);
     const content: NewContent = {
       ...(id === undefined ? {} : { id }),
       ...(contentOf === undefined ? {} : { contentOf }),
       name,
       project,
-      ...(encryption === undefined
-        ? {}
-        : { encryption: { keyId: encryption.keyId, cipher: encryption.cipher } }),
+      ...(keyId === undefined ? {} : { encryption: { keyId, cipher: 'aes-256-xts' } }),
     };
-    const initial = await this.newHead(content, sizeBytes);
-    const head = await this.attempts.begin({ ...initial, state: 'creating' });
-    return await this.fill(head, (volume) => restoreInto(volume, request, keys));
+    const begin = async (bytes: number) =>
+      this.attempts.begin({ ...(await this.newHead(content, bytes)), state: 'creating' });
+    if (request.isOriginal !== true || manifest.version === 1)
+      return await this.fill(await begin(sizeBytes), (to) =>
+        restoreInto(to, request, context.keys),
+      );
+    if ((await findHead(context.tables, manifest.volume)) !== undefined) {
+      const message = `The clones of the deleted volume ${id} still use its ID. Restore it as a new volume`;
+      throw new Failure('conflict', 'volume-in-use', message);
+    }
+    const restored = await this.fill(
+      await begin(sectorAlignedSize((manifest.snapshots[0] ?? manifest).sizeBytes)),
+      (volume) => restoreOriginal(volume, { ...request, manifest }, context),
+      () => originalSettings(manifest, context.clock),
+    );
+    // It has grown from the size of its first snapshot.
+    await settleIndex(context.tables, restored);
+    return restored;
   }
 
   private async fill(
     head: VolumeHead,
     copy: (volume: Volume) => Promise<void>,
+    settings?: () => Partial<VolumeHead>,
   ): Promise<VolumeHead> {
     let isLeft = false;
     try {
@@ -172,7 +191,7 @@ export class VolumeCreator {
         await closeAnyhow(volume);
       }
       isLeft = volume.head.gateway !== '';
-      return await this.attempts.finish(head);
+      return await this.attempts.finish(head, settings?.());
     } catch (error) {
       await this.attempts.undo(head);
       throw error;

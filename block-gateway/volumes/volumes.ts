@@ -10,7 +10,8 @@ import { missingSnapshot } from '../engine/points/pin-rows.ts';
 import { VolumeThreads, type VolumeThreadsOptions } from '../threads/volume-threads.ts';
 import { Attachments } from './attachments.ts';
 import { Attempts } from './attempts.ts';
-import { type BackupSource, backUp, isChangedSince } from './backups/backup.ts';
+import { backUp } from './backups/backup.ts';
+import { type BackupSource, isChangedSince } from './backups/backup-source.ts';
 import type { BackupRecord, BackupRequest, RestoreRequest } from './backups/backup-types.ts';
 import { ContentHeads } from './contents/content-heads.ts';
 import { currentContent, findCurrentHead, volumeIdOf } from './contents/content-row.ts';
@@ -90,7 +91,7 @@ export class VolumesOfGateway implements Volumes {
   readonly threads: VolumeThreads | undefined;
   /** Replaced when this machine becomes a cluster member. */
   router: Router;
-  private readonly options: VolumesOptions;
+  readonly options: VolumesOptions;
   private readonly engine: Engine;
   private readonly held: OpenVolumes;
   private readonly left: UnclosedVolumes;
@@ -450,7 +451,11 @@ export class VolumesOfGateway implements Volumes {
   }
 
   async backup(request: BackupRequest): Promise<BackupRecord> {
-    return await backUp(this.sourceOf(await this.head(request.volume)), request);
+    return await backUp(await this.backupSource(request.volume), request, this.options.random);
+  }
+
+  async backupSource(id: string): Promise<BackupSource> {
+    return this.sourceOf(await this.head(id));
   }
 
   private sourceOf(head: VolumeHead): BackupSource {

@@ -85,6 +85,7 @@ export interface EngineBackupStore {
   get(name: string): Promise<Buffer>;
   has(name: string): Promise<boolean>;
   delete(name: string): Promise<void>;
+  list(folder: string): Promise<readonly { readonly name: string; readonly bytes?: number }[]>;
 }
 
 export interface EngineBackupRecord {
@@ -242,9 +243,13 @@ export interface VolumeEngine {
     readonly id: string;
     readonly volume: string;
     readonly snapshot: string;
+    readonly name: string | undefined;
+    readonly volumeName: string | undefined;
     /** If the parent cannot be restored, the backup is a full one, and `onFull` gets the reason. */
     readonly parent?: EngineBackupRecord;
     readonly onFull?: (reason: string) => void;
+    /** Called if unchanged data was sent again, because the parent's copy is damaged. */
+    readonly onRepaired?: (bytes: number) => void;
     readonly store: EngineBackupStore;
     readonly prefix: string;
     readonly onProgress?: (progress: EngineProgress) => void;
@@ -256,9 +261,9 @@ export interface VolumeEngine {
     readonly store: EngineBackupStore;
     readonly signal?: AbortSignal;
   }): Promise<void>;
-  /** Fails with `conflict` if later backups of the chain need its objects. */
+  /** Also for a backup that did not finish. */
   deleteBackup(request: {
-    readonly record: EngineBackupRecord;
+    readonly record: Pick<EngineBackupRecord, 'prefix'>;
     readonly store: EngineBackupStore;
   }): Promise<void>;
   restore(request: {

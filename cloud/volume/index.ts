@@ -4,7 +4,6 @@ export type { VolumeCaller } from './caller.ts';
 export { keptBytesOf } from './deleted-parents.ts';
 export type {
   BackupStores,
-  EngineBackupStore,
   Projects,
   VolumeEngine,
   VolumeImages,
@@ -19,8 +18,8 @@ export type { OperatorVolumes } from './operator/for-operator.ts';
 export type { OperatorAttachment, OperatorSnapshot, OperatorVolume } from './operator/lookups.ts';
 export { type BackupCatalog, cataloguedBackup } from './recovery/backup-catalog.ts';
 export type { VolumeRecovery } from './recovery/volume-recovery.ts';
+export { parseSchedule, planPruning } from './schedules/schedule.ts';
 export type { ScheduleView } from './schedules/schedule-rows.ts';
 export { volumeSettings } from './settings.ts';
 export { currentVolumeUsage } from './status/usage.ts';
 export { type BlockStorage, createBlockStorage } from './volume-service.ts';
-export { commandPinPrefix } from './workflows/delete-volume.ts';

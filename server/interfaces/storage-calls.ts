@@ -1,6 +1,8 @@
 /** Objects, volumes and rows for the control plane, as async functions that can cross processes. */
 
 import {
+  type BackupCalls,
+  backupCalls,
   type MirrorCalls,
   mirrorCalls,
   type ReportVolumes,
@@ -39,6 +41,7 @@ export interface VolumeCalls
 export interface GatewayCalls
   extends Pick<Gateway, 'socketPath' | 'socketOf' | 'admit' | 'exportIscsi'> {
   readonly volumes: VolumeCalls;
+  readonly backups: BackupCalls;
   readonly keys: Pick<Gateway['keys'], 'ensure' | 'copyFiles' | 'compare'>;
 }
 
@@ -78,6 +81,7 @@ export function gatewayCalls(gateway: Gateway): GatewayCalls {
     socketPath,
     ...methodsOf(gateway, ['socketOf', 'admit', 'exportIscsi']),
     keys: methodsOf(gateway.keys, ['ensure', 'copyFiles', 'compare']),
+    backups: backupCalls(volumes),
     volumes: {
       ...methodsOf(volumes, ['create', 'get', 'find', 'list', 'delete', 'usage', 'reconnect']),
       ...methodsOf(volumes, ['extend', 'change', 'rekey', 'revert', 'settleReplacement']),

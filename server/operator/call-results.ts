@@ -1,6 +1,7 @@
 /** The result types of operator calls. */
 
 import type { AttachmentCredentials } from '#block-gateway';
+import type { Freed } from '#block-gateway/backups';
 import type { auditView, eventView, operationView } from '#cloud/control';
 import type {
   ExportConnection,
@@ -53,6 +54,8 @@ export interface VolumeSummary {
 }
 
 /** A control plane of release 0.5.0 sends neither field. Times are in ISO 8601. */
+export type DeletedBackups = Freed & { readonly deleted: readonly string[] };
+
 export interface RevertedVolume extends VolumeSummary {
   readonly reverted_to?: { readonly time: string; readonly snapshot?: string };
   /** The snapshot of the state before the revert. */

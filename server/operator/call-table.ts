@@ -1,7 +1,12 @@
 /** The argument schema and result type of every operator call, for commands and the control API. */
 
 import { Type } from 'typebox';
-import type { BackupRecord } from '#block-gateway/backups';
+import type {
+  CreatedBackup,
+  ListedBackup,
+  OpenPlace,
+  VerifiedBackup,
+} from '#block-gateway/backups';
 import type { BucketTrafficReport } from '#cloud/dashboard/history/bucket-traffic';
 import type { HistoryReport } from '#cloud/dashboard/history/history-report';
 import type { MachineLoadReport } from '#cloud/dashboard/history/machine-load';
@@ -81,8 +86,31 @@ const volumeSettings = {
   durability: optional(Type.Enum(['local', 'replicated'])),
   snapshots: optional(text(100)),
 };
-/** An absolute path on the cloud's machine, or a container of the admin project. */
-const backupTarget = { folder: optional(path), container: optional(name) };
+const s3Endpoint = Type.Object({
+  endpoint: path,
+  accessKey: password,
+  secretKey: password,
+  sessionToken: optional(text(16_384)),
+  region: optional(name),
+  caFile: optional(path),
+});
+const backupTarget = {
+  /** An absolute path on the caller's machine. */
+  folder: optional(path),
+  /** A member that forwards the call sends this in place of `folder`. */
+  memberFolder: optional(
+    Type.Unsafe<OpenPlace>(
+      Type.Object({ store: Type.Object({ list: Type.Function([], Type.Unknown()) }) }),
+    ),
+  ),
+  s3: optional(
+    Type.Object({ s3: s3Endpoint, bucket: name, prefix: Type.String({ maxLength: 512 }) }),
+  ),
+  /** Of the admin project. */
+  container: optional(name),
+};
+const backupAccess = { ...backupTarget, passphrase: optional(password) };
+const backup = text(512);
 const role = Type.Enum(['admin', 'manager', 'member', 'reader']);
 const invocation = { service: name, method: name, args: Type.Array(Type.Unknown()) };
 
@@ -300,8 +328,24 @@ export const callTable = {
   }).returns<answers.VolumeExportInfo>(),
   'volume-attachments': takes({ volume }).returns<readonly answers.AttachmentSummary[]>(),
   'volume-detach': takes({ volume, attachment: name, force: flag }).returns<void>(),
-  'volume-backup': takes({ volume, full: flag, ...backupTarget }).returns<
-    BackupRecord & { fullReason?: string }
+  'volume-backup': takes({ volume, name: optional(name), full: flag, ...backupAccess }).returns<
+    CreatedBackup & { keyId?: string }
   >(),
-  'volume-restore': takes({ backup: name, name, ...backupTarget }).returns<answers.VolumeSummary>(),
+  'volume-backup-list': takes({ volume: filter, ...backupTarget }).returns<
+    readonly ListedBackup[]
+  >(),
+  'volume-backup-verify': takes({
+    backup: optional(backup),
+    sampleBytes: optional(size),
+    ...backupAccess,
+  }).returns<readonly VerifiedBackup[]>(),
+  'volume-backup-delete': takes({ backup, ...backupTarget }).returns<answers.DeletedBackups>(),
+  'volume-backup-prune': takes({
+    volume: filter,
+    keep: optional(text(100)),
+    keepLast: optional(size),
+    dryRun: flag,
+    ...backupTarget,
+  }).returns<answers.DeletedBackups>(),
+  'volume-restore': takes({ backup, name, ...backupAccess }).returns<answers.VolumeSummary>(),
 };

@@ -105,6 +105,14 @@ test('a command sends its file to the controller, and the created key reaches al
   expect(c.read('secrets/volume-key-later')).toMatch(/^[0-9a-f]{64}/);
 });
 
+test('a member that is not the controller backs up a volume to a folder of its own', async () => {
+  const folder = b.folder.path('..', 'backups');
+  await b.call('volume-backup', { volume: 'disk', folder });
+  expect(await b.call('volume-backup-verify', { folder })).toEqual([
+    { backup: expect.any(String), readBytes: mib, comparedBytes: mib },
+  ]);
+});
+
 test('concurrent uploads through all members stay within a quota', async () => {
   const { url, token } = await cloud.session();
   const headers = { 'x-auth-token': token, 'x-container-meta-quota-bytes': '3000' };

@@ -82,8 +82,9 @@ volume-content:
   test: block-gateway/golden/golden.test.ts
   1: block-gateway/golden/volume-content-1.bin
 volume-backup:
-  test: block-gateway/golden/golden.test.ts
-  1: block-gateway/golden/volume-backup-1.bin
+  test: block-gateway/golden/backup-folders.test.ts
+  1: block-gateway/golden/volume-backup-1-folder.json.gz
+  2: block-gateway/golden/volume-backup-2-folder.json.gz
 volume-memory:
   test: block-gateway/golden/golden.test.ts
   1: block-gateway/golden/volume-memory-1.bin.gz

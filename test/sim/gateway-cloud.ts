@@ -1,6 +1,6 @@
 /** A real gateway over an in-memory cluster, for tests of the volume API. */
 import type { KeyStore } from '#block-gateway';
-import { checkChain, deleteBackup } from '#block-gateway/backups';
+import { checkBackup, deleteBackup } from '#block-gateway/backups';
 import { snapshotBytes } from '#block-gateway/volume-bytes';
 import type { VolumeEngine } from '#cloud/volume';
 import { createMetrics, MemoryDisk, silentLogger, systemClock, systemRandom } from '#common';
@@ -30,7 +30,7 @@ export async function gatewayOver(
     ...(keys === undefined ? {} : { keys }),
   });
   const gateway = Object.assign(Object.create(volumes) as VolumesOfGateway, {
-    checkBackup: checkChain,
+    checkBackup,
     deleteBackup,
     contents: (volume: string, snapshot: string) => snapshotBytes(volumes, volume, snapshot),
   });

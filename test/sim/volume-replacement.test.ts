@@ -49,6 +49,10 @@ const deleteObjects = (scene: VolumeFixture, ending: string) => {
   for (const name of objects.keys()) if (name.endsWith(ending)) objects.delete(name);
 };
 
+/** A backup writes its data just before its index. */
+const newestPack = ({ remains }: VolumeFixture): string =>
+  [...remains.objects.keys()].filter((name) => name.includes('/data/0/')).at(-2) ?? 'none';
+
 /** Runs `then` right after the next content swap. */
 function afterSwap(scene: VolumeFixture, then: () => Promise<void>): void {
   const { gateway, volumes } = scene;
@@ -178,16 +182,14 @@ const faults: readonly Fault[] = [
   {
     kind: 'restore',
     when: 'an object is gone',
-    says: '/00000001',
-    cause: (scene) => deleteObjects(scene, '/00000001'),
+    says: '/data/0/',
+    cause: (scene) => deleteObjects(scene, newestPack(scene)),
   },
   {
     kind: 'restore',
     when: 'an object is damaged',
     says: 'is corrupt',
-    cause: ({ remains }) => {
-      for (const [name, body] of remains.objects) if (name.endsWith('/00000001')) body.fill(9, 100);
-    },
+    cause: (scene) => void scene.remains.objects.get(newestPack(scene))?.fill(9, 20),
   },
   {
     kind: 'restore',
@@ -361,21 +363,21 @@ describe('an operation of a release that deleted the old content first', () => {
 
 describe('an incremental backup', () => {
   it.each([
-    { when: 'the first manifest of its chain is gone', ending: '/manifest' },
-    { when: 'an object of the first backup is gone', ending: '/00000001' },
-    { when: 'the volume has another key', ending: undefined },
-  ])('becomes a full one when $when', async ({ ending }) => {
+    { when: "its parent's manifest is gone", gone: () => '/manifest', says: 'is a full backup' },
+    { when: 'an object of its parent is gone', gone: newestPack, says: 'is damaged' },
+    { when: 'the volume has another key', gone: undefined, says: 'is a full backup' },
+  ])('is whole when $when', async ({ gone, says }) => {
     const scene = await VolumeFixture.start('safe');
     expect(await scene.backUp({ incremental: true })).toMatchObject({ is_incremental: true });
-    if (ending !== undefined) deleteObjects(scene, `${scene.backupId}${ending}`);
+    if (gone !== undefined) deleteObjects(scene, gone(scene));
     else {
       await act(scene, { 'pileus:rotate-key': {} });
       await scene.cloud.settled();
     }
     await scene.write(bytes.later, 8192);
     const backup = await scene.backUp({ incremental: true });
-    expect(backup).toMatchObject({ status: 'available', is_incremental: false });
-    expect(await scene.messages()).toEqual([expect.stringContaining('is a full backup')]);
+    expect(backup).toMatchObject({ status: 'available', is_incremental: says === 'is damaged' });
+    expect(await scene.messages()).toEqual([expect.stringContaining(says)]);
     const { restore } = await scene.ask('POST', `/backups/${backup.id}/restore`, { restore: {} });
     const found = [await scene.read(restore.volume_id), await scene.read(restore.volume_id, 8192)];
     expect(found).toEqual([bytes.present, bytes.later]);

@@ -82,15 +82,12 @@ function subjectsOf({ on }: Pick<Operation, 'on'>, stored: SnapshotKind): readon
 const isOfWorkflow = (call: Call | undefined): boolean =>
   call?.store === 'gateway' || (call?.store === 'sql' && !call.name.startsWith('select operation'));
 
-// TODO(backups): deleting a failed backup leaves its objects in the store.
-const notUndone = ['backup gateway'];
-
 /** A read has no effect, so a failure or a crash after it is the same as one before it. */
 function plansOf(calls: readonly Call[]): Plan[] {
-  return calls.flatMap(({ store, name, writes }, at) => {
+  return calls.flatMap(({ store, writes }, at) => {
     const modes: Mode[] = writes ? ['before', 'after', 'crash', 'outage'] : ['before'];
     // A workflow repeats a step that fails once, so only this mode undoes one that had its effect.
-    if (writes && store === 'gateway' && !notUndone.includes(name)) modes.push('outage after');
+    if (writes && store === 'gateway') modes.push('outage after');
     return modes.map((mode) => ({ at, mode }));
   });
 }

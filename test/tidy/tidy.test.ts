@@ -190,9 +190,9 @@ describe('seams', () => {
       what: 'the disk that data lies on',
       pattern: /from 'node:fs/,
       // The iSCSI targets' files are mounts and sockets of tgtd, and hold no data. MinIO's
-      // folder is a foreign store, which is only read.
+      // folder and a folder of backups are foreign stores.
       except:
-        /^(?!(storage-node|quorum|replicator|objects|block-gateway)\/)|\/(iscsi|minio-folder)\//,
+        /^(?!(storage-node|quorum|replicator|objects|block-gateway)\/)|\/(iscsi|minio-folder|backup-stores)\//,
     },
     {
       what: "the object service's entry for the replicator",

@@ -12,7 +12,6 @@ const storage =
 const harmless = {
   'block-gateway/engine/engine.ts': 'shows when lost writes were found',
   'block-gateway/volumes/attachments.ts': 'shows when an attachment was made',
-  'block-gateway/volumes/backups/backup.ts': 'shows when a backup was made',
   'block-gateway/volumes/holder/reports.ts': 'ends the graphs of I/O',
   'block-gateway/volumes/holder/traffic.ts': 'shows when a client connected',
   'quorum/threads/owned-tables.ts': 'repeats a check after a jump',

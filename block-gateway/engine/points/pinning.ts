@@ -202,7 +202,8 @@ export class Pinning {
     const firstUnstored = queue.unstored[0]?.segment.number ?? border;
     assert(firstUnstored >= border, 'all segments of a pin are stored');
     await headWriter.change((head) => {
-      if (head.state !== 'ready') {
+      // Only a restore can reach a volume that is being created.
+      if (head.state !== 'ready' && head.state !== 'creating') {
         throw new Failure(
           'conflict',
           'volume-not-ready',

@@ -8,7 +8,10 @@ import { cacheBlockBytes, sectorBytes } from '../units.ts';
 /** Injectable, so that tests can avoid the thread pool. */
 export type Compress = (block: Buffer) => Promise<Buffer>;
 
-export const zstd: Compress = promisify(zstdCompress);
+const compressInPool = promisify(zstdCompress);
+
+/** Each chunk of output costs a round trip to the thread pool. */
+export const zstd: Compress = (block) => compressInPool(block, { chunkSize: block.length + 1024 });
 
 const shareMax = 7 / 8;
 /** The shortest input that XTS can encrypt. */

@@ -95,7 +95,7 @@ describe('backups', () => {
     }
     const backups: { readonly record: BackupRecord; readonly content: Buffer }[] = [];
     let changed = 0;
-    let shipped = 0;
+    let [found, shipped] = [0, 0];
     for (let turn = 0; turn < turns; turn++) {
       const blocks = turn === 0 ? 0 : await changeSome(id, content, random);
       if (turn % 3 === 0) await clock.advance(3000);
@@ -111,6 +111,7 @@ describe('backups', () => {
       });
       if (turn > 0) {
         changed += blocks * blockBytes;
+        found += record.changedBytes;
         shipped += record.shippedBytes;
         await volumes.deleteSnapshot(id, `s${turn - 1}`);
       }
@@ -119,7 +120,9 @@ describe('backups', () => {
     const { rewrittenBytes } = volume.stats();
     release();
     expect(rewrittenBytes).toBeGreaterThan(0);
-    expect(shipped / changed).toBeLessThan(1.02);
+    expect(found).toBe(changed);
+    // Each backup also has a complete index, and the rest of packs that are mostly unused.
+    expect(shipped / changed).toBeLessThan(turns > 40 ? 2 : 1.2);
     for (const { record, content: was } of restored.flatMap((turn) => backups[turn] ?? [])) {
       const again: BackupRecord = JSON.parse(JSON.stringify(record));
       const copy = await elsewhere.restore({ record: again, store, name: 'r', project: 'p' });
@@ -127,13 +130,13 @@ describe('backups', () => {
     }
     const broken = new MemoryBackups();
     for (const [name, bytes] of store.objects) broken.objects.set(name, Buffer.from(bytes));
-    const victim = broken.objects.get('v/0/00000001');
+    const [victim] = broken.objects.values();
     victim?.writeUInt8((victim.readUInt8(70_000) ^ 1) & 255, 70_000);
     const record = backups[0]?.record;
     if (record === undefined) throw new Error('no backup');
     const name = { name: 'x', project: 'p' };
     await expect(elsewhere.restore({ record, store: broken, ...name })).rejects.toThrow(
-      withCode('volume-data-corrupt'),
+      withCode('backup-damaged'),
     );
     expect((await elsewhere.list('p')).entries.filter((one) => one.name === 'x')).toEqual([]);
   });

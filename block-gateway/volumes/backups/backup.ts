@@ -1,208 +1,223 @@
-/** Writes a snapshot's changes as objects of up to 8 MiB, and then the manifest. */
-
-import { Failure } from '#common';
-import { Ciphers } from '../../engine/ciphers.ts';
-import type { EngineContext } from '../../engine/context.ts';
-import type { VolumeHead } from '../../engine/head/head.ts';
-import { dataEntry, EntryList, entriesMax, zeroEntry } from '../../engine/map/entries.ts';
-import type { Pin } from '../../engine/points/pin-rows.ts';
-import type { ReadOnlyVolume } from '../../engine/reading/read-only-volume.ts';
-import { bytesOf, sectorBytes } from '../../engine/units.ts';
+/**
+ * Makes a backup. A deletion removes a manifest before it looks for drafts, so either it sees this
+ * backup's draft, or step 2 sees the deletion:
+ *   1. Write a draft, which names the parent's tables and the run.
+ *   2. Check that the parent, and the draft whose run is continued, still exist.
+ *   3. Send the data.
+ *   4. Write the manifest, and check that the draft still exists.
+ *   5. Delete the draft. After a failure it stays, so that the next attempt can continue its run.
+ */
+import { Failure, isFailure, type Random, randomHex } from '#common';
 import { volumeIdOf } from '../contents/content-row.ts';
 import type { OpenPoint } from '../service.ts';
-import {
-  backupDataBytesMax,
-  encodeBackupObject,
-  encodeManifest,
-  manifestName,
-  objectName,
-} from './backup-format.ts';
+import { type BackupSource, findPoint } from './backup-source.ts';
 import type { BackupRecord, BackupRequest } from './backup-types.ts';
-import { type ChangedRange, changedRanges, checkNotCancelled } from './changed-ranges.ts';
-import { findChainFault } from './check-chain.ts';
+import { orDamage } from './failures.ts';
+import { type Base, Shipment } from './shipment.ts';
+import { BackupFolder, folderOf } from './stored/backup-folder.ts';
+import {
+  type BackupKey,
+  findReusableKey,
+  newBackupKey,
+  type Secrets,
+} from './stored/backup-key.ts';
+import { runLength } from './stored/data-object.ts';
+import { OwnDraft, overtaken, readDrafts } from './stored/draft.ts';
+import {
+  encodeManifest,
+  findManifest,
+  type Manifest,
+  manifestName,
+  readManifest,
+  type SavedPoint,
+  tablesOf,
+} from './stored/manifest.ts';
 
-export interface BackupSource {
-  readonly context: EngineContext;
-  readonly head: VolumeHead;
-  /** Without a snapshot, opens the current state. */
-  readonly open: (snapshot: string | undefined) => Promise<OpenPoint>;
+interface Attempt {
+  readonly source: BackupSource;
+  readonly request: BackupRequest;
+  readonly folder: BackupFolder;
+  readonly secrets: Secrets;
+  readonly random: Random;
 }
 
-export async function backUp(source: BackupSource, input: BackupRequest): Promise<BackupRecord> {
-  const { head, open } = source;
-  const request = await withSoundParent(head, input);
-  const { parent, snapshot } = request;
-  const now = await open(snapshot);
+interface Parent extends Base {
+  readonly saved: Manifest;
+  readonly prefix: string;
+  readonly key: BackupKey;
+}
+
+export async function backUp(
+  source: BackupSource,
+  request: BackupRequest,
+  random: Random,
+): Promise<BackupRecord> {
+  const { store, prefix, passphrase } = request;
+  const secrets = { keys: source.context.keys, keyId: source.head.encryption?.keyId, passphrase };
+  const folder = new BackupFolder(store, folderOf(prefix));
+  const attempt = { source, request, folder, secrets, random };
+  const now = await source.open(request.snapshot);
   try {
-    if (parent === undefined) return await shipPoint(source, request, now);
-    const before = await open(parent.snapshot);
-    try {
-      return await shipPoint(source, request, now, before);
-    } finally {
-      await before.release();
-    }
+    // The second try no longer finds what was deleted during the first.
+    const record = (await tryBackUp(attempt, now)) ?? (await tryBackUp(attempt, now));
+    if (record === undefined) throw overtaken();
+    return record;
   } finally {
     await now.release();
   }
 }
 
-/** Drops a parent that lacks objects, may be wrong, or has another key than the volume. */
-async function withSoundParent(head: VolumeHead, request: BackupRequest): Promise<BackupRequest> {
-  const { parent: record, ...full } = request;
-  if (record === undefined) return request;
-  if (record.volume !== volumeIdOf(head))
-    throw new Failure(
-      'invalid',
-      'bad-backup',
-      'The parent backup belongs to another volume. Create a full backup',
-    );
-  const { store, signal } = request;
-  const keyId = head.encryption?.keyId ?? null;
-  const fault = await findChainFault({ record, store, keyId, signal });
-  if (fault === undefined) return request;
-  request.onFull?.(fault.message);
-  return full;
-}
-
-async function shipPoint(
-  source: BackupSource,
-  request: BackupRequest,
-  now: OpenPoint,
-  before?: OpenPoint,
-): Promise<BackupRecord> {
-  const { context, head } = source;
-  const { keys, clock } = context;
-  const ranges = changesOf(source, now, before, request.signal);
-  const ciphers = await Ciphers.open(keys, head.encryption);
-  const { pin, volume: point } = now;
-  return await ship({ request, head, pin, point, ciphers, ranges, nowUs: clock.nowUs() });
-}
-
-/** Whether the volume was written after the snapshot. Cleaning does not count. */
-export async function isChangedSince(source: BackupSource, snapshot: string): Promise<boolean> {
-  const before = await source.open(snapshot);
+/** Undefined if step 2 fails. */
+async function tryBackUp(attempt: Attempt, now: OpenPoint): Promise<BackupRecord | undefined> {
+  const { source, request, folder } = attempt;
+  const found = request.parent && (await orDamage(openParent(attempt, request.parent.prefix)));
+  const parent = typeof found === 'string' || isFailure(found) ? undefined : found;
   try {
-    const now = await source.open(undefined);
-    try {
-      if (now.pin.sizeBytes !== before.pin.sizeBytes) return true;
-      for await (const _range of changesOf(source, now, before)) return true;
-      return false;
-    } finally {
-      await now.release();
-    }
+    if (typeof found === 'string') request.onFull?.(found);
+    if (isFailure(found)) request.onFull?.(found.message);
+    const begun = await begin(attempt, parent);
+    if (begun === undefined) return undefined;
+    const { draft, key, wrapped } = begun;
+    const generation = parent === undefined ? 0 : parent.saved.generation + 1;
+    const shipment = new Shipment({ source, request, folder, draft, key, generation });
+    const points = await shipPoints(attempt, shipment, { now, parent });
+    const { objects, changedBytes, shippedBytes, repairedBytes } = shipment;
+    const { id, prefix, snapshot } = request;
+    const base = parent?.saved.base ?? prefix;
+    const manifest = {
+      ...points,
+      ...describe(attempt),
+      base,
+      generation,
+      shippedBytes,
+      key: wrapped,
+    };
+    const encoded = encodeManifest(manifest);
+    await commit(attempt, draft, encoded);
+    if (repairedBytes > 0) request.onRepaired?.(repairedBytes);
+    const { volume, sizeBytes, createdUs } = manifest;
+    const chain = parent === undefined ? [] : [...(request.parent?.chain ?? []), parent.prefix];
+    const sent = { objects, changedBytes, shippedBytes: shippedBytes + encoded.length };
+    return { id, volume, snapshot, sizeBytes, createdUs, prefix, chain, ...sent };
   } finally {
-    await before.release();
+    await parent?.point.release();
   }
 }
 
-export function changesOf(
-  { context: { blobs }, head }: BackupSource,
-  now: OpenPoint,
-  before: OpenPoint | undefined,
-  signal?: AbortSignal,
-): AsyncIterable<ChangedRange> {
-  const points = { now: now.volume, before: before?.volume };
-  const { lineage } = now.pin;
-  const isOneLineage = lineage !== undefined && lineage === before?.pin.lineage;
-  return changedRanges({ blobs, volumeId: head.id, ...points, isOneLineage, signal });
-}
-
-interface Shipping {
-  readonly request: BackupRequest;
-  readonly head: VolumeHead;
-  readonly pin: Pin;
-  readonly point: ReadOnlyVolume;
-  readonly ciphers: Ciphers;
-  readonly ranges: AsyncIterable<ChangedRange>;
-  readonly nowUs: number;
-}
-
-const pieceBytes = 1024 * 1024;
-
-async function ship(parts: Shipping): Promise<BackupRecord> {
-  const { request, head, pin, nowUs } = parts;
-  const shipment = new Shipment(parts);
-  for await (const range of parts.ranges) {
-    checkNotCancelled(request.signal);
-    await shipment.add(range);
+/** Returns the reason if the backup cannot be a parent. */
+async function openParent(attempt: Attempt, prefix: string): Promise<Parent | string> {
+  const { source, folder, secrets } = attempt;
+  const saved = await readManifest(folder, prefix);
+  if (saved.version === 1)
+    return 'The earlier backup is by release 0.5.0 or earlier and may hold wrong data. Prefer the new backup';
+  if (saved.volume !== volumeIdOf(source.head) || folderOf(prefix) !== folder.path) {
+    const message = 'The parent backup belongs to another volume. Create a full backup';
+    throw new Failure('invalid', 'bad-backup', message);
   }
-  await shipment.send();
-  const { objects, changedBytes, shippedBytes } = shipment;
-  const manifest = encodeManifest({
-    volume: head.id,
-    sizeBytes: pin.sizeBytes,
-    createdUs: nowUs,
-    objects,
-    dataBytes: changedBytes,
-    mayBeParent: true,
-    ...(head.encryption === undefined ? {} : { encryption: head.encryption }),
-  });
-  await request.store.put(manifestName(request.prefix), [manifest]);
-  const { parent } = request;
-  return {
-    id: request.id,
-    volume: volumeIdOf(head),
-    snapshot: pin.id,
-    sizeBytes: pin.sizeBytes,
-    createdUs: nowUs,
-    prefix: request.prefix,
-    chain: parent === undefined ? [] : [...parent.chain, parent.prefix],
-    objects,
-    changedBytes,
-    shippedBytes: shippedBytes + manifest.length,
+  const key = await findReusableKey(saved.key, secrets);
+  if (key === undefined) return 'The earlier backup has another key or passphrase';
+  await folder.readRegions(tablesOf(saved));
+  const point = await findPoint(source, saved.snapshot);
+  if (point?.pin.createdUs === saved.pinnedUs) return { saved, prefix, key, point };
+  await point?.release();
+  return "The volume no longer has the earlier backup's snapshot";
+}
+
+async function begin({ source, request, secrets, random }: Attempt, parent: Parent | undefined) {
+  const { store, prefix, resumes = prefix } = request;
+  const drafts = await orDamage(readDrafts(store, resumes));
+  const [earlier] = isFailure(drafts) ? [] : drafts;
+  const { key, wrapped } =
+    parent?.key ??
+    (earlier && (await findReusableKey(earlier.key, secrets))) ??
+    (await newBackupKey(secrets, random));
+  const own = randomHex(random, runLength / 2);
+  const tables = tablesOf(parent?.saved);
+  const content = {
+    path: `${prefix}/draft-${own}`,
+    run: earlier?.run ?? own,
+    tables,
+    key: wrapped,
   };
+  const draft = new OwnDraft(store, source.context.clock, content);
+  await draft.write();
+  const tablesNow = tablesOf(parent && (await findManifest(store, parent.prefix)));
+  if (
+    tablesNow.join() === tables.join() &&
+    (earlier === undefined || (await store.has(earlier.path)))
+  )
+    return { draft, key, wrapped };
+  await draft.delete();
+  return undefined;
 }
 
-class Shipment {
-  private readonly parts: Shipping;
-  private entries = new EntryList();
-  private data: Buffer | undefined;
-  private used = 0;
-  objects = 0;
-  changedBytes = 0;
-  shippedBytes = 0;
-
-  constructor(parts: Shipping) {
-    this.parts = parts;
-  }
-
-  async add(range: ChangedRange): Promise<void> {
-    const { offset, length, hole } = range;
-    if (hole) {
-      if (this.entries.count >= entriesMax) await this.send();
-      this.entries.add(offset / sectorBytes, length / sectorBytes, zeroEntry);
-      return;
-    }
-    for (let done = 0; done < length; ) {
-      const freeBytes = backupDataBytesMax - this.used;
-      if (freeBytes === 0 || this.entries.count >= entriesMax) {
-        await this.send();
-        continue;
+/** Each new snapshot is sent as the changes since the one before it. */
+async function shipPoints(
+  { source, request }: Attempt,
+  shipment: Shipment,
+  { now, parent }: { readonly now: OpenPoint; readonly parent: Parent | undefined },
+) {
+  const snapshots: SavedPoint[] = [];
+  const wanted = (request.whole?.snapshots ?? [])
+    .filter(({ sizeBytes }) => sizeBytes <= now.pin.sizeBytes)
+    .sort((a, b) => a.sizeBytes - b.sizeBytes || a.createdUs - b.createdUs);
+  let previous: Base | undefined;
+  try {
+    for (const { id } of wanted) {
+      const point = await findPoint(source, id);
+      if (point === undefined) continue;
+      let unneeded: OpenPoint | undefined = point;
+      try {
+        const known = parent?.saved.snapshots.find(
+          ({ snapshot, pinnedUs }) => snapshot === id && pinnedUs === point.pin.createdUs,
+        );
+        const saved = await shipment.ship(
+          point,
+          known ? { point, saved: known } : (previous ?? parent),
+        );
+        snapshots.push(saved);
+        if (known === undefined) [unneeded, previous] = [previous?.point, { point, saved }];
+      } finally {
+        await unneeded?.release();
       }
-      const bytes = Math.min(length - done, freeBytes, pieceBytes);
-      this.data ??= Buffer.alloc(backupDataBytesMax);
-      await this.parts.point.read(offset + done, bytes, this.data, this.used);
-      this.entries.add((offset + done) / sectorBytes, bytes / sectorBytes, dataEntry);
-      this.used += bytes;
-      done += bytes;
     }
+    const { expiresUs: _ofPin, ...own } = await shipment.ship(now, previous ?? parent);
+    return { ...own, snapshots };
+  } finally {
+    await previous?.point.release();
   }
+}
 
-  async send(): Promise<void> {
-    const { entries, parts } = this;
-    if (entries.count === 0) return;
-    const { request, head, ciphers } = parts;
-    const number = ++this.objects;
-    const data = this.data?.subarray(0, this.used) ?? Buffer.alloc(0);
-    const object = { volume: head.id, number, entries, data };
-    const chunks = encodeBackupObject(object, ciphers.of(head.id));
-    await request.store.put(objectName(request.prefix, number), chunks);
-    this.changedBytes += this.used;
-    this.shippedBytes += bytesOf(chunks);
-    this.entries = new EntryList();
-    // The backup store may still reference the buffer.
-    this.data = undefined;
-    this.used = 0;
-    request.onProgress?.({ doneBytes: this.changedBytes, totalBytes: parts.point.liveBytes });
+function describe({ source: { head, context }, request }: Attempt) {
+  const { sealed = false, mirror = false, retentionS = 0, qos = {} } = head;
+  const durability = head.durabilityChosen === true ? head.durability : undefined;
+  return {
+    version: 2,
+    name: request.name ?? '',
+    volume: volumeIdOf(head),
+    volumeName: request.volumeName ?? head.name,
+    project: head.project,
+    createdUs: Math.floor(context.clock.latestUs()),
+    settings: { sealed, mirror, retentionS, qos, durability },
+    attachments: request.whole?.attachments ?? [],
+  } as const;
+}
+
+async function commit({ source, request }: Attempt, draft: OwnDraft, manifest: Buffer) {
+  const { store, prefix } = request;
+  await draft.check();
+  await store.put(manifestName(prefix), [manifest]);
+  if (!(await draft.exists())) {
+    await store.delete(manifestName(prefix));
+    throw overtaken();
+  }
+  try {
+    await draft.delete();
+  } catch (error) {
+    if (!isFailure(error) || error.kind === 'bug') throw error;
+    source.context.log.warn(
+      { err: error, prefix },
+      'could not delete the draft of a complete backup',
+    );
   }
 }

@@ -6,7 +6,7 @@
  * state that descends from it. Across lineages, data with equal births is read and compared.
  * What is corrupt or missing in the earlier snapshot counts as changed.
  */
-import { Failure, isFailure } from '#common';
+import { isFailure } from '#common';
 import type { Blobs } from '#quorum';
 import { differenceOf } from '../../engine/map/difference.ts';
 import type { ExtentLookup } from '../../engine/map/extent-map.ts';
@@ -14,6 +14,7 @@ import type { ReadOnlyVolume } from '../../engine/reading/read-only-volume.ts';
 import { Births } from '../../engine/segments/births.ts';
 import type { Segment } from '../../engine/segments/segments.ts';
 import { sectorBytes } from '../../engine/units.ts';
+import { checkNotCancelled } from './failures.ts';
 
 export interface ChangedRange {
   readonly offset: number;
@@ -135,10 +136,4 @@ async function unlessDamaged<T>(reading: Promise<T>): Promise<T | undefined> {
     if (isFailure(error, 'corrupt') || isFailure(error, 'missing')) return undefined;
     throw error;
   }
-}
-
-export function checkNotCancelled(signal: AbortSignal | undefined): void {
-  if (signal?.aborted !== true) return;
-  const message = 'The backup was cancelled. Start it again if it is still needed';
-  throw new Failure('closed', 'backup-cancelled', message);
 }

@@ -4,7 +4,7 @@ import type { ReadOnlyVolume } from '../../engine/reading/read-only-volume.ts';
 import { findCurrentHead } from '../contents/content-row.ts';
 import { requireHead } from '../points.ts';
 import type { VolumesOfGateway } from '../volumes.ts';
-import { type BackupSource, changesOf, isChangedSince } from './backup.ts';
+import { type BackupSource, changesOf, isChangedSince } from './backup-source.ts';
 import type { ChangedRange } from './changed-ranges.ts';
 import { type ChunkDigests, digestChunks, rangesOfChunks } from './chunk-digests.ts';
 

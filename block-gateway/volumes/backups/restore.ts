@@ -1,105 +1,56 @@
-/** Restores a backup chain newest first, skipping ranges that are already restored. */
-
-import { Failure } from '#common';
-import { Ciphers, type KeyStore } from '../../engine/ciphers.ts';
-import { dataEntry, holdsData, zeroEntry } from '../../engine/map/entries.ts';
-import { type ExtentLookup, ExtentMap } from '../../engine/map/extent-map.ts';
-import { extentSectorsMax } from '../../engine/map/extent-region.ts';
-import { sectorBytes } from '../../engine/units.ts';
+/** Fills a new volume from a backup. It only reads from the backup store. */
+import type { Clock } from '#common';
+import type { KeyStore } from '../../engine/ciphers.ts';
+import type { EngineContext } from '../../engine/context.ts';
+import type { VolumeHead } from '../../engine/head/head.ts';
+import { scheduleExpiry } from '../../engine/points/expiry-rows.ts';
 import type { Volume } from '../../engine/volume.ts';
-import { type BackupObject, decodeBackupObject, objectName } from './backup-format.ts';
-import type { RestoreRequest } from './backup-types.ts';
-import { readManifest, readObject } from './check-chain.ts';
-
-type Target = Pick<Volume, 'sizeBytes' | 'write'>;
+import { importAttachment } from '../attachments.ts';
+import { checkSnapshot, sectorAlignedSize } from '../new-volume.ts';
+import { BackupReader } from './backup-reader.ts';
+import type { Reading } from './backup-types.ts';
+import { type Manifest, pointsOf, readManifest } from './stored/manifest.ts';
+import { restoreChain } from './version-1/restore-chain.ts';
 
 export async function restoreInto(
-  volume: Target,
-  request: RestoreRequest,
+  volume: Pick<Volume, 'sizeBytes' | 'write'>,
+  reading: Reading,
   keys: KeyStore,
 ): Promise<void> {
-  const { record, signal, onProgress } = request;
-  const restoring = new Restoring(volume);
-  const prefixes = [...record.chain, record.prefix].reverse();
-  const manifests = await Promise.all(prefixes.map((prefix) => readManifest(request, prefix)));
-  const totalBytes = manifests.reduce((sum, manifest) => sum + manifest.dataBytes, 0);
-  let doneBytes = 0;
-  for (const [index, manifest] of manifests.entries()) {
-    const ciphers = await Ciphers.open(keys, manifest.encryption);
-    const cipher = ciphers.of(manifest.volume);
-    restoring.nextBackup();
-    for (let number = 1; number <= manifest.objects; number++) {
-      if (signal?.aborted === true)
-        throw new Failure(
-          'closed',
-          'restore-cancelled',
-          'The restore was cancelled. Start it again if it is still needed',
-        );
-      const source = await readObject(request.store, objectName(prefixes[index] ?? '', number));
-      const object = decodeBackupObject(source, { volume: manifest.volume, number }, cipher);
-      checkRanges(object, volume.sizeBytes / sectorBytes);
-      await restoring.apply(object);
-      doneBytes += object.data.length;
-      onProgress?.({ doneBytes, totalBytes });
-    }
-  }
+  const manifest = await readManifest(reading, reading.record.prefix);
+  if (manifest.version === 1) return await restoreChain(volume, reading, keys);
+  await (await BackupReader.open(reading, manifest, keys)).read(manifest, volume);
 }
 
-/** The backup store is untrusted, so entries are validated before use. */
-function checkRanges({ entries, number }: BackupObject, sectorsMax: number): void {
-  for (let at = 0; at < entries.count; at++) {
-    const kind = entries.kind(at);
-    const end = entries.start(at) + entries.sectors(at);
-    if ((kind === dataEntry || kind === zeroEntry) && end <= sectorsMax) continue;
-    const message = 'The backup has a range beyond the end of its volume. Use another backup';
-    throw new Failure('corrupt', 'backup-range', message, { facts: { number, kind, end } });
+/** Takes the volume through the state of each snapshot, so that they share their data again. */
+export async function restoreOriginal(
+  volume: Volume,
+  reading: Reading & { readonly manifest: Manifest },
+  { keys, tables }: EngineContext,
+): Promise<void> {
+  const { manifest } = reading;
+  const reader = await BackupReader.open(reading, manifest, keys);
+  for (const point of pointsOf(manifest)) {
+    const { snapshot: id, name, expiresUs } = point;
+    const sizeBytes = sectorAlignedSize(point.sizeBytes);
+    if (sizeBytes > volume.sizeBytes) await volume.change((head) => ({ ...head, sizeBytes }));
+    await reader.read(point, volume);
+    if (point === manifest) break;
+    checkSnapshot(id, name);
+    await volume.pin({ id, name, state: 'live', ...(expiresUs !== undefined && { expiresUs }) });
+    if (expiresUs !== undefined) await scheduleExpiry(tables, volume.head.id, expiresUs);
   }
+  for (const row of manifest.attachments) await importAttachment(tables, volume.head.id, row);
 }
 
-class Restoring {
-  private readonly volume: Target;
-  /** The ranges that newer backups have restored. Only the extents matter, not their targets. */
-  private readonly covered = new ExtentMap(() => {});
-  private fresh: [number, number][] = [];
-
-  constructor(volume: Target) {
-    this.volume = volume;
-  }
-
-  /** One backup's ranges do not overlap, so they are marked as covered only when it ends. */
-  nextBackup(): void {
-    for (const [start, sectors] of this.fresh) {
-      for (let done = 0; done < sectors; done += extentSectorsMax) {
-        const count = Math.min(extentSectorsMax, sectors - done);
-        this.covered.put(start + done, count, 0, 0);
-      }
-    }
-    this.fresh = [];
-  }
-
-  async apply(object: BackupObject): Promise<void> {
-    const { entries, data } = object;
-    let from = 0;
-    for (let at = 0; at < entries.count; at++) {
-      const start = entries.start(at);
-      const sectors = entries.sectors(at);
-      const holds = holdsData(entries.kind(at));
-      if (holds) await this.write(start, sectors, data, from);
-      if (holds) from += sectors * sectorBytes;
-      this.fresh.push([start, sectors]);
-    }
-  }
-
-  private async write(start: number, sectors: number, data: Buffer, from: number): Promise<void> {
-    const extent: ExtentLookup = { slot: -1, offset: 0, sectors: 0 };
-    for (let done = 0; done < sectors; ) {
-      this.covered.locate(start + done, extent);
-      const count = Math.min(extent.sectors, sectors - done);
-      if (extent.slot < 0) {
-        const offset = (start + done) * sectorBytes;
-        await this.volume.write(offset, data, from + done * sectorBytes, count * sectorBytes);
-      }
-      done += count;
-    }
-  }
+/** They apply once the volume is whole, so that its history has no half-restored state. */
+export function originalSettings({ settings }: Manifest, clock: Clock): Partial<VolumeHead> {
+  const { sealed, mirror, retentionS, qos, durability } = settings;
+  return {
+    qos,
+    ...(sealed && { sealed }),
+    ...(mirror && { mirror }),
+    ...(retentionS > 0 && { retentionS, keptSinceUs: clock.latestUs() }),
+    ...(durability !== undefined && { durability, durabilityChosen: true }),
+  };
 }

@@ -1,12 +1,9 @@
-/** `pileus volume snapshot|clone|branch|revert|extend|set|attach|backup|restore …`. */
+/** `pileus volume snapshot|clone|branch|revert|extend|set|attach …`. */
 
-import { resolve } from 'node:path';
 import { Command, Option } from 'commander';
-import type { BackupRecord } from '#block-gateway/backups';
 import { renderBytes } from '#common/amounts';
 import type { AttachmentSummary, SnapshotSummary } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
-import { progressLine } from '../../progress.ts';
 import {
   bytesArgument,
   cloudCommand,
@@ -15,7 +12,6 @@ import {
   folderOf,
   instantArgument,
   integerArgument,
-  jsonOption,
   type OutputOptions,
   print,
   sizeArgument,
@@ -24,6 +20,7 @@ import { printableLine } from '../printable.ts';
 import { renderTable } from '../table.ts';
 import { exportCommand } from './export-volume.ts';
 import { printReverted, printVolume } from './print-volume.ts';
+import { volumeBackupCommands } from './volume-backups.ts';
 
 export function volumePointCommands(): Command[] {
   return [
@@ -39,8 +36,7 @@ export function volumePointCommands(): Command[] {
     exportCommand(),
     attachmentsCommand(),
     detachCommand(),
-    backupCommand(),
-    restoreCommand(),
+    ...volumeBackupCommands(),
   ];
 }
 
@@ -286,81 +282,6 @@ function detachCommand(): Command {
       async (volume: string, attachment: string, options: DataOptions & { force?: boolean }) => {
         const { data, ...rest } = options;
         await call(folderOf({ data }), 'volume-detach', { volume, attachment, ...rest });
-      },
-    );
-}
-
-interface Target {
-  readonly to?: string;
-  readonly from?: string;
-  readonly container?: string;
-}
-
-function targetOf({ to, from, container }: Target, command: Command): object {
-  const folder = to ?? from;
-  if ((folder === undefined) === (container === undefined))
-    command.error('error: specify either a folder or a container');
-  return folder === undefined ? { container } : { folder: resolve(folder) };
-}
-
-function backupCommand(): Command {
-  return commandOnVolume(
-    'backup',
-    'back up a volume; incremental if the target has an earlier backup',
-  )
-    .option('--to <folder>', "a directory on the cloud's machine")
-    .option('--container <name>', 'a container of the admin project')
-    .option('--full', 'a full backup, even if there is an earlier one')
-    .action(
-      async (
-        volume: string,
-        options: OutputOptions & Target & { full?: boolean },
-        command: Command,
-      ) => {
-        const { data, json, full } = options;
-        const line = progressLine();
-        const args = { volume, ...targetOf(options, command), ...(full === true ? { full } : {}) };
-        const backingUp = call(folderOf({ data }), 'volume-backup', args, {
-          onProgress: line.show,
-        });
-        printBackup(await backingUp.finally(line.end), json);
-      },
-    );
-}
-
-function printBackup(
-  created: BackupRecord & { fullReason?: string },
-  json: boolean | undefined,
-): void {
-  if (json === true) {
-    print(created);
-    return;
-  }
-  const kind =
-    created.chain.length === 0 ? 'full' : `incremental, number ${created.chain.length + 1}`;
-  print(`${created.volume}/${created.id}  ${kind}`);
-  print(`changed ${renderBytes(created.changedBytes)}, sent ${renderBytes(created.shippedBytes)}`);
-  if (created.fullReason !== undefined) print(`Not incremental: ${created.fullReason}`);
-}
-
-function restoreCommand(): Command {
-  return new Command('restore')
-    .description('restore a backup to a new volume')
-    .argument('<backup>', 'VOLUME-ID/BACKUP-ID as `backup` printed it, or VOLUME-ID for its latest')
-    .argument('<name>', 'name of the new volume')
-    .option('--from <folder>', "a directory on the cloud's machine")
-    .option('--container <name>', 'a container of the admin project')
-    .addOption(dataOption())
-    .addOption(jsonOption())
-    .action(
-      async (backup: string, name: string, options: OutputOptions & Target, command: Command) => {
-        const { data, json } = options;
-        const line = progressLine();
-        const args = { backup, name, ...targetOf(options, command) };
-        const restoring = call(folderOf({ data }), 'volume-restore', args, {
-          onProgress: line.show,
-        });
-        printVolume(await restoring.finally(line.end), json);
       },
     );
 }

@@ -144,6 +144,7 @@ export async function startVolumeCloud(
             },
             get: async (name) => required(objects.get(`${project}/${container}/${name}`), name),
             has: async (name) => objects.has(`${project}/${container}/${name}`),
+            list: () => Promise.reject(new Error('The memory engine lists nothing')),
             delete: async (name) => {
               objects.delete(`${project}/${container}/${name}`);
             },

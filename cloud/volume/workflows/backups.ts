@@ -7,7 +7,7 @@ import Type, { type Static } from 'typebox';
 import { declareWorkflow, type Operation, type Workflow } from '#cloud/operations';
 import { deleteRows, tablesOf, updateRows } from '#cloud/state';
 import { isFailure } from '#common';
-import { restoredColumns } from '../backed-up-volume.ts';
+import { restoredColumns, restoredNames } from '../backed-up-volume.ts';
 import type { Tx, VolumeCore } from '../core.ts';
 import { holdKey, releaseKey } from '../key-holders.ts';
 import { catalogued } from '../recovery/backup-catalog.ts';
@@ -70,8 +70,11 @@ function createWorkflow(core: VolumeCore): Workflow {
           await holdKey(core, row.encryption_key_id, { kind: 'backups', id: backupId });
           const parent = row.parent_id === null ? undefined : await theBackup(core, row.parent_id);
           let whyFull: string | undefined;
+          let isRepaired = false;
           const record = await core.engine.backup({
             id: backupId,
+            name: row.name ?? undefined,
+            volumeName: restoredNames(row.volume_json).name ?? undefined,
             volume: volumeId,
             snapshot: row.snapshot_id ?? row.pin_id,
             store: storeOf(core, row),
@@ -79,6 +82,9 @@ function createWorkflow(core: VolumeCore): Workflow {
             ...(parent?.record_json ? { parent: parseRecord(parent.record_json) } : {}),
             onFull: (reason) => {
               whyFull = reason;
+            },
+            onRepaired: () => {
+              isRepaired = true;
             },
             signal,
             onProgress: ({ doneBytes, totalBytes }) => progress(doneBytes, totalBytes, 'bytes'),
@@ -93,6 +99,8 @@ function createWorkflow(core: VolumeCore): Workflow {
               });
               if (whyFull !== undefined)
                 await recordFull(core, transaction, { row, operation, reason: whyFull });
+              const text = `Backup ${row.parent_id} is damaged, so backup ${row.id} has its own copy of that data. Prefer the new backup`;
+              if (isRepaired) await addBackupMessage(core, transaction, { row, operation, text });
             },
           };
         },
@@ -155,8 +163,9 @@ function deleteWorkflow(core: VolumeCore): Workflow {
             await deleteObjects(core, row);
             return undefined;
           } catch (error) {
-            if (force !== true || !isFailure(error)) throw error;
-            const text = `The objects of backup ${backupId} remain in ${row.container} under ${prefixOf(row)}: ${error.message}`;
+            // A backup often fails because its store does, and must still be deletable.
+            if ((force !== true && row.record_json !== null) || !isFailure(error)) throw error;
+            const text = `The objects of backup ${backupId} remain in ${row.container} under volume_${row.volume_id}: ${error.message}`;
             return {
               commit: (untyped) =>
                 addBackupMessage(core, tablesOf(untyped), { row, operation, text }),
@@ -193,8 +202,10 @@ function deleteWorkflow(core: VolumeCore): Workflow {
 }
 
 async function deleteObjects(core: VolumeCore, row: BackupRow): Promise<void> {
-  if (row.record_json === null) return;
-  const record = parseRecord(row.record_json);
+  // After a restore of the database, a row without a record may belong to a complete backup.
+  if (row.record_json === null && (await core.operations.restore.holdsDeletions())) return;
+  const record =
+    row.record_json === null ? { prefix: prefixOf(row) } : parseRecord(row.record_json);
   // A backup that was imported twice has two IDs. Only the last deletion removes the objects.
   if ((await backupsSharingContainer(core.db, row)).some(({ prefix }) => prefix === record.prefix))
     return;

@@ -63,15 +63,20 @@ export class CallRouter<Handlers> {
     const readiness = Object.hasOwn(this.atController, name) ? 'leading' : 'listening';
     const leader = await controller.find(readiness, controllerWaitMs);
     if (leader === core.mesh.self.name) return this.answer(...call);
-    if (folder !== undefined) {
-      const message = `A backup folder must be on the controller. Run the command on ${leader}, or use a container`;
-      throw new Failure('invalid', 'not-the-controller', message);
-    }
+    if (typeof folder === 'string') call[1] = await this.withOwnFolder(call[1], folder);
     const remote = core.mesh.of<RouterCalls>(leader, 'operator');
     const result = await (typeof file === 'string'
       ? remote.callWithFile(contentOf(file), ...call)
       : remote.call(...call));
     return withOwnSocket(result, this.parts.folder.path('run', 'nbd.sock'));
+  }
+
+  /** The controller reaches a backup folder of this machine through callbacks. */
+  private async withOwnFolder({ folder: _path, ...args }: Call[1], folder: string) {
+    const { folderBackups } = await import('#block-gateway/backup-stores/folder-backups');
+    const { mesh, context } = this.parts.core;
+    const store = folderBackups(folder, context.random);
+    return { ...args, memberFolder: { store, id: `${mesh.self.name} ${folder}` } };
   }
 
   /** The calls that the control API can make. */

@@ -1,24 +1,10 @@
 /** The operator calls for the snapshots, clones, attachments and backups of volumes. */
 
-import { folderBackups } from '#block-gateway/backup-stores/folder-backups';
-import {
-  type BackupRecord,
-  type BackupStore,
-  decodeBackupRecord,
-  encodeBackupRecord,
-} from '#block-gateway/backups';
-import { unlessMissing } from '#cloud/operations';
-import { commandPinPrefix, type OperatorVolume } from '#cloud/volume';
+import type { OperatorVolume } from '#cloud/volume';
 import { Failure } from '#common';
-import { accountOf } from '#proxy/authenticator';
 import type { Progress } from '#wire/operator/protocol';
-import type {
-  RevertedVolume,
-  VolumeExportInfo,
-  VolumeSummary,
-} from '../../operator/call-results.ts';
+import type { RevertedVolume, VolumeExportInfo } from '../../operator/call-results.ts';
 import type { CallArguments, Handlers } from '../../operator/call-table.ts';
-import { containerBackups } from '../volumes/container-backups.ts';
 import {
   adminProjectOf,
   checkNameFree,
@@ -27,6 +13,7 @@ import {
   type VolumeCallParts,
   volumeSummaryOf,
 } from './find-volume.ts';
+import { volumeBackupCalls } from './volume-backup-calls.ts';
 
 export function volumePointCalls(
   parts: VolumeCallParts,
@@ -94,8 +81,7 @@ export function volumePointCalls(
     'volume-detach': on(({ id }, { attachment, force = false }) =>
       records.detach(id, { name: attachment, force }),
     ),
-    'volume-backup': on((info, request, report) => backUp(parts, info, request, report)),
-    'volume-restore': async (args, report) => await restore(parts, args, report),
+    ...volumeBackupCalls(parts),
   };
 }
 
@@ -147,92 +133,4 @@ function defined(limits: Readonly<Record<string, number | undefined>>): Record<s
   return Object.fromEntries(
     Object.entries(limits).flatMap(([key, value]) => (value === undefined ? [] : [[key, value]])),
   );
-}
-
-async function storeOf(
-  parts: VolumeCallParts,
-  target: { readonly folder?: string; readonly container?: string },
-): Promise<BackupStore> {
-  if (target.folder !== undefined) return folderBackups(target.folder);
-  if (target.container === undefined)
-    throw new Failure(
-      'invalid',
-      'no-target',
-      'The backup has no target. Specify a folder or a container',
-    );
-  const account = accountOf(await adminProjectOf(parts));
-  const { container } = await parts.objects.containers.create({ account, name: target.container });
-  return containerBackups(parts.objects, container);
-}
-
-const recordOf = (prefix: string) => `${prefix}/record`;
-
-/** Incremental if the target has a backup of this volume whose snapshot still exists. */
-async function backUp(
-  parts: VolumeCallParts,
-  info: OperatorVolume,
-  request: CallArguments<'volume-backup'>,
-  report: (progress: Progress) => void,
-): Promise<BackupRecord & { fullReason?: string }> {
-  const { volumes } = parts.gateway;
-  const store = await storeOf(parts, request);
-  const parent = request.full === true ? undefined : await latest(parts, store, info.id);
-  const id = new Date(parts.context.clock.nowUs() / 1000).toISOString().replaceAll(/[:.]/g, '-');
-  const snapshot = `${commandPinPrefix}${id}`;
-  await volumes.snapshot(info.id, { id: snapshot, name: `backup ${id}` });
-  const prefix = `${info.id}/${id}`;
-  let fullReason: string | undefined;
-  const record = await volumes.backup({
-    id,
-    volume: info.id,
-    snapshot,
-    store,
-    prefix,
-    ...(parent === undefined ? {} : { parent }),
-    onFull: (reason) => {
-      fullReason = reason;
-    },
-    onProgress: ({ doneBytes }) =>
-      report({ what: 'Backing up changed blocks', done: doneBytes, total: 0, unit: 'bytes' }),
-  });
-  const text = [encodeBackupRecord(record)];
-  await store.put(recordOf(prefix), text);
-  await store.put(`${info.id}/latest`, text);
-  if (parent !== undefined) await volumes.deleteSnapshot(info.id, parent.snapshot);
-  return fullReason === undefined ? record : { ...record, fullReason };
-}
-
-async function latest(
-  parts: VolumeCallParts,
-  store: BackupStore,
-  id: string,
-): Promise<BackupRecord | undefined> {
-  const bytes = await unlessMissing(store.get(`${id}/latest`));
-  if (bytes === undefined) return undefined;
-  const record = decodeBackupRecord(bytes);
-  const snapshot = await unlessMissing(parts.gateway.volumes.findSnapshot(id, record.snapshot));
-  return snapshot === undefined ? undefined : record;
-}
-
-/** `backup`: VOLUME-ID/BACKUP-ID, or VOLUME-ID for its latest. */
-async function restore(
-  parts: VolumeCallParts,
-  request: CallArguments<'volume-restore'>,
-  report: (progress: Progress) => void,
-): Promise<VolumeSummary> {
-  await checkNameFree(parts, request.name);
-  const store = await storeOf(parts, request);
-  const location = request.backup.includes('/')
-    ? recordOf(request.backup)
-    : `${request.backup}/latest`;
-  const record = decodeBackupRecord(await store.get(location));
-  const created = await parts.gateway.volumes.restore({
-    record,
-    store,
-    name: request.name,
-    project: await adminProjectOf(parts),
-    onProgress: ({ doneBytes, totalBytes }) =>
-      report({ what: 'Restoring', done: doneBytes, total: totalBytes, unit: 'bytes' }),
-  });
-  return await recordNew(parts, created);
 }

@@ -2,14 +2,13 @@
 
 import { checkBackupBucket, findBackupBucket } from '#block-gateway/backup-stores/backup-targets';
 import { s3Backups } from '#block-gateway/backup-stores/s3-backups';
-import { checkChain, deleteBackup } from '#block-gateway/backups';
+import { checkBackup, deleteBackup } from '#block-gateway/backups';
 import { authenticatorFor } from '#cloud/identity';
 import {
   type BackupCatalog,
   type BackupStores,
   type BlockStorage,
   createBlockStorage,
-  type EngineBackupStore,
   type ExportListeners,
   type MirrorLink,
   type VolumeImages,
@@ -26,10 +25,9 @@ import {
 } from '../../interfaces/storage-calls.ts';
 import type { ServerContext } from '../../process/context.ts';
 import type { ControlCore } from '../core.ts';
-import { ensureContainer } from '../images/image-objects.ts';
 import { serviceProject } from '../service-project.ts';
 import { poolSpace } from '../usable-space.ts';
-import { isFound } from './container-backups.ts';
+import { containerBackups } from './container-backups.ts';
 import { volumeObjects } from './volume-objects.ts';
 
 export interface BlockStorageParts
@@ -58,7 +56,7 @@ export async function openBlockStorage(
     state,
     operations,
     quotas,
-    engine: { ...gateway.volumes, checkBackup: checkChain, deleteBackup },
+    engine: { ...gateway.volumes, checkBackup, deleteBackup },
     images: parts.images,
     keys: parts.keys,
     objects: volumeObjects({
@@ -100,31 +98,8 @@ function backupStores(
     open: (project, container) => {
       const location = findBackupBucket(targets, container);
       return location === undefined
-        ? backupStore(objects, accountOf(project), container)
+        ? containerBackups(objects, accountOf(project), container)
         : s3Backups(location, { clock: context.clock, random: context.random });
-    },
-  };
-}
-
-/** A container in the project's account, created with the first backup. */
-function backupStore(objects: ObjectStore, account: string, name: string): EngineBackupStore {
-  const open = () => objects.containers.open(account, name);
-  const ensure = () => ensureContainer(objects, account, name);
-  return {
-    put: async (object, chunks) => {
-      const body = Buffer.concat(chunks);
-      await objects.objects.put({ container: await ensure(), name: object, body });
-    },
-    get: async (object) => {
-      const stored = await objects.objects.get({ container: await open(), name: object });
-      const chunks: Buffer[] = [];
-      for await (const chunk of stored.read(0, stored.info.size)) chunks.push(Buffer.from(chunk));
-      return Buffer.concat(chunks);
-    },
-    has: (object) =>
-      isFound(async () => objects.objects.get({ container: await open(), name: object })),
-    delete: async (object) => {
-      await objects.objects.delete({ container: await open(), name: object });
     },
   };
 }

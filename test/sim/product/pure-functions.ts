@@ -44,6 +44,7 @@ Object.assign(crypto, {
 });
 for (const name of ['gzip', 'zstdCompress'] as const)
   Object.defineProperty(zlib, name, {
-    value: (data: Buffer, done: Done) => process.nextTick(done, null, zlib[`${name}Sync`](data)),
+    value: (data: Buffer, ...rest: [Done] | [options: object, Done]) =>
+      process.nextTick(rest.length === 1 ? rest[0] : rest[1], null, zlib[`${name}Sync`](data)),
   });
 syncBuiltinESMExports();

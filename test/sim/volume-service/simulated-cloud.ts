@@ -1,10 +1,12 @@
 /** The volume API on virtual time. Requests bypass sockets, whose order is not deterministic. */
+
 import { type ClientRequest, startApiServer } from '#cloud/api';
 import { createOperations, operationMigrations, operationSettings } from '#cloud/operations';
 import { createQuotas, quotaMigrations } from '#cloud/quotas';
 import { usageMigrations } from '#cloud/usage';
 import type { MirrorLink, VolumeEngine } from '#cloud/volume';
 import { createMetrics, defaultsOf, Failure, silentLogger } from '#common';
+import { MemoryBackups } from '../../../block-gateway/testing/memory-backups.ts';
 import { testUserOf } from '../../../cloud/api/testing/service-cloud.ts';
 import { ensureMigratedFile } from '../../../cloud/state/testing/migrated-file.ts';
 import { checkUsage } from '../../../cloud/usage/testing/check-usage.ts';
@@ -134,12 +136,7 @@ function neighboursOver({ keys, objects }: VolumeTestStorage): Neighbours {
     },
     backups: {
       check: () => {},
-      open: () => ({
-        put: async (name, chunks) => void objects.set(name, Buffer.concat(chunks)),
-        get: async (name) => objects.get(name) ?? missing(),
-        has: async (name) => objects.has(name),
-        delete: async (name) => void objects.delete(name),
-      }),
+      open: () => new MemoryBackups(objects),
     },
   };
 }

@@ -33,6 +33,11 @@ export class SlowBackups implements BackupStore {
     return await this.inner.has(name);
   }
 
+  async list(folder: string) {
+    await this.wait();
+    return await this.inner.list(folder);
+  }
+
   async delete(name: string): Promise<void> {
     await this.wait();
     await this.inner.delete(name);

@@ -74,6 +74,9 @@ export async function settingsOf(
 /** Views leave them out, since their IDs differ from run to run. `undoneSum` reads them. */
 const isUndoPoint = ({ id }: { readonly id: string }): boolean => id.startsWith('undo-');
 
+/** Their names differ from run to run too, and their operations show the backups instead. */
+const isBackupPin = ({ id }: { readonly id: string }): boolean => id.startsWith('backup-');
+
 /** A snapshot's export is removed with the snapshot, so it is no part of the volume's view. */
 export const isOfVolume = (one: { readonly snapshot?: string }) => one.snapshot === undefined;
 
@@ -132,7 +135,7 @@ export function memoryVolumes(cloud: MemoryCloud): CloudVolumes {
         if (info?.state !== 'ready') continue;
         const [{ name, oldestMs }, settings] = [info, await settingsOf(volumes, info)];
         const snapshots = (await volumes.listSnapshots(id))
-          .filter((snapshot) => !isUndoPoint(snapshot))
+          .filter((snapshot) => !isUndoPoint(snapshot) && !isBackupPin(snapshot))
           .map((snapshot) => snapshot.name);
         listed.push({ name, settings, snapshots, oldestMs });
       }

@@ -92,7 +92,7 @@ export class Stores {
     this.tables = this.faultyTables();
     this.blobs = this.faultyBlobs(parts.random);
     this.disk = this.faultyDisk(this.rawDisk);
-    this.backups = this.wrap(this.rawBackups, 'foreign', ['get', 'has'], ['put', 'delete']);
+    this.backups = this.wrap(this.rawBackups, 'foreign', ['get', 'has', 'list'], ['put', 'delete']);
   }
 
   /** With `random`, the disk is as after a power loss, and otherwise as after `kill -9`. */

@@ -2,7 +2,7 @@
  * The volume API (Cinder) of a machine, with the key manager and the executor of operations. It
  * starts at its first use, and then adopts the volumes of one kind.
  */
-import { checkChain, deleteBackup } from '#block-gateway/backups';
+import { checkBackup, deleteBackup } from '#block-gateway/backups';
 import {
   createOperations,
   operationMigrations,
@@ -74,7 +74,7 @@ export async function openVolumeApi(cloud: MemoryCloud, sql: MemorySql) {
   const storage = await createBlockStorage({
     ...shared,
     keys,
-    engine: { ...gateway.volumes, checkBackup: checkChain, deleteBackup },
+    engine: { ...gateway.volumes, checkBackup, deleteBackup },
     images: imagesOf(gateway.volumes, project),
     objects: {
       find: unused,

@@ -89,9 +89,8 @@ const ofImport = (name: 'import-change' | 'import-cancel', args: object): Operat
 });
 
 const grant = setting('bucket-grant', { user: 'guest', readOnly: true }, 'grants');
-const toFolder = {
-  exempt:
-    'Its target is a real folder. `volumes.ts` sweeps the `backup` and `restore` that it calls.',
+const ofBackups = {
+  exempt: 'It chooses a place and a backup for the calls that `volume-backups.ts` sweeps.',
 };
 const ofMigration = {
   exempt:
@@ -189,8 +188,10 @@ export const operatorTable: Readonly<Partial<Record<CallName, Entry>>> = {
   'policy-remove': ofRegions,
   'policy-apply': ofRegions,
   'conflict-restore': ofRegions,
-  'volume-backup': toFolder,
-  'volume-restore': toFolder,
+  'volume-backup': ofBackups,
+  'volume-backup-delete': ofBackups,
+  'volume-backup-prune': ofBackups,
+  'volume-restore': ofBackups,
   ...Object.fromEntries(
     [
       'verify bucket-find bucket-list bucket-show bucket-folder-list bucket-traffic',
@@ -198,6 +199,7 @@ export const operatorTable: Readonly<Partial<Record<CallName, Entry>>> = {
       'quota-list quota-show container-show import-list import-show migration-status key-show',
       'policy-list policy-show conflict-list image-list',
       'volume-list volume-show volume-snapshots volume-attachments',
+      'volume-backup-list volume-backup-verify',
     ]
       .flatMap((names) => names.split(' '))
       .map((name) => [name, readsOnly]),

@@ -6,6 +6,7 @@ import { operatorTable } from './operator.ts';
 import { s3Table } from './s3.ts';
 import { swiftTable } from './swift.ts';
 import { volumeCallTable, workflowTable } from './volume-api.ts';
+import { backupTable } from './volume-backups.ts';
 import { volumeTable } from './volumes.ts';
 
 const tables: Readonly<Record<string, Readonly<Record<string, Entry<MemoryCloud>>>>> = {
@@ -14,6 +15,7 @@ const tables: Readonly<Record<string, Readonly<Record<string, Entry<MemoryCloud>
   operator: { ...operatorTable, ...volumeCallTable },
   workflow: workflowTable,
   volume: volumeTable,
+  'volume backups': backupTable,
   job: jobTable,
 };
 

@@ -11,6 +11,7 @@ export const subjectOperations = [...operations].filter(([name]) => ofSubjects.t
 export const volumeOperations: readonly string[] = [
   ...['create empty', 'create snapshot', 'create object', 'delete', 'snapshot', 'deleteSnapshot'],
   ...['revert snapshot', 'open write', 'open churn', 'attach', 'detach', 'backup', 'restore'],
+  'backups create',
 ].map((name) => `volume ${name}`);
 
 const because = (reason: string, ...names: string[]) =>
@@ -51,6 +52,10 @@ export const exemptions: ReadonlyMap<string, string> = new Map([
   ...because(
     'The model of `VolumeUsers` has no history and no expiry. The model of sequences has both.',
     ...[...operations.keys()].filter((name) => name.startsWith('job volumeExpiry ')),
+  ),
+  ...because(
+    '`VolumeUsers` restores every backup as a new volume. A unit test interleaves deletions.',
+    ...['volume backups delete parent', 'volume backups delete last', 'volume backups restore'],
   ),
   ...because('It changes no sector.', 'volume change limits'),
 ]);

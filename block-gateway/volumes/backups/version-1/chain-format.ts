@@ -1,4 +1,4 @@
-/** The backup format (docs/formats/volume-backup.md): objects of ranges, and a manifest. */
+/** Version 1 of docs/formats/volume-backup.md, which releases to 0.5.0 wrote. */
 
 import {
   corruptFormat,
@@ -7,26 +7,24 @@ import {
   volumeIdBytes,
   volumeIdText,
   writeU64,
-} from '../../engine/encoding.ts';
-import { Fields, headFailure, parseObject } from '../../engine/fields.ts';
-import { decodeEncryption, type HeadEncryption } from '../../engine/head/head.ts';
-import { EntryList, entriesMax, entryBytes } from '../../engine/map/entries.ts';
-import type { SegmentCipher } from '../../engine/segment-cipher.ts';
+} from '../../../engine/encoding.ts';
+import { Fields, headFailure, parseObject } from '../../../engine/fields.ts';
+import { decodeEncryption, type HeadEncryption } from '../../../engine/head/head.ts';
+import { EntryList, entriesMax, entryBytes } from '../../../engine/map/entries.ts';
+import type { SegmentCipher } from '../../../engine/segment-cipher.ts';
 import {
   decodeBlock,
   encodeBlocks,
   splitIntoBlocks,
-} from '../../engine/segments/segment-format.ts';
-import { blockTrailerBytes, cacheBlockBytes, sectorBytes } from '../../engine/units.ts';
-import type { BackupRecord } from './backup-types.ts';
+} from '../../../engine/segments/segment-format.ts';
+import { blockTrailerBytes, cacheBlockBytes, sectorBytes } from '../../../engine/units.ts';
+import type { BackupRecord } from '../backup-types.ts';
 
 const magic = 0x4b425650; // "PVBK"
 const version = 1;
 const fixedBytes = 64;
 const crcAt = 60;
-export const backupDataBytesMax = 8 * 1024 * 1024;
-/** Includes the header, the entries and the block trailers. */
-export const backupObjectBytesMax = 10 * 1024 * 1024;
+const backupDataBytesMax = 8 * 1024 * 1024;
 
 export interface BackupObject {
   readonly volume: string;
@@ -89,15 +87,14 @@ export function decodeBackupObject(
   return { volume, number, entries, data };
 }
 
-export interface BackupManifest {
+export interface ChainManifest {
+  readonly version: 1;
   readonly volume: string;
   readonly sizeBytes: number;
   readonly createdUs: number;
   /** Objects are numbered from 1. */
   readonly objects: number;
   readonly dataBytes: number;
-  /** Releases to 0.5.0 omit it. Their backups can lack changes or hold stale memory. */
-  readonly mayBeParent: boolean;
   readonly encryption?: HeadEncryption;
 }
 
@@ -105,33 +102,17 @@ export function objectName(prefix: string, number: number): string {
   return `${prefix}/${String(number).padStart(8, '0')}`;
 }
 
-export function manifestName(prefix: string): string {
-  return `${prefix}/manifest`;
-}
-
-export function encodeManifest(manifest: BackupManifest): Buffer {
-  return Buffer.from(JSON.stringify({ format: 'pileus-volume-backup', version: 1, ...manifest }));
-}
-
-export function decodeBackupManifest(source: Buffer): BackupManifest {
-  const fields = new Fields(parseObject(source.toString('utf8')));
-  if (fields.text('format') !== 'pileus-volume-backup' || fields.whole('version') !== 1)
-    throw headFailure('format');
+export function decodeChainManifest(fields: Fields): ChainManifest {
   const encryption = fields.object('encryption');
   return {
+    version: 1,
     volume: fields.text('volume'),
     sizeBytes: fields.whole('sizeBytes'),
     createdUs: fields.whole('createdUs'),
     objects: fields.whole('objects'),
     dataBytes: fields.whole('dataBytes'),
-    mayBeParent: fields.flag('mayBeParent'),
     ...(encryption === undefined ? {} : { encryption: decodeEncryption(new Fields(encryption)) }),
   };
-}
-
-export function encodeBackupRecord(record: BackupRecord): Buffer {
-  const text = { format: 'pileus-volume-backup-record', version: 1, ...record };
-  return Buffer.from(`${JSON.stringify(text)}\n`);
 }
 
 export function decodeBackupRecord(source: Buffer): BackupRecord {

@@ -1,0 +1,215 @@
+/**
+ * The backups of one volume in one place, which no database records. Each has its time as its ID.
+ * The volume keeps a snapshot of the newest, its pin, from which the next one finds the changes.
+ */
+import { hash } from 'node:crypto';
+import { Failure, isFailure } from '#common';
+import { isVolumeId } from '../../engine/head/head.ts';
+import { exportAttachments } from '../attachments.ts';
+import { badVolume } from '../new-volume.ts';
+import type { VolumesOfGateway } from '../volumes.ts';
+import type { BackupRecord, BackupStore, Transfer } from './backup-types.ts';
+import { collectGarbage, type Freed, forgetBackup } from './delete-backup.ts';
+import { orDamage, unlessFailing } from './failures.ts';
+import { listBackups } from './list-backups.ts';
+import { BackupFolder, folderOf } from './stored/backup-folder.ts';
+import { draftLifeUs, draftPaths, readDrafts } from './stored/draft.ts';
+import { findManifest, type Manifest, manifestName } from './stored/manifest.ts';
+
+export interface OpenPlace {
+  readonly store: BackupStore;
+  /** Any text that tells this place from others. */
+  readonly id: string;
+}
+
+export interface CreateBackup extends Transfer {
+  readonly volume: string;
+  readonly name?: string | undefined;
+  readonly volumeName?: string | undefined;
+  readonly full?: boolean | undefined;
+  /** Includes the volume's snapshots and attachments. */
+  readonly whole?: boolean | undefined;
+}
+
+export type CreatedBackup = BackupRecord & { fullReason?: string; repairedBytes?: number };
+
+/** The volume API knows these snapshots by the same prefix. */
+const pinPrefix = 'backup-';
+/** A pin that expires does not keep its volume from being deleted. */
+const pinKeepS = 100 * 86_400;
+const idLength = 24;
+
+const idAt = (ms: number): string => new Date(ms).toISOString().replaceAll(/[:.]/g, '-');
+/** For a prefix or a pin. */
+const idOf = (name: string): string => name.slice(-idLength);
+const msOf = (id: string): number =>
+  Date.parse(id.replace(/T(\d\d)-(\d\d)-(\d\d)-(\d{3})Z$/, 'T$1:$2:$3.$4Z'));
+
+export class BackupSeries {
+  private readonly volumes: VolumesOfGateway;
+  private readonly volume: string;
+  private readonly store: BackupStore;
+  private readonly folder: BackupFolder;
+  private readonly ownPins: string;
+
+  constructor(volumes: VolumesOfGateway, { store, id }: OpenPlace, volume: string) {
+    if (!isVolumeId(volume)) throw badVolume('A volume ID must be a UUID');
+    this.volumes = volumes;
+    this.volume = volume;
+    this.store = store;
+    this.folder = new BackupFolder(store, `${volume}/`);
+    this.ownPins = `${pinPrefix}${hash('sha256', id).slice(0, 12)}-`;
+  }
+
+  async create(request: CreateBackup): Promise<CreatedBackup> {
+    const { volumes, volume, store } = this;
+    const { id, parent, unfinished } = await this.survey();
+    await this.dropPins((pin) => unfinished.some((one) => pin === this.ownPins + idOf(one)));
+    const snapshot = this.ownPins + id;
+    const notes: Pick<CreatedBackup, 'fullReason' | 'repairedBytes'> = {};
+    let record: BackupRecord;
+    try {
+      await volumes.snapshot(volume, { id: snapshot, name: `backup ${id}`, keepS: pinKeepS });
+      record = await volumes.backup({
+        ...request,
+        id,
+        snapshot,
+        store,
+        prefix: this.folder.path + id,
+        whole: request.whole === true ? await this.belongings() : undefined,
+        parent: request.full === true ? undefined : parent,
+        resumes: unfinished[0],
+        onFull: (fullReason) => Object.assign(notes, { fullReason }),
+        onRepaired: (repairedBytes) => Object.assign(notes, { repairedBytes }),
+      });
+    } catch (error) {
+      await this.tidy(() => this.dropPins((pin) => pin === snapshot));
+      throw error;
+    }
+    await this.tidy(async () => {
+      await this.dropPins(
+        (pin) => pin === parent?.pin || (pin.startsWith(this.ownPins) && pin < snapshot),
+      );
+      for (const prefix of unfinished)
+        for (const path of await draftPaths(store, prefix)) await store.delete(path);
+      // An earlier release would take the backup that this object names for the newest.
+      if (parent?.isOld === true) await store.delete(`${this.folder.path}latest`);
+    });
+    return { ...record, ...notes };
+  }
+
+  async delete(backups: readonly string[]): Promise<Freed> {
+    const { store, folder } = this;
+    const listed = await listBackups(store, this.volume);
+    for (const backup of backups) {
+      if (folderOf(backup) !== folder.path || !this.isOwn(backup)) {
+        const message = `${backup} was not made by pileus volume backup for volume ${this.volume}. Delete Cinder's backups with openstack volume backup delete`;
+        throw new Failure('invalid', 'bad-backup', message);
+      }
+      const child = listed.find(
+        (one) => one.needs?.includes(backup) && !backups.includes(one.backup),
+      );
+      if (child === undefined) continue;
+      const message = `The backup ${child.backup} of an earlier release needs ${backup}. Delete that one first`;
+      throw new Failure('conflict', 'backup-has-children', message);
+    }
+    let ownBytes = 0;
+    // Newest first, so that an interruption breaks no chain of version 1.
+    for (const backup of backups.toSorted().reverse()) {
+      const { pin } = await this.pinOf(backup);
+      await this.dropPins((one) => one === pin || one === this.ownPins + idOf(backup));
+      ownBytes += await forgetBackup(store, backup);
+    }
+    const newestOld = listed.findLast(({ needs }) => needs !== undefined);
+    if (newestOld && backups.includes(newestOld.backup)) await store.delete(`${folder.path}latest`);
+    for (const prefix of await folder.prefixes()) await this.dropStaleDrafts(prefix);
+    const freed = await collectGarbage(folder);
+    return { ...freed, freedBytes: freed.freedBytes + ownBytes };
+  }
+
+  release(): Promise<void> {
+    return this.dropPins((pin) => pin.startsWith(this.ownPins));
+  }
+
+  /** Makes the next backup a full one, if it could inherit objects of this one. */
+  async distrust({ base }: Manifest): Promise<void> {
+    for (const pin of await this.pins()) {
+      const { manifest } = await this.pinOf(this.folder.path + idOf(pin));
+      if (manifest?.base === base) await this.dropPins((one) => one === manifest.snapshot);
+    }
+  }
+
+  /** The parent is the newest backup that has its pin. `unfinished` begins with the newest. */
+  private async survey() {
+    const prefixes = (await this.folder.prefixes()).filter((prefix) => this.isOwn(prefix));
+    const pins = await this.pins();
+    const taken = [...prefixes, ...pins.filter((pin) => pin.startsWith(this.ownPins))];
+    const nowMs = this.volumes.options.clock.earliestUs() / 1000;
+    const id = idAt(taken.reduce((ms, one) => Math.max(ms, msOf(idOf(one)) + 1), nowMs));
+    const unfinished: string[] = [];
+    for (const prefix of prefixes.toReversed()) {
+      if (await this.store.has(manifestName(prefix))) break;
+      unfinished.push(prefix);
+    }
+    const finished = prefixes.slice(0, prefixes.length - unfinished.length);
+    const pinned = pins.map((pin) => this.folder.path + idOf(pin));
+    // With a backup that has vanished as its parent, the new one reports why it is full.
+    const vanished = pinned.findLast(
+      (one) => pins.includes(this.ownPins + idOf(one)) && !prefixes.includes(one),
+    );
+    const prefix = finished.findLast((one) => pinned.includes(one)) ?? vanished ?? finished.at(-1);
+    if (prefix === undefined) return { id, unfinished };
+    const { pin, manifest } = await this.pinOf(prefix);
+    const chain = finished.filter((one) => one >= (manifest?.base ?? prefix) && one < prefix);
+    return { id, unfinished, parent: { prefix, chain, pin, isOld: manifest === undefined } };
+  }
+
+  private isOwn(prefix: string): boolean {
+    const ms = msOf(idOf(prefix));
+    return !Number.isNaN(ms) && prefix === this.folder.path + idAt(ms);
+  }
+
+  /** Without a manifest of version 2, the pin is the one that an earlier release would have. */
+  private async pinOf(prefix: string): Promise<{ pin: string; manifest?: Manifest }> {
+    const manifest = await orDamage(findManifest(this.store, prefix));
+    if (isFailure(manifest) || manifest?.version !== 2) return { pin: pinPrefix + idOf(prefix) };
+    return { pin: manifest.snapshot, manifest };
+  }
+
+  private async belongings() {
+    const { volumes, volume } = this;
+    const snapshots = await volumes.listSnapshots(volume);
+    return {
+      snapshots: snapshots.filter(({ id }) => !id.startsWith(pinPrefix)),
+      attachments: await exportAttachments(volumes.options.tables, volume),
+    };
+  }
+
+  private async pins(): Promise<string[]> {
+    const snapshots = await this.volumes.listSnapshots(this.volume);
+    return snapshots.map(({ id }) => id).filter((id) => id.startsWith(pinPrefix));
+  }
+
+  private async dropPins(isUnwanted: (pin: string) => boolean): Promise<void> {
+    for (const pin of (await this.pins()).filter(isUnwanted))
+      await unlessFailing(this.volumes.deleteSnapshot(this.volume, pin), 'snapshot-missing');
+  }
+
+  private async dropStaleDrafts(prefix: string): Promise<void> {
+    const drafts = await orDamage(readDrafts(this.store, prefix));
+    const staleUs = this.volumes.options.clock.earliestUs() - draftLifeUs;
+    if (isFailure(drafts) || drafts.some(({ renewedUs }) => renewedUs > staleUs)) return;
+    for (const { path } of drafts) await this.store.delete(path);
+  }
+
+  /** The next backup or deletion repeats it, so its failure does not change the outcome. */
+  private async tidy(work: () => Promise<void>): Promise<void> {
+    try {
+      await work();
+    } catch (error) {
+      if (!isFailure(error) || error.kind === 'bug') throw error;
+      const facts = { err: error, volumeId: this.volume };
+      this.volumes.options.log.warn(facts, 'could not clean up after a volume backup');
+    }
+  }
+}

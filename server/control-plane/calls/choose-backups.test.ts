@@ -1,0 +1,49 @@
+import { expect, test } from 'vitest';
+import type { ListedBackup } from '#block-gateway/backups';
+import { withCode } from '#common/testing/failures';
+import { getBackup, planBackupPruning } from './choose-backups.ts';
+
+const dayUs = 86_400e6;
+const backup = (id: string, day: number, more: Partial<ListedBackup> = {}): ListedBackup => ({
+  backup: id,
+  id,
+  volume: 'v',
+  volumeName: 'db',
+  state: 'complete',
+  createdUs: (100 + day) * dayUs,
+  ...more,
+});
+
+test('a retention keeps its periods, the newest, what those need, and what it cannot read', () => {
+  const listed = [
+    backup('a', 0),
+    backup('b', 1),
+    backup('c', 2, { needs: ['b'] }),
+    backup('d', 2.5),
+    backup('e', 3),
+    backup('f', 4, { state: 'damaged' }),
+    backup('g', 5, { state: 'unfinished' }),
+  ];
+  const plan = (keep: object) => planBackupPruning(listed, keep, 200 * dayUs).join('');
+  const rules = [{ keepLast: 1 }, { keep: 'daily=2' }, { keep: 'daily=2', keepLast: 2 }];
+  expect(rules.map(plan)).toEqual(['abcd', 'ad', 'a']);
+  for (const none of [{}, { keep: 'daily=0' }])
+    expect(() => plan(none)).toThrow(withCode('bad-arguments'));
+});
+
+test('a backup is named by IDs or names, and never guessed', async () => {
+  const listed = [
+    backup('a', 0, { name: 'first' }),
+    backup('b', 1, { name: 'nightly' }),
+    backup('c', 2, { name: 'nightly', volumeName: 'renamed' }),
+    backup('d', 3, { state: 'unfinished' }),
+    backup('e', 0, { volume: 'w', volumeName: 'renamed' }),
+  ];
+  const get = async (given: string, isExact = false) =>
+    (await getBackup({ list: async () => listed }, { folder: '/' }, { given, isExact })).id;
+  expect([await get('db'), await get('db/first'), await get('v/d', true)]).toEqual(['c', 'a', 'd']);
+  await expect(get('db', true)).rejects.toThrow(withCode('bad-backup'));
+  await expect(get('v/nightly')).rejects.toThrow(withCode('bad-backup'));
+  await expect(get('renamed')).rejects.toThrow(withCode('volume-name-ambiguous'));
+  await expect(get('v/d')).rejects.toThrow(withCode('backup-missing'));
+});

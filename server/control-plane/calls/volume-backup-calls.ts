@@ -1,0 +1,156 @@
+/** The operator calls that make, list, verify, delete and restore the backups of volumes. */
+import { hash } from 'node:crypto';
+import { type BackupPlace, isOfCinder, type ListedBackup } from '#block-gateway/backups';
+import { unlessMissing } from '#cloud/operations';
+import { Failure, isFailure, randomUuid } from '#common';
+import { accountOf } from '#proxy/authenticator';
+import type { Progress } from '#wire/operator/protocol';
+import type { DeletedBackups, VolumeSummary } from '../../operator/call-results.ts';
+import type { CallArguments, Handlers } from '../../operator/call-table.ts';
+import { containerBackups } from '../volumes/container-backups.ts';
+import { findBackups, getBackup, planBackupPruning } from './choose-backups.ts';
+import {
+  adminProjectOf,
+  checkNameFree,
+  findVolume,
+  recordNew,
+  type VolumeCallParts,
+} from './find-volume.ts';
+
+type Report = (progress: Progress) => void;
+
+/** Encrypts the restored volumes whose own key was lost with their cloud. */
+const spareKeyId = 'restored';
+
+export function volumeBackupCalls(
+  parts: VolumeCallParts,
+): Handlers<'volume-backup' | 'volume-restore'> {
+  const { backups } = parts.gateway;
+  return {
+    'volume-backup': async (args, report) => {
+      const { name, full, passphrase } = args;
+      const { id: volume, name: volumeName } = await findVolume(parts, args.volume);
+      const keyId = (await parts.gateway.volumes.get(volume)).encryption?.keyId;
+      const onProgress = counting('Backing up changed blocks', report);
+      const request = { volume, volumeName, name, full, passphrase, onProgress };
+      const created = await backups.create(await placeOf(parts, args), request);
+      return { ...created, ...(keyId !== undefined && { keyId }) };
+    },
+    'volume-backup-list': async (args) => {
+      const place = await placeOf(parts, args);
+      return args.volume === undefined
+        ? backups.list(place)
+        : findBackups(backups, place, args.volume);
+    },
+    'volume-backup-verify': async (args, report) => {
+      const { sampleBytes, passphrase } = args;
+      const place = await placeOf(parts, args);
+      const found = await findBackups(backups, place, args.backup);
+      const finished = found.filter(({ state }) => state !== 'unfinished');
+      if (finished.length === 0)
+        throw new Failure(
+          'missing',
+          'backup-missing',
+          'No such backup has finished. Run pileus volume backup again',
+        );
+      const verified = [];
+      for (const { backup } of finished) {
+        const onProgress = counting(`Reading ${backup}`, report);
+        verified.push(await backups.verify(place, { backup, sampleBytes, passphrase, onProgress }));
+      }
+      return verified;
+    },
+    'volume-backup-delete': async (args) => {
+      const place = await placeOf(parts, args);
+      const { volume, backup } = await getBackup(backups, place, {
+        given: args.backup,
+        isExact: true,
+      });
+      return { deleted: [backup], ...(await backups.delete(place, { volume, backups: [backup] })) };
+    },
+    'volume-backup-prune': (args) => prune(parts, args),
+    'volume-restore': (args, report) => restore(parts, args, report),
+  };
+}
+
+const counting =
+  (what: string, report: Report) =>
+  ({ doneBytes }: { readonly doneBytes: number }) =>
+    report({ what, done: doneBytes, total: 0, unit: 'bytes' });
+
+async function placeOf(
+  parts: VolumeCallParts,
+  { folder, memberFolder, s3, container }: CallArguments<'volume-backup-list'>,
+): Promise<BackupPlace> {
+  const place = folder === undefined ? (memberFolder ?? s3) : { folder };
+  if (place !== undefined) return place;
+  if (container === undefined)
+    throw new Failure(
+      'invalid',
+      'no-target',
+      'The backup has no target. Specify a folder, a bucket or a container',
+    );
+  const account = accountOf(await adminProjectOf(parts));
+  return { store: containerBackups(parts.objects, account, container), id: container };
+}
+
+async function prune(
+  parts: VolumeCallParts,
+  args: CallArguments<'volume-backup-prune'>,
+): Promise<DeletedBackups> {
+  const { backups } = parts.gateway;
+  const place = await placeOf(parts, args);
+  const own = (await findBackups(backups, place, args.volume)).filter(
+    ({ backup }) => !isOfCinder(backup),
+  );
+  let result: DeletedBackups = { deleted: [], freedBytes: 0 };
+  for (const [volume, listed] of Map.groupBy(own, (one) => one.volume)) {
+    const unwanted = planBackupPruning(listed, args, parts.context.clock.earliestUs());
+    const freed =
+      args.dryRun === true
+        ? { freedBytes: 0 }
+        : await backups.delete(place, { volume, backups: unwanted });
+    const freedBytes = result.freedBytes + freed.freedBytes;
+    result = { ...result, ...freed, freedBytes, deleted: [...result.deleted, ...unwanted] };
+  }
+  return result;
+}
+
+async function restore(
+  parts: VolumeCallParts,
+  args: CallArguments<'volume-restore'>,
+  report: Report,
+): Promise<VolumeSummary> {
+  const { backups, keys } = parts.gateway;
+  const { name, passphrase } = args;
+  const place = await placeOf(parts, args);
+  const listed = await getBackup(backups, place, { given: args.backup, isExact: false });
+  const id = await chooseId(parts, name, listed);
+  const as = { id, name, project: await adminProjectOf(parts) };
+  const restoreAs = (volume: typeof as & { newKeyId?: string }) =>
+    backups.restore(place, {
+      backup: listed.backup,
+      as: volume,
+      passphrase,
+      onProgress: ({ doneBytes, totalBytes }) =>
+        report({ what: 'Restoring', done: doneBytes, total: totalBytes, unit: 'bytes' }),
+    });
+  const created = await restoreAs(as).catch(async (error: unknown) => {
+    if (!isFailure(error) || error.code !== 'key-missing' || listed.hasPassphrase !== true)
+      throw error;
+    await keys.ensure(spareKeyId);
+    return await restoreAs({ ...as, newKeyId: spareKeyId });
+  });
+  return await recordNew(parts, created);
+}
+
+/** The ID begins with a mark, by which a repeated command finds and replaces a killed attempt. */
+async function chooseId(parts: VolumeCallParts, name: string, { volume }: ListedBackup) {
+  const mark = hash('sha256', `${volume}/${name}`).slice(0, 8);
+  for (const { id, state } of await parts.records.find(name)) {
+    if (state !== 'unmanaged' || !id.startsWith(mark)) continue;
+    if ((await unlessMissing(parts.gateway.volumes.get(id)))?.state !== 'ready') return id;
+  }
+  await checkNameFree(parts, name);
+  return mark + randomUuid(parts.context.random).slice(mark.length);
+}
