@@ -72,6 +72,20 @@ export class Iscsi {
     return await (await this.load()).ensure(`${volume}.${attachment}`);
   }
 
+  async attachmentsOf(volume: string): Promise<string[]> {
+    const own = (await this.rows.list()).filter((key) => key.startsWith(`${volume}.`));
+    const targets = await Promise.all(own.map((key) => this.rows.find(key)));
+    return targets.flatMap((target) => target?.key.slice(volume.length + 1) ?? []);
+  }
+
+  /** The next poll serves them, so a machine that lacks tgt still gets its volumes back. */
+  async restore(volume: string, attachments: readonly string[]): Promise<void> {
+    for (const id of attachments) await this.rows.adopt(`${volume}.${id}`);
+    await this.reads.within(async () => {
+      this.hasRead = false;
+    });
+  }
+
   async close(): Promise<void> {
     this.isClosed = true;
     this.closePortal?.();

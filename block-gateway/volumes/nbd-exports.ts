@@ -47,6 +47,8 @@ export interface VolumeExportsOptions {
   readonly trustsLocalGuests?: () => boolean;
   /** For clients other than guests and the operator. If unset, the secret suffices. */
   readonly projects?: ProjectAccess;
+  /** May replace the error for an export that is not found. */
+  readonly explain?: (error: unknown) => Promise<never>;
 }
 
 export interface ProjectAccess {
@@ -141,7 +143,11 @@ class VolumeExports implements NbdExports {
   async attach(name: string, options: AttachOptions): Promise<NbdAttachment> {
     const sinceMs = this.volumes.routerParts.context.clock.monotonicMs();
     const granted = await this.grant(name, options.client);
-    if (granted === undefined) throw missingVolume(name.slice(0, 36));
+    if (granted === undefined) {
+      const error = missingVolume(name.slice(0, 36));
+      await this.options.explain?.(error);
+      throw error;
+    }
     const info = await this.volumes.get(granted.volume);
     const opened: Opened =
       granted.readOnly || info.sealed || info.mirror === true

@@ -76,6 +76,7 @@ export const invalidPage = (detail: string): Failure =>
 
 /** Entries that a service may override, but need not. */
 const common = {
+  'volumes-restoring': entryWithMessage('conflict', 409),
   'media-type-unsupported': {
     kind: 'invalid',
     status: 415,

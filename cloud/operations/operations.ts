@@ -159,6 +159,7 @@ class StoredOperations implements Operations {
   }
 
   async start(operation: NewOperation, transaction?: AnyTransaction): Promise<Operation> {
+    if (operation.resource !== undefined) this.restore.checkResource?.(operation.resource);
     const row = this.rowOf({ ...operation, id: randomUuid(this.options.random) });
     const { state } = this.options;
     if (transaction === undefined) await state.transaction((own) => this.write(own, row));

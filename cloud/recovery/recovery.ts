@@ -5,6 +5,7 @@ import type { Events } from '#cloud/journal';
 import type { Adoption, Difference, Differences, Operation, Operations } from '#cloud/operations';
 import type { State } from '#cloud/state';
 import { Failure, isFailure, messageOf } from '#common';
+import { stillRestoring } from './awaited-volumes.ts';
 import {
   type ActionResult,
   type DifferenceEntry,
@@ -20,6 +21,8 @@ export interface RecoveryParts {
   readonly operations: Operations;
   readonly events: Events;
   compare(): Differences;
+  /** Volumes are still coming back from a backup, so the storage proves nothing yet. */
+  isRestoring(): Promise<boolean>;
 }
 
 const repairEvent = 'recovery.repair';
@@ -44,6 +47,13 @@ export class Recovery {
         ),
       ];
     const recovery = await restore.recovery();
+    if (recovery !== undefined && (await this.parts.isRestoring()))
+      return [
+        problem(
+          'servers and the review wait until all volumes are restored',
+          'pileus backup status',
+        ),
+      ];
     if (recovery !== undefined)
       return problemsOf({
         since: timeOf(recovery.sinceUs),
@@ -57,6 +67,7 @@ export class Recovery {
   }
 
   async report(): Promise<RecoveryReport> {
+    await this.checkRestored();
     const recovery = await this.parts.operations.restore.recovery();
     return {
       since: recovery === undefined ? null : timeOf(recovery.sinceUs),
@@ -69,6 +80,7 @@ export class Recovery {
 
   /** Runs every repair that deletes no data. A failed repair remains a difference. */
   async repair(signal?: AbortSignal): Promise<ActionResult[]> {
+    await this.checkRestored();
     const { state, events } = this.parts;
     const done: ActionResult[] = [];
     for await (const difference of this.parts.compare()) {
@@ -94,6 +106,7 @@ export class Recovery {
     action: 'release' | 'cancel',
     ids: readonly string[] | undefined,
   ): Promise<ActionResult[]> {
+    await this.checkRestored();
     const { operations } = this.parts;
     const held = new Set((await this.held()).map(({ id }) => id));
     const unknownId = ids?.find((id) => !held.has(id));
@@ -156,11 +169,17 @@ export class Recovery {
     return differences;
   }
 
+  private async checkRestored(): Promise<void> {
+    if (await this.parts.isRestoring())
+      throw stillRestoring('The review begins when all volumes are restored from the backup');
+  }
+
   /** Compares again, to act on the current state. Fails unless every ID is found. */
   private async choose<A extends 'adopt' | 'delete'>(
     action: A,
     ids: readonly string[] | undefined,
   ) {
+    await this.checkRestored();
     const byId = new Map<string, { difference: Difference; act: NonNullable<Difference[A]> }>();
     for await (const difference of this.parts.compare()) {
       const act = difference[action];

@@ -1,8 +1,10 @@
 /** Servers and guests after a restore of the database. */
 import { afterAll, expect, test } from 'vitest';
 import type { Difference } from '#cloud/operations';
+import { AwaitedVolumes } from '#cloud/recovery/awaited-volumes';
 import { tablesOf } from '#cloud/state';
 import { Failure, systemClock } from '#common';
+import { withCode } from '#common/testing/failures';
 import { changeServers } from '../server-rows.ts';
 import type { ComputeTables, ServerRow } from '../tables.ts';
 import { imageId, startComputeCloud } from '../testing/cloud.ts';
@@ -142,4 +144,61 @@ test('a root disk that a revert has kept is told from the one that the server us
     undefined,
     undefined,
   ]);
+});
+
+test('on new hardware, the servers of lost hosts move here and can be started', async () => {
+  const [id, suspended] = [await make(), await make()];
+  const one = await db.selectFrom('compute_host').selectAll().executeTakeFirstOrThrow();
+  await db
+    .insertInto('compute_host')
+    .values({ ...one, id: 'lost', name: 'lost' })
+    .execute();
+  await db
+    .updateTable('compute_allocation')
+    .set({ provider_id: 'lost' })
+    .where('consumer_id', '=', id)
+    .execute();
+  await setBack(id, { host: 'lost' });
+  await setBack(suspended, { power: 'suspended' });
+  for (const hypervisor of cloud.hypervisors.values()) await hypervisor.remove(id);
+  await cloud.forgetLostHosts();
+  expect([await status(id), await status(suspended)]).toEqual(['SHUTOFF', 'SHUTOFF']);
+  const hosts = await db
+    .selectFrom('compute_host')
+    .select(['id', 'name'])
+    .orderBy('name')
+    .execute();
+  expect(hosts.map(({ name }) => name)).toEqual(['one', 'two']);
+  const claims = db
+    .selectFrom('compute_allocation')
+    .select('provider_id')
+    .distinct()
+    .where('consumer_id', '=', id);
+  expect(await claims.execute()).toEqual([{ provider_id: hosts[0]?.id }]);
+
+  const start = () => cloud.call('member', 'POST', `/servers/${id}/action`, { 'os-start': null });
+  const { restore } = cloud.operations;
+  await restore.begin('command', 0);
+  let isRestoring = true;
+  const awaited = new AwaitedVolumes({
+    restore,
+    isRestoring: async () => isRestoring,
+    recordedIds: async () => ['back', 'away'],
+    isReady: async (volume) => volume === 'back',
+  });
+  await awaited.update();
+  const refusal = await start();
+  expect([refusal.status, JSON.stringify(refusal.body)]).toEqual([
+    409,
+    expect.stringContaining('restored from the backup'),
+  ]);
+  restore.checkResource?.({ type: 'volume', id: 'back' });
+  expect(() => restore.checkResource?.({ type: 'volume', id: 'away' })).toThrow(
+    withCode('volumes-restoring'),
+  );
+  isRestoring = false;
+  await awaited.update();
+  await start();
+  await cloud.settled();
+  expect([await status(id), (await rowOf(id)).host]).toEqual(['ACTIVE', 'one']);
 });

@@ -26,6 +26,7 @@ import { type DrainedServer, drainHost, planDrain } from './drain.ts';
 import { type MaintenanceAction, maintainHost } from './host-maintenance.ts';
 import { freeMemoryMib } from './host-views.ts';
 import { HostRegistry } from './hosts.ts';
+import { forgetLostHosts } from './lost-hosts.ts';
 import { type MeasuredServer, measuredServers } from './measured-servers.ts';
 
 export interface ComputeOptions extends ComputeCoreOptions {
@@ -62,6 +63,7 @@ export interface Compute {
   reconcile(): Promise<void>;
   /** After a restore of the database. */
   compare(comparison: ServerComparison): Differences;
+  forgetLostHosts(): Promise<void>;
   isServerDisk(volumeId: string): Promise<boolean>;
   close(): Promise<void>;
 }
@@ -102,6 +104,7 @@ export async function createCompute(options: ComputeOptions): Promise<Compute> {
     measured: () => measuredServers(core),
     reconcile: () => registry.reconcile(),
     compare: (comparison) => compareServers(core, comparison),
+    forgetLostHosts: () => forgetLostHosts(core),
     isServerDisk: (volumeId) => isServerDisk(core, volumeId),
     close: async () => {
       consoles.close();

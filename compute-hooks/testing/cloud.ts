@@ -27,7 +27,7 @@ export { projects, type ServiceResponse };
 export const imageId = '70696c65-7573-4775-8573-740000000002';
 
 export interface ComputeCloud
-  extends Pick<Compute, 'emptying' | 'answerGuest' | 'reconcile' | 'compare'> {
+  extends Pick<Compute, 'emptying' | 'answerGuest' | 'reconcile' | 'compare' | 'forgetLostHosts'> {
   readonly url: string;
   readonly compute: Compute;
   readonly disks: MemoryDisks;
@@ -156,6 +156,7 @@ export async function startComputeCloud(options: CloudOptions = {}): Promise<Com
     settled,
     close,
     compare: compute.compare,
+    forgetLostHosts: compute.forgetLostHosts,
     reconcile: () => compute.reconcile(),
     isDiskAt: (host, volume, attachment) => serverDisksOf(state).isAt(host, { volume, attachment }),
     call: async (token, method, path, body, version) => {

@@ -9,3 +9,6 @@ export const restoreMarkerPath = (folder: DataFolder): string => folder.path('st
 
 /** Left by a restore onto empty disks, until the database has forgotten the lost machines. */
 export const newSiteMarkerPath = (folder: DataFolder): string => folder.path('state', 'new-site');
+
+/** Exists until every volume of the backup has been tried. */
+export const restoringFile = 'state/restoring';

@@ -29,6 +29,8 @@ export interface KeySources {
 export interface FileKeys extends KeyStore {
   /** Creates the key file unless it exists. Used for volumes that an operator creates. */
   ensure(keyId: string): Promise<void>;
+  get(keyId: string): Promise<Buffer>;
+  hasFile(keyId: string): boolean;
   /** Copies the key files that the storage does not have yet. */
   copyFiles(): Promise<void>;
   /** Keys that the storage has and the folder lacks. */
@@ -78,6 +80,8 @@ export function volumeKeys(
   };
   return {
     ensure,
+    get: keyOf,
+    hasFile,
     async copyFiles() {
       for (const name of folder.files.readdirSync(folder.path('secrets'))) {
         const keyId = name.slice(filePrefix.length);

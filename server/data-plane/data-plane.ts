@@ -35,6 +35,7 @@ import { openStatus } from './status.ts';
 import { openStorage, type Storage } from './storage.ts';
 import { openVerifier, verifyCalls } from './verifier.ts';
 import { openVolumes } from './volumes/open-volumes.ts';
+import { explainingAbsence } from './volumes/restoring.ts';
 
 export interface OpenedDataPlane extends DataPlaneParts, Storage, Objects {
   readonly gateway: Gateway;
@@ -152,7 +153,8 @@ function forControlPlane(
       clock,
       random,
     }),
-    gateway: gatewayCalls(plane.gateway),
+    gateway: explainingAbsence(gatewayCalls(plane.gateway), plane.gateway.isRestoring),
+    isRestoring: plane.gateway.isRestoring,
     hosts: { listen: () => listener.listen(), dismiss: async (name) => listener.dismiss(name) },
     doubtfulS3Documents: (...call) => suspectS3Documents(plane, ...call),
     identityChanged: plane.identityChanged,

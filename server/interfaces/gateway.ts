@@ -24,5 +24,9 @@ export interface Gateway extends Pick<NbdServer, 'accept'> {
   follow(): Promise<void>;
   /** Serves an attachment over iSCSI, for as long as the attachment exists. */
   readonly exportIscsi: Iscsi['ensure'];
+  /** The volume's attachments that are iSCSI targets. */
+  iscsiAttachments(volume: string): Promise<string[]>;
+  restoreIscsi(volume: string, attachments: readonly string[]): Promise<void>;
+  isRestoring(): Promise<boolean>;
   listen(baseAddress: BaseAddress): Promise<{ close(): Promise<void> }>;
 }

@@ -35,6 +35,8 @@ export interface DataPlane {
   readonly tables: Rows;
   readonly objects: ObjectStore;
   readonly gateway: GatewayCalls;
+  /** Whether volumes are still coming back from a backup of the whole cloud. */
+  isRestoring(): Promise<boolean>;
   /** The cluster port. `listen` fails with the reason if it cannot be opened. */
   readonly hosts: { listen(): Promise<void>; dismiss(name: string): Promise<void> };
   /** The data plane's calls of the control socket. */

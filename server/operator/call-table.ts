@@ -296,6 +296,8 @@ export const callTable = {
   'volume-list': takes({ project: filter, projects: flag, rootDisks: flag }).returns<
     answers.VolumeSummary[]
   >(),
+  /** Records a volume that the data plane has restored from a backup of the cloud. */
+  'volume-adopt': takes({ volume }).returns<void>(),
   'volume-show': takes({ volume }).returns<answers.VolumeSummary>(),
   'volume-delete': takes({ volume, cascade: flag, project: filter }).returns<void>(),
   'volume-snapshot': takes({ volume, name: optional(name) }).returns<answers.SnapshotSummary>(),

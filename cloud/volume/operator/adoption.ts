@@ -8,7 +8,7 @@
  */
 import { inPages, unlessMissing } from '#cloud/operations';
 import { findRows, insertRows, findRow as rowWhere, updateRows } from '#cloud/state';
-import { inParallel } from '#common';
+import { inParallel, isFailure } from '#common';
 import type { Tx, VolumeCore } from '../core.ts';
 import { engineIdOf, exportRow, ownAddress, protocolOf } from '../exports/export-rows.ts';
 import { finishExports } from '../exports/exports.ts';
@@ -93,6 +93,22 @@ export async function markUnmanaged(db: Reader, id: string): Promise<void> {
     .values({ id })
     .onConflict((conflict) => conflict.column('id').doNothing())
     .execute();
+}
+
+/** Idempotent. The key may have been deleted with the original, so that only its copy exists. */
+export async function adoptRestored(operator: Operator, id: string): Promise<void> {
+  const { core, store } = operator;
+  const { project: projectId, encryption } = await store.get(id);
+  const keyId = encryption?.keyId;
+  if (isProjectKey(keyId))
+    await core.keys
+      .ensure({ id: keyId, name: `volume-${id}`, projectId, userId: operatorUser })
+      .catch((error: unknown) => {
+        // It shares the key of the original's project, as an operator's clone does.
+        if (!isFailure(error) || error.code !== 'key-of-others') throw error;
+      });
+  await holdKey(core, keyId, { kind: 'volumes', id });
+  await adopt(operator, id, projectId);
 }
 
 /** Idempotent. Without `projectId` it only completes an existing row. It may exceed the quota. */

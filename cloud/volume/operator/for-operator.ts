@@ -3,7 +3,7 @@ import type { VolumeCore } from '../core.ts';
 import { ownAddress } from '../exports/export-rows.ts';
 import { parseSchedule } from '../schedules/schedule.ts';
 import { findSchedule, setSchedule } from '../schedules/schedule-rows.ts';
-import { adopt, adoptAll } from './adoption.ts';
+import { adopt, adoptAll, adoptRestored } from './adoption.ts';
 import {
   createSnapshot,
   deleteSnapshot,
@@ -29,6 +29,7 @@ export function volumesForOperator(core: VolumeCore, parts: OperatorParts) {
   const operator = { ...parts, core };
   return {
     adoptAll: adoptAll.bind(null, operator),
+    adoptRestored: adoptRestored.bind(null, operator),
     find: findVolumes.bind(null, operator),
     list: listVolumes.bind(null, operator),
     /** Records a volume that a command has just created in the engine. */

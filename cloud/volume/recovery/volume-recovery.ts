@@ -1,5 +1,6 @@
 /** The volume service's part in a recovery. */
 import type { Difference, Differences } from '#cloud/operations';
+import { findRows } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
 import { findRow } from '../rows.ts';
 import { recoveredConnector } from './compare-attachments.ts';
@@ -12,6 +13,8 @@ export interface VolumeRecovery {
   compare(parts: ComparisonParts): Differences;
   /** For a stored volume that is no server's disk or image. Undefined if it has a row. */
   findUnknown(parts: ComparisonParts, stored: StoredVolume): Promise<Difference | undefined>;
+  /** The volumes that have data according to the database. */
+  recordedIds(): Promise<string[]>;
   hasAttachment(id: string): Promise<boolean>;
   /** A server's attachments that a repair has added. */
   recoveredAttachments(server: {
@@ -39,6 +42,8 @@ export function volumeRecovery(core: VolumeCore): VolumeRecovery {
         .where('volume.project_id', '=', server.project_id)
         .where('attachment.connector_json', '=', recoveredConnector)
         .execute(),
+    recordedIds: async () =>
+      (await findRows(core.db, 'volume', { made: 1 }, ['id'])).map(({ id }) => id),
     hasAttachment: async (id) => (await findRow(core.db, 'volume_attachment', id)) !== undefined,
   };
 }

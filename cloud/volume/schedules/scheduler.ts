@@ -53,7 +53,8 @@ export class Scheduler {
 
   start(opened: Undo): void {
     const { clock, log, operations, onScheduled } = this.core;
-    const isPaused = () => !operations.restore.isChecked;
+    const { restore } = operations;
+    const isPaused = () => !restore.isChecked || restore.checkResource !== undefined;
     const job = startJob(
       { name: 'snapshot-schedules', step: (signal) => this.step(signal) },
       { clock, log, restRatio: 1, idleMs: () => this.idleMs, isPaused },

@@ -43,6 +43,7 @@ export function volumeCalls(parts: SourceParts): Handlers<'volume-'> {
       const withDisks = rootDisks ? await scope() : [];
       return await listRowsOf(parts, await parts.records.list({ projectId, withDisks }));
     },
+    'volume-adopt': ({ volume }) => parts.records.adoptRestored(volume),
     'volume-show': ({ volume }) => volumeSummaryOf(parts, volume),
     'volume-delete': async ({ volume, cascade = false, project }) => {
       const { id, projectId, state } = await findVolume(parts, volume);

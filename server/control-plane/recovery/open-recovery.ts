@@ -1,5 +1,7 @@
 /** Detects a restored database at the start, makes safe repairs, and advances the generation. */
 
+import { unlessMissing } from '#cloud/operations';
+import { AwaitedVolumes } from '#cloud/recovery/awaited-volumes';
 import { Generation } from '#cloud/recovery/generation';
 import { Recovery } from '#cloud/recovery/recovery';
 import { StoredProjects } from '#cloud/recovery/stored-projects';
@@ -14,6 +16,7 @@ export interface OpenRecoveryParts
   extends CompareSources,
     Pick<ControlCore, 'state' | 'events' | 'onAnswered' | 'onOperation'> {
   readonly folder: DataFolder;
+  isRestoring(): Promise<boolean>;
   /** The key manager's work; undefined while it is not running. */
   readonly copying: BackgroundWork | undefined;
 }
@@ -40,8 +43,15 @@ export async function openRecovery(
     markerPath: restoreMarkerPath(parts.folder),
   });
   const projects = new StoredProjects(tables);
+  const awaited = new AwaitedVolumes({
+    restore,
+    isRestoring: parts.isRestoring,
+    recordedIds: () => parts.services().volumes.recordedIds(),
+    isReady: async (id) => (await unlessMissing(parts.gateway.volumes.get(id)))?.state === 'ready',
+  });
   const recovery = new Recovery({
     ...parts,
+    isRestoring: () => awaited.check(),
     async *compare() {
       yield* compareAll(parts, await projects.list());
     },
@@ -73,10 +83,11 @@ export async function openRecovery(
   };
   const poll = async (signal: AbortSignal): Promise<void> => {
     if (isChanged) await advance();
-    if (needsRepair)
+    const isRestoring = needsRepair && (await awaited.update());
+    if (needsRepair && !isRestoring)
       for (const { ok, ...line } of await recovery.repair(signal))
         log[ok ? 'info' : 'warn'](line, ok ? 'repaired' : 'a recovery repair failed');
-    needsRepair = false;
+    needsRepair = isRestoring;
     await projects.write();
     if (!areFilesCopied) await parts.gateway.keys.copyFiles();
     areFilesCopied = true;

@@ -2,6 +2,7 @@
 import { beginUsage } from '#cloud/usage';
 import { currentServerUsage } from '#compute-hooks';
 import { startRecovery } from '#hosts/members/recovery-work';
+import { newSiteMarkerPath } from '#membership/folder/restore-marker';
 import { prepareHost } from '../../host/host-packages.ts';
 import { guestCalls } from '../../host/stop-guests.ts';
 import { openCompute } from '../compute/open-compute.ts';
@@ -39,6 +40,7 @@ export const open: OpenService<'compute'> = async (parts) => {
     context,
     opened,
   );
+  if (folder.files.existsSync(newSiteMarkerPath(folder))) await compute.forgetLostHosts();
   return {
     provides: compute,
     apis: { '/compute': compute.service, '/placement': compute.placement },

@@ -2,6 +2,7 @@
 import { enrolledHostsOf, serverDisksOf } from '#compute-hooks';
 import { MemberHosts } from '#hosts/members/member-hosts';
 import { hostNames, importHostList, memberIdOf } from '#hosts/registry';
+import { newSiteMarkerPath } from '#membership/folder/restore-marker';
 import type { OpenService } from './service.ts';
 
 export const open: OpenService<'host-registry'> = async (parts) => {
@@ -13,9 +14,12 @@ export const open: OpenService<'host-registry'> = async (parts) => {
   const memberHosts = member && new MemberHosts(member, members, context);
   if (member !== undefined) await memberHosts?.ensure(member.self.id);
   else {
+    const isNewSite = folder.files.existsSync(newSiteMarkerPath(folder));
     // A single machine has members only from a cluster's backup.
     for (const { name, fingerprint } of await members.list())
-      await (memberIdOf(fingerprint) ? members.remove(name) : data.gateway.admit(name));
+      await (isNewSite || memberIdOf(fingerprint)
+        ? members.remove(name)
+        : data.gateway.admit(name));
   }
   return { provides: { members, localHosts, memberHosts, disks: serverDisksOf(core.state) } };
 };

@@ -1,5 +1,6 @@
 /** Recovery after a database restore. It opens after every service has registered its workflows. */
 
+import { newSiteMarkerPath } from '#membership/folder/restore-marker';
 import { recoveryCalls } from '../calls/recovery-calls.ts';
 import { openRecovery } from '../recovery/open-recovery.ts';
 import type { OpenService } from './service.ts';
@@ -7,6 +8,8 @@ import type { OpenService } from './service.ts';
 export const open: OpenService<'recovery'> = async (parts) => {
   const { core, data, folder, services, context, opened } = parts;
   const { gateway, objects, tables } = data;
+  if (!services.isEnabled('compute') || services.find('compute') !== undefined)
+    folder.files.rmSync(newSiteMarkerPath(folder), { force: true });
   const recovery = await openRecovery(
     {
       ...core,
@@ -14,6 +17,7 @@ export const open: OpenService<'recovery'> = async (parts) => {
       gateway,
       objects,
       tables,
+      isRestoring: () => data.isRestoring(),
       copying: services.find('key-manager')?.copying,
       services: () => {
         const secrets = services.get('key-manager');

@@ -55,7 +55,7 @@ export const serviceTable: { readonly [Name in ServiceName]: ServiceEntry<Name> 
     calls: [
       ...named('volume', 'create', 'list', 'show', 'delete', 'clone', 'revert', 'extend', 'set'),
       ...named('volume', 'snapshot', 'snapshots', 'snapshot-delete', 'backup', 'restore'),
-      ...named('volume', 'attach', 'attachments', 'detach', 'export'),
+      ...named('volume', 'attach', 'attachments', 'detach', 'export', 'adopt'),
     ],
   },
   compute: {

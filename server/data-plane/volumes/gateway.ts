@@ -22,8 +22,10 @@ import type { TlsIdentity } from '#wire';
 import { allowGuestAccess, hostSocketOf } from '../../host/guest-sockets.ts';
 import type { FindMember, Gateway } from '../../interfaces/gateway.ts';
 import type { ServerContext } from '../../process/context.ts';
+import { explainAbsence, type IsRestoring } from './restoring.ts';
 
 export interface GatewayParts {
+  readonly isRestoring: IsRestoring;
   readonly folder: DataFolder;
   readonly cluster: Cluster;
   readonly keySources: KeySources;
@@ -90,6 +92,7 @@ export async function openGateway(
       trustsLocalGuests: () => isMember,
       isAt: isDiskAt,
       projects: parts.projects,
+      explain: explainAbsence(parts.isRestoring, 'conflict'),
     }),
     tls: createNbdTls({ certificates, pskOf: (identity) => volumes.attachments.pskOf(identity) }),
     settings,
@@ -128,6 +131,9 @@ export async function openGateway(
     // A ring change must not wait for uploads.
     follow: async () => void volumes.defaultDurability.apply(),
     exportIscsi: async (volume, attachment) => (await iscsi.promise).ensure(volume, attachment),
+    iscsiAttachments: async (volume) => (await iscsi.promise).attachmentsOf(volume),
+    restoreIscsi: async (...call) => (await iscsi.promise).restore(...call),
+    isRestoring: parts.isRestoring,
     async listen(baseAddress) {
       await server.listen(addressOf(baseAddress, 'nbd'));
       await listenAt(socketPath);

@@ -14,6 +14,7 @@ import { gatewayClusterTraits } from './cluster-traits.ts';
 import { startVolumeExpiry } from './expiry-jobs.ts';
 import { exportAccess } from './export-access.ts';
 import { openGateway } from './gateway.ts';
+import { restoringCheck } from './restoring.ts';
 import { volumeWorkers } from './volume-workers.ts';
 
 export async function openVolumes(
@@ -30,6 +31,7 @@ export async function openVolumes(
     keySources: keySourcesOf(store, control),
     holds: blobHolds(parts.objects, control.serviceProject),
     traits: gatewayClusterTraits(membership),
+    isRestoring: restoringCheck(parts),
     isDiskAt: control.isDiskAt,
     projects: exportAccess(parts, context, opened),
     workers: volumeWorkers(context),

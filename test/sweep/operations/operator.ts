@@ -178,6 +178,7 @@ export const operatorTable: Readonly<Partial<Record<CallName, Entry>>> = {
     changes: ['image new'],
     act: ({ images }, { kind, bucket }) => images.create(`${kind}-new`, { bucket, key: 'source' }),
   },
+  'volume-adopt': { exempt: 'It records a volume in SQL, as the last step of volume-clone does.' },
   'quota-set': {
     exempt: "It stores numbers in SQL and in the account's row, as PostAccount does.",
   },

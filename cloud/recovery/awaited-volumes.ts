@@ -1,0 +1,50 @@
+/** While volumes come back from a backup, refuses the operations that would find no data. */
+import type { RestoreState } from '#cloud/operations';
+import { Failure } from '#common';
+
+export interface AwaitedParts {
+  readonly restore: Pick<RestoreState, 'recovery' | 'checkResource'>;
+  isRestoring(): Promise<boolean>;
+  /** The volumes that have data according to the database. */
+  recordedIds(): Promise<readonly string[]>;
+  isReady(id: string): Promise<boolean>;
+}
+
+export function stillRestoring(what: string): Failure {
+  const why = `${what}. Try again later; pileus backup status shows the progress`;
+  return new Failure('conflict', 'volumes-restoring', why, { facts: { why }, worded: true });
+}
+
+export class AwaitedVolumes {
+  private readonly parts: AwaitedParts;
+  private ids: Set<string> | undefined;
+
+  constructor(parts: AwaitedParts) {
+    this.parts = parts;
+  }
+
+  /** Returns whether the restore is still running, and ends the refusals if not. */
+  async check(): Promise<boolean> {
+    const { restore, isRestoring } = this.parts;
+    if ((await restore.recovery()) !== undefined && (await isRestoring())) return true;
+    restore.checkResource = undefined;
+    return false;
+  }
+
+  /** As `check`, and also finds out which volumes are back. */
+  async update(): Promise<boolean> {
+    const { restore, recordedIds, isReady } = this.parts;
+    if (!(await this.check())) return false;
+    this.ids ??= new Set(await recordedIds());
+    const { ids } = this;
+    restore.checkResource = ({ type, id }) => {
+      if (type === 'server')
+        throw stillRestoring(
+          'Servers cannot be changed until all volumes are restored from the backup',
+        );
+      if (ids.has(id)) throw stillRestoring(`Volume ${id} is not yet restored from the backup`);
+    };
+    for (const id of ids) if (await isReady(id)) ids.delete(id);
+    return true;
+  }
+}
