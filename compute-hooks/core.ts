@@ -36,8 +36,8 @@ export interface ComputeHost {
   readonly address?: string | undefined;
   /** Its availability zone, unless an aggregate has one. */
   readonly zone?: string | undefined;
-  /** Members only. False for a guest that died with its machine, and must be restarted. */
-  readonly hasShutDown?: (serverId: string) => Promise<boolean>;
+  /** False for a guest that ended with its machine, and must be restarted. Not for bare metal. */
+  readonly hasShutDown?: (serverId: string) => Promise<boolean | 'host-stopping'>;
   /** Members only. */
   readonly direct?: DirectMigration | undefined;
   /**

@@ -1,6 +1,7 @@
 /** Servers: the compute API, the scheduler, and the drivers that run guests. */
 export type { HostForecast } from './availability/forecast.ts';
 export { type HostLeases, recoverHost } from './availability/host-recovery.ts';
+export { GuestShutdowns } from './availability/shutdowns.ts';
 export type { ComputeCaller } from './caller.ts';
 export type { ComputeHost } from './core.ts';
 export { type ServerDisks, serverDisksOf } from './disk-access.ts';

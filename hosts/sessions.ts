@@ -30,6 +30,8 @@ export interface SessionParts {
 }
 
 const Hello = Type.Object({
+  /** Absent on members, which always do, and on compute hosts up to release 0.5. */
+  tellsShutdowns: Type.Optional(Type.Boolean()),
   ...ProgramIdentity.properties,
   nbdSocketPath: Type.String({ minLength: 1, maxLength: 107 }),
 });
@@ -154,8 +156,11 @@ export class HostSessions {
       space,
       direct: own?.member && directMigration(client, own.member.name),
       zone: own?.member?.availabilityZone,
-      ...(own && {
-        hasShutDown: async (id) => (await client.call('has-shut-down', { id })) === true,
+      ...((own || hello.tellsShutdowns) && {
+        hasShutDown: async (id) => {
+          const answer = await client.call('has-shut-down', { id });
+          return answer === 'host-stopping' ? answer : answer === true;
+        },
       }),
       nbdSocketPath: hello.nbdSocketPath,
       ...(network === undefined ? {} : { network }),

@@ -11,7 +11,7 @@ export { LeaseHolder } from './lease-holder.ts';
 export { LeaseMonitor } from './lease-monitor.ts';
 export { type Lease, leaseStore } from './lease-store.ts';
 export { ProcessGuard } from './process-guard.ts';
-export { shutdownCalls } from './shutdowns.ts';
+export { GuestShutdowns } from './shutdowns.ts';
 
 /** QEMU's driver is loaded only where guests run. */
 export const loadQemu = () => import('../drivers/qemu/qemu.ts');

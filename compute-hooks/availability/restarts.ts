@@ -1,4 +1,4 @@
-/** Restarts guests after a member's power loss, unless they were evacuated meanwhile. */
+/** Restarts guests after their host's reboot or power loss, unless they were evacuated meanwhile. */
 import type { ComputeCore, ComputeHost } from '../core.ts';
 import { begin } from '../operations.ts';
 import { findServer } from '../rows.ts';
@@ -15,7 +15,9 @@ export async function restartLostGuest(
   if (host.hasShutDown === undefined || isOptedOut(server) || isBroken(server)) return false;
   // In a restored database, the server may in fact run elsewhere.
   if (await core.operations.restore.holdsDeletions()) return false;
-  if (await host.hasShutDown(server.id)) return false;
+  const hasShutDown = await host.hasShutDown(server.id);
+  if (hasShutDown === 'host-stopping') return true;
+  if (hasShutDown) return false;
   await core.change(async (transaction) => {
     const now = await findServer(transaction, server.id);
     if (now?.operation_id !== null || now.updated_at_us !== server.updated_at_us) return;

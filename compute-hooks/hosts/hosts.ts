@@ -120,7 +120,7 @@ export class HostRegistry {
   private async onGuestState(host: ComputeHost, { id, power }: GuestState): Promise<void> {
     if (power !== 'off' || this.closed) return;
     try {
-      // A member reports shutdowns with a delay, during which the server may have restarted.
+      // A host reports shutdowns with a delay, during which the server may have restarted.
       if (host.hasShutDown && (await host.hypervisor.power(id)) !== 'off') return;
       await markShutOff(this.core, host, id);
     } catch (error) {

@@ -8,10 +8,10 @@ import { assert, Failure, messageOf } from '#common';
 import { installServerPackages, mayInstall } from '#common/system/packages';
 import {
   directMigrationCalls,
+  GuestShutdowns,
   type Hypervisor,
   hypervisorCalls,
   type MemoryStreams,
-  shutdownCalls,
 } from '#compute-hooks/availability/index';
 import { ControllerSession } from '#hosts/members/controller-session';
 import { openLease } from '#hosts/members/member-lease';
@@ -20,13 +20,9 @@ import { stateIn } from '#membership/members/liveness/verdict';
 import type { MemberRole } from '#membership/members/member-interfaces';
 import { readLine } from '#wire/rpc/read-line';
 import { isQemuMissing, openHypervisor } from '../host/hypervisor.ts';
-import { stopGuests } from '../host/stop-guests.ts';
 import type { callTable } from '../operator/call-table.ts';
 import { openNetworkOf } from './member-network.ts';
 import type { RoleMember } from './role-member.ts';
-
-/** After `stop-guests`, the host serves again if its process still runs after this long. */
-const stoppingMs = 60_000;
 
 export const openMemberHost: MemberRole<RoleMember> = async (member, opened) => {
   const { folder, context, gateway } = member;
@@ -36,19 +32,18 @@ export const openMemberHost: MemberRole<RoleMember> = async (member, opened) => 
   opened.add(async () => await network?.close());
   // A member that fails at each start must not pass for one that was stopped.
   const lease = openLease(member, { hypervisor, isStopPlanned: () => session.hasJoined }, opened);
+  const shutdowns = new GuestShutdowns(hypervisor, context.clock);
   const calls = {
     ...hypervisorCalls(hypervisor),
     ...directMigrationCalls(hypervisor, memoryStreams(member)),
-    ...shutdownCalls(hypervisor, context.clock),
+    ...shutdowns.calls,
   };
   let isInstalling = true;
-  let stoppingUntilMs = 0;
   void installQemu(member).finally(() => {
     isInstalling = false;
   });
   const session: ControllerSession = new ControllerSession(member, {
-    isAvailable: () =>
-      lease.isHeld && !isInstalling && context.clock.monotonicMs() >= stoppingUntilMs,
+    isAvailable: () => lease.isHeld && !isInstalling && !shutdowns.isStopping,
     greeted: async ({ identity }) => {
       assert(identity !== undefined, 'The controller names the host of a member');
       await gateway.admit(identity.name);
@@ -64,11 +59,11 @@ export const openMemberHost: MemberRole<RoleMember> = async (member, opened) => 
   });
   member.addCalls<typeof callTable>({
     'stop-guests': async ({ graceMs }) => {
-      // The controller is not notified, so it restarts these servers when the member is back.
-      stoppingUntilMs = context.clock.monotonicMs() + graceMs + stoppingMs;
+      shutdowns.beginStop(graceMs);
+      // The controller must place no further server here.
       session.drop();
       // Paused guests cannot shut down; the command powers them off.
-      if (lease.isHeld) await stopGuests(hypervisor, graceMs);
+      if (lease.isHeld) await shutdowns.stopGuests(graceMs);
       return {};
     },
   });

@@ -26,7 +26,7 @@ import {
 } from '#common';
 import { applyInstallSetting } from '#common/system/environment';
 import { installPackages } from '#common/system/packages';
-import { hypervisorCalls } from '#compute-hooks';
+import { GuestShutdowns, hypervisorCalls } from '#compute-hooks';
 import { quiesceContainers } from '#compute-hooks/drivers/container/quiesce';
 import { KnownMembers } from '#hosts/known-members';
 import { metadataRelay } from '#hosts/metadata-relay';
@@ -50,7 +50,6 @@ import {
 } from '#wire';
 import { allowGuestAccess, ensureGuestSocketFolder } from '../host/guest-sockets.ts';
 import { openHypervisor } from '../host/hypervisor.ts';
-import { stopGuests } from '../host/stop-guests.ts';
 import { serveControl } from '../operator/server.ts';
 import { systemMachine } from '../workers/system-machine.ts';
 import { firstSignal } from './first-signal.ts';
@@ -120,6 +119,7 @@ class ComputeRole {
       log,
     });
     opened.add(() => hypervisor.close());
+    const shutdowns = new GuestShutdowns(hypervisor, systemClock);
     const nbdSocketPath = join(ensureGuestSocketFolder(this.run), 'nbd.sock');
     const central = join(this.run, 'ovn.sock');
     await this.relay(nbdSocketPath, () => this.toGateway(), opened);
@@ -131,7 +131,7 @@ class ComputeRole {
     const control = await serveControl(
       join(this.run, 'control.sock'),
       async (name, { graceMs }) => {
-        if (name === 'stop-guests') return await stopGuests(hypervisor, Number(graceMs));
+        if (name === 'stop-guests') return await shutdowns.stopGuests(Number(graceMs));
         throw new Failure(
           'missing',
           'compute-host',
@@ -142,8 +142,9 @@ class ComputeRole {
     );
     opened.add(() => control.close());
     const calls: Readonly<Record<string, CallHandler>> = {
-      hello: async () => ({ nbdSocketPath, version }),
+      hello: async () => ({ nbdSocketPath, version, tellsShutdowns: true }),
       ...hypervisorCalls(hypervisor),
+      ...shutdowns.calls,
       ...network.calls,
       ...workCalls(work),
       ...certificateCalls({

@@ -112,7 +112,7 @@ async function rollForward(
   await handOver(core, isLost ? { ...server, power: 'stopped' } : server, from);
 }
 
-/** On a member, reconciliation decides: it restarts a guest that ended with its machine. */
+/** If the host can tell that the guest ended with its machine, reconciliation restarts it. */
 async function recordLoss(
   core: ComputeCore,
   server: ServerRow,

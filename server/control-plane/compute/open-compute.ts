@@ -10,7 +10,7 @@ import {
   type ComputeHost,
   createCompute,
   type DeploymentSource,
-  type Hypervisor,
+  GuestShutdowns,
   type ServerVolumes,
   type ServiceCalls,
   type SignalHandler,
@@ -46,20 +46,24 @@ export async function openCompute(
   parts: ComputeParts,
   context: ServerContext,
   opened: Undo,
-): Promise<Compute & { readonly localHypervisors: readonly Hypervisor[] }> {
+): Promise<Compute & { readonly localGuests: readonly GuestShutdowns[] }> {
   const { state, operations, quotas, identity, gateway, networks } = parts;
   const { settings, random } = context;
   const hosts: ComputeHost[] = [];
+  const localGuests: GuestShutdowns[] = [];
   for (const [at, name] of parts.localHosts.entries()) {
     const hypervisor = await openHypervisor(guestsFolder(parts.folder, at), context);
     opened.add(() => hypervisor.close());
+    const shutdowns = new GuestShutdowns(hypervisor, context.clock);
+    localGuests.push(shutdowns);
     // Compute and networking use the same host names.
     const network = networks.hosts.get(name);
     hosts.push({
       name,
       address: ownAddress(parts.listenHost),
       ...(network === undefined ? {} : { network }),
-      hypervisor,
+      hypervisor: { ...hypervisor, watch: shutdowns.watch },
+      hasShutDown: shutdowns.hasShutDown,
       nbdSocketPath: gateway.socketOf(name),
       space: async () => usableSpace(await parts.status()),
     });
@@ -92,7 +96,7 @@ export async function openCompute(
   });
   opened.add(() => compute.close());
   networks.functions.placeWithin(compute.freeMemoryMib);
-  return { ...compute, localHypervisors: hosts.map(({ hypervisor }) => hypervisor) };
+  return { ...compute, localGuests };
 }
 
 function ownAddress(listenHost: string): string | undefined {

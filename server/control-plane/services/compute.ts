@@ -4,7 +4,6 @@ import { currentServerUsage } from '#compute-hooks';
 import { startRecovery } from '#hosts/members/recovery-work';
 import { newSiteMarkerPath } from '#membership/folder/restore-marker';
 import { prepareHost } from '../../host/host-packages.ts';
-import { guestCalls } from '../../host/stop-guests.ts';
 import { openCompute } from '../compute/open-compute.ts';
 import { hostStatus, missingRequirementsOf } from '../compute/server-requirements.ts';
 import { serviceCalls } from '../compute/service-calls.ts';
@@ -46,7 +45,12 @@ export const open: OpenService<'compute'> = async (parts) => {
     apis: { '/compute': compute.service, '/placement': compute.placement },
     rawHandlers: { '/compute-console': compute.consoles.serve },
     upgrades: { '/compute-console': compute.consoles.upgrade },
-    calls: guestCalls(compute.localHypervisors),
+    calls: {
+      'stop-guests': async ({ graceMs }) => {
+        await Promise.all(compute.localGuests.map((guests) => guests.stopGuests(graceMs)));
+        return {};
+      },
+    },
     listen: {
       beforeApi: async () =>
         networks.metadata.serve((request, response, who) => {
