@@ -3,13 +3,12 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Command, Option } from 'commander';
-import { Failure, isFailure } from '#common/failure';
-import { ensureFree, systemNet } from '#common/net';
+import { Failure } from '#common/failure';
 import type { ServiceSet } from '#membership/endpoints';
 import { dataFolder, findRunningPid, guestsFolders } from '#membership/folder/data-folder';
-import { portOf } from '#membership/ports';
 import { runStorageTour } from '../demo/storage-tour.ts';
 import { runDemoTour } from '../demo/tour.ts';
+import { findPortBase } from '../free-ports.ts';
 import { waitFor } from '../wait.ts';
 import { integerArgument, print } from './options.ts';
 
@@ -66,21 +65,4 @@ async function endAll(data: string): Promise<void> {
   if (pid === undefined) return;
   process.kill(pid, 'SIGTERM');
   await waitFor(50, () => findRunningPid(folder) === undefined);
-}
-
-async function findPortBase(): Promise<number> {
-  for (let base = 18_080; base < 64_000; base += 20) {
-    try {
-      for (let port = base; port < portOf(base, 'storage'); port++)
-        await ensureFree(systemNet, { host: '127.0.0.1', port });
-      return base;
-    } catch (error) {
-      if (!isFailure(error, 'conflict')) throw error;
-    }
-  }
-  throw new Failure(
-    'busy',
-    'no-free-ports',
-    'No free ports were found for the demo; specify the first port with --port-base',
-  );
 }

@@ -92,7 +92,8 @@ Any setting can be a variable, as PILEUS_S3_REGION for s3.region. NAME_FILE read
 const orVariable = (option: Option, variable: string): Option =>
   process.env[variable] === '' ? option : option.env(variable);
 
-const portArgument = integerArgument(1024, portBaseMax);
+const portArgument = (text: string): number =>
+  text === '0' ? 0 : integerArgument(1024, portBaseMax)(text);
 
 /**
  * `loadHints` must precede any output that names another command. `firstSettings` become the
@@ -110,7 +111,7 @@ export function upCommand(
         orVariable(
           new Option(
             '--port-base <n>',
-            `first port (default: the previous value, or ${portBaseDefault})`,
+            `first port, or 0 for any free ports (default: the previous value, or ${portBaseDefault})`,
           ).argParser(portArgument),
           'PILEUS_PORT_BASE',
         ),
@@ -163,7 +164,7 @@ export function upCommand(
         const options = port === undefined ? typed : { portBase: port, ...typed };
         const folder = folderOf(options);
         const choice = {
-          ...(options.portBase === undefined ? {} : { portBase: options.portBase }),
+          ...(options.portBase ? { portBase: options.portBase } : {}),
           ...(options.host === undefined ? {} : { host: options.host }),
           ...(options.only === undefined ? {} : { only: options.only }),
           ...(options.replicas === undefined ? {} : { replicas: options.replicas }),
@@ -189,6 +190,10 @@ export function upCommand(
         const occupant = await lockUnlessOccupied(folder, supervisor?.pid);
         if (occupant === 'elsewhere') throw occupiedFailure(folder);
         if (occupant === undefined) {
+          if (options.portBase === 0) {
+            const { freePortBaseOf } = await import('../free-ports.ts');
+            choice.portBase = await freePortBaseOf(folder, options.host);
+          }
           if (options.masterKey !== undefined) {
             const { readMasterKey, writeFolderFromDisks } = await import(
               '#server/start/returning-folder'
@@ -213,7 +218,8 @@ export function upCommand(
               (info, status) => loadHints().then(() => show(info, status)),
             );
           }
-          await startDetached(folder, options, only);
+          const { portBase } = choice;
+          await startDetached(folder, portBase ? { ...options, portBase } : options, only);
           await loadHints();
           warn(warningsOfStart(folder));
         } else {

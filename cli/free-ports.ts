@@ -1,0 +1,43 @@
+/** Finds a port base for `demo` and `up --port-base 0`. */
+import { Failure, isFailure } from '#common/failure';
+import { ensureFree, systemNet } from '#common/net';
+import { findCluster } from '#membership/folder/cluster-file';
+import type { DataFolder } from '#membership/folder/data-folder';
+import { findMemberId } from '#membership/folder/member-id';
+import { waitForKilledPlanes } from '#server/process/pid-files';
+
+/** Below the ports that Linux gives to outgoing connections. */
+const firstBase = 10_000;
+const bases = 499;
+const portsPerCloud = 20;
+
+/** A folder keeps its ports while they are free. A member always does, since others know them. */
+export async function freePortBaseOf(folder: DataFolder, host?: string): Promise<number> {
+  await waitForKilledPlanes(folder);
+  const cluster = findCluster(folder);
+  if (cluster === undefined) return await findPortBase(host);
+  const address = host ?? cluster.host;
+  const stays = findMemberId(folder) !== undefined || (await areFree(address, cluster.portBase));
+  return stays ? cluster.portBase : await findPortBase(address);
+}
+
+/** The search begins at the process ID, so that clouds which start together choose differently. */
+export async function findPortBase(host = '127.0.0.1'): Promise<number> {
+  for (let tried = 0; tried < bases; tried++) {
+    const base = firstBase + ((process.pid + tried) % bases) * portsPerCloud;
+    if (await areFree(host, base)) return base;
+  }
+  const message = `No ${portsPerCloud} consecutive ports of ${host} are free; specify the first port with --port-base`;
+  throw new Failure('busy', 'no-free-ports', message);
+}
+
+async function areFree(host: string, base: number): Promise<boolean> {
+  try {
+    for (let port = base; port < base + portsPerCloud; port++)
+      await ensureFree(systemNet, { host, port });
+    return true;
+  } catch (error) {
+    if (isFailure(error) && error.code === 'address-in-use') return false;
+    throw error;
+  }
+}
