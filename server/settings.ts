@@ -265,6 +265,7 @@ export const mostUsedSettings: readonly string[] = [
   ...['accelerator', 'cpuRatio', 'memoryPercent', 'instancesPerProject', 'coresPerProject'].map(
     (name) => `compute.${name}`,
   ),
+  'network.outsideAccess',
   ...['backend', 'externalRange', 'guestPorts', 'physicalNetworks', 'vlanRanges', 'mtu'].map(
     (name) => `network.${name}`,
   ),

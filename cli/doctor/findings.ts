@@ -22,6 +22,7 @@ import {
   checksumNotes,
   firewallFindings,
   hostNameFindings,
+  resolverFindings,
   sandboxFindings,
   speedWarnings,
 } from './host.ts';
@@ -67,6 +68,7 @@ async function hostFindings(folder: DataFolder): Promise<Finding[]> {
   const hasNetworks = only !== 'storage' && readSettings(folder).network.backend === 'auto';
   return [
     ...(await hostNameFindings(host)),
+    ...(hasNetworks ? resolverFindings(readSettings(folder).network) : []),
     ...(hasNetworks ? [...(await firewallFindings('gateway')), ...(await sandboxFindings())] : []),
   ];
 }

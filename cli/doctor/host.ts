@@ -2,8 +2,9 @@
 
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
-import { firewallProblems } from '#cloud/network';
+import { firewallProblems, type NetworkSettings } from '#cloud/network';
 import { findNetworkObstacle } from '#cloud/network/machine/requirements';
+import { guestResolvers } from '#cloud/network/machine/resolvers';
 import { isFailure, systemCodeOf } from '#common';
 import { sandboxProblem } from '#common/confinement/bubblewrap';
 import { portableCrc32c } from '#common/crc/portable';
@@ -24,6 +25,16 @@ export async function firewallFindings(role: 'gateway' | 'compute'): Promise<Fin
       { what: `The firewall could not be checked: ${error.sentence}`, do: 'nft list ruleset' },
     ];
   }
+}
+
+export function resolverFindings({ outsideAccess, dnsServers }: NetworkSettings): Finding[] {
+  if (!outsideAccess || guestResolvers(dnsServers).length > 0) return [];
+  return [
+    {
+      what: 'Servers get no name server, because they can reach none of the resolvers of this host',
+      do: 'pileus settings set network.dnsServers ADDRESS',
+    },
+  ];
 }
 
 export async function sandboxFindings(): Promise<Finding[]> {

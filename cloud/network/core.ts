@@ -19,6 +19,8 @@ export interface CoreOptions extends ServiceParts {
   readonly settings: NetworkSettings;
   /** Bytes that the mesh between members adds to tunnels. It lowers the default MTU. */
   readonly meshOverhead?: number;
+  /** The DNS servers of subnets that name none; by default those of the setting. */
+  readonly dnsServers?: () => readonly string[];
   readonly cipher?: Cipher;
   emit(transaction: AnyTransaction, event: NewEvent): Promise<void>;
 }
@@ -34,6 +36,7 @@ export class NetworkCore extends ServiceCore<NetworkTables> {
   readonly quotas: Quotas;
   readonly settings: NetworkSettings;
   readonly meshOverhead: number;
+  readonly dnsServers: () => readonly string[];
   readonly cipher: Cipher | undefined;
   readonly emit: CoreOptions['emit'];
   /** Replaced when OVN is connected. */
@@ -46,6 +49,7 @@ export class NetworkCore extends ServiceCore<NetworkTables> {
     super(options);
     this.quotas = options.quotas;
     this.settings = options.settings;
+    this.dnsServers = options.dnsServers ?? (() => options.settings.dnsServers);
     this.cipher = options.cipher;
     this.meshOverhead = options.meshOverhead ?? 0;
     this.emit = options.emit;

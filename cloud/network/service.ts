@@ -104,7 +104,7 @@ export function networkRoutes(core: NetworkCore): Route<Caller>[] {
   // Tags of QoS policies are also served under `/v2.0/policies`.
   routes.push(...tagRoutes(core, { ...qosPolicies(core), path: '/v2.0/policies' }));
   return [
-    ...discoveryRoutes(),
+    ...discoveryRoutes(core),
     ...routes,
     ...flavorActions(core),
     ...firewallPolicyActions(core),

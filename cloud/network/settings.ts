@@ -104,6 +104,12 @@ export const networkSettings = declareSettings({
     about:
       'TCP ports of this host that servers can reach through `public`, separated by commas. `api` stands for the ports of the APIs and object storage. `all` disables the filter and needs no nftables.',
   },
+  outsideAccess: {
+    type: 'switch',
+    default: false,
+    about:
+      'Let servers connect beyond the host, by NAT from `public`. Link-local addresses stay closed, and so does the host except for `network.guestPorts`.',
+  },
   externalNetwork: {
     type: 'switch',
     default: true,
@@ -119,7 +125,8 @@ export const networkSettings = declareSettings({
     type: 'text',
     default: '',
     parse: listOf(lenient(parseAddress)),
-    about: 'Default DNS servers of subnets, separated by commas.',
+    about:
+      "Default DNS servers of subnets, separated by commas. Empty means the host's upstream resolvers, and `0.0.0.0` none.",
   },
   mtu: {
     type: 'integer',

@@ -1,6 +1,7 @@
 /** The table of hypervisor drivers, and those that this machine offers. */
 
 import { join } from 'node:path';
+import { guestResolvers } from '#cloud/network/machine/resolvers';
 import { systemClock, systemNet } from '#common';
 import { distribution, findProgram } from '#common/system/distribution';
 import { ensureFeature } from '#common/system/packages';
@@ -54,7 +55,7 @@ const driverTable: Readonly<Record<DriverName, DriverEntry>> = {
       new (await loadContainers()).Containers({
         folder,
         consoleBytesMax: settings.compute.consoleLogMib * 2 ** 20,
-        dnsServers: settings.network.dnsServers,
+        dnsServers: guestResolvers(settings.network.dnsServers),
         // The folder is `guests/container` of the data folder.
         ownerPidFile: occupantPidFile(dataFolder(join(folder, '..', '..'))),
         stallMs: settings.compute.containerStallMs,

@@ -47,6 +47,7 @@ export function openNetworkOf(
     uplink: uplinkOf(tunnel, cluster, settings.tunnelNic),
     physical: settings.physicalNetworks,
     guestPorts: guestPortsOf(context.settings, baseAddress.portBase),
+    outsideAccess: settings.outsideAccess,
     member: {
       publicBridge,
       endpoints: async () => ({

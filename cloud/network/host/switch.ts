@@ -9,7 +9,8 @@ import { OvsDaemon } from './daemon.ts';
 import { prepareDatabase } from './databases.ts';
 import { chooseDatapath, type Datapath, datapath } from './datapath.ts';
 import { allowBridged } from './firewall/forwarding.ts';
-import { type GuestPorts, InputFilter } from './firewall/input-filter.ts';
+import { GatewayFirewall } from './firewall/gateway-firewall.ts';
+import type { GuestPorts } from './firewall/gateway-rules.ts';
 import type { MemberMeshOptions } from './members/member-meshes.ts';
 import { type DeviceNames, deviceNames } from './names.ts';
 import { ensurePhysical, type PhysicalNetwork, physicalBridges, physicalMacs } from './physical.ts';
@@ -39,6 +40,8 @@ export interface SwitchOptions {
   readonly physical?: readonly PhysicalNetwork[];
   /** The machine's TCP ports that guests may reach at that address. */
   readonly guestPorts?: GuestPorts;
+  /** Whether the machine masquerades what guests send beyond that address. */
+  readonly outsideAccess?: boolean;
   /** Use the userspace datapath even if the kernel has its own. */
   readonly userspace?: boolean;
   /** Set on the members of a cluster. */
@@ -76,18 +79,20 @@ export class HostSwitch {
   private setUpIn: string | undefined;
   private setUps = 0;
   private chosenDatapath: Datapath | undefined;
-  private readonly filter: InputFilter;
+  private readonly filter: GatewayFirewall;
   configuredAddress: string | undefined;
 
   constructor(options: SwitchOptions) {
     this.options = options;
     this.uplink = options.uplink;
     this.names = deviceNames(options.tag);
-    this.filter = new InputFilter(
-      this.externalInterface.device,
-      options.guestPorts ?? [],
-      this.externalInterface,
-    );
+    this.filter = new GatewayFirewall({
+      ...this.externalInterface,
+      folder: options.folder,
+      ports: options.guestPorts ?? [],
+      outsideAccess: options.outsideAccess === true,
+      members: async () => (await options.member?.endpoints())?.remote ?? [],
+    });
     const { folder, clock, namespace } = options;
     const control = (name: string) => `--unixctl=${join(folder, `${name}.ctl`)}`;
     const database = `unix:${this.socket}`;
@@ -348,6 +353,7 @@ export class HostSwitch {
     const { namespace = '' } = this.options;
     const inner = outer.replace('px-', 'pw-');
     if (!(await hasDevice(outer))) await run('ip', addVethArgs(outer, inner, namespace));
+    await this.filter.apply();
     if (this.datapath === 'netdev') await succeeds('ethtool', ['-K', outer, 'tx', 'off']);
     await run('ip', ['address', 'replace', address, 'dev', outer]);
     await run('ip', ['link', 'set', outer, 'up']);
@@ -385,12 +391,12 @@ export class HostSwitch {
         await run('ip', ['address', 'delete', address, 'dev', device], { namespace });
   }
 
-  /** The interface is the bridge's own device or a veth. Forwarding is left to the operator. */
+  /** The interface is the bridge's own device or a veth. */
   private async addExternalInterface(address: string | undefined): Promise<void> {
     const bridge = this.names.external;
     const { ownNamespace } = this.options;
-    if (address !== undefined) await this.filter.apply();
     if (ownNamespace === true && address !== undefined) return await this.addWire(address);
+    if (address !== undefined) await this.filter.apply();
     await this.tool('ip', 'link', 'set', bridge, 'up');
     if (address === undefined) return;
     await this.tool('ip', 'address', 'replace', address, 'dev', bridge);

@@ -120,19 +120,20 @@ export class Reconciler {
       const chassis = chassisOf(southbound);
       const { settings } = core;
       const selections = this.parts.vips?.select(model, southbound) ?? {};
+      const dnsServers = core.dnsServers();
       const desired = render(model, {
         selections,
         chassis,
         distributesFloatingIps: this.parts.term !== undefined,
         dhcpLeaseS: settings.dhcpLeaseS,
         dnsDomain: settings.dnsDomain,
-        dnsServers: settings.dnsServers,
+        dnsServers,
       });
       const difference = await this.apply(desired);
       await forgetNeighbors(southbound, withheld);
       this.parts.vips?.written(northbound);
       // A difference caused by changed inputs is not drift.
-      const applied = JSON.stringify([this.cache.version, chassis, selections]);
+      const applied = JSON.stringify([this.cache.version, chassis, selections, dnsServers]);
       if (applied === this.applied) this.note(difference);
       // The first pass checks that northd can commit, because it may have been upgraded.
       if (this.applied === undefined) await this.database.transact([incrementNbCfg]);

@@ -1,9 +1,10 @@
 /** Version and extension discovery. */
 import type { Caller, Route } from '#cloud/api';
 import { type Request, route } from '../caller.ts';
+import type { NetworkCore } from '../core.ts';
 import { fail } from '../failures.ts';
 import { param } from '../model/routes.ts';
-import { extensions } from './extensions.ts';
+import { extensionsOf } from './extensions.ts';
 
 const collections = [
   'network',
@@ -16,7 +17,7 @@ const collections = [
   'security_group_rule',
 ];
 
-export function discoveryRoutes(): Route<Caller>[] {
+export function discoveryRoutes(core: NetworkCore): Route<Caller>[] {
   return [
     route.get('/', {
       policy: 'public',
@@ -39,13 +40,13 @@ export function discoveryRoutes(): Route<Caller>[] {
     }),
     route.get('/v2.0/extensions', {
       policy: 'any-token',
-      handle: () => ({ body: { extensions } }),
+      handle: () => ({ body: { extensions: extensionsOf(core.settings) } }),
     }),
     route.get('/v2.0/extensions/:alias', {
       policy: 'any-token',
       handle: (request) => {
         const alias = param(request, 'alias');
-        const extension = extensions.find((one) => one.alias === alias);
+        const extension = extensionsOf(core.settings).find((one) => one.alias === alias);
         if (extension === undefined)
           throw fail(
             'extension-not-found',

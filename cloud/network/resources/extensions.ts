@@ -455,3 +455,14 @@ export const extensions: readonly Extension[] = [
   has('vpn-remote-users', 'VPN remote users', 'Access by WireGuard', '2026-12-28T10:00:00-00:00'),
   has('vpnaas', 'VPN service', 'Extension for VPN service', '2013-05-29T10:00:00-00:00'),
 ];
+
+const outsideAccess = has(
+  'pileus-outside-access',
+  'Outside access',
+  'Servers behind a router to the network public can connect beyond their host.',
+  '2027-01-01T00:00:00-00:00',
+);
+
+export const extensionsOf = (settings: {
+  readonly outsideAccess: boolean;
+}): readonly Extension[] => (settings.outsideAccess ? [...extensions, outsideAccess] : extensions);

@@ -6,6 +6,7 @@ import { chooseRange, rangeTaken, refuseTakenRange } from '#cloud/network/machin
 import { linkNamespaces } from '#cloud/network/machine/link-namespaces';
 import { claimRange } from '#cloud/network/machine/range-claims';
 import { findNetworkObstacle, prepareNetworkHost } from '#cloud/network/machine/requirements';
+import { guestResolvers } from '#cloud/network/machine/resolvers';
 import { type MasterKeys, PayloadCipher } from '#cloud/secret';
 import type { Undo } from '#common';
 import { installPackages } from '#common/system/packages';
@@ -41,6 +42,7 @@ export async function openNetworks(
     state,
     quotas,
     settings,
+    dnsServers: () => guestResolvers(settings.dnsServers),
     meshOverhead:
       memberHosts && settings.tunnelNic === ''
         ? meshOverhead(await ipOf(memberHosts.controller.self.host, context.clock))
@@ -116,7 +118,7 @@ async function connect(
   const alone = names.length === 1;
   // Whether compute hosts on other machines are registered.
   const others = (await members.list()).length > 0;
-  const { tunnelRange, tunnelNic } = context.settings.network;
+  const { tunnelRange, tunnelNic, outsideAccess } = context.settings.network;
   const guestPorts = guestPortsOf(context.settings, portBase);
   const physical = context.settings.network.physicalNetworks;
   let carried: string | undefined;
@@ -129,7 +131,7 @@ async function connect(
       tag: localHostTag(tag, at),
       physical,
       install: installPackages,
-      ...(at === 0 ? { external, guestPorts } : {}),
+      ...(at === 0 ? { external, guestPorts, outsideAccess } : {}),
       namespace: `pn-${localHostTag(tag, at)}`,
       ownNamespace: true,
       userspace: context.settings.network.datapath === 'userspace',

@@ -11,7 +11,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { until } from '#common/testing/until';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import type { Finding } from '../../../cli/doctor/findings.ts';
-import { root, scratchFolder } from '../../support/cloud.ts';
+import { scratchFolder } from '../../support/cloud.ts';
 import { builtPackage } from '../built-package.ts';
 import { greeting, tour } from '../readme-tour.ts';
 import { Machine } from './machine.ts';
@@ -92,16 +92,14 @@ test("the service starts, and the README's tour runs on the kernel datapath", as
   await runTour();
 });
 
-test("doctor reports the FORWARD policy; its remedy and the manual's NAT rules let guests out", async () => {
-  const page = fs.readFileSync(join(root, 'docs/operator/host-networking.md'), 'utf8');
-  await machine.runOk(/```sh\n([^`]*masquerade[^`]*)```/.exec(page)?.[1] ?? 'false');
+test('doctor reports the FORWARD policy, and network.outsideAccess lets guests pass it', async () => {
   const ping = `ping -c 2 -W 5 ${clientAddress} >/dev/null; echo $?`;
   expect(await inGuest(ping)).toBe('1');
   const { found, warnings } = await doctor();
   expect(found).toMatchObject([{ what: expect.stringContaining('FORWARD policy is DROP') }]);
   expect(warnings).toContain('/dev/kvm does not exist');
-  await machine.runOk(found[0]?.do ?? 'false');
-  expect(await inGuest(ping)).toBe('0');
+  await machine.runOk('pileus settings set network.outsideAccess true');
+  await until(async () => expect(await inGuest(ping)).toBe('0'), emulated);
   expect((await doctor()).found).toEqual([]);
 });
 
@@ -122,10 +120,11 @@ test('after a reboot the data is there, and the tour runs again', async () => {
   await machine.reboot();
   expect(await machine.runOk('systemctl is-system-running --wait')).toBe('running');
   await until(
-    async () =>
-      expect(await asUser('openstack server show web -f value -c status')).toBe('SHUTOFF'),
+    async () => expect(await inGuest(`ping -c 2 -W 5 ${clientAddress}`)).toContain(' 0% packet'),
     emulated,
   );
+  expect(await machine.runOk('cat /var/lib/pileus/guests/*/console.log')).toContain('Power down');
+  await asUser('openstack server stop web');
   expect(await asUser('swift download first hello.txt -o -')).toBe(greeting);
   // Frees the tour's names.
   await asUser(`./pileus volume delete disk

@@ -6,7 +6,7 @@
 import * as fs from 'node:fs';
 import { ifThere } from '#common/if-there';
 import { findProgram } from '#common/system/distribution';
-import { run } from '../commands.ts';
+import { type RunOptions, run } from '../commands.ts';
 
 export interface Chain {
   readonly family: string;
@@ -19,9 +19,9 @@ export interface Chain {
 const comment = 'comment "pileus"';
 
 /** The nftables chains that filter forwarded IP packets, including those made by `iptables`. */
-export async function forwardChains(): Promise<Chain[]> {
+export async function forwardChains(where: RunOptions = {}): Promise<Chain[]> {
   if (findProgram('nft') === undefined) return [];
-  const listed = JSON.parse(await run('nft', ['--json', 'list', 'chains'])) as {
+  const listed = JSON.parse(await run('nft', ['--json', 'list', 'chains'], where)) as {
     nftables: { chain?: Chain }[];
   };
   return listed.nftables
@@ -38,31 +38,40 @@ export const filtersBridges = (): boolean =>
 
 const pathOf = ({ family, table, name }: Chain): string[] => [family, table, name];
 const within = (bridge: string): string => `iifname "${bridge}" oifname "${bridge}"`;
-const rulesOf = (chain: Chain) => run('nft', ['--handle', 'list', 'chain', ...pathOf(chain)]);
+const through = (device: string): string[] => [`iifname "${device}"`, `oifname "${device}"`];
+const rulesOf = (chain: Chain, where: RunOptions) =>
+  run('nft', ['--handle', 'list', 'chain', ...pathOf(chain)], where);
 
-/**
- * Exempts frames within these bridges from DROP policies. The rules go last, so the operator's own
- * rules still apply. Returns how many were added.
- */
-export async function allowBridged(bridges: readonly string[]): Promise<number> {
-  if (bridges.length === 0 || !filtersBridges()) return 0;
+/** Exempts frames within these bridges from DROP policies. Returns how many rules were added. */
+export const allowBridged = async (bridges: readonly string[]): Promise<number> =>
+  bridges.length === 0 || !filtersBridges() ? 0 : await allow(bridges.map(within), {});
+
+export const revokeBridged = (bridge: string) => revoke([within(bridge)], {});
+
+/** Exempts the packets from and to an interface. */
+export const allowRouted = (device: string, where: RunOptions) => allow(through(device), where);
+
+export const revokeRouted = (device: string, where: RunOptions) => revoke(through(device), where);
+
+/** The rules go last, so the operator's own rules still apply. */
+async function allow(matches: readonly string[], where: RunOptions): Promise<number> {
   let added = 0;
-  for (const chain of await forwardChains()) {
+  for (const chain of await forwardChains(where)) {
     if (chain.policy !== 'drop') continue;
-    const rules = await rulesOf(chain);
-    for (const match of new Set(bridges.map(within))) {
+    const rules = await rulesOf(chain, where);
+    for (const match of new Set(matches)) {
       if (new RegExp(`${match} (xt match \\S+ )?(counter [^"]*)?accept`).test(rules)) continue;
-      await run('nft', ['add', 'rule', ...pathOf(chain), `${match} counter accept ${comment}`]);
+      const rule = `${match} counter accept ${comment}`;
+      await run('nft', ['add', 'rule', ...pathOf(chain), rule], where);
       added++;
     }
   }
   return added;
 }
 
-export async function revokeBridged(bridge: string): Promise<void> {
-  for (const chain of await forwardChains()) {
-    const own = new RegExp(`${within(bridge)} .*${comment} # handle (\\d+)`, 'g');
-    for (const [, handle = ''] of (await rulesOf(chain)).matchAll(own))
-      await run('nft', ['delete', 'rule', ...pathOf(chain), 'handle', handle]);
-  }
+async function revoke(matches: readonly string[], where: RunOptions): Promise<void> {
+  const own = new RegExp(`(?:${matches.join('|')}) .*${comment} # handle (\\d+)`, 'g');
+  for (const chain of await forwardChains(where))
+    for (const [, handle = ''] of (await rulesOf(chain, where)).matchAll(own))
+      await run('nft', ['delete', 'rule', ...pathOf(chain), 'handle', handle], where);
 }

@@ -1,0 +1,112 @@
+/**
+ * Maintains the nftables table of the host's interface in the external network, and with
+ * `network.outsideAccess` the forwarding from that interface.
+ *
+ * Invariant: forwarding is enabled after the rules that confine it, and disabled before they go.
+ */
+import { isIPv4 } from 'node:net';
+import { join } from 'node:path';
+import { hasDevice, type RunOptions, run, succeeds } from '../commands.ts';
+import { allowRouted, revokeRouted } from './forwarding.ts';
+import { dnsRefusalChain, type GuestPorts, inputChain, outsideChains } from './gateway-rules.ts';
+import { type ForwardingPlan, planForwarding } from './interface-forwarding.ts';
+
+export interface GatewayOptions {
+  readonly device: string;
+  readonly namespace: string | undefined;
+  readonly folder: string;
+  readonly ports: GuestPorts;
+  readonly outsideAccess: boolean;
+  /** The addresses of the cluster's other members. */
+  members(): Promise<readonly string[]>;
+}
+
+/** These lead to the host's containers and to its other clouds, and not outside. */
+const inward = /^(lo$|px-|docker|podman|cni|br-[0-9a-f]{12}$)/;
+
+export class GatewayFirewall {
+  private readonly options: GatewayOptions;
+  private readonly where: RunOptions;
+  private readonly table: string;
+  /** The chains that were written last, and the table as nft then listed it. */
+  private applied: { readonly chains: string; readonly listed: string | undefined } | undefined;
+
+  constructor(options: GatewayOptions) {
+    this.options = options;
+    this.where = { namespace: options.namespace };
+    this.table = `table inet pileus_${options.device.replaceAll('-', '_')}`;
+  }
+
+  /** The interface must exist. */
+  async apply(): Promise<void> {
+    const { ports, outsideAccess } = this.options;
+    if (ports === 'all' && !outsideAccess) return await this.remove();
+    if (!outsideAccess) await this.closeOutside();
+    await this.ensure();
+  }
+
+  /** Follows the host's interfaces. True if it restored rules, as after `nft flush ruleset`. */
+  async restore(): Promise<boolean> {
+    return this.applied !== undefined && (await this.ensure());
+  }
+
+  async remove(): Promise<void> {
+    this.applied = undefined;
+    // A namespace may be gone already, and takes its settings with it.
+    if (await hasDevice('lo', this.options.namespace)) await this.closeOutside();
+    await succeeds('nft', [`delete ${this.table}`], this.where);
+  }
+
+  private async ensure(): Promise<boolean> {
+    const { device, ports, outsideAccess } = this.options;
+    const hasDrifted = (await this.list()) !== this.applied?.listed;
+    if (hasDrifted && this.applied !== undefined) this.applied = { chains: '', listed: '' };
+    const input = inputChain(device, ports);
+    if (outsideAccess) {
+      const uplinks = await this.uplinks();
+      const { enabled, apply } = await this.forwarding([device, ...uplinks]);
+      const members = (await this.options.members()).filter((address) => isIPv4(address));
+      await this.write(input + outsideChains(device, ports, { uplinks, enabled, members }));
+      await apply();
+      await allowRouted(device, this.where);
+    } else {
+      const { others } = await this.forwarding([]);
+      await this.write(input, others.includes(device) ? '' : dnsRefusalChain(device));
+    }
+    return hasDrifted;
+  }
+
+  /** Replaces the rules atomically. `optional` is left out where the kernel lacks its modules. */
+  private async write(required: string, optional = ''): Promise<void> {
+    const { table, where } = this;
+    const chains = required + optional;
+    if (chains === this.applied?.chains) return;
+    const replace = (by: string) => [`add ${table}; delete ${table}; ${table} { ${by} }`];
+    if (optional === '' || !(await succeeds('nft', replace(chains), where)))
+      await run('nft', replace(required), where);
+    const listed = await this.list();
+    // A flush between the two commands must not become the reference.
+    this.applied = { chains, listed: listed?.includes('drop') === true ? listed : '' };
+  }
+
+  private async closeOutside(): Promise<void> {
+    await (await this.forwarding([])).apply();
+    await revokeRouted(this.options.device, this.where);
+  }
+
+  private forwarding(wanted: readonly string[]): Promise<ForwardingPlan> {
+    return planForwarding(wanted, { ...this.where, file: join(this.options.folder, 'forwarding') });
+  }
+
+  /** The interfaces that have an IPv4 address and lead outside. */
+  private async uplinks(): Promise<string[]> {
+    const addresses = await run('ip', ['-4', '-oneline', 'address', 'show'], this.where);
+    const names = new Set(addresses.match(/(?<=^\d+: )[\w.-]+(?= )/gm));
+    return [...names].filter((name) => !inward.test(name));
+  }
+
+  /** Undefined when the table is gone. If nft itself is broken, `write` reports that. */
+  private list(): Promise<string | undefined> {
+    return run('nft', [`list ${this.table}`], this.where).catch(() => undefined);
+  }
+}
