@@ -25,5 +25,5 @@ export type {
 export { directMigration } from './remote/direct-migration.ts';
 export { RemoteHypervisor } from './remote/remote-hypervisor.ts';
 export { hypervisorCalls } from './remote/serve-hypervisor.ts';
-export { currentServerUsage } from './server-rows.ts';
+export { currentServerUsage, serverNames } from './server-rows.ts';
 export { type ComputeSettings, computeSettings } from './settings.ts';

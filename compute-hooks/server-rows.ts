@@ -1,5 +1,6 @@
 /** All writes of server rows. A billable change updates usage in the same transaction. */
 import type { Expression, ExpressionBuilder, SqlBool } from 'kysely';
+import type { State } from '#cloud/state';
 import {
   endUsage,
   type Labels,
@@ -118,3 +119,14 @@ export const currentServerUsage: ListExistingResources = async (db, afterId) => 
     labels: labelsOf(row),
   }));
 };
+
+/** For bills, which also name deleted servers. */
+export async function serverNames(
+  { db }: State,
+  ids: readonly string[],
+): Promise<Map<string, string>> {
+  if (ids.length === 0) return new Map();
+  const servers = db.$extendTables<ComputeTables>().selectFrom('compute_server');
+  const rows = await servers.select(['id', 'name']).where('id', 'in', ids).execute();
+  return new Map(rows.map(({ id, name }) => [id, name]));
+}

@@ -203,6 +203,7 @@ describe.each(engines)('the billing service on %s', (engine) => {
   let nowUs: number;
   let core: BillingCore;
   let told: NewEvent[];
+  const names = new Map<string, string>();
   beforeEach(async () => {
     told = [];
     database = new TestDatabase(engine);
@@ -217,6 +218,7 @@ describe.each(engines)('the billing service on %s', (engine) => {
       state,
       events: { emit: async (_, event) => void told.push(event) },
       pool: threadPool,
+      serverNames: async () => names,
       random: systemRandom,
       clock: Object.assign(Object.create(systemClock), clock),
       log: silentLogger,
@@ -269,6 +271,31 @@ describe.each(engines)('the billing service on %s', (engine) => {
       await setUsage(tx, { kind, id, projectId }, facts, at(from));
       if (to !== undefined) await endUsage(tx, { kind, id }, at(to));
     });
+
+  it('shows each server in a report and on an invoice, which keeps the names', async () => {
+    await call('admin', 'POST', '/v1/price_books', { text: book('2026-01-01', '0.5') });
+    const [from, to] = ['2026-03-01T00:00:00', '2026-03-01T10:00:00'];
+    const running = (vcpus: number) => ({ vcpus, memory_mib: 1024, state: 'running' });
+    await use('server', 'small', running(1), from, to);
+    await use('server', 'large', running(4), from, to);
+    await use('server', 'foreign', running(1), from, to, two);
+    names.set('large', '<db>');
+    const report = `/v2/summary?groupby=id&response_format=object&begin=${from}`;
+    expect((await call('member', 'GET', report)).body.results).toMatchObject([
+      { id: 'large', server_name: '<db>', rate: 20.05 },
+      { id: 'small', server_name: null, rate: 5.05 },
+    ]);
+
+    await call('admin', 'POST', '/v1/invoices', { project_id: one, month: '2026-03' });
+    await call('admin', 'POST', '/v1/invoices/1/correct', {});
+    names.clear();
+    const serversOn = async (number: number) =>
+      (await call('member', 'GET', `/v1/invoices/${number}/html`)).text
+        .split('Net amount')[1]
+        ?.match(/(?<=>)[^<\n]+/g);
+    expect(await serversOn(1)).toEqual(['&lt;db&gt; (large)', '20.05 EUR', 'small', '5.05 EUR']);
+    expect(await serversOn(2)).toContain('-20.05 EUR');
+  });
 
   it("reports each project's costs in CloudKitty's format", async () => {
     const running = { vcpus: 2, memory_mib: 2_048, state: 'running' };

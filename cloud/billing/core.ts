@@ -14,9 +14,17 @@ import type { BillingTables } from './tables.ts';
 export type Db = Kysely<BillingTables>;
 export type Tx = Transaction<BillingTables>;
 
+type ServerNames = (ids: readonly string[]) => Promise<ReadonlyMap<string, string>>;
+
+/** In place of a label's name: each resource is labelled with its own ID. */
+export const byResource = Symbol('by resource');
+export type Grouping = string | typeof byResource | undefined;
+
 export interface BillingCoreOptions extends ServiceParts {
   readonly events: Pick<Events, 'emit'>;
   readonly pool: TaskPool;
+  /** By ID, including deleted servers. Without it, bills show only the IDs. */
+  readonly serverNames?: ServerNames;
 }
 
 export interface Costs {
@@ -30,19 +38,22 @@ export interface CostQuery extends Period {
   readonly version?: number;
   /** Extrapolates current usage into the future. */
   readonly foresees?: boolean;
+  /** Labels the charges of servers with their IDs. */
+  readonly byServer?: boolean;
 }
 
 interface SpanQuery extends Period {
   readonly projectId: string | undefined;
   readonly after: UsageSpan | undefined;
   readonly limit: number;
-  readonly label?: string | undefined;
+  readonly label?: Grouping;
 }
 
 const pageSpans = 5_000;
 
 export class BillingCore extends ServiceCore<BillingTables> {
   readonly pool: TaskPool;
+  readonly serverNames: ServerNames;
   private readonly events: BillingCoreOptions['events'];
   /** Cached by text. Price books are few and immutable. */
   private readonly parsed = new Map<string, PriceBook>();
@@ -50,6 +61,7 @@ export class BillingCore extends ServiceCore<BillingTables> {
   constructor(options: BillingCoreOptions) {
     super(options);
     this.pool = options.pool;
+    this.serverNames = options.serverNames ?? (async () => new Map());
     this.events = options.events;
   }
 
@@ -93,14 +105,15 @@ export class BillingCore extends ServiceCore<BillingTables> {
   }
 
   /** For invoices and budgets. It has no request budget, so any amount of usage is invoiced. */
-  async costs({ projectId, version, foresees, fromUs, toUs }: CostQuery): Promise<Costs> {
+  async costs(query: CostQuery): Promise<Costs> {
+    const { projectId, version, foresees, byServer, fromUs, toUs } = query;
     const period = { fromUs, toUs: foresees === true ? toUs : Math.min(toUs, this.nowUs()) };
     const bill = new Bill(await this.priceBooks(version), period);
     const digest = createHash('sha256');
     if (period.fromUs < period.toUs)
       for await (const page of this.pages(projectId, period))
         for (const span of page) {
-          bill.add(span);
+          bill.add(span, byServer && span.kind === 'server' ? span.resourceId : undefined);
           digest.update(factLine(span, period));
         }
     return { charges: bill.done(), usageDigest: digest.digest('hex') };
@@ -113,6 +126,7 @@ export class BillingCore extends ServiceCore<BillingTables> {
       ...(after === undefined ? {} : { after }),
     });
     if (label === undefined) return spans;
+    if (label === byResource) return spans.map((span) => ({ ...span, label: span.resourceId }));
     const labelled = await withLabels(this.state.db, spans, label);
     return spans.map((span, at) => ({ ...span, label: labelled[at]?.labels[label] }));
   }

@@ -2,7 +2,7 @@
 import { callerOf, tenantOf } from '#cloud/api';
 import { Budget, type RepeatableTask, runInlineFirst } from '#common';
 import type { Request } from './caller.ts';
-import type { BillingCore, CostQuery } from './core.ts';
+import type { BillingCore, CostQuery, Grouping } from './core.ts';
 import type { Charge } from './money/charge.ts';
 import {
   chargeOf,
@@ -16,7 +16,7 @@ import {
 export interface ChargeQuery extends Pick<CostQuery, 'projectId' | 'fromUs' | 'toUs'> {
   /** Replaces the stored price books. */
   readonly books?: RatingQuery['books'];
-  readonly label?: string | undefined;
+  readonly label?: Grouping;
   readonly filters?: Filters;
 }
 

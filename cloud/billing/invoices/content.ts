@@ -19,10 +19,19 @@ export interface PaidByCredit {
   readonly amount: string;
 }
 
+export interface ServerShare {
+  readonly id: string;
+  readonly name: string;
+  /** Before tax. */
+  readonly amount: string;
+}
+
 /** A snapshot from when the invoice was issued. */
 export interface Terms {
   readonly customer: Customer | undefined;
   readonly credits: readonly PaidByCredit[];
+  /** Absent up to release 0.5. */
+  readonly servers?: readonly ServerShare[];
   /** Absent in format 1. An issued invoice keeps its format, since its digest covers the bytes. */
   readonly format?: typeof currentFormat;
 }

@@ -17,6 +17,7 @@ import {
   type Terms,
 } from './content.ts';
 import { csvOf } from './csv.ts';
+import { serverShares } from './servers.ts';
 import { applicableCredits, customerOf, debitCredits, refundCredits } from './terms.ts';
 
 export interface ComputedInvoice {
@@ -35,10 +36,9 @@ export async function computeInvoice(
   }
   const customer = await customerOf(core.db, row.project_id);
   const content = await contentOf(core, row, customer);
-  return {
-    content,
-    terms: { customer, credits: await applicableCredits(core.db, content), format: currentFormat },
-  };
+  const credits = await applicableCredits(core.db, content);
+  const servers = await serverShares(core, content);
+  return { content, terms: { customer, credits, servers, format: currentFormat } };
 }
 
 const termsIn = ({ terms }: Pick<InvoiceRow, 'terms'>): Terms =>
@@ -59,6 +59,7 @@ export async function issue(
   const head = { project_id: projectId, month, corrects: null, price_book: await newestBook(core) };
   const customer = await customerOf(core.db, projectId);
   const content = await contentOf(core, head, customer);
+  const servers = await serverShares(core, content);
   return await core.change(async (tx) => {
     const there = await tx
       .selectFrom('billing_invoice')
@@ -74,7 +75,8 @@ export async function issue(
       );
     const credits = await applicableCredits(tx, content);
     await debitCredits(tx, credits);
-    return await add(core, tx, { content, terms: { customer, credits, format: currentFormat } });
+    const terms: Terms = { customer, credits, servers, format: currentFormat };
+    return await add(core, tx, { content, terms });
   });
 }
 

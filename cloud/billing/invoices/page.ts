@@ -1,5 +1,5 @@
 /** Renders an invoice as printable HTML. */
-import { columns, type InvoiceSheet } from './sheet.ts';
+import { columns, type InvoiceSheet, serverColumns } from './sheet.ts';
 
 const escapes: Readonly<Record<string, string>> = {
   '&': '&amp;',
@@ -24,9 +24,13 @@ const style = `
   @media print { body { margin: 0 } }
 `;
 
-export function pageOf({ title, issuer, customer, facts, rows, sums, note }: InvoiceSheet): string {
+export function pageOf(sheet: InvoiceSheet): string {
+  const { title, issuer, customer, facts, rows, sums, servers, note } = sheet;
   const row = (cells: readonly string[], tag = 'td') =>
     `<tr>${cells.map((one) => `<${tag} dir="auto">${text(one)}</${tag}>`).join('')}</tr>`;
+  const serverTable =
+    servers &&
+    `<table><thead>${row(serverColumns, 'th')}</thead><tbody>${servers.map((one) => row(one)).join('\n')}</tbody></table>`;
   return `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
@@ -39,7 +43,7 @@ export function pageOf({ title, issuer, customer, facts, rows, sums, note }: Inv
 <thead>${row(columns, 'th')}</thead>
 <tbody>${rows.map((one) => row(one)).join('\n')}</tbody>
 <tbody>${sums.map(([name, amount]) => row([name, '', '', amount])).join('\n')}</tbody>
-</table>
+</table>${serverTable ?? ''}
 <p dir="auto">${text(note)}</p>
 </html>
 `;

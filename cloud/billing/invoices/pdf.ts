@@ -1,7 +1,7 @@
 /** Renders an invoice as PDF. Import it lazily: its dependencies are large. */
 import PdfDocument from 'pdfkit';
 import { boldFont, type FontFace, fallbackFontsFor, regularFont } from './fonts.ts';
-import { columns, type InvoiceSheet } from './sheet.ts';
+import { columns, type InvoiceSheet, serverColumns } from './sheet.ts';
 import { textRunsOf } from './text-runs.ts';
 
 type Document = InstanceType<typeof PdfDocument>;
@@ -40,7 +40,8 @@ export async function pdfOf(sheet: InvoiceSheet): Promise<Uint8Array> {
   return Buffer.concat(chunks);
 }
 
-function draw(pen: Pen, { title, issuer, customer, facts, rows, sums, note }: InvoiceSheet): void {
+function draw(pen: Pen, sheet: InvoiceSheet): void {
+  const { title, issuer, customer, facts, rows, sums, servers, note } = sheet;
   const top = pen.y;
   pen.paragraph(issuer, { x: 260, width: breadth - 260, size: 9 });
   const below = pen.y;
@@ -49,24 +50,32 @@ function draw(pen: Pen, { title, issuer, customer, facts, rows, sums, note }: In
   pen.y = Math.max(pen.y, below) + 30;
   pen.paragraph(title, { x: 0, width: breadth, size: 16, isBold: true });
   pen.paragraph(facts.join('\n'), { x: 0, width: breadth, size: 9 });
+  drawTable(pen, columns, rows);
+  for (const [name, amount] of sums) {
+    if (pen.isFull()) pen.newPage();
+    pen.row([name, '', '', amount], name === 'Total' || name === 'To pay');
+  }
+  if (servers !== undefined) {
+    if (pen.isFull()) pen.newPage();
+    drawTable(pen, serverColumns, servers);
+  }
   pen.y += 16;
-  pen.row(columns, true);
+  pen.paragraph(note, { x: 0, width: breadth, size: 9 });
+}
+
+function drawTable(pen: Pen, header: readonly string[], rows: InvoiceSheet['rows']): void {
+  pen.y += 16;
+  pen.row(header, true);
   pen.rule();
   for (const row of rows) {
     if (pen.isFull()) {
       pen.newPage();
-      pen.row(columns, true);
+      pen.row(header, true);
       pen.rule();
     }
     pen.row(row, false);
   }
   pen.rule();
-  for (const [name, amount] of sums) {
-    if (pen.isFull()) pen.newPage();
-    pen.row([name, '', '', amount], name === 'Total' || name === 'To pay');
-  }
-  pen.y += 16;
-  pen.paragraph(note, { x: 0, width: breadth, size: 9 });
 }
 
 interface Block {

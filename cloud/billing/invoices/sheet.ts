@@ -10,6 +10,7 @@ import {
   settlementOf,
   shownTaxes,
   type Terms,
+  unitsOf,
 } from './content.ts';
 
 export interface InvoiceSheet {
@@ -20,11 +21,14 @@ export interface InvoiceSheet {
   /** Name, quantity, price, amount. */
   readonly rows: readonly (readonly string[])[];
   readonly sums: readonly (readonly [name: string, amount: string])[];
+  /** A second table, of the amounts in `rows` that servers caused. */
+  readonly servers?: InvoiceSheet['rows'];
   readonly note: string;
   readonly issuedAtMs: number | undefined;
 }
 
 export const columns = ['', 'Quantity', 'Price', 'Amount'] as const;
+export const serverColumns = ['Servers included above', '', '', 'Net amount'] as const;
 
 export function sheetOf(
   content: Content,
@@ -37,6 +41,13 @@ export function sheetOf(
   const { customer, format } = terms;
   const taxes = shownTaxes(content, terms);
   const net = lines.reduce((sum, { amount }) => sum + amount, 0n);
+  const sign = head.corrects === null ? 1n : -1n;
+  const servers = (terms.servers ?? []).map(({ id, name, amount }) => [
+    name && id ? `${name} (${id.slice(0, 8)})` : name || id,
+    '',
+    '',
+    money(unitsOf(amount, digits) * sign),
+  ]);
   const day = issued && isoDate(issued.issued_at_us);
   return {
     title: titleOf(head.corrects, issued?.number),
@@ -67,6 +78,7 @@ export function sheetOf(
       ...credits.map(({ name, amount }) => [name, money(amount)] as const),
       ...(credits.length === 0 ? [] : [['To pay', money(due)] as const]),
     ],
+    ...(servers.length > 0 && { servers }),
     note: customer?.note ?? '',
     issuedAtMs: issued && issued.issued_at_us / 1_000,
   };

@@ -124,7 +124,7 @@ function schemaProblem(input: unknown): string {
   return `${location}: ${error?.message}`;
 }
 
-function contentOf(text: string): unknown {
+export function contentOf(text: string): unknown {
   // A number of up to 15 digits converts back to the text that was written.
   const document = parseDocument(text, { uniqueKeys: true, schema: 'core' });
   const [error] = document.errors;

@@ -6,7 +6,7 @@ import { type BillingCaller, parameter, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
 import { conflict, missing } from '../failures.ts';
 import { acceptPriceBook } from '../money/check-price-book.ts';
-import { parsePriceBook } from '../money/price-book.ts';
+import { contentOf, parsePriceBook } from '../money/price-book.ts';
 import type { PriceBookRow } from '../tables.ts';
 
 const path = '/v1/price_books';
@@ -15,6 +15,7 @@ const textMax = 100_000;
 const view = ({ version, valid_from_us, text }: PriceBookRow) => ({
   version,
   text,
+  content: contentOf(text),
   currency: parsePriceBook(text).currency,
   valid_from: isoDate(valid_from_us),
 });

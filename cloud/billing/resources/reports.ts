@@ -3,7 +3,7 @@ import { type ApiReply, type Route, refuseUnknownArguments } from '#cloud/api';
 import { labelNames } from '#cloud/usage';
 import { isoSeconds } from '#common';
 import { type BillingCaller, type Request, route } from '../caller.ts';
-import type { BillingCore } from '../core.ts';
+import { type BillingCore, byResource, type Grouping } from '../core.ts';
 import { billingFailure, invalid } from '../failures.ts';
 import { type Charge, totalOf } from '../money/charge.ts';
 import { Sum } from '../money/exact.ts';
@@ -143,7 +143,7 @@ async function frames(core: BillingCore, request: Request): Promise<ApiReply> {
 }
 
 const groupsMax = 16;
-const groupable = ['project_id', 'type'] as const;
+const groupable = ['project_id', 'type', 'id'] as const;
 /** `label:team` groups by that label; resources without it get null. */
 const labelled = /^label:(.+)$/;
 
@@ -164,13 +164,17 @@ async function table(core: BillingCore, request: Request): Promise<ApiReply> {
     throw invalid(`response_format must be table or object, not ${format.slice(0, 64)}`);
   const by = listOf(request, 'groupby');
   if (by.length > groupsMax) throw invalid(`groupby has too many names. Use at most ${groupsMax}`);
-  const labels = by.flatMap((one) => labelled.exec(one)?.[1] ?? []);
+  const labels = by.flatMap((one): Grouping | [] =>
+    one === 'id' ? byResource : (labelled.exec(one)?.[1] ?? []),
+  );
   if (labels.length > 1)
-    throw invalid('groupby has more than one label. Request one report per label');
+    throw invalid(
+      'groupby has more than one label, or a label and id. Request one report for each',
+    );
   const unknown = by.find((one) => !labelled.test(one) && !groupable.some((name) => name === one));
   if (unknown !== undefined)
     throw billingFailure('not-implemented', {
-      why: `Grouping by ${unknown.slice(0, 64)} is not implemented. Use project_id, type or label:NAME`,
+      why: `Grouping by ${unknown.slice(0, 64)} is not implemented. Use project_id, type, id or label:NAME`,
     });
   const charges = await chargesFor(core, request, { ...filtersOf(request), label: labels[0] });
   const groups = Map.groupBy(charges, ({ projectId, line, label = null }) =>
@@ -179,6 +183,7 @@ async function table(core: BillingCore, request: Request): Promise<ApiReply> {
     ),
   );
   const columns = ['begin', 'end', 'qty', 'rate', ...by];
+  const idAt = columns.indexOf('id');
   const { offset, limit } = pageOf(request);
   const rows = [...groups].map(([key, some]) => {
     const quantity = new Sum();
@@ -190,6 +195,11 @@ async function table(core: BillingCore, request: Request): Promise<ApiReply> {
     ];
   });
   const page = rows.slice(offset, offset + limit);
+  if (idAt >= 0) {
+    const names = await core.serverNames(page.map((row) => String(row[idAt])));
+    columns.push('server_name');
+    for (const row of page) row.push(names.get(String(row[idAt])) ?? null);
+  }
   return {
     body:
       format === 'object'

@@ -10,6 +10,7 @@ import {
 import { authenticatorFor } from '#cloud/identity';
 import type { HourlyPrice } from '#cloud/orchestration';
 import { type SuspectDocumentSource, startJob, threadPool, type Undo } from '#common';
+import { serverNames } from '#compute-hooks';
 import type { ServerContext } from '../../process/context.ts';
 import type { ControlCore } from '../core.ts';
 
@@ -27,7 +28,14 @@ export function openBilling(
   opened: Undo,
 ): Billing {
   const common = { clock, log: log.child({ room: 'billing' }) };
-  const core = new BillingCore({ pool: threadPool, state, events, random, ...common });
+  const core = new BillingCore({
+    pool: threadPool,
+    state,
+    events,
+    random,
+    serverNames: (ids) => serverNames(state, ids),
+    ...common,
+  });
   const options = { ...common, restRatio: 1, idleMs: budgetCheckEveryMs };
   const watch = startJob(budgetWatch(core), options);
   opened.add(() => watch.stop());
