@@ -34,6 +34,7 @@ export interface Server extends Named {
   /** Absent for QEMU. */
   readonly 'pileus:driver'?: string;
   readonly key_name: string | null;
+  readonly metadata: Readonly<Record<string, string>>;
   readonly created: string;
   readonly fault?: { readonly message: string };
   readonly 'os-extended-volumes:volumes_attached': readonly { readonly id: string }[];
@@ -48,6 +49,7 @@ export interface Flavor extends Named {
 
 export interface KeyPair extends Named {
   readonly fingerprint: string;
+  readonly public_key: string;
 }
 
 export function callCompute<T>(
@@ -92,7 +94,7 @@ export const flavors = new Collection<Flavor>(async () =>
 
 export const keyPairs = new Collection<KeyPair>(async () => {
   const { keypairs } = await callCompute<{
-    keypairs: readonly { keypair: { name: string; fingerprint: string } }[];
+    keypairs: readonly { keypair: Omit<KeyPair, 'id'> }[];
   }>('GET', '/os-keypairs');
   return keypairs.map(({ keypair }) => ({ id: keypair.name, ...keypair }));
 });
@@ -129,12 +131,13 @@ export interface ServerSpec {
   readonly key: string;
   readonly count: string;
   readonly bootGib: string;
-  readonly securityGroup: string;
+  readonly securityGroups: readonly string[];
+  readonly metadata: Server['metadata'];
   readonly userData: string;
   readonly hypervisorTypes: readonly string[];
 }
 
-export function createServer(spec: ServerSpec): Promise<unknown> {
+export function createServer(spec: ServerSpec): Promise<{ server: { id: string } }> {
   const bootVolume = {
     boot_index: 0,
     uuid: spec.image,
@@ -154,7 +157,9 @@ export function createServer(spec: ServerSpec): Promise<unknown> {
       key_name: spec.key || undefined,
       min_count: Number(spec.count),
       max_count: Number(spec.count),
-      security_groups: spec.securityGroup ? [{ name: spec.securityGroup }] : undefined,
+      security_groups:
+        spec.securityGroups.length > 0 ? spec.securityGroups.map((name) => ({ name })) : undefined,
+      metadata: spec.metadata,
       user_data:
         btoa(
           Array.from(new TextEncoder().encode(spec.userData), (byte) =>

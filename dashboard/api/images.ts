@@ -16,6 +16,11 @@ export interface Image extends Named {
   readonly owner: string | null;
   readonly protected: boolean;
   readonly container_format: string | null;
+  readonly virtual_size: number | null;
+  readonly min_disk: number;
+  readonly min_ram: number;
+  readonly os_admin_user?: string;
+  readonly os_distro?: string;
   readonly hypervisor_type?: string;
   readonly img_hv_type?: string;
   /** The source server of a snapshot. */

@@ -10,6 +10,8 @@ export interface Network extends Named {
   readonly 'router:external': boolean;
   readonly shared: boolean;
   readonly project_id: string;
+  readonly is_default?: boolean;
+  readonly port_security_enabled: boolean;
   readonly mtu: number;
   readonly subnets: readonly string[];
 }
@@ -25,6 +27,7 @@ export interface Port extends Named {
 
 export interface FloatingIp {
   readonly id: string;
+  readonly description: string;
   readonly floating_ip_address: string;
   readonly floating_network_id: string;
   readonly fixed_ip_address: string | null;
@@ -82,7 +85,7 @@ export const floatingIps = new Collection<FloatingIp>(() => listNetworking('floa
 
 export const createSecurityGroup = (
   group: Pick<SecurityGroup, 'name' | 'description'>,
-): Promise<unknown> =>
+): Promise<{ security_group: SecurityGroup }> =>
   call(`${networkApi}/security-groups`, { method: 'POST', body: { security_group: group } });
 
 export const deleteSecurityGroup = (id: string, keepalive = false): Promise<void> =>

@@ -56,6 +56,18 @@ const phone = matchMedia('(max-width: 760px)');
 const isPhone = signal(phone.matches);
 phone.addEventListener('change', () => (isPhone.value = phone.matches));
 
+/** The buttons of a detail page. A phone has room for two, and a menu for the rest. */
+export function PageActions({ of, name }: { readonly of: ActionList; readonly name: string }) {
+  const all = of.filter((action) => action !== false);
+  if (!isPhone.value || all.length <= 3) return <ActionButtons of={all} />;
+  return (
+    <>
+      <ActionButtons of={all.slice(0, 2)} />
+      <RowActions of={all.slice(2)} name={name} />
+    </>
+  );
+}
+
 export function RowActions({ of, name }: { readonly of: ActionList; readonly name: string }) {
   const all = of.filter((action) => action !== false);
   const inMenu = all.filter(({ isInline }) => !isInline || (isPhone.value && all.length > 1));

@@ -11,7 +11,7 @@ export const quote = (word: string): string =>
   /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 
 /** `aws` would ask Amazon without an endpoint, and `pileus` may not be on the path. */
-function lineText([program = '', ...words]: Line): string {
+export function lineText([program = '', ...words]: Line): string {
   const { s3, command } = currentSession.value ?? {};
   const rest = words.map(quote).join(' ');
   if (program === 'aws' && s3) return `aws --endpoint-url ${quote(s3.endpoint)} ${rest}`;

@@ -24,7 +24,7 @@ import { currentLocation, go } from '../routes.ts';
 import { TransferPanel } from '../transfers/panel.tsx';
 import { LogIn } from './log-in.tsx';
 import { ManualLink } from './manual-link.tsx';
-import { currentRoute, navigation, Outage } from './navigation.tsx';
+import { currentRoute, isFolded, navigation, Outage, type Route } from './navigation.tsx';
 import { Search } from './search.tsx';
 import { showShortcuts, useShortcuts } from './shortcuts.tsx';
 
@@ -86,20 +86,7 @@ function Frame() {
             {w.product}
           </a>
           {navigation().map(([title, routes]) => (
-            <Fragment key={title}>
-              {title && <p>{title}</p>}
-              {routes.map((route) => (
-                <a
-                  key={route.name}
-                  class="nav-link"
-                  href={`/${route.name}`}
-                  aria-current={route.name === name ? 'page' : undefined}
-                >
-                  <Icon name={route.icon} />
-                  {route.label}
-                </a>
-              ))}
-            </Fragment>
+            <NavGroup key={title} title={title} routes={routes} />
           ))}
           <div class="about">
             <ManualLink />
@@ -137,6 +124,38 @@ function Frame() {
         )}
       </main>
     </div>
+  );
+}
+
+function NavGroup({
+  title,
+  routes,
+}: {
+  readonly title: string;
+  readonly routes: readonly Route[];
+}) {
+  const current = currentRoute().name;
+  const links = routes.map(({ name, icon, label }) => (
+    <a
+      key={name}
+      class="nav-link"
+      href={`/${name}`}
+      aria-current={name === current ? 'page' : undefined}
+    >
+      <Icon name={icon} />
+      {label}
+    </a>
+  ));
+  return isFolded(title) ? (
+    <details open={routes.some(({ name }) => name === current)}>
+      <summary>{title}</summary>
+      {links}
+    </details>
+  ) : (
+    <>
+      {title && <p>{title}</p>}
+      {links}
+    </>
   );
 }
 

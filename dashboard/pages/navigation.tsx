@@ -44,7 +44,6 @@ const Load = lazy(async () => (await import('./cluster/load.tsx')).LoadPage);
 const Log = lazy(async () => (await import('./cluster/log.tsx')).LogPage);
 export const Outage = lazy(async () => (await cluster()).Outage);
 const admin = () => import('./admin/pages.ts');
-const Hosts = lazy(async () => (await admin()).Hosts);
 const BareMetal = lazy(async () => (await admin()).BareMetal);
 const Projects = lazy(async () => (await admin()).Projects);
 const Users = lazy(async () => (await admin()).Users);
@@ -85,10 +84,10 @@ export function navigation(): readonly (readonly [title: string, routes: readonl
   const full = !isStorageOnly();
   const operator = isOperator();
   const groups: readonly (readonly [string, readonly (Route | false)[]])[] = [
-    ['', [home]],
     [
-      w.nav.cluster,
+      '',
       [
+        home,
         operator && {
           name: 'machines',
           label: w.nav.machines,
@@ -160,6 +159,11 @@ export function navigation(): readonly (readonly [title: string, routes: readonl
           icon: 'public',
           show: () => <FloatingIps />,
         },
+      ],
+    ],
+    [
+      w.nav.networkServices,
+      [
         full && {
           name: 'firewalls',
           label: w.nav.firewalls,
@@ -227,8 +231,6 @@ export function navigation(): readonly (readonly [title: string, routes: readonl
       w.nav.operators,
       [
         operator &&
-          full && { name: 'hosts', label: w.nav.hosts, icon: 'host', show: () => <Hosts /> },
-        operator &&
           full && {
             name: 'bare-metal',
             label: w.nav.bareMetal,
@@ -257,9 +259,15 @@ export const allRoutes = (): readonly Route[] => [
   account,
 ];
 
-/** An unknown address, and the former `/overview`, show the home page. */
-export const currentRoute = (): Route =>
-  allRoutes().find(({ name }) => name === currentLocation.value.path[0]) ?? home;
+/** An operator's sidebar would not fit a laptop's screen with these groups open. */
+export const isFolded = (title: string): boolean =>
+  isOperator() && !isStorageOnly() && [w.nav.networkServices, w.nav.operators].includes(title);
+
+/** An unknown address and the former `/overview` show the home page, `/hosts` the machines. */
+export function currentRoute(): Route {
+  const [first] = currentLocation.value.path;
+  return allRoutes().find(({ name }) => name === (first === 'hosts' ? 'machines' : first)) ?? home;
+}
 
 export interface QuickForm {
   readonly label: string;

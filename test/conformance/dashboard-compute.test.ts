@@ -1,7 +1,8 @@
 /** The dashboard's full forms for networks, servers and users, checked against the APIs. */
 // @needs root networks images chromium
 
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { TestCloud } from '../support/cloud.ts';
@@ -213,4 +214,39 @@ test('a user gets a role, a quota and a reset password, and changes it', async (
   await person.button('Change password').click();
   await person.field('User name').waitFor();
   await person.logIn('mia', 'a new password');
+});
+
+test('a new tenant gets a server with a login and a volume by four clicks and a name', async () => {
+  const { page } = person;
+  const create = async (kind: string, fields: object) => {
+    await client.call('POST', `/identity/v3/${kind}s`, { [kind]: { name: 'tenant', ...fields } });
+    return (await list(`/identity/v3/${kind}s?name=tenant`))[0]?.id;
+  };
+  const password = 'a tenant of few clicks';
+  const project = await create('project', {});
+  const user = await create('user', { password, default_project_id: project });
+  const [role] = await list('/identity/v3/roles?name=member');
+  await client.call('PUT', `/identity/v3/projects/${project}/users/${user}/roles/${role?.id}`);
+  const disk = join(cloud.data, '..', 'public.raw');
+  writeFileSync(disk, Buffer.alloc(1024 * 1024));
+  await cloud.pileus(['image', 'create', disk, '--name', 'common', '--public']);
+  await page.goto('about:blank');
+  await person.logIn('tenant', password);
+
+  const work = async () => {
+    await person.click(person.link('Create server'));
+    await person.fill(person.field('Name'), 'first');
+    await Promise.all([
+      page.waitForEvent('download'),
+      person.click(person.button('Create server')),
+    ]);
+    await person.row('first').getByText('Active', { exact: true }).waitFor();
+    await person.click(person.link('first'));
+    await person.click(person.button('Add volume'));
+  };
+  expect(await person.effortOf(work, { byKeys: false })).toEqual({ clicks: 4, fields: 1 });
+  await sees('/dev/vdb');
+  await sees(/ssh -i \.\/first-key\.pem root@172\./);
+  await sees('network.outsideAccess');
+  await person.button('Close tcp 22').waitFor();
 });

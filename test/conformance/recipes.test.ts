@@ -67,6 +67,16 @@ const pages: Readonly<Record<string, Page>> = {
     before: 'mkdir -p mnt',
     prints: ['read-only', 'The first draft'],
   },
+  'recipes/vitest': {
+    // Links to this checkout take the place of `npm install`.
+    before: `mkdir -p app/node_modules/.bin; cd app; echo '{"type": "module"}' >package.json
+      ln -s ${root}/node_modules/{vitest,@aws-sdk} node_modules
+      ln -s ${launcher} ${root}/node_modules/.bin/vitest node_modules/.bin
+      export npm_config_offline=true npm_config_update_notifier=false`,
+    prints: [/Tests.*1 passed/],
+  },
+  // It has no commands. `dashboard/secrets.ts` follows its steps in a browser.
+  'recipes/bill': { prints: [] },
   'recipes/add-disks': {
     before: `for d in ${disks.join(' ')}; do mkdir -p disks/$d; truncate -s 4G $d.img
       mkfs.ext4 -q $d.img; mount -o loop $d.img disks/$d; done`,

@@ -53,7 +53,7 @@ export function boundsOf(month: string): readonly [begin: string, end: string] {
 const filterOf = (project: string | undefined) =>
   project === undefined ? {} : { filters: `project_id:${project}` };
 
-/** By kind, and by projects or the values of a label (`label:team`). */
+/** By kind, and by projects, servers (`id`) or the values of a label (`label:team`). */
 async function costsIn(
   month: string,
   project: string | undefined,
@@ -68,6 +68,7 @@ async function costsIn(
     ...filterOf(project),
   });
   for (const one of ['type', by]) query.append('groupby', one);
+  if (by === 'id') query.append('filters', 'type:server');
   type Row = Readonly<Record<string, string | null>> & {
     readonly type: UsedKind;
     readonly rate: number;
@@ -75,8 +76,9 @@ async function costsIn(
   const { results } = await call<{ results: readonly Row[] }>(`${root}/v2/summary?${query}`);
   return {
     id: month,
-    costs: results.map(({ type: kind, rate: amount, [by]: group }) => ({
+    costs: results.map(({ type: kind, rate: amount, [by]: group, server_name }) => ({
       kind,
+      serverName: server_name ?? undefined,
       group: group ?? '',
       amount,
     })),
@@ -99,7 +101,10 @@ export const labelsOf = (project: string | undefined): Collection<{ readonly id:
   });
 
 /** The month's draft invoice. */
-export async function csvOf(month: string, project: string): Promise<string> {
-  const query = new URLSearchParams({ project_id: project });
-  return (await fetchChecked(`${root}/v1/invoices/draft/${month}?${query}`)).text();
+export async function draftOf(month: string, project: string, format: string): Promise<Blob> {
+  const query = new URLSearchParams({ project_id: project, format });
+  return (await fetchChecked(`${root}/v1/invoices/draft/${month}?${query}`)).blob();
 }
+
+export const issueInvoice = (month: string, project: string): Promise<unknown> =>
+  call(`${root}/v1/invoices`, { method: 'POST', body: { project_id: project, month } });

@@ -1,17 +1,36 @@
 /** Types of prices and costs. */
 import type { UsedKind } from './spans.ts';
 
+/** The fields that the form shows. It keeps all others as they are. */
+export interface PriceLine {
+  readonly name: string;
+  readonly kind: string;
+  readonly unit?: string;
+  readonly price: number | string;
+  readonly per?: 'hour' | 'month';
+  readonly [field: string]: unknown;
+}
+
+export interface BookContent {
+  readonly currency: string;
+  readonly valid_from: string;
+  readonly tax?: number | string;
+  readonly issuer?: string;
+  readonly lines: readonly PriceLine[];
+}
+
 export interface PriceBook {
   readonly id: string;
   readonly currency: string;
   readonly valid_from: string;
-  readonly text: string;
+  readonly content: BookContent;
 }
 
 export interface Cost {
   readonly kind: UsedKind;
-  /** A project's, or a label's value. */
+  /** A project's, a resource's, or a label's value. */
   readonly group: string;
+  readonly serverName?: string | undefined;
   readonly amount: number;
 }
 

@@ -68,7 +68,7 @@ export const words: Words = {
     costs: 'التكاليف',
     activity: 'النشاط',
     operators: 'الإدارة',
-    cluster: 'العنقود',
+    networkServices: 'خدمات الشبكة',
     machines: 'الآلات',
     bareMetal: 'الأجهزة الفعلية',
     hosts: 'المضيفات',

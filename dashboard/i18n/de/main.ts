@@ -70,7 +70,7 @@ export const words: Words = {
     costs: 'Kosten',
     activity: 'Aktivität',
     operators: 'Administration',
-    cluster: 'Cluster',
+    networkServices: 'Netzwerkdienste',
     machines: 'Maschinen',
     bareMetal: 'Bare Metal',
     hosts: 'Hosts',

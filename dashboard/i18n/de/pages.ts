@@ -192,6 +192,9 @@ export const words: PageWords = {
     bareMetal: 'Physischer Server',
     noImages: 'Kein Abbild verfügbar. Laden Sie zuerst eines hoch:',
     network: 'Netzwerk',
+    automatic: 'Automatisch',
+    automaticDetail: 'Ein privates Netzwerk mit Router',
+    allowSsh: 'SSH von überall über eine Floating-IP erlauben',
     noNetworks: 'Kein Netzwerk verfügbar. Erstellen Sie zuerst eines.',
     outer: 'Extern',
     key: 'Schlüsselpaar',
@@ -225,6 +228,14 @@ export const words: PageWords = {
     rescue: 'Rettungssystem starten',
     unrescue: 'Rettungssystem verlassen',
     addresses: 'IP-Adressen',
+    login: 'Mit SSH anmelden',
+    keyFolder: 'Führen Sie den Befehl im Ordner des heruntergeladenen Schlüssels aus.',
+    withoutKey:
+      'Dieser Server hat kein Schlüsselpaar; Abbild oder Benutzerdaten müssen die Anmeldung einrichten.',
+    withoutAddress:
+      'Von außerhalb seines Netzwerks sind eine Floating-IP und ein offener Port 22 nötig.',
+    confined:
+      'Für den Internetzugang der Server kann ein Betreiber die Einstellung network.outsideAccess einschalten.',
     addAddress: 'Floating IP zuweisen',
     removeAddress: (address) => `${address} freigeben`,
     portsFor: (group) => `Diese Regeln gelten für alle Server der Sicherheitsgruppe ${group}.`,

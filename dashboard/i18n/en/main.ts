@@ -66,7 +66,7 @@ export const words = {
     costs: 'Costs',
     activity: 'Activity',
     operators: 'Administration',
-    cluster: 'Cluster',
+    networkServices: 'Network services',
     machines: 'Machines',
     bareMetal: 'Bare metal',
     hosts: 'Hosts',

@@ -2,6 +2,5 @@
 export { Audit } from './audit.tsx';
 export { BareMetal } from './bare-metal.tsx';
 export { Flavors } from './flavors.tsx';
-export { Hosts } from './hosts.tsx';
 export { Projects } from './projects.tsx';
 export { Users } from './users.tsx';

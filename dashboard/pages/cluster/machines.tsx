@@ -1,5 +1,6 @@
-/** Machines, devices and regions. */
+/** Machines, devices, compute hosts and regions. */
 import { health } from '../../api/cloud.ts';
+import { isStorageOnly } from '../../api/session.ts';
 import { QueryDialog } from '../../components/dialog.tsx';
 import { Icon } from '../../components/icon.tsx';
 import { Page } from '../../components/layout.tsx';
@@ -9,6 +10,7 @@ import { usePolled } from '../../live/use-polled.ts';
 import { withQuery } from '../../routes.ts';
 import { Devices, NewDevice } from './devices.tsx';
 import { Jobs } from './disks.tsx';
+import { Hosts } from './hosts.tsx';
 import { Figures, Incident } from './incident.tsx';
 import { NewMachine } from './new-machine.tsx';
 import { FurthestBehind, JoinedRegions } from './regions.tsx';
@@ -49,6 +51,7 @@ export function Machines() {
           <TooFewCopies regions={cloud.joinedRegions} />
           <FurthestBehind regions={cloud.joinedRegions} />
           <Devices cloud={cloud} />
+          {!cloud.isWithoutController && !isStorageOnly() && <Hosts />}
           <Jobs cloud={cloud} />
           <LastRingChange change={cloud.ring} />
         </Figures>

@@ -1,6 +1,6 @@
 /** The operator's part of the home page: health, capacity, traffic and the largest resources. */
 import type { ComponentChildren } from 'preact';
-import { type Health, health } from '../../api/cloud.ts';
+import { type Health, type Host, health, hosts } from '../../api/cloud.ts';
 import { type History, historyOf } from '../../api/cluster/overview.ts';
 import { isStorageOnly } from '../../api/session.ts';
 import { type Alarm, firingAlarms } from '../../api/usage/alarms.ts';
@@ -113,6 +113,7 @@ function Totals({
             : growth === null && p.cluster.noTrend}
         </small>
       </Tile>
+      {!cloud.isWithoutController && !isStorageOnly() && <ComputeTile />}
       <Tile
         label={p.cluster.machinesUp}
         icon="host"
@@ -127,9 +128,28 @@ function Totals({
   );
 }
 
+/** What servers have been given of the hosts' memory and processors. */
+function ComputeTile() {
+  const all = usePolled(hosts, 15_000) ?? [];
+  const sum = (of: (host: Host) => number) => all.reduce((total, host) => total + of(host), 0);
+  const bytes = sum((one) => one.memory_mib) * 2 ** 20;
+  const used = sum((one) => one.memory_used_mib) * 2 ** 20;
+  const cpus = w.home.of(integer(sum((one) => one.vcpus_used)), integer(sum((one) => one.vcpus)));
+  if (all.length === 0) return null;
+  return (
+    <CapacityTile
+      label={p.cloud.memory}
+      icon="server"
+      used={used}
+      free={bytes - used}
+      note={`${w.home.uses.cpus}: ${cpus}`}
+    />
+  );
+}
+
 interface CapacityProps {
   readonly label: string;
-  readonly icon: 'bucket' | 'volume';
+  readonly icon: 'bucket' | 'volume' | 'server';
   readonly used: number;
   readonly free: number;
   readonly note: string;

@@ -10,7 +10,7 @@ import { useCollection } from '../../live/collection.ts';
 import { useLocalCollection } from '../../live/use-local-collection.ts';
 import { Groups } from './groups.tsx';
 
-interface ByLabelProps {
+export interface BreakdownProps {
   readonly months: readonly string[];
   /** Undefined for all. */
   readonly project: string | undefined;
@@ -18,7 +18,7 @@ interface ByLabelProps {
 }
 
 /** Renders nothing without labels. */
-export function ByLabel({ months, project, text }: ByLabelProps) {
+export function ByLabel({ months, project, text }: BreakdownProps) {
   const labels = useCollection(useLocalCollection(() => labelsOf(project), String(project)));
   const [selected, select] = useState('');
   const label = labels?.find(({ id }) => id === selected)?.id ?? labels?.[0]?.id;
@@ -39,10 +39,10 @@ export function ByLabel({ months, project, text }: ByLabelProps) {
   );
 }
 
-function Values({ label, months, project, text }: ByLabelProps & { readonly label: string }) {
+function Values({ label, months, project, text }: BreakdownProps & { readonly label: string }) {
   const own = useLocalCollection(
     () => costsOf(months, project, `label:${label}`),
-    `${months[0]} ${project} ${label}`,
+    `${months} ${project} ${label}`,
   );
   const found = useCollection(own);
   return (

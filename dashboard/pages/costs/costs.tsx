@@ -1,32 +1,34 @@
-/** Monthly costs by resource type, project and label. */
+/** Monthly costs by resource type, project, server and label. */
 
-import { projects } from '../../api/identity.ts';
+import { type Project, projects } from '../../api/identity.ts';
 import { currentSession, isOperator } from '../../api/session.ts';
-import { costsOf, csvOf, priceBooks } from '../../api/usage/costs.ts';
+import { costsOf, priceBooks } from '../../api/usage/costs.ts';
 import type { MonthOfCosts } from '../../api/usage/prices.ts';
 import { usedKinds } from '../../api/usage/spans.ts';
+import { showDialog } from '../../components/dialog.tsx';
 import { Checkbox } from '../../components/fields.tsx';
 import { Empty, Page, Section } from '../../components/layout.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
 import { numberColumn, Table } from '../../components/table.tsx';
 import { money, month, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
-import { useCollection } from '../../live/collection.ts';
+import { type Named, useCollection } from '../../live/collection.ts';
 import { useLocalCollection } from '../../live/use-local-collection.ts';
 import { currentLocation, replace } from '../../routes.ts';
-import { saveAs } from '../../transfers/save.ts';
+import { Bill, draftActions } from './bill.tsx';
 import { Budgets } from './budgets.tsx';
-import { ByLabel } from './by-label.tsx';
+import { type BreakdownProps, ByLabel } from './by-label.tsx';
 import { Groups, type GroupsProps } from './groups.tsx';
 import { Invoices } from './invoices.tsx';
 import { NewPrices } from './new-prices.tsx';
-import { amountOf, currencyIn, monthsUntil } from './sums.ts';
+import { amountOf, billedMonths, currencyIn, monthsUntil } from './sums.ts';
 
 const monthsShown = 6;
 
 export function Costs() {
   const books = useCollection(priceBooks);
   const isAll = isOperator() && !currentLocation.value.query.has('own');
+  const View = isAll ? AllProjects : Months;
   return (
     <Page
       title={w.nav.costs}
@@ -40,7 +42,7 @@ export function Costs() {
       )}
       {books !== undefined && books.length > 0 && (
         <>
-          <Months isAll={isAll} currency={currencyIn(books, Date.now())} />
+          <View currency={currencyIn(books, Date.now())} />
           <Budgets />
           <Invoices project={isAll ? undefined : currentSession.value?.project?.id} />
         </>
@@ -50,15 +52,28 @@ export function Costs() {
 }
 
 interface MonthsProps {
-  readonly isAll: boolean;
   readonly currency: string;
+  /** Absent for the user's own project. */
+  readonly all?: readonly Project[];
 }
 
-function Months({ isAll, currency }: MonthsProps) {
-  const months = monthsUntil(new Date(), monthsShown);
+function AllProjects({ currency }: MonthsProps) {
+  const all = useCollection(projects);
+  return all === undefined ? <LoadProblem of={projects} /> : <Months {...{ currency, all }} />;
+}
+
+function Months({ all, currency }: MonthsProps) {
+  const isAll = all !== undefined;
+  const recent = monthsUntil(new Date(), monthsShown);
   const project = isAll ? undefined : currentSession.value?.project?.id;
-  const own = useLocalCollection(() => costsOf(months, project), `${months[0]} ${project}`);
-  const found = useCollection(own);
+  const own = useLocalCollection(() => costsOf(recent, project), `${recent[0]} ${project}`);
+  const loaded = useCollection(own);
+  // That project holds the cloud's own data, such as images.
+  const internal = all?.find(
+    ({ name, domain_id }) => name === 'service' && domain_id === 'default',
+  );
+  const found = loaded && billedMonths(loaded, internal?.id);
+  const months = found?.map(({ id }) => id);
   // Resource types without costs get no column.
   const kinds = usedKinds.filter((kind) =>
     found?.some(({ costs }) => amountOf(costs, { kind }) > 0),
@@ -93,31 +108,44 @@ function Months({ isAll, currency }: MonthsProps) {
             ),
           ),
         ]}
-        actions={({ id }) => [
-          project !== undefined && {
-            label: 'CSV',
-            icon: 'download',
-            isInline: true,
-            run: () => save(id, project),
-          },
-        ]}
+        {...(project !== undefined && { actions: ({ id }) => draftActions(id, project) })}
       />
-      {isAll && found !== undefined && <Projects months={found} text={text} />}
-      <ByLabel {...{ months, project, text }} />
+      {all && found && <Projects all={all} months={found} text={text} />}
+      {months && <Servers {...{ months, project, text }} />}
+      {months && <ByLabel {...{ months, project, text }} />}
     </>
   );
 }
 
-/** Downloads the month's line items. */
-async function save(id: string, project: string): Promise<void> {
-  saveAs(new Blob([await csvOf(id, project)], { type: 'text/csv' }), `${id}.csv`);
-}
-
-function Projects(props: Pick<GroupsProps, 'months' | 'text'>) {
-  const names = new Map(useCollection(projects)?.map(({ id, name }) => [id, name]));
+function Projects({
+  all,
+  months,
+  text,
+}: Pick<GroupsProps, 'months' | 'text'> & { readonly all: readonly Named[] }) {
+  if (months.every(({ costs }) => costs.length === 0)) return null;
+  const bill = (project: Named) =>
+    showDialog(<Bill project={project} months={months.map(({ id }) => id)} />);
   return (
     <Section title={p.usage.byProject}>
-      <Groups {...props} title={w.project} nameOf={(id) => names.get(id) ?? id} />
+      <Groups
+        {...{ months, text, title: w.project }}
+        nameOf={(id) => all.find((one) => one.id === id)?.name ?? id}
+        actions={(project) => [{ label: p.costs.bill, isInline: true, run: () => bill(project) }]}
+      />
+    </Section>
+  );
+}
+
+function Servers({ months, project, text }: BreakdownProps) {
+  const own = useLocalCollection(() => costsOf(months, project, 'id'), `${months} ${project}`);
+  const found = useCollection(own) ?? [];
+  const names = new Map(
+    found.flatMap(({ costs }) => costs.map((one) => [one.group, one.serverName])),
+  );
+  if (names.size === 0) return <LoadProblem of={own} />;
+  return (
+    <Section title={p.costs.byServer} hint={p.costs.serverHint}>
+      <Groups months={found} text={text} title={w.name} nameOf={(id) => names.get(id) ?? id} />
     </Section>
   );
 }

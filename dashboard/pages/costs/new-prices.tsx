@@ -1,51 +1,102 @@
 /** The form for a new price book, which starts from the last one. */
 
+import { useSignal } from '@preact/signals';
 import { priceBooks, setPrices } from '../../api/usage/costs.ts';
-import type { PriceBook } from '../../api/usage/prices.ts';
+import type { PriceLine } from '../../api/usage/prices.ts';
+import { Button } from '../../components/button.tsx';
 import { Field, useFields } from '../../components/fields.tsx';
 import { FormDialog } from '../../components/form.tsx';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-
-const firstBook = `currency: EUR
-valid_from: 2026-01-01
-lines:
-  - { name: vCPUs, kind: server, when: { state: running }, unit: vCPU, quantity: vcpus, price: 0.008, per: hour }
-  - { name: Memory, kind: server, when: { state: running }, unit: GiB, quantity: memory_mib / 1024, price: 0.004, per: hour }
-  - { name: Root disks, kind: server, unit: GiB, quantity: disk_gib, price: 0.05, per: month }
-  - { name: Volumes, kind: volume, unit: GiB, quantity: size_gib, price: 0.05, per: month }
-  - { name: Object storage, kind: object-storage, unit: GB, quantity: bytes / 1000000000, price: 0.02, per: month }
-  - { name: Floating IPs, kind: floating-ip, price: 0.005, per: hour, monthly_cap: 3 }
-`;
-
-const dayMs = 86_400_000;
-
-/** A new price book must start after today and after the previous book. */
-function after({ text, valid_from }: PriceBook): string {
-  const next = Math.max(Date.now(), Date.parse(valid_from)) + dayMs;
-  const day = new Date(next).toISOString().slice(0, 10);
-  return text.replace(/^valid_from:.*$/m, `valid_from: ${day}`);
-}
+import { bookText, proposedBook } from './price-book.ts';
 
 export function NewPrices() {
-  const last = useCollection(priceBooks)?.at(-1);
-  const [{ text }, bind] = useFields({ text: last === undefined ? firstBook : after(last) });
+  const books = useCollection(priceBooks);
+  const book = proposedBook(books?.at(-1)?.content, Date.now());
+  const { currency, valid_from, tax = '', issuer = '' } = book;
+  const [head, bind] = useFields({ currency, valid_from, tax: String(tax), issuer });
+  const prices = useSignal(new Map<string, string>());
+  const yaml = useSignal<string | undefined>(undefined);
+  const lines = book.lines.map((one) => ({
+    ...one,
+    price: prices.value.get(one.name) ?? one.price,
+  }));
+  const text =
+    yaml.value ?? bookText({ ...book, ...head, currency: head.currency.toUpperCase(), lines });
+  const amount = { type: 'number', min: 0, step: 'any' } as const;
   return (
     <FormDialog
       title={p.costs.set}
       kind="side broad"
-      errors={{ text: /./ }}
+      disabled={books === undefined || (lines.every(({ price }) => price === '') && !yaml.value)}
+      errors={
+        yaml.value === undefined
+          ? { currency: /currency/, valid_from: /valid_from/ }
+          : { text: /./ }
+      }
       submit={() => setPrices(text)}
     >
-      <Field
-        label={p.costs.book}
-        hint={p.costs.bookHint}
-        {...bind('text')}
-        rows={20}
-        isCode
-        focus
-        required
-      />
+      {yaml.value === undefined ? (
+        <>
+          <div class="field-row">
+            <Field
+              label={p.costs.currency}
+              hint={p.costs.currencyHint}
+              {...bind('currency')}
+              focus
+              required
+            />
+            <Field
+              label={p.costs.from}
+              hint={p.costs.fromHint}
+              type="date"
+              {...bind('valid_from')}
+              required
+            />
+            <Field label={p.costs.tax} hint={p.costs.taxHint} {...amount} {...bind('tax')} />
+          </div>
+          <fieldset class="field-row">
+            <legend>{p.costs.prices}</legend>
+            {lines.map((line) => (
+              <Field
+                key={line.name}
+                label={line.name}
+                hint={termsOf(line)}
+                placeholder={p.costs.free}
+                {...amount}
+                value={String(line.price)}
+                set={(price) => (prices.value = new Map(prices.value).set(line.name, price))}
+              />
+            ))}
+          </fieldset>
+          <Field label={p.costs.issuer} hint={p.costs.issuerHint} rows={2} {...bind('issuer')} />
+          <div class="actions">
+            <Button icon="edit" do={() => (yaml.value = text)}>
+              {p.costs.asYaml}
+            </Button>
+          </div>
+        </>
+      ) : (
+        <Field
+          label={p.costs.book}
+          hint={p.costs.bookHint}
+          name="text"
+          value={text}
+          set={(typed) => (yaml.value = typed)}
+          rows={24}
+          isCode
+          focus
+          required
+        />
+      )}
     </FormDialog>
   );
+}
+
+/** The unit of a price, and the terms that only the YAML can change. */
+function termsOf({ unit, kind, per, when, free, monthly_cap, tiers, tax }: PriceLine): string {
+  const terms = JSON.stringify({ ...Object(when), free, monthly_cap, tiers, tax })
+    .replace(/["{}]/g, '')
+    .replace(/[:,]/g, '$& ');
+  return p.costs.per[per ?? 'unit'](unit ?? kind) + (terms && ` (${terms})`);
 }

@@ -35,3 +35,15 @@ export const currencyIn = (
   nowMs: number,
 ): string =>
   (books.findLast((book) => Date.parse(book.valid_from) <= nowMs) ?? books[0])?.currency ?? '';
+
+/** Leaves out one group, and the months before the first cost. The present month stays. */
+export function billedMonths(
+  all: readonly MonthOfCosts[],
+  hidden: string | undefined,
+): MonthOfCosts[] {
+  const months = all.map(({ id, costs }) => ({
+    id,
+    costs: costs.filter(({ group }) => group !== hidden),
+  }));
+  return months.slice(0, months.findLastIndex(({ costs }) => costs.length > 0) + 1 || 1);
+}

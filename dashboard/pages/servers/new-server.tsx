@@ -8,25 +8,42 @@ import {
   generateKeyPair,
   keyPairs,
 } from '../../api/compute.ts';
-import { images } from '../../api/images.ts';
+import { type Image, images } from '../../api/images.ts';
 import { networks, securityGroups } from '../../api/network.ts';
+import {
+  addFloatingIp,
+  automaticName,
+  ensureAutomaticNetwork,
+  ensureSshGroup,
+  routedNetworks,
+  sshGroup,
+} from '../../api/server-access.ts';
 import type { Priced } from '../../api/usage/costs.ts';
 import { operands, option, optional } from '../../command-arguments.ts';
 import { Commands } from '../../components/command.tsx';
-import { Choice, Field, optionsOf, Select, useFields } from '../../components/fields.tsx';
+import { Checkbox, Choice, Field, optionsOf, Select, useFields } from '../../components/fields.tsx';
 import { FormDialog } from '../../components/form.tsx';
 import { Price } from '../../components/price.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
+import { report } from '../../components/toasts.tsx';
 import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
-import { type Named, useCollection } from '../../live/collection.ts';
+import { type Named, touchAll, useCollection } from '../../live/collection.ts';
 import { queryParam } from '../../routes.ts';
+import { userOf, userProperty } from './login.tsx';
+import { useNetworkChoices } from './network-choices.ts';
 import { serverKinds, takesFlavor, takesImage } from './server-kinds.ts';
 import { flavorText } from './server-state.tsx';
 
 /** Choices that cannot be the name of a key pair. */
 const importKey = '+';
 const generateKey = '*';
+
+const createTopology = 'openstack network auto allocated topology create --or-show'.split(' ');
+const createSshGroup = [
+  `openstack security group create ${sshGroup}`,
+  `openstack security group rule create --protocol tcp --dst-port 22 ${sshGroup}`,
+].map((line) => line.split(' '));
 
 export function NewServer() {
   const active = useCollection(images)?.filter(({ status }) => status === 'active');
@@ -41,15 +58,16 @@ export function NewServer() {
   const ready = active?.filter((image) => !kind || takesImage(kind, image));
   const sizes = useCollection(flavors)?.filter((one) => !kind || takesFlavor(kind, one)) ?? [];
   const bootsVolume = kind?.capabilities.includes('bootFromVolume') !== false;
-  const nets = useCollection(networks)?.filter(({ subnets }) => subnets.length > 0);
-  const keys = useCollection(keyPairs) ?? [];
+  const nets = useNetworkChoices();
+  const keys = useCollection(keyPairs);
   const groups = useCollection(securityGroups) ?? [];
   const [values, bind] = useFields({
     name: queryParam('again'),
     image: (ready?.find(({ id }) => id === queryParam('image')) ?? ready?.[0])?.id ?? '',
-    flavor: (sizes.find(({ name }) => name === queryParam('size')) ?? sizes[0])?.id ?? '',
+    flavor: sizes.find(({ name }) => name === queryParam('size'))?.id ?? '',
     network: nets?.[0]?.id ?? '',
-    key: keys[0]?.name ?? '',
+    key: keys?.[0]?.name ?? generateKey,
+    allowsSsh: true,
     publicKey: '',
     count: '1',
     bootGib: '',
@@ -57,10 +75,20 @@ export function NewServer() {
     userData: '',
   });
   const { key, publicKey, count } = values;
+  const image = ready?.find(({ id }) => id === among(ready, values.image));
+  const network = nets?.find(({ id }) => id === among(nets, values.network));
+  // The API answers with only one of several servers, and a chosen group must not be widened.
+  const offersSsh = network?.pool !== undefined && count === '1' && values.securityGroup === '';
+  const pool = offersSsh && values.allowsSsh ? network.pool : undefined;
+  const user = userOf(image);
   const spec = {
     ...values,
-    image: among(ready, values.image),
-    flavor: among(sizes, values.flavor),
+    image: image?.id ?? '',
+    flavor: among(sizes, values.flavor || sizes.find((one) => image && holds(one, image))?.id),
+    network: network?.id ?? '',
+    securityGroups: pool ? ['default', sshGroup] : [values.securityGroup].filter(Boolean),
+    // A server that boots from a volume has no image to name its user.
+    metadata: user && values.bootGib ? { [userProperty]: user } : {},
     bootGib: bootsVolume ? values.bootGib : '',
     // The image selects a container, and the flavor bare metal.
     hypervisorTypes: kinds.some(({ driver }) => driver === 'libvirt')
@@ -81,16 +109,20 @@ export function NewServer() {
     if (key === generateKey) await generateKeyPair(spec.key);
     // If the server is refused, the next attempt uses the key pair that exists now.
     bind('key').set(spec.key);
-    await createServer(spec);
+    const id = spec.network === automaticName ? await ensureAutomaticNetwork() : spec.network;
+    if (pool) await ensureSshGroup();
+    const { server } = await createServer({ ...spec, network: id });
+    // The server exists, so a failure from here on must not invite a second attempt.
+    if (pool) addFloatingIp(server.id, pool).then(touchAll, report);
   };
   return (
     <FormDialog
       title={w.forms.server}
       submit={submit}
-      disabled={!(spec.image && spec.flavor && spec.network)}
+      disabled={!(spec.image && spec.flavor && spec.network && keys)}
       errors={key === importKey ? { publicKey: /key ?pair|public.key/i } : {}}
     >
-      {[serverKinds, images, flavors, networks, keyPairs].map((of, at) => (
+      {[serverKinds, images, flavors, networks, routedNetworks, keyPairs].map((of, at) => (
         <LoadProblem key={at} of={of} />
       ))}
       <Field label={w.name} hint={p.hints.serverName} {...bind('name')} focus required />
@@ -124,17 +156,16 @@ export function NewServer() {
       />
       <Choice
         label={p.servers.network}
-        options={(nets ?? []).map((one) => ({
-          ...one,
-          detail: one['router:external'] ? p.servers.outer : undefined,
-        }))}
+        options={nets ?? []}
         {...bind('network')}
+        value={spec.network}
       />
+      {offersSsh && <Checkbox label={p.servers.allowSsh} {...bind('allowsSsh')} />}
       {nets?.length === 0 && <p class="notice">{p.servers.noNetworks}</p>}
       <Choice
         label={p.servers.key}
         options={[
-          ...keys,
+          ...(keys ?? []),
           ...optionsOf({
             '': p.servers.noKey,
             [importKey]: p.servers.newKey,
@@ -191,34 +222,71 @@ export function NewServer() {
       </details>
       <Commands
         lines={[
+          ...(spec.network === automaticName ? [createTopology] : []),
+          ...(pool && groups.every(({ name }) => name !== sshGroup) ? createSshGroup : []),
           [
             'openstack',
             'server',
             'create',
             ...option('--image', nameIn(ready, spec.image)),
             ...option('--flavor', nameIn(sizes, spec.flavor)),
-            ...option('--network', nameIn(nets, spec.network)),
+            ...option('--network', nameIn(networks.items.value, spec.network)),
             ...spec.hypervisorTypes.flatMap((type) => option('--hint', `hypervisor_type=${type}`)),
             ...optional('--key-name', spec.key),
-            ...optional('--security-group', spec.securityGroup),
+            ...spec.securityGroups.flatMap((name) =>
+              option('--security-group', groups.find((one) => one.name === name)?.id ?? name),
+            ),
             ...optional('--boot-from-volume', spec.bootGib),
             ...optional('--user-data', spec.userData && 'user-data.txt'),
             ...(count === '1' ? [] : ['--min', count, '--max', count]),
             '--wait',
             ...operands(spec.name || 'NAME'),
           ],
+          ...(pool
+            ? [
+                [
+                  'openstack',
+                  'floating',
+                  'ip',
+                  'create',
+                  ...operands(nameIn(networks.items.value, pool)),
+                ],
+                [
+                  'openstack',
+                  'server',
+                  'add',
+                  'floating',
+                  'ip',
+                  ...operands(spec.name || 'NAME', 'ADDRESS'),
+                ],
+              ]
+            : []),
         ]}
         send={() => createServer(spec)}
       />
       {/* The estimate is for one server with the flavor's own disk. */}
-      <Price of={flavor && count === '1' && spec.bootGib === '' ? [priced(flavor)] : []} />
+      <Price
+        of={
+          flavor && count === '1' && spec.bootGib === ''
+            ? [priced(flavor), ...pricedAddress(pool)]
+            : []
+        }
+      />
     </FormDialog>
   );
 }
 
 /** Falls back to the first option if the choice does not fit this kind of server. */
-const among = (all: readonly Named[] | undefined, id: string): string =>
+const among = (all: readonly Named[] | undefined, id: string | undefined): string =>
   (all?.find((one) => one.id === id) ?? all?.[0])?.id ?? '';
+
+/** A flavor without a disk size takes that of the image. */
+const holds = ({ ram, disk }: Flavor, image: Image): boolean =>
+  ram >= image.min_ram &&
+  (disk === 0 || disk >= Math.max(image.min_disk, (image.virtual_size ?? 0) / 2 ** 30));
+
+const pricedAddress = (network: string | undefined): Priced[] =>
+  network === undefined ? [] : [{ kind: 'floating-ip', facts: { network } }];
 
 const priced = ({ name: flavor, vcpus, ram, disk }: Flavor): Priced => ({
   kind: 'server',

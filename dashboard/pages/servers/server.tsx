@@ -3,7 +3,7 @@
 import { useEffect } from 'preact/hooks';
 import { findServer } from '../../api/compute.ts';
 import { images } from '../../api/images.ts';
-import { ActionButtons } from '../../components/actions.tsx';
+import { PageActions } from '../../components/actions.tsx';
 import { Copyable } from '../../components/copy.tsx';
 import { Card, DetailList, isMissing, Page, PendingPage } from '../../components/layout.tsx';
 import { lazy } from '../../components/lazy.tsx';
@@ -17,6 +17,7 @@ import { currentLocation, go, replace } from '../../routes.ts';
 import { serverActions } from './actions.tsx';
 import { Addresses } from './address-section.tsx';
 import { CreateAgain, whyFailed } from './failure.tsx';
+import { Login } from './login.tsx';
 import { can } from './server-kinds.ts';
 import { ServerLog } from './server-log.tsx';
 import { flavorText, ServerState } from './server-state.tsx';
@@ -41,7 +42,7 @@ export function ServerPage({ id }: { readonly id: string }) {
       title={server.name}
       parents={[parent]}
       status={<ServerState server={server} />}
-      actions={<ActionButtons of={serverActions(server)} />}
+      actions={<PageActions name={server.name} of={serverActions(server)} />}
     >
       <LoadProblem of={source} />
       {status === 'ERROR' && (
@@ -53,6 +54,7 @@ export function ServerPage({ id }: { readonly id: string }) {
       {currentLocation.value.query.has('console') && (
         <ServerConsole id={id} status={status} close={() => go(`/servers/${id}`)} />
       )}
+      <Login server={server} />
       <div class="columns">
         <div class="stack">
           <Card title={w.details}>

@@ -6,7 +6,7 @@ import {
   type VolumeStatistics,
 } from '../../api/volumes/statistics.ts';
 import { findVolume, snapshots, type Volume } from '../../api/volumes/volumes.ts';
-import { ActionButtons } from '../../components/actions.tsx';
+import { PageActions } from '../../components/actions.tsx';
 import { Copyable } from '../../components/copy.tsx';
 import { Card, DetailList, isMissing, Page, PendingPage, Tile } from '../../components/layout.tsx';
 import { displayName, Name } from '../../components/name.tsx';
@@ -49,7 +49,7 @@ export function VolumePage({ id }: { readonly id: string }) {
       title={displayName(volume)}
       parents={[parent]}
       status={<KnownState of={volume.status} words={p.volumeStates} />}
-      actions={<ActionButtons of={volumeActions(volume, 'page')} />}
+      actions={<PageActions name={volume.name} of={volumeActions(volume, 'page')} />}
     >
       <LoadProblem of={source.problem.value ? source : statistics} />
       {last.current?.complete === false && <p class="notice">{p.volumes.incomplete}</p>}

@@ -1,4 +1,5 @@
 /** Dashboard steps that store, reveal and delete a secret, and check price estimates. */
+import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
 import type { DashboardUser } from './dashboard-user.ts';
 
@@ -37,7 +38,16 @@ export async function setPrices(person: DashboardUser): Promise<void> {
   const { page } = person;
   await person.link('Costs').click();
   await person.link('Set prices').click();
-  await person.button('Set prices').click();
+  await person.submit({ vCPUs: '0.01', Volumes: '' });
+  await page.getByRole('heading', { name: 'By server' }).waitFor();
+  await person.button('Bill admin').click();
+  const draft = await person.download(person.button('PDF'));
+  expect(readFileSync(draft, 'latin1')).toMatch(/^%PDF/);
+  await person.button('Cancel').click();
+  await person.link('Set prices').click();
+  expect(await person.field('vCPUs').inputValue()).toBe('0.01');
+  expect(await person.field('Volumes').inputValue()).toBe('');
+  await person.button('Cancel').click();
   await page.getByRole('columnheader', { name: 'Total' }).waitFor();
   await page.getByRole('cell', { name: /^€/ }).first().waitFor();
   await person.button('Create budget').click();

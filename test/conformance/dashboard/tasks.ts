@@ -54,12 +54,13 @@ export const userTasks: readonly Task[] = [
     },
   },
   {
-    name: 'associate a floating IP',
+    name: 'read how to log in',
     only: 'keys',
-    effort: effort(2),
+    effort: effort(1),
     run: async (person, as) => {
       await person.click(person.link(as).first());
-      await person.click(person.button('Associate floating IP'));
+      await person.page.getByText(/^ssh root@172\./).waitFor();
+      await person.button('Close tcp 22').waitFor();
       await person.button(/^Release 172\./).waitFor();
     },
   },
@@ -69,9 +70,9 @@ export const userTasks: readonly Task[] = [
     effort: effort(2, 1),
     run: async (person, as) => {
       await person.click(person.link(as).first());
-      const port = '22';
-      await person.fill(person.page.getByLabel('Port'), port);
-      await person.click(person.button('Open port'));
+      const port = '80';
+      await person.fill(person.page.getByLabel('Port').first(), port);
+      await person.click(person.button('Open port').first());
       await person.button(`Close tcp ${port}`).waitFor();
     },
   },
@@ -248,13 +249,12 @@ export const operatorTasks: readonly Task[] = [
     effort: effort(3),
     run: async (person) => {
       const { page } = person;
-      await person.click(person.link('Hosts'));
+      await person.click(person.nav('Machines'));
+      const hosts = page.getByRole('row').filter({ has: person.button(/^Drain/) });
       const servers = page.getByRole('cell', { name: /^[1-9]\d*$/ });
-      const full = page.getByRole('row').filter({ has: servers }).first();
+      const full = hosts.filter({ has: servers }).first();
       const name = String(await full.getByRole('rowheader').textContent());
-      const host = page
-        .getByRole('row')
-        .filter({ has: page.getByRole('rowheader', { name, exact: true }) });
+      const host = hosts.filter({ has: page.getByRole('rowheader', { name, exact: true }) });
       await person.click(host.getByRole('button', { name: /^Drain/ }));
       await page.getByText('these servers migrated:').waitFor();
       await person.click(person.button('Apply'));
@@ -308,8 +308,9 @@ export const operatorTasks: readonly Task[] = [
   {
     name: 'who did what',
     only: 'keys',
-    effort: effort(1),
+    effort: effort(2),
     run: async (person) => {
+      await person.click(person.page.locator('nav summary').last());
       await person.click(person.link('Audit log'));
       await row(person, /create_project/)
         .first()

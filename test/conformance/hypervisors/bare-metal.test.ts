@@ -121,7 +121,7 @@ test('the dashboard lists the node and sets maintenance', async () => {
   const person = await DashboardUser.before(cloud);
   onTestFinished(() => person.close());
   await person.logIn();
-  await person.nav('Bare metal').click();
+  await person.show('bare-metal');
   await person.row('metal1').getByText('available').waitFor();
   await person.row('metal1').getByRole('button').last().click();
   await person.button('Start maintenance').click();

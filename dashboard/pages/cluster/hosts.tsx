@@ -4,7 +4,7 @@ import { enableHost, type Host, hosts } from '../../api/cloud.ts';
 import { listServers, type Server } from '../../api/compute.ts';
 import { drainHost, type Move, movesFrom } from '../../api/drain.ts';
 import { showDialog } from '../../components/dialog.tsx';
-import { Meter, Page, Section } from '../../components/layout.tsx';
+import { Meter, Section } from '../../components/layout.tsx';
 import { ResourceName } from '../../components/name.tsx';
 import { PlanPreview } from '../../components/plan-preview.tsx';
 import { KnownState } from '../../components/state.tsx';
@@ -19,64 +19,65 @@ import { gib, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { usePaged } from '../../live/use-loaded.ts';
 import { usePolled } from '../../live/use-polled.ts';
-import { useProjectName } from '../cluster/largest.tsx';
 import { ServerState } from '../servers/server-state.tsx';
+import { useProjectName } from './largest.tsx';
 
 export const Hosts = () => (
-  <Page title={w.nav.hosts}>
-    <Table<Host>
-      rows={usePolled(hosts)}
-      source={hosts}
-      hasFilter
-      empty={['host', p.cloud.noHosts]}
-      columns={[
-        nameColumn('host'),
-        {
-          title: w.status,
-          sort: (row) => row.state,
-          cell: (row) => (
-            <>
-              <KnownState of={row.state} words={p.cloud.hostStates} />{' '}
-              {!row.enabled && <small>{p.cloud.closed(row.disabled_reason ?? '')}</small>}
-            </>
-          ),
-        },
-        numberColumn(w.nav.servers, (row) => row.servers),
-        {
-          title: w.home.uses.cpus,
-          sort: (row) => row.vcpus_used,
-          cell: (row) => <Meter used={row.vcpus_used} max={row.vcpus} />,
-        },
-        {
-          title: p.cloud.memory,
-          sort: (row) => row.memory_used_mib,
-          cell: (row) => <Meter used={row.memory_used_mib} max={row.memory_mib} format={gib} />,
-        },
-      ]}
-      actions={({ id, enabled, servers }) => [
-        {
-          label: enabled ? w.disable : w.enable,
-          isInline: true,
-          run: () => enableHost(id, !enabled),
-        },
-        {
-          label: p.cloud.empty,
-          isInline: true,
-          disabled: servers === 0,
-          run: () =>
-            showDialog(
-              <PlanPreview
-                title={p.cloud.emptyIt(id)}
-                find={() => movesFrom(id)}
-                show={(moves) => <Migrations moves={moves} />}
-                begin={() => drainHost(id)}
-              />,
+  <>
+    <Section title={w.nav.hosts}>
+      <Table<Host>
+        rows={usePolled(hosts)}
+        source={hosts}
+        empty={['host', p.cloud.noHosts]}
+        columns={[
+          nameColumn('host'),
+          {
+            title: w.status,
+            sort: (row) => row.state,
+            cell: (row) => (
+              <>
+                <KnownState of={row.state} words={p.cloud.hostStates} />{' '}
+                {!row.enabled && <small>{p.cloud.closed(row.disabled_reason ?? '')}</small>}
+              </>
             ),
-        },
-      ]}
-    />
+          },
+          numberColumn(w.nav.servers, (row) => row.servers),
+          {
+            title: w.home.uses.cpus,
+            sort: (row) => row.vcpus_used,
+            cell: (row) => <Meter used={row.vcpus_used} max={row.vcpus} />,
+          },
+          {
+            title: p.cloud.memory,
+            sort: (row) => row.memory_used_mib,
+            cell: (row) => <Meter used={row.memory_used_mib} max={row.memory_mib} format={gib} />,
+          },
+        ]}
+        actions={({ id, enabled, servers }) => [
+          {
+            label: enabled ? w.disable : w.enable,
+            isInline: true,
+            run: () => enableHost(id, !enabled),
+          },
+          {
+            label: p.cloud.empty,
+            isInline: true,
+            disabled: servers === 0,
+            run: () =>
+              showDialog(
+                <PlanPreview
+                  title={p.cloud.emptyIt(id)}
+                  find={() => movesFrom(id)}
+                  show={(moves) => <Migrations moves={moves} />}
+                  begin={() => drainHost(id)}
+                />,
+              ),
+          },
+        ]}
+      />
+    </Section>
     <AllServers />
-  </Page>
+  </>
 );
 
 function AllServers() {
