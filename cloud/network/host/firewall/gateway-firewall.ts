@@ -4,9 +4,10 @@
  *
  * Invariant: forwarding is enabled after the rules that confine it, and disabled before they go.
  */
+import * as fs from 'node:fs';
 import { isIPv4 } from 'node:net';
 import { join } from 'node:path';
-import { hasDevice, type RunOptions, run, succeeds } from '../commands.ts';
+import { type RunOptions, run, succeeds } from '../commands.ts';
 import { allowRouted, revokeRouted } from './forwarding.ts';
 import { dnsRefusalChain, type GuestPorts, inputChain, outsideChains } from './gateway-rules.ts';
 import { type ForwardingPlan, planForwarding } from './interface-forwarding.ts';
@@ -28,12 +29,15 @@ export class GatewayFirewall {
   private readonly options: GatewayOptions;
   private readonly where: RunOptions;
   private readonly table: string;
+  /** Exists while the host has changes for outside access that must be undone. */
+  private readonly file: string;
   /** The chains that were written last, and the table as nft then listed it. */
   private applied: { readonly chains: string; readonly listed: string | undefined } | undefined;
 
   constructor(options: GatewayOptions) {
     this.options = options;
     this.where = { namespace: options.namespace };
+    this.file = join(options.folder, 'forwarding');
     this.table = `table inet pileus_${options.device.replaceAll('-', '_')}`;
   }
 
@@ -52,8 +56,7 @@ export class GatewayFirewall {
 
   async remove(): Promise<void> {
     this.applied = undefined;
-    // A namespace may be gone already, and takes its settings with it.
-    if (await hasDevice('lo', this.options.namespace)) await this.closeOutside();
+    await this.closeOutside();
     await succeeds('nft', [`delete ${this.table}`], this.where);
   }
 
@@ -90,12 +93,14 @@ export class GatewayFirewall {
   }
 
   private async closeOutside(): Promise<void> {
+    if (!fs.existsSync(this.file)) return;
     await (await this.forwarding([])).apply();
     await revokeRouted(this.options.device, this.where);
+    fs.rmSync(this.file);
   }
 
   private forwarding(wanted: readonly string[]): Promise<ForwardingPlan> {
-    return planForwarding(wanted, { ...this.where, file: join(this.options.folder, 'forwarding') });
+    return planForwarding(wanted, { ...this.where, file: this.file });
   }
 
   /** The interfaces that have an IPv4 address and lead outside. */

@@ -28,7 +28,8 @@ export async function planForwarding(
     run('sh', ['-c', `echo ${value} >"/proc/sys/net/ipv4/conf/$0/forwarding"`, name], options);
   const apply = async () => {
     for (const name of on) if (![...others, ...wanted].includes(name)) await set(name, 0);
-    if (String(enabled) !== String(recorded)) fs.writeFileSync(file, enabled.join('\n'));
+    if (String(enabled) !== String(recorded) || !fs.existsSync(file))
+      fs.writeFileSync(file, enabled.join('\n'));
     for (const name of enabled) if (!on.includes(name)) await set(name, 1);
   };
   return { enabled, others, apply };
