@@ -89,7 +89,6 @@ test('networks, suspended and running servers survive an upgrade of OVN and QEMU
   await client.ok('server resume suspended');
   await client.until('server show suspended', { status: 'ACTIVE' });
   await until(() => reached(suspended), Boolean);
-  await client.run('server start running');
   await until(() => reached(running), Boolean);
   await network('after', '10.2.0.0/24');
   await serverAt('new', 'after');

@@ -73,7 +73,11 @@ async function costsIn(
     readonly type: UsedKind;
     readonly rate: number;
   };
-  const { results } = await call<{ results: readonly Row[] }>(`${root}/v2/summary?${query}`);
+  const results: Row[] = [];
+  for (let offset = 0; offset === results.length; offset += rowsMax) {
+    const page = `${root}/v2/summary?${query}&offset=${offset}`;
+    results.push(...(await call<{ results: readonly Row[] }>(page)).results);
+  }
   return {
     id: month,
     costs: results.map(({ type: kind, rate: amount, [by]: group, server_name }) => ({

@@ -138,7 +138,7 @@ function ComputeTile() {
   if (all.length === 0) return null;
   return (
     <CapacityTile
-      label={p.cloud.memory}
+      label={w.home.uses.memory}
       icon="server"
       used={used}
       free={bytes - used}
@@ -159,7 +159,9 @@ const CapacityTile = ({ label, icon, used, free, note }: CapacityProps) => (
   <Tile label={label} icon={icon} value={size(used + free)}>
     <progress max={used + free || 1} value={used} aria-label={label} />
     <small>
-      {p.cluster.used(size(used))} · {note}
+      {p.cluster.used(size(used))}
+      <br />
+      {note}
     </small>
   </Tile>
 );

@@ -63,6 +63,7 @@ export function ServerVolumes({ server }: { readonly server: Server }) {
       <Form
         isInline
         button={p.server.addDisk}
+        disabled={server.status === 'BUILD'}
         submit={async () => attach(server.id, await createVolume(name, Number(gibs)))}
       >
         <Field

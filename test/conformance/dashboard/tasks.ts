@@ -250,7 +250,7 @@ export const operatorTasks: readonly Task[] = [
     run: async (person) => {
       const { page } = person;
       await person.click(person.nav('Machines'));
-      const hosts = page.getByRole('row').filter({ has: person.button(/^Drain/) });
+      const hosts = page.getByRole('row').filter({ has: person.button(/^(Dis|En)able/) });
       const servers = page.getByRole('cell', { name: /^[1-9]\d*$/ });
       const full = hosts.filter({ has: servers }).first();
       const name = String(await full.getByRole('rowheader').textContent());
