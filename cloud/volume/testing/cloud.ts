@@ -144,7 +144,7 @@ export async function startVolumeCloud(
             },
             get: async (name) => required(objects.get(`${project}/${container}/${name}`), name),
             has: async (name) => objects.has(`${project}/${container}/${name}`),
-            list: () => Promise.reject(new Error('The memory engine lists nothing')),
+            list: async (folder) => childrenOf(objects, `${project}/${container}/${folder}`),
             delete: async (name) => {
               objects.delete(`${project}/${container}/${name}`);
             },
@@ -209,4 +209,13 @@ function required<T>(value: T | undefined, id: string): T {
 
 function newImage(image: NewImage): string {
   return `image-of-${image.name}`;
+}
+
+function childrenOf(objects: ReadonlyMap<string, Buffer>, folder: string) {
+  const below = [...objects.keys()].filter((key) => key.startsWith(folder));
+  const names = new Set(below.map((key) => key.slice(folder.length).replace(/\/.*/, '')));
+  return [...names].map((name) => {
+    const object = objects.get(folder + name);
+    return object === undefined ? { name } : { name, bytes: object.length };
+  });
 }
