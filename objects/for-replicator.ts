@@ -9,12 +9,14 @@ export { borrowedField } from './blobs/blob-shares.ts';
 export { uploadDeadline } from './blobs/body-writer.ts';
 export { codeForLength } from './blobs/coding-policies.ts';
 export { readBlobs } from './blobs/stored-object.ts';
+export { findNameOwner } from './containers/bucket-names.ts';
 export { containerMissing, leaseWaitMs } from './containers/change-container.ts';
 export { checkBucketChange } from './containers/check-bucket-change.ts';
 export { defaultPolicy } from './containers/containers.ts';
 export { countContainer, isEmpty } from './containers/count-container.ts';
 export { type CurrentContainer, withCurrentContainer } from './containers/current-container.ts';
-export { indexDuties } from './containers/index-duties.ts';
+export { dutyFields, indexDuties } from './containers/index-duties.ts';
+export { isInternal } from './containers/internal-container.ts';
 export { readContainer } from './containers/read-container-row.ts';
 export { deleteObject } from './delete-object.ts';
 export { discardReplaced } from './discard-replaced.ts';
@@ -37,7 +39,7 @@ export {
   progressRows,
 } from './import/import-rows.ts';
 export { reconcileKey } from './import/reconcile-key.ts';
-export { type SourceKey, sourceKeys } from './import/source-keys.ts';
+export { historyMax, type SourceKey, sourceKeys } from './import/source-keys.ts';
 export { sourcePages, walkedPages } from './import/source-pages.ts';
 export { checkName, infoOf } from './live-rows.ts';
 export { rewriteBlobs } from './move-object.ts';
@@ -84,6 +86,7 @@ export {
   proposalField,
   type Stamp,
   stampField,
+  stampFields,
   stampOf,
   withStamp,
   writtenUs,
@@ -119,7 +122,7 @@ export { checkLock, findLockViolation, overrideOf } from './versions/check-locks
 export { type VersionedRef, versionMissing } from './versions/find-version.ts';
 export { insertVersion, reviseVersion } from './versions/insert-version.ts';
 export { isLeftover } from './versions/legacy-versions.ts';
-export { listVersions } from './versions/list-versions.ts';
+export { listVersionRows, listVersions } from './versions/list-versions.ts';
 export { NameVersions } from './versions/name-versions.ts';
 export {
   applyPendingChange,

@@ -49,6 +49,7 @@ export { ownerField } from './rows/owner.ts';
 export * from './rows/s3-acl.ts';
 export * from './rows/s3-fields.ts';
 export { storageClassField } from './rows/storage-class.ts';
+export { containerTable } from './rows/tables.ts';
 export * from './settings.ts';
 export type { ContainerShards, ShardState } from './shards/container-shards.ts';
 export type { StageBody, StagedBody } from './stage-body.ts';

@@ -20,18 +20,18 @@ export function openStored(
 ): StoredObject | Promise<StoredObject> {
   const plain = openPlain(context, row, body);
   if (row.info.system[encryptionField] === undefined && customerKey === undefined) return plain;
-  return openEncrypted(context, row, plain, customerKey);
+  return openEncrypted(context, plain, customerKey);
 }
 
-async function openEncrypted(
+/** `plain` reads the bytes as they are stored. */
+export async function openEncrypted(
   context: ObjectContext,
-  row: ObjectRow,
   plain: StoredObject,
   customerKey: Buffer | undefined,
 ): Promise<StoredObject> {
-  const key = await context.encryption.keyOf(row.info.system, customerKey);
+  const key = await context.encryption.keyOf(plain.info.system, customerKey);
   if (key === undefined) return plain;
-  const info = decryptMetadata(row.info, key);
+  const info = decryptMetadata(plain.info, key);
   const inline = plain.inline && decryptInline(info, key, plain.inline);
   return {
     info,

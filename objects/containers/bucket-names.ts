@@ -36,6 +36,10 @@ function ownerOf(row: StoredRow | undefined): string | undefined {
   return row === undefined ? undefined : new JsonRow('b', row.meta).text('account');
 }
 
+export async function findNameOwner({ tables }: ObjectContext, name: string) {
+  return bucketName.test(name) ? ownerOf(await tables.get(nameRef(name))) : undefined;
+}
+
 export function createNames(context: ObjectContext, findContainer: FindContainer): NameRegistry {
   const { tables, clock } = context;
   const take = async (name: string, account: string, stale: string | undefined) => {
@@ -50,8 +54,7 @@ export function createNames(context: ObjectContext, findContainer: FindContainer
     return owner;
   };
   return {
-    find: async (name) =>
-      bucketName.test(name) ? ownerOf(await tables.get(nameRef(name))) : undefined,
+    find: (name) => findNameOwner(context, name),
     claim: async (name, account) => {
       if (!bucketName.test(name)) return account;
       const owner = await retryUnknownOutcome(() => take(name, account, undefined));

@@ -64,7 +64,7 @@ export async function makeInternal(context: ObjectContext, container: Container)
 
 async function writeRow(
   context: ObjectContext,
-  [{ account, name, id }, change, { frees = false } = {}]: Update,
+  [{ account, name, id }, change, { frees = false, isOwner } = {}]: Update,
   isSole: boolean,
 ): Promise<Step> {
   let step: Step | undefined;
@@ -76,7 +76,7 @@ async function writeRow(
         context.cache.forget(account, name);
         throw containerMissing(account, name);
       }
-      refuseInternal(container);
+      if (!isOwner) refuseInternal(container);
       const { setsVersioning = false, isBinding, isAdopted, ...fields } = change(container);
       const changed = { ...container, ...fields, modifiedUs: context.clock.latestUs() };
       if (!isAdopted) checkBucketChange(name, container.system, changed.system);

@@ -64,6 +64,8 @@ export interface CreateContainer {
   readonly exclusive?: boolean;
   /** The mode of later object writes. Defaults to `strict`. */
   readonly mode?: WriteMode;
+  /** The creation time of a bucket from a backup. It keeps its policy on too few devices. */
+  readonly restoredFromUs?: number;
   /** As in `ContainerChange`. */
   readonly isAdopted?: boolean;
 }
@@ -175,12 +177,13 @@ export interface ContainerService {
   ): Promise<{ readonly container: Container; readonly created: boolean }>;
   /**
    * Changes the container atomically, if `checkBucketChange` allows it. `change` may run again, and
-   * throws to refuse. Fails `container-missing` if another container has taken the name.
+   * throws to refuse. Fails `container-missing` if another container has taken the name. Only
+   * with `isOwner` can an internal container change.
    */
   update(
     container: Pick<Container, 'account' | 'name' | 'id'>,
     change: (present: Container) => ContainerChange,
-    options?: Pick<WriteOptions, 'frees'>,
+    options?: Pick<WriteOptions, 'frees'> & { readonly isOwner?: boolean },
   ): Promise<Container>;
   /** Fails `container-missing` or `container-not-empty`. */
   delete(account: string, name: string): Promise<void>;

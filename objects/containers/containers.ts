@@ -103,7 +103,7 @@ async function createContainer(
 ): Promise<{ readonly container: Container; readonly created: boolean }> {
   checkName(request.name);
   if (!request.isAdopted) checkBucketChange(request.name, noFields, request.system ?? noFields);
-  context.coding.check(request.policy ?? defaultPolicy);
+  if (request.restoredFromUs === undefined) context.coding.check(request.policy ?? defaultPolicy);
   // The name is registered first, so that no bucket exists without its name.
   const owner = request.skipsRegistry
     ? undefined
@@ -131,7 +131,7 @@ async function insertContainer(
     account: request.account,
     name: request.name,
     id: randomUuid(context.random),
-    createdUs: nowUs,
+    createdUs: request.restoredFromUs ?? nowUs,
     modifiedUs: nowUs,
     policy: request.policy ?? defaultPolicy,
     shards: 1,

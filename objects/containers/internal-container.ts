@@ -7,7 +7,8 @@ import type { Container } from './container-service.ts';
 
 export const internalField = 'internal';
 
-export const isInternal = ({ system }: Container): boolean => internalField in system;
+export const isInternal = ({ system }: Pick<Container, 'system'>): boolean =>
+  internalField in system;
 
 export function refuseInternal(container: Container): void {
   if (!isInternal(container)) return;

@@ -22,7 +22,10 @@ export async function download(
   const encryptionRequest =
     host.defaultEncryption(container) ??
     (object.isEncrypted ? { kind: 'AES256' as const } : undefined);
-  const key = encryptionRequest && (await context.encryption.forWrite(encryptionRequest));
+  const stored = object.storedFields && (await context.encryption.wrap(object.storedFields));
+  const key = stored
+    ? undefined
+    : encryptionRequest && (await context.encryption.forWrite(encryptionRequest));
   const sizes = await object.partSizes?.(true);
   const parts: ObjectPart[] = [];
   async function* chunks(): AsyncIterable<Buffer> {
@@ -39,7 +42,8 @@ export async function download(
     }
   }
   const discard = (blobs: Entry['blobs']) => context.garbage.add(undefined, blobs, { own: true });
-  const code = context.coding.codeFor(container.policy, system);
+  // A restored cloud may have too few devices for the code of a storage class.
+  const code = context.coding.findCodeFor(container.policy, system);
   const body = key ? encryptBody(key, chunks()) : chunks();
   const limits = { ...context.settings, objectBytesMax: Number.MAX_SAFE_INTEGER };
   const { md5, blobs, inline } = await storeBody(
@@ -48,6 +52,7 @@ export async function download(
     { container, body, length: size, code },
     discard,
   );
+  if (stored) return { info: { ...object.info, system: stored }, blobs, body: inline };
   const isMultipart = kind === 'multipart';
   const computed = isMultipart ? sizes && combinedEtag(parts) : md5;
   const isStorable = storableEtag.test(etag);

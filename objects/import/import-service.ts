@@ -52,6 +52,11 @@ export interface SourceRange {
 export interface SourceObject {
   readonly info: ObjectInfo;
   readonly isEncrypted: boolean;
+  /**
+   * Present if the body is as a Pileus cloud stored it, and is checked by the source. These are
+   * all its system fields, with the data key unwrapped.
+   */
+  readonly storedFields?: Fields;
   /** The ETag is the MD5 of the body, or of its parts' MD5s. */
   readonly hasMd5Etag: boolean;
   /** Undefined if unknown. Unless `isExact`, equal parts are assumed where they add up. */

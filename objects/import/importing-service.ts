@@ -1,4 +1,5 @@
 /** The operations that differ in a container that is being imported. */
+import { openEncrypted } from '../blobs/stored-object.ts';
 import type { ContainerService } from '../containers/container-service.ts';
 import type {
   ObjectFields,
@@ -54,7 +55,8 @@ export function importingService(
         versionId: choice?.versionId,
         stores: true,
         local: () => objects.get(ref, choice),
-        remote: (object) => object,
+        remote: (object, isStored) =>
+          isStored ? openEncrypted(parts.context, object, choice?.customerKey) : object,
       }),
     head: (ref, choice) =>
       readThrough(open(ref), {
@@ -62,7 +64,7 @@ export function importingService(
         versionId: choice?.versionId,
         stores: false,
         local: () => objects.head(ref, choice),
-        remote: ({ info }) => info,
+        remote: ({ info }) => parts.context.encryption.open(info),
       }),
     put: (request) =>
       beforeWrite(request, request.conditions).then(() => objects.put({ ...request, mode })),

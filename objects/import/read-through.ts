@@ -1,6 +1,6 @@
 /** Reads in a container that is being imported. */
 import { isFailure, messageOf } from '#common';
-import { missing } from '../live-rows.ts';
+import { isExpired, missing } from '../live-rows.ts';
 import type { ObjectInfo, ObjectRef, StoredObject } from '../object-service.ts';
 import { deleteMarkerRequested } from '../versions/find-version.ts';
 import { tooManyChanges } from '../versions/version-table.ts';
@@ -19,7 +19,7 @@ export interface ReadThroughRequest<T> {
   readonly versionId: string | undefined;
   readonly stores: boolean;
   readonly local: () => Promise<T>;
-  readonly remote: (object: StoredObject) => T;
+  readonly remote: (object: StoredObject, isStored: boolean) => Promise<T> | T;
 }
 
 export async function readThrough<T>(
@@ -49,7 +49,10 @@ export async function readThrough<T>(
       await tryToStore(active, uncopied, object);
     } else {
       const info = await infoOf(active, uncopied, object);
-      return read.remote({ info, inline: undefined, read: object.read });
+      const isStored = object.storedFields !== undefined;
+      if (isStored && read.versionId === undefined && isExpired(active.context, info))
+        throw missing(ref);
+      return await read.remote({ info, inline: undefined, read: object.read }, isStored);
     }
   }
   throw tooManyChanges({ ref });
@@ -75,13 +78,14 @@ async function tryToStore(
 }
 
 async function infoOf(
-  { container }: ActiveImport,
+  { container, context }: ActiveImport,
   { version }: UncopiedVersion,
   object: SourceObject,
 ): Promise<ObjectInfo> {
   const sizes = await object.partSizes?.(false);
   return {
     ...object.info,
+    ...(object.storedFields && { system: await context.encryption.wrap(object.storedFields) }),
     ...(sizes && { parts: sizes.map((size, at) => ({ number: at + 1, size, etag: '' })) }),
     ...(versioningOf(container) !== 'off' && { versionId: version.versionId }),
   };

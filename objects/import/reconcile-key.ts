@@ -198,7 +198,7 @@ async function reconcileVersion(
   const { deleteAtS } = object.info;
   if (deleteAtS !== undefined)
     await active.host.scheduleExpiry({ container: active.container, name }, deleteAtS);
-  if (old && isSameContent) {
+  if (old && isSameContent && object.storedFields === undefined) {
     const changed = { ...object.info, modifiedUs: old.info.modifiedUs };
     const info = withOrigin(changed, origin, importedTimeUs(old.info));
     if (await updateFields(active, old, info)) return true;

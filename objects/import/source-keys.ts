@@ -25,7 +25,7 @@ export interface SourceKey {
   readonly history: History;
 }
 
-const historyMax = 100_000;
+export const historyMax = 100_000;
 
 /**
  * Runs a client's listing. A source in another order, such as directory by directory, skips keys

@@ -34,7 +34,9 @@ export async function swapCopy(active: ActiveImport, swap: CopySwap): Promise<vo
   const { context } = active;
   const blobs = swap.next?.blobs ?? [];
   const release = context.garbage.hold(blobs);
-  const isSwapped = await withCurrentContainer(context, active, (present) => {
+  // Only the restore of a cloud imports into an internal container.
+  const target = { container: active.container, isOwner: true };
+  const isSwapped = await withCurrentContainer(context, target, (present) => {
     const write = versioningOf(present.container) === 'off' ? swapObject : swapVersion;
     return context.cache.writing(present.container, () => write(active, present, swap));
   }).finally(release);

@@ -66,15 +66,24 @@ function summaryOf({ stored, version }: VersionRow, isLatest: boolean): VersionS
   };
 }
 
+/** One page of whole rows, without their inline bodies. */
+export async function listVersionRows(
+  context: ObjectContext,
+  container: Container,
+  request: Omit<ListVersions, 'delimiter'>,
+): Promise<Page<{ readonly row: VersionRow; readonly isTop: boolean }>> {
+  const page = await listEntries({ context, container, request }, (row, isTop) => ({ row, isTop }));
+  return { ...page, entries: page.entries.filter((entry) => 'row' in entry) };
+}
+
 /** The histories of the names in one page of entries, and the last name if more follow. */
 export async function listHistories(
   context: ObjectContext,
   container: Container,
   request: Pick<ListVersions, 'prefix' | 'nameMarker' | 'limit'>,
 ): Promise<{ readonly histories: readonly History[]; readonly next: string | undefined }> {
-  const page = await listEntries({ context, container, request }, (row, isTop) => ({ row, isTop }));
-  const entries = page.entries.filter((entry) => 'row' in entry);
-  const byName = Map.groupBy(entries, ({ row }) => row.info.name);
+  const page = await listVersionRows(context, container, request);
+  const byName = Map.groupBy(page.entries, ({ row }) => row.info.name);
   const histories = [...byName].map(
     ([name, own]): History => ({
       name,

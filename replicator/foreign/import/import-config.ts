@@ -21,7 +21,10 @@ import {
 } from '#objects';
 import { configOf, type ImportConfig } from '#objects/for-replicator';
 
-function withConfig({ [importingField]: _, ...system }: Fields, config: ImportConfig): Fields {
+export function withConfig(
+  { [importingField]: _, ...system }: Fields,
+  config: ImportConfig,
+): Fields {
   return {
     ...system,
     [importField]: JSON.stringify(config),
@@ -84,5 +87,7 @@ export async function changeConfig(
       throw importRefused(`Container ${name} is not being imported. See \`bucket import status\``);
     return { system: withConfig(present.system, change(configOf(present))) };
   };
-  return await containers.update(await containers.open(account, name), apply, { frees: true });
+  // The images of a restored cloud are imported too.
+  const options = { frees: true, isOwner: true };
+  return await containers.update(await containers.open(account, name), apply, options);
 }

@@ -83,6 +83,20 @@ export class Imports {
     return await Promise.all(started.map((container) => this.show(container)));
   }
 
+  /** `write` stores the import in the container's row. */
+  async begin(name: ContainerName, write: () => Promise<Container>): Promise<Container> {
+    const { context } = this.parts;
+    // Indexed before the write in case of a crash, and again after it, because an entry without an
+    // import is dropped.
+    await createWorkIndex(context).ensure(importWorkKind, name);
+    const container = await write();
+    await context.tables.update(progressRef(container), (row) =>
+      progressRow.encode(progressOf(container, row)),
+    );
+    await createWorkIndex(context).ensure(importWorkKind, name);
+    return container;
+  }
+
   private async activate(
     request: StartImportRequest,
     sourceBucket: SourceBucket,
@@ -90,16 +104,11 @@ export class Imports {
     const { context } = this.parts;
     const { account, name } = request;
     const created = await this.containers.create({ account, name });
-    // Indexed before the update in case of a crash, and again after it, because an entry without an
-    // import is dropped.
-    await createWorkIndex(context).ensure(importWorkKind, { account, name });
-    const container = await this.containers.update(created.container, (present) =>
-      planStart(context, present, { ...request, found: sourceBucket }),
+    const container = await this.begin({ account, name }, () =>
+      this.containers.update(created.container, (present) =>
+        planStart(context, present, { ...request, found: sourceBucket }),
+      ),
     );
-    await context.tables.update(progressRef(container), (row) =>
-      progressRow.encode(progressOf(container, row)),
-    );
-    await createWorkIndex(context).ensure(importWorkKind, container);
     // Delete markers from before the import hide the source's objects too.
     for await (const row of listAll(context.tables, {
       table: versionTable,
