@@ -14,6 +14,7 @@ export type { BackupRecord, BackupStore, RestoreRequest } from './volumes/backup
 export type { HolderCalls } from './volumes/holder/holder-calls.ts';
 export type { ReportVolumes } from './volumes/holder/reports.ts';
 export type { IndexEntry, IndexPage } from './volumes/index-rows.ts';
+export { indexTable as volumeIndexTable } from './volumes/index-rows.ts';
 export { type VolumeExportsOptions, volumeExports } from './volumes/nbd-exports.ts';
 export { volumeReferrers } from './volumes/references.ts';
 export type {

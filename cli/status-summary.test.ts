@@ -60,7 +60,7 @@ test('status of a healthy new cloud has no partitions or device names', () => {
     'capacity: 1 GiB used, 3 GiB free of 4 GiB (3 replicas on 12 GiB raw)',
     'resilience: would not survive the loss of its disk, which holds all data',
     '  It takes three disks to survive one: mount an empty disk, and run `pileus disk add MOUNT_POINT --wait`',
-    'backup: none recorded on this machine. To save the users and keys: pileus backup create FILE',
+    'backup: none recorded on this machine. To protect the cloud: pileus backup protect s3://BUCKET/PREFIX',
     '',
     'S3         http://here:8081',
     'details    pileus status --verbose',

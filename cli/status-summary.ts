@@ -65,7 +65,7 @@ export function survivalLines(status: Reported): string[] {
 
 export function backupText(backup: LastBackup | undefined, nowMs: number): string {
   if (backup === undefined)
-    return 'none recorded on this machine. To save the users and keys: pileus backup create FILE';
+    return 'none recorded on this machine. To protect the cloud: pileus backup protect s3://BUCKET/PREFIX';
   if ('unreadable' in backup)
     return `unknown, because log/last-backup cannot be read (${backup.unreadable})`;
   const age = renderSpan(Math.max(0, nowMs - backup.atMs));

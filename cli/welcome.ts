@@ -9,6 +9,7 @@ import { downServices, outageText } from '#membership/status/service-problems';
 import { catalogAt } from '#server/interfaces/endpoints';
 import type { CloudInfo } from '#server/operator/call-results';
 import type { LastBackup } from './backup/last-backup.ts';
+import { protectionText } from './commands/backup/backup-text.ts';
 import { printableLine } from './commands/printable.ts';
 import { runnable } from './hints.ts';
 import { backupText, capacityText, survivalLines } from './status-summary.ts';
@@ -63,7 +64,7 @@ function renderSummary(status: ServiceStatus, backup: LastBackup | undefined): s
     ...field('Health', status.healthy === true ? 'healthy' : unhealthy),
     ...field('Capacity', capacityText(status)),
     ...survivalLines(status).flatMap((line, at) => field(at === 0 ? 'Resilience' : '', line)),
-    ...field('Backup', backupText(backup, Date.now())),
+    ...field('Backup', protectionText(status.backup, Date.now()) ?? backupText(backup, Date.now())),
   ].map(runnable);
 }
 

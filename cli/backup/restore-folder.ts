@@ -14,6 +14,8 @@ import { unpackInto } from './unpack.ts';
 
 export interface RestoreOptions {
   readonly emptyDisks?: boolean | undefined;
+  /** The data comes from the backup, so disks of the former site are never used. */
+  readonly isNewSite?: boolean;
   /** Further files by their path in the folder, which appear together with those of the archive. */
   readonly files?: Readonly<Record<string, string>>;
 }
@@ -22,7 +24,7 @@ export interface RestoreOptions {
 export async function restoreFolder(
   folder: DataFolder,
   packed: AsyncIterable<Buffer>,
-  { emptyDisks = false, files = {} }: RestoreOptions,
+  { emptyDisks = false, isNewSite, files = {} }: RestoreOptions,
 ): Promise<string[]> {
   const notes: string[] = [];
   await withScratch(folder, async (scratch) => {
@@ -32,7 +34,8 @@ export async function restoreFolder(
       fs.mkdirSync(dirname(restored.path(name)), { recursive: true, mode: 0o700 });
       writePrivate(systemFiles, restored.path(name), text);
     }
-    if (emptyDisks) notes.push(...(await dropLostSite(folder, restored)));
+    if (isNewSite) notes.push(...prepareNewSite(folder, restored, getCluster(restored)));
+    else if (emptyDisks) notes.push(...(await dropLostSite(folder, restored)));
     const aside = replaceDataFolder(folder, restored);
     if (aside !== undefined)
       notes.push(

@@ -8,6 +8,7 @@ import { renderMachines } from '../doctor/machines.ts';
 import { runnable } from '../hints.ts';
 import { backupText, capacityText, isOnOneDisk, survivalLines } from '../status-summary.ts';
 import { renderMissing } from '../welcome.ts';
+import { protectionText } from './backup/backup-text.ts';
 import { renderShards } from './buckets/shards.ts';
 import { needsAttention, renderDeviceCounts, renderDisks } from './disks/disk-text.ts';
 import { renderJobs, renderSpan } from './disks/job-text.ts';
@@ -73,7 +74,7 @@ export function renderStatus(status: CloudStatus, options: StatusOptions = {}): 
       ...renderCapacity(status, isVerbose),
       ...(isVerbose ? renderSpace(status) : []),
       ...survival.map((line, at) => (at === 0 ? `resilience: ${line}` : `  ${line}`)),
-      `backup: ${backupText(backup, Date.now())}`,
+      `backup: ${protectionText(status.backup, Date.now()) ?? backupText(backup, Date.now())}`,
       ...(verification ? [renderVerification(verification, Date.now())] : []),
       ...(isVerbose ? renderScrub(copies) : []),
       ...listed('!', 'problems', [...status.problems, ...irreparable]),

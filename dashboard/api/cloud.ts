@@ -112,6 +112,13 @@ export interface Health {
     readonly unavailable: number | null;
     readonly findings: readonly Readonly<Record<'what' | 'remedy', string>>[];
   };
+  readonly backup?: {
+    readonly protection?: {
+      readonly newest?: { readonly startedUs: number };
+      readonly provenUs?: number;
+    };
+    readonly problems: readonly string[];
+  };
   /** A member other than the controller responded. */
   readonly isWithoutController: boolean;
   readonly receivedAt: string;

@@ -89,6 +89,15 @@ export function duration(seconds: number, round = Math.round): string {
   return '';
 }
 
+export function ago(atMs: number): string {
+  let value = Math.max(0, Date.now() - atMs) / 1000;
+  for (const [unit, count] of steps) {
+    if (value < count) return new Intl.RelativeTimeFormat(language).format(-Math.round(value), unit);
+    value /= count;
+  }
+  return '';
+}
+
 export const integer = (value: number): string => tenths.format(value);
 
 /** One error in an hour must not read as none. */

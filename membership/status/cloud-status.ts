@@ -1,6 +1,7 @@
 /** The status of a running cloud. `up --json` and `status --json` print it, so names are stable. */
 
 import type { ShardState } from '#objects';
+import type { BackupStatus } from '#replicator/backup/backup-status';
 import type { JoinedRegionStatus } from '#replicator/regions/region-status';
 import type { VerificationStatus } from '#replicator/verify/index';
 import type { DeviceState, DiskHealth, DiskStatus } from '#wire';
@@ -163,6 +164,8 @@ export interface CloudStatus {
   readonly failingWork: readonly NodeWork[];
   /** The clouds that `pileus region join` has connected, including this one. */
   readonly joinedRegions?: readonly JoinedRegionStatus[];
+  /** Absent while it is unknown, and in release 0.5.0 and earlier ones. */
+  readonly backup?: BackupStatus | undefined;
   readonly replicas: number;
   /** Damage that was found and repaired. */
   readonly repaired: readonly string[];

@@ -16,7 +16,7 @@ import type { ControlCalls, DataPlane } from '../interfaces/plane-interfaces.ts'
 import { gatewayCalls, objectCalls, rowCalls } from '../interfaces/storage-calls.ts';
 import type { ServerContext } from '../process/context.ts';
 import { processMetrics } from '../workers/worker-threads.ts';
-import { openBackup } from './calls/backup-calls.ts';
+import { type Backups, openBackups } from './backup/open-backups.ts';
 import { containerCalls } from './calls/container-calls.ts';
 import { importCalls } from './calls/import-calls.ts';
 import { keyCalls } from './calls/key-calls.ts';
@@ -46,6 +46,7 @@ export interface OpenedDataPlane extends DataPlaneParts, Storage, Objects {
   readonly recorder: HistoryRecorder;
   readonly refusals: RefusalSearch;
   readonly migration: MigrationControl;
+  readonly backups: Backups;
   /** The sum over all workers. */
   allMetrics(): Promise<Metrics>;
   /** What the control plane may use. */
@@ -70,7 +71,8 @@ export async function openDataPlane(
   const disks = openDisks({ ...plane, ofStorage }, context, opened);
   const regions = lazyRegions({ ...plane, context }, opened);
   const trust = openCertificates({ ...plane, regions }, context, opened);
-  const status = await openStatus({ ...plane, trust, disks, regions }, context);
+  const backups = await openBackups(plane, context, opened);
+  const status = await openStatus({ ...plane, trust, disks, regions, backups }, context);
   const allMetrics = async () => {
     await plane.workers.collectTraffic(plane.traffic);
     return await processMetrics(context);
@@ -86,7 +88,7 @@ export async function openDataPlane(
     ...ofStorage,
     ...migration.calls,
     ...verifyCalls(verifier),
-    ...openBackup(plane, context, opened),
+    ...backups.calls,
     ...context.time?.calls(),
     ...trust.calls,
     ...disks.calls,
@@ -101,6 +103,7 @@ export async function openDataPlane(
     allMetrics,
     refusals,
     migration,
+    backups,
     recorder: overview.recorder,
   };
   return { ...whole, data: forControlPlane(whole, { endpoints, calls, status }, context) };

@@ -14,6 +14,7 @@ import type { Gateway } from '../interfaces/gateway.ts';
 import type { ServerContext } from '../process/context.ts';
 import { processFailingWork } from '../workers/worker-threads.ts';
 import { addressWarnings } from './address-warnings.ts';
+import type { Backups } from './backup/open-backups.ts';
 import type { Certificates } from './certificates.ts';
 import { meterClocks } from './clock-metrics.ts';
 import type { Objects } from './objects.ts';
@@ -32,6 +33,7 @@ interface StatusParts extends DataPlaneParts, Storage, Objects {
   readonly gateway: Gateway;
   readonly verifier: Verifier;
   readonly regions: LazyRegions;
+  readonly backups: Backups;
 }
 
 export async function openStatus(
@@ -84,10 +86,18 @@ export async function openStatus(
       ]),
   });
   return async () => {
-    const [status, count] = await Promise.all([watched(), parts.census.refresh()]);
+    const [status, count, backup] = await Promise.all([
+      watched(),
+      parts.census.refresh(),
+      parts.backups.status(),
+    ]);
     const { suspectBytes } = parts.replicator.status().reclaim;
     return {
       ...status,
+      backup,
+      // A failing target does not affect health, which upgrades and maintenance wait for.
+      problems: [...status.problems, ...(backup?.problems ?? [])],
+      notes: [...status.notes, ...(backup?.notes ?? [])],
       space: count && spaceOf(status, count.total, suspectBytes),
       joinedRegions: regions.status()?.regions ?? [],
       warnings: [...warnings, ...(tls?.report().outages ?? [])],

@@ -20,6 +20,7 @@ import type { CloudStatus } from '#membership/status/cloud-status';
 import type { CodeForecast } from '#membership/status/code-choice';
 import type { LossForecast } from '#membership/status/machine-types';
 import type { ImportStatus, ShardState } from '#objects';
+import { backupCallTable } from '#replicator/backup/call-table';
 import type { MigrationStatus } from '#replicator/foreign/migration/migration-report';
 import type {
   BucketRegionsStatus,
@@ -117,6 +118,7 @@ const invocation = { service: name, method: name, args: Type.Array(Type.Unknown(
 export const callTable = {
   ...membershipCallTable,
   ...failoverCallTable,
+  ...backupCallTable,
   ...regionCallTable,
   ...protectionCallTable,
   ...storageCallTable,

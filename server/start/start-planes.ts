@@ -101,6 +101,7 @@ export async function startPlanes(
   // 7. Last the control socket and joins, so that a command finds everything ready.
   supervisor?.notifyReady();
   await listenForOperators(plane, context, opened);
+  plane.backups.start(opened);
   if (member === undefined) plane.change.start(opened);
   members.acceptJoins(plane);
   return {

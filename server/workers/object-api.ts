@@ -76,11 +76,16 @@ export function createObjects(
     replication: feedReplication({ open: cluster.openFeed }),
     deletions: { disk: folder.disk, path: folder.path('replicator', 'deletions') },
     importHost: async (): Promise<ImportHost> => {
-      const { sourceOpener } = await import('#replicator/foreign/sources/open-source');
+      const [{ sourceOpener }, { withBackupSources }, { targetOpener }] = await Promise.all([
+        import('#replicator/foreign/sources/open-source'),
+        import('#replicator/backup/restoring/open-source'),
+        import('../interfaces/backup-target.ts'),
+      ]);
+      const backups = { objects, secret: salt, openStore: targetOpener({ clock, random }) };
       const path = secretFilePath(folder, settings, 'import-sources.yaml');
       const paths = { path, migrationPath: folder.path(migrationSourceFile) };
       return {
-        open: sourceOpener(paths, { clock, random }),
+        open: withBackupSources(backups, sourceOpener(paths, { clock, random })),
         defaultEncryption: (container) =>
           defaultEncryptionOf(container) ??
           (settings.swift.encryption ? { kind: 'AES256', metadata: true } : undefined),

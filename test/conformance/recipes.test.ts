@@ -97,7 +97,8 @@ test('every page is run', () => {
   const all = ['tutorial', 'recipes'].flatMap((part) =>
     fs.readdirSync(join(root, 'docs', part)).map((name) => `${part}/${name.replace('.md', '')}`),
   );
-  expect(Object.keys(pages).sort()).toEqual(all.sort());
+  // test/external/lost-cluster.test.ts runs this one.
+  expect([...Object.keys(pages), 'recipes/lost-site'].sort()).toEqual(all.sort());
 });
 
 test.each(Object.entries(pages))(

@@ -108,6 +108,9 @@ identity-copy:
 control-backup:
   test: cli/backup/golden/golden.test.ts
   1: cli/backup/golden/control-backup-1.bin
+cloud-backup:
+  test: replicator/backup/golden/golden.test.ts
+  1: replicator/backup/golden/cloud-backup-1.json
 control-record:
   test: server/control-plane/recovery/golden/golden.test.ts
   1: server/control-plane/recovery/golden/control-records-1.json

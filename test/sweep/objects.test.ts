@@ -2,4 +2,4 @@
 // @slow
 import { testOperations } from './sweep-tests.ts';
 
-testOperations(/^(?!volume|job|operator volume-|workflow)/);
+testOperations(/^(?!backup|volume|job|operator volume-|workflow)/);

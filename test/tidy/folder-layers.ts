@@ -1,7 +1,7 @@
 /** A module's folders from the top layer down. `.` stands for the files at its root. */
 export const folderLayers: Readonly<Record<string, readonly (readonly string[])[]>> = {
   failover: [['.'], ['managed', 'external', 'ring-log'], ['election', 'database', 'address']],
-  replicator: [['verify'], ['.'], ['devices', 'regions', 'foreign', 'feed'], ['lease']],
+  replicator: [['verify', 'backup'], ['.'], ['devices', 'regions', 'foreign', 'feed'], ['lease']],
   membership: [
     ['maintenance'],
     ['members'],

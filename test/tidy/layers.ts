@@ -100,7 +100,7 @@ const publicFiles: Readonly<Record<string, readonly string[]>> = {
     'traffic',
   ],
   quorum: ['control-records'],
-  replicator: ['feed/', 'foreign/', 'regions/', 'verify/index'],
+  replicator: ['backup/', 'feed/', 'foreign/', 'regions/', 'verify/index'],
   server: [''],
   'storage-node': ['index/process/serve-index'],
   wire: ['operator/', 'rpc/', 'slices'],

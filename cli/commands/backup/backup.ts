@@ -1,4 +1,4 @@
-/** `pileus backup …`: the control plane's state in one encrypted file. */
+/** `pileus backup`, and `backup create`: the control plane's state in one encrypted file. */
 import * as fs from 'node:fs';
 import { resolve } from 'node:path';
 import { Command } from 'commander';
@@ -8,16 +8,17 @@ import { withSharedScratch } from '#server/operator/scratch';
 import { type BackupFlag, recordBackup } from '../../backup/last-backup.ts';
 import { readPassword } from '../../password-input.ts';
 import { type DataOptions, dataOption, folderOf, groupCommand, print } from '../options.ts';
+import { inspectCommands } from './inspect.ts';
+import { protectCommands } from './protect.ts';
 import { locationHelp, restoreCommand } from './restore.ts';
 import { reviewCommand } from './review.ts';
 
 /** `create` is the default, since releases up to 0.3 took the place right after `backup`. */
 export const backupCommand = (): Command =>
-  groupCommand(
-    'backup',
-    'back up and restore the control plane; for volumes, see `volume backup`',
-    [],
-  )
+  groupCommand('backup', 'back up and restore the whole cloud, or its control plane', [
+    ...protectCommands(),
+    ...inspectCommands(),
+  ])
     .addCommand(createCommand().exitOverride(), { isDefault: true })
     .addCommand(restoreCommand().exitOverride())
     .addCommand(reviewCommand().exitOverride());

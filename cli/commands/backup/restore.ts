@@ -1,40 +1,83 @@
 /** `pileus backup restore`. */
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { Failure } from '#common/failure';
 import { commandName, shellWord } from '#common/system/environment';
-import { findOccupant } from '#membership/folder/data-folder';
+import { type DataFolder, findOccupant } from '#membership/folder/data-folder';
 import { readPassphrases } from '../../password-input.ts';
-import { type DataOptions, dataOption, folderOf, print } from '../options.ts';
+import { dataOption, folderOf, print } from '../options.ts';
+import { printableLine } from '../printable.ts';
+import { summaryText } from './backup-text.ts';
+import { withChoice } from './inspect.ts';
+import { type NamedOptions, restoreOne } from './restore-one.ts';
+
+interface RestoreOptions extends NamedOptions {
+  readonly emptyDisks?: boolean;
+  readonly controlOnly?: boolean;
+}
 
 export const locationHelp =
   'a file, or s3://BUCKET/NAME (endpoint and keys come from the AWS_* variables)';
 
 export function restoreCommand(): Command {
-  return new Command('restore')
-    .description('restore a backup into the folder of a stopped cloud, or into a new one')
-    .argument('<place>', locationHelp)
-    .option('--empty-disks', 'the data disks are lost: start on empty ones, with empty buckets')
+  const one = (flags: string, about: string) =>
+    new Option(flags, about).conflicts(['emptyDisks', 'controlOnly']);
+  return withChoice(new Command('restore'))
+    .description('restore a whole cloud, its control plane, one bucket or one volume')
+    .argument(
+      '[place]',
+      `${locationHelp}; for a bucket or volume, the default is the cloud's target`,
+    )
+    .addOption(
+      one('--bucket <name>', 'restore this bucket into the running cloud').conflicts('volume'),
+    )
+    .addOption(one('--volume <name>', 'restore this volume into the running cloud'))
+    .option('--to <name>', 'the name of the new bucket or volume (default: its own)')
+    .option('--project <name>', 'its new owner (default: its own project)')
+    .option('--control-only', "of a whole cloud's backup, restore only the control plane")
+    .option('--empty-disks', 'the data disks are lost: start on empty ones, as a single machine')
     .addOption(dataOption())
-    .action(async (address: string, options: DataOptions & { emptyDisks?: boolean }) => {
-      const folder = folderOf(options);
-      if ((await findOccupant(folder)) !== undefined)
-        throw new Failure(
-          'conflict',
-          'cloud-runs',
-          `Cannot restore while the cloud is running: stop it first with ${commandName} down --data ${shellWord(folder.root)}`,
-        );
-      const [{ openBackupLocation }, { decrypt }, { restoreFolder }] = await Promise.all([
-        import('../../backup/backup-location.ts'),
-        import('#common/crypto/encrypted-stream'),
-        import('../../backup/restore-folder.ts'),
-      ]);
-      const from = openBackupLocation(address);
-      const passphrases = await readPassphrases(process.stdin, process.stderr);
-      const packed = decrypt(from.read(), ...passphrases);
-      for (const line of await restoreFolder(folder, packed, options)) print(line);
-      print(`Restored. Start the cloud: ${commandName} up --data ${shellWord(folder.root)}`);
-      print(
-        `Automatic deletions are paused until you review the recovery: ${commandName} backup review list --data ${shellWord(folder.root)}`,
-      );
-    });
+    .action(restore);
+}
+
+async function restore(place: string | undefined, options: RestoreOptions, command: Command) {
+  if ((options.bucket ?? options.volume) !== undefined) return await restoreOne(place, options);
+  if (place === undefined) command.error("error: missing required argument 'place'");
+  if ((options.to ?? options.project) !== undefined)
+    command.error('error: --to and --project need --bucket or --volume');
+  const folder = folderOf(options);
+  const hint = (words: string) => `${commandName} ${words} --data ${shellWord(folder.root)}`;
+  if ((await findOccupant(folder)) !== undefined) {
+    const message = `Cannot restore while the cloud is running: stop it first with ${hint('down')}`;
+    throw new Failure('conflict', 'cloud-runs', message);
+  }
+  const { isRepository } = await import('../../backup/open-repository.ts');
+  const isOfCloud = (options.backup ?? options.at) !== undefined || (await isRepository(place));
+  const notes = await (isOfCloud ? fromRepository : fromArchive)(folder, place, options);
+  for (const line of notes) print(printableLine(line));
+  print(`Restored. Start the cloud: ${hint('up')}`);
+  if (isOfCloud && !options.controlOnly)
+    print(
+      `It then copies its data back, and serves objects meanwhile: ${hint('backup status --wait')}\nIt writes nothing to ${place} until you run \`backup protect\`.`,
+    );
+  print(
+    `Automatic deletions are paused until you review the recovery: ${hint('backup review list')}`,
+  );
+}
+
+async function fromRepository(folder: DataFolder, place: string, options: RestoreOptions) {
+  const { restoreCloud } = await import('../../backup/restore-cloud.ts');
+  const request = { ...options, id: options.backup, atMs: options.at };
+  const { summary, notes } = await restoreCloud(folder, place, request);
+  return [`Backup ${summaryText(summary)}.`, ...notes];
+}
+
+async function fromArchive(folder: DataFolder, place: string, options: RestoreOptions) {
+  const [{ openBackupLocation }, { decrypt }, { restoreFolder }] = await Promise.all([
+    import('../../backup/backup-location.ts'),
+    import('#common/crypto/encrypted-stream'),
+    import('../../backup/restore-folder.ts'),
+  ]);
+  const from = openBackupLocation(place);
+  const passphrases = await readPassphrases(process.stdin, process.stderr);
+  return await restoreFolder(folder, decrypt(from.read(), ...passphrases), options);
 }

@@ -204,3 +204,9 @@
     - objects/blobs/copy-blobs
     - objects/blobs/share-blobs
     - objects/deletion-evidence
+
+- subject: deletion
+  files:
+    - replicator/backup/repository/prune.ts
+  tests:
+    - replicator/backup/backup

@@ -26,6 +26,11 @@ export const words: PageWords = {
     copies: 'النسخ المتماثلة',
     storedData: 'البيانات المخزنة',
     lostData: 'البيانات المفقودة',
+    backup: 'النسخة الاحتياطية',
+    noBackup: 'لا توجد',
+    backupUnproven: 'لم تُفحص بعد',
+    backupProven: (when) => `فُحصت ${when}`,
+    backupFailing: 'بها مشكلات',
     notVerified: 'لم تُفحص بعد',
     verified: (when, lost, unavailable) =>
       `فُحصت ${when}: المفقود ${lost}، غير المتاح ${unavailable}`,

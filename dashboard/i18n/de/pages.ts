@@ -26,6 +26,11 @@ export const words: PageWords = {
     copies: 'Replikate',
     storedData: 'Gespeicherte Daten',
     lostData: 'Verlorene Daten',
+    backup: 'Sicherung',
+    noBackup: 'Keine',
+    backupUnproven: 'nie geprüft',
+    backupProven: (when) => `geprüft ${when}`,
+    backupFailing: 'hat Probleme',
     notVerified: 'noch nicht geprüft',
     verified: (when, lost, unavailable) =>
       `geprüft ${when}: ${lost} verloren, ${unavailable} nicht erreichbar`,

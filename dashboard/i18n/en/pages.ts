@@ -25,6 +25,11 @@ export const words = {
     copies: 'Replicas',
     storedData: 'Stored data',
     lostData: 'Lost data',
+    backup: 'Backup',
+    noBackup: 'None',
+    backupUnproven: 'never proven',
+    backupProven: (when: string) => `proven ${when}`,
+    backupFailing: 'has problems',
     notVerified: 'not verified yet',
     verified: (when: string, lost: string, unavailable: string) =>
       `verified ${when}: ${lost} lost, ${unavailable} unavailable`,

@@ -6,7 +6,7 @@ import { isStorageOnly } from '../../api/session.ts';
 import { type Alarm, firingAlarms } from '../../api/usage/alarms.ts';
 import { Card, DetailList, Section, Tile } from '../../components/layout.tsx';
 import { nameColumn, Table, textColumn, timeColumn } from '../../components/table.tsx';
-import { duration, integer, moment, size, w } from '../../i18n/index.ts';
+import { ago, duration, integer, moment, size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useLoaded } from '../../live/use-loaded.ts';
 import { usePolled, usePolling } from '../../live/use-polled.ts';
@@ -124,6 +124,7 @@ function Totals({
           {p.cloud.healthyDevices}: {count(devices, (state) => state === 'ok')}
         </small>
       </Tile>
+      {cloud.backup && <BackupTile {...cloud.backup} />}
     </div>
   );
 }
@@ -144,6 +145,23 @@ function ComputeTile() {
       free={bytes - used}
       note={`${w.home.uses.cpus}: ${cpus}`}
     />
+  );
+}
+
+function BackupTile({ protection, problems }: NonNullable<Health['backup']>) {
+  const { newest, provenUs } = protection ?? {};
+  const proof = provenUs ? p.cloud.backupProven(ago(provenUs / 1000)) : p.cloud.backupUnproven;
+  return (
+    <Tile
+      label={p.cloud.backup}
+      icon="history"
+      value={newest ? ago(newest.startedUs / 1000) : p.cloud.noBackup}
+    >
+      <small>
+        {protection ? proof : <code>pileus backup protect</code>}
+        {problems.length > 0 && ` · ${p.cloud.backupFailing}`}
+      </small>
+    </Tile>
   );
 }
 

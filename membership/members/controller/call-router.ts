@@ -3,6 +3,7 @@ import * as fs from 'node:fs';
 import { basename, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { Failure, messageOf } from '#common';
+import { backupCallTable } from '#replicator/backup/call-table';
 import type { ControlHandler } from '#wire/operator/protocol';
 import { controllerCalls } from '../../call-table.ts';
 import type { DataFolder } from '../../folder/data-folder.ts';
@@ -30,6 +31,8 @@ export interface RouterParts<Handlers> {
 
 const chunkBytes = 256 * 1024;
 
+const needsController = (name: string) => controllerCalls.has(name) || name in backupCallTable;
+
 export class CallRouter<Handlers> {
   /** These run where they are typed. */
   readonly here: Partial<Handlers> = {};
@@ -40,7 +43,7 @@ export class CallRouter<Handlers> {
   constructor(parts: RouterParts<Handlers>) {
     this.parts = parts;
     for (const [name, handler] of Object.entries(parts.dataCalls))
-      Reflect.set(controllerCalls.has(name) ? this.atController : this.here, name, handler);
+      Reflect.set(needsController(name) ? this.atController : this.here, name, handler);
     fs.rmSync(this.uploads, { recursive: true, force: true });
     parts.core.mesh.offer<RouterCalls>('operator', {
       call: (...call) => this.answer(...call),

@@ -8,6 +8,7 @@ import { replicationConsumer } from '../../../proxy/s3/replication/consumer.ts';
 import { reaperWork } from '../../../proxy/swift/accounts/account-reaper.ts';
 import { Expirer } from '../../../proxy/swift/objects/expirer.ts';
 import { Violation } from '../fixture/fixture.ts';
+import { runBackups } from './cloud-backups.ts';
 import { settings } from './machine.ts';
 import { authenticator, type MemoryCloud } from './memory-cloud.ts';
 import { deleteFailed } from './recorded-volumes.ts';
@@ -73,6 +74,7 @@ export const jobs = {
       if (container.name.endsWith('-new')) (await cloud.imports()).resume(container);
     await cloud.machine.drain();
   },
+  backup: runBackups,
   volumeOperations,
   deletedParents: async (cloud: MemoryCloud) => {
     await volumeOperations(cloud);

@@ -15,6 +15,7 @@ import {
 import { settingsWith } from '#common/testing/settings';
 import { createObjectService, type ImportHost, type ObjectService, sourceFailure } from '#objects';
 import { proxySettings, s3Settings, swiftSettings } from '#proxy';
+import { withBackupSources } from '#replicator/backup/restoring/open-source';
 import { feedReplication } from '#replicator/feed/lazy-replication';
 import { compressSync, smallSettings } from '../../../block-gateway/testing/engine-fixture.ts';
 import { testKeys } from '../../../block-gateway/testing/volumes-fixture.ts';
@@ -163,8 +164,13 @@ export class Machine {
 
   private importHost(): ImportHost {
     const failure = () => sourceFailure('The source does not answer');
+    const backups = {
+      ...this.parts,
+      objects: this.objects,
+      openStore: () => this.stores.cloudBackups,
+    };
     return {
-      open: ({ bucket }) => {
+      open: withBackupSources(backups, ({ bucket }) => {
         const source = new MemorySource('off');
         for (const [name, body] of Object.entries(this.options.sources.get(bucket) ?? {}))
           Object.assign(source.put(name, ''), {
@@ -176,7 +182,7 @@ export class Machine {
         source.before = (name) =>
           this.faults.call({ store: 'foreign', name, writes: false }, { run: () => {}, failure });
         return source;
-      },
+      }),
       defaultEncryption: () => undefined,
       scheduleExpiry: () => Promise.reject(new Error('No object of the source expires')),
     };

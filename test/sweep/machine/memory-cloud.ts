@@ -17,6 +17,7 @@ import { keyCalls } from '../../../server/data-plane/calls/key-calls.ts';
 import { type ObjectStore, objectCalls } from '../../../server/interfaces/storage-calls.ts';
 import type { Cloud, CloudVolumes, Request, Response } from '../fixture/cloud.ts';
 import { contentsOf } from '../fixture/contents.ts';
+import { backupsOf } from './cloud-backups.ts';
 import { type Machine, settings } from './machine.ts';
 import { MemorySql } from './memory-sql.ts';
 import { memoryImages, memoryVolumes } from './memory-volumes.ts';
@@ -111,6 +112,7 @@ export class MemoryCloud implements Cloud {
         ...containerCalls(objects),
         ...importCalls({ load: () => this.imports(), close: async () => undefined }),
         ...keyCalls(objects),
+        ...backupsOf(this).calls,
       };
     });
     const handler = Reflect.get(handlers, name) ?? Reflect.get(api?.calls ?? {}, name);

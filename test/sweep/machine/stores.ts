@@ -12,6 +12,7 @@ import {
   readWhole,
 } from '#common';
 import type { BlobOptions, Blobs, RowRef, StoredRow, Tables } from '#quorum';
+import { below, type FileStore } from '#replicator/backup/repository/file-store';
 import type { Version } from '#wire';
 import { findWrongDeletion } from '../../../block-gateway/testing/deletion-check.ts';
 import { MemoryBackups } from '../../../block-gateway/testing/memory-backups.ts';
@@ -24,6 +25,7 @@ import {
 } from '../../../objects/testing/memory-cluster.ts';
 import { newBlobId } from '../../../quorum/blobs/blob-key.ts';
 import { codedId } from '../../../quorum/erasure/code.ts';
+import { memoryFiles } from '../../../replicator/backup/testing/memory-files.ts';
 import type { Call, Faults } from './faults.ts';
 import { MemorySql, type SqlImage, sqlDigest } from './memory-sql.ts';
 
@@ -44,6 +46,8 @@ export interface Image {
   readonly sql?: SqlImage | undefined;
 }
 
+/** The backups of the whole cloud, which outlive what they hold. */
+const cloudPrefix = 'cloud/';
 const noQuorum = () => new Failure('unreachable', 'no-quorum', 'Too few devices answered');
 const diskReads = ['exists', 'list', 'space', 'read', 'size'];
 const diskWrites = ['open', 'makeDirectory', 'rename', 'remove', 'removeTree', 'syncDirectory'];
@@ -54,6 +58,7 @@ export class Stores {
   readonly blobs: Blobs;
   readonly disk: Disk;
   readonly backups: BackupStore;
+  readonly cloudBackups: FileStore;
   readonly cluster: MemoryCluster;
   sql: MemorySql | undefined;
   /** The volumes' fake has fences and journals, which the cluster's lacks. */
@@ -93,6 +98,8 @@ export class Stores {
     this.blobs = this.faultyBlobs(parts.random);
     this.disk = this.faultyDisk(this.rawDisk);
     this.backups = this.wrap(this.rawBackups, 'foreign', ['get', 'has', 'list'], ['put', 'delete']);
+    const files = below(memoryFiles(this.rawBackups.objects), cloudPrefix);
+    this.cloudBackups = this.wrap(files, 'foreign', ['get', 'has', 'list'], ['put', 'delete']);
   }
 
   /** With `random`, the disk is as after a power loss, and otherwise as after `kill -9`. */
@@ -120,7 +127,8 @@ export class Stores {
   }
 
   get backupCount(): number {
-    return this.rawBackups.objects.size;
+    return [...this.rawBackups.objects.keys()].filter((name) => !name.startsWith(cloudPrefix))
+      .length;
   }
 
   rows(): PlacedRow[] {

@@ -49,7 +49,8 @@ export const jobStarts: Readonly<Record<string, readonly (JobName | { exempt: st
   'replicator/regions/link-endpoint.ts': [ofRegions],
   'replicator/regions/link/peer.ts': [ofRegions],
   'server/control-plane/services/volume.ts': ['volumeOperations'],
-  'server/data-plane/calls/backup-calls.ts': [
+  'server/data-plane/backup/open-backups.ts': ['backup'],
+  'server/data-plane/backup/stored-settings.ts': [
     { exempt: 'It runs once on a restored data folder, and reads keys from the devices.' },
   ],
   'server/data-plane/certificates.ts': [storesNothing],

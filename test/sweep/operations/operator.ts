@@ -9,7 +9,7 @@ import { type Entry, type Operation, ofRegions, readsOnly } from './operation.ts
 
 /** The calls with these prefixes need an entry. */
 export const storageCall =
-  /^(verify|(bucket|access|refusal|quota|container|import|migration|key|policy|conflict|image|volume)-)/;
+  /^(verify|(backup|bucket|access|refusal|quota|container|import|migration|key|policy|conflict|image|volume)-)/;
 
 const bucketOf = ({ bucket: container, project }: Subject) => ({ container, project });
 const containerOf = (cloud: Cloud, { bucket: container, project }: Subject) => ({

@@ -57,5 +57,9 @@ export const exemptions: ReadonlyMap<string, string> = new Map([
     '`VolumeUsers` restores every backup as a new volume. A unit test interleaves deletions.',
     ...['volume backups delete parent', 'volume backups delete last', 'volume backups restore'],
   ),
+  ...because(
+    'A backup packs real files, and reaches its target by real HTTP.',
+    ...[...operations.keys()].filter((name) => name.startsWith('backup ')),
+  ),
   ...because('It changes no sector.', 'volume change limits'),
 ]);

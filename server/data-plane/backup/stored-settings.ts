@@ -17,21 +17,27 @@ interface BackupParts {
 
 const blockLinesMax = 100;
 
-export function openBackup(
-  { folder, objects, verifier }: BackupParts,
-  { clock, log }: ServerContext,
+export async function importStoredSettings(
+  { folder, objects }: BackupParts,
+  { log }: ServerContext,
+) {
+  const restored = folder.path(storedSettingsFile);
+  if (!folder.files.existsSync(restored)) return;
+  const rows = await objects.backup.importSettings(readLines(folder.disk, restored));
+  objects.containers.forget();
+  if (rows > 0) log.warn({ rows }, 'restored the settings of buckets and IAM from the backup');
+  folder.files.rmSync(restored);
+}
+
+export function openStoredSettings(
+  parts: BackupParts,
+  context: ServerContext,
   opened: Undo,
 ): Handlers<'settings-export'> {
-  const restored = folder.path(storedSettingsFile);
-  const step = async (): Promise<'idle'> => {
-    if (!folder.files.existsSync(restored)) return 'idle';
-    const rows = await objects.backup.importSettings(readLines(folder.disk, restored));
-    objects.containers.forget();
-    if (rows > 0) log.warn({ rows }, 'restored the settings of buckets and IAM from the backup');
-    folder.files.rmSync(restored);
-    return 'idle';
-  };
-  if (folder.files.existsSync(restored)) {
+  const { folder, objects, verifier } = parts;
+  const { clock, log } = context;
+  if (folder.files.existsSync(folder.path(storedSettingsFile))) {
+    const step = () => importStoredSettings(parts, context).then(() => 'idle' as const);
     const name = 'restore of bucket and IAM settings';
     const job = startJob({ name, step }, { clock, log, restRatio: 0, idleMs: 86_400_000 });
     opened.add(() => job.stop());

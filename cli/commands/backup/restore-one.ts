@@ -1,0 +1,34 @@
+/** `pileus backup restore --bucket` and `--volume`, into a running cloud. */
+import { call } from '#server/operator/client';
+import { runnable } from '../../hints.ts';
+import { folderOf, print } from '../options.ts';
+import { printableLine } from '../printable.ts';
+import { timeText } from './backup-text.ts';
+import { type ChoiceOptions, choiceOf } from './inspect.ts';
+
+export interface NamedOptions extends ChoiceOptions {
+  readonly bucket?: string;
+  readonly volume?: string;
+  readonly to?: string;
+  readonly project?: string;
+}
+
+export async function restoreOne(place: string | undefined, options: NamedOptions): Promise<void> {
+  const folder = folderOf(options);
+  const { bucket, volume, to } = options;
+  const project =
+    options.project && (await call(folder, 'quota-show', { name: options.project })).project_id;
+  const request = { ...(await choiceOf(place, options)), name: bucket ?? volume, to, project };
+  const kind = bucket === undefined ? 'volume' : 'bucket';
+  const restored = await call(folder, `backup-restore-${kind}`, request);
+  const { from, name } = restored;
+  print(
+    `The ${kind} ${printableLine(name)} is as in backup ${from.id} of ${timeText(from.startedUs)}.`,
+  );
+  for (const failure of from.failures.examples)
+    print(`Warning: that backup could not read ${printableLine(failure)}`);
+  if (!('hadRules' in restored)) return;
+  print(runnable('It can be used while it is copied. To follow that: pileus backup status --wait'));
+  print('It has the policy and the ACLs of that time. Check them, above all under a new name.');
+  if (restored.hadRules) print('Its rules for lifecycle, inventory and replication are left out.');
+}

@@ -1,0 +1,102 @@
+/** Answers the operator's calls. */
+import type { HandlersOf } from '#wire/operator/call-table';
+import type { BackupJob } from './backup-job.ts';
+import { readBackupStatus } from './backup-status.ts';
+import type { BackupActivity, backupCallTable } from './call-table.ts';
+import { type CloudParts, openRepository } from './cloud-parts.ts';
+import { notProtected, protect } from './protect.ts';
+import { type BackupChoice, getManifest, listBackups } from './repository/manifests.ts';
+import { restoreNamedBucket, restoreNamedVolume } from './restoring/restore-by-name.ts';
+import { listRestoringBuckets } from './restoring/source-name.ts';
+import { withVerdict } from './schedule.ts';
+import type { Access } from './schemas.ts';
+import { verifyBackup } from './verify-backup.ts';
+
+export type BackupHandlers = HandlersOf<typeof backupCallTable>;
+
+export function backupCalls(
+  parts: CloudParts,
+  job: BackupJob,
+  signal: AbortSignal,
+): BackupHandlers {
+  const { records } = parts;
+  const status = () => activityOf(parts, job);
+  const open = async (given?: Access) => {
+    const access = given ?? (await records.protection.find())?.access;
+    if (access === undefined) throw notProtected();
+    return { access, signal, repository: openRepository(parts, access, signal) };
+  };
+  const choose = async (choice: BackupChoice & { readonly repository?: Access }) => {
+    const opened = await open(choice.repository);
+    return { ...opened, manifest: await getManifest(opened.repository, choice) };
+  };
+  return {
+    'backup-status': status,
+    'backup-protect': async (request) => {
+      await protect(parts, request);
+      job.interrupt();
+      return await status();
+    },
+    'backup-unprotect': async () => {
+      await records.protection.update(() => undefined);
+      job.interrupt();
+      await parts.volumes.release((await parts.owners()).projects);
+      return {};
+    },
+    'backup-run': async () => {
+      await records.protection.update((present) => {
+        if (present === undefined) throw notProtected();
+        return { ...present, requests: present.requests + 1, errors: [] };
+      });
+      return await status();
+    },
+    'backup-list': async () => {
+      const backups = await listBackups((await open()).repository);
+      return backups.map(({ id, manifest }) => ({ id, summary: manifest?.summary }));
+    },
+    'backup-verify': ({ isFull = false, ...choice }, report) =>
+      job.whileReading(async () => {
+        const { manifest, ...opened } = await choose(choice);
+        const steps = verifyBackup(parts, { ...opened, id: manifest.summary.id, isFull });
+        for (;;) {
+          const { done, value } = await steps.next();
+          if (!done) {
+            report({ what: 'read', done: value.readBytes, total: 0, unit: 'bytes' });
+            continue;
+          }
+          await records.protection.update((present) =>
+            present?.access.id === opened.access.id ? withVerdict(present, value) : present,
+          );
+          return value.proof;
+        }
+      }),
+    'backup-restore-bucket': (request) =>
+      job.whileReading(async () => {
+        const chosen = await choose(request);
+        const restored = await restoreNamedBucket(parts, { ...request, ...chosen });
+        return { ...restored, from: chosen.manifest.summary };
+      }),
+    'backup-restore-volume': (request) =>
+      job.whileReading(async () => {
+        const chosen = await choose(request);
+        const restored = await restoreNamedVolume(parts, { ...request, ...chosen });
+        return { ...restored, from: chosen.manifest.summary };
+      }),
+  };
+}
+
+async function activityOf(parts: CloudParts, job: BackupJob): Promise<BackupActivity> {
+  const status = await readBackupStatus(parts.records, parts.objects.internals.context.clock);
+  const buckets = await listRestoringBuckets(parts);
+  const stuck = buckets.flatMap(({ container, error, failedPasses, lastPass }) => {
+    const reason = error || (failedPasses > 1 && lastPass.failures[0]?.reason);
+    return reason ? `the restore of bucket ${container} is held up: ${reason}` : [];
+  });
+  return {
+    ...status,
+    problems: [...status.problems, ...stuck],
+    running: job.activity,
+    restoringBuckets: buckets.length,
+    isRestoreStuck: stuck.length > 0 && stuck.length === buckets.length,
+  };
+}

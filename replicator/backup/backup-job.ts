@@ -1,0 +1,147 @@
+/** Runs the backup, verification or pruning that is due, one step at a time. */
+import { messageOf, type RoundProgress, type StepOutcome } from '#common';
+import type { Protection, Task } from './backup-records.ts';
+import { type CloudParts, openRepository } from './cloud-parts.ts';
+import { ensureKeyFiles } from './repository/key-file.ts';
+import { prune } from './repository/prune.ts';
+import type { Repository } from './repository/repository.ts';
+import { checkWriter } from './repository/writer.ts';
+import { listRestoringBuckets } from './restoring/source-name.ts';
+import { dueTask, withBackup, withOutcome, withVerdict } from './schedule.ts';
+import type { BackupSummary, Proof } from './schemas.ts';
+import { verifyBackup } from './verify-backup.ts';
+import { writeBackup } from './writing/write-backup.ts';
+
+type Change = (protection: Protection) => Protection;
+type Steps = AsyncGenerator<BackupSummary | Proof | undefined, Change>;
+
+interface Running {
+  readonly task: Task;
+  readonly protection: Protection;
+  readonly steps: Steps;
+  readonly stopping: AbortController;
+  objects: number;
+  sentBytes(): number;
+}
+
+export class BackupJob {
+  private readonly parts: CloudParts;
+  private running: Running | undefined;
+  private readers = 0;
+
+  constructor(parts: CloudParts) {
+    this.parts = parts;
+  }
+
+  get activity() {
+    const { running } = this;
+    return (
+      running && { task: running.task, objects: running.objects, sentBytes: running.sentBytes() }
+    );
+  }
+
+  progress(): RoundProgress | undefined {
+    if (this.running?.task !== 'backup') return undefined;
+    const { objects: done, protection } = this.running;
+    return { done, total: protection.newest?.objects || undefined, unit: 'objects' };
+  }
+
+  /** The next step starts from what is stored. */
+  interrupt(): void {
+    this.running?.stopping.abort();
+    this.running = undefined;
+  }
+
+  /** Nothing is pruned while `read` runs. */
+  async whileReading<T>(read: () => Promise<T>): Promise<T> {
+    this.readers += 1;
+    if (this.running?.task === 'prune') this.interrupt();
+    try {
+      return await read();
+    } finally {
+      this.readers -= 1;
+    }
+  }
+
+  /** A task's failure is stored, so that every member reports it. */
+  async step(closing: AbortSignal): Promise<StepOutcome> {
+    const protection = await this.parts.records.protection.find();
+    if (termsOf(protection) !== termsOf(this.running?.protection)) this.interrupt();
+    this.running ??= protection && this.start(protection, closing);
+    const { running } = this;
+    if (running === undefined) return 'idle';
+    const change = await this.advance(running, closing);
+    if (change === undefined) return 'busy';
+    this.running = undefined;
+    await this.parts.records.protection.update((present) =>
+      present?.writer === running.protection.writer ? change(present) : present,
+    );
+    return 'busy';
+  }
+
+  /** Returns the outcome once the task has ended by itself. */
+  private async advance(running: Running, closing: AbortSignal): Promise<Change | undefined> {
+    const { clock, log } = this.parts.objects.internals.context;
+    try {
+      const { done, value } = await running.steps.next();
+      if (done) return (present) => withOutcome(value(present), running.task);
+      running.objects = value?.objects ?? 0;
+      return undefined;
+    } catch (err) {
+      if (closing.aborted || running.stopping.signal.aborted) return undefined;
+      log.warn({ err, task: running.task }, 'a task of the backup has failed');
+      const error = { message: messageOf(err), atUs: clock.latestUs() };
+      return (present) => withOutcome(present, running.task, error);
+    }
+  }
+
+  private start(protection: Protection, closing: AbortSignal): Running | undefined {
+    const { parts } = this;
+    const task = dueTask(parts.objects.internals.context.clock, protection);
+    if (task === undefined) return undefined;
+    const stopping = new AbortController();
+    const signal = AbortSignal.any([closing, stopping.signal]);
+    const repository = openRepository(parts, protection.access, signal);
+    const steps = runTask(parts, task, {
+      ...protection,
+      repository,
+      signal,
+      isRead: this.readers > 0,
+    });
+    return { task, protection, steps, stopping, objects: 0, sentBytes: () => repository.sentBytes };
+  }
+}
+
+const termsOf = (protection: Protection | undefined): string =>
+  JSON.stringify([protection?.access, protection?.plan, protection?.writer]);
+
+async function* runTask(
+  parts: CloudParts,
+  task: Task,
+  run: Protection & { repository: Repository; signal: AbortSignal; isRead: boolean },
+): Steps {
+  const { repository, signal } = run;
+  const { clock } = parts.objects.internals.context;
+  const check = () => checkWriter(repository, run.writer);
+  await check();
+  if (task === 'backup') {
+    await ensureKeyFiles(repository.store, run.access);
+    const summary = yield* writeBackup(parts, {
+      ...run,
+      request: run.requests,
+      checkWriter: check,
+    });
+    return (present) => withBackup(present, summary, run.damagedFiles);
+  }
+  if (task === 'verify') {
+    const id = run.newest?.id ?? '';
+    const verdict = yield* verifyBackup(parts, { repository, signal, id, isFull: false });
+    return (present) => withVerdict(present, verdict);
+  }
+  if (!run.isRead && (await listRestoringBuckets(parts)).length === 0) {
+    const oldest = yield* prune(repository, clock.earliestUs() - run.plan.keepMs * 1000);
+    const store = repository.volumeStore();
+    if (oldest !== undefined) await parts.volumes.prune({ store, signal }, oldest);
+  }
+  return (present) => ({ ...present, prunedUs: clock.latestUs() });
+}

@@ -1,0 +1,92 @@
+/**
+ * What the cluster stores about its backups. These rows are in no backup, so a restored cloud
+ * writes to no target until it is protected again.
+ */
+import { hkdfSync } from 'node:crypto';
+import { type Static, type TSchema, Type } from 'typebox';
+import { Value } from 'typebox/value';
+import { decryptGcm, encryptGcm, Failure, gcmNonceBytes, type Random, tryParseJson } from '#common';
+import type { Records } from '#objects';
+import { Access, BackupSummary, Findings, Plan, Proof } from './schemas.ts';
+
+/** In this order, so that backups which follow each other at once are still proven and pruned. */
+export const tasks = ['verify', 'prune', 'backup'] as const;
+export type Task = (typeof tasks)[number];
+
+const Protection = Type.Object({
+  access: Access,
+  plan: Plan,
+  /** Random. The repository names the one cloud that may write to it. */
+  writer: Type.String(),
+  /** How many backups have been asked for besides the schedule. */
+  requests: Type.Number(),
+  newest: Type.Optional(BackupSummary),
+  /** The last verification of what was then the newest backup. */
+  proof: Type.Optional(Proof),
+  /** When the last one without damage began. */
+  provenUs: Type.Optional(Type.Number()),
+  prunedUs: Type.Optional(Type.Number()),
+  damagedFiles: Type.Union([Type.Array(Type.String()), Type.Literal('all')]),
+  errors: Type.Array(
+    Type.Object({
+      task: Type.Enum(tasks),
+      message: Type.String(),
+      atUs: Type.Number(),
+      attempts: Type.Number(),
+    }),
+  ),
+});
+export type Protection = Static<typeof Protection>;
+
+/** The restore of a whole cloud. */
+const Restore = Type.Object({
+  id: Type.String(),
+  /** The key of the last volume that has been tried. */
+  cursor: Type.String(),
+  volumesLeft: Type.Number(),
+  failures: Findings,
+});
+export type Restore = Static<typeof Restore>;
+
+export interface SealedRecord<T> {
+  find(): Promise<T | undefined>;
+  /** As `Records.update`. */
+  update(change: (present: T | undefined) => T | undefined): Promise<void>;
+}
+
+export interface BackupRecords {
+  readonly protection: SealedRecord<Protection>;
+  readonly restore: SealedRecord<Restore>;
+  /** By the repository's ID. Imports read through it. */
+  source(id: string): SealedRecord<Access>;
+}
+
+/** They hold keys, so they are encrypted under the cluster's secret. */
+export function backupRecords(records: Records, secret: Buffer, random: Random): BackupRecords {
+  const key = Buffer.from(hkdfSync('sha256', secret, '', 'pileus backup records', 32));
+  const sealed = <S extends TSchema>(name: string, schema: S): SealedRecord<Static<S>> => {
+    const ref = { kind: 'backup', owner: 'cloud', name };
+    const open = (text: string | undefined) => {
+      if (text === undefined) return undefined;
+      const value = tryParseJson(String(decryptGcm(key, Buffer.from(text, 'base64'), name)));
+      if (Value.Check(schema, value)) return value;
+      const message = `The backup record ${name} cannot be decoded. Check that all nodes run compatible releases`;
+      throw new Failure('invalid', 'row-malformed', message);
+    };
+    const seal = (value: unknown) => {
+      if (value === undefined) return undefined;
+      const nonce = random.bytes(gcmNonceBytes);
+      return encryptGcm(key, JSON.stringify(value), { nonce, aad: name }).toString('base64');
+    };
+    return {
+      find: async () => open(await records.find(ref)),
+      // A full cluster is still backed up.
+      update: (change) => records.update(ref, (text) => seal(change(open(text))), { frees: true }),
+    };
+  };
+  return {
+    protection: sealed('protection', Protection),
+    restore: sealed('restore', Restore),
+    source: (id) => sealed(`source ${id}`, Access),
+  };
+}

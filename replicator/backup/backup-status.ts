@@ -1,0 +1,81 @@
+/** What `status`, the metrics and the dashboard say about the backups. It holds no secret. */
+import { type Clock, isRecent } from '#common';
+import type { BackupRecords, Protection, Restore } from './backup-records.ts';
+import { placeOf } from './repository/file-store.ts';
+import type { Findings } from './schemas.ts';
+
+interface Stored {
+  /** Absent unless the cloud is protected. */
+  readonly protection?:
+    | (Omit<Protection, 'access' | 'writer' | 'damagedFiles'> & {
+        readonly place: string;
+        readonly endpoint: string;
+      })
+    | undefined;
+  /** Present from the restore of the whole cloud until it is protected again. */
+  readonly restore?: Restore | undefined;
+}
+
+export interface BackupStatus extends Stored {
+  /** Why the backups cannot be relied on. */
+  readonly problems: readonly string[];
+  /** What they leave out by design or by choice. */
+  readonly notes: readonly string[];
+}
+
+const taskNames = {
+  backup: 'the backup',
+  verify: 'the verification of the backup',
+  prune: 'the pruning of old backups',
+};
+const lateUsMin = 3_600_000_000;
+
+export async function readBackupStatus(
+  records: BackupRecords,
+  clock: Clock,
+): Promise<BackupStatus> {
+  const stored = await readStored(records);
+  return { ...stored, problems: problemsOf(stored, clock), notes: notesOf(stored) };
+}
+
+async function readStored(records: BackupRecords): Promise<Stored> {
+  const found = await records.protection.find();
+  if (found === undefined) return { restore: await records.restore.find() };
+  const { access, writer: _, damagedFiles: __, ...rest } = found;
+  return {
+    protection: { ...rest, place: placeOf(access.target), endpoint: access.target.endpoint },
+  };
+}
+
+export function linesOf(heading: string, findings: Findings | undefined): string[] {
+  const { count = 0, examples = [] } = findings ?? {};
+  const more = count > examples.length ? [`${count - examples.length} more`] : [];
+  return [...examples, ...more].map((text) => `${heading} ${text}`);
+}
+
+function problemsOf({ protection, restore }: Stored, clock: Clock): string[] {
+  if (protection === undefined) return linesOf('the restore has left out', restore?.failures);
+  const { errors, newest, proof, plan } = protection;
+  const everyUs = plan.everyMs * 1000;
+  const isLate =
+    newest && !isRecent(clock, newest.finishedUs, everyUs + Math.max(everyUs, lateUsMin));
+  const damage = linesOf(`backup ${proof?.id} is damaged in`, proof?.damage);
+  return [
+    ...errors.map(({ task, message }) => `${taskNames[task]} has failed: ${message}`),
+    ...(isLate ? ['a scheduled backup is overdue. See `pileus backup status`'] : []),
+    ...linesOf('the newest backup could not read', newest?.failures),
+    ...damage,
+    ...damage.slice(0, 1).map(() => 'to send the damaged parts again now: pileus backup run'),
+  ];
+}
+
+function notesOf({ protection, restore }: Stored): string[] {
+  const labels = protection?.plan.excluded.map(({ label }) => label) ?? [];
+  return [
+    ...linesOf('the newest backup lacks', protection?.newest?.omissions),
+    ...(labels.length > 0 ? [`excluded from backups: ${labels.join(', ')}`] : []),
+    ...(restore?.volumesLeft
+      ? [`volumes that are still to be restored: ${restore.volumesLeft}`]
+      : []),
+  ];
+}

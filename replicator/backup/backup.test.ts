@@ -1,0 +1,240 @@
+/** Backs up, verifies and restores the buckets of a cloud in memory. */
+// @slow
+import { buffer } from 'node:stream/consumers';
+import { describe, expect, test } from 'vitest';
+import { Failure, seededRandom } from '#common';
+import { withCode } from '#common/testing/failures';
+import { isImporting } from '#objects';
+import { chunkBytes } from './repository/bodies.ts';
+import { restoreBuckets, restoreVolumes } from './restoring/restore-cloud.ts';
+import { testAccess } from './testing/memory-files.ts';
+import {
+  account,
+  dataOf,
+  idsOf,
+  keepMs,
+  largestOf,
+  openSite,
+  protectedSite,
+  remove,
+  restored,
+  type Site,
+} from './testing/site.ts';
+
+const away = () => new Failure('unreachable', 'backup-target-away', 'The target is down');
+
+describe('a restored bucket', () => {
+  test('has all versions, with their IDs and encryption, before and after its copy', async () => {
+    const site = await protectedSite({ isVersioned: true });
+    const { encryption } = site.objects;
+    const keys = { customer: Buffer.alloc(32, 1) };
+    for (const name of ['a', 'a', 'a/', 'a-b/c', 'a/b', '../x', '\u0001', '😀', 'gone'])
+      await site.put(name, `secret words of ${name}`.repeat(name.length * 2));
+    await site.put('empty', '');
+    await remove(site, 'gone');
+    await site.put('master', 'x'.repeat(500), {
+      metadata: { color: 'red' },
+      encryption: await encryption.forWrite({ kind: 'AES256', metadata: true }),
+    });
+    await site.put('customer', 'y'.repeat(500), {
+      encryption: await encryption.forWrite({ kind: 'SSE-C', customerKey: keys.customer }),
+    });
+    expect((await site.work()).problems).toEqual([]);
+    expect([...site.files].join()).not.toMatch(/secret words|photos|control plane/);
+    const other = await restored(site);
+    const ref = { container: await other.open(), name: 'customer' };
+    await expect(other.objects.objects.get(ref)).rejects.toThrow(withCode('encryption-key-needed'));
+    const list = async (one: Site) =>
+      (
+        await one.objects.containers.list(await one.open(), { delimiter: '/', limit: 99 })
+      ).entries.map(({ name, prefix }) => name ?? prefix);
+    expect(await list(other)).toEqual(await list(site));
+    expect(await other.read('photos', keys)).toEqual(await site.read('photos', keys));
+    await other.clock.advance(10_000);
+    expect(isImporting(await other.open())).toBe(false);
+    site.files.clear();
+    expect(await other.read('photos', keys)).toEqual(await site.read('photos', keys));
+  });
+
+  test('replaces no bucket, and lacks the rules that delete objects', async () => {
+    const site = await protectedSite();
+    const system = { 's3-lifecycle': 'rules', 'read-acl': 'somebody' };
+    await site.objects.containers.update(await site.open(), () => ({ system }));
+    await site.work();
+    await expect(site.call('backup-restore-bucket', { name: 'photos' })).rejects.toThrow(
+      withCode('container-exists'),
+    );
+    expect((await site.open()).system).toEqual(system);
+    await site.call('backup-restore-bucket', { name: 'photos', to: 'old' });
+    expect(Object.keys((await site.open('old')).system)).toEqual([
+      'read-acl',
+      'import',
+      'importing',
+    ]);
+  });
+
+  test('fails a read whose file is missing, and does not complete', async () => {
+    const site = await protectedSite();
+    await site.put('a', 'x'.repeat(5_000));
+    await site.work();
+    site.files.delete(largestOf(site)[0]);
+    const other = await restored(site);
+    await expect(other.read()).rejects.toThrow(withCode('import-source-failed'));
+    await other.clock.advance(20_000);
+    expect(await other.work()).toMatchObject({ restoringBuckets: 1, isRestoreStuck: true });
+  });
+});
+
+test('every backup within the retention restores, through random changes and pruning', async () => {
+  const site = await protectedSite();
+  const random = seededRandom(3);
+  // Long metadata makes several leaves of few objects.
+  const metadata = { filler: 'f'.repeat(60_000) };
+  const states = new Map<string, string[]>();
+  for (let round = 0; round < 9; round++) {
+    for (let change = 0; change < (round % 4 === 0 ? 70 : 6); change++) {
+      const name = `key-${random.below(60)}`;
+      if (random.unit() < (round === 4 ? 0.9 : 0.2)) await remove(site, name);
+      else await site.put(name, `${round} ${change} `.repeat(random.below(40)), { metadata });
+    }
+    const { protection, problems } = await site.backUp();
+    expect(problems).toEqual([]);
+    states.set(protection?.newest?.id ?? '', await site.read());
+    const ids = await idsOf(site);
+    expect(ids).toEqual([...states.keys()].slice(-3));
+    const oldest = await (await restored(site, ids[0])).read();
+    expect(oldest.join() === states.get(ids[0] ?? '')?.join()).toBe(true);
+    await site.clock.advance(keepMs * 0.6);
+  }
+});
+
+describe('a backup', () => {
+  test('sends only what has changed', async () => {
+    const site = await protectedSite();
+    for (let at = 0; at < 300; at++) await site.put(`key-${at}`, `${at}`.padEnd(1_000));
+    await site.work();
+    for (const at of [5, 150, 280]) await site.put(`key-${at}`, 'new'.padEnd(1_000));
+    expect((await site.backUp()).protection?.newest?.sentBytes).toBeLessThan(4_000);
+  });
+
+  test('goes on within a large object, which is then read across its chunks', async () => {
+    const site = await protectedSite();
+    const body = Buffer.alloc(chunkBytes + 100, 'abcdefg');
+    await site.put('large', body);
+    const { put } = site.store;
+    site.store.put = (name, chunks) =>
+      name.endsWith('.1') ? Promise.reject(away()) : put(name, chunks);
+    expect((await site.work()).problems).toEqual(['the backup has failed: The target is down']);
+    expect(await idsOf(site)).toEqual([]);
+    site.store.put = put;
+    await site.clock.advance(31_000);
+    const { problems, protection } = await site.work();
+    expect(problems).toEqual([]);
+    expect(protection?.newest?.sentBytes).toBeLessThan(2_000);
+    const other = await restored(site);
+    const got = await other.objects.objects.get({ container: await other.open(), name: 'large' });
+    const from = chunkBytes - 10;
+    expect(await buffer(got.read(from, 50))).toEqual(body.subarray(from, from + 50));
+  });
+
+  test.each(['the same bucket', 'a new bucket of its name'])('resumes in %s', async (which) => {
+    const site = await protectedSite();
+    const names = Array.from({ length: 45 }, (_, at) => `key-${10 + at}`);
+    for (const name of names) await site.put(name, name, { metadata: { a: 'f'.repeat(60_000) } });
+    const before = await site.read();
+    const startedUs = site.clock.latestUs();
+    await site.job.step(site.signal);
+    await site.clock.advance(30_000);
+    await site.job.step(site.signal);
+    const done = site.job.activity?.objects;
+    site.job.interrupt();
+    if (which !== 'the same bucket') {
+      for (const name of names) await remove(site, name);
+      await site.objects.containers.delete(account, 'photos');
+      await site.objects.containers.create({ account, name: 'photos' });
+      await site.put('private', 'x');
+      before.splice(done ?? 0);
+    }
+    expect((await site.work()).protection?.newest).toMatchObject({
+      startedUs,
+      objects: before.length,
+    });
+    expect((await (await restored(site)).read()).join() === before.join()).toBe(true);
+  });
+
+  test('has an object that is replaced between its listing and its read', async () => {
+    const site = await protectedSite();
+    for (let at = 10; at < 30; at++)
+      await site.put(`key-${at}`, 'old', { metadata: { a: 'f'.repeat(60_000) } });
+    await site.job.step(site.signal);
+    await site.clock.advance(1);
+    await site.put('key-29', 'newer');
+    await site.work();
+    expect((await (await restored(site)).read()).at(-1)).toBe('key-29 null true {} newer');
+  });
+
+  test('names what it cannot read, and then displaces no complete backup', async () => {
+    const site = await protectedSite();
+    await site.put('bad', 'first'.repeat(100));
+    await site.work();
+    const [complete] = await idsOf(site);
+    await site.put('bad', 'second'.repeat(100));
+    await site.put('good', 'inline');
+    site.blobs.stream = () => {
+      throw new Failure('corrupt', 'data-lost', 'The blob is lost');
+    };
+    for (let round = 0; round < 3; round++) {
+      await site.clock.advance(2 * keepMs);
+      expect((await site.backUp()).problems).toEqual([
+        'the newest backup could not read object AUTH_a/photos/bad: The blob is lost',
+      ]);
+    }
+    expect(await idsOf(site)).toContain(complete);
+    expect(await (await restored(site)).read()).toContain('good null true {} inline');
+  });
+
+  test('leaves out an excluded bucket, and says so', async () => {
+    const site = await protectedSite();
+    await site.protect({ exclude: [{ id: 'AUTH_a/photos', label: 'bucket photos' }] });
+    expect(await site.work()).toMatchObject({
+      notes: ['excluded from backups: bucket photos'],
+      protection: { newest: { buckets: 0 }, plan: { keepMs } },
+    });
+  });
+});
+
+test.each(['flipped', 'deleted'])('any %s file is found, and is not built on', async (how) => {
+  for (let at = 0; at < 5; at++) {
+    const site = await protectedSite();
+    await site.put('small', 'x');
+    await site.put('large', 'y'.repeat(1_100_000));
+    await site.work();
+    expect(dataOf(site)).toHaveLength(5);
+    const [name = '', bytes = Buffer.alloc(0)] = dataOf(site)[at] ?? [];
+    if (how === 'deleted') site.files.delete(name);
+    else bytes.writeUInt8(bytes.readUInt8(20) ^ 1, 20);
+    expect((await site.call('backup-verify', { isFull: true })).damage.count).toBe(1);
+    expect((await site.work()).problems[0]).toContain(name);
+    expect((await site.backUp()).problems).toEqual([]);
+    expect((await (await restored(site)).read()).join() === (await site.read()).join()).toBe(true);
+  }
+});
+
+test('a restored cloud writes only when it is told to, and then its original stops', async () => {
+  const site = await protectedSite();
+  await site.put('a', 'body');
+  await site.objects.containers.makeInternal(await site.open());
+  const id = (await site.work()).protection?.newest?.id ?? '';
+  const before = new Map(site.files);
+  const other = openSite({ files: site.files, seed: 2 });
+  const order = { version: 1, access: testAccess, id } as const;
+  await restoreBuckets(other.parts, order);
+  await restoreVolumes(other.parts, order, other.signal);
+  await expect(other.protect()).rejects.toThrow(withCode('restore-running'));
+  await other.clock.advance(10_000);
+  expect(await other.work()).toMatchObject({ restoringBuckets: 0, restore: { id } });
+  expect(site.files).toEqual(before);
+  expect((await other.protect()).protection?.plan.keepMs).toBe(keepMs);
+  expect((await other.work()).protection?.newest?.objects).toBe(1);
+  expect((await site.backUp()).problems).toEqual([expect.stringContaining('A restored copy')]);
+});

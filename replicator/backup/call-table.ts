@@ -1,0 +1,49 @@
+/** The operator calls behind `pileus backup`. They run on the controller. */
+import { Type } from 'typebox';
+import { flag, integer, name, optional, takes, text } from '#wire/operator/call-table';
+import type { Task } from './backup-records.ts';
+import type { BackupStatus } from './backup-status.ts';
+import { Access, type BackupSummary, Exclusion, type Proof } from './schemas.ts';
+
+export interface BackupActivity extends BackupStatus {
+  readonly restoringBuckets: number;
+  /** Every bucket that is left needs the operator. */
+  readonly isRestoreStuck: boolean;
+  readonly running?:
+    | { readonly task: Task; readonly objects: number; readonly sentBytes: number }
+    | undefined;
+}
+
+const duration = optional(integer(1_000, 100 * 366 * 86_400_000));
+/** Without `repository`, that of the protection. */
+const choice = {
+  repository: optional(Access),
+  id: optional(name),
+  atMs: optional(integer(0, 9e12)),
+};
+const named = { ...choice, name: text(512), to: optional(name), project: optional(name) };
+
+export const backupCallTable = {
+  'backup-protect': takes({
+    repository: optional(Access),
+    everyMs: duration,
+    keepMs: duration,
+    exclude: Type.Array(Exclusion, { maxItems: 1_000 }),
+    includesAll: flag,
+  }).returns<BackupActivity>(),
+  'backup-unprotect': takes({}).returns<object>(),
+  'backup-run': takes({}).returns<BackupActivity>(),
+  'backup-status': takes({}).returns<BackupActivity>(),
+  'backup-list': takes({}).returns<{ id: string; summary: BackupSummary | undefined }[]>(),
+  'backup-verify': takes({ ...choice, isFull: flag }).returns<Proof>(),
+  'backup-restore-bucket': takes(named).returns<{
+    readonly from: BackupSummary;
+    readonly account: string;
+    readonly name: string;
+    readonly hadRules: boolean;
+  }>(),
+  'backup-restore-volume': takes(named).returns<{
+    readonly from: BackupSummary;
+    readonly name: string;
+  }>(),
+};

@@ -1,0 +1,41 @@
+/** What a cloud's backup needs from the workflow of volume backups. `server/` provides it. */
+import type { FileStore } from './repository/file-store.ts';
+
+export interface BackedUpVolume {
+  /** As users know it. */
+  readonly name: string;
+  readonly sizeBytes: number;
+  /** All that a restore needs besides the store. */
+  readonly record: string;
+}
+
+export interface VolumeWork {
+  /** It encrypts, and holds nothing but the backups of volumes. */
+  readonly store: FileStore;
+  readonly signal: AbortSignal;
+}
+
+export interface CloudVolumes {
+  /** The project's first volume after this ID, including the disks of servers and images. */
+  findNext(
+    project: string,
+    afterId: string,
+  ): Promise<{ readonly id: string; readonly name: string } | undefined>;
+  /** Can be repeated. Undefined if the volume has been deleted. */
+  backUp(
+    work: VolumeWork,
+    request: { readonly id: string; readonly backupId: string },
+  ): Promise<BackedUpVolume | undefined>;
+  /** Reads all of it or a sample, and returns the number of bytes. The next backup repairs it. */
+  verify(work: VolumeWork, volume: BackedUpVolume, isFull: boolean): Promise<number>;
+  /** Deletes what only backups with a lower ID need. */
+  prune(work: VolumeWork, firstKeptId: string): Promise<void>;
+  /** Under its own ID, or as a new volume of the volume API. Can be repeated. */
+  restore(
+    work: VolumeWork,
+    volume: BackedUpVolume,
+    as?: { readonly name: string; readonly project: string },
+  ): Promise<void>;
+  /** Releases what the volumes of these projects keep for their next backup. */
+  release(projects: readonly string[]): Promise<void>;
+}

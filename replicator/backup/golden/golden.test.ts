@@ -1,0 +1,33 @@
+import * as fs from 'node:fs';
+import { expect, test } from 'vitest';
+import { withCode } from '#common/testing/failures';
+import { createRepository, unlock } from '../repository/key-file.ts';
+import { testAccess } from '../testing/memory-files.ts';
+import { openSite } from '../testing/site.ts';
+
+function goldenSite() {
+  const text = fs.readFileSync(new URL('cloud-backup-1.json', import.meta.url), 'utf8');
+  const { files, versions }: { files: [string, string][]; versions: string[] } = JSON.parse(text);
+  const bytes = new Map(files.map(([name, one]) => [name, Buffer.from(one, 'base64')]));
+  const site = openSite({ files: bytes, seed: 2 });
+  return { ...site, versions, target: testAccess.target };
+}
+
+test('version 1 opens with its passphrase, also after the loss of one key file', async () => {
+  const site = goldenSite();
+  site.files.delete('key');
+  await expect(unlock(site, ['another'])).rejects.toThrow(withCode('wrong-passphrase'));
+  const repository = await unlock(site, ['grüne Wiese']);
+  await site.call('backup-restore-bucket', { repository, name: 'photos' });
+  expect(await site.read()).toEqual(site.versions);
+  const proof = await site.call('backup-verify', { repository, isFull: true });
+  expect(proof).toMatchObject({ objects: 4, damage: { count: 0 } });
+});
+
+test('no repository is created over other files', async () => {
+  const site = goldenSite();
+  const { random } = site.objects.internals.context;
+  await expect(createRepository(site, { passphrase: 'p', cloudId: 'c', random })).rejects.toThrow(
+    withCode('bad-backup-place'),
+  );
+});

@@ -1,0 +1,62 @@
+/** Starts the protection of a cloud, or changes it. What the request omits stays as it is. */
+import { Failure, randomHex } from '#common';
+import type { ArgumentsOf } from '#wire/operator/call-table';
+import type { Protection } from './backup-records.ts';
+import type { backupCallTable } from './call-table.ts';
+import { type CloudParts, openRepository } from './cloud-parts.ts';
+import { listBackups } from './repository/manifests.ts';
+import { claimRepository } from './repository/writer.ts';
+import { listRestoringBuckets } from './restoring/source-name.ts';
+import { type Access, defaultPlan, type Plan } from './schemas.ts';
+
+type Request = ArgumentsOf<typeof backupCallTable, 'backup-protect'>;
+
+export const notProtected = (): Failure =>
+  new Failure(
+    'missing',
+    'not-protected',
+    'The cloud has no backup target. Name one with `pileus backup protect s3://BUCKET/PREFIX`',
+  );
+
+export async function protect(parts: CloudParts, request: Request): Promise<void> {
+  const { records } = parts;
+  const claimed = request.repository && (await claim(parts, request.repository));
+  await records.protection.update((present) => {
+    const isSame = claimed === undefined || claimed.writer === present?.writer;
+    const found = isSame ? present : claimed;
+    if (found === undefined) throw notProtected();
+    const { prunedUs: _, ...base } = found;
+    // A plan reaches the target with a backup, and a restored cloud goes on with it.
+    const changes = { plan: planOf(base.plan, request), requests: base.requests + 1, errors: [] };
+    return { ...base, ...changes, access: request.repository ?? base.access };
+  });
+  await records.restore.update(() => undefined);
+}
+
+async function claim(parts: CloudParts, access: Access): Promise<Protection> {
+  const { records } = parts;
+  // Imports that run take the new keys, also if the rest is refused.
+  await records.source(access.id).update((known) => known && access);
+  const restore = await records.restore.find();
+  if (restore && restore.volumesLeft + (await listRestoringBuckets(parts)).length > 0)
+    throw new Failure(
+      'conflict',
+      'restore-running',
+      'The cloud is still being restored, and its backup would lack data. Wait until `pileus backup status` shows the end',
+    );
+  const present = await records.protection.find();
+  const repository = openRepository(parts, access);
+  const isKnown = present?.access.id === access.id;
+  const writer = isKnown ? present.writer : randomHex(repository.random, 16);
+  // The default retention must not prune what an earlier plan was keeping.
+  const last = (await listBackups(repository)).findLast(({ manifest }) => manifest)?.manifest;
+  await claimRepository(repository, writer);
+  const plan = last?.plan ?? present?.plan ?? defaultPlan;
+  return { access, writer, plan, requests: 0, damagedFiles: [], errors: [] };
+}
+
+function planOf(plan: Plan, request: Request): Plan {
+  const { everyMs = plan.everyMs, keepMs = plan.keepMs } = request;
+  const all = [...(request.includesAll ? [] : plan.excluded), ...request.exclude];
+  return { everyMs, keepMs, excluded: [...new Map(all.map((one) => [one.id, one])).values()] };
+}

@@ -1,0 +1,48 @@
+/** The files below one prefix of a backup target. */
+import { type Static, Type } from 'typebox';
+
+export interface ByteRange {
+  readonly offset: number;
+  readonly length: number;
+}
+
+export interface FileStore {
+  /** Resolves when the file is durable. */
+  put(name: string, chunks: readonly Buffer[]): Promise<void>;
+  /** Fails with `missing` if there is no such file. */
+  get(name: string, range?: ByteRange): Promise<Buffer>;
+  has(name: string): Promise<boolean>;
+  delete(name: string): Promise<void>;
+  /** The direct children of `folder`, which is empty or ends in a slash. Folders have no size. */
+  list(folder: string): Promise<readonly { readonly name: string; readonly bytes?: number }[]>;
+}
+
+const optionalText = Type.Optional(Type.String());
+
+export const BackupTarget = Type.Object({
+  endpoint: Type.String(),
+  accessKey: Type.String(),
+  secretKey: Type.String(),
+  sessionToken: optionalText,
+  region: optionalText,
+  caFile: optionalText,
+  bucket: Type.String(),
+  /** Without a slash at either end. It may be empty. */
+  prefix: Type.String(),
+});
+export type BackupTarget = Static<typeof BackupTarget>;
+
+export type OpenStore = (target: BackupTarget, signal?: AbortSignal) => FileStore;
+
+export const placeOf = ({ bucket, prefix }: BackupTarget): string =>
+  `s3://${bucket}${prefix && '/'}${prefix}`;
+
+export function below(store: FileStore, prefix: string): FileStore {
+  return {
+    put: (name, chunks) => store.put(prefix + name, chunks),
+    get: (name, range) => store.get(prefix + name, range),
+    has: (name) => store.has(prefix + name),
+    delete: (name) => store.delete(prefix + name),
+    list: (folder) => store.list(prefix + folder),
+  };
+}

@@ -1,0 +1,93 @@
+/**
+ * Reads the sorted index of a backup. The manifest names branches, a branch names leaves, and a
+ * leaf is a list of files, each with the changes to those before it.
+ */
+import { LRUCache } from 'lru-cache';
+import { type Static, Type } from 'typebox';
+import { Compile } from 'typebox/compile';
+import { compareUtf8, type Failure } from '#common';
+import { Entry, type Keyed } from './entries.ts';
+import { pathOf, type Repository, unlessDamaged } from './repository.ts';
+
+export const IndexNode = Type.Object({ last: Type.String(), files: Type.Array(Type.String()) });
+export type IndexNode = Static<typeof IndexNode>;
+
+/** With it, a walk passes over the parts of the index that are damaged. */
+export type OnDamage = (damage: Failure) => void;
+
+const branchFile = Compile(Type.Array(IndexNode));
+const leafFile = Compile(Type.Array(Type.Tuple([Type.String(), Type.Union([Entry, Type.Null()])])));
+
+export class IndexReader {
+  private readonly branches: readonly IndexNode[];
+  private readonly leavesOf: (branch: IndexNode) => Promise<readonly IndexNode[]>;
+  readonly entriesOf: (leaf: IndexNode) => Promise<readonly Keyed[]>;
+
+  constructor(repository: Repository, branches: readonly IndexNode[], cachedMax = 1) {
+    this.branches = branches;
+    this.leavesOf = cached(cachedMax, ({ files: [file = ''] }) =>
+      repository.readJson(pathOf(file), branchFile),
+    );
+    this.entriesOf = cached(cachedMax, (leaf) => readLeaf(repository, leaf));
+  }
+
+  /** Starts with the leaf that would hold `from`. */
+  async *leaves(from = '', onDamage?: OnDamage): AsyncGenerator<IndexNode, void> {
+    for (const branch of startingAt(this.branches, from, lastOf))
+      yield* startingAt(await orNone(this.leavesOf(branch), onDamage), from, lastOf);
+  }
+
+  /** The entries with this prefix, from the key `from` on. */
+  async *scan(prefix: string, from = prefix, onDamage?: OnDamage): AsyncGenerator<Keyed, void> {
+    for await (const leaf of this.leaves(from, onDamage)) {
+      const entries = await orNone(this.entriesOf(leaf), onDamage);
+      for (const keyed of startingAt(entries, from, ([key]) => key)) {
+        if (!keyed[0].startsWith(prefix)) return;
+        yield keyed;
+      }
+    }
+  }
+}
+
+const lastOf = ({ last }: IndexNode) => last;
+
+export async function orNone<T>(
+  reading: Promise<readonly T[]>,
+  onDamage: OnDamage | undefined,
+): Promise<readonly T[]> {
+  return (await (onDamage ? unlessDamaged(reading, onDamage) : reading)) ?? [];
+}
+
+async function readLeaf(repository: Repository, { files }: IndexNode): Promise<Keyed[]> {
+  const layers = files.map((file) => repository.readJson(pathOf(file), leafFile));
+  const entries = new Map<string, Entry>();
+  for (const [key, entry] of (await Promise.all(layers)).flat())
+    if (entry === null) entries.delete(key);
+    else entries.set(key, entry);
+  return [...entries].sort(([one], [other]) => compareUtf8(one, other));
+}
+
+function* startingAt<T>(sorted: readonly T[], from: string, keyOf: (item: T) => string) {
+  let [low, high] = [0, sorted.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    const item = sorted[middle];
+    if (item !== undefined && compareUtf8(keyOf(item), from) < 0) low = middle + 1;
+    else high = middle;
+  }
+  for (let item = sorted[low]; item !== undefined; item = sorted[++low]) yield item;
+}
+
+function cached<T>(max: number, read: (node: IndexNode) => Promise<T>) {
+  const cache = new LRUCache<string, Promise<T>>({ max });
+  return (node: IndexNode): Promise<T> => {
+    const reading =
+      cache.get(node.last) ??
+      read(node).catch((error: unknown) => {
+        cache.delete(node.last);
+        throw error;
+      });
+    cache.set(node.last, reading);
+    return reading;
+  };
+}

@@ -1,0 +1,87 @@
+/** The repository's key, encrypted with the passphrase. It is stored twice. */
+import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import { Type } from 'typebox';
+import { Value } from 'typebox/value';
+import { Failure, isFailure, type Random, randomHex, tryParseJson } from '#common';
+import { decrypt, encrypt } from '#common/crypto/encrypted-stream';
+import { type Access, repositorySecrets } from '../schemas.ts';
+import { type BackupTarget, type FileStore, placeOf } from './file-store.ts';
+import { newerBackup } from './repository.ts';
+
+const KeyFile = Type.Object({ version: Type.Literal(1), ...repositorySecrets });
+
+interface Place {
+  readonly target: BackupTarget;
+  readonly store: FileStore;
+}
+
+const keyNames = ['key', 'key.copy'];
+
+export async function hasRepository(store: FileStore): Promise<boolean> {
+  for (const name of keyNames) if (await store.has(name)) return true;
+  return false;
+}
+
+export async function unlock(
+  { target, store }: Place,
+  passphrases: readonly string[],
+): Promise<Access> {
+  let refusal = new Failure(
+    'missing',
+    'backup-missing',
+    `${placeOf(target)} holds no backups of a cloud. Give the place of \`backup protect\``,
+  );
+  for (const name of keyNames) {
+    const file = await findFile(store, name);
+    if (file === undefined) continue;
+    try {
+      const plain = await buffer(decrypt(Readable.from([file]), ...passphrases));
+      const content = tryParseJson(plain.toString());
+      if (!Value.Check(KeyFile, content)) throw newerBackup();
+      const { id, cloudId, key } = content;
+      return { target, id, cloudId, key, keyFile: file.toString('base64') };
+    } catch (error) {
+      if (!isFailure(error)) throw error;
+      refusal = error;
+    }
+  }
+  throw refusal;
+}
+
+export async function createRepository(
+  { target, store }: Place,
+  options: { readonly passphrase: string; readonly cloudId: string; readonly random: Random },
+): Promise<Access> {
+  const { cloudId, random } = options;
+  // Pruning deletes files, and must never meet those of somebody else.
+  const [other] = await store.list('');
+  if (other !== undefined)
+    throw new Failure(
+      'conflict',
+      'bad-backup-place',
+      `${placeOf(target)} holds other files, such as ${other.name}. Choose an unused prefix`,
+    );
+  const content = { id: randomHex(random, 8), cloudId, key: randomHex(random, 32) };
+  const plain = Buffer.from(JSON.stringify({ version: 1, ...content }));
+  const file = await buffer(encrypt(Readable.from([plain]), options));
+  const access = { target, ...content, keyFile: file.toString('base64') };
+  await ensureKeyFiles(store, access);
+  return access;
+}
+
+/** Only for the cloud that writes to the repository. */
+export async function ensureKeyFiles(store: FileStore, { keyFile }: Access): Promise<void> {
+  const file = Buffer.from(keyFile, 'base64');
+  for (const name of keyNames)
+    if ((await findFile(store, name))?.equals(file) !== true) await store.put(name, [file]);
+}
+
+async function findFile(store: FileStore, name: string): Promise<Buffer | undefined> {
+  try {
+    return await store.get(name);
+  } catch (error) {
+    if (isFailure(error, 'missing')) return undefined;
+    throw error;
+  }
+}

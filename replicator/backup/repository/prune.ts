@@ -1,0 +1,58 @@
+/**
+ * Deletes the backups that are past the retention, and the files that only they name.
+ *
+ * 1. Find the newest complete backup that ended before the retention began. It shows the state at
+ *    that moment, so it stays, with all later ones.
+ * 2. Mark the files of each of these whose parent is not among them.
+ * 3. Delete the earlier manifests.
+ * 4. Delete the unmarked files of earlier generations.
+ *
+ * Invariant: a backup names only files of its own generation and files that its parent names. So
+ * the marks also cover all later backups, and one that is being written.
+ */
+import { inParallel } from '#common';
+import { filesOf } from './bodies.ts';
+import { FileSet, listDataFiles } from './data-files.ts';
+import { IndexReader } from './index-reader.ts';
+import { type ListedBackup, listBackups, type Manifest, manifestPath } from './manifests.ts';
+import { generationOf, pathOf, type Repository } from './repository.ts';
+
+const inFlightMax = 8;
+
+/** Yields between steps. Returns the oldest generation that is left, if any was due. */
+export async function* prune(
+  repository: Repository,
+  keptSinceUs: number,
+): AsyncGenerator<undefined, string | undefined> {
+  const { store } = repository;
+  const all = await listBackups(repository);
+  const isBase = ({ manifest }: ListedBackup) =>
+    manifest?.summary.failures.count === 0 && manifest.summary.finishedUs < keptSinceUs;
+  const base = all.findLast(isBase);
+  if (base === undefined) return undefined;
+  const oldest = generationOf(base.id);
+  const kept = all.filter(({ id }) => generationOf(id) >= oldest);
+  const manifests = new Map(kept.map(({ id, manifest }) => [id, manifest]));
+  const marks = new FileSet(repository.random);
+  for (const manifest of manifests.values())
+    if (manifest !== undefined && manifests.get(manifest.parent) === undefined)
+      yield* mark(repository, manifest, marks);
+  for (const { id } of all) if (!manifests.has(id)) await store.delete(manifestPath(id));
+  for await (const files of listDataFiles(repository)) {
+    const unused = files.filter((file) => generationOf(file) < oldest && !marks.mayHave(file));
+    await inParallel(unused, inFlightMax, (file) => store.delete(pathOf(file)));
+    yield;
+  }
+  return oldest;
+}
+
+/** Fails if any part of the index cannot be read. */
+async function* mark(repository: Repository, { control, branches }: Manifest, marks: FileSet) {
+  marks.add([...filesOf(control), ...branches.flatMap(({ files }) => files)]);
+  const index = new IndexReader(repository, branches);
+  for await (const leaf of index.leaves()) {
+    marks.add(leaf.files);
+    for (const [, { body }] of await index.entriesOf(leaf)) if (body) marks.add(filesOf(body));
+    yield undefined;
+  }
+}

@@ -1,0 +1,19 @@
+/** One cloud writes to a repository. A restored one can take it over from its original. */
+import { Failure } from '#common';
+import { type Repository, unlessDamaged } from './repository.ts';
+
+const name = 'writer';
+
+export const claimRepository = (repository: Repository, writer: string): Promise<void> =>
+  repository.write(name, Buffer.from(writer));
+
+export async function checkWriter(repository: Repository, writer: string): Promise<void> {
+  const found = (await unlessDamaged(repository.read(name)))?.toString();
+  if (found === writer) return;
+  const cause =
+    found === undefined
+      ? 'The backup target has been emptied or damaged'
+      : 'A restored copy of this cloud now writes to the backup target';
+  const message = `${cause}. Check it, and run \`pileus backup protect PLACE\` again`;
+  throw new Failure('conflict', 'backup-target-changed', message);
+}

@@ -1,0 +1,149 @@
+/** A bucket of a backup, as the source of an import. */
+import { LRUCache } from 'lru-cache';
+import { afterPrefix, compareUtf8, isFailure, messageOf } from '#common';
+import {
+  type ContainerName,
+  type ImportSource,
+  type SourceBucket,
+  type SourceEntry,
+  type SourceObject,
+  type SourceRange,
+  sourceFailure,
+  versioningOf,
+  withoutEncryption,
+} from '#objects';
+import { decodeSummary, historyMax, holdsObject } from '#objects/for-replicator';
+import { readBody } from '../repository/bodies.ts';
+import { bucketKey, type Entry, parseObjectKey } from '../repository/entries.ts';
+import { IndexReader } from '../repository/index-reader.ts';
+import type { Manifest } from '../repository/manifests.ts';
+import type { Repository } from '../repository/repository.ts';
+import { decodeVersion, storedRowOf } from '../stored-versions.ts';
+
+/** By version ID, the newest first. */
+type History = ReadonlyMap<string, Entry>;
+
+const cachedLeavesMax = 32;
+const pageMax = 1_000;
+
+/** What all imports from one backup share. */
+export class OpenBackup {
+  readonly repository: Repository;
+  readonly index: IndexReader;
+  /** An import looks up each version of a key by itself. */
+  private readonly histories = new LRUCache<string, History>({
+    max: 100,
+    maxSize: 2 * historyMax,
+    sizeCalculation: ({ size }) => size + 1,
+  });
+
+  constructor(repository: Repository, { branches }: Manifest) {
+    this.repository = repository;
+    this.index = new IndexReader(repository, branches, cachedLeavesMax);
+  }
+
+  /** A key that changed while it was read may have a version twice, or two latest ones. */
+  async historyOf(bucket: ContainerName, name: string): Promise<History> {
+    const prefix = `${bucketKey(bucket)}${name}\0`;
+    const known = this.histories.get(prefix);
+    if (known !== undefined) return known;
+    const history = new Map<string, Entry>();
+    let hasLatest = false;
+    for await (const [, entry] of this.index.scan(prefix)) {
+      const { versionId = 'null' } = decodeSummary(storedRowOf(name, entry.row ?? ''));
+      if (history.has(versionId)) continue;
+      history.set(versionId, hasLatest ? { ...entry, isLatest: false } : entry);
+      hasLatest ||= entry.isLatest === true;
+      if (history.size === historyMax) break;
+    }
+    this.histories.set(prefix, history);
+    return history;
+  }
+}
+
+export class BackupSource implements ImportSource {
+  readonly companions = [];
+  private readonly open: () => Promise<OpenBackup>;
+  private readonly bucket: ContainerName;
+
+  constructor(open: () => Promise<OpenBackup>, bucket: ContainerName) {
+    this.open = open;
+    this.bucket = bucket;
+  }
+
+  async inspect(): Promise<SourceBucket | undefined> {
+    const { index } = await this.open().catch(asSourceFailure);
+    const { value } = await index.scan(bucketKey(this.bucket)).next().catch(asSourceFailure);
+    const record = value ? value[1].bucket : undefined;
+    return record && { ...record, versioning: versioningOf(record) };
+  }
+
+  async *list(range: SourceRange): AsyncIterable<readonly SourceEntry[]> {
+    const page: SourceEntry[] = [];
+    const limit = Math.min(range.limit, pageMax);
+    for await (const entry of fromSource(this.entries(range)))
+      if (page.push(entry) >= limit) yield page.splice(0);
+    yield page;
+  }
+
+  async find(name: string, versionId?: string): Promise<SourceObject | undefined> {
+    const backup = await this.open().catch(asSourceFailure);
+    const history = await backup.historyOf(this.bucket, name).catch(asSourceFailure);
+    const { row, body } = (versionId ? history.get(versionId) : latestOf(history)) ?? {};
+    if (row === undefined) return undefined;
+    const { info, version } = decodeVersion(name, row);
+    if (version?.kind !== 'object') return undefined;
+    return {
+      info: { ...info, system: withoutEncryption(info.system) },
+      storedFields: info.system,
+      isEncrypted: false,
+      hasMd5Etag: false,
+      read: (offset, length) =>
+        fromSource(body ? readBody(backup.repository, body, { offset, length }) : []),
+    };
+  }
+
+  private async *entries(range: SourceRange): AsyncGenerator<SourceEntry, void> {
+    const { prefix, delimiter, marker, versions } = range;
+    const backup = await this.open();
+    const base = bucketKey(this.bucket);
+    // The byte 1 passes a name's versions, and for the empty name the bucket's own entry.
+    let from: string | undefined = compareUtf8(marker, prefix) < 0 ? prefix : `${marker}\u0001`;
+    while (from !== undefined) {
+      const { value } = await backup.index.scan(base + prefix, base + from).next();
+      if (!value) return;
+      const { name } = parseObjectKey(value[0]);
+      const entries = summariesOf(name, await backup.historyOf(this.bucket, name), versions);
+      const cut = delimiter && entries.length > 0 ? name.indexOf(delimiter, prefix.length) : -1;
+      const folder = name.slice(0, cut + delimiter.length);
+      yield* cut < 0 ? entries : [{ prefix: folder }];
+      from = cut < 0 ? `${name}\u0001` : afterPrefix(folder);
+    }
+  }
+}
+
+const latestOf = (history: History) => history.values().find(({ isLatest }) => isLatest);
+
+function summariesOf(name: string, history: History, hasVersions: boolean): SourceEntry[] {
+  const latest = latestOf(history);
+  const chosen = hasVersions ? [...history] : latest ? [['null', latest] as const] : [];
+  return chosen.flatMap(([versionId, { row = '', isLatest = false }]) => {
+    const stored = storedRowOf(name, row);
+    const isDeleteMarker = !holdsObject(stored);
+    if (isDeleteMarker && !hasVersions) return [];
+    return { ...decodeSummary(stored), versionId, isLatest, isDeleteMarker };
+  });
+}
+
+/** A missing file must never look like a missing object. */
+function asSourceFailure(cause: unknown): never {
+  throw isFailure(cause) ? sourceFailure(messageOf(cause), { cause }) : cause;
+}
+
+async function* fromSource<T>(items: AsyncIterable<T> | Iterable<T>): AsyncGenerator<T, void> {
+  try {
+    yield* items;
+  } catch (error) {
+    asSourceFailure(error);
+  }
+}

@@ -1,0 +1,42 @@
+/** Adds backups to the sources that imports can read. */
+import { LRUCache } from 'lru-cache';
+import { onceSuccessful } from '#common/work/once-successful';
+import { type ImportHost, sourceFailure } from '#objects';
+import { backupRecords } from '../backup-records.ts';
+import { type CloudParts, openRepository } from '../cloud-parts.ts';
+import { readManifest } from '../repository/manifests.ts';
+import { BackupSource, OpenBackup } from './backup-source.ts';
+import { parseSourceName } from './source-name.ts';
+
+const openMax = 4;
+/** After this time a backup is opened again, with the target's present keys. */
+const openMsMax = 60_000;
+
+export function withBackupSources(
+  parts: Pick<CloudParts, 'objects' | 'openStore'> & { readonly secret: Buffer },
+  openOther: ImportHost['open'],
+): ImportHost['open'] {
+  const { clock, random } = parts.objects.internals.context;
+  const records = backupRecords(parts.objects.records, parts.secret, random);
+  const opened = new LRUCache<string, { atMs: number; open: () => Promise<OpenBackup> }>({
+    max: openMax,
+  });
+  return (request) => {
+    const named = parseSourceName(request.source);
+    if (named === undefined) return openOther(request);
+    let known = opened.get(request.source);
+    if (known === undefined || clock.monotonicMs() - known.atMs > openMsMax) {
+      const open = onceSuccessful(async () => {
+        const access = await records.source(named.repositoryId).find();
+        if (access === undefined)
+          throw sourceFailure('The cloud lacks the keys of this backup. Restore the bucket again');
+        const repository = openRepository(parts, access);
+        return new OpenBackup(repository, await readManifest(repository, named.id));
+      });
+      known = { atMs: clock.monotonicMs(), open };
+      opened.set(request.source, known);
+    }
+    const [account = '', name = ''] = request.bucket.split('/');
+    return new BackupSource(known.open, { account, name });
+  };
+}

@@ -1,0 +1,78 @@
+/** Restores one bucket or volume into a running cloud. */
+import { Failure } from '#common';
+import { isInternal } from '#objects/for-replicator';
+import type { CloudParts } from '../cloud-parts.ts';
+import { IndexReader, type OnDamage } from '../repository/index-reader.ts';
+import type { Manifest } from '../repository/manifests.ts';
+import type { Repository } from '../repository/repository.ts';
+import type { Access } from '../schemas.ts';
+import { bucketsOf, volumesOf } from './contents.ts';
+import { restoreBucket, withoutRules } from './restore-bucket.ts';
+import { sourceName } from './source-name.ts';
+
+export interface NamedRestore {
+  readonly access: Access;
+  readonly repository: Repository;
+  readonly manifest: Manifest;
+  readonly signal: AbortSignal;
+  /** A name, a volume's ID, or a bucket's account, a slash and its name. */
+  readonly name: string;
+  readonly to?: string | undefined;
+  /** The ID of the new owner. */
+  readonly project?: string | undefined;
+}
+
+export async function restoreNamedBucket(parts: CloudParts, request: NamedRestore) {
+  const { access, manifest } = request;
+  const bucket = await getOnly('bucket', request, async function* (index, onDamage) {
+    for await (const one of bucketsOf(index, onDamage))
+      if (!isInternal(one)) yield { ...one, id: `${one.account}/${one.name}` };
+  });
+  const account = request.project === undefined ? bucket.account : parts.accountOf(request.project);
+  if (!(await parts.projectIds()).map(parts.accountOf).includes(account)) throw noOwner(request);
+  const to = { account, name: request.to ?? bucket.name };
+  const system = withoutRules(bucket.system);
+  await parts.records.source(access.id).update(() => access);
+  const source = sourceName(access.id, manifest.summary.id);
+  await restoreBucket(parts, { ...bucket, system }, { source, to });
+  return { ...to, hadRules: Object.keys(system).length < Object.keys(bucket.system).length };
+}
+
+export async function restoreNamedVolume(parts: CloudParts, request: NamedRestore) {
+  const volume = await getOnly('volume', request, volumesOf);
+  const { repository, signal, to: name = volume.name, project = volume.project } = request;
+  if (!(await parts.projectIds()).includes(project)) throw noOwner(request);
+  const work = { store: repository.volumeStore(), signal };
+  await parts.volumes.restore(work, volume, { name, project });
+  return { name };
+}
+
+async function getOnly<T extends { readonly id: string; readonly name: string }>(
+  kind: string,
+  { repository, manifest, name }: NamedRestore,
+  list: (index: IndexReader, onDamage: OnDamage) => AsyncIterable<T>,
+): Promise<T> {
+  const [matches, damage]: [T[], Failure[]] = [[], []];
+  const index = new IndexReader(repository, manifest.branches);
+  for await (const one of list(index, (failure) => damage.push(failure))) {
+    if (one.id === name) return one;
+    if (one.name === name) matches.push(one);
+  }
+  const [only, other] = matches;
+  const backup = `Backup ${manifest.summary.id}`;
+  if (other !== undefined) {
+    const ids = matches.slice(0, 20).map(({ id }) => id);
+    const message = `${backup} has several ${kind}s named ${name}. Give one of: ${ids.join(', ')}`;
+    throw new Failure('conflict', 'name-ambiguous', message);
+  }
+  if (only !== undefined) return only;
+  const message = `${backup} has no ${kind} ${name}. If it was deleted before, choose an earlier backup with --at`;
+  throw damage[0] ?? new Failure('missing', 'backup-missing', message);
+}
+
+const noOwner = ({ name }: NamedRestore): Failure =>
+  new Failure(
+    'missing',
+    'project-missing',
+    `The project of ${name} does not exist in this cloud. Name its new owner with --project`,
+  );

@@ -1,0 +1,84 @@
+/** What the operator chooses for a cloud's backups, and what is reported about each. */
+import { type Static, Type } from 'typebox';
+import { BackupTarget } from './repository/file-store.ts';
+
+export const repositorySecrets = {
+  id: Type.String(),
+  cloudId: Type.String(),
+  key: Type.String(),
+};
+
+/** All that opens a repository. `keyFile` is in base64. */
+export const Access = Type.Object({
+  target: BackupTarget,
+  ...repositorySecrets,
+  keyFile: Type.String(),
+});
+export type Access = Static<typeof Access>;
+
+/** `id` is a volume's ID, or a bucket's account, a slash and its name. */
+export const Exclusion = Type.Object({ id: Type.String(), label: Type.String() });
+export type Exclusion = Static<typeof Exclusion>;
+
+export const Plan = Type.Object({
+  everyMs: Type.Number(),
+  keepMs: Type.Number(),
+  excluded: Type.Array(Exclusion),
+});
+export type Plan = Static<typeof Plan>;
+
+const dayMs = 86_400_000;
+export const defaultPlan: Plan = { everyMs: dayMs, keepMs: 30 * dayMs, excluded: [] };
+
+/** A count, and the first few. */
+export const Findings = Type.Object({ count: Type.Number(), examples: Type.Array(Type.String()) });
+export type Findings = Static<typeof Findings>;
+
+const examplesMax = 10;
+
+export const noFindings = (): Findings => ({ count: 0, examples: [] });
+
+export function addFinding(findings: Findings, text: string): void {
+  findings.count += 1;
+  if (findings.examples.length < examplesMax) findings.examples.push(text);
+}
+
+export const BackupSummary = Type.Object({
+  id: Type.String(),
+  startedUs: Type.Number(),
+  finishedUs: Type.Number(),
+  /** The number of the last request for a backup before its start. */
+  request: Type.Number(),
+  buckets: Type.Number(),
+  /** With noncurrent versions and delete markers. */
+  objects: Type.Number(),
+  objectBytes: Type.Number(),
+  volumes: Type.Number(),
+  sentBytes: Type.Number(),
+  /** What could not be read. */
+  failures: Findings,
+  /** What no backup can carry. */
+  omissions: Findings,
+});
+export type BackupSummary = Static<typeof BackupSummary>;
+
+export const Proof = Type.Object({
+  id: Type.String(),
+  atUs: Type.Number(),
+  isFull: Type.Boolean(),
+  objects: Type.Number(),
+  /** Of these, the ones that are unchanged in the cloud and were compared with it. */
+  compared: Type.Number(),
+  volumes: Type.Number(),
+  readBytes: Type.Number(),
+  damage: Findings,
+});
+export type Proof = Static<typeof Proof>;
+
+/** What `pileus backup restore` leaves in the data folder. */
+export const RestoreOrder = Type.Object({
+  version: Type.Literal(1),
+  access: Access,
+  id: Type.String(),
+});
+export type RestoreOrder = Static<typeof RestoreOrder>;

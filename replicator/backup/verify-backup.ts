@@ -1,0 +1,126 @@
+/**
+ * Proves a backup by reading it. The control plane and the index are always read whole, and every
+ * file that they name is looked for. Bodies are compared with the cloud's where those are unchanged.
+ */
+import { type Failure, inParallel, isFailure } from '#common';
+import { type NameVersions, readContainer } from '#objects/for-replicator';
+import type { CloudParts } from './cloud-parts.ts';
+import { type Body, chunksOf, filesOf, readChunk } from './repository/bodies.ts';
+import { FileSet, listDataFiles } from './repository/data-files.ts';
+import { describeVersion, type Keyed, parseObjectKey } from './repository/entries.ts';
+import type { ByteRange } from './repository/file-store.ts';
+import { IndexReader, orNone } from './repository/index-reader.ts';
+import { readManifest } from './repository/manifests.ts';
+import { damaged, pathOf, type Repository, unlessDamaged } from './repository/repository.ts';
+import { addFinding, noFindings, type Proof } from './schemas.ts';
+import { contentOf, withVersion } from './stored-versions.ts';
+
+interface VerifyRequest {
+  readonly repository: Repository;
+  readonly signal: AbortSignal;
+  readonly id: string;
+  readonly isFull: boolean;
+}
+
+export interface Verdict {
+  readonly proof: Proof;
+  /** If it has more than `damagedFilesMax`, it may lack others. */
+  readonly damagedFiles: Set<string>;
+}
+
+type Check = CloudParts & VerifyRequest & Verdict;
+
+export const damagedFilesMax = 1_000;
+/** A sample has about this many objects, and one chunk of each. */
+const sampleObjects = 200;
+const inFlightMax = 4;
+
+/** Yields its counts after each leaf. */
+export async function* verifyBackup(
+  parts: CloudParts,
+  request: VerifyRequest,
+): AsyncGenerator<Proof, Verdict> {
+  const { repository, id, isFull, signal } = request;
+  const atUs = parts.objects.internals.context.clock.latestUs();
+  const counts = { objects: 0, compared: 0, volumes: 0, readBytes: 0 };
+  const proof: Proof = { id, atUs, isFull, ...counts, damage: noFindings() };
+  const verdict = { proof, damagedFiles: new Set<string>() };
+  const check = { ...parts, ...request, ...verdict };
+  const note = (what: string, body?: Body) => (damage: Failure) => {
+    addFinding(proof.damage, `${what}: ${damage.message}`);
+    if (body && verdict.damagedFiles.size <= damagedFilesMax) verdict.damagedFiles.add(body.file);
+  };
+  const manifest = await unlessDamaged(readManifest(repository, id), note('the manifest'));
+  if (manifest === undefined) return verdict;
+  const { control, branches, summary } = manifest;
+  for (const { offset } of chunksOf(control.size))
+    await unlessDamaged(readChunk(repository, control, offset), note('the control plane'));
+  const present = new FileSet(repository.random);
+  for await (const files of listDataFiles(repository)) present.add(files);
+  const index = new IndexReader(repository, branches);
+  const share = isFull ? 1 : sampleObjects / summary.objects;
+  for await (const leaf of index.leaves('', note('the index'))) {
+    const entries = await orNone(index.entriesOf(leaf), note('the index'));
+    for (const [, { volume }] of entries) {
+      if (volume === undefined) continue;
+      const read = parts.volumes.verify(
+        { store: repository.volumeStore(), signal },
+        volume,
+        isFull,
+      );
+      proof.readBytes += (await unlessDamaged(read, note(`volume ${volume.name}`))) ?? 0;
+      proof.volumes += 1;
+    }
+    await inParallel(entries, inFlightMax, async (keyed) => {
+      const [key, { body }] = keyed;
+      if (body === undefined) return;
+      const absent = filesOf(body).find((file) => !present.mayHave(file));
+      if (absent) note(describeVersion(key), body)(damaged(pathOf(absent), 'is missing'));
+      else if (repository.random.unit() < share)
+        await unlessDamaged(verifyBody(check, keyed, body), note(describeVersion(key), body));
+    });
+    yield proof;
+  }
+  return verdict;
+}
+
+async function verifyBody(check: Check, keyed: Keyed, body: Body): Promise<void> {
+  const { repository, proof } = check;
+  const chunks = chunksOf(body.size);
+  const chosen = check.isFull ? chunks : chunks.splice(repository.random.below(chunks.length), 1);
+  let isCompared = true;
+  for (const range of chosen) {
+    const bytes = await readChunk(repository, body, range.offset);
+    const original: Buffer | undefined = isCompared
+      ? await findOriginal(check, keyed, range)
+      : undefined;
+    if (original?.equals(bytes) === false)
+      throw damaged(pathOf(body.file), 'differs from the object in the cloud');
+    isCompared = original !== undefined;
+    proof.readBytes += bytes.length;
+  }
+  proof.objects += 1;
+  proof.compared += Number(isCompared);
+}
+
+/** Undefined if the version has changed or cannot be read, which says nothing about the backup. */
+async function findOriginal(
+  { objects }: Check,
+  [key, { content }]: Keyed,
+  range: ByteRange,
+): Promise<Buffer | undefined> {
+  const { context } = objects.internals;
+  const { bucket, name, order } = parseObjectKey(key);
+  try {
+    const container = await readContainer(context, bucket);
+    if (container === undefined) return undefined;
+    const pick = (versions: NameVersions) => versions.at(order);
+    return await withVersion(context, { container, name, pick }, async ({ row, read }) =>
+      contentOf(container, row) === content ? await read(range) : undefined,
+    );
+  } catch (err) {
+    if (!isFailure(err)) throw err;
+    context.log.warn({ err, what: describeVersion(key) }, 'cannot compare with its backup');
+    return undefined;
+  }
+}

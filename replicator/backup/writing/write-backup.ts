@@ -1,0 +1,174 @@
+/**
+ * Writes one backup.
+ *
+ * 1. Continue the draft if it follows the newest backup. Otherwise start one with the control
+ *    plane, so that all that its database names is in the backup, unless it is deleted meanwhile.
+ * 2. Write the leaves in order, each after its bodies, and save the draft from time to time.
+ * 3. Write the manifest, if the newest backup is still the same.
+ */
+import { type Static, Type } from 'typebox';
+import { Compile } from 'typebox/compile';
+import { assert, compareUtf8, Failure, randomHex } from '#common';
+import type { CloudParts } from '../cloud-parts.ts';
+import type { Keyed } from '../repository/entries.ts';
+import { IndexNode, IndexReader } from '../repository/index-reader.ts';
+import { listBackupIds, Manifest, manifestPath, readManifest } from '../repository/manifests.ts';
+import {
+  generationAfter,
+  pathOf,
+  type Repository,
+  unlessDamaged,
+} from '../repository/repository.ts';
+import { addFinding, type BackupSummary, noFindings, type Plan } from '../schemas.ts';
+import { type Batch, batchBytesMax, batchesOf } from './batches.ts';
+import { BodyWriter } from './body-writer.ts';
+import { cloudItems } from './cloud-items.ts';
+import { storeBatch, type Writing } from './store-batch.ts';
+import { writeLeaf } from './write-leaf.ts';
+
+export interface BackupRun {
+  readonly repository: Repository;
+  readonly signal: AbortSignal;
+  readonly plan: Plan;
+  readonly request: number;
+  /** The ID under which this cloud writes to the repository. */
+  readonly writer: string;
+  /** They are not shared with the parent. */
+  readonly damagedFiles: readonly string[] | 'all';
+  /** Fails if this cloud may no longer write. */
+  checkWriter(): Promise<void>;
+}
+
+const Draft = Type.Object({
+  /** A draft is continued only under the same premises. */
+  premises: Type.String(),
+  manifest: Manifest,
+  position: Type.Object({ key: Type.String(), containerId: Type.String() }),
+  /** Those that are in no branch yet. */
+  leaves: Type.Array(IndexNode),
+});
+type Draft = Static<typeof Draft>;
+
+const draftFile = Compile(Draft);
+const draftName = 'draft';
+const saveEveryMs = 30_000;
+const branchLeavesMax = 512;
+
+/** Yields its counts after each leaf. */
+export async function* writeBackup(
+  parts: CloudParts,
+  run: BackupRun,
+): AsyncGenerator<BackupSummary, BackupSummary> {
+  const { repository, plan, damagedFiles } = run;
+  const { clock, log } = parts.objects.internals.context;
+  const onDamage = (err: Failure) => log.warn({ err }, 'a damaged part of a backup is sent again');
+  const newest = (await listBackupIds(repository)).at(-1);
+  const generation = generationAfter(newest);
+  const premises = JSON.stringify([run.writer, newest, plan.excluded, damagedFiles]);
+  const saved = await unlessDamaged(repository.readJson(draftName, draftFile));
+  const draft =
+    saved?.premises === premises
+      ? saved
+      : await startDraft(parts, run, { premises, generation, parent: newest ?? '' });
+  const { manifest, position } = draft;
+  const { summary } = manifest;
+  const parent =
+    newest === undefined || damagedFiles === 'all'
+      ? undefined
+      : await unlessDamaged(readManifest(repository, newest), onDamage);
+  const writing = { ...parts, ...run, generation, failures: summary.failures };
+  const items = cloudItems(parts, position, new Set(plan.excluded.map(({ id }) => id)));
+  const batches = batchesOf(items, {
+    index: new IndexReader(repository, parent?.branches ?? []),
+    from: position.key,
+    damagedFiles: new Set(damagedFiles === 'all' ? [] : damagedFiles),
+    onDamage,
+  });
+  const sentBefore = summary.sentBytes;
+  let [savedMs, savedBytes] = [clock.monotonicMs(), 0];
+  for await (const batch of batches) {
+    await addLeaf(writing, draft, batch);
+    if (draft.leaves.length >= branchLeavesMax) await closeBranch(writing, draft);
+    summary.sentBytes = sentBefore + repository.sentBytes;
+    const unsavedBytes = repository.sentBytes - savedBytes;
+    if (clock.monotonicMs() - savedMs >= saveEveryMs || unsavedBytes >= batchBytesMax) {
+      await run.checkWriter();
+      await repository.writeJson(draftName, draft);
+      [savedMs, savedBytes] = [clock.monotonicMs(), repository.sentBytes];
+    }
+    yield summary;
+  }
+  await closeBranch(writing, draft);
+  await run.checkWriter();
+  if ((await listBackupIds(repository)).at(-1) !== newest) throw overtaken();
+  // Two members may finish one draft. Neither manifest must replace the other.
+  summary.id = `${generation}-${randomHex(repository.random, 4)}`;
+  summary.finishedUs = clock.latestUs();
+  summary.sentBytes = sentBefore + repository.sentBytes;
+  await repository.writeJson(manifestPath(summary.id), { ...manifest, plan });
+  return summary;
+}
+
+async function startDraft(
+  parts: CloudParts,
+  { repository, plan, request }: BackupRun,
+  { premises, generation, parent }: Record<'premises' | 'generation' | 'parent', string>,
+): Promise<Draft> {
+  const summary: BackupSummary = {
+    id: '',
+    startedUs: parts.objects.internals.context.clock.latestUs(),
+    finishedUs: 0,
+    request,
+    buckets: 0,
+    objects: 0,
+    objectBytes: 0,
+    volumes: 0,
+    sentBytes: 0,
+    failures: noFindings(),
+    omissions: noFindings(),
+  };
+  const control = await parts.withControlArchive(
+    (archive) => new BodyWriter(repository, generation).writeStream(archive),
+    (what) => addFinding(summary.omissions, what),
+  );
+  return {
+    premises,
+    manifest: { version: 1, summary, plan, parent, control, branches: [] },
+    position: { key: '', containerId: '' },
+    leaves: [],
+  };
+}
+
+async function addLeaf(writing: Writing, draft: Draft, { planned, base }: Batch): Promise<void> {
+  const { summary } = draft.manifest;
+  for (const { item } of planned) {
+    // Invariant: a restore finds an entry by its place in the order.
+    assert(compareUtf8(draft.position.key, item.key) < 0, 'the keys of a backup ascend');
+    draft.position = { key: item.key, containerId: item.containerId };
+    if (item.omission) addFinding(summary.omissions, item.omission);
+  }
+  const entries = await storeBatch(writing, planned);
+  draft.leaves.push({ last: draft.position.key, files: await writeLeaf(writing, entries, base) });
+  count(summary, entries);
+}
+
+function count(summary: BackupSummary, entries: readonly Keyed[]): void {
+  for (const [, { bucket, volume, body }] of entries) {
+    summary[bucket ? 'buckets' : volume ? 'volumes' : 'objects'] += 1;
+    summary.objectBytes += body?.size ?? 0;
+  }
+}
+
+async function closeBranch({ repository, generation }: Writing, draft: Draft): Promise<void> {
+  if (draft.leaves.length === 0) return;
+  const file = repository.newFile(generation);
+  await repository.writeJson(pathOf(file), draft.leaves.splice(0));
+  draft.manifest.branches.push({ last: draft.position.key, files: [file] });
+}
+
+const overtaken = (): Failure =>
+  new Failure(
+    'busy',
+    'backup-overtaken',
+    'Another backup was finished or deleted while this one ran. Wait for the next attempt',
+  );

@@ -1,0 +1,29 @@
+/** Writes a leaf as the changes to one of its parent, or else whole. */
+import type { Entry, Keyed } from '../repository/entries.ts';
+import { pathOf } from '../repository/repository.ts';
+import type { OldLeaf } from './batches.ts';
+import type { Writing } from './store-batch.ts';
+
+/** The limit varies between this and its double, so that no backup rewrites all leaves. */
+const filesMin = 8;
+
+/** Returns the leaf's files. */
+export async function writeLeaf(
+  { repository, generation }: Writing,
+  entries: readonly Keyed[],
+  base: OldLeaf | undefined,
+): Promise<string[]> {
+  const keys = new Set(entries.map(([key]) => key));
+  const changes: (readonly [string, Entry | null])[] = entries.filter(
+    ([key, entry]) => JSON.stringify(entry) !== JSON.stringify(base?.entries.get(key)),
+  );
+  for (const key of base?.entries.keys() ?? []) if (!keys.has(key)) changes.push([key, null]);
+  const below = base?.files ?? [];
+  if (changes.length === 0) return below;
+  const isWhole =
+    changes.length > entries.length / 2 ||
+    below.length >= filesMin + repository.random.below(filesMin);
+  const file = repository.newFile(generation);
+  await repository.writeJson(pathOf(file), isWhole ? entries : changes);
+  return isWhole ? [file] : [...below, file];
+}

@@ -1,0 +1,39 @@
+/**
+ * The keys that a cloud's backup keeps with each volume. A key is deleted with its last volume, and
+ * may be newer than the backup's database, so the key manager cannot be relied on at a restore.
+ */
+import { StoredKeys } from '#cloud/secret/stored-keys';
+import type { Random } from '#common';
+import type { OpenedDataPlane } from '../data-plane.ts';
+
+export interface CarriedKey {
+  readonly id: string;
+  /** In base64. */
+  readonly key: string;
+  /** An operator has named it, and the key manager does not have it. */
+  readonly isFile: boolean;
+}
+
+export type KeyParts = Pick<OpenedDataPlane, 'gateway' | 'cluster' | 'salt'>;
+
+export function carriedKeys({ gateway, cluster, salt }: KeyParts, random: Random) {
+  const store = { tables: cluster.tables, secret: salt, random };
+  const files = new StoredKeys('operator-key', store);
+  const secrets = new StoredKeys('volume-key', store);
+  return {
+    async get(id: string): Promise<CarriedKey> {
+      const key = (await gateway.keys.get(id)).toString('base64');
+      return { id, key, isFile: gateway.keys.hasFile(id) || (await files.find(id)) !== undefined };
+    },
+    /** Never replaces a key of the same name. */
+    async restore({ id, key, isFile }: CarriedKey, projectId: string): Promise<void> {
+      const copies = isFile ? files : secrets;
+      if (!gateway.keys.hasFile(id) && (await copies.find(id)) === undefined)
+        await copies.put(id, {
+          key: Buffer.from(key, 'base64'),
+          projectId: isFile ? '' : projectId,
+        });
+      if (isFile) await gateway.keys.ensure(id);
+    },
+  };
+}

@@ -1,0 +1,81 @@
+/** Opens the backups of the whole cloud, and continues a restore. */
+import { type StepOutcome, startJob, type Undo } from '#common';
+import { onceSuccessful } from '#common/work/once-successful';
+import { restoringFile } from '#membership/folder/restore-marker';
+import type { BackupHandlers } from '#replicator/backup/backup-calls';
+import type { BackupJob } from '#replicator/backup/backup-job';
+import { backupRecords } from '#replicator/backup/backup-records';
+import { backupCallTable } from '#replicator/backup/call-table';
+import { type BackupWatch, watchBackups } from '#replicator/backup/watch-backups';
+import type { ControlCalls } from '../../interfaces/plane-interfaces.ts';
+import { dispatch } from '../../operator/dispatch.ts';
+import type { ServerContext } from '../../process/context.ts';
+import type { BackupPlane } from './load-backups.ts';
+import { importStoredSettings, openStoredSettings } from './stored-settings.ts';
+
+export interface Backups {
+  readonly calls: ControlCalls;
+  readonly status: BackupWatch;
+  /** A backup reads the control plane through the control socket, which must be open. */
+  start(opened: Undo): void;
+}
+
+const pollMs = 60_000;
+
+/** After a restore, all buckets and keys exist when this returns. */
+export async function openBackups(
+  plane: BackupPlane,
+  context: ServerContext,
+  opened: Undo,
+): Promise<Backups> {
+  const { clock, log } = context;
+  const { folder } = plane;
+  const records = backupRecords(plane.objects.records, plane.salt, context.random);
+  const closing = new AbortController();
+  opened.add(() => closing.abort());
+  let job: BackupJob | undefined;
+  const load = onceSuccessful(async () => {
+    const { loadBackups } = await import('./load-backups.ts');
+    const loaded = loadBackups({ ...plane, records }, context, closing.signal);
+    job = loaded.job;
+    return loaded;
+  });
+  const isRestoring = () => folder.files.existsSync(folder.path(restoringFile));
+  if (isRestoring()) {
+    await (await load()).restoreBuckets();
+    await importStoredSettings(plane, context);
+  }
+  const step = async (signal: AbortSignal): Promise<StepOutcome> => {
+    if (isRestoring()) return await (await load()).restoreVolumes(signal).then(() => 'busy');
+    if (job === undefined && (await records.protection.find()) === undefined) return 'idle';
+    return await (await load()).job.step(signal);
+  };
+  const isPaused = () => {
+    if (plane.isPaused()) job?.interrupt();
+    // Only this machine can finish its restore, even if another has become the controller.
+    return plane.isPaused() && !isRestoring();
+  };
+  let wake = () => {};
+  const handlerOf =
+    (name: string) =>
+    async (...call: Parameters<BackupHandlers['backup-run']>) =>
+      await dispatch((await load()).calls, name, ...call).finally(wake);
+  return {
+    status: watchBackups(records, context),
+    calls: {
+      ...openStoredSettings(plane, context, opened),
+      ...Object.fromEntries(Object.keys(backupCallTable).map((name) => [name, handlerOf(name)])),
+    },
+    start: (started) => {
+      const running = startJob(
+        { name: 'backup', step, progress: () => job?.progress() },
+        { clock, log, isPaused, restRatio: 1, idleMs: pollMs, isPoll: true },
+      );
+      wake = running.wake;
+      started.add(() => {
+        closing.abort();
+        return running.stop();
+      });
+    },
+  };
+}

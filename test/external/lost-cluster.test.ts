@@ -1,0 +1,112 @@
+/**
+ * The recipe for the loss of a site, as printed: three members with every kind of data, a real
+ * MinIO as the target, and a key that may only read. It needs `micromamba`.
+ */
+// @needs root failover images openssl
+
+import * as fs from 'node:fs';
+import { dirname, join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { scriptOf } from '../conformance/guides/guide-script.ts';
+import { launcher, runOk, scratchFolder, TestCloud } from '../support/cloud.ts';
+import { LoopbackMember } from '../support/loopback-member.ts';
+import { rootKeys } from '../support/minio-server.ts';
+import { readerKeys, startOffsite } from '../support/offsite.ts';
+import type { S3Keys } from '../support/s3-client.ts';
+import { checkFixture, fillFixture, type Stored } from '../sweep/fixture/fixture.ts';
+import { connectFixture } from '../sweep/fixture/real-cloud.ts';
+import { s3, tagsOf } from '../sweep/fixture/requests.ts';
+
+const scratch = scratchFolder('lost-cluster');
+const timeoutMs = 1_800_000;
+let minio: Awaited<ReturnType<typeof startOffsite>>;
+let cloud: TestCloud;
+let a: LoopbackMember;
+let b: LoopbackMember;
+let c: LoopbackMember;
+let fixture: Stored[];
+let application: S3Keys;
+let before: unknown;
+
+beforeAll(async () => {
+  minio = await startOffsite(join(scratch, 'minio'));
+  const settings = '{ image: { guest: false }, cloud: { partPower: 4, memberTimeoutMs: 60000 } }';
+  cloud = await TestCloud.start('lost-cluster', settings);
+  fs.symlinkSync(launcher, join(dirname(cloud.data), 'pileus'));
+  a = new LoopbackMember(cloud);
+  [b, c] = [await a.sibling('b'), await a.sibling('c')];
+}, timeoutMs);
+
+afterAll(async () => {
+  for (const member of [b, c]) if (member?.read('pileus.json')) await member.pileus('down');
+  await cloud?.remove();
+  await minio?.stop();
+  fs.rmSync(scratch, { recursive: true });
+}, timeoutMs);
+
+function follow(section: string, { folder }: LoopbackMember): Promise<string> {
+  const script = scriptOf('recipes/lost-site.md', section)
+    .replace('https://s3.example.org', minio.url)
+    .replace('WRITER-SECRET', `'${rootKeys.secret_key}'`)
+    .replace('WRITER', rootKeys.access_key)
+    .replace('READER-SECRET', readerKeys.secret_key)
+    .replace('READER', readerKeys.access_key);
+  const options = { cwd: dirname(cloud.data), env: { PILEUS_DATA: folder.root }, timeoutMs };
+  return runOk('bash', ['-exc', script], options);
+}
+
+/** What the fixture's view leaves out: version IDs, and who may do what. */
+async function idsAndRights() {
+  const client = await connectFixture(cloud.info);
+  const versionsOf = async (bucket: string) =>
+    tagsOf((await s3(client, `GET /${bucket}?versions`)).body, 'VersionId');
+  const [locked] = await versionsOf('locked-bucket');
+  const responses = [
+    await a.s3(application, { method: 'GET', path: '/plain-bucket/source' }),
+    await a.s3(application, { method: 'GET', path: '/inline-bucket/source' }),
+    await client.s3({ method: 'DELETE', path: `/locked-bucket/source?versionId=${locked}` }),
+  ];
+  expect(responses.map(({ status }) => status)).toEqual([200, 403, 403]);
+  const acl = String((await s3(client, 'GET /rights/shared?acl')).body);
+  return { acl, versions: await versionsOf('versioned-bucket') };
+}
+
+/** The manual lists uploads and the history of volumes as not restored. */
+const restorable = (): Stored[] =>
+  fixture.map(({ kind, subject: { atMs: _, ...subject }, units }) => ({
+    kind,
+    subject,
+    units: new Map([...units].filter(([unit]) => !/^(upload|history) /.test(unit))),
+  }));
+
+test('any member protects the cluster, and a new controller goes on', {
+  timeout: timeoutMs,
+}, async () => {
+  const client = await connectFixture(cloud.info);
+  fixture = await fillFixture(client);
+  await s3(client, 'PUT /rights');
+  await s3(client, 'PUT /rights/shared', { body: 'x', headers: { 'x-amz-acl': 'public-read' } });
+  const made = await a.pileus('user', 'create', 'app', '--bucket', 'plain-bucket', '--json');
+  application = JSON.parse(made).s3;
+  before = await idsAndRights();
+  const { token } = await a.call('member-invite');
+  await Promise.all([b.join(token), c.join(token)]);
+  expect(await follow('Protect', b)).toMatch(/read all of .* No damage was found/);
+  await a.call('failover-switchover');
+  await c.pileus('backup', 'run', '--wait');
+  const { backup } = await a.call('status');
+  expect(backup?.protection?.newest?.id).toMatch(/^0+2-/);
+  expect(backup?.notes).toEqual([expect.stringContaining('importing-bucket')]);
+});
+
+test('all of it comes back on one empty machine', { timeout: timeoutMs }, async () => {
+  await Promise.all([a, b, c].map((member) => member.pileus('down')));
+  for (const { folder } of [a, b, c]) fs.rmSync(folder.root, { recursive: true });
+  await follow('Restore', a);
+  expect(await idsAndRights()).toEqual(before);
+  expect(await follow('Finish', a)).toContain('has ended');
+  await minio.stop();
+  await checkFixture(await connectFixture(cloud.info), restorable());
+  expect(await idsAndRights()).toEqual(before);
+  await a.pileus('verify', '--deep');
+});
