@@ -122,7 +122,7 @@ export class BackupSource implements ImportSource {
   }
 }
 
-const latestOf = (history: History) => history.values().find(({ isLatest }) => isLatest);
+const latestOf = (history: History) => [...history.values()].find(({ isLatest }) => isLatest);
 
 function summariesOf(name: string, history: History, hasVersions: boolean): SourceEntry[] {
   const latest = latestOf(history);

@@ -36,8 +36,9 @@ async function readBackups(cloud: MemoryCloud) {
 /** Of the first backup's files, only its control plane is in chunks, and later ones need none. */
 async function hasFirstBackup({ machine }: MemoryCloud): Promise<boolean> {
   const repository = new Repository(machine.stores.cloudBackups, '', machine.parts.random);
-  const files = await Array.fromAsync(listDataFiles(repository));
-  return files.flat().some((file) => /^0+1-.*\.0$/.test(file));
+  for await (const files of listDataFiles(repository))
+    if (files.some((file) => /^0+1-.*\.0$/.test(file))) return true;
+  return false;
 }
 
 /** The restored bucket must have the objects of the original, and its import must have ended. */
@@ -55,7 +56,7 @@ async function compareRestored(cloud: MemoryCloud, at: Subject) {
   return (await cloud.operator('backup-status', {})).restoringBuckets;
 }
 
-export const backupTable: Readonly<Record<string, Entry<MemoryCloud>>> = {
+export const cloudBackupTable: Readonly<Record<string, Entry<MemoryCloud>>> = {
   'backup-protect': { on: 'object', changes: [], job: 'backup', act: protect, shows: readBackups },
   'backup-run': {
     on: ['plain', 'versioned'],

@@ -9,7 +9,7 @@ import { storageCallTable } from '../../../server/operator/storage-call-table.ts
 import { jobs } from '../machine/jobs.ts';
 import { emptyImage, Machine } from '../machine/machine.ts';
 import { MemoryCloud } from '../machine/memory-cloud.ts';
-import { backupTable } from './backups.ts';
+import { cloudBackupTable } from './backups.ts';
 import { jobSources, jobStarts } from './jobs.ts';
 import { operatorTable, storageCall } from './operator.ts';
 import { s3Table } from './s3.ts';
@@ -29,9 +29,9 @@ test("each of the operator's storage calls has an entry", () => {
   const calls = Object.keys(callTable).filter(
     (name) => storageCall.test(name) || name in storageCallTable,
   );
-  expect(new Set(Object.keys({ ...operatorTable, ...volumeCallTable, ...backupTable }))).toEqual(
-    new Set(calls),
-  );
+  expect(
+    new Set(Object.keys({ ...operatorTable, ...volumeCallTable, ...cloudBackupTable })),
+  ).toEqual(new Set(calls));
 });
 
 test('each workflow of the volume API has an entry', async () => {

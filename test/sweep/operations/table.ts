@@ -1,6 +1,6 @@
 /** Every operation that is swept, by a name such as `s3 PutObject overwrite`. */
 import type { MemoryCloud } from '../machine/memory-cloud.ts';
-import { backupTable } from './backups.ts';
+import { cloudBackupTable } from './backups.ts';
 import { jobTable } from './jobs.ts';
 import { type Entry, type Operation, operationsOf } from './operation.ts';
 import { operatorTable } from './operator.ts';
@@ -18,7 +18,7 @@ const tables: Readonly<Record<string, Readonly<Record<string, Entry<MemoryCloud>
   volume: volumeTable,
   'volume backups': backupTable,
   job: jobTable,
-  backup: backupTable,
+  backup: cloudBackupTable,
 };
 
 export const operations: ReadonlyMap<string, Operation<MemoryCloud>> = new Map(
