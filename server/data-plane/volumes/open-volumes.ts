@@ -31,7 +31,7 @@ export async function openVolumes(
     keySources: keySourcesOf(store, control),
     holds: blobHolds(parts.objects, control.serviceProject),
     traits: gatewayClusterTraits(membership),
-    isRestoring: restoringCheck(parts),
+    isRestoring: restoringCheck(parts, context.random),
     isDiskAt: control.isDiskAt,
     projects: exportAccess(parts, context, opened),
     workers: volumeWorkers(context),

@@ -1,16 +1,24 @@
 /** Says why a volume is absent while the cloud comes back from a backup. */
 
-import { Failure, isFailure } from '#common';
+import { Failure, isFailure, type Random } from '#common';
 import { restoringFile } from '#membership/folder/restore-marker';
+import { backupRecords } from '#replicator/backup/backup-records';
 import type { GatewayCalls } from '../../interfaces/storage-calls.ts';
+import type { Objects } from '../objects.ts';
 import type { DataPlaneParts } from '../parts.ts';
 
 export type IsRestoring = () => Promise<boolean>;
 
-export const restoringCheck =
-  ({ folder }: DataPlaneParts): IsRestoring =>
-  async () =>
-    folder.files.existsSync(folder.path(restoringFile));
+/** Only the restored machine has the file. Members that have joined it read the record. */
+export function restoringCheck(
+  { folder, objects, salt }: DataPlaneParts & Objects,
+  random: Random,
+): IsRestoring {
+  const { restore } = backupRecords(objects.records, salt, random);
+  return async () =>
+    folder.files.existsSync(folder.path(restoringFile)) ||
+    ((await restore.find())?.volumesLeft ?? 0) > 0;
+}
 
 /** Without `kind` only the message changes, since workflows test for a volume before creating it. */
 export const explainAbsence =
