@@ -17,7 +17,7 @@ import { volumeBackupCalls } from './volume-backup-calls.ts';
 
 export function volumePointCalls(
   parts: VolumeCallParts,
-): Omit<Handlers<'volume-'>, `volume-${'create' | 'list' | 'show' | 'delete'}`> {
+): Omit<Handlers<'volume-'>, `volume-${'adopt' | 'create' | 'list' | 'show' | 'delete'}`> {
   const { records } = parts;
   const { volumes } = parts.gateway;
   const pointOf = async (id: string, { snapshot, atMs }: { snapshot?: string; atMs?: number }) => {
