@@ -1,10 +1,10 @@
 /**
- * Backs up a volume to a folder, and the same bytes with restic, which must be on the PATH: first
- * all, and then after each of two changes of 1 %. Half of each 4 KiB of the data is compressible.
+ * Backs up a volume to a folder, and the same bytes with restic: first all, and then after 1 % has
+ * changed in scattered 4 KiB. Half of each 4 KiB is zeros. It needs restic, nbdcopy and GNU time.
  *
  *   node bench/volumes/backup-bench.ts [--mib 2048] [--port-base 18000]
  */
-import { randomFillSync } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -18,6 +18,7 @@ import { bytesOnDisk, readProcesses, runProgram, withDescendants } from '../proc
 import { countFrom, pileusServer } from './aged-servers.ts';
 
 const mib = 2 ** 20;
+const pageBytes = 4096;
 const { values } = parseArgs({
   options: {
     mib: { type: 'string', default: '2048' },
@@ -32,23 +33,32 @@ const setup = { members: 1, portBase: Number(values['port-base']), spanBytes: 51
 const server = pileusServer(join(root, 'pileus'), setup);
 const say = (line: string) => process.stdout.write(`${line}\n`);
 
-async function write(uri: string, share: number, pieceBytes: number): Promise<number> {
-  const [random, count] = [seededRandom(1), sizeBytes / pieceBytes];
-  const pieces = new Set<number>();
-  while (pieces.size < share * count) pieces.add(share === 1 ? pieces.size : random.below(count));
-  const file = fs.openSync(image, share === 1 ? 'w' : 'r+');
+function newData(bytes: number): Buffer {
+  const data = randomBytes(bytes);
+  for (let at = 0; at < bytes; at += pageBytes) data.fill(0, at, at + pageBytes / 2);
+  return data;
+}
+
+async function fill(uri: string): Promise<number> {
+  for (let at = 0; at < sizeBytes; at += mib) fs.appendFileSync(image, newData(mib));
+  await runProgram(['nbdcopy', '--flush', '--connections=1', image, uri]);
+  return sizeBytes;
+}
+
+async function scatter(uri: string): Promise<number> {
+  const [random, count] = [seededRandom(1), sizeBytes / pageBytes];
+  const pages = new Set<number>();
+  while (pages.size < count / 100) pages.add(random.below(count));
+  const file = fs.openSync(image, 'r+');
   await withNbd(uri, async (client) => {
-    const data = Buffer.alloc(pieceBytes);
-    for (const piece of pieces) {
-      randomFillSync(data);
-      for (let at = 0; at < pieceBytes; at += 4096) data.fill(0, at, at + 2048);
-      fs.writeSync(file, data, 0, pieceBytes, piece * pieceBytes);
-      await client.write(piece * pieceBytes, data);
+    for (const page of pages) {
+      const data = newData(pageBytes);
+      fs.writeSync(file, data, 0, pageBytes, page * pageBytes);
+      await client.write(page * pageBytes, data);
     }
     await client.flush();
   }).finally(() => fs.closeSync(file));
-  await server.idle();
-  return pieces.size * pieceBytes;
+  return pages.size * pageBytes;
 }
 
 /** The processor time and memory of the whole cloud, including the reads of its devices. */
@@ -88,13 +98,9 @@ try {
   const backUp = async () => {
     backup = (await call(cloud, 'volume-backup', { volume: 'disk', folder })).prefix;
   };
-  for (const [share, pieceBytes] of [
-    [1, mib],
-    [0.01, mib],
-    [0.01, 4096],
-  ] as const) {
-    const bytes = await write(uri, share, pieceBytes);
-    say(`${(bytes / mib).toFixed(1)} MiB written in pieces of ${pieceBytes / 1024} KiB`);
+  for (const write of [fill, scatter]) {
+    say(`${((await write(uri)) / mib).toFixed(1)} MiB written`);
+    await server.idle();
     say(`  Pileus: ${await growthOf(folder, () => costOf(backUp))}`);
     say(`  restic: ${await growthOf(repository, () => restic('backup', image))}`);
   }

@@ -1,4 +1,4 @@
-/** Deletions and backups whose calls to the store interleave. Every backup that succeeds is whole. */
+/** Deletions and backups whose calls to the store interleave. A finished backup is whole. */
 import { expect, it } from 'vitest';
 import { isFailure, seededRandom } from '#common';
 import { casesOf } from '#common/testing/cases';
