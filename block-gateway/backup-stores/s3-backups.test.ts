@@ -81,13 +81,12 @@ it('lists all pages below its root, and refuses a listing that is cut short', as
   const page = (isTruncated: boolean, rest: string) =>
     `<ListBucketResult><IsTruncated>${isTruncated}</IsTruncated><EncodingType>url</EncodingType>${rest}</ListBucketResult>`;
   const object = '<Contents><Key>r/a+%2B</Key><Size>7</Size></Contents>';
-  const list = () =>
-    Array.fromAsync(s3Backups({ ...place, root: 'r/' }, withoutPauses).pages({ prefix: '' }));
+  const list = () => s3Backups({ ...place, root: 'r/' }, withoutPauses).list('');
   listings = [
     page(true, `${object}<NextContinuationToken>t</NextContinuationToken>`),
     page(false, '<CommonPrefixes><Prefix>r/b/</Prefix></CommonPrefixes>'),
   ];
-  expect(await list()).toEqual([[{ name: 'a +', bytes: 7 }], [{ name: 'b/' }]]);
+  expect(await list()).toEqual([{ name: 'a +', bytes: 7 }, { name: 'b' }]);
   for (const short of [page(true, object), page(false, object).slice(0, -19), '']) {
     listings = [short];
     await expect(list()).rejects.toThrow(withCode('backup-target-refused'));

@@ -171,7 +171,12 @@ export class RunningMember {
     });
     this.status.roles.push(async () => context.time?.cluster?.problems() ?? {});
     this.status.roles.push(async () => witnesses.status());
-    this.router = new CallRouter<ControlCalls>({ ...common, dataCalls: data.calls, dispatch });
+    this.router = new CallRouter<ControlCalls>({
+      ...common,
+      random: context.random,
+      dataCalls: data.calls,
+      dispatch,
+    });
     this.data = controllerData(data, { core, router: this.router, access: this.access });
     this.control = {
       ...memberControl(core, controller, {

@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { basename, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import { Failure, messageOf } from '#common';
+import { Failure, messageOf, type Random } from '#common';
 import { backupCallTable } from '#replicator/backup/call-table';
 import type { ControlHandler } from '#wire/operator/protocol';
 import { controllerCalls } from '../../call-table.ts';
@@ -22,6 +22,7 @@ interface RouterCalls {
 export interface RouterParts<Handlers> {
   readonly folder: DataFolder;
   readonly core: MemberCore;
+  readonly random: Random;
   readonly controller: ControllerClient;
   /** This machine's control plane. */
   readonly local: { call(...call: Call): Promise<unknown> };
@@ -77,9 +78,9 @@ export class CallRouter<Handlers> {
   /** The controller reaches a backup folder of this machine through callbacks. */
   private async withOwnFolder({ folder: _path, ...args }: Call[1], folder: string) {
     const { folderBackups } = await import('#block-gateway/backup-stores/folder-backups');
-    const { mesh, context } = this.parts.core;
-    const store = folderBackups(folder, context.random);
-    return { ...args, memberFolder: { store, id: `${mesh.self.name} ${folder}` } };
+    const { core, random } = this.parts;
+    const store = folderBackups(folder, random);
+    return { ...args, memberFolder: { store, id: `${core.mesh.self.name} ${folder}` } };
   }
 
   /** The calls that the control API can make. */
