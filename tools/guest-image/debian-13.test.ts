@@ -40,7 +40,9 @@ test("the image builds from Debian 13's packages, boots, and grows its root", as
   onTestFinished(() => guest.kill());
   await guest.waitForOutput(/pileus-guest ready .*address=10\.0\.2\.15/, BOOT_MS);
   await guest.login();
-  expect(await guest.shell('uname -r; df -m /; pidof dropbear; qemu-ga --version')).toMatch(
-    /deb13.*\/dev\/vda +(9|10)\d\d .*\n\d+\s+QEMU Guest Agent/s,
-  );
+  expect(
+    await guest.shell(
+      'uname -r; df -m /; . /usr/lib/pileus/common; start_ssh; pidof dropbear; qemu-ga --version',
+    ),
+  ).toMatch(/deb13.*\/dev\/vda +(9|10)\d\d .*\n\d+\s+QEMU Guest Agent/s);
 });
