@@ -9,7 +9,7 @@ import { call } from '#server/operator/client';
 import { starterFileOf } from '#server/process/pid-files';
 import { renderFindings } from '../commands/doctor.ts';
 import { checkRunningCloud } from '../second-start.ts';
-import { documentFindings, documentWarnings } from './documents.ts';
+import { documentFindings, documentWarnings, mayHaveOldDocuments } from './documents.ts';
 import { findings } from './findings.ts';
 import { checksumNotes, hostNameFindings, speedWarnings } from './host.ts';
 import { redactorOf } from './redactor.ts';
@@ -180,4 +180,9 @@ test('the tested Node.js has everything, and under another the inactive parts ar
   expect(runtimeWarnings({ ...ownRuntime(), version: '26.0.0', hasFlags: false })).toEqual([
     expect.stringMatching(/is 26.0.0, .* tested with 24.*Inactive: the tuning of V8[^;]*$/),
   ]);
+});
+
+test('only a cloud that may be older than 0.5 gets warnings about changed meanings', () => {
+  const folders = [cluster, { ...cluster, firstFormatVersion: 5 }].map(madeFolder);
+  expect(folders.map(mayHaveOldDocuments)).toEqual([true, false]);
 });

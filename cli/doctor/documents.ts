@@ -1,6 +1,8 @@
 /** Findings about stored documents that this version would refuse, or reads differently. */
 import { printable } from '#common/documents/printable';
 import { commandName } from '#common/system/environment';
+import { findCluster } from '#membership/folder/cluster-file';
+import type { DataFolder } from '#membership/folder/data-folder';
 import type { InvalidDocumentReport } from '#server/operator/call-results';
 import type { Finding } from './findings.ts';
 
@@ -20,6 +22,15 @@ export function documentFindings(scans: readonly InvalidDocumentReport[]): Findi
       { what, do: `correct the problems above, then run ${commandName} doctor again` },
     ];
   });
+}
+
+/** The warnings say what policies and ACLs meant before this version of the data folder. */
+const presentMeaningsVersion = 5;
+
+export function mayHaveOldDocuments(folder: DataFolder): boolean {
+  // A node of `pileus run` has no cluster file.
+  if (!folder.files.existsSync(folder.path('pileus.json'))) return true;
+  return (findCluster(folder)?.firstFormatVersion ?? 0) < presentMeaningsVersion;
 }
 
 export function documentWarnings(scans: readonly InvalidDocumentReport[]): string[] {

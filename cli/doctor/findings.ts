@@ -17,7 +17,7 @@ import { readSettings } from '#server/settings';
 import { checkStart } from '#server/start/start-check';
 import { lastStartFailure } from '#server/start/start-steps';
 import { renderVersion } from '../commands/version.ts';
-import { documentFindings, documentWarnings } from './documents.ts';
+import { documentFindings, documentWarnings, mayHaveOldDocuments } from './documents.ts';
 import {
   checksumNotes,
   firewallFindings,
@@ -180,7 +180,7 @@ async function runningFindings(folder: DataFolder, warn?: Warn): Promise<Finding
           : `${commandName} down --data ${shellWord(folder.root)} && ${commandName} up --data ${shellWord(folder.root)}`,
     });
   const scans = await scanDocuments(folder);
-  for (const warning of documentWarnings(scans)) warn?.(warning);
+  if (mayHaveOldDocuments(folder)) for (const warning of documentWarnings(scans)) warn?.(warning);
   return [...problems, ...documentFindings(scans)];
 }
 

@@ -24,6 +24,8 @@ export const dataFormatVersion = 5;
 
 const ClusterFile = Type.Object({
   formatVersion: Type.Integer({ minimum: 1 }),
+  /** The version with which this machine created the cloud; absent if that is not known. */
+  firstFormatVersion: Type.Optional(Type.Integer({ minimum: 1 })),
   clusterId: Type.String({ minLength: 8, maxLength: 64 }),
   portBase: Type.Integer({ minimum: 1024, maximum: 65_000 }),
   host: Type.String(),

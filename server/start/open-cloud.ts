@@ -238,6 +238,7 @@ async function findOwnDisks(
 
 const firstCluster = (random: Random, baseAddress: BaseAddress): ClusterFile => ({
   ...newCluster(random, baseAddress),
+  firstFormatVersion: dataFormatVersion,
   firstBuckets: [...readFirstStart().buckets],
 });
 
@@ -247,9 +248,10 @@ function remember(
   baseAddress: BaseAddress,
   only: ServiceSet,
 ): void {
-  const { firstBuckets = [] } = cluster;
+  const { firstBuckets = [], firstFormatVersion } = cluster;
   const file: ClusterFile = {
     formatVersion: dataFormatVersion,
+    ...(firstFormatVersion === undefined ? {} : { firstFormatVersion }),
     clusterId: cluster.clusterId,
     portBase: baseAddress.portBase,
     host: baseAddress.host,

@@ -78,7 +78,11 @@ test("the root user, the buckets and CORS are MinIO's, and other variables are n
   expect(output.match(/^warning: .*/gm)).toEqual([expect.stringContaining('MINIO_COMPRESSION')]);
   expect(output).not.toContain('first secret');
   const stored = JSON.parse(fs.readFileSync(join(drive, '.pileus/pileus.json'), 'utf8'));
-  expect(stored).toMatchObject({ only: 'storage', portBase: base });
+  expect(stored).toMatchObject({
+    only: 'storage',
+    portBase: base,
+    firstFormatVersion: stored.formatVersion,
+  });
   for (const bucket of ['site', 'log'])
     expect(await send('shop', 'first secret', 'PUT', `/${bucket}/a`, '<p>')).toBe(200);
   expect((await fetch(`${s3Url}/site/a`)).status).toBe(200);
