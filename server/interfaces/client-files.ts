@@ -7,11 +7,15 @@ const region = 'RegionOne';
 
 /** `s3Region` is the setting `s3.region`. While that is empty, S3 accepts any region. */
 export function writeClientFiles(folder: DataFolder, info: CloudInfo, s3Region = ''): void {
-  writeIfChanged(folder.files, folder.path('openrc'), renderOpenrc(info, s3Region || region));
+  writeIfChanged(folder.files, folder.path('openrc'), renderOpenrc(info, s3Region));
   writeIfChanged(folder.files, folder.path('clouds.yaml'), renderCloudsYaml(info));
 }
 
-function renderOpenrc(info: CloudInfo, s3Region: string): string {
+/** `admin` may be any user. Only the operator's file names the data folder. */
+export function renderOpenrc(
+  info: Pick<CloudInfo, 'endpoints' | 'admin' | 's3' | 'ca'> & { readonly data?: string },
+  s3Region = '',
+): string {
   const { endpoints, admin, s3 } = info;
   const variables: Record<string, string> = {
     OS_AUTH_URL: endpoints.identity,
@@ -27,9 +31,9 @@ function renderOpenrc(info: CloudInfo, s3Region: string): string {
     OS_REGION_NAME: region,
     AWS_ACCESS_KEY_ID: s3.access_key,
     AWS_SECRET_ACCESS_KEY: s3.secret_key,
-    AWS_DEFAULT_REGION: s3Region,
+    AWS_DEFAULT_REGION: s3Region || region,
     AWS_ENDPOINT_URL: endpoints.s3,
-    PILEUS_DATA: info.data,
+    ...(info.data === undefined ? {} : { PILEUS_DATA: info.data }),
     ...(info.ca === undefined ? {} : { OS_CACERT: info.ca, AWS_CA_BUNDLE: info.ca }),
   };
   return Object.entries(variables)

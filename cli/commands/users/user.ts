@@ -18,6 +18,7 @@ import {
 import { printPages, renderFields } from '../table.ts';
 import { renderClients } from './client-configurations.ts';
 import { keyCommand, renderKeys } from './key.ts';
+import { giveLogin, renderLogin, withNewFile } from './tenant-login.ts';
 
 interface CreateOptions extends OutputOptions {
   readonly name?: string;
@@ -25,6 +26,7 @@ interface CreateOptions extends OutputOptions {
   readonly password?: string;
   readonly passwordStdin?: boolean;
   readonly role?: string;
+  readonly openrc?: string;
   readonly s3?: boolean;
   readonly bucket?: string;
   readonly readOnly?: boolean;
@@ -37,6 +39,7 @@ const examples = `
 Examples:
   pileus user create ann --bucket photos       an S3 key for one bucket
   pileus user create bob --project team --s3   an S3 key for all buckets of a project
+  pileus user create eve --project lab         a tenant, with an openrc and a password
   pileus user key create bob                   another key`;
 
 const ofUser = (name: string, about: string): Command =>
@@ -91,6 +94,7 @@ function createCommand(): Command {
     .addOption(new Option('--name <name>').hideHelp())
     .option('--project <name>', "the user's project (default: a new one with the user's name)")
     .option('--role <role>', `${roles.join(', ')} (default: member)`)
+    .option('--openrc <file>', "write the user's openrc to this new file, instead of printing it")
     .option('--s3', 'also create an S3 access key')
     .option('--bucket <name>', 'create an IAM user whose S3 key can read and write this bucket')
     .option('--read-only', 'with --bucket: only list and read its objects')
@@ -102,11 +106,15 @@ function createCommand(): Command {
       return command.error('error: give one name');
     if (password !== undefined && passwordStdin === true)
       command.error('error: specify either --password <word> or --password-stdin');
-    if (password === undefined && passwordStdin !== true && !s3)
-      command.error('error: specify --s3, --bucket, --password <word> or --password-stdin');
+    if ((password ?? passwordStdin ?? options.project ?? options.openrc) === undefined && !s3)
+      command.error(
+        'error: specify --project, --s3, --bucket, --password <word> or --password-stdin',
+      );
     if (options.readOnly === true && bucket === undefined)
       command.error('error: --read-only needs --bucket. In a project, use --role reader');
-    const hasLogin = (password ?? passwordStdin ?? options.project ?? options.role) !== undefined;
+    const hasLogin =
+      (password ?? passwordStdin ?? options.project ?? options.role ?? options.openrc) !==
+      undefined;
     const request = { name, container: bucket, readOnly: options.readOnly };
     const user =
       bucket === undefined || hasLogin
@@ -129,9 +137,17 @@ async function createUser(options: CreateOptions & { readonly name: string }) {
     ? await readPassword(process.stdin, process.stderr)
     : (options.password ?? randomSecret(systemRandom, 18));
   const request = { name, password, role, s3, project: project ?? name };
-  const user = await call(folder, 'user-create', { ...request, newProject: project === undefined });
+  const { openrc: file } = options;
+  const isTenant = file !== undefined || (project !== undefined && !bucket);
+  const info = isTenant ? await call(folder, 'info') : undefined;
+  const user = await withNewFile(file, () =>
+    call(folder, 'user-create', { ...request, newProject: project === undefined }),
+  );
+  const isGenerated = (options.password ?? options.passwordStdin) === undefined;
+  const login = info && giveLogin(user, info, { password, isGenerated, file });
   // The secret key is printed only here, so it must not depend on the grant.
-  printCreated(user, options);
+  printCreated({ ...user, ...login }, options);
+  if (login !== undefined && options.json !== true) print(`\n${renderLogin(login, file)}`);
   const grant = { container, user: user.id, readOnly: options.readOnly };
   if (bucket) await call(folder, 'bucket-grant', { ...grant, project: bucket.account });
   return user;
