@@ -64,8 +64,10 @@ export function makeRunnable(text: string, { root, program, data }: Invocation):
   return result + text.slice(from);
 }
 
-const takesData = ({ options, commands }: Command): boolean =>
-  options.some(({ long }) => long === '--data') || commands.some(takesData);
+/** `server FOLDER` does not take the option, although the verbs of `server` do. */
+const takesData = ({ options, commands, registeredArguments }: Command): boolean =>
+  options.some(({ long }) => long === '--data') ||
+  (registeredArguments.length === 0 && commands.some(takesData));
 
 export const findSubcommand = (parent: Command, word: string): Command | undefined =>
   parent.commands.find((one) => [one.name(), ...one.aliases()].includes(word));

@@ -15,8 +15,10 @@ const loadHints = async () => noteAllCommands(await loadProgram());
 /** A start runs this program twice, and needs the other commands only when it prints. */
 async function programFor(name: string | undefined): Promise<Command> {
   if (name === 'server') {
-    const { serverCommand } = await import('./minio/command.ts');
-    return rootCommand().addCommand(serverCommand(loadHints).exitOverride());
+    const { serverCommandFor } = await import('./commands/server.ts');
+    const command = serverCommandFor(process.argv.slice(3), loadHints);
+    if (command.commands.length > 0) command.hook('preAction', loadHints);
+    return rootCommand().addCommand(command.exitOverride());
   }
   if (name !== 'up') return loadProgram();
   const { upCommand } = await import('./commands/up.ts');

@@ -33,6 +33,7 @@ import { conflictCommand, policyCommand } from './commands/regions/policy.ts';
 import { regionCommand } from './commands/regions/region.ts';
 import { ringCommand } from './commands/ring/ring.ts';
 import { prepareCommand, runCommand } from './commands/run.ts';
+import { serverCommand } from './commands/server.ts';
 import { settingsCommand } from './commands/settings/settings.ts';
 import { tlsCommand } from './commands/settings/tls.ts';
 import { simCommand } from './commands/sim.ts';
@@ -46,7 +47,6 @@ import { verifyCommand } from './commands/verify.ts';
 import { versionCommand } from './commands/version.ts';
 import { volumeCommand } from './commands/volume/volume.ts';
 import { type CommandGroup, helpCommand, renderHelp } from './help.ts';
-import { serverCommand } from './minio/command.ts';
 import { rootCommand } from './root-command.ts';
 
 const commandGroups = (): CommandGroup[] => [
@@ -60,7 +60,7 @@ const commandGroups = (): CommandGroup[] => [
     described: [upCommand(), downCommand(), statusCommand(), doctorCommand(), logsCommand()],
     named: [
       ...[tlsCommand(), settingsCommand(), restartCommand(), versionCommand(), auditCommand()],
-      ...[eventsCommand(), serverCommand(), completionCommand()],
+      ...[eventsCommand(), completionCommand()],
     ],
   },
   {
@@ -71,7 +71,10 @@ const commandGroups = (): CommandGroup[] => [
     ],
   },
   { title: 'Regions', named: [regionCommand(), policyCommand(), conflictCommand()] },
-  { title: 'Compute', named: [imageCommand(), networkCommand(), stackCommand(), hostCommand()] },
+  {
+    title: 'Compute',
+    named: [serverCommand(), imageCommand(), networkCommand(), stackCommand(), hostCommand()],
+  },
   {
     title: 'Advanced',
     named: [

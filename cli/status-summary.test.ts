@@ -126,6 +126,16 @@ test('a device that did not open leaves the verdict on a cloud with one disk as 
   expect(survivalLines(statusOf(changes))).toEqual(survivalLines(statusOf()));
 });
 
+test('up suggests a server only where one can run', () => {
+  const suggests = (only: 'all' | 'storage', coming: boolean) => {
+    const lacks = [{ what: 'servers', reason: 'no QEMU', advice: 'install it', coming }];
+    const text = renderWelcome({ ...info, only }, statusOf({ lacks }), { secrets: false });
+    return text.includes('pileus server create server1');
+  };
+  expect(suggests('all', true)).toBe(true);
+  expect([suggests('all', false), suggests('storage', true)]).toEqual([false, false]);
+});
+
 test('up has the same summary, and the other endpoints with --verbose', () => {
   const text = renderWelcome(info, statusOf(), { secrets: false });
   expect(text).toMatch(

@@ -42,7 +42,7 @@ export function renderWelcome(
         renderEndpoints(info, isVerbose),
         renderLogin(info, secrets),
         renderTrust(info),
-        isVerbose ? renderAllSteps(info, lacks) : renderFirstSteps(info),
+        renderFirstSteps(info, lacks),
         notes,
         [...(isStorage || distribution.isTested ? [] : [untested]), ...renderMissing(lacks)],
         isVerbose
@@ -104,22 +104,17 @@ function renderLogin(info: CloudInfo, secrets: boolean): string[] {
 }
 
 /** The names differ from those of the guides, whose commands may follow. */
-const renderFirstSteps = ({ data }: CloudInfo): string[] => [
-  'Next steps:',
-  `  . ${shellWord(`${data}/openrc`)}`,
-  runnable('  pileus bucket create bucket1'),
-  runnable('  pileus volume create disk1 --size 1GiB --export'),
-];
-
-const renderAllSteps = (
-  { data, endpoints, only }: CloudInfo,
+const renderFirstSteps = (
+  { data, only }: CloudInfo,
   lacks: readonly MissingRequirement[],
 ): string[] => [
   'Next steps:',
   `  . ${shellWord(`${data}/openrc`)}`,
-  `  echo hello > hello.txt && swift upload first hello.txt && aws --endpoint-url ${shellWord(endpoints.s3)} s3 ls s3://first`,
-  `  ${commandName} volume create --name disk --size 1GiB --export --data ${shellWord(data)}`,
-  ...(only === 'storage' ? [] : [firstInCloud(lacks)]),
+  runnable('  pileus bucket create bucket1'),
+  runnable('  pileus volume create disk1 --size 1GiB --export'),
+  ...(only !== 'storage' && lacks.every(({ coming }) => coming)
+    ? [runnable('  pileus server create server1 --volume 10GiB && pileus server ssh server1')]
+    : []),
 ];
 
 const renderClosing = ({ data, only }: CloudInfo): string[] => [
@@ -182,11 +177,6 @@ export function renderInvitation({ token, host, machines, isForReturn }: MemberI
       : []),
   ].join('\n');
 }
-
-const firstInCloud = (missing: readonly MissingRequirement[]): string =>
-  missing.every(({ coming }) => coming)
-    ? '  openstack server create --image pileus-guest --flavor m1.tiny --network public --wait web   # then: openstack console log show web'
-    : '  openstack image create --disk-format raw --container-format bare --file hello.txt first';
 
 const isWithoutQuorum = ({ redundancy }: Partial<ServiceStatus>): boolean =>
   (redundancy?.unavailable ?? 0) > 0;

@@ -7,6 +7,7 @@ import { renderBytes } from '#common/amounts';
 import type { ImageSummary } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
 import { progressLine } from '../progress.ts';
+import { distributionNames, distributions, mirrorOption } from '../servers/distributions.ts';
 import {
   cloudCommand,
   dataOption,
@@ -19,7 +20,8 @@ import {
 import { renderTable } from './table.ts';
 
 interface CreateOptions extends OutputOptions {
-  readonly name: string;
+  readonly name?: string;
+  readonly mirror?: string;
   readonly format?: string;
   readonly public?: boolean;
 }
@@ -40,30 +42,54 @@ function listCommand(): Command {
 function createCommand(): Command {
   return new Command('create')
     .description(
-      'create an image from a file or URL, which may be compressed with gzip, xz or zstd',
+      'create an image from a distribution, or a file or URL that may be compressed with gzip, xz or zstd',
     )
-    .argument('<source>', 'a file, or http(s)://…')
-    .requiredOption('--name <name>', 'name of the image')
+    .argument('<source>', `a file, http(s)://…, or one of ${distributionNames}`)
+    .option('--name <name>', 'name of the image; required for a file or URL')
     .option(
       '--format <format>',
       'store the data as it is, in this format: raw, qcow2, … (default: detect)',
     )
     .option('--public', 'make the image visible to all projects')
+    .addOption(mirrorOption())
     .addOption(dataOption())
     .addOption(jsonOption())
-    .action(async (source: string, { data, json, ...options }: CreateOptions) => {
-      const line = progressLine();
-      const isFile = fs.existsSync(source) || !/^https?:\/\//.test(source);
-      const from = isFile ? { file: resolve(source) } : { url: source };
-      try {
-        const onProgress = line.show;
+    .action(
+      async (
+        source: string,
+        { data, json, mirror, ...options }: CreateOptions,
+        command: Command,
+      ) => {
         const folder = folderOf({ data });
-        const image = await call(folder, 'image-create', { ...options, ...from }, { onProgress });
-        print(json === true ? image : lineText(image));
-      } finally {
-        line.end();
-      }
-    });
+        const distribution = fs.existsSync(source) ? undefined : distributions.get(source);
+        if (distribution !== undefined) {
+          if (options.format !== undefined) command.error('error: --format needs a file or URL');
+          const { importDistribution } = await import('../servers/actions.ts');
+          const visibility = options.public === true ? 'public' : 'shared';
+          const { name = source } = options;
+          const image = await importDistribution(folder, distribution, {
+            name,
+            mirror,
+            visibility,
+          });
+          return print(json === true ? image : lineText(image));
+        }
+        if (options.name === undefined)
+          command.error(
+            `error: a file or URL needs --name. The distributions are ${distributionNames}`,
+          );
+        const line = progressLine();
+        const isFile = fs.existsSync(source) || !/^https?:\/\//.test(source);
+        const from = isFile ? { file: resolve(source) } : { url: source };
+        try {
+          const onProgress = line.show;
+          const image = await call(folder, 'image-create', { ...options, ...from }, { onProgress });
+          print(json === true ? image : lineText(image));
+        } finally {
+          line.end();
+        }
+      },
+    );
 }
 
 function cellsOf({ id, name, status, size, format, reason }: ImageSummary): string[] {

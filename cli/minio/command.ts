@@ -9,7 +9,7 @@ const outputFlags = ['--anonymous', '--compat', '--no-compat'];
 const unsupported = ['--ftp', '--sftp', '--config-dir'];
 
 const environmentHelp = `
-Environment:
+Environment, with folders:
   MINIO_ROOT_USER, MINIO_ROOT_PASSWORD  the S3 key and the dashboard's login (default: minioadmin)
   MINIO_DEFAULT_BUCKETS                 buckets to create, separated by commas
   PILEUS_MIGRATE_FROM                   the URL of a MinIO to take everything from
@@ -25,7 +25,7 @@ proxy:
   objectBytesMax: 5TiB
 `;
 
-export function serverCommand(loadHints?: () => Promise<void>): Command {
+export function minioCommand(loadHints?: () => Promise<void>): Command {
   const command = new Command('server')
     .description("run storage in the foreground, with MinIO's options and variables")
     .argument('[folders...]', 'a folder for each disk, such as /data or /data{1...4}')

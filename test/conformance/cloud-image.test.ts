@@ -8,12 +8,14 @@
  */
 // @needs root servers networks mmdebstrap fdisk e2fsprogs openssh-client python3-openstackclient
 
+import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { until } from '#common/testing/until';
-import { run, runOk, TestCloud } from '../support/cloud.ts';
+import { launcher, run, runOk, TestCloud } from '../support/cloud.ts';
 import { cloudImage } from '../support/cloud-image.ts';
+import { serveMirror } from '../support/image-mirror.ts';
 import { OpenStackClient } from '../support/openstack-client.ts';
 import { ProjectClient } from '../support/project-client.ts';
 
@@ -144,4 +146,22 @@ test.each(boots)(
     await client.ok(`server delete --wait ${name}`);
   },
   bootMsMax,
+);
+
+test(
+  'two commands give a new tenant a shell in a distribution, with a mounted volume',
+  async () => {
+    const mirror = await serveMirror(fs.readFileSync(await cloudImage()));
+    onTestFinished(mirror.close);
+    await cloud.pileus(['user', 'create', 'ada', '--project', 'lab', '--openrc', file('openrc')]);
+    const script = `. ./openrc
+      "$0" server create web --image debian-12 --volume 10GiB --timeout 30min
+      "$0" server ssh web 'id -un; findmnt /mnt/vdb; cloud-init status --wait'`;
+    const env = { HOME: file(''), PILEUS_IMAGE_MIRROR: mirror.url };
+    const options = { cwd: file(''), env, timeoutMs: 2 * bootMsMax };
+    const printed = await runOk('bash', ['-ec', script, launcher], options);
+    process.stdout.write(printed);
+    expect(printed).toMatch(/^debian\n.*\/dev\/vdb +ext4.*status: done/ms);
+  },
+  2 * bootMsMax,
 );

@@ -1,11 +1,11 @@
 /** `pileus bucket restore` and `undelete`. The server continues if the command is interrupted. */
 
-import { createInterface } from 'node:readline/promises';
 import { type Command, Option } from 'commander';
 import { renderBytes } from '#common/amounts';
 import { shellWord } from '#common/system/environment';
 import type { RestorePreview, RestoreStatus } from '#proxy';
 import { call } from '#server/operator/client';
+import { isConfirmed } from '../../confirm.ts';
 import { runnable } from '../../hints.ts';
 import { pollController } from '../../poll-controller.ts';
 import { progressLine } from '../../progress.ts';
@@ -77,7 +77,10 @@ async function start(input: Input, scope: Scope): Promise<void> {
   const expected = sumOf(preview.counts);
   if (input.json !== true)
     print([renderPreview(preview, scope), ...unrestorableLines(preview)].join('\n'));
-  if (expected > 0 && (input.yes === true || (await isConfirmed(input))))
+  if (
+    expected > 0 &&
+    (input.yes === true || (input.json !== true && (await isConfirmed('Restore?'))))
+  )
     return await follow(
       input,
       await call(folderOf(input), 'bucket-restore-start', { ...request, expected }),
@@ -146,12 +149,6 @@ function renderPreview(preview: Preview, scope: Scope) {
     `Unchanged keys: ${examined - sumOf(counts) - unrestorable.count}. All present versions are kept, and the new ones count ${renderBytes(bytes)} towards quotas.`,
     ...warnings.map((warning) => `Warning: ${warning}`),
   ].join('\n');
-}
-
-async function isConfirmed({ json }: Input): Promise<boolean> {
-  if (json === true || !process.stdin.isTTY) return false;
-  const terminal = createInterface({ input: process.stdin, output: process.stderr });
-  return /^y/i.test(await terminal.question('Restore? [y/N] ').finally(() => terminal.close()));
 }
 
 async function follow(input: Input, first: RestoreStatus): Promise<void> {

@@ -1,0 +1,79 @@
+/** A command's work on the cloud: its progress, its waits, and its rollback after a failure. */
+import { systemClock } from '#common/clock';
+import { Failure, isFailure, messageOf } from '#common/failure';
+import { pollUntil } from '#common/time/poll';
+import { Undo } from '#common/undo';
+import { printableLine } from '../commands/printable.ts';
+import { progressLine, step } from '../progress.ts';
+import type { Session } from './session.ts';
+
+const pollMs = 1_000;
+/** A short `--timeout` must not cut the rollback short. */
+const rollbackWaitMs = 600_000;
+const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+
+export class Task {
+  readonly api: Session;
+  readonly line = progressLine();
+  private readonly undo = new Undo();
+  private interruption = new AbortController();
+  private limitMs: number;
+
+  constructor(api: Session, limitMs: number) {
+    this.api = api;
+    this.limitMs = limitMs;
+  }
+
+  /** Ends waits and downloads. Other requests finish, so that their results can be deleted. */
+  get signal(): AbortSignal {
+    return this.interruption.signal;
+  }
+
+  async until<T>(what: string, probe: () => Promise<T | false | undefined>): Promise<T> {
+    const { limitMs, signal } = this;
+    const result = await pollUntil({ clock: systemClock, everyMs: pollMs, limitMs, signal }, () => {
+      this.line.show(step(printableLine(`Waiting for ${what}`)));
+      return probe();
+    }).finally(this.line.end);
+    if (result !== undefined) return result;
+    const message = `Gave up waiting for ${what} after ${limitMs / 1_000} s. To wait longer, use --timeout`;
+    throw new Failure('busy', 'wait-timed-out', message);
+  }
+
+  onFailure(resource: string, remove: () => Promise<unknown>): void {
+    this.undo.add(async () => {
+      await remove().catch((cause: unknown) => {
+        throw new Error(`${resource}: ${messageOf(cause)}`, { cause });
+      });
+    });
+  }
+
+  /** After a failure or a signal, deletes what `work` has created. A second signal exits. */
+  async allOrNothing<T>(work: () => Promise<T>): Promise<T> {
+    const { interruption } = this;
+    const interrupt = () => interruption.abort(new Failure('closed', 'interrupted', 'Interrupted'));
+    for (const name of signals) process.once(name, interrupt);
+    try {
+      const result = await work();
+      this.signal.throwIfAborted();
+      return result;
+    } catch (error) {
+      throw await this.rollBack(this.signal.reason ?? error);
+    } finally {
+      this.line.end();
+      for (const name of signals) process.off(name, interrupt);
+    }
+  }
+
+  private async rollBack(cause: unknown): Promise<unknown> {
+    this.interruption = new AbortController();
+    this.limitMs = rollbackWaitMs;
+    const outcome = await this.undo.run().then(
+      () => 'Nothing was created.',
+      ({ errors }: AggregateError) =>
+        ['These could not be deleted again:', ...errors.map(messageOf)].join('\n  '),
+    );
+    const { kind, code } = isFailure(cause) ? cause : ({ kind: 'bug', code: 'failed' } as const);
+    return new Failure(kind, code, `${messageOf(cause)}\n${outcome}`, { cause });
+  }
+}
