@@ -1,10 +1,11 @@
-/** The tutorial and every recipe, run as they are printed. */
+/** The tutorial and the recipes that need no guest, run as they are printed. */
 // @needs root mounts awscli curl jq libnbd-bin openssl rclone
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { launcher, root, run, TestCloud } from '../support/cloud.ts';
 import { scriptOf } from './guides/guide-script.ts';
+import { serverPages } from './guides/server-pages.ts';
 
 let cloud: TestCloud;
 let cwd: string;
@@ -97,8 +98,9 @@ test('every page is run', () => {
   const all = ['tutorial', 'recipes'].flatMap((part) =>
     fs.readdirSync(join(root, 'docs', part)).map((name) => `${part}/${name.replace('.md', '')}`),
   );
-  // test/external/lost-cluster.test.ts runs this one.
-  expect([...Object.keys(pages), 'recipes/lost-site'].sort()).toEqual(all.sort());
+  // test/external/lost-cluster.test.ts runs the first.
+  const elsewhere = ['recipes/lost-site', ...Object.keys(serverPages)];
+  expect([...Object.keys(pages), ...elsewhere].sort()).toEqual(all.sort());
 });
 
 test.each(Object.entries(pages))(

@@ -64,8 +64,7 @@ const inOverlay = `mount -t tmpfs tmpfs "$0" && cd "$0" && mkdir upper work root
   cd /root/trial && bash -exc "$1" && unshare --net bash -exc "$2"`;
 
 const machine = `ip link set lo up && ip address add 10.0.0.1/32 dev lo
-  for disk in /disks/a /disks/b /disks/c /mnt/usb; do mkdir -p $disk && mount -t tmpfs tmpfs $disk; done
-  ssh() { command ssh "$@" 'echo guest $((6 * 7))'; }`;
+  for disk in /disks/a /disks/b /disks/c /mnt/usb; do mkdir -p $disk && mount -t tmpfs tmpfs $disk; done`;
 
 const clientInstalls = /^apt-get .*\n/gm;
 

@@ -25,13 +25,10 @@ async function guestImageOf(info: CloudInfo): Promise<void> {
   await until(list, ({ images }) => images[0]?.status === 'active', { timeoutMs: 600_000 });
 }
 
-/** Links the launcher, and wraps `ssh` so that it leaves the known hosts alone. */
+/** Links the launcher, and keeps the key and the known hosts out of the user's home. */
 function prepare(cwd: string): Record<string, string> {
   fs.symlinkSync(launcher, join(cwd, 'pileus'));
-  fs.mkdirSync(join(cwd, 'bin'));
-  const ssh = `#!/bin/sh\nexec /usr/bin/ssh -o UserKnownHostsFile='${cwd}/hosts' "$@" 'echo guest $((6 * 7))'\n`;
-  fs.writeFileSync(join(cwd, 'bin/ssh'), ssh, { mode: 0o755 });
-  return { PATH: `${cwd}/bin:${process.env.PATH}`, AWS_EC2_METADATA_DISABLED: 'true' };
+  return { HOME: cwd, AWS_EC2_METADATA_DISABLED: 'true' };
 }
 
 test.each(['a new cloud', ...releases])('the tour runs on %s', async (start) => {

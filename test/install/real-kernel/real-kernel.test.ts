@@ -34,25 +34,21 @@ afterAll(async () => {
 });
 
 async function asUser(script: string): Promise<string> {
-  const env = { PATH: `${cwd}/bin:${process.env.PATH}`, AWS_EC2_METADATA_DISABLED: 'true' };
+  const env = { AWS_EC2_METADATA_DISABLED: 'true' };
   return (await machine.onClient(`. data/openrc\n${script}`, { cwd, env })).trim();
 }
 
 const inGuest = (command: string): Promise<string> =>
-  asUser(`IN_GUEST='${command}' ssh -i key root@$(cat address)`);
+  asUser(`./pileus server ssh web <<< '${command}'`);
 
-/** Prepares a folder whose `./pileus` and `ssh` run on the machine. */
+/** Prepares a folder whose `./pileus` runs on the machine. */
 async function prepareUser(): Promise<void> {
   cwd = fs.mkdtempSync(join(folder, 'user-'));
-  const ssh = `/usr/bin/ssh -n -F ${machine.sshConfig}`;
-  // ConnectionAttempts does not apply behind a jump host.
-  const waitForGuest = `${ssh} machine "until (: </dev/tcp/\${target#*@}/22) 2>/dev/null; do sleep 2; done"`;
   const files = {
     'data/openrc': await machine.runOk('cat /var/lib/pileus/openrc'),
-    pileus: `#!/bin/sh\nexec ${ssh} machine pileus "$@"\n`,
-    'bin/ssh': `#!/bin/sh\nfor target; do :; done\n${waitForGuest}\nexec ${ssh} -J machine "$@" "\${IN_GUEST:-echo guest 42}"\n`,
+    pileus: `#!/bin/sh\nexec ssh -F ${machine.sshConfig} machine pileus "$@"\n`,
   };
-  for (const name of ['bin', 'data']) fs.mkdirSync(join(cwd, name));
+  fs.mkdirSync(join(cwd, 'data'));
   for (const [name, text] of Object.entries(files))
     fs.writeFileSync(join(cwd, name), text, { mode: 0o755 });
 }
@@ -60,7 +56,7 @@ async function prepareUser(): Promise<void> {
 async function runTour(): Promise<void> {
   // The machine's clock falls behind, and S3 signatures expire.
   await machine.runOk(`date -s @${Math.floor(Date.now() / 1000)}; pileus clock confirm`);
-  const printed = await asUser(`${tour}\necho $address >address`);
+  const printed = await asUser(tour);
   expect(printed).toContain(greeting);
   expect(printed).toContain('export-size: 1073741824');
   expect(printed).toContain('guest 42');
@@ -129,11 +125,7 @@ test('after a reboot the data is there, and the tour runs again', async () => {
   // Frees the tour's names.
   await asUser(`./pileus volume delete disk
     swift delete first
-    openstack keypair delete mine
-    openstack security group rule delete $(openstack security group rule list --protocol tcp -f value -c ID)
-    for resource in server:web volume:data network:inside subnet:inside router:out; do
-      openstack \${resource%:*} set --name old \${resource#*:}
-    done`);
+    ./pileus server delete web --with-volume --yes`);
   await prepareUser();
   await runTour();
 });
