@@ -11,7 +11,7 @@ type Environment = NodeJS.ProcessEnv;
 /** The variables that are no settings. */
 const others = [
   ...['DATA', 'HOST', 'PORT_BASE', 'ONLY', 'REPLICAS', 'USER', 'TRACE', 'INSTALLS', 'EVERY_START'],
-  ...['ACCESS_KEY', 'SECRET_KEY', 'ADMIN_USER', 'ADMIN_PASSWORD', 'BUCKETS'],
+  ...['ACCESS_KEY', 'SECRET_KEY', 'ADMIN_USER', 'ADMIN_PASSWORD', 'BUCKETS', 'IMAGE_MIRROR'],
   ...['MIGRATE_FROM', 'MIGRATE_ACCESS_KEY', 'MIGRATE_SECRET_KEY', 'MIGRATE_ROOT_ACCESS'],
   ...['CACHE', 'COMMAND', 'IMAGE', 'JOIN', 'LAUNCH', 'LAUNCHER', 'LEASE', 'RESTARTS', 'SUPERVISOR'],
 ].map((name) => `PILEUS_${name}`);

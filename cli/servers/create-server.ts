@@ -92,11 +92,16 @@ async function listFlavors(api: Session, idOrName: string | undefined): Promise<
   throw new Failure('missing', 'flavor-not-found', `There is no size ${idOrName}. Use:${sizes}`);
 }
 
+/** Extra specs may ask for bare metal or another hypervisor, so such flavors come last. */
+const rankOf = ({ extra_specs = {} }: Flavor): number => Math.sign(Object.keys(extra_specs).length);
+
 function smallestFor(image: Image, flavors: readonly Flavor[]): Flavor {
   const diskGib = Math.max(image.min_disk, Math.ceil((image.virtual_size ?? 0) / gib));
   const [smallest] = flavors
     .filter(({ ram, disk }) => ram >= image.min_ram && (disk === 0 || disk >= diskGib))
-    .sort((one, other) => one.ram - other.ram || one.disk - other.disk);
+    .sort(
+      (one, other) => rankOf(one) - rankOf(other) || one.ram - other.ram || one.disk - other.disk,
+    );
   if (smallest !== undefined) return smallest;
   const memory = image.min_ram > 0 ? ` and ${image.min_ram} MiB of memory` : '';
   const message = `Image ${image.name} needs ${diskGib} GiB of disk${memory}. Choose a larger --size`;

@@ -57,6 +57,7 @@ export const flavor = Type.Object({
   name: text,
   ram: Type.Number(),
   disk: Type.Number(),
+  extra_specs: Type.Optional(Type.Record(text, text)),
 });
 export type Flavor = Static<typeof flavor>;
 

@@ -150,7 +150,7 @@ interface Sent {
 async function exchange(url: string, { method, body, dispatcher }: Sent, tokenId?: string) {
   const isStream = body instanceof Readable;
   const headers = {
-    'x-openstack-nova-api-version': '2.60',
+    'x-openstack-nova-api-version': '2.61',
     ...(tokenId && { 'x-auth-token': tokenId }),
     ...(body && { 'content-type': isStream ? 'application/octet-stream' : 'application/json' }),
     ...(isStream && { 'x-pileus-detect-format': 'true' }),

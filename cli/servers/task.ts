@@ -68,12 +68,15 @@ export class Task {
   private async rollBack(cause: unknown): Promise<unknown> {
     this.interruption = new AbortController();
     this.limitMs = rollbackWaitMs;
+    const { kind, code } = isFailure(cause) ? cause : ({ kind: 'bug', code: 'failed' } as const);
     const outcome = await this.undo.run().then(
-      () => 'Nothing was created.',
+      () =>
+        code === 'api-unreachable'
+          ? 'The last request may have taken effect. All before it are undone.'
+          : 'Nothing was created.',
       ({ errors }: AggregateError) =>
         ['These could not be deleted again:', ...errors.map(messageOf)].join('\n  '),
     );
-    const { kind, code } = isFailure(cause) ? cause : ({ kind: 'bug', code: 'failed' } as const);
     return new Failure(kind, code, `${messageOf(cause)}\n${outcome}`, { cause });
   }
 }

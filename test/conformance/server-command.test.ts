@@ -94,10 +94,14 @@ test('an interrupted wait for the login leaves nothing', async () => {
 });
 
 test('a server of a distribution gets its user, ports, address and volume', async () => {
+  const flavor = { id: 'metal', name: 'metal', ram: 256, vcpus: 1, disk: 1 };
+  await admin.call('POST', 'compute/flavors', { flavor });
+  const extra_specs = { 'resources:CUSTOM_SMALL': '1' };
+  await admin.call('POST', 'compute/flavors/metal/os-extra_specs', { extra_specs });
   const web = await json(
     'create web --image ubuntu-24.04 --volume 2GiB --port 22,53/udp --no-wait',
   );
-  expect(web).toMatchObject({ status: 'ACTIVE', project: 'lab', user: 'ubuntu' });
+  expect(web).toMatchObject({ status: 'ACTIVE', project: 'lab', user: 'ubuntu', size: 'm1.tiny' });
   expect(web.volumes).toMatchObject([{ name: 'web-data', size_gib: 2 }]);
   const rules = await all('network/v2.0/security-group-rules?remote_ip_prefix=0.0.0.0/0');
   const open = rules.map((rule) => `${rule.port_range_min}/${rule.protocol}`);
