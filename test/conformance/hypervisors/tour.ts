@@ -1,9 +1,8 @@
-/** The README's server tour, as printed except for its flavor and image. */
+/** Boots a server with the `openstack` client, logs in, and attaches a volume while it runs. */
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect } from 'vitest';
 import { run, type TestCloud } from '../../support/cloud.ts';
-import { scriptOf } from '../guides/guide-script.ts';
 
 export interface Tour {
   readonly flavor: string;
@@ -27,11 +26,18 @@ export async function serverTour(
   { flavor, image, device = '/dev/vdb' }: Tour,
 ): Promise<void> {
   const cwd = fs.mkdtempSync(join(dirname(cloud.data), 'tour-'));
-  const tour = scriptOf('../README.md', 'The rest of the cloud')
-    // The cloud runs already, and may have no guest image.
-    .replace(/^.*?(?=ssh-keygen)/s, '')
-    .replace('--image pileus-guest --flavor m1.tiny', `--image ${image} --flavor ${flavor}`)
-    .replace(/add volume web data/, device === false ? '$& 2>&1 | grep "not supported"' : '$&');
+  const refusal = device === false ? ' 2>&1 | grep "not supported"' : '';
+  const tour = `
+ssh-keygen -q -t ed25519 -N '' -f key && openstack keypair create --public-key key.pub mine
+openstack network create inside
+openstack subnet create --network inside --subnet-range 10.1.0.0/24 inside
+openstack router create --external-gateway public out && openstack router add subnet out inside
+openstack security group rule create --protocol tcp --dst-port 22 default
+openstack server create --image ${image} --flavor ${flavor} --network inside --key-name mine --wait web
+address=$(openstack floating ip create -f value -c floating_ip_address public)
+openstack server add floating ip web $address
+ssh -i key -o StrictHostKeyChecking=accept-new -o ConnectionAttempts=90 root@$address
+openstack volume create --size 1 data && openstack server add volume web data${refusal}`;
   const useVolume = `until [ -e ${device} ]; do sleep 1; done; echo on-the-volume | dd of=${device} conv=fsync,notrunc; head -n 1 ${device}`;
   const script = [
     `. ${cloud.data}/openrc`,

@@ -120,7 +120,6 @@ test('after a reboot the data is there, and the tour runs again', async () => {
     emulated,
   );
   expect(await machine.runOk('cat /var/lib/pileus/guests/*/console.log')).toContain('Power down');
-  await asUser('openstack server stop web');
   expect(await asUser('swift download first hello.txt -o -')).toBe(greeting);
   // Frees the tour's names.
   await asUser(`./pileus volume delete disk
