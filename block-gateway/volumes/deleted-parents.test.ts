@@ -122,6 +122,18 @@ test.each([
   expect([cloud.cluster.store.contents.size, cloud.cluster.store.rows.size]).toEqual([0, 0]);
 });
 
+test('it goes when a clone that was open at its deletion is closed soon after', async () => {
+  const { cloud, parent, clone, isKept, settle } = await start();
+  const { release } = await cloud.volumes.open(clone);
+  await cloud.write(clone, 2);
+  await cloud.volumes.delete(parent);
+  await cloud.expireAfter(0);
+  release();
+  await settle();
+  expect([cloud.stored, await isKept(), cloud.expiryRows]).toEqual([segments, false, []]);
+  expect(await cloud.read(clone)).toBe(over(2, segments));
+});
+
 test('clones do not copy what takes less space when they share it', async () => {
   const { cloud, parent, clone, settle } = await start();
   const second = await cloud.create({ from: { volume: parent } });

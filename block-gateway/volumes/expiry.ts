@@ -27,6 +27,8 @@ const reviewedAtOnce = 100;
 const openShare = 1 / 64;
 /** They may stay open for long, as on a full cluster, where the next volume may free the space. */
 const waitSMax = 60;
+/** The pause between two looks at an open clone of a deleted parent. */
+const openCloneUs = 600_000_000;
 
 export class Expiry {
   private readonly points: Points;
@@ -89,7 +91,7 @@ export class Expiry {
       // A purge that fails near its end leaves a closed head in the state `deleting`.
       else if (head?.gateway === '' && head.state !== 'creating') await this.points.purge(head);
       const now = await findHead(tables, row.volume);
-      await settleExpiry(tables, row, now && (await this.nextUs(now)));
+      await settleExpiry(tables, row, now && (await this.nextUs(now, head?.gateway !== '')));
       return undefined;
     } catch (error) {
       if (!isFailure(error) || error.kind === 'bug') throw error;
@@ -112,10 +114,14 @@ export class Expiry {
       await router().atHolder(head, (holder, now) => holder.stats(now));
   }
 
-  private async nextUs(head: VolumeHead): Promise<number | undefined> {
+  private async nextUs(head: VolumeHead, wasOpen = false): Promise<number | undefined> {
+    const { tables, clock } = this.options.context;
     if (head.state !== 'ready') return undefined;
     const times = (await this.points.snapshots(head.id)).map(({ expiresUs }) => expiresUs);
     if (head.sealed !== true) times.push(historyExpiryUs(head));
+    // An open clone may be closed before it next looks at its parent.
+    if (wasOpen && (await deletedParentsOf(tables, head)).length > 0)
+      times.push(clock.earliestUs() + openCloneUs);
     const known = times.filter((atUs) => atUs !== undefined);
     return known.length === 0 ? undefined : known.reduce((a, b) => Math.min(a, b));
   }
