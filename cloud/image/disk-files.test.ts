@@ -1,14 +1,15 @@
 /** Disk files that real tools have written, as the sources of volumes. */
-// @needs images xz-utils zstd
+// @needs root images xz-utils zstd
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { afterAll, afterEach, expect, test } from 'vitest';
+import { afterAll, afterEach, expect, onTestFinished, test } from 'vitest';
 import { seededRandom, systemClock } from '#common';
 import { withoutHoles } from '#common/system/sparse';
 import { withCode } from '#common/testing/failures';
+import { writeFile } from './content/qemu-img.ts';
 import { detectFormat, fileContent, ScratchSpace, withRawDisk } from './disk-files.ts';
 import { ovf, tar } from './testing/samples.ts';
 
@@ -123,4 +124,15 @@ test('unpacking stops at the limit', async () => {
   await expect(read('zstd <raw >made', mib)).rejects.toThrow(
     withCode('conversion-failed', `larger than ${mib} bytes`),
   );
+});
+
+test('a scratch file whose last write fills the disk is not completed with zeros', async () => {
+  const small = join(folder, 'small');
+  fs.mkdirSync(small);
+  execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=128k', 'tmpfs', small]);
+  onTestFinished(() => void execFileSync('umount', [small]));
+  const bytes = made('cp raw made').read(0, disk.length);
+  await expect(writeFile(join(small, 'source'), { bytes }, disk.length)).rejects.toMatchObject({
+    code: 'ENOSPC',
+  });
 });

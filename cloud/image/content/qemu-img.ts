@@ -207,8 +207,10 @@ export async function writeFile(
         throw refused(
           `its file is larger than ${bytesMax} bytes. Use the raw format, or raise image.convertBytesMax, or for a volume gateway.importBytesMax`,
         );
-      // Zeros are left as holes.
-      if (typeof chunk !== 'number' && !isZero(chunk)) await file.write(chunk, 0, chunk.length, at);
+      // Zeros are left as holes. A write that fills the disk is short, and only the next one fails.
+      if (typeof chunk !== 'number' && !isZero(chunk))
+        for (let done = 0; done < chunk.length; )
+          done += (await file.write(chunk, done, chunk.length - done, at + done)).bytesWritten;
       at += lengthOfRun(chunk);
     }
     await file.truncate(at);
