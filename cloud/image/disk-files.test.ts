@@ -55,6 +55,10 @@ test.each([
   expect((await read(script)).equals(disk)).toBe(true);
 });
 
+test('binary data that begins like an element is raw', async () => {
+  expect(await detectFormat(made('(printf "<a>"; cat raw) >made'))).toBe('raw');
+});
+
 test('an OVA yields its disk', async () => {
   made(convert('vmdk -o subformat=streamOptimized'));
   const members = [
@@ -68,6 +72,8 @@ test('an OVA yields its disk', async () => {
 test.each([
   ['echo "<html>404</html>" >made', 'HTML or XML'],
   ['echo "<!DOCTYPE html>" | gzip >made', 'HTML or XML'],
+  [`echo '<a href="/disk.img">Found</a>.' >made`, 'HTML or XML'],
+  ['echo "<p>Redirecting…</p>" >made', 'HTML or XML'],
   ['tar -czf made raw', 'format tar'],
   ['gzip <raw | gzip >made', 'format gzip'],
   [convert('qed'), 'format QED'],

@@ -31,8 +31,8 @@ const signatures: readonly (readonly [name: string, at: number, bytes: string])[
   ['tar', 257, 'ustar'],
 ];
 
-/** XML is how object stores report an error. */
-const markup = /^\uFEFF?\s*<(!doctype|!--|\?xml|html|head|body|title|meta|script|h1|error)/i;
+/** Object stores report errors in XML, and the body of a redirect may begin with any element. */
+const markup = /^\uFEFF?\s*<(!doctype|!--|\?xml|html|[a-z][\w:-]*[\s/>][\s\P{Cc}]*$)/iu;
 
 export function compressionOf(head: Buffer): Compression | undefined {
   const hex = head.toString('hex', 0, compressionBytes);
