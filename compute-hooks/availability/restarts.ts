@@ -1,4 +1,4 @@
-/** Restarts guests after their host's reboot or power loss, unless they were evacuated meanwhile. */
+/** Restarts guests after a reboot or power loss, unless they were evacuated meanwhile. */
 import type { ComputeCore, ComputeHost } from '../core.ts';
 import { begin } from '../operations.ts';
 import { findServer } from '../rows.ts';
