@@ -157,6 +157,43 @@ test('a firing alarm names its server and appears on the home page', async () =>
   await person.row('outage').getByText('admin').waitFor();
 });
 
+test('a new tenant gets a server with a login and a volume by four clicks and a name', async () => {
+  const { page } = person;
+  const create = async (kind: string, fields: object) => {
+    await client.call('POST', `/identity/v3/${kind}s`, { [kind]: { name: 'tenant', ...fields } });
+    return (await list(`/identity/v3/${kind}s?name=tenant`))[0]?.id;
+  };
+  const password = 'a tenant of few clicks';
+  const project = await create('project', {});
+  const user = await create('user', { password, default_project_id: project });
+  const [role] = await list('/identity/v3/roles?name=member');
+  await client.call('PUT', `/identity/v3/projects/${project}/users/${user}/roles/${role?.id}`);
+  const disk = join(cloud.data, '..', 'public.raw');
+  writeFileSync(disk, Buffer.alloc(1024 * 1024));
+  await cloud.pileus(['image', 'create', disk, '--name', 'common', '--public']);
+  await person.logOut();
+  await person.logIn('tenant', password);
+
+  const work = async () => {
+    await person.click(person.link('Create server'));
+    await person.fill(person.field('Name'), 'first');
+    await Promise.all([
+      page.waitForEvent('download'),
+      person.click(person.button('Create server')),
+    ]);
+    await person.row('first').getByText('Active', { exact: true }).waitFor();
+    await person.click(person.link('first'));
+    await person.click(person.button('Add volume'));
+  };
+  expect(await person.effortOf(work, { byKeys: false })).toEqual({ clicks: 4, fields: 1 });
+  await sees('/dev/vdb');
+  await sees(/ssh -i \.\/first-key\.pem root@172\./);
+  await sees('network.outsideAccess');
+  await person.button('Close tcp 22').waitFor();
+  await person.logOut();
+  await person.logIn();
+});
+
 test('large: 500 servers are paged, sorted and filtered by the API', async () => {
   const [image] = await list('/image/v2/images');
   const flavor = (await list('/compute/v2.1/flavors')).find(({ name }) => name === 'small');
@@ -214,39 +251,4 @@ test('a user gets a role, a quota and a reset password, and changes it', async (
   await person.button('Change password').click();
   await person.field('User name').waitFor();
   await person.logIn('mia', 'a new password');
-});
-
-test('a new tenant gets a server with a login and a volume by four clicks and a name', async () => {
-  const { page } = person;
-  const create = async (kind: string, fields: object) => {
-    await client.call('POST', `/identity/v3/${kind}s`, { [kind]: { name: 'tenant', ...fields } });
-    return (await list(`/identity/v3/${kind}s?name=tenant`))[0]?.id;
-  };
-  const password = 'a tenant of few clicks';
-  const project = await create('project', {});
-  const user = await create('user', { password, default_project_id: project });
-  const [role] = await list('/identity/v3/roles?name=member');
-  await client.call('PUT', `/identity/v3/projects/${project}/users/${user}/roles/${role?.id}`);
-  const disk = join(cloud.data, '..', 'public.raw');
-  writeFileSync(disk, Buffer.alloc(1024 * 1024));
-  await cloud.pileus(['image', 'create', disk, '--name', 'common', '--public']);
-  await page.goto('about:blank');
-  await person.logIn('tenant', password);
-
-  const work = async () => {
-    await person.click(person.link('Create server'));
-    await person.fill(person.field('Name'), 'first');
-    await Promise.all([
-      page.waitForEvent('download'),
-      person.click(person.button('Create server')),
-    ]);
-    await person.row('first').getByText('Active', { exact: true }).waitFor();
-    await person.click(person.link('first'));
-    await person.click(person.button('Add volume'));
-  };
-  expect(await person.effortOf(work, { byKeys: false })).toEqual({ clicks: 4, fields: 1 });
-  await sees('/dev/vdb');
-  await sees(/ssh -i \.\/first-key\.pem root@172\./);
-  await sees('network.outsideAccess');
-  await person.button('Close tcp 22').waitFor();
 });
