@@ -7,7 +7,6 @@ const root = '/api/identity/v3';
 export interface Project extends Named {
   readonly description: string;
   readonly domain_id: string;
-  readonly domain_id: string;
   readonly enabled: boolean;
 }
 
