@@ -111,6 +111,14 @@ export class RingChange {
     return this.change?.state === 'running' ? ringIn(this.change.target) : undefined;
   }
 
+  /** The ring that will be in force once a change or its undo has ended. Any member may ask. */
+  finalRing(): Ring {
+    const change = this.latest();
+    if (change?.state === 'running') return ringIn(change.target);
+    const { ring, next = ring } = this.parts.membership.map;
+    return change?.state === 'undoing' ? ringIn(change.from) : next;
+  }
+
   /**
    * Begins a change, in place of one that is running. No wave begins or ends during `plan`. If that
    * returns nothing, the running change ends at the ring that it has reached.
@@ -191,8 +199,7 @@ export class RingChange {
 
   progress(): RingProgress {
     const { membership, replicator } = this.parts;
-    const change =
-      membership.isMember && membership.isFollower ? this.parts.store.load() : this.change;
+    const change = this.latest();
     const { moves, movesWaitFor } = replicator.status();
     const state = change?.paused === true ? 'paused' : (change?.state ?? 'none');
     return {
@@ -208,6 +215,11 @@ export class RingChange {
       waits_for: [...membership.waitsFor, ...movesWaitFor.map(deviceName), ...this.leaving],
       last_error: this.lastError ?? null,
     };
+  }
+
+  private latest(): ChangeFile | undefined {
+    const { membership, store } = this.parts;
+    return membership.isMember && membership.isFollower ? store.load() : this.change;
   }
 
   private activeChange(): ChangeFile {

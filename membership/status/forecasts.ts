@@ -5,6 +5,7 @@ import type { Code } from '#quorum';
 import type { Membership } from '../membership.ts';
 import { type CodeSources, codesInUse } from '../ring/code-width.ts';
 import { zoneName } from '../ring/failure-domains.ts';
+import type { RingChange } from '../ring/ring-change.ts';
 import { type CodeForecast, chooseCode, judgeCode } from './code-choice.ts';
 import { deviceStatuses } from './device-status.ts';
 import { forecastOf, storageStateOf } from './machine-status.ts';
@@ -40,12 +41,14 @@ export async function forecastLoss(
 
 /** For the best code, if none is given. Without `force`, it must not lower what is survived. */
 export async function forecastCode(
-  parts: LossParts,
+  parts: LossParts & { readonly change: Pick<RingChange, 'finalRing'> },
   { code, force }: { readonly code?: Code; readonly force?: boolean },
 ): Promise<CodeForecast> {
-  const { ring, nodes } = parts.membership.map;
+  // A running change was approved without this code, and is not judged again.
+  const ring = parts.change.finalRing();
+  const { nodes } = parts.membership.map;
   const sites = { nodes, disks: disksIn(await deviceStatuses(parts)) };
-  const hardware = { ring, sites, codes: codesInUse(parts) };
+  const hardware = { ring, sites, codes: codesInUse(parts, ring) };
   const forecast = code === undefined ? chooseCode(hardware) : judgeCode(hardware, code);
   checkAccepted(forecast.lowers, force);
   return forecast;

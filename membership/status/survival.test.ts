@@ -10,12 +10,15 @@ import { type Code, fragmentPlacementOfRing } from '#quorum';
 import { buildClusterRing, parseRingSpec, type Ring } from '#ring';
 import type { RingChangeRequest } from '../call-types.ts';
 import { ringCalls } from '../disks/ring-calls.ts';
+import type { ChangeFile } from '../folder/change-file.ts';
 import type { MemberEntry } from '../record/cluster-record.ts';
 import { formRing } from '../record/form-ring.ts';
 import { drivesOf } from '../ring/hardware.ts';
 import { isMisplaced, withNodeAddresses } from '../ring/node-addresses.ts';
+import { RingChange } from '../ring/ring-change.ts';
 import { chooseCode, judgeCode } from './code-choice.ts';
 import { deviceStatuses } from './device-status.ts';
+import { forecastCode } from './forecasts.ts';
 import { storageStateOf } from './machine-status.ts';
 import { resilienceOf } from './resilience.ts';
 import { disksIn } from './shared-drives.ts';
@@ -244,7 +247,7 @@ test('what status says is survived, is survived, and no change lowers it unasked
   expect([...seen]).toEqual(expect.arrayContaining([...kinds.slice(0, 4), null, refusals[0]]));
 });
 
-test('the code of a bucket that has no objects yet counts', async () => {
+function fourMachines(): Cluster {
   const cluster = new Cluster(seededRandom(1));
   const member = (at: number): MemberEntry => {
     const devices = [0, 1].map((disk) => ({ id: 2 * at + disk, sizeBytes: 2 ** 40 }));
@@ -253,6 +256,11 @@ test('the code of a bucket that has no objects yet counts', async () => {
   const members = [0, 1, 2, 3].map(member);
   const leaving = new Set(cluster.ring.devices.keys());
   cluster.adopt(members, cluster.form(members, { leaving }) ?? cluster.ring);
+  return cluster;
+}
+
+test('the code of a bucket that has no objects yet counts', async () => {
+  const cluster = fourMachines();
   const census = {
     latest: undefined as object | undefined,
     refresh: async () => (census.latest = { codes: [{ k: 3, m: 1 }] }),
@@ -261,4 +269,24 @@ test('the code of a bucket that has no objects yet counts', async () => {
   await expect(
     calls['ring-apply']({ weights: {}, remove: ['d7', 'd8'] }, () => {}),
   ).rejects.toThrow(withCode('lowers-redundancy', '3+1 would no longer survive'));
+});
+
+test('a code is judged on the ring that a running change leads to, on every member', async () => {
+  const { parts } = fourMachines();
+  let file: ChangeFile | undefined;
+  const store = { load: () => file, save: (next: ChangeFile) => (file = next) };
+  const on = (isFollower: boolean) => {
+    const membership = { ...parts.membership, isMember: true, isFollower, mustLead: () => {} };
+    return { ...parts, change: new RingChange({ ...parts, membership, store } as never) };
+  };
+  const [controller, follower] = [on(false), on(true)];
+  await ringCalls(controller)['ring-apply']({ weights: {}, remove: ['d7', 'd8'] }, () => {});
+  for (const member of [controller, follower]) {
+    expect((await forecastCode(member, {})).code).toEqual({ k: 4, m: 2 });
+    await expect(forecastCode(member, { code: { k: 3, m: 1 } })).rejects.toThrow(
+      withCode('lowers-redundancy'),
+    );
+  }
+  controller.change.undo();
+  expect((await forecastCode(follower, {})).code).toEqual({ k: 6, m: 2 });
 });

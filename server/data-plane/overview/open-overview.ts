@@ -8,6 +8,7 @@ import { readRecentLog } from '#cloud/dashboard/recent-log';
 import { Counter, type Metrics, noteActivity, startJob, type Undo } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { Membership } from '#membership/membership';
+import type { RingChange } from '#membership/ring/ring-change';
 import { capacityOf } from '#membership/status/capacity';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { deviceStatuses } from '#membership/status/device-status';
@@ -22,6 +23,7 @@ import { largestBuckets } from './usage-metrics.ts';
 export interface OverviewParts {
   readonly folder: DataFolder;
   readonly membership: Membership;
+  readonly change: RingChange;
   readonly replicator: Replicator;
   readonly objects: ObjectService;
   readonly census: Census;
