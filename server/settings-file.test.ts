@@ -192,3 +192,25 @@ test('a failed restart puts the previous file back once, and keeps the cause', a
   prepareFallback(folder, startedWith);
   expect(findUndoneCause(folder)).toBeUndefined();
 });
+
+test('a change does not overwrite one that was stored during its check', async () => {
+  const slow = planChange(folder, { 'api.tls': 'true' });
+  await set({ 's3.region': 'other' });
+  expect(slow.store).toThrow(withCode('bad-settings', 'Repeat the command'));
+  expect(readSettings(folder).s3.region).toBe('other');
+});
+
+test('undoing a change does not bring back an edit with which the start failed', () => {
+  claimDataFolder(folder, process.pid);
+  const edited = 'storage: { indexFolder: /nonexistent }\n';
+  fs.writeFileSync(folder.path('settings.yaml'), edited);
+  const { store, undo } = planChange(folder, { 's3.region': 'new' });
+  store();
+  undo();
+  expect(text()).toBe(edited);
+  store();
+  prepareFallback(folder, '');
+  fallBack(folder, 'The index folder does not exist');
+  undo();
+  expect(text()).toBe('');
+});

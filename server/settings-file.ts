@@ -17,6 +17,7 @@ export interface SettingsChange {
   /** For `checkSettings`, which must pass before `store`. */
   readonly proposal: Required<Pick<SettingsProposal, 'text' | 'values'>> & SettingsProposal;
   store(): void;
+  /** Keeps what was written since: a later edit, or the file to which a failed start returned. */
   undo(): void;
 }
 
@@ -30,7 +31,8 @@ export function planChange(
 ): SettingsChange {
   const path = folder.path('settings.yaml');
   const wanted = Object.entries(values).map(([key, text]) => parseChange(key, text));
-  const before = fs.existsSync(path) ? readOperatorFile(path) : '';
+  const read = () => (fs.existsSync(path) ? readOperatorFile(path) : '');
+  const before = read();
   const document = parseDocument(before);
   // The reader names the error and its line.
   if (document.errors.length > 0) readSettings(folder);
@@ -66,11 +68,17 @@ export function planChange(
   return {
     proposal: { text, values: changed, ...(pair && { certificate: pair.certificate }) },
     store: () => {
+      if (read() !== before) {
+        const message = `${path} was changed while this change was checked. Repeat the command`;
+        throw new Failure('conflict', 'bad-settings', message);
+      }
       if (pair !== undefined)
         writeAsOwner(folder, sharedCopyPath(folder, api), pair.certificate + pair.key);
       write(text);
     },
-    undo: () => write(before),
+    undo: () => {
+      if (read() === text) write(before);
+    },
   };
 }
 
