@@ -251,7 +251,8 @@ describe('the control service', () => {
         { status: 403, action: 'POST /v1/operations/:id/cancel', service: 'control' },
       ]),
     );
-    expect((await get('admin@p', 'audit?since=yesterday')).status).toBe(400);
+    for (const since of ['yesterday', '03.12.2026', '2026-02-30', 'Jan+01+09:04'])
+      expect((await get('admin@p', `audit?since=${since}`)).status, since).toBe(400);
     expect((await get('admin@p', 'audit?limit=0')).status).toBe(400);
   });
 

@@ -1,18 +1,23 @@
 /** Query parsing and time formatting for the control API. */
 import { type ApiRequest, type Caller, invalidPage } from '#cloud/api';
 import { Failure, parseIsoTime } from '#common';
+import { isBadInput } from '#common/input/bad-input';
+import { parseDate } from '#common/input/times';
 
 export function timeOf(us: number | undefined): string | null {
   return us === undefined ? null : new Date(us / 1000).toISOString();
 }
 
-/** Parses an ISO time to microseconds; fails `page-invalid` for anything else. */
+/** In microseconds. An ISO time without a zone is in UTC. Fails `page-invalid`. */
 export function timeIn(query: URLSearchParams, name: string): number | undefined {
   const text = query.get(name);
   if (text === null) return undefined;
-  const us = parseIsoTime(text) ?? Date.parse(text) * 1000;
-  if (Number.isFinite(us)) return us;
-  throw invalidPage(`${name} must be a time such as 2026-01-31T12:00:00Z.`);
+  try {
+    return parseIsoTime(text) ?? parseDate(text) * 1000;
+  } catch (error) {
+    if (!isBadInput(error)) throw error;
+    throw invalidPage(`${name} must be a time such as 2026-01-31T12:00:00Z.`);
+  }
 }
 
 export function limitIn(query: URLSearchParams, usual: number, max: number): number {

@@ -25,6 +25,8 @@ test('a time with a zone means the same in every notation', () => {
     ...['2026-05-01T12:00:00Z', '2026-05-01 14:00+02:00', '2026-05-01T07:00:00.000-0500'],
     ...['20260501T120000Z', '2026/5/1 12:00 UTC', '2026-05-01 12:00 GMT', '1-May-2026 12:00 UTC'],
     ...['Fri May  1 12:00:00 UTC 2026', 'Fri, 01 May 2026 14:00:00 +0200', 'May 1, 2026 12:00 UTC'],
+    ...['Fri May 1 15:00:00 2026 +0300', 'Fri May  1 08:00:00 AM EDT 2026', '2026-5-1 14:00 UTC+2'],
+    'Fri May 01 2026 14:00:00 GMT+0200 (Central European Summer Time)',
   ];
   for (const text of texts) expect(past(text), text).toBe(Date.UTC(2026, 4, 1, 12));
 });
@@ -54,6 +56,22 @@ test.each([
   ]),
 ])('the time "%s" is refused: %s', (text, cause) => {
   expect(() => past(text)).toThrow(withCode('bad-input', cause));
+});
+
+test.each([
+  ...['1 May 2026 1230', '9 1 May 2026', 'noon 1 May 2026', '2026-05-01 12:00 (UTC)'],
+  ...['2026-05-01 12-15', '2026-0501', '2026-05-01 12:00:00 +0800 CST'],
+])('no part of "%s" is skipped or taken for a zone', (text) => {
+  expect(() => past(text)).toThrow(withCode('bad-input'));
+});
+
+test("an abbreviation of several zones is refused, unless it is the machine's", () => {
+  for (const [zone, hours] of Object.entries({ CST: 6, CDT: 5, PST: 8 })) {
+    const read = () => past(`Fri Jan  1 00:00:00 ${zone} 2027`);
+    if (new Date(nowMs).getTimezoneOffset() === 60 * hours)
+      expect(read()).toBe(nowMs + hours * 3_600_000);
+    else expect(read).toThrow(withCode('bad-input', 'several time zones'));
+  }
 });
 
 test('an origin becomes what a browser sends', () => {
