@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { withCode } from '#common/testing/failures';
 import { type Cursor, storageCallTable } from '../../operator/storage-call-table.ts';
 import { accessCalls } from './access-calls.ts';
 import { type BucketCallParts, bucketCalls } from './bucket-calls.ts';
@@ -55,4 +56,24 @@ test('every call that takes a requester authorizes it before anything else', asy
     'bucket-restore-start': 'no revert',
     'access-list': 'no list-access',
   });
+});
+
+test('a grant is not revoked by a name that two of its users have', async () => {
+  const revoked: string[] = [];
+  const objects = {
+    buckets: {
+      show: async () => ({ grants: [{ user_id: 'one' }, { user_id: 'two' }] }),
+      setGrant: async (_: object, id: string) => revoked.push(id),
+    },
+    containers: { open: async (account: string) => ({ account }) },
+    iamUsers: { list: async () => [] },
+  };
+  const find = async (_: string, id: string) => ({ id, name: 'alice' });
+  const parts = { identity: { operator: { ...operator, find } }, objects, admin: {} };
+  const calls = bucketCalls(parts as unknown as BucketCallParts, () => []);
+  const revoke = (user: string) =>
+    calls['bucket-revoke']({ project: 'a', container: 'b', user }, () => {});
+  await expect(revoke('alice')).rejects.toThrow(withCode('user-name-ambiguous'));
+  await revoke('two');
+  expect(revoked).toEqual(['two']);
 });

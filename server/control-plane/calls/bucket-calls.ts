@@ -2,6 +2,7 @@
 
 import type { Identity, Named } from '#cloud/identity';
 import { Failure, isFailure } from '#common';
+import { findOnlyMatch } from '#common/input/only-match';
 import type { ControlOperation } from '#proxy';
 import { accountOf } from '#proxy/authenticator';
 import { checkBucketName } from '#proxy/s3/request/bucket-name';
@@ -99,7 +100,15 @@ export function bucketCalls(
     'bucket-revoke': (args) =>
       changing(args, async (bucket) => {
         const { grants } = await show(bucket);
-        const grant = grants.find(({ user, user_id }) => [user, user_id].includes(args.user));
+        const users = new Map(grants.map((one) => [one.user_id, one]));
+        const grant = findOnlyMatch(
+          [...users].map(([id, one]) => ({ ...one, id, name: one.user })),
+          {
+            kind: 'user',
+            idOrName: args.user,
+            describe: (one) => (one.read_only ? 'may read' : 'may write'),
+          },
+        );
         if (grant !== undefined)
           return await setGrant(parts, bucket, { user: grant.user_id, right: 'none' });
         const message = `${args.user} has no grant for bucket ${bucket.container}. Access can also come from a role in project ${bucket.owner.name}, a policy or an ACL`;
