@@ -54,3 +54,19 @@ test('only the replicator and its imports reach into the object service', () => 
     'objects/create-service.ts',
   ]);
 });
+
+test("a file that writes a bucket's settings checks them", () => {
+  const checking = matching(/\bcheckBucketChange\(/);
+  const writing = matching(/(?<!function )\bencodeContainer\(/);
+  expect(writing.filter((path) => !checking.includes(path)).toSorted()).toEqual([
+    // These three keep the settings of the row that they replace.
+    'objects/containers/current-container.ts',
+    'objects/replace-unversioned.ts',
+    'objects/shards/container-shards.ts',
+    'tools/verify-bench.ts',
+  ]);
+  // Only what another region has accepted is exempt.
+  expect(matching(/\bisAdopted: true/).filter((path) => !path.startsWith('cloud/'))).toEqual([
+    'replicator/regions/buckets/bucket-settings.ts',
+  ]);
+});
