@@ -15,7 +15,7 @@ export { checkBucketChange } from './containers/check-bucket-change.ts';
 export { defaultPolicy } from './containers/containers.ts';
 export { countContainer, isEmpty } from './containers/count-container.ts';
 export { type CurrentContainer, withCurrentContainer } from './containers/current-container.ts';
-export { dutyFields, indexDuties } from './containers/index-duties.ts';
+export { indexDuties } from './containers/index-duties.ts';
 export { isInternal } from './containers/internal-container.ts';
 export { readContainer } from './containers/read-container-row.ts';
 export { deleteObject } from './delete-object.ts';
@@ -38,6 +38,7 @@ export {
   progressRow,
   progressRows,
 } from './import/import-rows.ts';
+export { restoreIdPrefix } from './import/origin.ts';
 export { reconcileKey } from './import/reconcile-key.ts';
 export { historyMax, type SourceKey, sourceKeys } from './import/source-keys.ts';
 export { sourcePages, walkedPages } from './import/source-pages.ts';

@@ -1,4 +1,4 @@
-/** `pileus image …`: images of a running cloud, for its operator; users have `openstack image`. */
+/** `pileus image …`: images of a running cloud, for operators; users have `openstack image`. */
 
 import * as fs from 'node:fs';
 import { resolve } from 'node:path';

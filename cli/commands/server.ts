@@ -1,4 +1,4 @@
-/** `pileus server …`: the verbs for virtual machines, which share the word with `minio server`. */
+/** `pileus server …`: verbs for virtual machines, which share the word with `minio server`. */
 import * as fs from 'node:fs';
 import { Command, Option } from 'commander';
 import { minioCommand } from '../minio/command.ts';

@@ -6,7 +6,6 @@ import type { Container } from './container-service.ts';
 
 /** By the system field that holds the rules. */
 const duties = { 's3-lifecycle': 'lifecycle', 's3-inventory': 'inventory' };
-export const dutyFields: readonly string[] = Object.keys(duties);
 
 /**
  * Runs after the row is written, because the jobs drop the entries of buckets without rules. Rules

@@ -32,7 +32,10 @@ export const isChangedAtSource = (error: unknown): boolean =>
   isFailure(error) && error.facts.hasChanged === true;
 
 /** Its `versionId` is `null` in a listing of current objects. */
-export type SourceVersion = Omit<VersionSummary, 'position'>;
+export interface SourceVersion extends Omit<VersionSummary, 'position'> {
+  /** The system fields of a delete marker that a Pileus cloud stored. */
+  readonly markerFields?: Fields;
+}
 
 export type SourceEntry = SourceVersion | PrefixEntry;
 

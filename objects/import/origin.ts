@@ -10,6 +10,17 @@ const importedAtField = 'imported-at';
 /** The time in the order of every imported version, which ranks it below all others. */
 export const importedOrderUs = 1;
 
+/** The import of a backup has an ID with this prefix. */
+export const restoreIdPrefix = 'restore-';
+
+export const isRestoreId = (importId: string): boolean => importId.startsWith(restoreIdPrefix);
+
+/** What a restore has brought back counts as a client's write for every other import. */
+export function isReplaceable(info: ObjectInfo, byImportId: string): boolean {
+  const { importId } = originOf(info) ?? {};
+  return importId !== undefined && (importId === byImportId || !isRestoreId(importId));
+}
+
 export interface Origin {
   readonly importId: string;
   /** Digests of the source's listing entry, content and fields when it was copied. */

@@ -18,7 +18,15 @@ import type { ActiveImport } from './active-import.ts';
 import { deletedVersions } from './deletion-records.ts';
 import { download, type Throttle } from './download.ts';
 import { isChangedAtSource, type SourceObject, sourceFailure } from './import-service.ts';
-import { importedTimeUs, listedDigest, originFor, originOf, withOrigin } from './origin.ts';
+import {
+  importedTimeUs,
+  isReplaceable,
+  isRestoreId,
+  listedDigest,
+  originFor,
+  originOf,
+  withOrigin,
+} from './origin.ts';
 import {
   findAtSource,
   type History,
@@ -94,7 +102,8 @@ async function reconcileOnce(
   let [differences, superseded] = [0, 0];
   for (const version of history) {
     const old = local.get(version.versionId);
-    if (deleted.has(version.versionId) || (old && !originOf(old.info))) superseded += 1;
+    if (deleted.has(version.versionId) || (old && !isReplaceable(old.info, active.config.id)))
+      superseded += 1;
     else {
       const differed = await unlessLocked(reconcileVersion(active, { version, old }, options));
       if (differed === 'locked') superseded += 1;
@@ -169,16 +178,18 @@ async function reconcileVersion(
 ): Promise<boolean> {
   const { version, old } = pair;
   const { name, versionId, modifiedUs } = version;
-  const { clock } = active.context;
+  // Replication rules select a restored version as they did before.
+  const copiedUs = () =>
+    isRestoreId(active.config.id) ? undefined : active.context.clock.latestUs();
   const before = old && originOf(old.info);
   const isListedAlike = before?.listed === listedDigest(version);
   if (isListedAlike && (version.isDeleteMarker || !options.verifies)) return false;
   if (version.isDeleteMarker) {
-    const marker = entryWithoutBody(name, rowVersionOf(pair));
+    const marker = entryWithoutBody(name, rowVersionOf(pair), version.markerFields);
     const info = withOrigin(
       { ...marker.info, modifiedUs },
       originFor(active.config.id, version, marker.info),
-      clock.latestUs(),
+      copiedUs(),
     );
     await swapCopy(active, { name, versionId, old, next: { ...marker, info } });
     return true;
@@ -204,7 +215,7 @@ async function reconcileVersion(
     if (await updateFields(active, old, info)) return true;
   }
   const stored = await download(active, object, options.throttle);
-  const info = withOrigin(stored.info, origin, clock.latestUs());
+  const info = withOrigin(stored.info, origin, copiedUs());
   const next = { ...stored, info, version: rowVersionOf(pair) };
   await swapCopy(active, { name, versionId, old, next });
   return true;

@@ -7,7 +7,7 @@ import { type CloudParts, openRepository } from './cloud-parts.ts';
 import { notProtected, protect } from './protect.ts';
 import { type BackupChoice, getManifest, listBackups } from './repository/manifests.ts';
 import { restoreNamedBucket, restoreNamedVolume } from './restoring/restore-by-name.ts';
-import { listRestoringBuckets } from './restoring/source-name.ts';
+import { listCancelledBuckets, listRestoringBuckets } from './restoring/source-name.ts';
 import { withVerdict } from './schedule.ts';
 import type { Access } from './schemas.ts';
 import { verifyBackup } from './verify-backup.ts';
@@ -38,6 +38,9 @@ export function backupCalls(
       return await status();
     },
     'backup-unprotect': async () => {
+      const { access, plan, damagedFiles = [] } = (await records.protection.find()) ?? {};
+      if (access && plan)
+        await records.former.update(() => ({ id: access.id, plan, damagedFiles }));
       await records.protection.update(() => undefined);
       job.interrupt();
       await parts.volumes.release((await parts.owners()).projects);
@@ -56,8 +59,12 @@ export function backupCalls(
     },
     'backup-verify': ({ isFull = false, ...choice }, report) =>
       job.whileReading(async () => {
-        const { manifest, ...opened } = await choose(choice);
-        const steps = verifyBackup(parts, { ...opened, id: manifest.summary.id, isFull });
+        const opened = await open(choice.repository);
+        // If the newest backup has vanished, that is damage, and no older one takes its place.
+        const isNewest = (choice.repository ?? choice.id ?? choice.atMs) === undefined;
+        const newest = isNewest ? (await records.protection.find())?.newest : undefined;
+        const { id } = newest ?? (await getManifest(opened.repository, choice)).summary;
+        const steps = verifyBackup(parts, { ...opened, id, isFull });
         for (;;) {
           const { done, value } = await steps.next();
           if (!done) {
@@ -90,11 +97,18 @@ async function activityOf(parts: CloudParts, job: BackupJob): Promise<BackupActi
   const buckets = await listRestoringBuckets(parts);
   const stuck = buckets.flatMap(({ container, error, failedPasses, lastPass }) => {
     const reason = error || (failedPasses > 1 && lastPass.failures[0]?.reason);
-    return reason ? `the restore of bucket ${container} is held up: ${reason}` : [];
+    return reason
+      ? `the restore of bucket ${container} is held up: ${reason}. To go on without the rest: pileus bucket import cancel`
+      : [];
   });
+  const cancelled = status.restore ? await listCancelledBuckets(parts) : [];
   return {
     ...status,
-    problems: [...status.problems, ...stuck],
+    problems: [
+      ...status.problems,
+      ...stuck,
+      ...cancelled.map((what) => `the restore has left out ${what}`),
+    ],
     running: job.activity,
     restoringBuckets: buckets.length,
     isRestoreStuck: stuck.length > 0 && stuck.length === buckets.length,

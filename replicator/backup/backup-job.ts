@@ -3,6 +3,7 @@ import { messageOf, type RoundProgress, type StepOutcome } from '#common';
 import type { Protection, Task } from './backup-records.ts';
 import { type CloudParts, openRepository } from './cloud-parts.ts';
 import { ensureKeyFiles } from './repository/key-file.ts';
+import { manifestPath } from './repository/manifests.ts';
 import { prune } from './repository/prune.ts';
 import type { Repository } from './repository/repository.ts';
 import { checkWriter } from './repository/writer.ts';
@@ -126,12 +127,18 @@ async function* runTask(
   await check();
   if (task === 'backup') {
     await ensureKeyFiles(repository.store, run.access);
+    const isGone = run.newest && !(await repository.store.has(manifestPath(run.newest.id)));
     const summary = yield* writeBackup(parts, {
       ...run,
       request: run.requests,
       checkWriter: check,
     });
-    return (present) => withBackup(present, summary, run.damagedFiles);
+    return (present) =>
+      withBackup(
+        { ...present, ...(isGone && { lossUs: summary.startedUs }) },
+        summary,
+        run.damagedFiles,
+      );
   }
   if (task === 'verify') {
     const id = run.newest?.id ?? '';

@@ -27,6 +27,8 @@ const Protection = Type.Object({
   provenUs: Type.Optional(Type.Number()),
   prunedUs: Type.Optional(Type.Number()),
   damagedFiles: Type.Union([Type.Array(Type.String()), Type.Literal('all')]),
+  /** When backups were last found to be damaged or gone. A later backup does not repair them. */
+  lossUs: Type.Optional(Type.Number()),
   errors: Type.Array(
     Type.Object({
       task: Type.Enum(tasks),
@@ -37,6 +39,13 @@ const Protection = Type.Object({
   ),
 });
 export type Protection = Static<typeof Protection>;
+
+/** What outlasts `backup unprotect`. */
+const Former = Type.Object({
+  id: Type.String(),
+  plan: Plan,
+  damagedFiles: Protection.properties.damagedFiles,
+});
 
 /** The restore of a whole cloud. */
 const Restore = Type.Object({
@@ -56,6 +65,7 @@ export interface SealedRecord<T> {
 
 export interface BackupRecords {
   readonly protection: SealedRecord<Protection>;
+  readonly former: SealedRecord<Static<typeof Former>>;
   readonly restore: SealedRecord<Restore>;
   /** By the repository's ID. Imports read through it. */
   source(id: string): SealedRecord<Access>;
@@ -86,6 +96,7 @@ export function backupRecords(records: Records, secret: Buffer, random: Random):
   };
   return {
     protection: sealed('protection', Protection),
+    former: sealed('former', Former),
     restore: sealed('restore', Restore),
     source: (id) => sealed(`source ${id}`, Access),
   };

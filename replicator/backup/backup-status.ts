@@ -8,6 +8,7 @@ interface Stored {
   /** Absent unless the cloud is protected. */
   readonly protection?:
     | (Omit<Protection, 'access' | 'writer' | 'damagedFiles'> & {
+        readonly needsRepair: boolean;
         readonly place: string;
         readonly endpoint: string;
       })
@@ -35,15 +36,20 @@ export async function readBackupStatus(
   clock: Clock,
 ): Promise<BackupStatus> {
   const stored = await readStored(records);
-  return { ...stored, problems: problemsOf(stored, clock), notes: notesOf(stored) };
+  return { ...stored, problems: problemsOf(stored, clock), notes: notesOf(stored, clock) };
 }
 
 async function readStored(records: BackupRecords): Promise<Stored> {
   const found = await records.protection.find();
   if (found === undefined) return { restore: await records.restore.find() };
-  const { access, writer: _, damagedFiles: __, ...rest } = found;
+  const { access, writer: _, damagedFiles, ...rest } = found;
   return {
-    protection: { ...rest, place: placeOf(access.target), endpoint: access.target.endpoint },
+    protection: {
+      ...rest,
+      needsRepair: damagedFiles.length > 0,
+      place: placeOf(access.target),
+      endpoint: access.target.endpoint,
+    },
   };
 }
 
@@ -65,14 +71,27 @@ function problemsOf({ protection, restore }: Stored, clock: Clock): string[] {
     ...(isLate ? ['a scheduled backup is overdue. See `pileus backup status`'] : []),
     ...linesOf('the newest backup could not read', newest?.failures),
     ...damage,
-    ...damage.slice(0, 1).map(() => 'to send the damaged parts again now: pileus backup run'),
+    ...(damage.length > 0 || protection.needsRepair
+      ? ['the backup target has damaged files. To send their data again now: pileus backup run']
+      : []),
   ];
 }
 
-function notesOf({ protection, restore }: Stored): string[] {
-  const labels = protection?.plan.excluded.map(({ label }) => label) ?? [];
+function notesOf({ protection, restore }: Stored, clock: Clock): string[] {
+  const { lossUs, plan, newest } = protection ?? {};
+  const labels = plan?.excluded.map(({ label }) => label) ?? [];
   return [
-    ...linesOf('the newest backup lacks', protection?.newest?.omissions),
+    ...(lossUs && plan && isRecent(clock, lossUs, plan.keepMs * 1000)
+      ? [
+          `backups from before ${new Date(lossUs / 1000).toISOString()} were found damaged or gone. Verify one before you rely on it`,
+        ]
+      : []),
+    ...(newest?.failures.count
+      ? [
+          'the last complete backup and all later ones are kept until what cannot be read is restored, deleted or excluded',
+        ]
+      : []),
+    ...linesOf('the newest backup lacks', newest?.omissions),
     ...(labels.length > 0 ? [`excluded from backups: ${labels.join(', ')}`] : []),
     ...(restore?.volumesLeft
       ? [`volumes that are still to be restored: ${restore.volumesLeft}`]

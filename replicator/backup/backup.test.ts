@@ -5,6 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { Failure, seededRandom } from '#common';
 import { withCode } from '#common/testing/failures';
 import { isImporting } from '#objects';
+import { importedTimeUs, isReplaceable } from '../../objects/import/origin.ts';
 import { chunkBytes } from './repository/bodies.ts';
 import { restoreBuckets, restoreVolumes } from './restoring/restore-cloud.ts';
 import { testAccess } from './testing/memory-files.ts';
@@ -58,7 +59,7 @@ describe('a restored bucket', () => {
 
   test('replaces no bucket, and lacks the rules that delete objects', async () => {
     const site = await protectedSite();
-    const system = { 's3-lifecycle': 'rules', 'read-acl': 'somebody' };
+    const system = { 's3-lifecycle': 'rules', 'versions-location': 'live', 'read-acl': 'somebody' };
     await site.objects.containers.update(await site.open(), () => ({ system }));
     await site.work();
     await expect(site.call('backup-restore-bucket', { name: 'photos' })).rejects.toThrow(
@@ -71,6 +72,38 @@ describe('a restored bucket', () => {
       'import',
       'importing',
     ]);
+  });
+
+  test('has expired objects again, as writes that no import replaces and no rule sends', async () => {
+    const site = await protectedSite();
+    await site.put('a', 'body', { deleteAtS: site.clock.nowUs() / 1e6 + 5 });
+    await site.work();
+    const other = await restored(site);
+    await other.clock.advance(10_000);
+    const info = await other.objects.objects.head({ container: await other.open(), name: 'a' });
+    expect([info.deleteAtS, importedTimeUs(info)]).toEqual([undefined, undefined]);
+    expect(info.system.imported).toBeDefined();
+    expect(isReplaceable(info, 'a later import')).toBe(false);
+  });
+
+  test("takes neither another account's name, nor a new one with large objects", async () => {
+    const site = await protectedSite();
+    await site.objects.containers.create({ account: 'AUTH_b', name: 'theirs' });
+    const restore = (to: string) => site.call('backup-restore-bucket', { name: 'photos', to });
+    await site.work();
+    await expect(restore('theirs')).rejects.toThrow(withCode('container-name-taken'));
+    await site.put('large', '', { kind: 'dlo' });
+    await site.backUp();
+    await expect(restore('old')).rejects.toThrow(withCode('import-refused'));
+  });
+
+  test('needs only one copy of the index', async () => {
+    const site = await protectedSite();
+    await site.put('a', 'body');
+    await site.work();
+    const firsts = dataOf(site).filter(([name]) => site.files.has(`${name}.1`));
+    expect(firsts.map(([name]) => site.files.delete(name))).toEqual([true, true]);
+    expect(await (await restored(site)).read()).toEqual(await site.read());
   });
 
   test('fails a read whose file is missing, and does not complete', async () => {
@@ -114,7 +147,7 @@ describe('a backup', () => {
     for (let at = 0; at < 300; at++) await site.put(`key-${at}`, `${at}`.padEnd(1_000));
     await site.work();
     for (const at of [5, 150, 280]) await site.put(`key-${at}`, 'new'.padEnd(1_000));
-    expect((await site.backUp()).protection?.newest?.sentBytes).toBeLessThan(4_000);
+    expect((await site.backUp()).protection?.newest?.sentBytes).toBeLessThan(5_000);
   });
 
   test('goes on within a large object, which is then read across its chunks', async () => {
@@ -178,6 +211,7 @@ describe('a backup', () => {
     await site.put('bad', 'first'.repeat(100));
     await site.work();
     const [complete] = await idsOf(site);
+    await site.clock.advance(1);
     await site.put('bad', 'second'.repeat(100));
     await site.put('good', 'inline');
     site.blobs.stream = () => {
@@ -190,7 +224,10 @@ describe('a backup', () => {
       ]);
     }
     expect(await idsOf(site)).toContain(complete);
-    expect(await (await restored(site)).read()).toContain('good null true {} inline');
+    expect(await (await restored(site)).read()).toEqual([
+      `bad null true {} ${'first'.repeat(100)}`,
+      'good null true {} inline',
+    ]);
   });
 
   test('leaves out an excluded bucket, and says so', async () => {
@@ -204,12 +241,12 @@ describe('a backup', () => {
 });
 
 test.each(['flipped', 'deleted'])('any %s file is found, and is not built on', async (how) => {
-  for (let at = 0; at < 5; at++) {
+  for (let at = 0; at < 7; at++) {
     const site = await protectedSite();
     await site.put('small', 'x');
     await site.put('large', 'y'.repeat(1_100_000));
     await site.work();
-    expect(dataOf(site)).toHaveLength(5);
+    expect(dataOf(site)).toHaveLength(7);
     const [name = '', bytes = Buffer.alloc(0)] = dataOf(site)[at] ?? [];
     if (how === 'deleted') site.files.delete(name);
     else bytes.writeUInt8(bytes.readUInt8(20) ^ 1, 20);
@@ -237,4 +274,38 @@ test('a restored cloud writes only when it is told to, and then its original sto
   expect((await other.protect()).protection?.plan.keepMs).toBe(keepMs);
   expect((await other.work()).protection?.newest?.objects).toBe(1);
   expect((await site.backUp()).problems).toEqual([expect.stringContaining('A restored copy')]);
+});
+
+test('a cancelled restore is reported, and its loss must be accepted', async () => {
+  const site = await protectedSite();
+  const id = (await site.work()).protection?.newest?.id ?? '';
+  const other = openSite({ files: site.files, seed: 2 });
+  await restoreBuckets(other.parts, { version: 1, access: testAccess, id });
+  await (await other.parts.imports()).change({ account, name: 'photos' }, { state: 'cancelled' });
+  expect((await other.work()).problems).toEqual([expect.stringContaining('bucket photos')]);
+  await expect(other.protect()).rejects.toThrow(withCode('restore-incomplete'));
+  expect((await other.protect({ acceptsLoss: true })).problems).toEqual([]);
+});
+
+test("an older backup's damage is reported, and outlasts a pause, as does the plan", async () => {
+  const site = await protectedSite();
+  await site.put('a', 'x'.repeat(5_000));
+  const id = (await site.work()).protection?.newest?.id ?? '';
+  await site.backUp();
+  largestOf(site)[1].fill(0);
+  await site.call('backup-verify', { id });
+  expect((await site.work()).problems).toEqual([expect.stringContaining('damaged files')]);
+  await site.protect({ keepMs: 9 * keepMs });
+  await site.call('backup-unprotect', {});
+  expect((await site.protect()).protection?.plan.keepMs).toBe(9 * keepMs);
+  expect((await site.work()).problems).toEqual([]);
+});
+
+test('backups that have vanished from the target are reported', async () => {
+  const site = await protectedSite();
+  await site.work();
+  for (const id of await idsOf(site)) site.files.delete(`backups/${id}`);
+  expect((await site.backUp()).notes).toEqual([expect.stringContaining('damaged or gone')]);
+  for (const id of await idsOf(site)) site.files.delete(`backups/${id}`);
+  expect((await site.call('backup-verify', {})).damage.count).toBe(1);
 });

@@ -30,6 +30,7 @@ export const backupCallTable = {
     keepMs: duration,
     exclude: Type.Array(Exclusion, { maxItems: 1_000 }),
     includesAll: flag,
+    acceptsLoss: flag,
   }).returns<BackupActivity>(),
   'backup-unprotect': takes({}).returns<object>(),
   'backup-run': takes({}).returns<BackupActivity>(),

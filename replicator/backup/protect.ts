@@ -6,7 +6,7 @@ import type { backupCallTable } from './call-table.ts';
 import { type CloudParts, openRepository } from './cloud-parts.ts';
 import { listBackups } from './repository/manifests.ts';
 import { claimRepository } from './repository/writer.ts';
-import { listRestoringBuckets } from './restoring/source-name.ts';
+import { listCancelledBuckets, listRestoringBuckets } from './restoring/source-name.ts';
 import { type Access, defaultPlan, type Plan } from './schemas.ts';
 
 type Request = ArgumentsOf<typeof backupCallTable, 'backup-protect'>;
@@ -20,7 +20,7 @@ export const notProtected = (): Failure =>
 
 export async function protect(parts: CloudParts, request: Request): Promise<void> {
   const { records } = parts;
-  const claimed = request.repository && (await claim(parts, request.repository));
+  const claimed = request.repository && (await claim(parts, request.repository, request));
   await records.protection.update((present) => {
     const isSame = claimed === undefined || claimed.writer === present?.writer;
     const found = isSame ? present : claimed;
@@ -33,17 +33,11 @@ export async function protect(parts: CloudParts, request: Request): Promise<void
   await records.restore.update(() => undefined);
 }
 
-async function claim(parts: CloudParts, access: Access): Promise<Protection> {
+async function claim(parts: CloudParts, access: Access, request: Request): Promise<Protection> {
   const { records } = parts;
   // Imports that run take the new keys, also if the rest is refused.
   await records.source(access.id).update((known) => known && access);
-  const restore = await records.restore.find();
-  if (restore && restore.volumesLeft + (await listRestoringBuckets(parts)).length > 0)
-    throw new Failure(
-      'conflict',
-      'restore-running',
-      'The cloud is still being restored, and its backup would lack data. Wait until `pileus backup status` shows the end',
-    );
+  await checkRestored(parts, request);
   const present = await records.protection.find();
   const repository = openRepository(parts, access);
   const isKnown = present?.access.id === access.id;
@@ -51,8 +45,26 @@ async function claim(parts: CloudParts, access: Access): Promise<Protection> {
   // The default retention must not prune what an earlier plan was keeping.
   const last = (await listBackups(repository)).findLast(({ manifest }) => manifest)?.manifest;
   await claimRepository(repository, writer);
-  const plan = last?.plan ?? present?.plan ?? defaultPlan;
-  return { access, writer, plan, requests: 0, damagedFiles: [], errors: [] };
+  const former = await records.former.find();
+  const known = former?.id === access.id ? former : undefined;
+  const plan = known?.plan ?? last?.plan ?? present?.plan ?? defaultPlan;
+  return { access, writer, plan, requests: 0, damagedFiles: known?.damagedFiles ?? [], errors: [] };
+}
+
+/** The backups of an incomplete cloud would in time displace those that have the rest. */
+async function checkRestored(parts: CloudParts, { acceptsLoss }: Request): Promise<void> {
+  const restore = await parts.records.restore.find();
+  if (restore === undefined) return;
+  if (restore.volumesLeft + (await listRestoringBuckets(parts)).length > 0)
+    throw new Failure(
+      'conflict',
+      'restore-running',
+      'The cloud is still being restored, and its backup would lack data. See `pileus backup status`',
+    );
+  const [missing] = [...restore.failures.examples, ...(await listCancelledBuckets(parts))];
+  if (missing === undefined || acceptsLoss) return;
+  const message = `The restore has left out ${missing}. Restore by name what \`pileus backup status\` lists, before its backups are pruned, and then add --accept-loss`;
+  throw new Failure('conflict', 'restore-incomplete', message);
 }
 
 function planOf(plan: Plan, request: Request): Plan {

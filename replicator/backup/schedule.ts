@@ -1,10 +1,10 @@
 /** Decides what the backup job does next, and what each result changes. */
-import { type Clock, isRecent } from '#common';
+import { backoffMs, type Clock, isRecent } from '#common';
 import { type Protection, type Task, tasks } from './backup-records.ts';
 import type { BackupSummary } from './schemas.ts';
 import { damagedFilesMax, type Verdict } from './verify-backup.ts';
 
-const retryUs = { first: 30_000_000, max: 900_000_000 };
+const retries = { firstMs: 30_000, maxMs: 900_000 };
 /** After a backup that is incomplete or damaged. */
 const repeatUs = 3_600_000_000;
 
@@ -12,7 +12,8 @@ export function dueTask(clock: Clock, protection: Protection): Task | undefined 
   const { plan, requests, newest, proof, prunedUs, errors } = protection;
   const everyUs = plan.everyMs * 1000;
   const isVerified = proof?.id === newest?.id;
-  const isDamaged = isVerified && Boolean(proof?.damage.count);
+  const isDamaged =
+    (isVerified && Boolean(proof?.damage.count)) || protection.damagedFiles.length > 0;
   const periodUs = isDamaged || newest?.failures.count ? Math.min(everyUs, repeatUs) : everyUs;
   const isDue: Record<Task, boolean> = {
     verify: newest !== undefined && !isVerified,
@@ -22,8 +23,7 @@ export function dueTask(clock: Clock, protection: Protection): Task | undefined 
     backup: !newest || newest.request < requests || !isRecent(clock, newest.startedUs, periodUs),
   };
   for (const { task, atUs, attempts } of errors)
-    if (isRecent(clock, atUs, Math.min(retryUs.first * 2 ** (attempts - 1), retryUs.max)))
-      isDue[task] = false;
+    if (isRecent(clock, atUs, backoffMs(attempts - 1, retries) * 1000)) isDue[task] = false;
   return tasks.find((task) => isDue[task]);
 }
 
@@ -38,8 +38,9 @@ export function withBackup(
   return { ...protection, newest, requests: protection.requests + 1 };
 }
 
-export function withVerdict(protection: Protection, verdict: Verdict): Protection {
+export function withVerdict(present: Protection, verdict: Verdict): Protection {
   const { proof } = verdict;
+  const protection = proof.damage.count > 0 ? { ...present, lossUs: proof.atUs } : present;
   const known = protection.damagedFiles;
   const files = known === 'all' ? known : [...new Set([...known, ...verdict.damagedFiles])];
   const damagedFiles = files.length > damagedFilesMax ? 'all' : files;

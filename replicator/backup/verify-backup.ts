@@ -1,6 +1,6 @@
 /**
  * Proves a backup by reading it. The control plane and the index are always read whole, and every
- * file that they name is looked for. Bodies are compared with the cloud's where those are unchanged.
+ * file that they name is looked for. Bodies that are unchanged in the cloud are compared with it.
  */
 import { type Failure, inParallel, isFailure } from '#common';
 import { type NameVersions, readContainer } from '#objects/for-replicator';
@@ -57,7 +57,7 @@ export async function* verifyBackup(
     await unlessDamaged(readChunk(repository, control, offset), note('the control plane'));
   const present = new FileSet(repository.random);
   for await (const files of listDataFiles(repository)) present.add(files);
-  const index = new IndexReader(repository, branches);
+  const index = new IndexReader(repository, branches, { needsBoth: true });
   const share = isFull ? 1 : sampleObjects / summary.objects;
   for await (const leaf of index.leaves('', note('the index'))) {
     const entries = await orNone(index.entriesOf(leaf), note('the index'));

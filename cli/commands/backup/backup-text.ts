@@ -19,7 +19,7 @@ export const summaryText = (backup: BackupSummary): string =>
   `${backup.id} of ${timeText(backup.startedUs)}: ${counted(backup.buckets, 'bucket')} with ${counted(backup.objects, 'object version')} (${renderBytes(backup.objectBytes)}), and ${counted(backup.volumes, 'volume')}`;
 
 export const proofText = (proof: Proof): string =>
-  `read ${proof.isFull ? 'all' : 'a sample'} of backup ${proof.id}: ${renderBytes(proof.readBytes)} of ${counted(proof.objects, 'object')} and ${counted(proof.volumes, 'volume')}. ${counted(proof.compared, 'object')} could be compared with the cloud. ${proof.damage.count === 0 ? 'No damage was found' : `${counted(proof.damage.count, 'item')} cannot be restored`}`;
+  `read ${proof.isFull ? 'all' : 'a sample'} of backup ${proof.id}: ${renderBytes(proof.readBytes)} of ${counted(proof.objects, 'object')} and ${counted(proof.volumes, 'volume')}. ${counted(proof.compared, 'object')} could be compared with the cloud. ${proof.damage.count === 0 ? 'No damage was found' : `Damage was found in ${counted(proof.damage.count, 'item')}`}`;
 
 /** For `up` and `status`. Undefined if the cloud is neither protected nor restored. */
 export function protectionText(status: BackupStatus | undefined, nowMs: number) {

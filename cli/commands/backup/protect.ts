@@ -28,6 +28,7 @@ interface ProtectOptions extends WaitOptions {
   readonly keep?: number;
   readonly excludeBucket?: readonly string[];
   readonly excludeVolume?: readonly string[];
+  readonly acceptLoss?: boolean;
   readonly excludeNothing?: boolean;
 }
 
@@ -62,6 +63,7 @@ export const protectCommands = (): Command[] => [
     .option('--exclude-bucket <name>', 'leave out [PROJECT/]BUCKET (repeatable)', repeated)
     .option('--exclude-volume <volume>', 'leave out this volume (repeatable)', repeated)
     .option('--exclude-nothing', 'drop the earlier exclusions')
+    .option('--accept-loss', 'go on although the restore of this cloud has left something out')
     .option('--wait', waitHelp)
     .action(protect),
   cloudCommand('run', 'start a backup of the protected cloud now')
@@ -97,6 +99,7 @@ async function protect(place: string | undefined, options: ProtectOptions): Prom
     exclude,
     everyMs: options.every,
     keepMs: options.keep,
+    acceptsLoss: options.acceptLoss,
     includesAll: options.excludeNothing,
   });
   if (repository !== undefined && !options.json)

@@ -30,5 +30,5 @@ export async function restoreOne(place: string | undefined, options: NamedOption
   if (!('hadRules' in restored)) return;
   print(runnable('It can be used while it is copied. To follow that: pileus backup status --wait'));
   print('It has the policy and the ACLs of that time. Check them, above all under a new name.');
-  if (restored.hadRules) print('Its rules for lifecycle, inventory and replication are left out.');
+  if (restored.hadRules) print('Its rules that delete, archive or send objects are left out.');
 }

@@ -7,7 +7,8 @@ import { type Static, Type } from 'typebox';
 import { Compile } from 'typebox/compile';
 import { compareUtf8, type Failure } from '#common';
 import { Entry, type Keyed } from './entries.ts';
-import { pathOf, type Repository, unlessDamaged } from './repository.ts';
+import { indexFileReader } from './index-files.ts';
+import { type Repository, unlessDamaged } from './repository.ts';
 
 export const IndexNode = Type.Object({ last: Type.String(), files: Type.Array(Type.String()) });
 export type IndexNode = Static<typeof IndexNode>;
@@ -23,12 +24,15 @@ export class IndexReader {
   private readonly leavesOf: (branch: IndexNode) => Promise<readonly IndexNode[]>;
   readonly entriesOf: (leaf: IndexNode) => Promise<readonly Keyed[]>;
 
-  constructor(repository: Repository, branches: readonly IndexNode[], cachedMax = 1) {
+  constructor(
+    repository: Repository,
+    branches: readonly IndexNode[],
+    { cachedMax = 1, needsBoth = false } = {},
+  ) {
+    const read = indexFileReader(repository, needsBoth);
     this.branches = branches;
-    this.leavesOf = cached(cachedMax, ({ files: [file = ''] }) =>
-      repository.readJson(pathOf(file), branchFile),
-    );
-    this.entriesOf = cached(cachedMax, (leaf) => readLeaf(repository, leaf));
+    this.leavesOf = cached(cachedMax, ({ files: [file = ''] }) => read(file, branchFile));
+    this.entriesOf = cached(cachedMax, (leaf) => readLeaf(read, leaf));
   }
 
   /** Starts with the leaf that would hold `from`. */
@@ -58,8 +62,11 @@ export async function orNone<T>(
   return (await (onDamage ? unlessDamaged(reading, onDamage) : reading)) ?? [];
 }
 
-async function readLeaf(repository: Repository, { files }: IndexNode): Promise<Keyed[]> {
-  const layers = files.map((file) => repository.readJson(pathOf(file), leafFile));
+async function readLeaf(
+  read: ReturnType<typeof indexFileReader>,
+  { files }: IndexNode,
+): Promise<Keyed[]> {
+  const layers = files.map((file) => read(file, leafFile));
   const entries = new Map<string, Entry>();
   for (const [key, entry] of (await Promise.all(layers)).flat())
     if (entry === null) entries.delete(key);

@@ -13,6 +13,7 @@
 import { inParallel } from '#common';
 import { filesOf } from './bodies.ts';
 import { FileSet, listDataFiles } from './data-files.ts';
+import { withCopies } from './index-files.ts';
 import { IndexReader } from './index-reader.ts';
 import { type ListedBackup, listBackups, type Manifest, manifestPath } from './manifests.ts';
 import { generationOf, pathOf, type Repository } from './repository.ts';
@@ -48,10 +49,10 @@ export async function* prune(
 
 /** Fails if any part of the index cannot be read. */
 async function* mark(repository: Repository, { control, branches }: Manifest, marks: FileSet) {
-  marks.add([...filesOf(control), ...branches.flatMap(({ files }) => files)]);
+  marks.add([...filesOf(control), ...branches.flatMap(({ files }) => withCopies(files))]);
   const index = new IndexReader(repository, branches);
   for await (const leaf of index.leaves()) {
-    marks.add(leaf.files);
+    marks.add(withCopies(leaf.files));
     for (const [, { body }] of await index.entriesOf(leaf)) if (body) marks.add(filesOf(body));
     yield undefined;
   }

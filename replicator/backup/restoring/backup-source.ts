@@ -19,6 +19,7 @@ import { IndexReader } from '../repository/index-reader.ts';
 import type { Manifest } from '../repository/manifests.ts';
 import type { Repository } from '../repository/repository.ts';
 import { decodeVersion, storedRowOf } from '../stored-versions.ts';
+import type { RestoreScope } from './source-name.ts';
 
 /** By version ID, the newest first. */
 type History = ReadonlyMap<string, Entry>;
@@ -39,7 +40,7 @@ export class OpenBackup {
 
   constructor(repository: Repository, { branches }: Manifest) {
     this.repository = repository;
-    this.index = new IndexReader(repository, branches, cachedLeavesMax);
+    this.index = new IndexReader(repository, branches, { cachedMax: cachedLeavesMax });
   }
 
   /** A key that changed while it was read may have a version twice, or two latest ones. */
@@ -65,8 +66,10 @@ export class BackupSource implements ImportSource {
   readonly companions = [];
   private readonly open: () => Promise<OpenBackup>;
   private readonly bucket: ContainerName;
+  private readonly scope: RestoreScope;
 
-  constructor(open: () => Promise<OpenBackup>, bucket: ContainerName) {
+  constructor(open: () => Promise<OpenBackup>, bucket: ContainerName, scope: RestoreScope) {
+    this.scope = scope;
     this.open = open;
     this.bucket = bucket;
   }
@@ -93,8 +96,13 @@ export class BackupSource implements ImportSource {
     if (row === undefined) return undefined;
     const { info, version } = decodeVersion(name, row);
     if (version?.kind !== 'object') return undefined;
+    // The expiry may be the reason for the restore of a bucket.
+    const { deleteAtS: _, ...lasting } = info;
     return {
-      info: { ...info, system: withoutEncryption(info.system) },
+      info: {
+        ...(this.scope === 'cloud' ? info : lasting),
+        system: withoutEncryption(info.system),
+      },
       storedFields: info.system,
       isEncrypted: false,
       hasMd5Etag: false,
@@ -131,7 +139,8 @@ function summariesOf(name: string, history: History, hasVersions: boolean): Sour
     const stored = storedRowOf(name, row);
     const isDeleteMarker = !holdsObject(stored);
     if (isDeleteMarker && !hasVersions) return [];
-    return { ...decodeSummary(stored), versionId, isLatest, isDeleteMarker };
+    const marker = isDeleteMarker && { markerFields: decodeVersion(name, row).info.system };
+    return { ...decodeSummary(stored), versionId, isLatest, isDeleteMarker, ...marker };
   });
 }
 

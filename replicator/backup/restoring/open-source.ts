@@ -37,6 +37,6 @@ export function withBackupSources(
       opened.set(request.source, known);
     }
     const [account = '', name = ''] = request.bucket.split('/');
-    return new BackupSource(known.open, { account, name });
+    return new BackupSource(known.open, { account, name }, named.scope);
   };
 }

@@ -1,24 +1,11 @@
 /** Creates a bucket together with its import, so that no client ever sees it empty. */
 import { Failure, randomHex } from '#common';
-import {
-  type ContainerName,
-  type Fields,
-  hasImport,
-  replicationField,
-  syncToField,
-  versioningOf,
-} from '#objects';
-import { configOf, dutyFields, indexDuties, withRegions } from '#objects/for-replicator';
+import { type ContainerName, hasImport, versioningOf } from '#objects';
+import { configOf, indexDuties, restoreIdPrefix, withRegions } from '#objects/for-replicator';
 import { withConfig } from '../../foreign/import/import-config.ts';
 import type { CloudParts } from '../cloud-parts.ts';
 import { bucketId } from '../repository/entries.ts';
 import type { ListedBucket } from './contents.ts';
-
-/** Rules that delete or send objects. One of them may be the reason for the restore. */
-const ruleFields = [...dutyFields, replicationField, syncToField];
-
-export const withoutRules = (system: Fields): Fields =>
-  Object.fromEntries(Object.entries(system).filter(([name]) => !ruleFields.includes(name)));
 
 /** Can be repeated. It never changes a bucket that it did not create. */
 export async function restoreBucket(
@@ -28,7 +15,7 @@ export async function restoreBucket(
 ): Promise<void> {
   const { context, localContainers } = objects.internals;
   const config = {
-    id: randomHex(context.random, 6),
+    id: restoreIdPrefix + randomHex(context.random, 6),
     source,
     bucket: bucketId(bucket),
     state: 'active',
@@ -47,6 +34,7 @@ export async function restoreBucket(
       system: withConfig(withRegions(bucket.system, undefined), config),
       restoredFromUs: bucket.createdUs,
       skipsRegistry: !bucket.ownsName && name === bucket.name,
+      globalName: name !== bucket.name,
       isAdopted: true,
     });
     const found = hasImport(present) ? configOf(present) : undefined;

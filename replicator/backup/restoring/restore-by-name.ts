@@ -1,13 +1,16 @@
 /** Restores one bucket or volume into a running cloud. */
 import { Failure } from '#common';
+import type { ContainerName } from '#objects';
 import { isInternal } from '#objects/for-replicator';
 import type { CloudParts } from '../cloud-parts.ts';
+import { bucketKey, parseObjectKey } from '../repository/entries.ts';
 import { IndexReader, type OnDamage } from '../repository/index-reader.ts';
 import type { Manifest } from '../repository/manifests.ts';
 import type { Repository } from '../repository/repository.ts';
 import type { Access } from '../schemas.ts';
+import { decodeVersion } from '../stored-versions.ts';
 import { bucketsOf, volumesOf } from './contents.ts';
-import { restoreBucket, withoutRules } from './restore-bucket.ts';
+import { restoreBucket } from './restore-bucket.ts';
 import { sourceName } from './source-name.ts';
 
 export interface NamedRestore {
@@ -22,6 +25,9 @@ export interface NamedRestore {
   readonly project?: string | undefined;
 }
 
+/** Whatever deletes or sends objects, or acts on another bucket, which may be in use. */
+const ruleField = /^(s3-(lifecycle|inventory|replication|notification|logging)|sync-|versions-)/;
+
 export async function restoreNamedBucket(parts: CloudParts, request: NamedRestore) {
   const { access, manifest } = request;
   const bucket = await getOnly('bucket', request, async function* (index, onDamage) {
@@ -31,9 +37,11 @@ export async function restoreNamedBucket(parts: CloudParts, request: NamedRestor
   const account = request.project === undefined ? bucket.account : parts.accountOf(request.project);
   if (!(await parts.projectIds()).map(parts.accountOf).includes(account)) throw noOwner(request);
   const to = { account, name: request.to ?? bucket.name };
-  const system = withoutRules(bucket.system);
+  if (account === bucket.account && to.name !== bucket.name) await refuseManifests(request, bucket);
+  const kept = Object.entries(bucket.system).filter(([field]) => !ruleField.test(field));
+  const system = Object.fromEntries(kept);
   await parts.records.source(access.id).update(() => access);
-  const source = sourceName(access.id, manifest.summary.id);
+  const source = sourceName(access.id, manifest.summary.id, 'bucket');
   await restoreBucket(parts, { ...bucket, system }, { source, to });
   return { ...to, hadRules: Object.keys(system).length < Object.keys(bucket.system).length };
 }
@@ -45,6 +53,18 @@ export async function restoreNamedVolume(parts: CloudParts, request: NamedRestor
   const work = { store: repository.volumeStore(), signal };
   await parts.volumes.restore(work, volume, { name, project });
   return { name };
+}
+
+/** A copy of a manifest would read the segments that are in use, and its deletion delete them. */
+async function refuseManifests({ repository, manifest }: NamedRestore, bucket: ContainerName) {
+  for await (const [key, { row }] of new IndexReader(repository, manifest.branches).scan(
+    bucketKey(bucket),
+  )) {
+    const { name } = parseObjectKey(key);
+    if (row === undefined || !['slo', 'dlo'].includes(decodeVersion(name, row).info.kind)) continue;
+    const message = `Bucket ${bucket.name} has Swift large objects, such as ${name}, which find their segments by name. Restore it and the container of its segments into a new project, with --project and without --to`;
+    throw new Failure('conflict', 'import-refused', message);
+  }
 }
 
 async function getOnly<T extends { readonly id: string; readonly name: string }>(

@@ -6,7 +6,7 @@ import { type CloudParts, openRepository } from '../cloud-parts.ts';
 import { bucketId } from '../repository/entries.ts';
 import { IndexReader } from '../repository/index-reader.ts';
 import { readManifest } from '../repository/manifests.ts';
-import { addFinding, noFindings, type RestoreOrder } from '../schemas.ts';
+import { addFinding, type RestoreOrder } from '../schemas.ts';
 import { bucketsOf, volumesOf } from './contents.ts';
 import { restoreBucket } from './restore-bucket.ts';
 import { sourceName } from './source-name.ts';
@@ -18,7 +18,12 @@ export async function restoreBuckets(parts: CloudParts, { access, id }: RestoreO
   await records.source(access.id).update(() => access);
   const repository = openRepository(parts, access);
   const { branches, summary } = await readManifest(repository, id);
-  const restore: Restore = { id, cursor: '', volumesLeft: summary.volumes, failures: noFindings() };
+  const restore: Restore = {
+    id,
+    cursor: '',
+    volumesLeft: summary.volumes,
+    failures: summary.failures,
+  };
   const index = new IndexReader(repository, branches);
   for await (const bucket of bucketsOf(index, noteDamage(restore, 'buckets'))) {
     if (regionsOf(bucket) !== undefined) {
@@ -26,12 +31,13 @@ export async function restoreBuckets(parts: CloudParts, { access, id }: RestoreO
       addFinding(restore.failures, text);
       continue;
     }
-    await restoreBucket(parts, bucket, { source: sourceName(access.id, id), to: bucket }).catch(
-      (error: unknown) => {
-        // Its import has ended during an earlier attempt.
-        if (!isFailure(error) || error.code !== 'container-exists') throw error;
-      },
-    );
+    await restoreBucket(parts, bucket, {
+      source: sourceName(access.id, id, 'cloud'),
+      to: bucket,
+    }).catch((error: unknown) => {
+      // Its import has ended during an earlier attempt.
+      if (!isFailure(error) || error.code !== 'container-exists') throw error;
+    });
   }
   await records.restore.update(() => restore);
 }

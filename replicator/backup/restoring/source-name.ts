@@ -4,12 +4,24 @@ import type { CloudParts } from '../cloud-parts.ts';
 
 const prefix = '@backup';
 
-export const sourceName = (repositoryId: string, id: string): string =>
-  `${prefix}/${repositoryId}/${id}`;
+export type RestoreScope = 'cloud' | 'bucket';
+
+export const sourceName = (repositoryId: string, id: string, scope: RestoreScope): string =>
+  `${prefix}/${repositoryId}/${id}/${scope}`;
 
 export function parseSourceName(source: string) {
-  const [kind, repositoryId = '', id = ''] = source.split('/');
-  return kind === prefix ? { repositoryId, id } : undefined;
+  const [kind, repositoryId = '', id = '', last] = source.split('/');
+  const scope: RestoreScope = last === 'cloud' ? last : 'bucket';
+  return kind === prefix ? { repositoryId, id, scope } : undefined;
+}
+
+/** The buckets that the restore of the cloud has left incomplete on request. */
+export async function listCancelledBuckets({ imports }: CloudParts): Promise<string[]> {
+  return (await (await imports()).list())
+    .filter(
+      ({ state, source }) => state === 'cancelled' && parseSourceName(source)?.scope === 'cloud',
+    )
+    .map(({ container }) => `the rest of bucket ${container}, whose import was cancelled`);
 }
 
 export async function listRestoringBuckets({ objects, imports }: CloudParts) {

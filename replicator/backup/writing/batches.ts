@@ -10,13 +10,15 @@ import type { Item } from './cloud-items.ts';
 /** A leaf of the parent. A damaged one has neither files nor entries. */
 export interface OldLeaf extends IndexNode {
   readonly entries: ReadonlyMap<string, Entry>;
+  /** By the key without its order. */
+  readonly latest: ReadonlyMap<string, Entry>;
   readonly bodies: ReadonlyMap<string | undefined, Body | undefined>;
 }
 
 export interface Planned {
   readonly item: Item;
   readonly content: string;
-  /** The parent's entry of this key, and its copy of this content. */
+  /** The parent's entry in its place, and its copy of this content. */
   readonly old: Entry | undefined;
   readonly body: Body | undefined;
 }
@@ -59,7 +61,9 @@ export async function* batchesOf(
     const content = item.kind === 'version' ? contentOf(item.container, item.row) : '';
     const known = leaf?.bodies.get(content);
     const body = known && parent.damagedFiles.has(known.file) ? undefined : known;
-    planned.push({ item, content, body, old: leaf?.entries.get(item.key) });
+    const isLatest = item.kind === 'version' && item.isLatest;
+    const old = isLatest ? leaf?.latest.get(withoutOrder(item.key)) : leaf?.entries.get(item.key);
+    planned.push({ item, content, body, old });
     const bytes = item.kind === 'version' ? item.row.stored.meta : JSON.stringify(item);
     indexBytes += Math.max(entryBytesMin, item.key.length + bytes.length);
     if (item.kind === 'volume') newBytes += batchBytesMax / volumesMax;
@@ -67,6 +71,8 @@ export async function* batchesOf(
   }
   if (planned.length > 0) yield { planned, base };
 }
+
+const withoutOrder = (key: string): string => key.slice(0, key.lastIndexOf('\0'));
 
 /** The keys must ascend. */
 function leafFinder({ index, from, onDamage }: Parent) {
@@ -82,6 +88,9 @@ function leafFinder({ index, from, onDamage }: Parent) {
       last: leaf.last,
       files: entries ? leaf.files : [],
       entries: new Map(entries),
+      latest: new Map(
+        entries?.filter(([, one]) => one.isLatest).map(([key, one]) => [withoutOrder(key), one]),
+      ),
       bodies: new Map(entries?.map(([, { content, body }]) => [content, body])),
     };
     return current;

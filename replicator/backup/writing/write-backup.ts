@@ -11,14 +11,10 @@ import { Compile } from 'typebox/compile';
 import { assert, compareUtf8, Failure, randomHex } from '#common';
 import type { CloudParts } from '../cloud-parts.ts';
 import type { Keyed } from '../repository/entries.ts';
+import { writeIndexFile } from '../repository/index-files.ts';
 import { IndexNode, IndexReader } from '../repository/index-reader.ts';
 import { listBackupIds, Manifest, manifestPath, readManifest } from '../repository/manifests.ts';
-import {
-  generationAfter,
-  pathOf,
-  type Repository,
-  unlessDamaged,
-} from '../repository/repository.ts';
+import { generationAfter, type Repository, unlessDamaged } from '../repository/repository.ts';
 import { addFinding, type BackupSummary, noFindings, type Plan } from '../schemas.ts';
 import { type Batch, batchBytesMax, batchesOf } from './batches.ts';
 import { BodyWriter } from './body-writer.ts';
@@ -79,7 +75,7 @@ export async function* writeBackup(
   const writing = { ...parts, ...run, generation, failures: summary.failures };
   const items = cloudItems(parts, position, new Set(plan.excluded.map(({ id }) => id)));
   const batches = batchesOf(items, {
-    index: new IndexReader(repository, parent?.branches ?? []),
+    index: new IndexReader(repository, parent?.branches ?? [], { needsBoth: true }),
     from: position.key,
     damagedFiles: new Set(damagedFiles === 'all' ? [] : damagedFiles),
     onDamage,
@@ -161,8 +157,7 @@ function count(summary: BackupSummary, entries: readonly Keyed[]): void {
 
 async function closeBranch({ repository, generation }: Writing, draft: Draft): Promise<void> {
   if (draft.leaves.length === 0) return;
-  const file = repository.newFile(generation);
-  await repository.writeJson(pathOf(file), draft.leaves.splice(0));
+  const file = await writeIndexFile(repository, generation, draft.leaves.splice(0));
   draft.manifest.branches.push({ last: draft.position.key, files: [file] });
 }
 

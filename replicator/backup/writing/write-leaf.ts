@@ -1,6 +1,6 @@
 /** Writes a leaf as the changes to one of its parent, or else whole. */
 import type { Entry, Keyed } from '../repository/entries.ts';
-import { pathOf } from '../repository/repository.ts';
+import { writeIndexFile } from '../repository/index-files.ts';
 import type { OldLeaf } from './batches.ts';
 import type { Writing } from './store-batch.ts';
 
@@ -23,7 +23,6 @@ export async function writeLeaf(
   const isWhole =
     changes.length > entries.length / 2 ||
     below.length >= filesMin + repository.random.below(filesMin);
-  const file = repository.newFile(generation);
-  await repository.writeJson(pathOf(file), isWhole ? entries : changes);
+  const file = await writeIndexFile(repository, generation, isWhole ? entries : changes);
   return isWhole ? [file] : [...below, file];
 }

@@ -138,7 +138,7 @@ class GatewayVolumes implements CloudVolumes {
           await this.backups.release(placeOf({ store: noStore }), id);
   }
 
-  /** Its first digits follow from the backup, so a repeat finds what an interrupted restore left. */
+  /** Its first digits follow from the backup, so a repeat finds an interrupted restore. */
   private async chooseId({ backup }: VolumeRecord, { name, project }: NewVolume): Promise<string> {
     if (
       (await this.listed(project)).some((one) => one.name === name && one.state !== 'unmanaged')

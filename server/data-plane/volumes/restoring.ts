@@ -20,7 +20,7 @@ export function restoringCheck(
     ((await restore.find())?.volumesLeft ?? 0) > 0;
 }
 
-/** Without `kind` only the message changes, since workflows test for a volume before creating it. */
+/** Without `kind` only the message changes: workflows test for a volume before creating it. */
 export const explainAbsence =
   (isRestoring: IsRestoring, kind?: 'conflict') =>
   async (error: unknown): Promise<never> => {
