@@ -11,6 +11,7 @@ import { listCancelledBuckets, listRestoringBuckets } from './restoring/source-n
 import { withVerdict } from './schedule.ts';
 import type { Access } from './schemas.ts';
 import { verifyBackup } from './verify-backup.ts';
+import { volumeItems } from './writing/cloud-items.ts';
 
 export type BackupHandlers = HandlersOf<typeof backupCallTable>;
 
@@ -43,7 +44,8 @@ export function backupCalls(
         await records.former.update(() => ({ id: access.id, plan, damagedFiles }));
       await records.protection.update(() => undefined);
       job.interrupt();
-      await parts.volumes.release((await parts.owners()).projects);
+      for await (const { id } of volumeItems(parts, (await parts.owners()).projects))
+        await parts.volumes.release(id);
       return {};
     },
     'backup-run': async () => {
@@ -101,6 +103,7 @@ async function activityOf(parts: CloudParts, job: BackupJob): Promise<BackupActi
       ? `the restore of bucket ${container} is held up: ${reason}. To go on without the rest: pileus bucket import cancel`
       : [];
   });
+  const { volumesLeft = 0, error } = status.restore ?? {};
   const cancelled = status.restore ? await listCancelledBuckets(parts) : [];
   return {
     ...status,
@@ -111,6 +114,7 @@ async function activityOf(parts: CloudParts, job: BackupJob): Promise<BackupActi
     ],
     running: job.activity,
     restoringBuckets: buckets.length,
-    isRestoreStuck: stuck.length > 0 && stuck.length === buckets.length,
+    isRestoreStuck:
+      stuck.length === buckets.length && (volumesLeft > 0 ? error !== undefined : stuck.length > 0),
   };
 }

@@ -54,6 +54,8 @@ const Restore = Type.Object({
   cursor: Type.String(),
   volumesLeft: Type.Number(),
   failures: Findings,
+  /** Why the last attempt to restore the volumes has ended. */
+  error: Type.Optional(Type.String()),
 });
 export type Restore = Static<typeof Restore>;
 

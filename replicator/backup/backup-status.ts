@@ -60,7 +60,11 @@ export function linesOf(heading: string, findings: Findings | undefined): string
 }
 
 function problemsOf({ protection, restore }: Stored, clock: Clock): string[] {
-  if (protection === undefined) return linesOf('the restore has left out', restore?.failures);
+  if (protection === undefined)
+    return [
+      ...linesOf('the restore has left out', restore?.failures),
+      ...(restore?.error ? [`the restore of volumes is held up: ${restore.error}`] : []),
+    ];
   const { errors, newest, proof, plan } = protection;
   const everyUs = plan.everyMs * 1000;
   const isLate =

@@ -6,6 +6,7 @@ import { Failure, seededRandom } from '#common';
 import { withCode } from '#common/testing/failures';
 import { isImporting } from '#objects';
 import { importedTimeUs, isReplaceable } from '../../objects/import/origin.ts';
+import type { CloudVolumes } from './cloud-volumes.ts';
 import { chunkBytes } from './repository/bodies.ts';
 import { restoreBuckets, restoreVolumes } from './restoring/restore-cloud.ts';
 import { testAccess } from './testing/memory-files.ts';
@@ -308,4 +309,33 @@ test('backups that have vanished from the target are reported', async () => {
   expect((await site.backUp()).notes).toEqual([expect.stringContaining('damaged or gone')]);
   for (const id of await idsOf(site)) site.files.delete(`backups/${id}`);
   expect((await site.call('backup-verify', {})).damage.count).toBe(1);
+});
+
+test('volumes are excluded, and restored past a damaged one and an outage', async () => {
+  const site = await protectedSite();
+  const ids = ['damaged', 'excluded', 'good'];
+  const [released, back]: [string[], string[]] = [[], []];
+  Object.assign(site.parts.volumes, {
+    findNext: async (_, after) => ids.map((id) => ({ id, name: id })).find(({ id }) => id > after),
+    backUp: async (_, { id }) => ({ name: id, sizeBytes: 1, record: '' }),
+    verify: async () => 1,
+    release: async (id) => void released.push(id),
+  } satisfies Partial<CloudVolumes>);
+  await site.protect({ exclude: [{ id: 'excluded', label: '' }] });
+  const id = (await site.work()).protection?.newest?.id ?? '';
+  expect(released).toEqual(['excluded']);
+  const other = openSite({ files: site.files, seed: 2 });
+  const failures = [new Failure('corrupt', 'backup-damaged', 'It is damaged'), away()];
+  other.parts.volumes.restore = async (_, { name }) => {
+    if (failures.length > 0) throw failures.shift();
+    back.push(name);
+  };
+  const order = { version: 1, access: testAccess, id } as const;
+  await restoreBuckets(other.parts, order);
+  const attempt = () => restoreVolumes(other.parts, order, other.signal);
+  await expect(attempt()).rejects.toThrow(withCode('backup-target-away'));
+  expect((await other.work()).problems[1]).toContain('The target is down');
+  await attempt();
+  expect(back).toEqual(['good']);
+  expect((await other.work()).problems).toEqual([expect.stringContaining('volume damaged')]);
 });

@@ -7,7 +7,7 @@ import { Access, type BackupSummary, Exclusion, type Proof } from './schemas.ts'
 
 export interface BackupActivity extends BackupStatus {
   readonly restoringBuckets: number;
-  /** Every bucket that is left needs the operator. */
+  /** All that is left needs the operator. */
   readonly isRestoreStuck: boolean;
   readonly running?:
     | { readonly task: Task; readonly objects: number; readonly sentBytes: number }

@@ -36,6 +36,6 @@ export interface CloudVolumes {
     volume: BackedUpVolume,
     as?: { readonly name: string; readonly project: string },
   ): Promise<void>;
-  /** Releases what the volumes of these projects keep for their next backup. */
-  release(projects: readonly string[]): Promise<void>;
+  /** Releases what the volume keeps for its next backup. */
+  release(id: string): Promise<void>;
 }

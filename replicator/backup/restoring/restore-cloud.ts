@@ -42,14 +42,26 @@ export async function restoreBuckets(parts: CloudParts, { access, id }: RestoreO
   await records.restore.update(() => restore);
 }
 
-/** A volume whose backup is unusable is reported. Any other failure ends this attempt. */
 export async function restoreVolumes(parts: CloudParts, order: RestoreOrder, signal: AbortSignal) {
+  try {
+    await copyVolumes(parts, order, signal);
+  } catch (cause) {
+    const error = messageOf(cause);
+    if (!signal.aborted) await parts.records.restore.update((one) => one && { ...one, error });
+    throw cause;
+  }
+}
+
+/** A volume whose backup is unusable is reported. Any other failure ends this attempt. */
+async function copyVolumes(parts: CloudParts, order: RestoreOrder, signal: AbortSignal) {
   const { records } = parts;
   const restore = await records.restore.find();
   if (restore === undefined || restore.volumesLeft === 0) return;
   const access = (await records.source(order.access.id).find()) ?? order.access;
   const repository = openRepository(parts, access, signal);
   const index = new IndexReader(repository, (await readManifest(repository, order.id)).branches);
+  delete restore.error;
+  await records.restore.update(() => restore);
   for await (const volume of volumesOf(index, noteDamage(restore, 'volumes'), restore.cursor)) {
     try {
       await parts.volumes.restore({ store: repository.volumeStore(), signal }, volume);

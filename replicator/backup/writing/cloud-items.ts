@@ -50,7 +50,9 @@ export async function* cloudItems(
 ): AsyncGenerator<Item, void> {
   const { accounts, projects } = await parts.owners();
   const isInBuckets = after.key.startsWith(objectPrefix);
-  if (!isInBuckets) yield* volumeItems(parts, projects, { key: after.key, excluded });
+  for await (const volume of isInBuckets ? [] : volumeItems(parts, projects, after.key))
+    if (excluded.has(volume.id)) await parts.volumes.release(volume.id);
+    else yield volume;
   const { context } = parts.objects.internals;
   const start = parseObjectKey(isInBuckets ? after.key : '');
   const begun = isInBuckets ? await readContainer(context, start.bucket) : undefined;
@@ -70,17 +72,16 @@ export async function* cloudItems(
 const sortedFrom = (names: readonly string[], first: string): string[] =>
   [...new Set(names)].filter((name) => compareUtf8(name, first) >= 0).sort(compareUtf8);
 
-async function* volumeItems(
+export async function* volumeItems(
   { volumes }: CloudParts,
   projects: readonly string[],
-  { key, excluded }: { readonly key: string; readonly excluded: ReadonlySet<string> },
-): AsyncGenerator<Item, void> {
+  key = '',
+): AsyncGenerator<Item & { readonly id: string }, void> {
   const start = parseVolumeKey(key);
   for (const project of sortedFrom(projects, start.project)) {
     let volume = await volumes.findNext(project, project === start.project ? start.id : '');
     for (; volume !== undefined; volume = await volumes.findNext(project, volume.id))
-      if (!excluded.has(volume.id))
-        yield { ...volume, kind: 'volume', key: volumeKey(project, volume.id), containerId: '' };
+      yield { ...volume, kind: 'volume', key: volumeKey(project, volume.id), containerId: '' };
   }
 }
 

@@ -131,11 +131,9 @@ class GatewayVolumes implements CloudVolumes {
     else await this.parts.control.call('volume-adopt', { volume: id }, () => undefined);
   }
 
-  async release(projects: readonly string[]): Promise<void> {
-    for (const project of projects)
-      for await (const { id } of this.indexOf(project, ''))
-        if ((await this.findReady(id)) !== undefined)
-          await this.backups.release(placeOf({ store: noStore }), id);
+  async release(id: string): Promise<void> {
+    if ((await this.findReady(id)) !== undefined)
+      await this.backups.release(placeOf({ store: noStore }), id);
   }
 
   /** Its first digits follow from the backup, so a repeat finds an interrupted restore. */
