@@ -96,6 +96,9 @@ test('doctor reports the FORWARD policy, and network.outsideAccess lets guests p
   expect(warnings).toContain('/dev/kvm does not exist');
   await machine.runOk('pileus settings set network.outsideAccess true');
   await until(async () => expect(await inGuest(ping)).toBe('0'), emulated);
+  // The machine has no resolver.
+  const [remedy] = (await doctor()).found;
+  await machine.runOk(remedy?.do.replace('ADDRESS', clientAddress) ?? 'false');
   expect((await doctor()).found).toEqual([]);
 });
 
