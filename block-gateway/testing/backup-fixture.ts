@@ -23,7 +23,7 @@ export async function emptyCloud(keys = testKeys) {
   const cluster = new Gateways(smallSettings);
   const { volumes } = await cluster.start(undefined, keys);
   onTestFinished(() => cluster.ended(volumes.close()));
-  return { clock: cluster.clock, volumes, calls: backupCalls(volumes) };
+  return { cluster, clock: cluster.clock, volumes, calls: backupCalls(volumes) };
 }
 
 export async function contentOf(volumes: VolumesOfGateway, id: string, snapshot?: string) {

@@ -10,6 +10,7 @@ import {
   emptyCloud,
 } from '../../testing/backup-fixture.ts';
 import { testKeys } from '../../testing/volumes-fixture.ts';
+import { backupCalls } from './backup-calls.ts';
 import { encodeManifest, readManifest } from './stored/manifest.ts';
 
 const encryption = { keyId: 'key', cipher: 'aes-256-xts' } as const;
@@ -102,6 +103,16 @@ it.each([0, 20])('a verification finds that block %i is not as in the volume', a
   if (first.version === 2 && second.version === 2)
     objects.set(`${backup}/manifest`, encodeManifest({ ...second, tables: first.tables }));
   expect((await calls.verify(place, { backup })).damage).toContain('differs from');
+});
+
+it('the backup of a damaged volume is verified without a comparison', async () => {
+  const { write, backUp, cluster, place } = await backupFixture();
+  await write(0, 1);
+  const { prefix: backup } = await backUp();
+  const damaged = await cluster.copy();
+  damaged.store.contents.clear();
+  const verified = await backupCalls((await damaged.start()).volumes).verify(place, { backup });
+  expect(verified).toEqual({ backup, readBytes: blockBytes, comparedBytes: 0 });
 });
 
 it('a deletion keeps what an unreadable backup may need', async () => {

@@ -129,7 +129,7 @@ interface Location {
   readonly at: number;
 }
 
-async function unlessDamaged<T>(reading: Promise<T>): Promise<T | undefined> {
+export async function unlessDamaged<T>(reading: Promise<T>): Promise<T | undefined> {
   try {
     return await reading;
   } catch (error) {

@@ -4,8 +4,9 @@ import type { KeyStore } from '../../engine/ciphers.ts';
 import { sectorBytes } from '../../engine/units.ts';
 import type { OpenPoint } from '../service.ts';
 import { BackupReader, type BackupSink } from './backup-reader.ts';
-import { type BackupSource, changesOf, findPoint } from './backup-source.ts';
+import { type BackupSource, changesOf } from './backup-source.ts';
 import type { Reading } from './backup-types.ts';
+import { unlessDamaged } from './changed-ranges.ts';
 import { inRegions } from './plan-region.ts';
 import type { BackupFolder } from './stored/backup-folder.ts';
 import { type AnyManifest, pointsOf, type SavedPoint } from './stored/manifest.ts';
@@ -32,7 +33,8 @@ export async function verifyBackup(request: Verifying): Promise<void> {
   const reader = await BackupReader.open(request, manifest, keys);
   const select = sampling(request, reader.folder);
   for (const saved of pointsOf(manifest).reverse()) {
-    const found = source && (await findPoint(source, saved.snapshot));
+    // The backup of a damaged volume must still be verifiable. It is then not compared.
+    const found = source && (await unlessDamaged(source.open(saved.snapshot)));
     try {
       const point = found?.pin.createdUs === saved.pinnedUs ? found : undefined;
       await reader.read(saved, { write: comparing(request, point), select });
@@ -48,7 +50,8 @@ function comparing({ counts }: Verifying, point: OpenPoint | undefined): BackupS
     counts.readBytes += length;
     if (point === undefined) return;
     const original = Buffer.alloc(length);
-    await point.volume.read(offset, length, original, 0);
+    const reading = point.volume.read(offset, length, original, 0).then(() => true);
+    if ((await unlessDamaged(reading)) !== true) return;
     if (!original.equals(data.subarray(from, from + length))) throw differs(offset);
     counts.comparedBytes += length;
   };
