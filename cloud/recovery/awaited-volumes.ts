@@ -3,7 +3,7 @@ import type { RestoreState } from '#cloud/operations';
 import { Failure } from '#common';
 
 export interface AwaitedParts {
-  readonly restore: Pick<RestoreState, 'recovery' | 'checkResource'>;
+  readonly restore: Pick<RestoreState, 'recovery' | 'checkResource' | 'awaitedIds'>;
   isRestoring(): Promise<boolean>;
   /** The volumes that have data according to the database. */
   recordedIds(): Promise<readonly string[]>;
@@ -17,7 +17,6 @@ export function stillRestoring(what: string): Failure {
 
 export class AwaitedVolumes {
   private readonly parts: AwaitedParts;
-  private ids: Set<string> | undefined;
 
   constructor(parts: AwaitedParts) {
     this.parts = parts;
@@ -28,6 +27,7 @@ export class AwaitedVolumes {
     const { restore, isRestoring } = this.parts;
     if ((await restore.recovery()) !== undefined && (await isRestoring())) return true;
     restore.checkResource = undefined;
+    restore.awaitedIds = undefined;
     return false;
   }
 
@@ -35,8 +35,8 @@ export class AwaitedVolumes {
   async update(): Promise<boolean> {
     const { restore, recordedIds, isReady } = this.parts;
     if (!(await this.check())) return false;
-    this.ids ??= new Set(await recordedIds());
-    const { ids } = this;
+    const ids = new Set(restore.awaitedIds ?? (await recordedIds()));
+    restore.awaitedIds = ids;
     restore.checkResource = ({ type, id }) => {
       if (type === 'server')
         throw stillRestoring(

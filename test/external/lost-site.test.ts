@@ -177,7 +177,10 @@ test(
     await cloud.restart();
     await becomes('server', ids.server, 'SHUTOFF');
     await expect(act('os-start', null)).rejects.toThrow('restored from the backup');
-    await expect(idOf('own')).rejects.toThrow('restored from the backup');
+    expect((await call(folder(), 'volume-show', { volume: 'own' })).state).toBe('restoring-backup');
+    await expect(call(folder(), 'volume-clone', { volume: 'own', name: 'early' })).rejects.toThrow(
+      'restored from the backup',
+    );
     await expect(call(folder(), 'recovery-delete', { ids: null })).rejects.toThrow(
       'restored from the backup',
     );

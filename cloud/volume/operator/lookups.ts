@@ -122,8 +122,9 @@ async function viewsOf(core: VolumeCore, rows: readonly VolumeRow[]): Promise<Op
   const views: OperatorVolume[] = [];
   for (let at = 0; at < rows.length; at += batchMax) {
     const details = await readVolumeDetails(core.db, rows.slice(at, at + batchMax));
-    for (const { row, status: state } of await withConnections(core, details)) {
+    for (const { row, status } of await withConnections(core, details)) {
       const { id, project_id: projectId } = row;
+      const state = core.operations.restore.awaitedIds?.has(id) ? 'restoring-backup' : status;
       views.push({ id, name: row.name || id, projectId, sizeBytes: row.size_gib * gib, state });
     }
   }
