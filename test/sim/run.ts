@@ -122,12 +122,21 @@ async function run(world: World, seed: number): Promise<boolean> {
   const noteBroken = (message: unknown) => broken.add(String(message));
   brokenInvariants.subscribe(noteBroken);
   const options = { seed, days: daysOf(world), profile: values.profile, ...ring, ...workers };
+  // The time limit may end the process before the seed or its replay has ended.
+  const reportUnfinished = () => {
+    if (broken.size === 0) return;
+    for (const violation of broken) console.log(`  ${violation}`);
+    console.log(replayCommand(world, seed, without));
+    process.exitCode = 1;
+  };
+  process.prependListener('exit', reportUnfinished);
   const report = await simulate({ ...options, without, ...onEvent });
+  for (const violation of report.violations) broken.add(violation);
   const tookS = ((processorMs() - beganMs) / 1000).toFixed(1);
   const replay = values.twice ? await simulate({ ...options, without }) : report;
-  process.off('uncaughtExceptionMonitor', reportCrash);
+  process.off('uncaughtExceptionMonitor', reportCrash).off('exit', reportUnfinished);
   brokenInvariants.unsubscribe(noteBroken);
-  const violations = [...broken, ...report.violations, ...findDivergence(report, replay)];
+  const violations = [...broken, ...findDivergence(report, replay)];
   runsDone += 1;
   daysDone += report.days;
   verdicts.add(report.verdicts);
