@@ -97,6 +97,20 @@ test('sum', () => expect([sum([3, 0]), globalThis.runs === 2]).toEqual([3, false
   expect(await trials.judge(once?.id ?? 0)).toBe('survived');
 });
 
+test('a process that is killed once, as for lack of memory, kills nothing', async () => {
+  const { mutants, trials } = trialsOf(`
+import * as fs from 'node:fs';
+import { test } from 'vitest';
+import { sum } from './source.ts';
+const runs = new URL('runs', import.meta.url);
+fs.appendFileSync(runs, '.');
+if (fs.statSync(runs).size === 2) process.kill(process.pid, 'SIGKILL');
+test('sum', () => sum([3, 0]));`);
+  await trials.trace();
+  const once = mutants.find(({ name }) => name.endsWith('once'));
+  expect(await trials.judge(once?.id ?? 0)).toBe('survived');
+});
+
 test('a verdict holds until the test code that its test file imports changes', () => {
   const root = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), 'pileus-mutation-')));
   onTestFinished(() => fs.rmSync(root, { recursive: true }));

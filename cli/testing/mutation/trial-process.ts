@@ -31,7 +31,7 @@ export interface TestTrace {
 }
 
 export interface TrialResult {
-  /** The first error, or `hung`, `looped`, `endless` or `unhandled`. */
+  /** The first error, or `hung`, `looped`, `endless`, `exited` or `unhandled`. */
   readonly failure: string | undefined;
   readonly cost: Cost;
   /** Those that passed. */
@@ -67,9 +67,10 @@ export class TrialProcess {
     child.send(trial);
     const result = await replyOf<TrialResult>(child);
     clearInterval(watchdog);
+    const failure = child.killed ? 'endless' : 'exited';
     if (result === undefined || result.failure === 'endless' || ++this.trials > trialsMax)
       this.stop();
-    return result ?? { failure: 'endless', cost: trial.costMax, tests: [] };
+    return result ?? { failure, cost: trial.costMax, tests: [] };
   }
 
   stop(): void {
