@@ -76,7 +76,7 @@ export class Scene {
     if (prepare === undefined) return new Scene(setting, snapshot.image, '');
     return await snapshot.on(snapshot.image, async (cloud) => {
       let made: unknown;
-      const answer = await answerOf(prepare(cloud, subject).then((result) => (made = result)));
+      const answer = await cleanAnswerOf(prepare(cloud, subject).then((one) => (made = one)));
       await finish(cloud, operation);
       const image = await cloud.machine.stores.image();
       return answer === 'done' ? new Scene(setting, image, String(made)) : undefined;
@@ -170,9 +170,10 @@ export class Scene {
     let answer = 'crashed';
     if (this.setting.kind.has.includes('volume')) await machine.run(machine.volumes());
     machine.faults.arm(plan);
+    const judge = plan === undefined ? cleanAnswerOf : answerOf;
     const working = async () => {
-      answer = await answerOf(operation.act(cloud, subject, this.made));
-      await answerOf(finish(cloud, operation));
+      answer = await judge(operation.act(cloud, subject, this.made));
+      await judge(finish(cloud, operation));
     };
     const result = await machine.settle(working());
     machine.faults.disarm();
@@ -247,6 +248,20 @@ async function finish(cloud: MemoryCloud, { job }: Pick<Operation, 'job'>): Prom
 }
 
 const answerOf = (work: Promise<unknown>): Promise<Answer> => work.then(() => 'done', answerTo);
+
+/** Without a fault the cloud may refuse a kind, but an outage must not pass for a refusal. */
+const cleanAnswerOf = (work: Promise<unknown>): Promise<Answer> =>
+  work.then(
+    () => 'done',
+    (error: unknown) => {
+      const isRefused =
+        error instanceof Refusal
+          ? error.status < 500
+          : isFailure(error) && ['invalid', 'denied', 'missing', 'conflict'].includes(error.kind);
+      if (isRefused) return answerTo(error);
+      throw new Violation(`it fails although no call did: ${messageOf(error)}`, { cause: error });
+    },
+  );
 
 function answerTo(error: unknown): Answer {
   if (error instanceof Refusal && error.status !== 500) return String(error.status);

@@ -7,7 +7,7 @@ import { sweep } from './sweep.ts';
 
 const isThorough = casesOf({ usual: 0, all: 1 }) === 1;
 let built: Promise<Snapshot> | undefined;
-const snapshot = () => (built ??= Snapshot.build({ isSole: true }));
+export const snapshot = () => (built ??= Snapshot.build({ isSole: true }));
 
 /** The operations that share, replace and delete data, on a few kinds. */
 const core: Readonly<Record<string, RegExp>> = {
