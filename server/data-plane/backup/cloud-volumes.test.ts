@@ -34,7 +34,7 @@ test('a prune keeps the backups from the first kept one on, also of a deleted vo
     return { volume, content: await contentOf(volumes, id) };
   };
   const [first, ...kept] = [await backUp(1), await backUp(2), await backUp(3)] as const;
-  await adapter.release(['p']);
+  await adapter.release(id);
   expect(await volumes.listSnapshots(id)).toEqual([]);
   await volumes.delete(id);
   expect(await adapter.backUp(work, { id, backupId: '4' })).toBeUndefined();
