@@ -11,6 +11,7 @@ import type { Attachment, AttachmentCredentials, AttachRequest } from './service
 
 export const attachmentTable = 'volume-attach';
 const attachmentsMax = 1000;
+const fencedMax = 16;
 const idPattern = /^[0-9a-zA-Z_-]{1,64}$/;
 
 export interface AttachmentsOptions {
@@ -26,6 +27,8 @@ interface AttachmentRow extends Attachment {
   readonly next?: string;
   /** Absent in the rows of releases to 0.5.0. */
   readonly multiattach?: boolean | undefined;
+  /** The addresses of its clients that have lost the volume to another (`sole-writer.ts`). */
+  readonly fenced?: readonly string[] | undefined;
 }
 
 /** An attachment, with the nonce of the credentials that the client presented. */
@@ -95,6 +98,16 @@ export class Attachments {
       keep === 'next' && next !== undefined ? { ...present, nonce: next } : present,
     );
     return nonce;
+  }
+
+  async setFenced(
+    { volume, id, address }: Pick<Attachment, 'volume' | 'id'> & { readonly address: string },
+    isFenced: boolean,
+  ): Promise<void> {
+    await this.change(volume, id, ({ fenced: before = [], ...row }) => {
+      const fenced = before.filter((one) => one !== address).concat(isFenced ? [address] : []);
+      return fenced.length === 0 ? row : { ...row, fenced: fenced.slice(-fencedMax) };
+    });
   }
 
   private async change(
@@ -217,7 +230,7 @@ function withoutNonces({ id, volume, mode, note, createdUs, snapshot }: Attachme
 }
 
 function authenticated(row: AttachmentRow, nonce: string): AuthenticatedAttachment {
-  return { ...withoutNonces(row), nonce, multiattach: row.multiattach };
+  return { ...withoutNonces(row), nonce, multiattach: row.multiattach, fenced: row.fenced };
 }
 
 function refOf(volume: string, id: string): RowRef {
@@ -249,5 +262,6 @@ function decodeRow(meta: Buffer): AttachmentRow {
     ...(next === undefined ? {} : { next }),
     ...(version === 2 && { snapshot: fields.text('snapshot') }),
     ...(typeof json.multiattach === 'boolean' && { multiattach: json.multiattach }),
+    ...(Array.isArray(json.fenced) && { fenced: json.fenced.map(String) }),
   };
 }

@@ -26,6 +26,7 @@ import { isMovable } from './holder/held-volume.ts';
 import type { ConnectionFilter } from './holder/holder-calls.ts';
 import type { NbdWriter } from './holder/router.ts';
 import { type SessionConnection, Sessions } from './holder/sessions.ts';
+import type { StoredFence } from './holder/sole-writer.ts';
 import { LimitedDevice } from './limited-device.ts';
 import { bestEffort } from './points.ts';
 import type { OpenPoint } from './service.ts';
@@ -65,6 +66,7 @@ interface Granted {
   readonly attachment?: string;
   readonly nonce?: string;
   readonly multiattach?: boolean | undefined;
+  readonly fenced?: readonly string[] | undefined;
   /** Set if the connection ends when this project loses its access. */
   readonly project?: string;
   readonly readOnly: boolean;
@@ -89,6 +91,8 @@ class VolumeExports implements NbdExports {
   /** By volume, each connection's disconnect function and grant. */
   private readonly cuts = new Map<string, Map<() => void, Granted>>();
   private readonly sessions: Sessions;
+  /** Fences are stored in the order of their changes. */
+  private storing = Promise.resolve();
 
   constructor(volumes: VolumesOfGateway, options: VolumeExportsOptions) {
     this.volumes = volumes;
@@ -290,7 +294,8 @@ class VolumeExports implements NbdExports {
     }
     const policy = () => this.volumes.router.writers;
     const { writeThrough } = this.volumes.routerParts.context.settings;
-    const session = this.sessions.join(writer, sinceMs, granted.multiattach);
+    const fence = this.fenceOf(granted, client);
+    const session = this.sessions.join({ ...writer, fence }, sinceMs, granted.multiattach);
     const isWriteThrough = () =>
       writeThrough === 'auto' ? policy().outlivesGateway(writer) : writeThrough === 'always';
     const rules = () => ({
@@ -315,6 +320,23 @@ class VolumeExports implements NbdExports {
       },
       release: end,
     };
+  }
+
+  private fenceOf(granted: Granted, { host, address = '' }: NbdClient): StoredFence | undefined {
+    const { volume, attachment: id, fenced = [] } = granted;
+    if (id === undefined || host !== undefined) return undefined;
+    const { attachments, routerParts } = this.volumes;
+    const report = (err: unknown) => {
+      // A revoked attachment needs no fence.
+      if (isFailure(err, 'missing')) return;
+      const message = 'Could not store which client is fenced. Detach the one that must not write';
+      routerParts.context.log.warn({ err, volumeId: volume, attachment: id }, message);
+    };
+    const store = (isSet: boolean) => {
+      const write = () => attachments.setFenced({ volume, id, address }, isSet);
+      this.storing = this.storing.then(write).catch(report);
+    };
+    return { isSet: fenced.includes(address), store };
   }
 
   private async openPoint(granted: Granted): Promise<NbdAttachment> {
@@ -352,9 +374,9 @@ class VolumeExports implements NbdExports {
 }
 
 function grantOf(known: AuthenticatedAttachment): Granted {
-  const { volume, id, nonce, mode, multiattach, snapshot } = known;
+  const { volume, id, nonce, mode, multiattach, fenced, snapshot } = known;
   const point = snapshot !== undefined && { snapshot };
-  return { volume, attachment: id, nonce, multiattach, ...point, readOnly: mode === 'ro' };
+  return { volume, attachment: id, nonce, multiattach, fenced, ...point, readOnly: mode === 'ro' };
 }
 
 function isOf(by: Granted, { attachment, butNonce }: ConnectionFilter): boolean {

@@ -5,6 +5,8 @@
  *   3. A fenced client's writes fail. It is not disconnected, so it has no cause to reconnect.
  *   4. If it reconnects anyway, from another origin than the writer's, it is fenced again.
  *   5. Servers are one client, which no other can fence.
+ *   6. A fence between two origins is stored, for when all connections break. The loser then waits
+ *      for the writer to reconnect, and is fenced again if it does.
  */
 import { type Clock, Failure } from '#common';
 import type { NbdWriter } from './router.ts';
@@ -13,10 +15,22 @@ import type { NbdWriter } from './router.ts';
 export const togetherMs = 2000;
 /** How long an origin cannot take the volume back, counted from its last refused write. */
 const barredMs = 3_600_000;
+/** How long a stored fence applies to new connections, counted from the volume's first. */
+const rememberedMs = 300_000;
+/** Above QEMU's longest pause between reconnections, and below Linux's request timeout. */
+const reconnectMs = 20_000;
 const servers = 'servers';
+
+/** Whether a connection's origin has lost the volume, as its attachment records it. */
+export interface StoredFence {
+  readonly isSet: boolean;
+  /** No write waits for it, or fails with it. */
+  store(isSet: boolean): void;
+}
 
 export type ClientConnection = Pick<NbdWriter, 'client' | 'credential' | 'gone'> & {
   readonly volume: { readonly id: string };
+  readonly fence?: StoredFence | undefined;
 };
 
 /** The clients of which only one may write. */
@@ -24,11 +38,23 @@ interface Rivals {
   readonly clients: Set<WritingClient>;
   /** By origin, when a write was last refused. */
   readonly refusedMs: Map<string, number>;
+  /** When the first of them connected. */
+  readonly sinceMs: number;
+  /** The origins that have won or lost the volume since then. Their stored fences add nothing. */
+  readonly decided: Set<string>;
+}
+
+interface Arrival {
+  readonly origin: string;
+  readonly fence: StoredFence | undefined;
+  readonly writerDue: { atMs: number };
 }
 
 export class SoleWriters {
   private readonly clock: Clock;
   private readonly rivals = new Map<string, Rivals>();
+  /** By open volume, until when the writer from before its opening may still reconnect. */
+  private readonly writersDue = new WeakMap<object, Arrival['writerDue']>();
 
   constructor(clock: Clock) {
     this.clock = clock;
@@ -43,23 +69,32 @@ export class SoleWriters {
     { sinceMs, multiattach }: { sinceMs: number; multiattach: boolean | undefined },
   ): WritingClient | undefined {
     if (multiattach === true) return undefined;
-    const { volume, client: peer, credential, gone } = connection;
+    const { volume, client: peer, credential, gone, fence } = connection;
     const key = multiattach === false ? volume.id : `${volume.id} ${credential}`;
-    const rivals: Rivals = this.rivals.get(key) ?? { clients: new Set(), refusedMs: new Map() };
+    const rivals: Rivals = this.rivals.get(key) ?? {
+      clients: new Set(),
+      refusedMs: new Map(),
+      sinceMs,
+      decided: new Set(),
+    };
+    const writerDue = this.writersDue.get(volume) ?? {
+      atMs: this.clock.monotonicMs() + reconnectMs,
+    };
+    this.writersDue.set(volume, writerDue);
     const origin = peer.host === undefined ? `${credential} ${peer.address}` : servers;
     // An iSCSI target has a connection from each member through which its initiators came.
     const isOneClient = origin === servers || (peer.local && peer.remote === true);
     const client =
       [...rivals.clients].findLast(
         (one) => one.origin === origin && !one.isFenced && (isOneClient || one.expects(sinceMs)),
-      ) ?? new WritingClient(this.clock, rivals, origin);
+      ) ?? new WritingClient(this.clock, rivals, { origin, fence, writerDue });
     client.connections++;
     client.isMultiConn ||= client.connections > 1;
     client.noteReady();
     rivals.clients.add(client);
     this.rivals.set(key, rivals);
     gone.addEventListener('abort', () => {
-      if (--client.connections === 0) rivals.clients.delete(client);
+      if (--client.connections === 0) client.leave();
       if (rivals.clients.size === 0) this.rivals.delete(key);
     });
     return client;
@@ -73,18 +108,32 @@ export class WritingClient {
   isMultiConn = false;
   isFenced = false;
   private hasWritten = false;
+  /** A stored fence applies to it. */
+  private hadLost: boolean;
   private joinedMs = 0;
   private readonly clock: Clock;
   private readonly rivals: Rivals;
+  private readonly arrival: Arrival;
 
-  constructor(clock: Clock, rivals: Rivals, origin: string) {
+  constructor(clock: Clock, rivals: Rivals, arrival: Arrival) {
     this.clock = clock;
     this.rivals = rivals;
-    this.origin = origin;
+    this.arrival = arrival;
+    this.origin = arrival.origin;
+    this.hadLost =
+      arrival.fence?.isSet === true &&
+      !rivals.decided.has(this.origin) &&
+      clock.monotonicMs() - rivals.sinceMs < rememberedMs;
   }
 
   get isAlone(): boolean {
-    return !this.isFenced && this.rivals.clients.size === 1;
+    return !this.isFenced && !this.hadLost && this.rivals.clients.size === 1;
+  }
+
+  /** How long its first write must wait for the client that had fenced it. */
+  get waitMs(): number {
+    if (!this.hadLost || this.isFenced || this.hasWinner()) return 0;
+    return Math.max(0, this.arrival.writerDue.atMs - this.clock.monotonicMs());
   }
 
   /** Whether a new connection from its origin is one of its own. */
@@ -100,21 +149,54 @@ export class WritingClient {
   claim(): boolean {
     if (this.hasWritten || this.isFenced) return !this.isFenced;
     const refusedMs = this.rivals.refusedMs.get(this.origin) ?? Number.NEGATIVE_INFINITY;
-    const isBarred = this.clock.monotonicMs() - refusedMs < barredMs && this.hasForeignWriter();
+    const isBarred =
+      (this.hadLost && this.hasWinner()) ||
+      (this.clock.monotonicMs() - refusedMs < barredMs && this.hasForeignWriter());
     const others = this.others();
     this.isFenced =
       this.origin !== servers && (isBarred || others.some(({ origin }) => origin === servers));
     if (this.isFenced) return false;
     for (const other of others) other.isFenced ||= other.hasWritten;
+    for (const other of others)
+      if (other.isFenced && other.origin !== this.origin) other.storeFence(true);
+    if (this.arrival.fence?.isSet || this.rivals.decided.has(this.origin)) this.storeFence(false);
+    this.arrival.writerDue.atMs = Number.NEGATIVE_INFINITY;
+    this.hadLost = false;
     this.hasWritten = true;
     return true;
   }
 
+  /** A loser that leaves without a refused write was a migration's source, and may return. */
+  leave(): void {
+    const { clients, refusedMs } = this.rivals;
+    clients.delete(this);
+    const hasYielded = () =>
+      !refusedMs.has(this.origin) &&
+      this.hasForeignWriter() &&
+      ![...clients].some(({ origin }) => origin === this.origin);
+    if (!this.isFenced || !hasYielded()) return;
+    // If the gateway is closing the connections, the writer's has ended by then too.
+    void this.clock.sleep(togetherMs).then(() => {
+      if (hasYielded()) this.storeFence(false);
+    });
+  }
+
   refuse(volumeId: string): Failure {
-    if (this.hasForeignWriter()) this.rivals.refusedMs.set(this.origin, this.clock.monotonicMs());
+    if (this.hasForeignWriter() || (this.hadLost && this.hasWinner()))
+      this.rivals.refusedMs.set(this.origin, this.clock.monotonicMs());
     const message =
       'Another client has become the writer of the volume. Stop one of the two, or use a multiattach volume';
     return new Failure('denied', 'other-writer', message, { facts: { volumeId } });
+  }
+
+  private storeFence(isSet: boolean): void {
+    this.rivals.decided.add(this.origin);
+    this.arrival.fence?.store(isSet);
+  }
+
+  /** The winner may have reconnected without writing yet. */
+  private hasWinner(): boolean {
+    return this.others().some((one) => !one.hadLost && one.origin !== this.origin);
   }
 
   private others(): WritingClient[] {
