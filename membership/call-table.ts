@@ -44,7 +44,7 @@ export const membershipCallTable = {
   'ring-status': takes({}).returns<RingProgress>(),
   'ring-pause': takes({}).returns<RingProgress & Repeatable>(),
   'ring-resume': takes({}).returns<RingProgress & Repeatable>(),
-  'ring-undo': takes({}).returns<RingProgress>(),
+  'ring-undo': takes({ force: flag }).returns<RingProgress>(),
   // `mounted` is for remote callers, who must learn nothing about folders that are no mount point.
   'ring-add-device': takes({
     path: optional(path),

@@ -74,7 +74,7 @@ export function ringCalls(parts: RingCallsParts): MembershipHandlers<'ring-'> {
       change.resume();
       return { ...progress(), changed };
     },
-    'ring-undo': async () => {
+    'ring-undo': async ({ force }) => {
       const origin = change.origin();
       if (removedDevices(parts.membership.map).some((id) => origin.devices[id] !== undefined)) {
         const message =
@@ -82,6 +82,12 @@ export function ringCalls(parts: RingCallsParts): MembershipHandlers<'ring-'> {
         throw new Failure('conflict', 'ring-change-running', message);
       }
       await checkWidth(parts, origin);
+      await recountCodes(parts);
+      const { membership } = parts;
+      const sites = { nodes: membership.map.nodes, disks: await surveyDisks(membership) };
+      // Codes that were chosen during the change rely on its target.
+      const [before, codes] = [change.finalRing(), codesInUse(parts, origin)];
+      judgeChange({ before, after: origin, sites, codes }).approve(force);
       change.undo();
       return progress();
     },

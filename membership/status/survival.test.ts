@@ -88,7 +88,7 @@ class Cluster {
       nodeOf: (id: number) => nodes.find(({ devices }) => devices.includes(id)),
     };
     const replicator = {
-      status: () => ({ catchingUp: [], fragments: { codes } }),
+      status: () => ({ catchingUp: [], movesWaitFor: [], fragments: { codes } }),
       storedCodes: async () => codes,
       measure: async () => new Map(),
     };
@@ -289,4 +289,26 @@ test('a code is judged on the ring that a running change leads to, on every memb
   }
   controller.change.undo();
   expect((await forecastCode(follower, {})).code).toEqual({ k: 6, m: 2 });
+});
+
+test.each([
+  ['harms nothing', { k: 4, m: 2 }, false],
+  ['weakens a code that was chosen meanwhile', { k: 3, m: 1 }, true],
+])('an undo that %s', async (_what, code, needsForce) => {
+  const cluster = fourMachines();
+  const weigh = (weight: number) => ({ weights: { d7: weight, d8: weight }, remove: [] });
+  const weight = cluster.ring.devices[0]?.weight ?? 0;
+  await ringCalls(cluster.parts)['ring-apply'](weigh(0), () => {});
+  const membership = { ...cluster.parts.membership, waitsFor: [], mustLead: () => {} };
+  const store = { load: () => undefined, save: () => {} };
+  const change = new RingChange({ ...cluster.parts, membership, store } as never);
+  const census = { latest: { codes: [] as Code[] }, refresh: async () => {} };
+  const calls = ringCalls({ ...cluster.parts, change, census: census as never });
+  await calls['ring-apply'](weigh(weight), () => {});
+  census.latest.codes.push(code);
+  if (needsForce) {
+    await expect(calls['ring-undo']({}, () => {})).rejects.toThrow(withCode('lowers-redundancy'));
+    expect(change.progress().state).toBe('running');
+  }
+  expect((await calls['ring-undo']({ force: needsForce }, () => {})).state).toBe('undoing');
 });

@@ -86,13 +86,19 @@ export function ringChangeCommands(): Command[] {
     controlCommand('status', 'show the progress of a ring change'),
     controlCommand('pause', 'pause a change after its current wave'),
     controlCommand('resume', 'resume a paused change'),
-    controlCommand('undo', 'roll back a ring change, and move the data back'),
+    controlCommand('undo', 'roll back a ring change, and move the data back').addOption(
+      forceOption(),
+    ),
   ];
 }
 
 function controlCommand(name: 'status' | 'pause' | 'resume' | 'undo', about: string): Command {
-  return cloudCommand(name, about).action(async (options: OutputOptions) => {
-    const now: RingProgress & Repeatable = await call(folderOf(options), `ring-${name}`);
+  return cloudCommand(name, about).action(async (options: OutputOptions & { force?: boolean }) => {
+    const folder = folderOf(options);
+    const now: RingProgress & Repeatable =
+      name === 'undo'
+        ? await call(folder, 'ring-undo', { force: options.force })
+        : await call(folder, `ring-${name}`);
     print(options.json === true ? now : renderRingProgress(now));
     if (options.json !== true && now.changed === false)
       print(

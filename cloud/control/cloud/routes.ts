@@ -84,7 +84,7 @@ function deviceRoutes(call: OperatorCall): Route<Caller>[] {
 }
 
 function ringRoutes(call: OperatorCall): Route<Caller>[] {
-  const controlRoute = (action: 'pause' | 'resume' | 'undo') =>
+  const controlRoute = (action: 'pause' | 'resume') =>
     route.post(`/v1/cloud/ring/${action}`, {
       policy: `ring:${action}`,
       handle: async () => ({
@@ -113,7 +113,13 @@ function ringRoutes(call: OperatorCall): Route<Caller>[] {
     changeRoute('apply', 202),
     controlRoute('pause'),
     controlRoute('resume'),
-    controlRoute('undo'),
+    route.post('/v1/cloud/ring/undo', {
+      policy: 'ring:undo',
+      handle: async ({ query }) => {
+        const args = query.get('force') === 'true' ? { force: true } : {};
+        return { status: 202, body: { ring: await call('ring-undo', args) } };
+      },
+    }),
   ];
 }
 
