@@ -18,7 +18,7 @@ function hardwareOf(...machines: string[]) {
   const ring = buildClusterRing(
     parseRingSpec({ part_power: 6, replicas: 3, overload: 10, devices }),
   );
-  return { ring, sites: { nodes: [], disks: new Map(disks.entries()) }, codes: [] };
+  return { ring, sites: { nodes: [], disks: new Map(disks.entries()) } };
 }
 
 test.each([
@@ -47,11 +47,10 @@ test('a named code is judged, and refused only if it is too wide', () => {
   expect(() => judgeCode(hardware, { k: 6, m: 2 })).toThrow(withCode('no-code-fits'));
 });
 
-test('a code lowers what is survived if it is weaker than the replicas, and not yet in use', () => {
+test('a code lowers what is survived if it is weaker than the replicas', () => {
   const [hardware, wide] = [hardwareOf('1ab', '2ab', '3ab', '3ab'), { k: 6, m: 2 }];
   expect(judgeCode(hardware, wide).lowers).toMatch(/6\+2 would no longer survive .* a zone$/);
-  expect(judgeCode({ ...hardware, codes: [wide] }, wide).lowers).toBeUndefined();
-  expect(judgeCode({ ...hardware, codes: [wide] }, { k: 5, m: 2 }).lowers).toMatch(/a zone$/);
+  expect(judgeCode(hardware, { k: 5, m: 2 }).lowers).toMatch(/a zone$/);
   expect(judgeCode(hardwareOf('aaaa'), { k: 3, m: 1 }).lowers).toBeUndefined();
 });
 

@@ -13,15 +13,13 @@ export interface CodeForecast {
   readonly survives: FailureDomain | null;
   /** What it should survive: as much as the replicas, and one of several machines or disks. */
   readonly largest: FailureDomain;
-  /** What the replicas survive and this code does not, unless it is in use already. */
+  /** What the replicas survive and this code does not. */
   readonly lowers?: string | undefined;
 }
 
 interface Hardware {
   readonly ring: Ring;
   readonly sites: Sites;
-  /** In use already. */
-  readonly codes: readonly Code[];
 }
 
 /** First those that survive two failed disks, as three replicas do. Narrow ones come first. */
@@ -54,7 +52,7 @@ export function chooseCode(hardware: Hardware): CodeForecast {
 }
 
 export function judgeCode(hardware: Hardware, code: Code): CodeForecast {
-  const { ring, sites, codes } = hardware;
+  const { ring, sites } = hardware;
   const [needed, width] = [code.k + code.m, weightedDevices(ring)];
   if (needed > width) {
     const message = `The erasure code ${code.k}+${code.m} needs ${needed} devices, and there are ${width}. Add disks, or use \`--erasure\` without a code`;
@@ -64,10 +62,8 @@ export function judgeCode(hardware: Hardware, code: Code): CodeForecast {
     domainsOf(ring, sites),
     ({ devices: lost }) => exposureOf(ring).effectOn(code, { lost, missing: lost }) !== 'lost',
   );
-  // Compared with replicas alone, or one weak code would let every other pass.
-  const lowers = codes.some(({ k, m }) => k === code.k && m === code.m)
-    ? undefined
-    : findLowering(intact(ring, []), intact(ring, [code]), sites);
+  // Compared with replicas alone, or one bucket's weak code would let every other pass.
+  const lowers = findLowering(intact(ring, []), intact(ring, [code]), sites);
   return { code, survives, largest: goalOf(hardware), lowers };
 }
 

@@ -48,7 +48,7 @@ export async function forecastCode(
   const ring = parts.change.finalRing();
   const { nodes } = parts.membership.map;
   const sites = { nodes, disks: disksIn(await deviceStatuses(parts)) };
-  const hardware = { ring, sites, codes: codesInUse(parts, ring) };
+  const hardware = { ring, sites };
   const forecast = code === undefined ? chooseCode(hardware) : judgeCode(hardware, code);
   checkAccepted(forecast.lowers, force);
   return forecast;

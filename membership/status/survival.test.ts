@@ -179,7 +179,7 @@ const changes: Record<string, Change> = {
     return changeMembers(cluster, rest, force);
   },
   'use a code': async (cluster, force) => {
-    const hardware = { ring: cluster.ring, sites: await cluster.sites(), codes: cluster.codes };
+    const hardware = { ring: cluster.ring, sites: await cluster.sites() };
     const named = cluster.pick([undefined, { k: 2, m: 1 }, { k: 4, m: 2 }, { k: 6, m: 2 }]);
     const { code, lowers } = named ? judgeCode(hardware, named) : chooseCode(hardware);
     if (force || lowers === undefined) cluster.codes.push(code);
@@ -269,6 +269,14 @@ test('the code of a bucket that has no objects yet counts', async () => {
   await expect(
     calls['ring-apply']({ weights: {}, remove: ['d7', 'd8'] }, () => {}),
   ).rejects.toThrow(withCode('lowers-redundancy', '3+1 would no longer survive'));
+});
+
+test('a weak code needs force also when another bucket uses it', async () => {
+  const [cluster, code] = [fourMachines(), { k: 7, m: 1 }];
+  cluster.codes.push(code);
+  const parts = { ...cluster.parts, change: { finalRing: () => cluster.ring } };
+  await expect(forecastCode(parts, { code })).rejects.toThrow(withCode('lowers-redundancy'));
+  expect((await forecastCode(parts, { code, force: true })).lowers).toMatch(/a machine$/);
 });
 
 test('a code is judged on the ring that a running change leads to, on every member', async () => {
