@@ -3,6 +3,7 @@
  * `blobs/share-blobs.ts`, so the parts, the ETag and the ciphertext stay as they are.
  */
 import { Buffer } from 'node:buffer';
+import { sumOf } from '#common';
 import { borrowedField } from '../blobs/blob-shares.ts';
 import { originOf, shareBlobs } from '../blobs/share-blobs.ts';
 import { withoutBlockedGrants } from '../containers/public-access.ts';
@@ -51,7 +52,12 @@ export async function reinstateVersion(
   return await shareBlobs(context, target, {
     sources: [originOf(context, { container, name }, row)],
     describe,
-    otherwise: () =>
-      rewriteBlobs(context, row.blobs, context.coding.codeFor(container.policy, system), write),
+    otherwise: () => {
+      const code = context.coding.codeFor(container.policy, system);
+      const bytes = sumOf(row.blobs.map(({ length }) => length));
+      return context.headroom.within(bytes, code, () =>
+        rewriteBlobs(context, row.blobs, code, write),
+      );
+    },
   });
 }

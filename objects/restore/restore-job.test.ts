@@ -1,9 +1,10 @@
 import * as fs from 'node:fs';
 import { buffer } from 'node:stream/consumers';
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { defaultsOf, Failure, inParallel, seededRandom, silentLogger, systemClock } from '#common';
 import { withCode } from '#common/testing/failures';
 import { until } from '#common/testing/until';
+import { BlobShares } from '../blobs/blob-shares.ts';
 import { publicAccessField } from '../containers/public-access.ts';
 import { createObjectService } from '../create-service.ts';
 import { findRow } from '../move-object.ts';
@@ -13,6 +14,7 @@ import { createMemoryCluster } from '../testing/memory-cluster.ts';
 import { updateNamed } from '../testing/update-named.ts';
 import { lockUntilField } from '../versions/version-lock.ts';
 import { withVersioning } from '../versions/versioning.ts';
+import type { Devices } from '../walker/headroom.ts';
 import type { RestoreScope } from './plan-restore.ts';
 import type { RestoreParts } from './restore-job.ts';
 import { countsOf, parseRestoreTask } from './restore-tasks.ts';
@@ -23,14 +25,14 @@ afterEach(async () => {
   for (const close of closing.splice(0)) await close();
 });
 
-async function start(system = withVersioning({}, 'enabled')) {
+async function start(system = withVersioning({}, 'enabled'), devices: Devices = () => []) {
   const random = seededRandom(7);
   const settings = {
     ...defaultsOf(objectSettings),
     ...{ inlineBytesMax: 1000, blobDeleteDelayMs: 0, partBytesMin: 1 },
   };
   const parts = { ...createMemoryCluster(random), clock: systemClock, random, log: silentLogger };
-  const service = createObjectService({ ...parts, settings, soleCoordinator: true });
+  const service = createObjectService({ ...parts, settings, devices, soleCoordinator: true });
   closing.push(service.close);
   const { container } = await service.containers.create({ account: 'a', name: 'c', system });
   const { context } = service.internals;
@@ -307,3 +309,19 @@ test.each(['BlockPublicAcls', 'BlockPublicPolicy'])(
     expect((await service.objects.head(ref('k'))).versionId).toBe(versionId);
   },
 );
+
+test.each([
+  [2 ** 20, { state: 'running', error: expect.stringContaining('does not fit') }, 'new'],
+  [2 ** 21, { state: 'done' }, String(large)],
+])('a copy of a version leaves headroom (%i bytes free)', async (freeBytes, task, content) => {
+  const status = async () => ({ state: 'ok', totalBytes: 2 ** 26, freeBytes }) as never;
+  const { put, restore, contents } = await start(undefined, () => [{ status }]);
+  await put('a', large);
+  const atMs = await mark();
+  await put('a', 'new');
+  const sharing = vi.spyOn(BlobShares.prototype, 'add');
+  sharing.mockRejectedValue(new Failure('unreachable', 'no-quorum', 'Too few devices answered'));
+  onTestFinished(() => sharing.mockRestore());
+  expect(await restore({ atMs })).toMatchObject(task);
+  expect(await contents()).toEqual({ a: content });
+});
