@@ -22,7 +22,7 @@ export interface FollowOptions {
   /** Throws when the caller may not read objects of the container. */
   readonly mayRead: (container: Container, object: string) => void | Promise<void>;
   /** The longest chain of links that is followed. By default that of Swift. */
-  readonly hopsMax?: number;
+  readonly hopsMax?: number | undefined;
   /** The ETag that the final target must have. */
   readonly etag?: string;
   /** Called with each target before it is read. */

@@ -2,7 +2,7 @@
 /** S3 and Swift read and copy the same content behind a symlink or a manifest. */
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { policyOf } from './s3/testing/iam-client.ts';
 import { type S3TestServer, startS3TestServer } from './s3/testing/s3-test-server.ts';
@@ -99,6 +99,19 @@ test.each([...links, 'dangling', 'lost'])(
     expect([copy, ...reads].map(({ status }) => status)).toEqual([403, 403, 403]);
   },
 );
+
+test.each([1, 3])('both APIs follow at most %i symlinks, if so set', async (symlinkHopsMax) => {
+  const other = await startS3TestServer({ swift: { symlinkHopsMax } });
+  onTestFinished(() => other.close());
+  const [s3, swift] = [callAt(() => other.endpoint), callAt(() => `${other.swift}/AUTH_blue`)];
+  await s3('PUT /chain');
+  await s3('PUT /chain/0', {}, 'content');
+  for (let hops = 1; hops <= symlinkHopsMax + 1; hops++) {
+    await swift(`PUT /chain/${hops}`, { 'x-symlink-target': `chain/${hops - 1}` });
+    for (const api of [s3, swift])
+      expect((await api(`GET /chain/${hops}`)).status).toBe(hops > symlinkHopsMax ? 409 : 200);
+  }
+});
 
 test('no other code of the APIs opens or resolves an object', () => {
   const using = (pattern: RegExp) =>

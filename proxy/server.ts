@@ -72,6 +72,8 @@ const isMainThread = ({ workers }: ObjectListenerOptions): boolean =>
 export interface S3ListenerOptions extends ObjectListenerOptions {
   readonly s3: S3Settings;
   readonly foreignStores?: ForeignStores | undefined;
+  /** Swift's setting, since both APIs follow the same symlinks. */
+  readonly symlinkHopsMax: number;
   /** While true, another API node applies lifecycle rules and writes inventories. */
   readonly isPaused?: () => boolean;
   /** The program's, for `mc admin info`. */

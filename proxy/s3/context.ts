@@ -30,6 +30,7 @@ export interface S3Services {
   readonly proving: AuthenticateOptions;
   readonly notifier: Notifier;
   readonly foreignStores?: ForeignStores | undefined;
+  readonly symlinkHopsMax?: number | undefined;
   /** Undefined if IAM is disabled. */
   readonly accounts: Accounts | undefined;
   readonly keyUses: KeyUses;

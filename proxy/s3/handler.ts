@@ -86,6 +86,7 @@ export interface S3Options {
   readonly accessLog?: AccessLog;
   readonly audit?: AuditSink | undefined;
   readonly foreignStores?: ForeignStores | undefined;
+  readonly symlinkHopsMax?: number | undefined;
 }
 
 /** Browsers then neither guess a type, nor reuse a response without CORS headers for a script. */
@@ -117,6 +118,7 @@ export function createS3Handler(options: S3Options): Handler {
     proving,
     notifier: options.notifier ?? silentNotifier,
     foreignStores: options.foreignStores,
+    symlinkHopsMax: options.symlinkHopsMax,
     accounts: options.accounts,
     keyUses: new KeyUses({ records: objects.records, clock, log: options.log }),
     openId: authenticator.openId,

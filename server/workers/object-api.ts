@@ -150,6 +150,7 @@ export async function listenForObjects(
     ...(workers && { iamChanges: workers.counters.iamChanges }),
     foreignStores: replicationTargets(secretFilePath(folder, settings, 'replication-targets.yaml')),
     s3: settings.s3,
+    symlinkHopsMax: settings.swift.symlinkHopsMax,
     version,
     secret: salt,
     sessionKey: followSecret(folder, sessionKeyFile, clock),

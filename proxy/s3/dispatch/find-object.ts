@@ -207,7 +207,7 @@ async function authorizedContent(
   };
   try {
     return await resolveContent(
-      { service: services.objects, mayRead },
+      { service: services.objects, mayRead, hopsMax: services.symlinkHopsMax },
       named,
       lookup.container.account,
     );
