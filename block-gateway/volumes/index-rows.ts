@@ -1,6 +1,7 @@
 /** The index of a project's volumes. A row is written before its volume, and deleted after. */
 
-import { Failure } from '#common';
+import { Failure, renderBytes } from '#common';
+import { findOnlyMatch } from '#common/input/only-match';
 import type { RowRef, RowValue, Tables } from '#quorum';
 import { sameVersion } from '#wire';
 import { Fields, parseObject } from '../engine/fields.ts';
@@ -89,14 +90,19 @@ export async function pageIndex(
   return { entries, next: page.more ? entries.at(-1)?.id : undefined };
 }
 
-/** Names need not be unique. Stops after the page on which it has found two. */
-export async function idsByName(tables: Tables, project: string, name: string): Promise<string[]> {
-  const ids: string[] = [];
+/** Fails if several volumes have the name. */
+export async function findByName(
+  tables: Tables,
+  project: string,
+  name: string,
+): Promise<IndexEntry | undefined> {
+  const named: IndexEntry[] = [];
   let marker: string | undefined;
   do {
     const page = await pageIndex(tables, project, marker);
-    for (const entry of page.entries) if (entry.name === name) ids.push(entry.id);
+    for (const entry of page.entries) if (entry.name === name) named.push(entry);
     marker = page.next;
-  } while (marker !== undefined && ids.length < 2);
-  return ids;
+  } while (marker !== undefined);
+  const describe = ({ sizeBytes }: IndexEntry) => renderBytes(sizeBytes);
+  return findOnlyMatch(named, { kind: 'volume', idOrName: name, describe });
 }

@@ -66,8 +66,10 @@ describe('the volume service', () => {
       'one',
       'two',
     ]);
-    await volumes.create({ name: 'two', project: 'p', sizeBytes: mib });
-    await expect(volumes.find('p', 'two')).rejects.toThrow(withCode('volume-name-ambiguous'));
+    const twin = await volumes.create({ name: 'two', project: 'p', sizeBytes: mib });
+    await expect(volumes.find('p', 'two')).rejects.toThrow(
+      withCode('volume-name-ambiguous', twin.id),
+    );
 
     const { volume, release } = await volumes.open(made.id);
     for (let at = 0; at < 40; at++)

@@ -27,7 +27,7 @@ import type { HolderCall, NbdWriter, Router } from './holder/router.ts';
 import { type RouterParts, soleRouter } from './holder/sole-router.ts';
 import { Traffic } from './holder/traffic.ts';
 import { usageOf } from './holder/usage.ts';
-import { type IndexPage, idsByName, pageIndex, settleIndex } from './index-rows.ts';
+import { findByName, type IndexPage, pageIndex, settleIndex } from './index-rows.ts';
 import { checkVolumeRequest, type NewContent, sectorAlignedSize } from './new-volume.ts';
 import type { OpenVolumes } from './open-volumes.ts';
 import { type PointName, PointReader } from './point-reader.ts';
@@ -209,13 +209,7 @@ export class VolumesOfGateway implements Volumes {
     const { tables } = this.options;
     const direct = await findCurrentHead(tables, idOrName);
     if (direct?.project === project && direct.state !== 'gone') return this.infoOf(direct);
-    const [id, another] = await idsByName(tables, project, idOrName);
-    if (another !== undefined) {
-      const message = 'Several volumes have this name. Use the volume ID';
-      throw new Failure('conflict', 'volume-name-ambiguous', message, {
-        facts: { name: idOrName },
-      });
-    }
+    const id = (await findByName(tables, project, idOrName))?.id;
     const named = id === undefined ? undefined : await findCurrentHead(tables, id);
     return named === undefined ? undefined : this.infoOf(named);
   }
