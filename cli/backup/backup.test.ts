@@ -188,7 +188,7 @@ api: { tls: true, certificateFile: ${disk}/a.pem, keyFile: /dev/null, publicHost
   const packed = await all(packFolder(folder, fs.mkdtempSync(join(scratch, 'work-'))));
   const target = dataFolder(join(scratch, `${name}-new`));
   const restore = (emptyDisks: boolean) => restoreFolder(target, of(packed), { emptyDisks, files });
-  return { disk, target, restore };
+  return { disk, target, packed, restore };
 }
 
 test('on empty disks, a restore keeps the keys and nothing of the lost hardware', async () => {
@@ -235,4 +235,12 @@ test("--empty-disks leaves a running cluster's member in it", async () => {
   fs.rmSync(target.path('state/restored'));
   expect((await restore(true))[0]).toContain('stays a member');
   expect(fs.existsSync(target.path('member-id'))).toBe(true);
+});
+
+test('--empty-disks uses the new disks of a single machine where it had the old ones', async () => {
+  const { disk, target, packed } = await lostMember('single');
+  fs.mkdirSync(disk);
+  const notes = await restoreFolder(target, of(packed), { emptyDisks: true });
+  expect(notes).toEqual([expect.stringContaining('All devices are empty')]);
+  expect(fs.readlinkSync(target.path('devices/d2'))).toBe(disk);
 });

@@ -11,8 +11,9 @@ import { findDisk } from '#membership/disks/disk-identity';
 import { deleteMountRecord, markMissing } from '#membership/disks/expected-mounts';
 import { type DataFolder, entriesOf, syncFolder } from '#membership/folder/data-folder';
 import { deviceName } from '#membership/folder/device-name';
-import { readDevicesInUse } from '#membership/folder/devices-in-use';
+import { readDevicesInUse, writeDevicesInUse } from '#membership/folder/devices-in-use';
 import { linkDevices } from '#membership/folder/link-device';
+import { findMemberId } from '#membership/folder/member-id';
 import { isMounted } from '#membership/folder/mounts';
 import { deviceLinksFile, ringDevices } from '#server/operator/control-archive';
 
@@ -69,6 +70,19 @@ export async function findUsedDisk(
   return undefined;
 }
 
+/** Whether the backup is of a single machine, and new disks are where it had its own. */
+export function hasReplacedDisks(folder: DataFolder, restored: DataFolder): boolean {
+  if (findMemberId(restored) !== undefined || loadMap(restored)?.nodes.length) return false;
+  const links = readLinks(restored);
+  const isThere = (device: string) => {
+    const path = folder.path('devices', device);
+    return (
+      fs.existsSync(links[device] ?? path) && (device in links || isMounted(path, systemFiles))
+    );
+  };
+  return ringDevices(restored).some(isThere) && Object.keys(links).every(isThere);
+}
+
 /** Empty links and folders would be in the way of `up --device`. Mount points stay. */
 export function clearEmptyDevices(folder: DataFolder): void {
   linkDevices(folder, [], []);
@@ -87,6 +101,12 @@ export async function settleEmptyDevices(folder: DataFolder, areLost: boolean): 
   const names = paths.map((path) => basename(path));
   if (areLost) for (const name of names) await deleteMountRecord(folder, name);
   const areAll = paths.length === ringDevices(folder).length;
+  if (areLost && areAll && paths.length > 0) {
+    await writeDevicesInUse(folder, new Map());
+    return [
+      'All devices are empty. Buckets and IAM users will return, without objects or volumes.',
+    ];
+  }
   if (areLost || paths.length === 0 || (paths.length === 1 && !areAll))
     return paths.map(
       (path) =>

@@ -7,7 +7,7 @@ import { type DataFolder, dataFolder, writePrivate } from '#membership/folder/da
 import { findMemberId } from '#membership/folder/member-id';
 import { restoreMarkerPath } from '#membership/folder/restore-marker';
 import { withScratch } from '#server/operator/scratch';
-import { findUsedDisk, settleEmptyDevices } from './device-links.ts';
+import { findUsedDisk, hasReplacedDisks, settleEmptyDevices } from './device-links.ts';
 import { prepareNewSite } from './new-site.ts';
 import { getCluster, replaceDataFolder } from './replace.ts';
 import { unpackInto } from './unpack.ts';
@@ -50,6 +50,7 @@ async function dropLostSite(folder: DataFolder, restored: DataFolder): Promise<s
   const cluster = getCluster(restored);
   const used = await findUsedDisk(folder, restored, cluster.clusterId);
   if (used !== undefined) return [`${used} holds data, so the cloud keeps its ring and members.`];
+  if (hasReplacedDisks(folder, restored)) return [];
   // With the marker, the member comes from a restore that found no disks.
   const isMember =
     fs.existsSync(folder.path('pileus.json')) &&
