@@ -17,7 +17,7 @@ export const serviceProject = 'service';
 const imageBucket = 'images';
 /** The objects of a backup through the volume API, or through `pileus volume backup`. */
 const backupKey =
-  /^(?:volume_)?([0-9a-f-]{36})\/(?:backup_)?([0-9a-f-]{36}|[\dT-]{23}Z)\/(?:\d{8}|manifest|record)$/;
+  /^(?:volume_)?([0-9a-f-]{36})\/(?:data\/.+|(?:backup_)?([0-9a-f-]{36}|[\dT-]{23}Z)\/(?:\d{8}|manifest|record))$/;
 
 const remedies = {
   unavailable:
@@ -96,7 +96,7 @@ function describeItem({ name: bucket }: StoredBucket, item: ItemName): Described
   const { versionId } = item;
   const [, volumeId, backup] = backupKey.exec(key) ?? [];
   if (volumeId !== undefined) {
-    const what = `backup ${backup} of volume ${volumeId}, in the object ${path}`;
+    const what = `${backup ? `backup ${backup}` : 'the backups'} of volume ${volumeId}, in the object ${path}`;
     const remedy =
       'make a full backup of the volume, then delete this backup and those that build on it';
     return { kind: 'backup', bucket, key, versionId, volumeId, what, remedy };
