@@ -48,6 +48,7 @@ export class BackupReader {
     const regions = await folder.readRegions(point.tables);
     for (const region of new Set([...regions.keys(), ...before.keys()])) {
       if (regions.get(region) === before.get(region)) continue;
+      checkNotCancelled(signal, 'restore');
       const index = await folder.readIndex(region, regions.get(region));
       const earlier = await folder.readIndex(region, before.get(region));
       const offsetOf = ({ start }: Span) => region * regionBytes + start * sectorBytes;

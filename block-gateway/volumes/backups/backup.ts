@@ -106,7 +106,7 @@ async function tryBackUp(attempt: Attempt, now: OpenPoint): Promise<BackupRecord
 
 /** Returns the reason if the backup cannot be a parent. */
 async function openParent(attempt: Attempt, prefix: string): Promise<Parent | string> {
-  const { source, folder, secrets } = attempt;
+  const { source, request, folder, secrets } = attempt;
   const saved = await readManifest(folder, prefix);
   if (saved.version === 1)
     return 'The earlier backup is by release 0.5.0 or earlier and may hold wrong data. Prefer the new backup';
@@ -116,7 +116,9 @@ async function openParent(attempt: Attempt, prefix: string): Promise<Parent | st
   }
   const key = await findReusableKey(saved.key, secrets);
   if (key === undefined) return 'The earlier backup has another key or passphrase';
-  await folder.readRegions(tablesOf(saved));
+  if (saved.sizeBytes > source.head.sizeBytes)
+    return 'The earlier backup is larger than the volume';
+  await folder.readRegions(request.whole === undefined ? saved.tables : tablesOf(saved));
   const point = await findPoint(source, saved.snapshot);
   if (point?.pin.createdUs === saved.pinnedUs) return { saved, prefix, key, point };
   await point?.release();

@@ -23,10 +23,12 @@ async function* objectsOf(reading: Reading): AsyncIterable<string[]> {
   const manifest = await readManifest(reading, record.prefix);
   if (manifest.version === 1) return yield* objectsOfChain(reading);
   const folder = new BackupFolder(store, folderOf(record.prefix));
-  for (const [region, index] of await folder.readRegions(manifest.tables)) {
-    const packs = byPack(await folder.readIndex(region, index));
-    yield [...packs.keys()].map(({ name }) => folder.pathOf(region, name));
-  }
+  for (const table of manifest.tables)
+    for (const [region, index] of await folder.readRegions([table])) {
+      checkNotCancelled(reading.signal, 'restore');
+      const packs = byPack(await folder.readIndex(region, index));
+      yield [...packs.keys()].map(({ name }) => folder.pathOf(region, name));
+    }
 }
 
 async function* objectsOfChain(reading: Reading): AsyncIterable<string[]> {

@@ -9,7 +9,8 @@ import { importAttachment } from '../attachments.ts';
 import { checkSnapshot, sectorAlignedSize } from '../new-volume.ts';
 import { BackupReader } from './backup-reader.ts';
 import type { Reading } from './backup-types.ts';
-import { type Manifest, pointsOf, readManifest } from './stored/manifest.ts';
+import { damagedObject } from './failures.ts';
+import { type Manifest, manifestName, pointsOf, readManifest } from './stored/manifest.ts';
 import { restoreChain } from './version-1/restore-chain.ts';
 
 export async function restoreInto(
@@ -19,6 +20,9 @@ export async function restoreInto(
 ): Promise<void> {
   const manifest = await readManifest(reading, reading.record.prefix);
   if (manifest.version === 1) return await restoreChain(volume, reading, keys);
+  // The manifest may have been replaced since the volume was made for it.
+  if (manifest.sizeBytes > volume.sizeBytes)
+    throw damagedObject(manifestName(reading.record.prefix));
   await (await BackupReader.open(reading, manifest, keys)).read(manifest, volume);
 }
 

@@ -22,6 +22,7 @@ import {
   regionSectors,
   type Span,
   sectorsOf,
+  tableRegionsMax,
   without,
 } from './stored/region-index.ts';
 
@@ -48,7 +49,6 @@ interface Region {
 
 /** Every inherited pack is read once in this many backups. */
 const rereadGenerations = 32;
-const tableRegionsMax = 4096;
 const packsInFlightMax = 2;
 const readsInFlightMax = 8;
 

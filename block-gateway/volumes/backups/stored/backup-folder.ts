@@ -6,12 +6,14 @@ import { sectorBytes } from '../../../engine/units.ts';
 import type { BackupStore } from '../backup-types.ts';
 import { damagedObject, missingObject } from '../failures.ts';
 import { checkedName, decodeObject, nameOf, runOf, sizeOf } from './data-object.ts';
-import { decodeIndex, type Pack, type RegionIndex } from './region-index.ts';
+import { decodeIndex, type Pack, type RegionIndex, tableRegionsMax } from './region-index.ts';
 
 /** The folder of a region's indexes and packs, or that of the tables. */
 export type Area = number | 'tables';
 /** The name of the index of each region that has data. */
 export type Regions = ReadonlyMap<number, string>;
+
+const tableBytesMax = tableRegionsMax * 128;
 
 export const folderOf = (prefix: string): string => prefix.slice(0, prefix.lastIndexOf('/') + 1);
 
@@ -53,7 +55,8 @@ export class BackupFolder {
     const regions = new Map<number, string>();
     for (const table of tables)
       await this.read('tables', table, (stored) => {
-        const fields = new Fields(parseObject(decodeObject(stored).toString()));
+        const content = decodeObject(stored, undefined, tableBytesMax);
+        const fields = new Fields(parseObject(content.toString()));
         for (const region of fields.names()) {
           if (!/^\d{1,7}$/.test(region)) throw corruptFormat('backup-table');
           regions.set(Number(region), checkedName(fields.text(region)));

@@ -26,12 +26,12 @@ export async function encodeObject(content: Buffer, compress: Compress, key?: Bu
   return Buffer.concat([header, encryptGcm(key.subarray(0, 32), packed, { nonce, aad: header })]);
 }
 
-export function decodeObject(stored: Buffer, key?: Buffer): Buffer {
+export function decodeObject(stored: Buffer, key?: Buffer, bytesMax = contentBytesMax): Buffer {
   const [header, body] = [stored.subarray(0, headerBytes), stored.subarray(headerBytes)];
   if (body.length === 0 || header.readUInt32LE(0) !== magic) throw corruptFormat('backup-magic');
   if (header.readUInt16LE(4) !== version) throw corruptFormat('backup-version');
   const bytes = header.readUInt32LE(8);
-  if (bytes > contentBytesMax) throw corruptFormat('backup-length');
+  if (bytes > bytesMax) throw corruptFormat('backup-length');
   const packed = key === undefined ? body : decryptGcm(key.subarray(0, 32), body, header);
   if (packed === undefined) throw corruptFormat('backup-sealed');
   try {

@@ -4,12 +4,14 @@ import { Failure } from '#common';
 import { Fields, headFailure, type Json, parseObject } from '../../../engine/fields.ts';
 import type { Durability } from '../../../engine/head/head.ts';
 import { decodeQos, type VolumeQos } from '../../../engine/qos.ts';
+import { volumeBytesMax } from '../../../engine/units.ts';
 import type { BackupStore, Reading } from '../backup-types.ts';
 import { damagedObject, unlessFailing } from '../failures.ts';
 import { type ChainManifest, decodeChainManifest } from '../version-1/chain-format.ts';
 import { readDecoded } from './backup-folder.ts';
 import { decodeWrappedKey, type WrappedKey } from './backup-key.ts';
 import { checkedName } from './data-object.ts';
+import { regionBytes, tableRegionsMax } from './region-index.ts';
 
 /** The data of one snapshot. */
 export interface SavedPoint {
@@ -130,13 +132,18 @@ function decodeManifest(stored: Buffer): AnyManifest | number {
 }
 
 function decodePoint(fields: Fields): SavedPoint {
+  const sizeBytes = fields.whole('sizeBytes');
+  const tables = fields.texts('tables').map(checkedName);
+  if (sizeBytes > volumeBytesMax) throw headFailure('sizeBytes');
+  if (tables.length > Math.ceil(sizeBytes / regionBytes / tableRegionsMax))
+    throw headFailure('tables');
   return {
     snapshot: fields.text('snapshot'),
     name: fields.text('name'),
-    sizeBytes: fields.whole('sizeBytes'),
+    sizeBytes,
     dataBytes: fields.whole('dataBytes'),
     pinnedUs: fields.whole('pinnedUs'),
     expiresUs: fields.maybeWhole('expiresUs'),
-    tables: fields.texts('tables').map(checkedName),
+    tables,
   };
 }

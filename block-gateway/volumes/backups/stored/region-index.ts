@@ -7,6 +7,7 @@ import { checkedName } from './data-object.ts';
 export const regionBytes = 256 * 1024 * 1024;
 export const regionSectors = regionBytes / sectorBytes;
 export const packSectors = 8192;
+export const tableRegionsMax = 4096;
 const packsMax = 4096;
 
 export interface Pack {
@@ -86,7 +87,16 @@ export function encodeIndex(index: RegionIndex): Buffer {
   return Buffer.from(JSON.stringify({ packs: [...packs.keys()], extents }));
 }
 
+/** Parsing millions of objects would take hundreds of MiB. A pack has seven of these marks. */
+function checkMostlyNumbers(content: Buffer): void {
+  let left = 8 * packsMax;
+  for (const mark of Buffer.from('{["'))
+    for (let at = content.indexOf(mark); at >= 0; at = content.indexOf(mark, at + 1))
+      if (--left < 0) throw corruptFormat('backup-index');
+}
+
 export function decodeIndex(content: Buffer): RegionIndex {
+  checkMostlyNumbers(content);
   const json = parseObject(content.toString());
   const packs = new Fields(json).list('packs').map((one) => {
     const fields = new Fields(one);
