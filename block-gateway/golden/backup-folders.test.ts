@@ -63,3 +63,15 @@ test('version 2 opens with its passphrase, has names and snapshots, and refuses 
     withCode('backup-version', 'version 3'),
   );
 });
+
+test.each([
+  ['manifest', 'damaged'],
+  ['record', 'complete'],
+])('the newest backup of version 1 without its %s is %s', async (lost, state) => {
+  const { calls, place, objects, listed } = await open(1);
+  const { backup = '' } = listed[1] ?? {};
+  objects.delete(`${backup}/${lost}`);
+  expect((await calls.list(place))[1]).toMatchObject({ backup, state });
+  const { damage } = await calls.verify(place, { backup });
+  expect(damage === undefined).toBe(state === 'complete');
+});

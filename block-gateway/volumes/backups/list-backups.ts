@@ -64,8 +64,12 @@ async function detailsOf(
 ): Promise<Omit<ListedBackup, 'backup' | 'volume' | 'id'> | undefined> {
   const manifest = await orDamage(findManifest(store, prefix));
   if (isFailure(manifest)) return { state: 'damaged' };
-  if (manifest === undefined)
-    return (await store.list(`${prefix}/`)).length > 0 ? { state: 'unfinished' } : undefined;
+  if (manifest === undefined) {
+    const entries = await store.list(`${prefix}/`);
+    // Version 1 wrote its record after the manifest.
+    if (entries.some(({ name }) => name === 'record')) return { state: 'damaged' };
+    return entries.length > 0 ? { state: 'unfinished' } : undefined;
+  }
   const { createdUs, sizeBytes, dataBytes } = manifest;
   const keyId = keyIdOf(manifest);
   const common = { state: 'complete', createdUs, sizeBytes, ...(keyId && { keyId }) } as const;
@@ -81,8 +85,15 @@ async function detailsOf(
 
 export const isOfCinder = (prefix: string): boolean => prefix.startsWith('volume_');
 
-const readRecord = (store: BackupStore, prefix: string) =>
-  readDecoded(store, `${prefix}/record`, decodeBackupRecord);
+/** `latest` is a copy of the newest backup's record. */
+async function readRecord(store: BackupStore, prefix: string): Promise<BackupPlacement> {
+  const read = (name: string) => orDamage(readDecoded(store, name, decodeBackupRecord));
+  const own = await read(`${prefix}/record`);
+  if (!isFailure(own)) return own;
+  const latest = await read(`${folderOf(prefix)}latest`);
+  if (isFailure(latest) || latest.prefix !== prefix) throw own;
+  return latest;
+}
 
 export async function placementOf(
   store: BackupStore,
