@@ -47,3 +47,13 @@ test('a backup is named by IDs or names, and never guessed', async () => {
   await expect(get('renamed')).rejects.toThrow(withCode('volume-name-ambiguous'));
   await expect(get('v/d')).rejects.toThrow(withCode('backup-missing'));
 });
+
+test("a volume's name cannot stand in for another volume's backup", async () => {
+  const list = async () => [
+    backup('a', 0, { name: 'first' }),
+    backup('b', 1, { volume: 'w', volumeName: 'db/first' }),
+  ];
+  await expect(
+    getBackup({ list }, { folder: '/' }, { given: 'db/first', isExact: false }),
+  ).rejects.toThrow(withCode('volume-name-ambiguous'));
+});

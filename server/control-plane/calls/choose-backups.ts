@@ -53,6 +53,10 @@ async function match(backups: Lister, place: BackupPlace, given: string | undefi
     throw new Failure('conflict', 'volume-name-ambiguous', message);
   }
   const isVolume = volumes.size > 0;
+  if (isVolume && listed.some(isNamed)) {
+    const message = `${given} names both a volume and a backup. Use the IDs that pileus volume backups lists`;
+    throw new Failure('conflict', 'volume-name-ambiguous', message);
+  }
   const found = listed.filter((one) => (isVolume ? volumes.has(one.volume) : isNamed(one)));
   if (found.length > 0) return { found, isVolume };
   const message = `The place has no backup${given === undefined ? 's' : ` of ${given}`}. Check its name, and list it with pileus volume backups`;
