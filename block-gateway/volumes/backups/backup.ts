@@ -12,7 +12,7 @@ import { volumeIdOf } from '../contents/content-row.ts';
 import type { OpenPoint } from '../service.ts';
 import { type BackupSource, findPoint } from './backup-source.ts';
 import type { BackupRecord, BackupRequest } from './backup-types.ts';
-import { orDamage } from './failures.ts';
+import { orDamage, unlessDenied } from './failures.ts';
 import { type Base, Shipment } from './shipment.ts';
 import { BackupFolder, folderOf } from './stored/backup-folder.ts';
 import {
@@ -127,7 +127,7 @@ async function openParent(attempt: Attempt, prefix: string): Promise<Parent | st
 
 async function begin({ source, request, secrets, random }: Attempt, parent: Parent | undefined) {
   const { store, prefix, resumes = prefix } = request;
-  const drafts = await orDamage(readDrafts(store, resumes));
+  const drafts = (await unlessDenied(orDamage(readDrafts(store, resumes)))) ?? [];
   const [earlier] = isFailure(drafts) ? [] : drafts;
   const { key, wrapped } =
     parent?.key ??

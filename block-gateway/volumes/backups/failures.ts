@@ -48,6 +48,16 @@ export async function unlessFailing<T>(
   }
 }
 
+/** Undefined if the key may not list. Cinder's targets did not need that right up to 0.5.0. */
+export async function unlessDenied<T>(listing: Promise<T>): Promise<T | undefined> {
+  try {
+    return await listing;
+  } catch (error) {
+    if (isFailure(error, 'denied')) return undefined;
+    throw error;
+  }
+}
+
 export function checkNotCancelled(
   signal: AbortSignal | undefined,
   what: 'backup' | 'restore' = 'backup',

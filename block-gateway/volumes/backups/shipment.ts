@@ -5,7 +5,7 @@ import { sectorBytes } from '../../engine/units.ts';
 import type { OpenPoint } from '../service.ts';
 import { type BackupSource, changesOf } from './backup-source.ts';
 import type { Transfer } from './backup-types.ts';
-import { checkNotCancelled, orDamage } from './failures.ts';
+import { checkNotCancelled, orDamage, unlessDenied } from './failures.ts';
 import { allocationIn, type Change, inPacks, inRegions, planRepacking } from './plan-region.ts';
 import type { Area, BackupFolder } from './stored/backup-folder.ts';
 import { encodeObject, nameOf, runLength } from './stored/data-object.ts';
@@ -44,7 +44,7 @@ interface ShipmentParts {
 interface Region {
   readonly volume: ReadOnlyVolume;
   readonly number: number;
-  readonly present: ReadonlySet<string>;
+  readonly present: ReadonlySet<string> | undefined;
 }
 
 /** Every inherited pack is read once in this many backups. */
@@ -75,7 +75,7 @@ export class Shipment {
       base?.point === point ? [] : changesOf(source, point, base?.point, request.signal);
     const send = async (number: number, changes: readonly Change[]) => {
       await this.proceed();
-      const region = { volume, number, present: await folder.present(number) };
+      const region = { volume, number, present: await unlessDenied(folder.present(number)) };
       after.set(number, await this.shipRegion(region, before.get(number), changes));
     };
     for await (const [number, changes] of inRegions(ranges)) await send(number, changes);
@@ -119,10 +119,10 @@ export class Shipment {
 
   private async isSound({ number, present }: Region, { name }: Pack): Promise<boolean> {
     const { folder, generation } = this.parts;
-    if (!present.has(name)) return false;
+    const path = folder.pathOf(number, name);
+    if (!(present?.has(name) ?? (await folder.store.has(path)))) return false;
     const turn = Number.parseInt(name.slice(runLength + 1, runLength + 3), 16);
     if ((turn + generation) % rereadGenerations !== 0) return true;
-    const path = folder.pathOf(number, name);
     if (!this.verdicts.has(path))
       this.verdicts.set(path, !isFailure(await orDamage(folder.read(number, name, () => {}))));
     return this.verdicts.get(path) === true;
@@ -173,7 +173,7 @@ export class Shipment {
     const name = nameOf(draft.run, stored);
     const path = folder.pathOf(area, name);
     this.objects++;
-    if (pack?.present.has(name) === true && this.verdicts.get(path) !== false) return name;
+    if (pack?.present?.has(name) === true && this.verdicts.get(path) !== false) return name;
     await folder.store.put(path, [stored]);
     this.shippedBytes += stored.length;
     return name;
