@@ -40,6 +40,8 @@ export interface VerifiedBackup {
   /** The part that was also compared with the volume's snapshots. */
   readonly comparedBytes: number;
   readonly damage?: string;
+  /** Why one of several backups was not read, although it may be sound. */
+  readonly obstacle?: string;
 }
 
 export interface BackupCalls {

@@ -132,18 +132,21 @@ function verifyCommand(): Command {
           backup,
           sampleBytes: options.sample,
         });
-        print(options.json === true ? verified : verified.map(verdictOf).join('\n'));
-        if (verified.some(({ damage }) => damage !== undefined)) process.exitCode = 1;
+        print(
+          options.json === true
+            ? verified
+            : verified.map((one) => printableLine(verdictOf(one))).join('\n'),
+        );
+        if (verified.some(({ damage, obstacle }) => damage ?? obstacle)) process.exitCode = 1;
       },
     );
 }
 
-const verdictOf = ({ backup, damage, readBytes, comparedBytes }: VerifiedBackup): string =>
-  printableLine(
-    damage === undefined
-      ? `${backup}  ok: read ${renderBytes(readBytes)}, compared ${renderBytes(comparedBytes)} with the volume`
-      : `${backup}  damaged: ${damage}`,
-  );
+function verdictOf({ backup, damage, obstacle, readBytes, comparedBytes }: VerifiedBackup): string {
+  if (damage !== undefined) return `${backup}  damaged: ${damage}`;
+  if (obstacle !== undefined) return `${backup}  not verified: ${obstacle}`;
+  return `${backup}  ok: read ${renderBytes(readBytes)}, compared ${renderBytes(comparedBytes)} with the volume`;
+}
 
 function deleteCommand(): Command {
   return commandAtPlace('backup-delete', 'delete a backup; the others are not affected')

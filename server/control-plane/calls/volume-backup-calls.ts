@@ -56,7 +56,8 @@ export function volumeBackupCalls(
       const verified = [];
       for (const { backup } of finished) {
         const onProgress = counting(`Reading ${backup}`, report);
-        verified.push(await backups.verify(place, { backup, sampleBytes, passphrase, onProgress }));
+        const verifying = backups.verify(place, { backup, sampleBytes, passphrase, onProgress });
+        verified.push(await (finished.length > 1 ? verifying.catch(asUnread(backup)) : verifying));
       }
       return verified;
     },
@@ -72,6 +73,15 @@ export function volumeBackupCalls(
     'volume-restore': (args, report) => restore(parts, args, report),
   };
 }
+
+const asUnread = (backup: string) => (error: unknown) => {
+  if (
+    !isFailure(error) ||
+    !['backup-key', 'key-missing', 'wrong-key', 'bad-backup'].includes(error.code)
+  )
+    throw error;
+  return { backup, readBytes: 0, comparedBytes: 0, obstacle: error.message };
+};
 
 const counting =
   (what: string, report: Report) =>
