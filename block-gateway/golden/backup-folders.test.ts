@@ -9,6 +9,7 @@ import { expect, test } from 'vitest';
 import { withCode } from '#common/testing/failures';
 import { emptyCloud } from '../testing/backup-fixture.ts';
 import { MemoryBackups } from '../testing/memory-backups.ts';
+import { checkBackup } from '../volumes/backups/check-backup.ts';
 
 async function open(version: number) {
   const file = fs.readFileSync(
@@ -43,6 +44,15 @@ test.each([1, 2])(
     expect([...objects.keys()]).toEqual([]);
   },
 );
+
+test.each([1, 2])('a brief check of version %i needs more than manifests', async (version) => {
+  const { place, objects, listed } = await open(version);
+  const { backup: prefix = '', needs: chain = [] } = listed[1] ?? {};
+  const check = () => checkBackup({ store: place.store, record: { prefix, chain }, isBrief: true });
+  await check();
+  for (const name of objects.keys()) if (!name.endsWith('manifest')) objects.delete(name);
+  await expect(check()).rejects.toThrow(withCode('backup-missing'));
+});
 
 test('a backup of version 1 is not deleted before its child', async () => {
   const { calls, place, listed } = await open(1);

@@ -1,5 +1,6 @@
 /** Volume types, QoS, quotas, transfers, backups, groups and services. */
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { Failure } from '#common';
 import { projects, startVolumeCloud, type VolumeCloud } from './testing/cloud.ts';
 
 let cloud: VolumeCloud;
@@ -360,6 +361,11 @@ describe('backups', () => {
         '/backups/import_record',
         forged({ id, record: { ...known.record, prefix } }),
       );
+    // The manifest alone is no backup.
+    const noData = new Failure('missing', 'backup-missing', 'A pack is missing');
+    const check = vi.spyOn(cloud.engine, 'checkBackup').mockRejectedValue(noData);
+    await ok(400, 'admin', 'POST', '/backups/import_record', forged({ id }));
+    check.mockRestore();
     await ok(201, 'admin', 'POST', '/backups/import_record', forged({ id }));
     await ok(202, 'admin', 'DELETE', `/backups/${id}`);
     await cloud.settled();

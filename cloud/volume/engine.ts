@@ -260,6 +260,8 @@ export interface VolumeEngine {
     readonly record: EngineBackupRecord;
     readonly store: EngineBackupStore;
     readonly signal?: AbortSignal;
+    /** Checks only the manifests and the first data, so that a request can wait for it. */
+    readonly isBrief?: boolean;
   }): Promise<void>;
   /** Also for a backup that did not finish. */
   deleteBackup(request: {

@@ -321,7 +321,7 @@ async function importRecord(
 
 /**
  * Locates an imported backup: in its original container or, if it was sent to this cloud as
- * `TARGET:BUCKET`, in the project's container of that name. Its whole chain must be present.
+ * `TARGET:BUCKET`, in the project's container of that name. Its data must be there too.
  */
 async function locationOf(
   core: VolumeCore,
@@ -356,16 +356,18 @@ async function containerOf(
     try {
       checkBackupContainer(core, projectId, name);
       const store = core.backups.open(projectId, name);
-      for (const prefix of [...record.chain, record.prefix]) await store.get(`${prefix}/manifest`);
+      await core.engine.checkBackup({ record, store, isBrief: true });
       return name;
     } catch (error) {
-      if (!isFailure(error, 'missing') && !isFailure(error, 'invalid')) throw error;
+      if (!isFailure(error) || !['missing', 'corrupt', 'invalid'].includes(error.kind)) throw error;
       refusal = error;
     }
   }
   throw volumeFailure(
     'invalid-backup',
-    { why: 'the objects of the backup were not found. Copy them to its container first.' },
+    {
+      why: "the objects of the backup were not found. Copy its volume's whole folder to its container first.",
+    },
     refusal,
   );
 }
