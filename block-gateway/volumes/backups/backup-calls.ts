@@ -1,5 +1,5 @@
 /** The gateway's calls for backups that describe themselves, and need no database. */
-import { Failure, isFailure } from '#common';
+import { Failure, isFailure, KeyedLocks } from '#common';
 import type { S3Endpoint } from '#common/http/s3-client';
 import type { VolumeInfo } from '../service.ts';
 import type { VolumesOfGateway } from '../volumes.ts';
@@ -65,8 +65,14 @@ export function backupCalls(volumes: VolumesOfGateway): BackupCalls {
   const open = (place: BackupPlace) => openPlace(volumes, place);
   const seriesOf = async (place: BackupPlace, volume: string) =>
     new BackupSeries(volumes, await open(place), volume);
+  // A second backup would take a running one for an interrupted one, and replace it.
+  const running = new KeyedLocks();
   return {
-    create: async (place, request) => (await seriesOf(place, request.volume)).create(request),
+    create: async (place, request) => {
+      const opened = await open(place);
+      const series = new BackupSeries(volumes, opened, request.volume);
+      return await running.within(`${request.volume} ${opened.id}`, () => series.create(request));
+    },
     list: async (place, volume) => listBackups((await open(place)).store, volume),
     verify: async (place, request) => verify(volumes, await open(place), request),
     delete: async (place, { volume, backups }) => (await seriesOf(place, volume)).delete(backups),
