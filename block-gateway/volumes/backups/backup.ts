@@ -17,6 +17,7 @@ import { type Base, Shipment } from './shipment.ts';
 import { BackupFolder, folderOf } from './stored/backup-folder.ts';
 import {
   type BackupKey,
+  checkStaysEncrypted,
   findReusableKey,
   newBackupKey,
   type Secrets,
@@ -114,6 +115,7 @@ async function openParent(attempt: Attempt, prefix: string): Promise<Parent | st
     const message = 'The parent backup belongs to another volume. Create a full backup';
     throw new Failure('invalid', 'bad-backup', message);
   }
+  checkStaysEncrypted(saved.key, secrets);
   const key = await findReusableKey(saved.key, secrets);
   if (key === undefined) return 'The earlier backup has another key or passphrase';
   if (saved.sizeBytes > source.head.sizeBytes)

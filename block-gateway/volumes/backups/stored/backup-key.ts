@@ -40,6 +40,15 @@ export async function newBackupKey(secrets: Secrets, random: Random): Promise<Ba
   return { key, wrapped: { keyId, byKey, byPassphrase } };
 }
 
+/** Fails if only a passphrase protects the earlier backup, and nothing would protect the next. */
+export function checkStaysEncrypted(earlier: WrappedKey, { keyId, passphrase }: Secrets): void {
+  if (earlier.byPassphrase === undefined || earlier.keyId !== undefined) return;
+  if (keyId !== undefined || passphrase !== undefined) return;
+  throw locked(
+    'The earlier backup has a passphrase. Give --passphrase-file, or --full for an unencrypted backup',
+  );
+}
+
 /** An earlier backup's key, if exactly these secrets open it. */
 export async function findReusableKey(
   wrapped: WrappedKey,
