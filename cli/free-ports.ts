@@ -1,7 +1,6 @@
 /** Finds a port base for `demo` and `up --port-base 0`. */
 import { Failure, isFailure } from '#common/failure';
 import { ensureFree, systemNet } from '#common/net';
-import { findCluster } from '#membership/folder/cluster-file';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { findMemberId } from '#membership/folder/member-id';
 import { waitForKilledPlanes } from '#server/process/pid-files';
@@ -14,6 +13,7 @@ const portsPerCloud = 20;
 /** A folder keeps its ports while they are free. A member always does, since others know them. */
 export async function freePortBaseOf(folder: DataFolder, host?: string): Promise<number> {
   await waitForKilledPlanes(folder);
+  const { findCluster } = await import('#membership/folder/cluster-file');
   const cluster = findCluster(folder);
   if (cluster === undefined) return await findPortBase(host);
   const address = host ?? cluster.host;
