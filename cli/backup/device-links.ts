@@ -12,7 +12,7 @@ import { deleteMountRecord, markMissing } from '#membership/disks/expected-mount
 import { type DataFolder, entriesOf, syncFolder } from '#membership/folder/data-folder';
 import { deviceName } from '#membership/folder/device-name';
 import { readDevicesInUse, writeDevicesInUse } from '#membership/folder/devices-in-use';
-import { linkDevices } from '#membership/folder/link-device';
+import { linkedDevices } from '#membership/folder/link-device';
 import { findMemberId } from '#membership/folder/member-id';
 import { isMounted } from '#membership/folder/mounts';
 import { deviceLinksFile, ringDevices } from '#server/operator/control-archive';
@@ -85,7 +85,7 @@ export function hasReplacedDisks(folder: DataFolder, restored: DataFolder): bool
 
 /** Empty links and folders would be in the way of `up --device`. Mount points stay. */
 export function clearEmptyDevices(folder: DataFolder): void {
-  linkDevices(folder, [], []);
+  for (const link of linkedDevices(folder).values()) fs.unlinkSync(link);
   for (const name of entriesOf(systemFiles, folder.path('devices'))) {
     const path = folder.path('devices', name);
     if (!isMounted(path, systemFiles) && fs.readdirSync(path).length === 0) fs.rmdirSync(path);

@@ -4,8 +4,7 @@ import { buffer } from 'node:stream/consumers';
 import { describe, expect, test } from 'vitest';
 import { Failure, seededRandom } from '#common';
 import { withCode } from '#common/testing/failures';
-import { isImporting } from '#objects';
-import { importedTimeUs, isReplaceable } from '../../objects/import/origin.ts';
+import { importedTimeUs, isImporting } from '#objects';
 import type { CloudVolumes } from './cloud-volumes.ts';
 import { chunkBytes } from './repository/bodies.ts';
 import { restoreBuckets, restoreVolumes } from './restoring/restore-cloud.ts';
@@ -83,8 +82,12 @@ describe('a restored bucket', () => {
     await other.clock.advance(10_000);
     const info = await other.objects.objects.head({ container: await other.open(), name: 'a' });
     expect([info.deleteAtS, importedTimeUs(info)]).toEqual([undefined, undefined]);
-    expect(info.system.imported).toBeDefined();
-    expect(isReplaceable(info, 'a later import')).toBe(false);
+    for (const name of ['a', 'b']) other.foreign.put(name, 'foreign');
+    const request = { account, name: 'photos', source: 'old', bucket: 'photos', again: true };
+    await (await other.parts.imports()).start(request);
+    await other.clock.advance(10_000);
+    expect(isImporting(await other.open())).toBe(false);
+    expect(await other.read()).toEqual(['a null true {} body', 'b null true {} foreign']);
   });
 
   test("takes neither another account's name, nor a new one with large objects", async () => {

@@ -65,8 +65,9 @@ test("a file that writes a bucket's settings checks them", () => {
     'objects/shards/container-shards.ts',
     'tools/verify-bench.ts',
   ]);
-  // Only what another region has accepted is exempt.
+  // Only what another region, or the cloud of a backup, has accepted is exempt.
   expect(matching(/\bisAdopted: true/).filter((path) => !path.startsWith('cloud/'))).toEqual([
+    'replicator/backup/restoring/restore-bucket.ts',
     'replicator/regions/buckets/bucket-settings.ts',
   ]);
 });

@@ -5,6 +5,7 @@ import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
 import { createObjectService, type ObjectService, type PutObject, withVersioning } from '#objects';
 import { objectSettings } from '#objects/settings';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
+import { MemorySource } from '../../../objects/testing/memory-source.ts';
 import { startImports } from '../../foreign/import/lazy-imports.ts';
 import { type BackupHandlers, backupCalls } from '../backup-calls.ts';
 import { BackupJob } from '../backup-job.ts';
@@ -19,6 +20,7 @@ export function openSite({ files = new Map<string, Buffer>(), seed = 1 } = {}) {
   const [clock, random] = [new VirtualClock(1_800_000_000_000_000), seededRandom(seed)];
   const [cluster, secret] = [createMemoryCluster(random, clock), random.bytes(32)];
   const [store, blobs] = [memoryFiles(files), { ...cluster.blobs }];
+  const foreign = new MemorySource('off');
   const openStore = () => store;
   const objects: ObjectService = createObjectService({
     tables: cluster.tables,
@@ -30,9 +32,7 @@ export function openSite({ files = new Map<string, Buffer>(), seed = 1 } = {}) {
     soleCoordinator: true,
     settings: { ...defaultsOf(objectSettings), inlineBytesMax: 100 },
     importHost: async () => ({
-      open: withBackupSources({ objects, secret, openStore }, () => {
-        throw new Error('There is no other source');
-      }),
+      open: withBackupSources({ objects, secret, openStore }, () => foreign),
       defaultEncryption: () => undefined,
       scheduleExpiry: async () => undefined,
     }),
@@ -62,6 +62,7 @@ export function openSite({ files = new Map<string, Buffer>(), seed = 1 } = {}) {
   return {
     clock,
     files,
+    foreign,
     store,
     blobs,
     objects,
