@@ -92,7 +92,8 @@ export function duration(seconds: number, round = Math.round): string {
 export function ago(atMs: number): string {
   let value = Math.max(0, Date.now() - atMs) / 1000;
   for (const [unit, count] of steps) {
-    if (value < count) return new Intl.RelativeTimeFormat(language).format(-Math.round(value), unit);
+    if (value < count)
+      return new Intl.RelativeTimeFormat(language).format(-Math.round(value), unit);
     value /= count;
   }
   return '';
