@@ -27,8 +27,8 @@ interface AttachmentRow extends Attachment {
   readonly next?: string;
   /** Absent in the rows of releases to 0.5.0. */
   readonly multiattach?: boolean | undefined;
-  /** The addresses of its clients that have lost the volume to another (`sole-writer.ts`). */
-  readonly fenced?: readonly string[] | undefined;
+  /** Its clients that have lost the volume to another (`sole-writer.ts`). */
+  readonly fenced?: readonly { readonly address: string; readonly untilUs?: number }[] | undefined;
 }
 
 /** An attachment, with the nonce of the credentials that the client presented. */
@@ -102,10 +102,12 @@ export class Attachments {
 
   async setFenced(
     { volume, id, address }: Pick<Attachment, 'volume' | 'id'> & { readonly address: string },
-    isFenced: boolean,
+    forMs: number,
   ): Promise<void> {
+    const end = forMs < Infinity && { untilUs: this.options.clock.nowUs() + forMs * 1000 };
     await this.change(volume, id, ({ fenced: before = [], ...row }) => {
-      const fenced = before.filter((one) => one !== address).concat(isFenced ? [address] : []);
+      const fenced = before.filter((one) => one.address !== address);
+      if (forMs > 0) fenced.push({ address, ...end });
       return fenced.length === 0 ? row : { ...row, fenced: fenced.slice(-fencedMax) };
     });
   }
@@ -262,6 +264,6 @@ function decodeRow(meta: Buffer): AttachmentRow {
     ...(next === undefined ? {} : { next }),
     ...(version === 2 && { snapshot: fields.text('snapshot') }),
     ...(typeof json.multiattach === 'boolean' && { multiattach: json.multiattach }),
-    ...(Array.isArray(json.fenced) && { fenced: json.fenced.map(String) }),
+    ...(Array.isArray(json.fenced) && { fenced: json.fenced.map(Object) }),
   };
 }

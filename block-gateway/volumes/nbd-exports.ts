@@ -66,7 +66,7 @@ interface Granted {
   readonly attachment?: string;
   readonly nonce?: string;
   readonly multiattach?: boolean | undefined;
-  readonly fenced?: readonly string[] | undefined;
+  readonly fenced?: AuthenticatedAttachment['fenced'];
   /** Set if the connection ends when this project loses its access. */
   readonly project?: string;
   readonly readOnly: boolean;
@@ -332,11 +332,13 @@ class VolumeExports implements NbdExports {
       const message = 'Could not store which client is fenced. Detach the one that must not write';
       routerParts.context.log.warn({ err, volumeId: volume, attachment: id }, message);
     };
-    const store = (isSet: boolean) => {
-      const write = () => attachments.setFenced({ volume, id, address }, isSet);
+    const store = (forMs: number) => {
+      const write = () => attachments.setFenced({ volume, id, address }, forMs);
       this.storing = this.storing.then(write).catch(report);
     };
-    return { isSet: fenced.includes(address), store };
+    const fence = fenced.find((one) => one.address === address);
+    const untilUs = fence === undefined ? 0 : (fence.untilUs ?? Infinity);
+    return { isSet: untilUs > routerParts.context.clock.nowUs(), store };
   }
 
   private async openPoint(granted: Granted): Promise<NbdAttachment> {

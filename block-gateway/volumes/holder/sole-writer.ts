@@ -24,8 +24,8 @@ const servers = 'servers';
 /** Whether a connection's origin has lost the volume, as its attachment records it. */
 export interface StoredFence {
   readonly isSet: boolean;
-  /** No write waits for it, or fails with it. */
-  store(isSet: boolean): void;
+  /** Sets how long it lasts; 0 removes it. No write waits for it, or fails with it. */
+  store(forMs: number): void;
 }
 
 export type ClientConnection = Pick<NbdWriter, 'client' | 'credential' | 'gone'> & {
@@ -155,11 +155,12 @@ export class WritingClient {
     const others = this.others();
     this.isFenced =
       this.origin !== servers && (isBarred || others.some(({ origin }) => origin === servers));
+    if (isBarred) this.arrival.fence?.store(Infinity);
     if (this.isFenced) return false;
     for (const other of others) other.isFenced ||= other.hasWritten;
     for (const other of others)
-      if (other.isFenced && other.origin !== this.origin) other.storeFence(true);
-    if (this.arrival.fence?.isSet || this.rivals.decided.has(this.origin)) this.storeFence(false);
+      if (other.isFenced && other.origin !== this.origin) other.storeFence(Infinity);
+    if (this.arrival.fence?.isSet || this.rivals.decided.has(this.origin)) this.storeFence(0);
     this.arrival.writerDue.atMs = Number.NEGATIVE_INFINITY;
     this.hadLost = false;
     this.hasWritten = true;
@@ -171,13 +172,11 @@ export class WritingClient {
     const { clients, refusedMs } = this.rivals;
     clients.delete(this);
     const hasYielded = () =>
-      !refusedMs.has(this.origin) &&
-      this.hasForeignWriter() &&
-      ![...clients].some(({ origin }) => origin === this.origin);
+      this.hasForeignWriter() && ![...clients].some(({ origin }) => origin === this.origin);
     if (!this.isFenced || !hasYielded()) return;
     // If the gateway is closing the connections, the writer's has ended by then too.
     void this.clock.sleep(togetherMs).then(() => {
-      if (hasYielded()) this.storeFence(false);
+      if (hasYielded()) this.storeFence(refusedMs.has(this.origin) ? barredMs : 0);
     });
   }
 
@@ -189,9 +188,9 @@ export class WritingClient {
     return new Failure('denied', 'other-writer', message, { facts: { volumeId } });
   }
 
-  private storeFence(isSet: boolean): void {
+  private storeFence(forMs: number): void {
     this.rivals.decided.add(this.origin);
-    this.arrival.fence?.store(isSet);
+    this.arrival.fence?.store(forMs);
   }
 
   /** The winner may have reconnected without writing yet. */

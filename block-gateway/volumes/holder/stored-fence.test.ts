@@ -50,12 +50,12 @@ async function afterFence({ sharesExport = false, canStore = true } = {}) {
       );
     return { write, release };
   };
-  const restart = async () => {
+  const restart = async (downMs = 0) => {
     await pass(3000);
     // The old gateway stops with its clock.
     const nowMs = clock.monotonicMs();
     clock = new VirtualClock();
-    await pass(nowMs);
+    await pass(nowMs + downMs);
     exports = volumeExports(await start());
   };
   const a = await connect('a');
@@ -116,4 +116,19 @@ test.each(['left', 'died'])('a guest migrates back to a host that had %s', async
 test('a fence that cannot be stored holds in memory, and fails no write', async () => {
   const { a, b } = await afterFence({ canStore: false });
   expect([await a.write(), await b.write()]).toEqual(['other-writer', 'applied']);
+});
+
+test.each([
+  ['stopped a minute ago', 60_000, 'other-writer'],
+  ['stopped two hours ago', 7_200_000, 'applied'],
+  ['came back', 7_200_000, 'other-writer'],
+])('a host whose refused client %s writes after a restart', async (how, downMs, outcome) => {
+  const { a, connect, restart, pass } = await afterFence();
+  expect(await a.write()).toBe('other-writer');
+  a.release();
+  await pass(3000);
+  if (how === 'came back') expect(await (await connect('a')).write()).toBe('other-writer');
+  await restart(downMs);
+  await (await connect('b')).write();
+  expect(await (await connect('a')).write()).toBe(outcome);
 });
