@@ -342,3 +342,13 @@ test('volumes are excluded, and restored past a damaged one and an outage', asyn
   expect(back).toEqual(['good']);
   expect((await other.work()).problems).toEqual([expect.stringContaining('volume damaged')]);
 });
+
+test('an excluded volume that cannot be opened stops no backup', async () => {
+  const site = await protectedSite();
+  Object.assign(site.parts.volumes, {
+    findNext: async (_, after) => (after === '' ? { id: 'broken', name: 'broken' } : undefined),
+    release: () => Promise.reject(new Failure('corrupt', 'data-lost', 'The blob is lost')),
+  } satisfies Partial<CloudVolumes>);
+  await site.protect({ exclude: [{ id: 'broken', label: '' }] });
+  expect(await site.work()).toMatchObject({ problems: [], protection: { newest: { buckets: 1 } } });
+});

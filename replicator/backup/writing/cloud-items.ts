@@ -1,5 +1,5 @@
 /** Lists all volumes, buckets and versions in the order of the index, from a position on. */
-import { compareUtf8 } from '#common';
+import { compareUtf8, isFailure } from '#common';
 import { type Container, containerNames, isImporting, type ObjectContext } from '#objects';
 import {
   findNameOwner,
@@ -51,7 +51,7 @@ export async function* cloudItems(
   const { accounts, projects } = await parts.owners();
   const isInBuckets = after.key.startsWith(objectPrefix);
   for await (const volume of isInBuckets ? [] : volumeItems(parts, projects, after.key))
-    if (excluded.has(volume.id)) await parts.volumes.release(volume.id);
+    if (excluded.has(volume.id)) await releaseExcluded(parts, volume.id);
     else yield volume;
   const { context } = parts.objects.internals;
   const start = parseObjectKey(isInBuckets ? after.key : '');
@@ -67,6 +67,15 @@ export async function* cloudItems(
       yield* versionItems(context, container, { name: '', order: '' });
     }
   }
+}
+
+/** It may be excluded because it cannot be opened. The next backup tries again. */
+async function releaseExcluded({ volumes, objects }: CloudParts, volumeId: string): Promise<void> {
+  await volumes.release(volumeId).catch((err: unknown) => {
+    if (!isFailure(err) || err.kind === 'bug') throw err;
+    const { log } = objects.internals.context;
+    log.warn({ err, volumeId }, 'cannot release the snapshot of an excluded volume');
+  });
 }
 
 const sortedFrom = (names: readonly string[], first: string): string[] =>
