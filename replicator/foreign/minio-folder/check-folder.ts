@@ -3,6 +3,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { Failure, isFailure } from '#common';
 import { renderBytes } from '#common/amounts';
+import { readDocuments } from '../migration/take-bucket.ts';
 import { type Drive, type PossibleKey, systemBucket } from './drive.ts';
 import { folderConfiguration, needsMinio } from './folder-configuration.ts';
 import { findObstacle } from './object-fields.ts';
@@ -20,12 +21,15 @@ export async function checkFolder(drive: Drive, roomBytes: number): Promise<stri
   await configuration.iam();
   const versioned = new Set<string>();
   let bytes = 0;
-  for (const bucket of buckets)
+  for (const bucket of buckets) {
+    // The migration leaves it, and says why.
+    if (typeof (await readDocuments(configuration, bucket)) === 'string') continue;
     for await (const key of drive.keys(bucket, { prefix: '', marker: '' }))
       for (const { id, object } of await checkedVersions(drive, bucket, key)) {
         bytes += rowBytes + (object?.size ?? 0);
         if (id !== 'null') versioned.add(bucket);
       }
+  }
   if (bytes <= roomBytes) return [...versioned];
   throw new Failure(
     'busy',

@@ -255,7 +255,7 @@ export class Drive {
       code === 'EACCES' ? 'Let the user of Pileus read it' : 'Restore it from a backup';
     return sourceFailure(
       `Cannot read ${join(this.root, path)}: ${code ?? messageOf(error)}. ${remedy}`,
-      { facts: { isDamaged: error instanceof Malformed } },
+      { facts: { isDamaged: error instanceof Malformed, isDenied: code === 'EACCES' } },
     );
   }
 }

@@ -1,7 +1,8 @@
 /** Reads the configuration of buckets and IAM from `.minio.sys`. */
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { Failure } from '#common';
+import { Failure, isFailure } from '#common';
+import { sourceFailure } from '#objects';
 import {
   type BucketDocuments,
   type IamExport,
@@ -72,13 +73,22 @@ export function readBucketDocuments(drive: Drive, bucket: string): Promise<Bucke
   const key = `buckets/${bucket}/.metadata.bin`;
   return decoded(drive, join(systemBucket, key), async () => {
     const file = await readSystemObject(drive, key);
-    if (file === undefined) return {};
+    if (file === undefined) return await checkReadable(drive, bucket).then(() => ({}));
     if (file.toString('hex', 0, 4) !== '01000100') throw new Malformed('its format is unknown');
     const record = asMap(new MessagePack(file.subarray(4)).next(), 'content');
     const texts = Object.entries(documentFields).map(
       ([name, field]) => [name, asBytes(record.get(field), field).toString()] as const,
     );
     return Object.fromEntries(texts.filter(([, text]) => text !== ''));
+  });
+}
+
+/** A folder that MinIO has no record of may be another program's, and must not stop the rest. */
+async function checkReadable(drive: Drive, folder: string): Promise<void> {
+  await drive.namesIn(folder).catch((cause: unknown) => {
+    if (!isFailure(cause) || cause.facts.isDenied !== true) throw cause;
+    const message = `Cannot read ${join(drive.root, folder)}: EACCES. MinIO has no record of such a bucket. If it has objects, copy them with a client`;
+    throw sourceFailure(message, { cause, facts: { isDamaged: true } });
   });
 }
 

@@ -9,8 +9,10 @@ import { headerOfText } from '#common/http/header-text';
 import { casesOf } from '#common/testing/cases';
 import { withCode } from '#common/testing/failures';
 import type { SourceRange } from '#objects';
+import { readDocuments } from '../migration/take-bucket.ts';
 import { checkFolder } from './check-folder.ts';
 import { Drive } from './drive.ts';
+import { folderConfiguration } from './folder-configuration.ts';
 import { FolderSource } from './folder-source.ts';
 import { Malformed, MessagePack } from './message-pack.ts';
 import { findObstacle, objectInfoOf } from './object-fields.ts';
@@ -182,4 +184,23 @@ test('a mutated xl.meta is decoded or refused as malformed', () => {
   }
   expect(outcomes).toContain('decoded');
   expect(outcomes.size).toBeGreaterThan(15);
+});
+
+test("an unreadable folder is left, unless MinIO's records call it a bucket", async () => {
+  const folder = fs.mkdtempSync(join(root, '.drive-'));
+  execFileSync('tar', ['-xzf', join(import.meta.dirname, 'golden/drive.tar.gz'), '-C', folder]);
+  fs.mkdirSync(join(folder, 'certs'));
+  // No mode keeps out root, who may run this test.
+  const denying = (name: string) =>
+    Object.assign(new Drive(folder), {
+      entriesIn: (path: string) =>
+        path === name
+          ? Promise.reject(Object.assign(new Error('denied'), { code: 'EACCES', errno: -13 }))
+          : new Drive(folder).entriesIn(path),
+    });
+  expect(await checkFolder(denying('certs'), Infinity)).toEqual(['archive', 'backups']);
+  expect(await readDocuments(folderConfiguration(denying('certs')), 'certs')).toContain('EACCES');
+  await expect(checkFolder(denying('photos'), Infinity)).rejects.toThrow(
+    withCode('import-source-failed', 'Let the user of Pileus read it'),
+  );
 });
