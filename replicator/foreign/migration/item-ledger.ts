@@ -12,6 +12,7 @@ export interface Taking extends Pick<Item, 'kind' | 'name'> {
 
 const changedNote = 'It changed at the source after it was read. Repeat the change in Pileus.';
 const deletedNote = 'It was deleted at the source after it was read. Delete it in Pileus too.';
+const revokedNote = 'Its access was revoked at the source, and so it was turned off in Pileus.';
 
 export class ItemLedger {
   private readonly records: MigrationRecords;
@@ -54,6 +55,19 @@ export class ItemLedger {
   leave(kind: Item['kind'], name: string, reason: string): Promise<void> {
     const apply = async () => reason;
     return this.take({ kind, name, content: reason, findConflict: apply, apply });
+  }
+
+  /**
+   * Offers the outdated items of a kind, after `take` has seen all of it. `turnOff` says whether it
+   * ended the item's access. That happens only once, so the operator can grant it again.
+   */
+  async revoke(kind: Item['kind'], turnOff: (name: string) => Promise<boolean>): Promise<void> {
+    for (const item of this.items.values()) {
+      if (item.kind !== kind || item.state !== 'taken' || item.notes.includes(revokedNote))
+        continue;
+      if (this.isOutdated(kind, item.name) && (await turnOff(item.name)))
+        await this.note(item, revokedNote);
+    }
   }
 
   /** Call it after every item of the source was offered. */

@@ -9,6 +9,7 @@ import { MigrationRecords } from './migration-records.ts';
 import { renderOutcome, unprovenOf } from './migration-report.ts';
 import { Migrations } from './migrations.ts';
 import { type MinioConfiguration, parseIamExport } from './minio-configuration.ts';
+import type { OwnRequest } from './own-api.ts';
 
 const account = 'AUTH_a';
 const source = { endpoint: 'http://old', accessKey: 'root', secretKey: 'secret' };
@@ -47,8 +48,11 @@ async function migrating(versioning: 'off' | 'enabled' = 'off') {
     }),
   };
   const [secret, imports] = [Buffer.alloc(32), await jobs.load()];
-  const send = async ({ method }: { method: string }) => {
-    return { status: method === 'GET' ? 404 : 200, body: '', code: '', message: '' };
+  const stored = new Map<string, string | undefined>();
+  const send = async ({ method, path, body }: OwnRequest) => {
+    if (method !== 'GET') stored.set(path, body);
+    const status = method === 'GET' && stored.get(path) === undefined ? 404 : 200;
+    return { status, body: stored.get(path) ?? '', code: '', message: '' };
   };
   const migrations = new Migrations(
     {
@@ -76,7 +80,7 @@ async function migrating(versioning: 'off' | 'enabled' = 'off') {
     return (await objects.objects.get({ container, name }, {})).info;
   };
   const has = async (bucket: string, name: string) => (await infoOf(bucket, name)).size > 0;
-  return { old, scanner, migrations, imports, objects, run, has, infoOf };
+  return { old, minio, stored, scanner, migrations, imports, objects, run, has, infoOf };
 }
 
 test('a small bucket follows its source until the large one is copied', async () => {
@@ -199,4 +203,15 @@ test('a bucket that was deleted after its import was cancelled is reported as le
   const { state, report, items } = await run();
   expect([state, allDone.test(report)]).toEqual(['completed', false]);
   expect(items.filter((item) => item.state === 'left')).toMatchObject([{ name: 'large' }]);
+});
+
+test('a bucket that is made private at the source does not stay public', async () => {
+  const { minio, stored, run } = await migrating();
+  const policy = JSON.stringify({ Statement: [{ Effect: 'Allow', Principal: '*' }] });
+  minio.documents = async () => ({ policy });
+  await run(1);
+  minio.documents = async (name) => (name === 'small' ? {} : { policy });
+  expect((await run()).state).toBe('completed');
+  expect(stored.get('/small?policy=')).toBeUndefined();
+  expect(stored.get('/large?policy=')).toContain('Allow');
 });

@@ -35,7 +35,7 @@ import { addressOf, type MigrationSource, migrationSource } from './migration-so
 import type { IamExport, MinioConfiguration } from './minio-configuration.ts';
 import { OwnApi, type OwnRequest, type OwnResponse } from './own-api.ts';
 import { ServerConfiguration } from './server-configuration.ts';
-import { comparable, readDocuments, takeBucket } from './take-bucket.ts';
+import { comparable, readDocuments, revokePublicAccess, takeBucket } from './take-bucket.ts';
 import { takeIam } from './take-iam.ts';
 
 export interface Administrator {
@@ -256,7 +256,8 @@ export class Migrations {
     const ledger = new ItemLedger(this.records, migration, await this.records.items(migration));
     const api = new OwnApi(admin.send);
     const { account, follows, bytesPerSecond } = migration;
-    await inParallel(await minio.buckets(), bucketsInFlightMax, async (name) => {
+    const buckets = await minio.buckets();
+    await inParallel(buckets, bucketsInFlightMax, async (name) => {
       const documents = await readDocuments(minio, name);
       if (typeof documents === 'string') return await ledger.leave('bucket', name, documents);
       const hasVersions = source.versioned?.includes(name) === true;
@@ -270,6 +271,10 @@ export class Migrations {
         findConflict: () => findBucketConflict(objects.internals.context, request),
         apply: () => takeBucket({ api, hasTrustedProxies, startImport }, name, documents),
       });
+    });
+    await ledger.revoke('bucket', async (name) => {
+      const documents = buckets.includes(name) ? await readDocuments(minio, name) : {};
+      return typeof documents !== 'string' && (await revokePublicAccess(api, name, documents));
     });
     const iam = await minio.iam();
     const rootKey = 'folder' in source ? admin.accessKey : source.accessKey;

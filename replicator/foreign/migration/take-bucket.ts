@@ -16,6 +16,7 @@ export interface BucketParts {
   startImport(): Promise<void>;
 }
 
+const anonymousOnly = 'MinIO:anonymous-only';
 const ownKeyEncryption =
   '<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault><SSEAlgorithm>AES256</SSEAlgorithm></ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>';
 
@@ -79,6 +80,14 @@ export async function takeBucket(
   return notes;
 }
 
+/** Removes the policy that was taken, if the bucket is private in MinIO now. True if it did. */
+export async function revokePublicAccess(api: OwnApi, bucket: string, { policy }: BucketDocuments) {
+  if (policy && policyForAnonymous(policy, [])) return false;
+  const path = `/${bucket}?policy=`;
+  if (parseJson((await api.find(path)) ?? '').Id !== anonymousOnly) return false;
+  return (await api.change({ method: 'DELETE', path })) === undefined;
+}
+
 /** MinIO applies a bucket policy only to anonymous requests, and with this `Id` so does Pileus. */
 function policyForAnonymous(text: string, notes: string[]): string | undefined {
   const { Version, Statement } = parseJson(text);
@@ -88,7 +97,7 @@ function policyForAnonymous(text: string, notes: string[]): string | undefined {
   if (statements.length < all.length)
     notes.push('Statements of its policy that name users were left. MinIO ignores them.');
   if (statements.length === 0) return undefined;
-  return JSON.stringify({ Version, Id: 'MinIO:anonymous-only', Statement: statements });
+  return JSON.stringify({ Version, Id: anonymousOnly, Statement: statements });
 }
 
 function quotaOf(text: string): string | undefined {

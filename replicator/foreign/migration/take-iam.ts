@@ -21,7 +21,7 @@ import {
   parseJson,
   replicatorKey,
 } from './minio-configuration.ts';
-import { adminPath, type OwnApi } from './own-api.ts';
+import { adminPath, type OwnApi, type OwnRequest } from './own-api.ts';
 import { takenPolicy } from './source-address.ts';
 
 export interface IamParts {
@@ -67,6 +67,28 @@ export async function takeIam(parts: IamParts): Promise<void> {
   for (const name of iam.external)
     await ledger.leave('user', name, 'It is a user or group of LDAP, which Pileus does not ask.');
   if (iam.isRootOff) await ledger.leave('user', '(root)', rootOffNote);
+  await revokeAccess(parts);
+}
+
+/** Disables what MinIO has disabled or deleted since it was taken. */
+async function revokeAccess({ iam, ledger, api }: IamParts): Promise<void> {
+  // After a refusal, the item keeps the note that asks the operator to repeat the change.
+  const send = async (request: OwnRequest) => (await api.change(request)) === undefined;
+  const status = 'disabled';
+  await ledger.revoke('user', async (accessKey) => {
+    if (iam.users.get(accessKey)?.isEnabled) return false;
+    return await send({ method: 'PUT', path: adminPath('set-user-status', { accessKey, status }) });
+  });
+  await ledger.revoke('group', async (group) => {
+    // To disable a deleted group would lock out its former members.
+    if (iam.groups.get(group)?.isEnabled !== false) return false;
+    return await send({ method: 'PUT', path: adminPath('set-group-status', { group, status }) });
+  });
+  await ledger.revoke('service account', async (accessKey) => {
+    if (iam.serviceAccounts.get(accessKey)?.isEnabled) return false;
+    const path = adminPath('update-service-account', { accessKey });
+    return await send({ method: 'POST', path, body: '{"newStatus":"off"}', encrypts: true });
+  });
 }
 
 const groupsOf = ({ groups }: IamExport, user: string) =>

@@ -11,7 +11,7 @@ import { ItemLedger } from './item-ledger.ts';
 import { type Migration, MigrationRecords } from './migration-records.ts';
 import { type BucketDocuments, type IamExport, parseIamExport } from './minio-configuration.ts';
 import { adminPath, OwnApi } from './own-api.ts';
-import { readDocuments, takeBucket } from './take-bucket.ts';
+import { readDocuments, revokePublicAccess, takeBucket } from './take-bucket.ts';
 import { type IamParts, takeIam } from './take-iam.ts';
 
 const account = 'AUTH_blue';
@@ -249,6 +249,15 @@ test('a public default bucket is private before its objects arrive', async () =>
   expect([seen, notes]).toEqual([[200, 403], [expect.stringContaining('was removed')]]);
 });
 
+test("a bucket that is made private loses MinIO's policy, but not the operator's", async () => {
+  const policy = publicPolicy('open');
+  const after = (now: BucketDocuments) => revokePublicAccess(api, 'open', now).then(strangerGets);
+  await takeOpen({ policy });
+  expect([await after({ policy }), await after({})]).toEqual([200, 403]);
+  await put('/open?policy=', policy);
+  expect(await after({})).toBe(200);
+});
+
 test('a bucket for the intranet is not opened to the clients of a proxy', async () => {
   const policy = publicPolicy('open', 'Allow', { Condition: { IpAddress: intranet } });
   expect(await takeOpen({ policy })).toEqual([expect.stringContaining('api.trustedProxies')]);
@@ -292,4 +301,23 @@ test('a stray folder, and a bucket whose rules are damaged, are only left', asyn
   const minio = { documents: () => Promise.reject(damage) };
   expect(await readDocuments(minio, 'My_Files')).toContain('not that of a bucket');
   expect(await readDocuments(minio, 'photos')).toContain('checksum');
+});
+
+test.each([
+  ['', {}, [true, true]],
+  ['ann', { users: { ann: { secretKey, status: 'off' } } }, [false, false]],
+  ['ann,app', { users: {}, svcaccts: {} }, [false, false]],
+  ['staff', { groups: { staff: { members: ['ann'], status: 'disabled' } } }, [false, false]],
+  ['app', { svcaccts: { app: { ...keyOf('ann'), status: 'off' } } }, [true, false]],
+  ['app', { svcaccts: {} }, [true, false]],
+])('access that MinIO revokes meanwhile ends for %j: %j', async (names, change, mayRead) => {
+  const first = {
+    ...ann,
+    groups: { staff: { members: ['ann'] } },
+    svcaccts: { app: keyOf('ann') },
+  };
+  await take(first);
+  const notes = await take({ ...first, ...change }, { isResumed: true });
+  expect([await reads('ann'), await reads('app')].map(Boolean)).toEqual(mayRead);
+  expect(Object.keys(notes).sort().join()).toBe(names);
 });
