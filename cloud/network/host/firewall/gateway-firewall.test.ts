@@ -23,7 +23,7 @@ const firewall = (outsideAccess: boolean) =>
     outsideAccess,
     device: 'px-test',
     namespace: nameOf('host'),
-    ports: [81],
+    ports: [81, 84],
     members: async () => ['192.0.2.3'],
   });
 
@@ -31,6 +31,8 @@ const paths = {
   outside: ['guest', '192.0.2.2:80'],
   "the host's API": ['guest', '172.24.4.1:81'],
   "a member's API": ['guest', '192.0.2.3:81'],
+  'an admitted published port': ['guest', '192.0.2.1:84'],
+  "a published port with the API's number inside": ['guest', '192.0.2.1:83'],
   'the gateway': ['guest', '172.24.4.1:80'],
   "the host's other address": ['guest', '192.0.2.1:80'],
   'a published port': ['guest', '192.0.2.1:82'],
@@ -39,7 +41,7 @@ const paths = {
   'a link-local address': ['guest', '169.254.7.7:80'],
   'across the host': ['outside', '198.51.100.2:80'],
 } as const;
-const allowed = ['outside', "the host's API", "a member's API"];
+const allowed = ['outside', "the host's API", "a member's API", 'an admitted published port'];
 
 async function openPaths(): Promise<string[]> {
   const tried = Object.entries(paths).map(async ([name, [from, to]]) => {
@@ -75,7 +77,7 @@ beforeAll(async () => {
   await shell(
     'host',
     `ip route add default via 192.0.2.2; echo 1 >/proc/sys/net/ipv4/ip_forward
-    nft 'table ip published { chain in { type nat hook prerouting priority -100; tcp dport 82 dnat to 198.51.100.2:80; }; }'`,
+    nft 'table ip published { chain in { type nat hook prerouting priority -100; tcp dport { 82, 84 } dnat to 198.51.100.2:80; tcp dport 83 dnat to 172.17.0.2:81; }; }'`,
   );
   for (const place of places.filter((one) => one !== 'guest'))
     servers.push(spawn('ip', ['netns', 'exec', nameOf(place), 'python3', '-Sc', listen]));

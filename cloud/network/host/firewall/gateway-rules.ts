@@ -15,9 +15,9 @@ export interface OutsideAccess {
 const chain = (name: string, type: string, rules: readonly string[]): string =>
   `chain ${name} { type ${type}; policy accept; ${rules.join('; ')}; };`;
 
-const admitted = (ports: readonly number[]): string[] => [
+const admitted = (ports: readonly number[], port = 'tcp dport'): string[] => [
   'meta l4proto { icmp, ipv6-icmp } accept',
-  ...(ports.length === 0 ? [] : [`tcp dport { ${ports.join(', ')} } accept`]),
+  ...(ports.length === 0 ? [] : [`${port} { ${ports.join(', ')} } accept`]),
   'drop',
 ];
 
@@ -36,6 +36,8 @@ export function outsideChains(device: string, ports: GuestPorts, access: Outside
   const { uplinks, enabled, members } = access;
   // Docker and Kubernetes publish the host's ports by DNAT, which bypasses the input chain.
   const hosts = ['ct status dnat', ...members.map((address) => `ip daddr ${address}`)];
+  // After DNAT, a packet has the container's own port, which may well be 8080.
+  const dialled = 'meta l4proto tcp ct original proto-dst';
   const forward = [
     // With br_netfilter, a bridge's own frames pass here too.
     ...enabled
@@ -46,7 +48,7 @@ export function outsideChains(device: string, ports: GuestPorts, access: Outside
     'ct state invalid drop',
     'ip daddr 169.254.0.0/16 drop',
     ...hosts.flatMap((host) =>
-      (ports === 'all' ? ['accept'] : admitted(ports)).map((rule) => `${host} ${rule}`),
+      (ports === 'all' ? ['accept'] : admitted(ports, dialled)).map((rule) => `${host} ${rule}`),
     ),
     ...[device, ...uplinks].map((name) => `oifname "${name}" accept`),
     'drop',
