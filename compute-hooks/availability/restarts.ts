@@ -13,8 +13,12 @@ export async function restartLostGuest(
   server: ServerRow,
 ): Promise<boolean> {
   if (host.hasShutDown === undefined || isOptedOut(server) || isBroken(server)) return false;
+  if (server.power === 'paused') return false;
+  const { restore } = core.operations;
+  // Storage can be slow after a reboot. A later reconciliation decides.
+  if (!restore.isChecked && (await restore.recovery()) === undefined) return true;
   // In a restored database, the server may in fact run elsewhere.
-  if (await core.operations.restore.holdsDeletions()) return false;
+  if (await restore.holdsDeletions()) return false;
   const hasShutDown = await host.hasShutDown(server.id);
   if (hasShutDown === 'host-stopping') return true;
   if (hasShutDown) return false;

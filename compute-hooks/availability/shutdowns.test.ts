@@ -6,7 +6,7 @@ import { FakeHypervisor } from '../drivers/fake.ts';
 import { imageId, startComputeCloud } from '../testing/cloud.ts';
 import { GuestShutdowns } from './shutdowns.ts';
 
-test('guests that stop with their host boot at its next start, and no others', async () => {
+async function startCloud() {
   const cloud = await startComputeCloud({ hosts: [] });
   onTestFinished(() => cloud.close());
   const startHost = async () => {
@@ -28,7 +28,11 @@ test('guests that stop with their host boot at its next start, and no others', a
   };
   const statusOf = async (id: string) =>
     (await cloud.call('member', 'GET', `/servers/${id}`)).body.server.status;
+  return { cloud, startHost, create, statusOf };
+}
 
+test('guests that stop with their host boot at its next start, and no others', async () => {
+  const { cloud, startHost, create, statusOf } = await startCloud();
   const before = await startHost();
   const [running, halted] = [await create(), await create()];
   await cloud.settled();
@@ -46,4 +50,40 @@ test('guests that stop with their host boot at its next start, and no others', a
   await cloud.settled();
   expect([await statusOf(running), await statusOf(halted)]).toEqual(['ACTIVE', 'SHUTOFF']);
   expect(await after.hypervisor.power(halted)).toBe('off');
+});
+
+test('a paused server does not run after a reboot', async () => {
+  const { cloud, startHost, create, statusOf } = await startCloud();
+  const before = await startHost();
+  const id = await create();
+  await cloud.settled();
+  await cloud.call('member', 'POST', `/servers/${id}/action`, { pause: null });
+  await cloud.settled();
+  before.leave();
+
+  await startHost();
+  await cloud.reconcile();
+  await cloud.settled();
+  expect(await statusOf(id)).toBe('SHUTOFF');
+});
+
+test.each([
+  ['current', 'running'],
+  ['restored', 'off'],
+])('after a late check of a %s database, a guest is %s', async (database, power) => {
+  const { cloud, startHost, create } = await startCloud();
+  const before = await startHost();
+  const id = await create();
+  await cloud.settled();
+  before.leave();
+
+  const { restore } = cloud.operations;
+  Object.assign(restore, { checked: false });
+  const after = await startHost();
+  await cloud.reconcile();
+  if (database === 'restored') await restore.begin('command', 1);
+  restore.markChecked();
+  await cloud.reconcile();
+  await cloud.settled();
+  expect(await after.hypervisor.power(id)).toBe(power);
 });
