@@ -44,22 +44,26 @@ const rulesOf = (chain: Chain, where: RunOptions) =>
 
 /** Exempts frames within these bridges from DROP policies. Returns how many rules were added. */
 export const allowBridged = async (bridges: readonly string[]): Promise<number> =>
-  bridges.length === 0 || !filtersBridges() ? 0 : await allow(bridges.map(within), {});
+  bridges.length === 0 || !filtersBridges() ? 0 : await allow(() => bridges.map(within), {});
 
 export const revokeBridged = (bridge: string) => revoke([within(bridge)], {});
 
-/** Exempts the packets from and to an interface. */
-export const allowRouted = (device: string, where: RunOptions) => allow(through(device), where);
+/** Exempts the IPv4 packets from and to an interface. Nothing else would confine IPv6. */
+export const allowRouted = (device: string, where: RunOptions) =>
+  allow(({ family }) => {
+    if (family === 'ip6') return [];
+    return through(device).map((match) => (family === 'ip' ? match : `meta nfproto ipv4 ${match}`));
+  }, where);
 
 export const revokeRouted = (device: string, where: RunOptions) => revoke(through(device), where);
 
 /** The rules go last, so the operator's own rules still apply. */
-async function allow(matches: readonly string[], where: RunOptions): Promise<number> {
+async function allow(matchesIn: (chain: Chain) => string[], where: RunOptions): Promise<number> {
   let added = 0;
   for (const chain of await forwardChains(where)) {
     if (chain.policy !== 'drop') continue;
     const rules = await rulesOf(chain, where);
-    for (const match of new Set(matches)) {
+    for (const match of new Set(matchesIn(chain))) {
       if (new RegExp(`${match} (xt match \\S+ )?(counter [^"]*)?accept`).test(rules)) continue;
       const rule = `${match} counter accept ${comment}`;
       await run('nft', ['add', 'rule', ...pathOf(chain), rule], where);

@@ -112,10 +112,18 @@ test("the rules return after a flush, pass Docker's DROP policy, and leave nothi
   await shell(
     'host',
     `echo 1 >/proc/sys/net/ipv4/ip_forward; nft delete table inet pileus_px_test
-    nft 'table ip filter { chain FORWARD { type filter hook forward priority 0; policy drop; }; }'`,
+    for family in ip ip6 inet; do
+      nft "table $family filter { chain FORWARD { type filter hook forward priority 0; policy drop; }; }"
+    done`,
   );
   expect(await on.restore()).toBe(true);
   expect(await openPaths()).toEqual(allowed);
+  await on.restore();
+  const forIpv6 = await shell('host', 'nft list table ip6 filter; nft list table inet filter');
+  expect(forIpv6.match(/\S.*"px-test"/g)).toEqual([
+    'meta nfproto ipv4 iifname "px-test"',
+    'meta nfproto ipv4 oifname "px-test"',
+  ]);
 
   await on.remove();
   expect(await shell('host', 'nft list ruleset')).not.toContain('pileus');
