@@ -28,8 +28,12 @@ let invocation: Invocation | undefined;
 /** Call before the action of `command` runs. */
 export function noteInvocation(root: Command, command: Command): void {
   const { data } = command.opts<{ data?: string }>();
+  // For `server`, the option also selects the administrator instead of the user of an `openrc`.
+  const selectsUser =
+    command.parent?.name() === 'server' && command.getOptionValueSource('data') === 'cli';
   const isFound =
-    data === undefined || resolve(data) === resolve(process.env.PILEUS_DATA ?? 'data');
+    data === undefined ||
+    (!selectsUser && resolve(data) === resolve(process.env.PILEUS_DATA ?? 'data'));
   invocation = { root, program: commandName, data: isFound ? undefined : resolve(data) };
 }
 
