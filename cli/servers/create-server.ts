@@ -6,6 +6,7 @@
  * 3. Create the server, and mark what is deleted with it.
  * 4. Give it the address, and wait for a login.
  */
+import Type from 'typebox';
 import { Failure } from '#common/failure';
 import { findOnlyMatch } from '#common/input/only-match';
 import { deleteVolume } from './delete-server.ts';
@@ -68,6 +69,7 @@ export async function createServer(task: Task, name: string, spec: NewServer) {
     await unless('missing', act(api, id, { forceDelete: null }));
     await untilDeleted(task, id);
   });
+  task.keepAllIf(async () => (await wasUsed(api, id)) && 'the server was changed meanwhile');
   await markNetworking(api, networking, id);
   for (const one of volumes)
     await api.send('PUT', `volumev3/volumes/${one}`, { volume: { description: createdFor(id) } });
@@ -80,6 +82,15 @@ export async function createServer(task: Task, name: string, spec: NewServer) {
       metadata: { 'pileus-user': login.user },
     });
   return { id, mounts: login.mounts };
+}
+
+/** The wait for a login takes minutes, in which a user or the guest may write to the disks. */
+async function wasUsed(api: Session, id: string): Promise<boolean> {
+  const now = await unless('missing', readServer(api, id));
+  if (now === undefined || !['BUILD', 'ACTIVE', 'ERROR'].includes(now.status)) return true;
+  const schema = Type.Array(Type.Object({ action: Type.String() }));
+  const all = await api.get(`compute/servers/${id}/os-instance-actions`, 'instanceActions', schema);
+  return all.some(({ action }) => action !== 'create');
 }
 
 async function listFlavors(api: Session, idOrName: string | undefined): Promise<Flavor[]> {
@@ -123,7 +134,8 @@ async function ensureKeyPair(task: Task): Promise<string> {
   const keypair = await ensureKey();
   const path = `compute/os-keypairs/${keypair.name}`;
   if (await unless('missing', api.send('GET', path))) return keypair.name;
+  const isUsed = async () => (await listServers(api)).some((one) => one.key_name === keypair.name);
   if (await unless('conflict', api.send('POST', 'compute/os-keypairs', { keypair })))
-    task.onFailure(`key pair ${keypair.name}`, () => api.remove(path));
+    task.onFailure(`key pair ${keypair.name}`, () => api.remove(path), isUsed);
   return keypair.name;
 }

@@ -5,6 +5,7 @@ import { Failure } from '#common/failure';
 import { findOnlyMatch } from '#common/input/only-match';
 import { distributionNames, distributions } from './distributions.ts';
 import { distributionSource, fileSource, type ImageSource, urlSource } from './image-sources.ts';
+import { listServers } from './lookups.ts';
 import { type Image, identified, image } from './resources.ts';
 import { fieldOf, type Session } from './session.ts';
 import type { Task } from './task.ts';
@@ -53,7 +54,9 @@ async function sourceOf(task: Task, { image: name, mirror }: ImageChoice): Promi
 export async function uploadImage(task: Task, { fields, data }: ImageSource): Promise<Image> {
   const { api } = task;
   const { id } = fieldOf(await api.send('POST', 'image/v2/images', fields), '', identified);
-  task.onFailure(`image ${id}`, () => api.remove(`image/v2/images/${id}`));
+  const isUsed = async () =>
+    (await listServers(api)).some((one) => one.image !== '' && one.image.id === id);
+  task.onFailure(`image ${id}`, () => api.remove(`image/v2/images/${id}`), isUsed);
   await api.send('PUT', `image/v2/images/${id}/file`, Readable.from(data, { objectMode: false }));
   return await untilActive(task, id);
 }

@@ -94,6 +94,8 @@ const probeOptions = [
 /** Returns the user that could log in, and the guest's `/proc/mounts`. */
 export async function untilLogin(task: Task, { server, user }: Login) {
   let last = 'port 22 does not answer';
+  let wasRefused = false;
+  task.keepAllIf(async () => wasRefused && 'the server runs SSH, and may accept another --user');
   try {
     return await task.until(`a login at ${hostOf(server)}`, async () => {
       if (!hasStatus(await readServer(task.api, server.id), 'ACTIVE')) return undefined;
@@ -104,6 +106,7 @@ export async function untilLogin(task: Task, { server, user }: Login) {
       const named = /login as the user "([\w.-]+)"/.exec(result.stdout)?.[1];
       if (result.status === 0 && named === undefined) return { user, mounts: result.stdout };
       last = lastErrorLine(result);
+      wasRefused ||= last.includes('Permission denied (');
       user = named ?? user;
       return undefined;
     });

@@ -16,6 +16,9 @@ export class Task {
   readonly api: Session;
   readonly line = progressLine();
   private readonly undo = new Undo();
+  private readonly created: string[] = [];
+  private readonly kept: string[] = [];
+  private readonly objections: (() => Promise<string | false>)[] = [];
   private interruption = new AbortController();
   private limitMs: number;
 
@@ -40,12 +43,21 @@ export class Task {
     throw new Failure('busy', 'wait-timed-out', message);
   }
 
-  onFailure(resource: string, remove: () => Promise<unknown>): void {
+  onFailure(resource: string, remove: () => Promise<unknown>, isUsed?: () => Promise<boolean>) {
+    this.created.push(resource);
     this.undo.add(async () => {
-      await remove().catch((cause: unknown) => {
+      try {
+        if (await isUsed?.()) this.kept.push(`Kept ${resource}, which a server uses.`);
+        else await remove();
+      } catch (cause) {
         throw new Error(`${resource}: ${messageOf(cause)}`, { cause });
-      });
+      }
     });
+  }
+
+  /** A rollback deletes nothing if `objection` returns a reason, or fails. */
+  keepAllIf(objection: () => Promise<string | false>): void {
+    this.objections.push(objection);
   }
 
   /** After a failure or a signal, deletes what `work` has created. A second signal exits. */
@@ -69,14 +81,21 @@ export class Task {
     this.interruption = new AbortController();
     this.limitMs = rollbackWaitMs;
     const { kind, code } = isFailure(cause) ? cause : ({ kind: 'bug', code: 'failed' } as const);
+    for (const objection of this.objections) {
+      const why = await objection().catch((error) => `their use is unknown (${messageOf(error)})`);
+      if (why === false) continue;
+      const kept = [`These were kept, because ${why}:`, ...this.created].join('\n  ');
+      const advice = 'If you do not need the server: pileus server delete SERVER --with-volume';
+      return new Failure(kind, code, `${messageOf(cause)}\n${kept}\n${advice}`, { cause });
+    }
     const outcome = await this.undo.run().then(
       () =>
         code === 'api-unreachable'
           ? 'The last request may have taken effect. All before it are undone.'
-          : 'Nothing was created.',
+          : `Nothing ${this.kept.length > 0 ? 'else ' : ''}was created.`,
       ({ errors }: AggregateError) =>
         ['These could not be deleted again:', ...errors.map(messageOf)].join('\n  '),
     );
-    return new Failure(kind, code, `${messageOf(cause)}\n${outcome}`, { cause });
+    return new Failure(kind, code, [messageOf(cause), ...this.kept, outcome].join('\n'), { cause });
   }
 }

@@ -4,6 +4,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
+import { text as readText } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { OpenStackSession } from '../end-to-end/openstack-session.ts';
@@ -16,6 +17,7 @@ let admin: OpenStackSession;
 let mirror: Awaited<ReturnType<typeof serveMirror>>;
 let cwd: string;
 let userId: string;
+let projectId: string;
 
 const asTenant = (line: string) => [
   '-c',
@@ -58,6 +60,7 @@ beforeAll(async () => {
   expect(user.dashboard).toBe(cloud.info.endpoints.dashboard);
   fs.writeFileSync(join(cwd, 'openrc'), user.openrc);
   userId = user.id;
+  projectId = user.project_id;
 });
 afterAll(async () => {
   mirror?.close();
@@ -124,10 +127,64 @@ test("an administrator does not get a tenant's image by its name", async () => {
   expect(await server(line)).toMatchObject(failed(8, /SHA256SUMS: HTTP status 404/));
 });
 
+test("an administrator's hint does not lead into the project of the loaded openrc", async () => {
+  expect(await server('show web --data data')).toMatchObject({
+    stderr: expect.stringContaining('server list --data '),
+  });
+});
+
 test('a deletion needs a confirmation, and keeps the volume', async () => {
   expect(await server('delete web')).toMatchObject(failed(3, /--yes/));
   expect((await json('delete web --yes')).kept).toEqual([expect.stringContaining('web-data')]);
   const left = (await inventory()).filter((one) => one.includes('web'));
   expect(left).toEqual([expect.stringContaining('web-data')]);
   expect(await all('network/v2.0/floatingips')).toEqual([]);
+});
+
+/** Returns when the command waits for a login. Each name has an image of its own. */
+async function startCreating(name: string) {
+  await admin.call('PUT', `compute/os-quota-sets/${projectId}`, { quota_set: { instances: 10 } });
+  fs.writeFileSync(join(cwd, `${name}.raw`), Buffer.concat([disk, Buffer.alloc(512, name)]));
+  const line = asTenant(`create ${name} --volume 1GiB --image ${name}.raw`);
+  const child = spawn('sh', line, { cwd, stdio: ['ignore', 'ignore', 'pipe'] });
+  onTestFinished(() => void child.kill('SIGKILL'));
+  const stderr = readText(child.stderr);
+  const [{ id }] = await until(
+    () => all(`compute/servers/detail?all_tenants=1&name=${name}`),
+    ([one]) => JSON.stringify(one?.addresses ?? {}).includes('floating'),
+  );
+  return { id, child, stderr };
+}
+
+test('a rollback keeps the image and the key pair that another server uses', async () => {
+  fs.rmSync(join(cwd, '.ssh'), { recursive: true, force: true });
+  const { child, stderr } = await startCreating('first');
+  await json('create second --image first.raw --no-wait');
+  const keys = await all(`compute/os-keypairs?user_id=${userId}`);
+  child.kill('SIGINT');
+  await stderr;
+  const left = (await inventory()).filter((one) => one.includes('first'));
+  expect(left).toEqual([expect.stringContaining('first.raw')]);
+  expect(await all(`compute/os-keypairs?user_id=${userId}`)).toEqual(keys);
+});
+
+test('a rollback keeps a server on which somebody has acted', async () => {
+  const { id, stderr } = await startCreating('stopped');
+  const before = await inventory();
+  await admin.call('POST', `compute/servers/${id}/action`, { 'os-stop': null });
+  expect.soft(await stderr).toMatch(`\n  server ${id}`);
+  expect(await inventory()).toEqual(before);
+});
+
+test('a rollback keeps a server to which another user or key may have logged in', async () => {
+  const refusing = `#!/bin/sh
+case $1 in -V | -G) exec /usr/bin/ssh -o ProxyCommand=false "$@" ;; esac
+echo >>refusals; echo 'root@guest: Permission denied (publickey).' >&2; exit 255`;
+  fs.writeFileSync(join(cwd, 'ssh'), refusing);
+  const { id, child, stderr } = await startCreating('guarded');
+  await until(async () => expect(fs.statSync(join(cwd, 'refusals')).size).toBeGreaterThan(1));
+  const before = await inventory();
+  child.kill('SIGINT');
+  expect.soft(await stderr).toMatch(`\n  server ${id}`);
+  expect(await inventory()).toEqual(before);
 });
