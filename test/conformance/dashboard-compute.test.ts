@@ -157,6 +157,29 @@ test('a firing alarm names its server and appears on the home page', async () =>
   await person.row('outage').getByText('admin').waitFor();
 });
 
+test("the form for a server preselects neither another project's image nor its network", async () => {
+  const [other] = await list('/identity/v3/projects?name=service');
+  const image = {
+    name: 'a-foreign',
+    owner: other?.id,
+    disk_format: 'raw',
+    container_format: 'bare',
+  };
+  const { id } = await client.call('POST', '/image/v2/images', image);
+  await client.call('PUT', `/image/v2/images/${id}/file`, Buffer.alloc(1024 * 1024));
+  await until(async () => (await client.call('GET', `/image/v2/images/${id}`)).status === 'active');
+  const network = { name: 'offered', project_id: other?.id, shared: true };
+  await client.call('POST', '/network/v2.0/networks', { network });
+  const [offered] = await list('/network/v2.0/networks?name=offered');
+  const subnet = { network_id: offered?.id, cidr: '10.8.0.0/24', ip_version: 4 };
+  await client.call('POST', '/network/v2.0/subnets', { subnet });
+  await person.show('servers?new');
+  for (const name of [image.name, network.name])
+    expect.soft(await person.page.getByRole('radio', { name }).isChecked(), name).toBe(false);
+  await client.call('DELETE', `/image/v2/images/${id}`);
+  await client.call('DELETE', `/network/v2.0/networks/${offered?.id}`);
+});
+
 test('a new tenant gets a server with a login and a volume by four clicks and a name', async () => {
   const { page } = person;
   const create = async (kind: string, fields: object) => {

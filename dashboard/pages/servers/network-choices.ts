@@ -28,13 +28,14 @@ export function useNetworkChoices(): readonly NetworkChoice[] | undefined {
         detail: isExternal ? p.servers.outer : undefined,
         // Without port security, a floating IP would open every port.
         pool: port_security_enabled ? pool : undefined,
-        rank: pool ? 0 : shared && !isExternal ? 1 : 3,
+        // Any project can share a network with this one, unasked, so the automatic one comes first.
+        rank: pool ? 0 : shared && !isExternal ? 2 : 3,
       };
     });
   const pool = all.find((one) => one['router:external'] && one.is_default)?.id;
   if (pool && routed.length === 0 && all.every(({ name }) => name !== automaticName)) {
     const { automatic: name, automaticDetail: detail } = p.servers;
-    choices.push({ id: automaticName, name, detail, pool, rank: 2 });
+    choices.push({ id: automaticName, name, detail, pool, rank: 1 });
   }
   return choices.sort((a, b) => a.rank - b.rank);
 }

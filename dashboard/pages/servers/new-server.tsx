@@ -18,6 +18,7 @@ import {
   routedNetworks,
   sshGroup,
 } from '../../api/server-access.ts';
+import { currentSession } from '../../api/session.ts';
 import type { Priced } from '../../api/usage/costs.ts';
 import { operands, option, optional } from '../../command-arguments.ts';
 import { Commands } from '../../components/command.tsx';
@@ -46,7 +47,12 @@ const createSshGroup = [
 ].map((line) => line.split(' '));
 
 export function NewServer() {
-  const active = useCollection(images)?.filter(({ status }) => status === 'active');
+  // An administrator sees the images of every tenant, and must not boot one by default.
+  const isForeign = ({ owner, visibility }: Image) =>
+    visibility !== 'public' && owner !== currentSession.value?.project?.id;
+  const active = useCollection(images)
+    ?.filter(({ status }) => status === 'active')
+    .sort((a, b) => Number(isForeign(a)) - Number(isForeign(b)));
   const kinds = useCollection(serverKinds) ?? [];
   const requested = active?.filter(({ id }) => [id, ''].includes(queryParam('image')));
   const [chosen, bindKind] = useFields({
