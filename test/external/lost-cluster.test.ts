@@ -44,15 +44,15 @@ afterAll(async () => {
   fs.rmSync(scratch, { recursive: true });
 }, timeoutMs);
 
-function follow(section: string, { folder }: LoopbackMember): Promise<string> {
+function follow(section: string, { folder, portBase }: LoopbackMember): Promise<string> {
   const script = scriptOf('recipes/lost-site.md', section)
     .replace('https://s3.example.org', minio.url)
     .replace('WRITER-SECRET', `'${rootKeys.secret_key}'`)
     .replace('WRITER', rootKeys.access_key)
     .replace('READER-SECRET', readerKeys.secret_key)
     .replace('READER', readerKeys.access_key);
-  const options = { cwd: dirname(cloud.data), env: { PILEUS_DATA: folder.root }, timeoutMs };
-  return runOk('bash', ['-exc', script], options);
+  const env = { PILEUS_DATA: folder.root, PILEUS_PORT_BASE: String(portBase) };
+  return runOk('bash', ['-exc', script], { cwd: dirname(cloud.data), env, timeoutMs });
 }
 
 /** What the fixture's view leaves out: version IDs, and who may do what. */
@@ -93,7 +93,7 @@ test('any member protects the cluster, and a new controller goes on', {
   await Promise.all([b.join(token), c.join(token)]);
   expect(await follow('Protect', b)).toMatch(/read all of .* No damage was found/);
   await a.call('failover-switchover');
-  await c.pileus('backup', 'run', '--wait');
+  await runOk(launcher, ['backup', 'run', '--wait', '--data', c.folder.root], { timeoutMs });
   const { backup } = await a.call('status');
   expect(backup?.protection?.newest?.id).toMatch(/^0+2-/);
   expect(backup?.notes).toEqual([expect.stringContaining('importing-bucket')]);
