@@ -99,6 +99,11 @@ describe('a restored bucket', () => {
     await site.put('large', '', { kind: 'dlo' });
     await site.backUp();
     await expect(restore('old')).rejects.toThrow(withCode('import-refused'));
+    site.parts.projectIds = async () => ['a', 'b', 'new'];
+    const into = (project: string) =>
+      site.call('backup-restore-bucket', { name: 'photos', project });
+    await expect(into('b')).rejects.toThrow(withCode('import-refused'));
+    expect(await into('new')).toMatchObject({ account: 'AUTH_new', name: 'photos' });
   });
 
   test('needs only one copy of the index', async () => {

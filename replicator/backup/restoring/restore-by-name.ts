@@ -1,6 +1,6 @@
 /** Restores one bucket or volume into a running cloud. */
 import { Failure } from '#common';
-import type { ContainerName } from '#objects';
+import { type ContainerName, containerNames } from '#objects';
 import { isInternal } from '#objects/for-replicator';
 import type { CloudParts } from '../cloud-parts.ts';
 import { bucketKey, parseObjectKey } from '../repository/entries.ts';
@@ -11,7 +11,7 @@ import type { Access } from '../schemas.ts';
 import { decodeVersion } from '../stored-versions.ts';
 import { bucketsOf, volumesOf } from './contents.ts';
 import { restoreBucket } from './restore-bucket.ts';
-import { sourceName } from './source-name.ts';
+import { parseSourceName, sourceName } from './source-name.ts';
 
 export interface NamedRestore {
   readonly access: Access;
@@ -37,7 +37,9 @@ export async function restoreNamedBucket(parts: CloudParts, request: NamedRestor
   const account = request.project === undefined ? bucket.account : parts.accountOf(request.project);
   if (!(await parts.projectIds()).map(parts.accountOf).includes(account)) throw noOwner(request);
   const to = { account, name: request.to ?? bucket.name };
-  if (account === bucket.account && to.name !== bucket.name) await refuseManifests(request, bucket);
+  const isBesideOthers =
+    account === bucket.account ? to.name !== bucket.name : await hasOwnBuckets(parts, account);
+  if (isBesideOthers) await refuseManifests(request, bucket);
   const kept = Object.entries(bucket.system).filter(([field]) => !ruleField.test(field));
   const system = Object.fromEntries(kept);
   await parts.records.source(access.id).update(() => access);
@@ -53,6 +55,15 @@ export async function restoreNamedVolume(parts: CloudParts, request: NamedRestor
   const work = { store: repository.volumeStore(), signal };
   await parts.volumes.restore(work, volume, { name, project });
   return { name };
+}
+
+/** Whether the account has a bucket that was not restored by name. */
+async function hasOwnBuckets({ objects, imports }: CloudParts, account: string): Promise<boolean> {
+  for await (const name of containerNames(objects.accounts, account)) {
+    const { source = '' } = (await (await imports()).find(name)) ?? {};
+    if (parseSourceName(source)?.scope !== 'bucket') return true;
+  }
+  return false;
 }
 
 /** A copy of a manifest would read the segments that are in use, and its deletion delete them. */
