@@ -104,7 +104,7 @@ export class Attachments {
     { volume, id, address }: Pick<Attachment, 'volume' | 'id'> & { readonly address: string },
     forMs: number,
   ): Promise<void> {
-    const end = forMs < Infinity && { untilUs: this.options.clock.nowUs() + forMs * 1000 };
+    const end = forMs < Infinity && { untilUs: this.options.clock.latestUs() + forMs * 1000 };
     await this.change(volume, id, ({ fenced: before = [], ...row }) => {
       const fenced = before.filter((one) => one.address !== address);
       if (forMs > 0) fenced.push({ address, ...end });

@@ -338,7 +338,7 @@ class VolumeExports implements NbdExports {
     };
     const fence = fenced.find((one) => one.address === address);
     const untilUs = fence === undefined ? 0 : (fence.untilUs ?? Infinity);
-    return { isSet: untilUs > routerParts.context.clock.nowUs(), store };
+    return { isSet: untilUs > routerParts.context.clock.earliestUs(), store };
   }
 
   private async openPoint(granted: Granted): Promise<NbdAttachment> {
