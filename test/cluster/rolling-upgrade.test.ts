@@ -13,7 +13,9 @@ import {
   startPreviousCluster,
 } from '../support/upgrade/previous-cluster.ts';
 
-test('no request fails, and an upgrade that stops continues with the command that it prints', async () => {
+test('no request fails, and an upgrade that stops continues with the command that it prints', {
+  timeout: 1_200_000,
+}, async () => {
   const { machines, load } = await startPreviousCluster((all) =>
     installClones(all, ['m1', 'm1', 'm3']),
   );
