@@ -154,14 +154,23 @@ export class BackupSeries {
     const finished = prefixes.slice(0, prefixes.length - unfinished.length);
     const pinned = pins.map((pin) => this.folder.path + idOf(pin));
     // With a backup that has vanished as its parent, the new one reports why it is full.
-    const vanished = pinned.findLast(
-      (one) => pins.includes(this.ownPins + idOf(one)) && !prefixes.includes(one),
-    );
-    const prefix = finished.findLast((one) => pinned.includes(one)) ?? vanished ?? finished.at(-1);
+    const own = pinned.filter((one) => pins.includes(this.ownPins + idOf(one)));
+    const prefix =
+      finished.findLast((one) => pinned.includes(one)) ??
+      own.findLast((one) => !prefixes.includes(one)) ??
+      finished.at(-1) ??
+      (await this.findWithoutDraft(own));
     if (prefix === undefined) return { id, unfinished };
     const { pin, manifest } = await this.pinOf(prefix);
     const chain = finished.filter((one) => one >= (manifest?.base ?? prefix) && one < prefix);
     return { id, unfinished, parent: { prefix, chain, pin, isOld: manifest === undefined } };
+  }
+
+  /** An interrupted backup has a draft; one that lost its manifest has none. */
+  private async findWithoutDraft(prefixes: readonly string[]): Promise<string | undefined> {
+    for (const prefix of prefixes)
+      if ((await draftPaths(this.store, prefix)).length === 0) return prefix;
+    return undefined;
   }
 
   private isOwn(prefix: string): boolean {
