@@ -33,7 +33,7 @@ export function prepareNewSite(folder: DataFolder, restored: DataFolder, old: Cl
   for (const name of entriesOf(systemFiles, restored.path('secrets')))
     if (machineCertificates.test(name)) fs.rmSync(restored.path('secrets', name));
   const notes = [
-    'The cloud starts anew on this machine alone. Name its empty disks with `up --device`; otherwise the devices are folders in the data folder.',
+    'The cloud starts again on this machine alone. Name its empty disks with `up --device`; otherwise the devices are folders in the data folder.',
     ...dropSettings(folder, restored),
   ];
   const local = 'settings.local.yaml';
