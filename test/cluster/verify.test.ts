@@ -17,7 +17,7 @@ beforeAll(async () => {
 });
 afterAll(() => cloud.remove());
 
-const bodyOf = (mark: string) => Buffer.alloc(6 * 1024 ** 2, `<${mark}>`);
+const bodyOf = (mark: string) => Buffer.alloc(6 * 1024 ** 2, `[${mark}]`);
 const run = (...args: string[]) => pileus([...args, '--data', cloud.data]);
 const odd = 'gone\u001b[2J';
 
@@ -44,7 +44,7 @@ async function swift(
 const filesOf = (mark: string): string[] =>
   fs
     .globSync(join(cloud.data, 'devices/**/blobs/**'))
-    .filter((path) => fs.statSync(path).isFile() && fs.readFileSync(path).includes(`<${mark}>`));
+    .filter((path) => fs.statSync(path).isFile() && fs.readFileSync(path).includes(`[${mark}]`));
 
 test('the damaged objects and ranges are named until they are deleted', async () => {
   await swift('PUT', 'plain');
