@@ -8,7 +8,7 @@ import { problem } from './problem.ts';
 const timeoutMs = 200;
 
 /** The timeout is wall time. A match that got less processor time than this was starved. */
-const starvedMs = 20;
+const starvedMs = timeoutMs / 2;
 const attemptsMax = 5;
 
 /** The minimum cost of a run of JavaScript's engine, which starts a watchdog thread. */
@@ -88,7 +88,7 @@ function runTest(context: Context): boolean {
   for (let attempt = 1; ; attempt++) {
     const startedMs = threadProcessorMs();
     try {
-      return test.runInContext(context, { timeout: timeoutMs }) === true;
+      return test.runInContext(context, { timeout: timeoutMs * attempt }) === true;
     } catch (error) {
       const wasStarved = isTimeout(error) && threadProcessorMs() - startedMs < starvedMs;
       if (!wasStarved || attempt === attemptsMax) throw error;
