@@ -5,7 +5,7 @@
 import * as fs from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { basename, dirname, join } from 'node:path';
-import type { Duplex, Writable } from 'node:stream';
+import type { Duplex, Readable, Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import {
   type Clock,
@@ -50,9 +50,10 @@ export async function saveMemory(
   const half = `${path}.half`;
   const { status } = (await monitor.run('query-status')) as { status: string };
   await monitor.run('stop');
-  const open = () => fs.createWriteStream(half, { mode: 0o600, flush: true });
+  const save = (memory: Readable) =>
+    pipeline(memory, fs.createWriteStream(half, { mode: 0o600, flush: true }));
   try {
-    await streamOut(dirname(path), open, async () => {
+    await streamOut(dirname(path), save, async () => {
       await monitor.run('migrate-set-parameters', { 'max-bandwidth': bandwidthMax });
       await monitor.run('migrate', { uri: `unix:${files.stream}` });
       await untilMigrated(monitor, parts.clock, signal);
@@ -87,7 +88,7 @@ export async function serveMemory(
   const socket = await awaitMemory(monitor, dirname(path), parts.net);
   try {
     const ends = await Promise.allSettled([
-      sendFile(path, socket),
+      sendToQemu(fs.createReadStream(path), socket),
       untilMigrated(monitor, parts.clock, signal).finally(() => socket.destroy()),
     ]);
     // If both failed, the error of reading the file is the cause.
@@ -97,10 +98,10 @@ export async function serveMemory(
   }
 }
 
-/** QEMU may disconnect before the end of the file. Its monitor reports the outcome. */
-async function sendFile(path: string, socket: Socket): Promise<void> {
+/** QEMU may disconnect before the stream has ended. Its monitor reports the outcome. */
+async function sendToQemu(memory: Readable, to: Writable): Promise<void> {
   try {
-    await pipeline(fs.createReadStream(path), socket);
+    await pipeline(memory, to);
   } catch (error) {
     if (!(error instanceof Error && 'code' in error && hangUps.has(error.code))) throw error;
   }
@@ -118,7 +119,7 @@ export async function sendMemory(
   try {
     await streamOut(
       folder,
-      () => to,
+      (memory) => sendToQemu(memory, to),
       async () => {
         await monitor.run('migrate-set-capabilities', {
           // Throttles a guest that dirties memory faster than it can be copied.
@@ -142,7 +143,7 @@ export async function sendMemory(
 /** Passes on QEMU's stream. If both sides fail, the first failure is reported as the cause. */
 async function streamOut(
   folder: string,
-  open: () => Writable,
+  carry: (memory: Readable) => Promise<void>,
   migrate: () => Promise<void>,
 ): Promise<void> {
   const at = join(folder, files.stream);
@@ -152,7 +153,7 @@ async function streamOut(
   const carried = new Promise<void>((resolve, reject) => {
     server.once('connection', (socket) => {
       coming = socket;
-      pipeline(socket, open()).then(resolve, reject);
+      carry(socket).then(resolve, reject);
     });
   });
   try {
