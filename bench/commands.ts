@@ -6,6 +6,7 @@ import { readChartRows, writeCharts } from './cluster/charts.ts';
 import { clusterCommand } from './cluster/cluster-command.ts';
 import { compareRows, renderComparison } from './compare.ts';
 import { type MeasureOptions, measure } from './measure.ts';
+import { metadataCommand } from './metadata/metadata-command.ts';
 import { objectPreset, parsePreset, presetNames, volumePreset } from './presets.ts';
 import { type Row, readResult } from './result.ts';
 import { integerOption, numberOption } from './scale/number-options.ts';
@@ -145,6 +146,7 @@ export function benchProgram(print: (text: string) => void, log: (line: string) 
       ),
   );
   program.addCommand(agingCommand(print, log));
+  program.addCommand(metadataCommand(print, log));
   program.addCommand(
     new Command('show')
       .description('print saved results, with ratios if they have several targets')

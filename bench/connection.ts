@@ -44,10 +44,16 @@ export class Connection {
     });
   }
 
+  /** A header of the latest response. */
+  header(name: string): string | undefined {
+    return this.#reader.header(name);
+  }
+
   #head(request: HttpRequest): string {
     let head = `${request.method} ${request.path} HTTP/1.1\r\nhost: ${this.#url.host}\r\n`;
     for (const name in request.headers) head += `${name}: ${request.headers[name]}\r\n`;
-    if (request.method === 'PUT') head += `content-length: ${request.body?.length ?? 0}\r\n`;
+    if (request.method === 'PUT' || request.method === 'POST')
+      head += `content-length: ${request.body?.length ?? 0}\r\n`;
     return `${head}\r\n`;
   }
 

@@ -1,9 +1,9 @@
 /** Request building and listing parsing for S3 and Swift. */
 import aws4 from 'aws4';
-import type { Session } from './session.ts';
+import type { S3Session, Session } from './session.ts';
 
 export interface HttpRequest {
-  readonly method: 'GET' | 'PUT' | 'DELETE';
+  readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE';
   readonly path: string;
   readonly headers: Record<string, string>;
   readonly body: Buffer | null;
@@ -58,11 +58,10 @@ function swift(session: Extract<Session, { dialect: 'swift' }>, container: strin
 }
 
 /** Uses UNSIGNED-PAYLOAD, because hashing bodies would slow the generator. */
-function s3(session: Extract<Session, { dialect: 's3' }>, container: string): Dialect {
-  const base = `${session.basePath}/${container}`;
+export function signerOf(session: S3Session) {
   const host = new URL(session.origin).host;
   const keys = { accessKeyId: session.accessKey, secretAccessKey: session.secretKey };
-  const sign = (method: HttpRequest['method'], path: string, body?: Buffer): HttpRequest => {
+  return (method: HttpRequest['method'], path: string, body?: Buffer): HttpRequest => {
     const headers: Record<string, string> = { 'X-Amz-Content-Sha256': 'UNSIGNED-PAYLOAD' };
     const signed = aws4.sign(
       { service: 's3', region: session.region, host, method, path, headers },
@@ -74,6 +73,11 @@ function s3(session: Extract<Session, { dialect: 's3' }>, container: string): Di
     const named = Object.fromEntries(sent.map(([name, value]) => [name, String(value)]));
     return { method, path, headers: named, body: body ?? null };
   };
+}
+
+function s3(session: S3Session, container: string): Dialect {
+  const base = `${session.basePath}/${container}`;
+  const sign = signerOf(session);
   return {
     container: (method) => sign(method, base),
     object: (method, name, body) => sign(method, `${base}/${name}`, body),

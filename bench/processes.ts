@@ -65,6 +65,12 @@ function readThreads(pids: Iterable<number>): Map<string, number> {
   return threads;
 }
 
+/** Returns a function that gives the processor seconds since this call, finer than in ticks. */
+export function watchThreads(pids: readonly number[]): () => number {
+  const before = readThreads(pids);
+  return () => [...readThreads(pids)].reduce((sum, [id, s]) => sum + s - (before.get(id) ?? 0), 0);
+}
+
 /** Busy seconds of all processors since boot, including interrupts and steal time. */
 function busyS(): number {
   const fields =

@@ -26,6 +26,7 @@ export class ResponseReader {
   #state: State = 'idle';
   #collect = false;
   #status = 0;
+  #lastHead = '';
   #closes = false;
   #bytes = 0;
   /** The remaining bytes of the body or chunk. */
@@ -36,6 +37,11 @@ export class ResponseReader {
 
   get isIdle(): boolean {
     return this.#state === 'idle';
+  }
+
+  /** A header of the latest response. */
+  header(name: string): string | undefined {
+    return new RegExp(`^${name}: *(.*)`, 'im').exec(this.#lastHead)?.[1];
   }
 
   begin(collect: boolean): void {
@@ -126,6 +132,7 @@ export class ResponseReader {
     if (status < 200) return; // A 1xx response is followed by the final one.
     const fields = `${head.toLowerCase()}\r\n`;
     this.#status = status;
+    this.#lastHead = head;
     this.#closes = fields.startsWith('http/1.0') || fieldOf(fields, 'connection') === 'close';
     const length = fieldOf(fields, 'content-length');
     if (status === 204 || status === 304) this.#expect(0);

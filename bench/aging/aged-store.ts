@@ -6,6 +6,7 @@ import { createDiskImage, kernelNameOf, mountDisk, unmountDisk } from '../../cli
 import { bytesOnDisk, readProcesses, runProgram, withDescendants } from '../processes.ts';
 import { BenchCloud, sessionOf } from '../scale/stores/bench-cloud.ts';
 import type { S3Session } from '../session.ts';
+import { sessionAt } from '../transfers/clients.ts';
 import { findProgram, startMinio } from '../transfers/stores.ts';
 
 export interface StoreRequest {
@@ -75,9 +76,7 @@ export async function startStore(request: StoreRequest): Promise<AgedStore> {
 async function startPeer({ portBase, running }: StoreRequest, folder: string) {
   const options = { layout: 'replicated', tls: undefined, folder, portBase, running } as const;
   const { access, pids } = await startMinio(findProgram('minio', undefined), options);
-  const { endpoint: origin, accessKey, secretKey } = access;
-  const session = { origin, accessKey, secretKey, basePath: '', region: 'us-east-1' };
-  return { session: { ...session, dialect: 's3' } as const, members: [pids] };
+  return { session: sessionAt(access), members: [pids] };
 }
 
 async function startOwn(request: StoreRequest, disk: string) {

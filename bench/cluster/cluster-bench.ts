@@ -7,7 +7,7 @@ import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
 import { isFailure } from '#common';
 import { median } from '../compare.ts';
-import { ownLauncher } from '../scale/stores/bench-cloud.ts';
+import { launcherOf } from '../scale/stores/bench-cloud.ts';
 import { evictFolder } from '../scale/stores/page-cache.ts';
 import { bucketOf, clients } from '../transfers/clients.ts';
 import { findProgram } from '../transfers/stores.ts';
@@ -61,8 +61,7 @@ export async function benchCluster(
   };
   const floor = await startFloor(siteOf('floor'));
   const run = new Run({ ...reporting, network, folder, programs, floor }, options);
-  const launcher = options.checkout ? resolve(options.checkout, 'pileus') : ownLauncher;
-  await run.add(await startMembers(siteOf('pileus'), launcher));
+  await run.add(await startMembers(siteOf('pileus'), launcherOf(options.checkout)));
   for (const [name, { program, start }] of Object.entries(peers)) {
     if (options.stores?.includes(name) === false) continue;
     try {

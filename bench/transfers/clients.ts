@@ -1,4 +1,5 @@
 /** The command lines with which real S3 clients copy a folder to a bucket and back. */
+import type { S3Session } from '../session.ts';
 
 export interface S3Access {
   readonly endpoint: string;
@@ -28,6 +29,10 @@ export interface Client {
 }
 
 export const bucketOf = ({ bucket = 'transfers' }: S3Access): string => bucket;
+
+export function sessionAt({ endpoint: origin, accessKey, secretKey }: S3Access): S3Session {
+  return { dialect: 's3', origin, accessKey, secretKey, basePath: '', region: 'us-east-1' };
+}
 
 /** The clients get no other environment, so they find no configuration or credentials. */
 export function clientEnvironment(access: S3Access, home: string): Record<string, string> {

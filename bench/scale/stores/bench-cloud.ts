@@ -1,6 +1,6 @@
 /** A storage-only cloud that a benchmark starts, stops and kills, from any checkout. */
 import * as fs from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { Failure, pollUntil, systemClock } from '#common';
 import { signalPid } from '#common/system/processes';
 import { type ToolResult, tryTool } from '#common/system/tools';
@@ -10,6 +10,9 @@ import { readProcesses, withDescendants } from '../../processes.ts';
 import type { S3Session } from '../../session.ts';
 
 export const ownLauncher = join(import.meta.dirname, '../../../pileus');
+
+export const launcherOf = (checkout: string | undefined): string =>
+  checkout === undefined ? ownLauncher : resolve(checkout, 'pileus');
 
 export interface BenchCloudOptions {
   readonly data: string;

@@ -1,14 +1,24 @@
 /** A fixed number of S3 requests, each of which must succeed with the expected content. */
+import { hash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure, isFailure } from '#common';
 import { Connection } from '../../connection.ts';
-import { dialectOf, type HttpRequest } from '../../dialect.ts';
+import { dialectOf, type HttpRequest, signerOf } from '../../dialect.ts';
 import type { S3Session } from '../../session.ts';
 
 export interface ObjectName {
   readonly bucket: string;
   readonly key: string;
 }
+
+export interface Version {
+  readonly key: string;
+  readonly versionId?: string | undefined;
+}
+
+/** The benchmarks' own names contain no XML entities. */
+export const textsOf = (xml: string, tag: string): string[] =>
+  [...xml.matchAll(new RegExp(`<${tag}>([^<]+)<`, 'g'))].map(([, text = '']) => text);
 
 const refusalsMax = 60;
 
@@ -29,8 +39,36 @@ export class S3Client {
     await this.#send(dialectOf(this.#session, bucket).object('PUT', key, body));
   }
 
-  async delete({ bucket, key }: ObjectName): Promise<void> {
-    await this.#send(dialectOf(this.#session, bucket).object('DELETE', key));
+  /** The version has no ID in a bucket without versioning. */
+  async putVersion(name: ObjectName, body: Buffer): Promise<ObjectName & Version> {
+    await this.put(name, body);
+    return { ...name, versionId: this.#connection.header('x-amz-version-id') };
+  }
+
+  async delete({ bucket, key, versionId }: ObjectName & Version): Promise<void> {
+    const query = versionId === undefined ? '' : `?versionId=${encodeURIComponent(versionId)}`;
+    await this.#send(dialectOf(this.#session, bucket).object('DELETE', `${key}${query}`));
+  }
+
+  /** One DeleteObjects request, which takes up to 1,000. */
+  async deleteMany(bucket: string, versions: readonly Version[]): Promise<void> {
+    const objects = versions.map(({ key, versionId }) => {
+      const version = versionId === undefined ? '' : `<VersionId>${versionId}</VersionId>`;
+      return `<Object><Key>${key}</Key>${version}</Object>`;
+    });
+    const xml = `<Delete><Quiet>true</Quiet>${objects.join('')}</Delete>`;
+    const [code] = textsOf(await this.call('POST', `${bucket}?delete=`, xml), 'Code');
+    if (code === undefined) return;
+    const message = `DeleteObjects in ${bucket} failed with ${code}. See the store's log`;
+    throw new Failure('invalid', 'bench-request', message);
+  }
+
+  /** Any request on a bucket. `path` begins with its name. */
+  async call(method: HttpRequest['method'], path: string, xml?: string): Promise<string> {
+    const body = xml === undefined ? undefined : Buffer.from(xml);
+    const request = signerOf(this.#session)(method, `${this.#session.basePath}/${path}`, body);
+    if (body !== undefined) request.headers['content-md5'] = hash('md5', body, 'base64');
+    return `${await this.#send(request)}`;
   }
 
   /** Repeats a request after a 503, as SDKs do. Returns how often that was needed. */

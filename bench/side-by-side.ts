@@ -1,0 +1,29 @@
+/** The options and the ending that `bench metadata` and `bench disks` share. */
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import type { Command } from 'commander';
+import type { Verdict } from './ratios.ts';
+import { integerOption } from './scale/number-options.ts';
+
+export interface PlaceOptions {
+  readonly folder: string;
+  readonly portBase: number;
+  readonly programs?: string;
+  readonly checkout?: string;
+  readonly json?: string;
+}
+
+export const placeOptions = (command: Command): Command =>
+  command
+    .option('--programs <dir>', 'folder to search for other programs before PATH')
+    .option('--checkout <dir>', 'measure this checkout of Pileus instead')
+    .option('--folder <dir>', 'folder for the temporary stores', tmpdir())
+    .option('--port-base <n>', 'first of 100 ports', integerOption(1024, 64_000), 18_000)
+    .option('--json <file>', 'write the result to this file');
+
+/** Saves the rows, sets the exit status, and returns the text to print. */
+export function conclude(options: PlaceOptions, rows: readonly object[], verdict: Verdict): string {
+  if (options.json !== undefined) fs.writeFileSync(options.json, JSON.stringify({ options, rows }));
+  if (!verdict.isMet) process.exitCode = 1;
+  return verdict.text.trimEnd();
+}
