@@ -17,6 +17,7 @@ import type { RecodeQueue } from './recoding/recode-queue.ts';
 import type { RegionHooks } from './regions/region-hooks.ts';
 import type { ObjectSettings } from './settings.ts';
 import type { ShardMaps } from './shards/shard-maps.ts';
+import type { DeletionGroups } from './versions/deletion-groups.ts';
 import type { UnfinishedChanges } from './versions/unfinished-changes.ts';
 import type { Headroom } from './walker/headroom.ts';
 
@@ -41,6 +42,7 @@ export interface ObjectContext {
   readonly headroom: Headroom;
   readonly unfinished: UnfinishedChanges;
   readonly locks: Locks;
+  readonly deletions: DeletionGroups;
   readonly listings: ListingQueue;
   readonly regions: RegionHooks;
   /** The budget of `spareBodyBytes`, shared between accounts. */

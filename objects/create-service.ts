@@ -49,6 +49,7 @@ import { ShardedTables } from './shards/sharded-tables.ts';
 import { withStagedBody } from './stage-body.ts';
 import { createUploads } from './uploads/uploads.ts';
 import { finishChanges } from './versions/change-versions.ts';
+import { DeletionGroups } from './versions/deletion-groups.ts';
 import { UnfinishedChanges } from './versions/unfinished-changes.ts';
 import { type Devices, Headroom } from './walker/headroom.ts';
 import { createWorkIndex } from './work-index.ts';
@@ -157,6 +158,7 @@ export function createObjectService(input: ObjectServiceOptions): ObjectService 
     headroom: new Headroom(input.devices ?? (() => []), clock),
     unfinished,
     locks: threads === undefined ? new KeyedLocks() : new ThreadLocks(threads, 'objects'),
+    deletions: new DeletionGroups(),
     listings: new ListingQueue(clock),
     regions: new RegionHooks(options.random),
     spareBodyMemory: new Shares(settings.spareBodyBytes),

@@ -15,7 +15,6 @@ import { regionsOf } from './regions/bucket-regions.ts';
 import { deleteInBackground, isBackground } from './regions/stamps/background-deletions.ts';
 import { replaceUnversioned } from './replace-unversioned.ts';
 import { objectRef } from './rows/tables.ts';
-import { deleteVersion } from './versions/delete-version.ts';
 import { putReplicaMarker } from './versions/put-replica.ts';
 import { putMarker } from './versions/put-version.ts';
 import { versioningOf } from './versions/versioning.ts';
@@ -40,7 +39,7 @@ export async function deleteObject(
       return await context.cache.writing(now.container, () => {
         if (isBackground(options) && regionsOf(now.container) !== undefined)
           return deleteInBackground(context, now, options);
-        if (!makesMarker) return deleteVersion(context, now, options);
+        if (!makesMarker) return context.deletions.delete(context, now, options);
         return options.replicaOf === undefined
           ? putMarker(context, { ...options, ...now })
           : putReplicaMarker(context, { ...options, ...now }, options.replicaOf);

@@ -1,6 +1,6 @@
 /** Deletions of versions, and Swift's deletions that leave no delete marker. */
 
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { defaultsOf, Failure, seededRandom, silentLogger, VirtualClock } from '#common';
 import { withCode } from '#common/testing/failures';
 import { createObjectService } from '../create-service.ts';
@@ -38,6 +38,10 @@ async function start(versioning: 'enabled' | 'suspended') {
         () => true,
         () => false,
       ),
+    versionIds: async () =>
+      (await service.containers.listVersions(container, { limit: 100 })).entries.map(
+        (entry) => 'versionId' in entry && entry.versionId,
+      ),
     /** Of objects and versions. */
     rowCount: () =>
       [...cluster.rows]
@@ -53,6 +57,42 @@ test('a deletion whose condition fails changes nothing', async () => {
       withCode('condition-failed'),
     );
   expect(await isCurrent()).toBe(true);
+});
+
+test('concurrent deletions of versions share one commit, and each has its own answer', async () => {
+  const { put, remove, cluster, versionIds } = await start('enabled');
+  const [kept, first, second] = [await put(), await put(), await put()];
+  const [{ versionId: marker = '' }, unknown] = [await remove(), 'f'.repeat(32)];
+  const update = vi.spyOn(cluster.tables, 'update');
+  const ids = [marker, unknown, first, second, first];
+  expect(await Promise.all(ids.map((versionId) => remove({ versionId })))).toEqual([
+    { versionId: marker, existed: true, deleteMarker: true },
+    { versionId: unknown, existed: false },
+    { versionId: first, existed: true },
+    { versionId: second, existed: true },
+    { versionId: first, existed: false },
+  ]);
+  expect(update.mock.calls.filter(([{ table }]) => table === 'object')).toHaveLength(1);
+  expect(await versionIds()).toEqual([kept]);
+});
+
+test("a deletion gains nothing from a concurrent one's bypass, and fails no other", async () => {
+  const { put, remove, versionIds } = await start('enabled');
+  const locked = { system: { 'lock-mode': 'GOVERNANCE', 'lock-until': '9999999999' } };
+  const [bypassed, kept, plain, unmatched] = [
+    await put(locked),
+    await put(locked),
+    await put(),
+    await put(),
+  ];
+  const results = await Promise.allSettled([
+    remove({ versionId: bypassed, bypassGovernance: true }),
+    remove({ versionId: unmatched, bypassGovernance: true, conditions: { ifMatch: ['other'] } }),
+    remove({ versionId: kept }),
+    remove({ versionId: plain }),
+  ]);
+  expect(results.map(({ status }) => status === 'fulfilled')).toEqual([true, false, false, true]);
+  expect(await versionIds()).toEqual([unmatched, kept]);
 });
 
 test('a hidden name stays hidden while it has versions, and then leaves no row', async () => {

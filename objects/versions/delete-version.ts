@@ -2,7 +2,7 @@
 import { checkDeletion } from '../conditions.ts';
 import type { ObjectContext } from '../context.ts';
 import type { DeleteOptions, DeleteOutcome, ObjectRef } from '../object-service.ts';
-import { changeVersions, type Decision } from './change-versions.ts';
+import { changeVersions, type Decision, type VersionChange } from './change-versions.ts';
 import { overrideOf } from './check-locks.ts';
 import { checkDeletionRule } from './deletion-rule.ts';
 import type { NameVersions } from './name-versions.ts';
@@ -15,7 +15,6 @@ export function deleteVersion(
   options: DeleteOptions,
 ): Promise<DeleteOutcome> {
   const { versionId, conditions, leaves } = options;
-  const override = overrideOf(options);
   return changeVersions<DeleteOutcome>(context, ref, async (versions, top) => {
     const found = versionId === undefined ? undefined : await versions.find(versionId);
     // In Swift, `null` means the current version unless a noncurrent `null` version exists.
@@ -28,19 +27,31 @@ export function deleteVersion(
     await checkDeletionRule(versions, options, { found, top });
     if (found === undefined) return { answer: outcome(options, false) };
     if (conditions !== undefined) checkDeletion(conditions, found.info, false);
-    const answer = {
-      ...outcome(options, true),
-      ...(found.version.kind === 'marker' ? { deleteMarker: true } : {}),
-    };
-    const stays =
-      top !== undefined &&
-      top.version.order !== found.version.order &&
-      top.version.kind !== 'absence';
-    const isCovered = leaves === 'nothing' || top?.version.kind === 'absence';
-    const next = stays ? { top } : await topWithout(versions, { gone: found, isCovered });
-    return next && { answer, change: { ...next, deleted: [found], frees: true, override } };
+    const change = await withoutVersions(versions, top, [found], options);
+    return change && { answer: outcomeOf(options, found), change };
   });
 }
+
+/** The change that deletes these versions. Undefined after a race. */
+export async function withoutVersions(
+  versions: NameVersions,
+  top: VersionRow | undefined,
+  deleted: readonly Entry[],
+  options: DeleteOptions,
+): Promise<VersionChange | undefined> {
+  const stays = top !== undefined && !isAmong(deleted, top) && top.version.kind !== 'absence';
+  const isCovered = options.leaves === 'nothing' || top?.version.kind === 'absence';
+  const next = stays ? { top } : await topWithout(versions, { deleted, isCovered });
+  return next && { ...next, deleted, frees: true, override: overrideOf(options) };
+}
+
+export function outcomeOf(options: DeleteOptions, found: Entry | undefined): DeleteOutcome {
+  const done = outcome(options, found !== undefined);
+  return found?.version.kind === 'marker' ? { ...done, deleteMarker: true } : done;
+}
+
+const isAmong = (entries: readonly Entry[], { version }: Entry): boolean =>
+  entries.some((entry) => entry.version.order === version.order);
 
 /**
  * Leaves the name without a current version. A current `null` version is deleted, unless it
@@ -56,23 +67,18 @@ async function hideCurrent(
   const answer = outcome(options, versions.live !== undefined);
   if (top?.version.kind !== 'object') return { answer };
   const isKept = versions.live === undefined && isLocked(top.info, versions.context.clock);
-  const removed = top.version.isNull && !isKept ? top : undefined;
-  const next = await topWithout(versions, { gone: removed, isCovered: true });
-  return (
-    next && {
-      answer,
-      change: { ...next, deleted: removed === undefined ? [] : [removed], frees: true },
-    }
-  );
+  const deleted = top.version.isNull && !isKept ? [top] : [];
+  const next = await topWithout(versions, { deleted, isCovered: true });
+  return next && { answer, change: { ...next, deleted, frees: true } };
 }
 
 /** The newest remaining version, or an absence if `isCovered`. Undefined after a race. */
 async function topWithout(
   versions: NameVersions,
-  { gone, isCovered }: { readonly gone: Entry | undefined; readonly isCovered: boolean },
+  { deleted, isCovered }: { readonly deleted: readonly Entry[]; readonly isCovered: boolean },
 ): Promise<{ readonly top: Entry | undefined } | undefined> {
   const newest = await versions.first(
-    ({ version }) => version.kind !== 'absence' && version.order !== gone?.version.order,
+    (row) => row.version.kind !== 'absence' && !isAmong(deleted, row),
   );
   if (newest?.version.kind !== 'object') return { top: newest };
   if (isCovered) {
