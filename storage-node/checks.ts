@@ -88,6 +88,11 @@ export function checkScan(request: ScanRequest): void {
   if (request.until !== undefined) checkText(request.until, sortBytesMax, 'until');
   if (!Number.isInteger(request.limit) || request.limit < 1 || request.limit > scanRowsMax)
     throw badRequest(`The scan limit must be 1 to ${scanRowsMax}`, { limit: request.limit });
+  if (request.sparse === undefined) return;
+  // A text that is longer than any key merely matches nothing.
+  checkText(request.sparse.prefix, scanBytesMax, 'prefix');
+  checkText(request.sparse.delimiter, scanBytesMax, 'delimiter');
+  checkUint32(request.sparse.tombstonesMax, 'tombstonesMax');
 }
 
 export function checkBlobKey(key: BlobKey): void {

@@ -29,6 +29,19 @@ export function count(sums: Sums, sort: string, row: CountedRow, sign: 1 | -1): 
   sums.high = (sums.high + sign * high) >>> 0;
 }
 
+/** A tombstone that a sparse scan omits, which counts as a row. */
+export function sumsOfOmitted(sort: string, version: Version): Sums {
+  const { low, high } = lanesOfRow(sort, version);
+  return { rows: 1, bytes: 0, low, high };
+}
+
+export function addSums(to: Sums, added: Readonly<Sums>): void {
+  to.rows += added.rows;
+  to.bytes += added.bytes;
+  to.low = (to.low + added.low) >>> 0;
+  to.high = (to.high + added.high) >>> 0;
+}
+
 export interface DigestLanes {
   readonly low: number;
   readonly high: number;

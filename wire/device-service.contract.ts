@@ -259,6 +259,17 @@ function scanContract(use: () => DeviceService): void {
     expect(last.aggregate).toEqual(await use().aggregate('objects', 'p', 7));
   });
 
+  test('omit tombstones and the rest of a common prefix if they are sparse', async () => {
+    for (const sort of ['a', 'a/b']) await use().acceptRow(writeOf(sort, at(3), tombstoneFields));
+    for (const sort of ['a/c', 'a/d']) await use().acceptRow(writeOf(sort, at(3)));
+    const sparse = { prefix: 'a', delimiter: '/', tombstonesMax: 1 };
+    expect(await use().scanRows({ ...partition, limit: 9, sparse })).toMatchObject({
+      rows: [{ sort: 'a\u0000' }, { sort: 'a/b', deleted: true }, { sort: 'a/c' }],
+      more: false,
+      omitted: { rows: 1, digest: expect.stringMatching(/^(?!0+$)\w{16}$/) },
+    });
+  });
+
   test('include tombstones, and omit bodies', async () => {
     await use().acceptRow(writeOf('a', at(3), { body: patterned(50, 1) }));
     await use().acceptRow(writeOf('b', at(3), tombstoneFields));

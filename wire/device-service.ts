@@ -17,6 +17,7 @@
 
 import type { DeviceScanReply, DeviceScanRequest, PartitionName } from './device-scan.ts';
 import type { DiskStatus } from './disk-status.ts';
+import type { SparseScan } from './sparse-scan.ts';
 import type { Version } from './versions.ts';
 
 export interface RowKey {
@@ -105,8 +106,10 @@ export interface ScanRequest extends PartitionName {
   /** The exclusive end. */
   readonly until?: string;
   readonly reverse?: boolean;
-  /** 1 to `scanRowsMax`, counting tombstones. */
+  /** 1 to `scanRowsMax`, counting the tombstones that are returned. */
   readonly limit: number;
+  /** A device of release 0.5 or earlier ignores this. */
+  readonly sparse?: SparseScan | undefined;
   readonly fence?: Fence | undefined;
 }
 
@@ -114,8 +117,10 @@ export interface ScanPage {
   /** In order, tombstones included, without bodies. */
   readonly rows: readonly Row[];
   readonly more: boolean;
-  /** The aggregate in this scan's snapshot. */
+  /** The aggregate in this scan's snapshot. That of a sparse scan may have `noDigest`. */
   readonly aggregate: Aggregate;
+  /** Only of a sparse scan: the digest of the omitted tombstones, and their number as `rows`. */
+  readonly omitted?: Aggregate;
 }
 
 /** A device's totals and digest for one partition key. */

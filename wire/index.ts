@@ -17,5 +17,6 @@ export { type DeviceServer, type ServeParts, serveDevices } from './server/serve
 export type { RingEpochs } from './server/session.ts';
 export * from './settings.ts';
 export * from './slices.ts';
+export * from './sparse-scan.ts';
 export { isProtocolRefused, nodeServerName, type TlsIdentity } from './tls.ts';
 export * from './versions.ts';

@@ -199,7 +199,7 @@ describe('list', () => {
   });
 });
 
-describe('after deletions', () => {
+describe('after deletions, on a device that returns all tombstones', () => {
   const deleted = Array.from({ length: 2_000 }, (_, at) => `day/${String(at).padStart(4, '0')}`);
 
   async function withTombstones(live: readonly string[]) {
@@ -207,7 +207,9 @@ describe('after deletions', () => {
     const cluster = world.cluster();
     for (const sort of deleted) await cluster.tables.delete({ ...where, sort });
     await fill(cluster, live);
-    const { calls } = world.device(0);
+    const { calls, service } = world.device(0);
+    const scanRows = service.scanRows.bind(service);
+    service.scanRows = (request) => scanRows({ ...request, sparse: undefined });
     const list = async (request: Omit<ListRequest, 'table' | 'partition'>) => {
       calls.clear();
       const page = await cluster.tables.list({ ...where, ...request });

@@ -1,17 +1,19 @@
 /**
- * Listings with prefix, delimiter, markers and direction. A common prefix is skipped by a seek.
+ * Listings with prefix, delimiter, markers and direction. The scans are sparse: devices omit
+ * tombstones and seek past common prefixes.
  *
- * Each scan grows by the tombstones seen since the last seek. A run of tombstones therefore takes
- * few scans whatever the listing's limit, and at most as many rows again are read needlessly.
+ * Where they cannot, the listing seeks by itself, and each scan grows by the tombstones returned
+ * since the last seek. A run of tombstones therefore takes few scans whatever the listing's limit.
  */
 import { afterPrefix, compareUtf8 } from '#common';
-import { type Row, type ScanRequest, scanRowsMax } from '#wire';
+import { commonPrefixOf, type Row, type ScanRequest, scanRowsMax } from '#wire';
 import type { ListEntry, ListPage, ListRequest } from '../tables.ts';
 import type { QuorumPage } from './quorum-scan.ts';
+import { allTombstones } from './sparse-pages.ts';
 
 export type ScanPages = (request: ScanRequest) => Promise<QuorumPage>;
 
-// With a delimiter a whole page may collapse into one prefix, so pages start small and grow.
+// Unless devices seek, a whole page may collapse into one prefix, so pages start small and grow.
 const groupedRowsMin = 64;
 const rowsMin = 16;
 
@@ -27,7 +29,8 @@ export async function listRows(
 ): Promise<ListPage> {
   const walk = new ListingWalk(request);
   const { skippedMax = Number.POSITIVE_INFINITY } = request;
-  let rowsMax = groupedRowsMin;
+  let rowsMax = scanRowsMax;
+  let omitted = 0;
   let skippedAtSeek = 0;
   for (;;) {
     const needed = walk.missing;
@@ -40,12 +43,14 @@ export async function listRows(
       ...walk.range,
       limit: Math.min(scanRowsMax, Math.max(limit, rowsMin) + walk.skipped - skippedAtSeek),
     });
-    const seeking = walk.take(page.rows);
-    rowsMax = seeking ? groupedRowsMin : rowsMax * 2;
-    if (walk.full || walk.ended || !page.more) return walk.page();
+    const end = walk.take(page.rows);
+    const isGrouped = walk.devicesSeek && page.omitted !== undefined;
+    rowsMax = end === 'row' || isGrouped ? rowsMax * 2 : groupedRowsMin;
+    omitted += page.omitted ?? 0;
+    if (walk.full || walk.ended || (!page.more && end !== 'cut')) return walk.page();
     const last = page.rows.at(-1);
-    if (seeking) skippedAtSeek = walk.skipped;
-    else if (walk.skipped >= skippedMax && last !== undefined)
+    if (end !== 'row') skippedAtSeek = walk.skipped;
+    else if (walk.skipped + omitted >= skippedMax && last !== undefined)
       return { ...walk.page(), more: true, stoppedAfter: last.sort };
   }
 }
@@ -53,8 +58,11 @@ export async function listRows(
 class ListingWalk {
   ended = false;
   skipped = 0;
+  /** False once the first row of a common prefix was one that the request skips. */
+  devicesSeek = true;
   private readonly request: ListRequest;
   private readonly prefix: string;
+  private readonly delimiter: string;
   private readonly reverse: boolean;
   private readonly entries: ListEntry[] = [];
   private readonly until: string | undefined;
@@ -63,6 +71,7 @@ class ListingWalk {
   constructor(request: ListRequest) {
     this.request = request;
     this.prefix = request.prefix ?? '';
+    this.delimiter = request.delimiter ?? '';
     this.reverse = request.reverse === true;
     this.position = this.reverse ? reverseStart(request) : forwardStart(request);
     this.until = this.reverse ? request.endMarker : forwardEnd(request);
@@ -77,27 +86,37 @@ class ListingWalk {
     return this.missing <= 0;
   }
 
-  get range(): Pick<ScanRequest, 'from' | 'inclusive' | 'until' | 'reverse'> {
+  get range(): Pick<ScanRequest, 'from' | 'inclusive' | 'until' | 'reverse' | 'sparse'> {
+    const delimiter = this.devicesSeek ? this.delimiter : '';
     return {
+      sparse: { prefix: this.prefix, delimiter, tombstonesMax: allTombstones },
       ...this.position,
       ...(this.until === undefined ? {} : { until: this.until }),
       ...(this.reverse ? { reverse: true } : {}),
     };
   }
 
-  /** True if the page ended inside a common prefix, which the next scan seeks past. */
-  take(rows: readonly Row[]): boolean {
+  /**
+   * Returns how the page ended: with a row, inside a common prefix that the next scan seeks past,
+   * or cut short because the devices have skipped rows that the listing needs.
+   */
+  take(rows: readonly Row[]): 'row' | 'prefix' | 'cut' {
     let group: string | undefined;
     for (const row of rows) {
-      if (this.full || this.ended) return false;
+      if (this.full || this.ended) return 'row';
       if (group !== undefined && row.sort.startsWith(group)) continue;
       group = this.takeRow(row);
+      if (group === undefined && this.devicesSeek && !row.deleted && this.groupOf(row.sort)) {
+        this.devicesSeek = false;
+        this.position = exclusive(row.sort);
+        return 'cut';
+      }
     }
     const last = rows.at(-1);
-    if (last === undefined) return false;
+    if (last === undefined) return 'row';
     const inside = group !== undefined && last.sort.startsWith(group);
     this.position = inside && group !== undefined ? this.past(group) : exclusive(last.sort);
-    return inside;
+    return inside ? 'prefix' : 'row';
   }
 
   page(): ListPage {
@@ -124,11 +143,7 @@ class ListingWalk {
   }
 
   private groupOf(sort: string): string | undefined {
-    const { delimiter } = this.request;
-    if (delimiter === undefined || delimiter === '') return undefined;
-    const index = sort.indexOf(delimiter, this.prefix.length);
-    if (index < 0 || sort.lastIndexOf('\0', index) >= 0) return undefined;
-    return sort.slice(0, index + delimiter.length);
+    return commonPrefixOf(sort, { prefix: this.prefix, delimiter: this.delimiter });
   }
 
   private past(group: string): Position {

@@ -8,11 +8,15 @@
  *    majority is settled.
  * 3. If many rows are unsettled, the remaining replicas scan too, which outvotes a stale one.
  * 4. The rest, mostly writes in flight, are settled by individual quorum reads.
+ *
+ * Sparse pages are merged only with those that omit the same tombstones. Without a majority of
+ * such pages, the scan is repeated and omits fewer.
  */
 import { assert, compareUtf8 } from '#common';
 import {
   type Aggregate,
   compareVersions,
+  noDigest,
   type Row,
   type ScanPage,
   type ScanRequest,
@@ -25,6 +29,7 @@ import type { Replica } from '../replica.ts';
 import { noBytes } from './row-key.ts';
 import type { RowReader } from './row-reader.ts';
 import type { RowRepair } from './row-repair.ts';
+import { comparablePages, firstWrongSkip, narrowed } from './sparse-pages.ts';
 
 export interface QuorumPage {
   /** In order, tombstones included. Never empty if `more` is set. */
@@ -32,6 +37,8 @@ export interface QuorumPage {
   readonly more: boolean;
   /** A majority holds only tombstones under the whole partition key. */
   readonly isEmpty?: boolean;
+  /** The number of tombstones left out. Undefined if the devices did not scan sparsely. */
+  readonly omitted?: number | undefined;
 }
 
 /** With more unsettled rows than this, the remaining replicas scan too. */
@@ -83,8 +90,8 @@ export class QuorumScan {
   private agreed(request: ScanRequest, leader: ReplicaAnswer<ScanPage>): QuorumPage {
     this.moving.delete(nameOf(request));
     this.core.counters.listings.inc({ way: 'digest' });
-    const { rows, more, aggregate } = leader.value;
-    return { rows, more, isEmpty: aggregate.rows === 0 };
+    const { rows, more, aggregate, omitted } = leader.value;
+    return { rows, more, isEmpty: aggregate.rows === 0, omitted: omitted?.rows };
   }
 
   private remember(name: string): void {
@@ -141,21 +148,28 @@ export class QuorumScan {
     assert(majorityPages.length >= majority, 'a quorum has scanned');
     this.core.counters.listings.inc({ way: 'merge' });
     this.remember(nameOf(request));
-    let pages = majorityPages;
+    let answers = majorityPages;
+    let pages = comparablePages(answers);
     let merge = mergePages(pages, request.reverse === true, majority);
-    if (merge.unsettled.length > unsettledFewMax && unasked.length > 0) {
+    const isContested = pages.length < majority || merge.unsettled.length > unsettledFewMax;
+    if (isContested && unasked.length > 0) {
       const graceMs = Math.max(...unasked.map((replica) => replica.graceMs));
       const rest = await this.scan(request, unasked, unasked.length, graceMs);
-      pages = pages.concat(rest.answers);
+      answers = answers.concat(rest.answers);
+      pages = comparablePages(answers);
       merge = mergePages(pages, request.reverse === true, majority);
     }
+    if (pages.length < majority) return this.page(narrowed(request, answers, majority));
     for (const { sort, device } of merge.stale)
       this.repair.later(
         { table: request.table, partition: request.partition, sort, hash: request.hash },
         device,
       );
     await this.settle(request, merge);
-    return { rows: merge.rows, more: pages.some(({ value }) => value.more) };
+    const omitted = pages[0]?.value.omitted?.rows;
+    const last = firstWrongSkip(request, pages, merge.rows);
+    if (last >= 0) return { rows: merge.rows.slice(0, last + 1), more: true, omitted };
+    return { rows: merge.rows, more: pages.some(({ value }) => value.more), omitted };
   }
 
   private async settle(request: ScanRequest, merge: Merge): Promise<void> {
@@ -189,6 +203,7 @@ function confirmed(
   aggregates: readonly ReplicaAnswer<Aggregate>[],
   majority: number,
 ): boolean {
+  if (leader.value.aggregate.digest === noDigest) return majority === 1;
   let agreeing = 1;
   for (const { device, value } of aggregates)
     if (device !== leader.device && value.digest === leader.value.aggregate.digest) agreeing += 1;

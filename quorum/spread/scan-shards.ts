@@ -29,10 +29,14 @@ export async function scanShards(
     );
   };
   const { leaving } = spread;
+  // While rows move, a tombstone in one shard may hide an older copy in another.
+  const range = leaving === undefined ? request : { ...request, sparse: undefined };
   const before =
-    leaving === undefined ? [] : await pagesOf(beyond(request, leaving.after), leaving.partitions);
-  const now = await pagesOf(request, spread.partitions);
-  return joinPages(before.concat(now), request.reverse === true);
+    leaving === undefined ? [] : await pagesOf(beyond(range, leaving.after), leaving.partitions);
+  const now = await pagesOf(range, spread.partitions);
+  const counts = now.flatMap(({ omitted }) => omitted ?? []);
+  const omitted = counts.length === 0 ? undefined : counts.reduce((a, b) => a + b);
+  return { ...joinPages(before.concat(now), request.reverse === true), omitted };
 }
 
 /** Names are hashed, so a shard rarely exceeds its share by three standard deviations. */

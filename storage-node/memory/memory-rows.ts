@@ -2,6 +2,7 @@
 
 import {
   type Aggregate,
+  commonPrefixOf,
   type PartitionName,
   type Row,
   type RowKey,
@@ -13,7 +14,7 @@ import {
   type Version,
 } from '#wire';
 import { scanBytesMax } from '../checks.ts';
-import { aggregateOf, count, emptySums, type Sums } from '../digest.ts';
+import { addSums, aggregateOf, count, emptySums, type Sums, sumsOfOmitted } from '../digest.ts';
 import { MemoryFeed } from './memory-feed.ts';
 import { SortedNames } from './sorted-names.ts';
 
@@ -145,15 +146,29 @@ export class MemoryRows {
     const rows: Row[] = [];
     let bytes = 0;
     let more = false;
+    const { sparse } = request;
+    const omitted = emptySums();
+    let group: string | undefined;
     for (const sort of sorts.walk(request)) {
+      if (!sort.startsWith(sparse?.prefix ?? '') || (group && sort.startsWith(group))) continue;
       more = rows.length >= request.limit || bytes >= scanBytesMax;
       if (more) break;
       const row = registers.get(sort)?.row;
       if (row === undefined) continue;
+      if (row.deleted && omitted.rows < (sparse?.tombstonesMax ?? 0)) {
+        addSums(omitted, sumsOfOmitted(sort, row.version));
+        continue;
+      }
+      if (!row.deleted) group = sparse && commonPrefixOf(sort, sparse);
       rows.push(withoutBody(row));
       bytes += row.meta.length;
     }
-    return { rows, more, aggregate: aggregateOf(sums) };
+    return {
+      rows,
+      more,
+      aggregate: aggregateOf(sums),
+      ...(sparse && { omitted: aggregateOf(omitted) }),
+    };
   }
 }
 

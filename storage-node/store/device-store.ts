@@ -178,7 +178,7 @@ export class DiskDevice implements DeviceStore {
     this.checkReadable();
     this.parts.refill.check();
     const { pacer, scans, rows } = this.parts;
-    return pacer.pace(request.limit, () => scans.within(() => rows.scan(request)));
+    return pacer.pace(request.limit, () => rows.scans.scan(request, scans));
   }
 
   async aggregate(

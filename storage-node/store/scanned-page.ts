@@ -11,10 +11,17 @@ const decodedAtOnce = 256;
 /** Loads a row whose metadata is in the log. `row` is undefined for a corrupt entry. */
 export type LoadRowFromLog = (sort: string, row: RowState | undefined) => Promise<Row>;
 
+/** Sees the entries in order. */
+export interface RowFilter {
+  /** True if the entry is not even decoded. */
+  skips(sort: string): boolean;
+  omits(sort: string, row: Pick<Row, 'deleted' | 'version'>): boolean;
+}
+
 export class ScannedPage {
   readonly rows: Row[] = [];
   full = false;
-  private readonly limit: number;
+  limit: number;
   private readonly prefixLength: number;
   private readonly prefixSum: number;
   private readonly rowBehind: LoadRowFromLog;
@@ -28,23 +35,26 @@ export class ScannedPage {
     this.rowBehind = rowBehind;
   }
 
-  take(entries: readonly IndexEntry[]): void {
+  take(entries: readonly IndexEntry[], filter?: RowFilter): void {
     for (let at = 0; at < entries.length; at += decodedAtOnce) {
       const group = entries.slice(at, at + decodedAtOnce);
       const values = new RowEntries(group.map(([, text]) => text));
       for (let index = 0; index < group.length; index++) {
         this.full = this.rows.length === this.limit || this.bytes >= scanBytesMax;
         if (this.full) return;
-        this.add(values, index, group[index]?.[0] ?? '');
+        const sort = group[index]?.[0].slice(this.prefixLength) ?? '';
+        if (filter?.skips(sort) !== true) this.add(values, index, sort, filter);
       }
     }
   }
 
-  private add(values: RowEntries, index: number, name: string): void {
-    const sort = name.slice(this.prefixLength);
+  private add(values: RowEntries, index: number, sort: string, filter?: RowFilter): void {
     const keySum = sumOfKey(sort, this.prefixSum);
     const row = values.row(index, keySum, sort);
-    if (row === undefined) this.addBehind(sort, values.state(index, keySum));
+    const state = row === undefined ? values.state(index, keySum) : undefined;
+    const intact = row ?? state;
+    if (intact !== undefined && filter?.omits(sort, intact) === true) return;
+    if (row === undefined) this.addBehind(sort, state);
     else {
       this.bytes += row.meta.length;
       this.rows.push(row);
@@ -65,6 +75,6 @@ export class ScannedPage {
 
   /** Until this resolves, `rows` has holes for the rows whose metadata is in the log. */
   async complete(): Promise<void> {
-    await Promise.all(this.reads);
+    await Promise.all(this.reads.splice(0));
   }
 }

@@ -17,6 +17,8 @@ import {
   readStatus,
   writeOpening,
   writeRowWrite,
+  writeScan,
+  writeScanPage,
 } from './messages.ts';
 import { acceptOutcome, readRowReply, writeRowReply } from './replies.ts';
 
@@ -92,6 +94,21 @@ it('carries `frees` with rows and blobs, and `heldSinceUs` with rows', () => {
   const blob = encoded((to) => writeOpening(to, frameKind.openBlob, opening));
   expect(decodedByProto(blob)).toMatchObject({ openBlob: { frees: true } });
   expect(framesOf(blob).map(({ content }) => readOpening(content))).toEqual([opening]);
+});
+
+it('carries a sparse scan, and what it omitted', () => {
+  const sparse = { prefix: 'a', delimiter: '/', tombstonesMax: 2 ** 32 - 1 };
+  const scan = { table: 'objects', partition: 'p', hash: 1, limit: 16, sparse };
+  const request = encoded((to) => writeScan(to, frameKind.scanRows, scan));
+  expect(request.toString('hex')).toBe(
+    '0aba808000080c10ac0272b08080000a878080006f626a656374731281808000701d01000000401052928080000a818080006112818080002f18ffffffff0f',
+  );
+  expect(decodedByProto(request)).toMatchObject({ scanRows: { sparse } });
+  const omitted = { rows: 2, bytes: 0, digest: '0123456789abcdef' };
+  const page = { rows: [], more: false, aggregate: { rows: 0, bytes: 0, digest: '' }, omitted };
+  const reply = encoded((to) => writeScanPage(to, frameKind.scanned, page));
+  expect(decodedByProto(reply)).toMatchObject({ scanned: { omitted: { rows: 2 } } });
+  expect(framesOf(reply).map(({ content }) => readScanPage(content))).toEqual([page]);
 });
 
 describe('every frame', () => {

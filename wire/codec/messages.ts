@@ -1,4 +1,5 @@
 /** The codec of rows, blobs and device status. Field numbers are those of `proto/device.proto`. */
+
 import { Failure } from '#common';
 import {
   type Aggregate,
@@ -16,6 +17,7 @@ import {
   type ScanRequest,
   scanRowsMax,
 } from '../device-service.ts';
+import type { SparseScan } from '../sparse-scan.ts';
 import { inEpoch, noVersion, type Version } from '../versions.ts';
 import { badMessage, type Decoder } from './decoder.ts';
 import { readDisk, writeDisk } from './disk-messages.ts';
@@ -161,7 +163,27 @@ export function writeScan(to: Encoder, field: number, scan: ScanRequest): void {
   to.bool(7, scan.reverse === true);
   to.uint(8, scan.limit);
   if (scan.fence !== undefined) writeFence(to, 9, scan.fence);
+  if (scan.sparse !== undefined) writeSparseScan(to, 10, scan.sparse);
   to.end(start);
+}
+
+function writeSparseScan(to: Encoder, field: number, sparse: SparseScan): void {
+  const start = to.begin(field);
+  to.string(1, sparse.prefix);
+  to.string(2, sparse.delimiter);
+  to.uint(3, sparse.tombstonesMax);
+  to.end(start);
+}
+
+function readSparseScan(from: Decoder): SparseScan {
+  const sparse = { prefix: '', delimiter: '', tombstonesMax: 0 };
+  for (let field = from.field(); field !== 0; field = from.field()) {
+    if (field === 1) sparse.prefix = from.string();
+    else if (field === 2) sparse.delimiter = from.string();
+    else if (field === 3) sparse.tombstonesMax = from.uint32();
+    else from.skip();
+  }
+  return sparse;
 }
 
 export function readScan(from: Decoder): ScanRequest {
@@ -172,6 +194,7 @@ export function readScan(from: Decoder): ScanRequest {
   let inclusive = false;
   let until: string | undefined;
   let reverse = false;
+  let sparse: SparseScan | undefined;
   let limit = 0;
   let fence: Fence | undefined;
   for (let field = from.field(); field !== 0; field = from.field()) {
@@ -184,6 +207,7 @@ export function readScan(from: Decoder): ScanRequest {
     else if (field === 7) reverse = from.bool();
     else if (field === 8) limit = from.uint32();
     else if (field === 9) fence = readFence(from.message());
+    else if (field === 10) sparse = readSparseScan(from.message());
     else from.skip();
   }
   return {
@@ -195,6 +219,7 @@ export function readScan(from: Decoder): ScanRequest {
     limit,
     ...(start === undefined ? {} : { from: start }),
     ...(until === undefined ? {} : { until }),
+    ...(sparse === undefined ? {} : { sparse }),
     ...(fence === undefined ? {} : { fence }),
   };
 }
@@ -204,12 +229,14 @@ export function writeScanPage(to: Encoder, field: number, page: ScanPage): void 
   for (const row of page.rows) writeRow(to, 1, row);
   to.bool(2, page.more);
   writeAggregate(to, 3, page.aggregate);
+  if (page.omitted !== undefined) writeAggregate(to, 4, page.omitted);
   to.end(start);
 }
 
 export function readScanPage(from: Decoder): ScanPage {
   const rows: Row[] = [];
   let more = false;
+  let omitted: Aggregate | undefined;
   let aggregate: Aggregate = { rows: 0, bytes: 0, digest: '' };
   for (let field = from.field(); field !== 0; field = from.field()) {
     if (field === 1) {
@@ -217,9 +244,10 @@ export function readScanPage(from: Decoder): ScanPage {
       rows.push(readRow(from.message()));
     } else if (field === 2) more = from.bool();
     else if (field === 3) aggregate = readAggregate(from.message());
+    else if (field === 4) omitted = readAggregate(from.message());
     else from.skip();
   }
-  return { rows, more, aggregate };
+  return { rows, more, aggregate, ...(omitted === undefined ? {} : { omitted }) };
 }
 
 export function writeAggregate(to: Encoder, field: number, aggregate: Aggregate): void {

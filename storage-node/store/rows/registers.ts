@@ -16,6 +16,7 @@ import type { Ledger } from '../ledger.ts';
 import type { RowCache } from './row-cache.ts';
 import { decodeRowState, encodeRowState } from './row-entry.ts';
 import { type RowState, recordLength } from './row-state.ts';
+import { TombstoneRuns } from './tombstone-runs.ts';
 
 export interface PromiseState {
   readonly ballot: Version;
@@ -55,6 +56,7 @@ export interface RegisterParts {
 export class Registers {
   readonly parts: RegisterParts;
   readonly pending = new InFlightMap<string, RegisterChange>();
+  readonly tombstones = new TombstoneRuns();
 
   constructor(parts: RegisterParts) {
     this.parts = parts;
@@ -250,6 +252,8 @@ export class RegisterChange implements Effect {
     const { after } = this.step;
     const { cache } = this.registers.parts;
     const { name } = this.named;
+    const { aggregate } = this;
+    if (aggregate !== undefined) this.registers.tombstones.rowChanged(aggregate, name);
     if (after.row === undefined) cache.delete(name);
     // Rows that are only written would evict those that are read.
     else if (cache.peek(name) !== undefined) cache.set(name, after.row);

@@ -1,5 +1,5 @@
-/** A store's row operations: accept, prepare, read, scan, and copy for compaction. */
-import { afterPrefix, isFailure } from '#common';
+/** A store's row operations: accept, prepare, read, and copy for compaction. */
+import { isFailure } from '#common';
 import type {
   AcceptOutcome,
   Aggregate,
@@ -8,15 +8,10 @@ import type {
   Row,
   RowKey,
   RowWrite,
-  ScanPage,
-  ScanRequest,
   Version,
 } from '#wire';
-import { scanBytesMax } from '../../checks.ts';
 import { aggregateOf } from '../../digest.ts';
 import { rowCorrupt } from '../../failures.ts';
-import { decodeAggregate } from '../../index/aggregate-entry.ts';
-import type { IndexRange } from '../../index/index-store.ts';
 import { aggregateKey, partitionPrefix } from '../../index/keys.ts';
 import type { Decided } from '../../index/lookups.ts';
 import type { LogPosition } from '../../log/log.ts';
@@ -39,7 +34,6 @@ import {
   type RegisterState,
 } from '../../register.ts';
 import type { Fences } from '../fences.ts';
-import { ScannedPage } from '../scanned-page.ts';
 import {
   decodePromise,
   type NamedKey,
@@ -48,6 +42,7 @@ import {
   type Registers,
 } from './registers.ts';
 import { type RowContent, RowRecords, type RowRecordsOptions } from './row-records.ts';
+import { RowScans } from './row-scans.ts';
 import { type RowState, rowOf } from './row-state.ts';
 import { named, recordOf } from './same-call.ts';
 
@@ -61,6 +56,7 @@ const noBody: readonly Buffer[] = [];
 
 export class Rows {
   readonly records: RowRecords;
+  readonly scans: RowScans;
   private readonly options: RowsOptions;
   private readonly registers: Registers;
 
@@ -68,6 +64,7 @@ export class Rows {
     this.options = options;
     this.registers = options.registers;
     this.records = new RowRecords(options);
+    this.scans = new RowScans(options.registers, this.records, options.fences);
   }
 
   accept(write: RowWrite): Promise<AcceptOutcome> {
@@ -280,39 +277,6 @@ export class Rows {
     return false;
   }
 
-  async scan(request: ScanRequest): Promise<ScanPage> {
-    const { table, partition, hash } = request;
-    const prefix = partitionPrefix(table, partition, hash);
-    const range = rangeOf(prefix, request);
-    const page = new ScannedPage(request.limit, prefix, (sort, row) => {
-      return this.rowBehind({ table, partition, hash, sort }, row);
-    });
-    const scanned = await this.registers.parts.index.scan(range, aggregateKey(prefix), (entries) =>
-      page.take(entries),
-    );
-    // Check the fence after the scan, whose snapshot may be later than the request.
-    const { fences } = this.options;
-    const check = () => fences.checkRow(request.fence);
-    await this.registers.parts.index.decide(
-      'client',
-      () => fences.addKeys([], request.fence),
-      check,
-    );
-    await page.complete();
-    const sums = decodeAggregate(scanned.beside);
-    return { rows: page.rows, more: scanned.cut || page.full, aggregate: aggregateOf(sums) };
-  }
-
-  /** Completes a scanned row whose metadata is in the log. Throws if it is corrupt. */
-  private rowBehind(key: RowKey, row: RowState | undefined): Promise<Row> {
-    if (row === undefined) {
-      this.registers.parts.onIndexDamage();
-      throw rowCorrupt(key, 'index-entry');
-    }
-    if (row.lost) throw rowCorrupt(key, 'checksum');
-    return this.records.withMetaFromLog(named(key), row);
-  }
-
   async aggregate(
     table: string,
     partition: string,
@@ -379,26 +343,4 @@ export class Rows {
       return this.writePromise(at, promise.ballot, row);
     });
   }
-}
-
-function rangeOf(prefix: string, request: ScanRequest): IndexRange {
-  const { from, until, inclusive = false, reverse = false, limit } = request;
-  const end = afterPrefix(prefix) ?? prefix;
-  // One extra row shows whether more follow.
-  const bounds = { limit: limit + 1, bytesMax: scanBytesMax, reverse };
-  if (reverse) {
-    return {
-      from: prefix + (until ?? ''),
-      afterFrom: until !== undefined,
-      until: from === undefined ? end : prefix + from,
-      throughUntil: from !== undefined && inclusive,
-      ...bounds,
-    };
-  }
-  return {
-    from: prefix + (from ?? ''),
-    afterFrom: from !== undefined && !inclusive,
-    until: until === undefined ? end : prefix + until,
-    ...bounds,
-  };
 }

@@ -1,0 +1,115 @@
+import { expect, test } from 'vitest';
+import { seedsOf } from '#common/testing/cases';
+import { commonPrefixOf, noDigest } from '#wire';
+import type { ListRequest } from '../tables.ts';
+import { TestReplicas } from '../testing/world.ts';
+
+const none = Buffer.alloc(0);
+const where = { table: 'objects', partition: 'c' };
+const job = (at: number) => `jobs/${String(at).padStart(4, '0')}`;
+
+function scene(seed = 1) {
+  const world = new TestReplicas({ seed });
+  let timeUs = 1;
+  const write = async (sort: string, deleted: boolean, devices = [0, 1, 2]) => {
+    const version = { timeUs: timeUs++, coordinator: 9 };
+    const key = { ...where, sort, hash: 0 };
+    for (const device of devices)
+      await world
+        .device(device)
+        .memory.acceptRow({ key, version, deleted, meta: none, bytes: 0, body: none });
+  };
+  const list = async (
+    down: number,
+    request: Partial<ListRequest> = {},
+    { tables } = world.cluster(),
+  ) => {
+    world.devices.forEach(({ faults, calls }, at) => {
+      faults.down = at === down;
+      calls.clear();
+    });
+    const { entries } = await world.run(tables.list({ ...where, limit: 1000, ...request }));
+    return entries.map(({ row, prefix }) => row?.sort ?? prefix);
+  };
+  const scans = () => world.device(0).calls.get('scanRows');
+  return { world, write, list, scans };
+}
+
+test.each([0, 300, 999])(
+  'a deletion that one replica has stays in effect once it was listed (row %i)',
+  async (at) => {
+    const { write, list } = scene();
+    for (let other = 0; other < 1000; other++) await write(job(other), true);
+    await write(job(at), false, [0, 2]);
+    await write(job(at), true, [0]);
+    expect([await list(2), await list(0), await list(1)]).toEqual([[], [], []]);
+  },
+);
+
+test('a deletion in flight at the head of a queue costs one more scan', async () => {
+  const { write, list, scans } = scene();
+  for (let at = 0; at < 2100; at++) await write(job(at), at < 2000);
+  await write(job(2000), true, [0]);
+  expect([await list(2, { limit: 1 }), scans()]).toEqual([[job(2001)], 2]);
+});
+
+test('a common prefix is listed although a replica starts it with a deleted row', async () => {
+  const { write, list } = scene();
+  await write('a/1', false, [0]);
+  await write('a/1', true, [1, 2]);
+  await write('a/2', false, [0, 2]);
+  expect(await list(2, { delimiter: '/' })).toEqual(['a/']);
+});
+
+test('pages without a digest do not confirm each other', async () => {
+  const { world, write, list } = scene();
+  for (const { service, memory } of world.devices)
+    service.scanRows = async (request) => {
+      const page = await memory.scanRows(request);
+      return { ...page, aggregate: { ...page.aggregate, digest: noDigest } };
+    };
+  const cluster = world.cluster();
+  await list(-1, {}, cluster);
+  for (const at of [0, 1, 2]) await write(job(at), false, [at, (at + 1) % 3]);
+  expect(await list(-1, {}, cluster)).toEqual([0, 1, 2].map(job));
+});
+
+test.each(seedsOf({ usual: 24, all: 1000 }))(
+  'diverged replicas list what was acknowledged, seed %i',
+  async (seed) => {
+    const { world, write, list } = scene(seed);
+    const { random } = world;
+    const { service, memory } = world.device(0);
+    // A device of release 0.5.
+    if (seed % 4 === 0)
+      service.scanRows = (request) => memory.scanRows({ ...request, sparse: undefined });
+    const live = new Set<string>();
+    for (let step = 0; step < 400; step++) {
+      const sort = `${random.below(9)}${random.below(9) === 0 ? '' : '/'}${random.below(30)}`;
+      const deleted = random.below(8) > 0;
+      const missing = random.below(seed % 3 === 0 ? 3 : 60);
+      await write(
+        sort,
+        deleted,
+        [0, 1, 2].filter((device) => device !== missing),
+      );
+      if (deleted) live.delete(sort);
+      else live.add(sort);
+    }
+    for (const delimiter of ['/', '']) {
+      const [reverse, limit, skipped] = [
+        random.below(2) === 0,
+        1 + random.below(20),
+        `${random.below(20)}`,
+      ];
+      const sorts = [...live].filter((sort) => !sort.endsWith(skipped)).sort();
+      const names = [
+        ...new Set(sorts.map((sort) => commonPrefixOf(sort, { prefix: '', delimiter }) ?? sort)),
+      ];
+      const skip = ({ sort }: { sort: string }) => sort.endsWith(skipped);
+      expect(await list(random.below(4), { delimiter, reverse, limit, skip })).toEqual(
+        (reverse ? names.reverse() : names).slice(0, limit),
+      );
+    }
+  },
+);
