@@ -95,7 +95,8 @@ export class LocalEngine implements LevelEngine {
 
   async scan(range: IndexRange, beside: string | undefined, take: TakeEntries): Promise<ScanEnd> {
     const { database } = this;
-    const snapshot = database.snapshot();
+    // An iterator alone takes a snapshot of its own, at less cost.
+    const snapshot = beside === undefined ? undefined : database.snapshot();
     try {
       const iterator = database.iterator({
         [range.afterFrom === true ? 'gt' : 'gte']: range.from,
@@ -112,7 +113,7 @@ export class LocalEngine implements LevelEngine {
       ]);
       return { cut, beside: value };
     } finally {
-      await snapshot.close();
+      await snapshot?.close();
     }
   }
 

@@ -15,7 +15,7 @@ export type LoadRowFromLog = (sort: string, row: RowState | undefined) => Promis
 export interface RowFilter {
   /** True if the entry is not even decoded. */
   skips(sort: string): boolean;
-  omits(sort: string, row: Pick<Row, 'deleted' | 'version'>): boolean;
+  omits(sort: string, row: Row | RowState): boolean;
 }
 
 export class ScannedPage {
@@ -35,12 +35,21 @@ export class ScannedPage {
     this.rowBehind = rowBehind;
   }
 
+  get hasRoom(): boolean {
+    return this.rows.length < this.limit && this.bytes < scanBytesMax;
+  }
+
+  push(row: Row): void {
+    this.bytes += row.meta.length;
+    this.rows.push(row);
+  }
+
   take(entries: readonly IndexEntry[], filter?: RowFilter): void {
     for (let at = 0; at < entries.length; at += decodedAtOnce) {
       const group = entries.slice(at, at + decodedAtOnce);
       const values = new RowEntries(group.map(([, text]) => text));
       for (let index = 0; index < group.length; index++) {
-        this.full = this.rows.length === this.limit || this.bytes >= scanBytesMax;
+        this.full = !this.hasRoom;
         if (this.full) return;
         const sort = group[index]?.[0].slice(this.prefixLength) ?? '';
         if (filter?.skips(sort) !== true) this.add(values, index, sort, filter);
@@ -55,10 +64,7 @@ export class ScannedPage {
     const intact = row ?? state;
     if (intact !== undefined && filter?.omits(sort, intact) === true) return;
     if (row === undefined) this.addBehind(sort, state);
-    else {
-      this.bytes += row.meta.length;
-      this.rows.push(row);
-    }
+    else this.push(row);
   }
 
   private addBehind(sort: string, state: RowState | undefined): void {

@@ -16,7 +16,7 @@ import type { Ledger } from '../ledger.ts';
 import type { RowCache } from './row-cache.ts';
 import { decodeRowState, encodeRowState } from './row-entry.ts';
 import { type RowState, recordLength } from './row-state.ts';
-import { TombstoneRuns } from './tombstone-runs.ts';
+import { ScanCache } from './scan-cache.ts';
 
 export interface PromiseState {
   readonly ballot: Version;
@@ -56,7 +56,7 @@ export interface RegisterParts {
 export class Registers {
   readonly parts: RegisterParts;
   readonly pending = new InFlightMap<string, RegisterChange>();
-  readonly tombstones = new TombstoneRuns();
+  readonly scanCache = new ScanCache();
 
   constructor(parts: RegisterParts) {
     this.parts = parts;
@@ -253,7 +253,7 @@ export class RegisterChange implements Effect {
     const { cache } = this.registers.parts;
     const { name } = this.named;
     const { aggregate } = this;
-    if (aggregate !== undefined) this.registers.tombstones.rowChanged(aggregate, name);
+    if (aggregate !== undefined) this.registers.scanCache.rowChanged(aggregate, name);
     if (after.row === undefined) cache.delete(name);
     // Rows that are only written would evict those that are read.
     else if (cache.peek(name) !== undefined) cache.set(name, after.row);

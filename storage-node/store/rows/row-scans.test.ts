@@ -143,6 +143,22 @@ test('a large common prefix costs a seek, and small ones are read together', asy
   }
 });
 
+test('a common prefix is sought again only after a change up to its first row', async () => {
+  const { index, write, scan } = await scene();
+  const firsts = async () => sortsOf((await scan({ sparse: { ...all, delimiter: '/' } })).rows);
+  await write(['a/2', 'a/3', 'c/2', 'd/2'], false);
+  index.duringScan = () => write(['d/1'], false);
+  await firsts();
+  index.duringScan = async () => {};
+  expect(await firsts()).toEqual(['a/2', 'c/2', 'd/1']);
+  await write(['a/4'], false);
+  expect([await firsts(), index.entries]).toEqual([['a/2', 'c/2', 'd/1'], 0]);
+  await write(['b/1'], false);
+  expect(await firsts()).toEqual(['a/2', 'b/1', 'c/2', 'd/1']);
+  await write(['a/2'], true);
+  expect(await firsts()).toEqual(['a/3', 'b/1', 'c/2', 'd/1']);
+});
+
 test('a page ends with a tombstone when it has read too many', async () => {
   const { write, scan } = await scene();
   for (let at = 0; at < 11_500; at += 500) await write(range(at, at + 500).map(job), true);

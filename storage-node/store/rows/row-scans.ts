@@ -40,8 +40,8 @@ export class RowScans {
     });
     const end = await (sparse === undefined
       ? gate.within(() => this.readAll(page, range, aggregate))
-      : registers.tombstones.during(aggregate, (runs) =>
-          this.readSparse(page, new SparseWalk({ sparse, keyPrefix, range, runs }), {
+      : registers.scanCache.during(aggregate, (cache) =>
+          this.readSparse(page, new SparseWalk({ sparse, keyPrefix, range, cache }), {
             aggregate,
             gate,
           }),
@@ -68,15 +68,14 @@ export class RowScans {
     let more = true;
     const step = (beside?: string) =>
       gate.within(async () => {
-        if (walk.isAtLimit) page.limit = page.rows.length + 1;
-        const range = walk.beginStep(page.limit - page.rows.length);
+        const range = walk.beginStep(page);
         const scanned = await index.scan(range, beside, (entries) => page.take(entries, walk));
         more = walk.endStep(scanned.cut || page.full);
         await page.complete();
         return scanned.beside;
       });
     const totals = aggregateOf(decodeAggregate(await step(aggregate)));
-    while (more && !page.full && page.rows.length < page.limit) await step();
+    while (more && page.hasRoom) await step();
     const digest = walk.isSnapshot ? totals.digest : noDigest;
     return { more, aggregate: { ...totals, digest }, omitted: aggregateOf(walk.omitted) };
   }

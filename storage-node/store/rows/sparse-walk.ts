@@ -1,5 +1,5 @@
 /**
- * Plans a sparse scan as a series of index scans. Between them it passes cached runs of tombstones,
+ * Plans a sparse scan as a series of index scans. Between them it passes what the cache has,
  * and seeks past a common prefix whose first live row it has found.
  *
  * A position is the index key before which the walk stands, in either direction.
@@ -8,8 +8,10 @@ import { afterPrefix, compareUtf8 } from '#common';
 import { commonPrefixOf, type Row, type SparseScan, scanRowsMax } from '#wire';
 import { addSums, emptySums, type Sums, sumsOfOmitted } from '../../digest.ts';
 import type { IndexRange } from '../../index/index-store.ts';
-import type { RowFilter } from '../scanned-page.ts';
-import { type RunsOfScan, runRowsMax, runsBegunBefore, runsEndedAt } from './tombstone-runs.ts';
+import type { RowFilter, ScannedPage } from '../scanned-page.ts';
+import { begunBefore, endedAt } from './key-ranges.ts';
+import type { RowState } from './row-state.ts';
+import { type CacheOfScan, runRowsMax } from './scan-cache.ts';
 
 /** With `scanRowsMax` entries, bounds the time of one call on a cold hard disk. */
 const stepsMax = 128;
@@ -23,7 +25,7 @@ export interface WalkParts {
   /** The start of all index keys of the partition key. */
   readonly keyPrefix: string;
   readonly range: IndexRange;
-  readonly runs: RunsOfScan;
+  readonly cache: CacheOfScan;
 }
 
 export class SparseWalk implements RowFilter {
@@ -57,23 +59,25 @@ export class SparseWalk implements RowFilter {
     this.tombstonesMax = sparse.tombstonesMax;
   }
 
-  /** The page then ends with the next row or tombstone, from which the caller continues. */
-  get isAtLimit(): boolean {
-    return this.steps >= stepsMax || this.entries >= scanRowsMax;
-  }
-
   get isSnapshot(): boolean {
-    return this.steps === 1 || this.parts.runs.changed.length === 0;
+    return this.steps === 1 || this.parts.cache.changed.length === 0;
   }
 
   /** The next index scan, which must take its snapshot without an await in between. */
-  beginStep(missingRows: number): IndexRange {
-    if (this.isAtLimit) this.tombstonesMax = this.omitted.rows;
-    const limit = this.entriesFor(missingRows);
-    const readUntil = this.position;
-    const stop = this.passRuns();
-    // Only now, since the run that was read may be joined with the first that was passed.
-    if (this.position !== readUntil) this.endRun(readUntil);
+  beginStep(page: ScannedPage): IndexRange {
+    if (this.steps >= stepsMax || this.entries >= scanRowsMax) {
+      // The page ends with the next row or tombstone, from which the caller continues.
+      this.tombstonesMax = this.omitted.rows;
+      page.limit = page.rows.length + 1;
+    }
+    let stop: string;
+    do {
+      const readUntil = this.position;
+      stop = page.hasRoom ? this.passRuns() : this.end;
+      // Only now, since the run that was read may be joined with the first that was passed.
+      if (this.position !== readUntil) this.endRun(readUntil);
+    } while (this.passSeek(page));
+    const limit = this.entriesFor(page.limit - page.rows.length);
     this.step = { stop, limit, entries: 0, rows: 0, tombstones: 0 };
     const [from, until] = this.isReverse ? [stop, this.position] : [this.position, stop];
     return { ...this.parts.range, from, afterFrom: false, until, throughUntil: false, limit };
@@ -95,24 +99,52 @@ export class SparseWalk implements RowFilter {
     return this.group !== undefined && sort.startsWith(this.group);
   }
 
-  omits(sort: string, row: Pick<Row, 'deleted' | 'version'>): boolean {
-    const { sparse, keyPrefix } = this.parts;
-    const isOmitted = row.deleted && this.omitted.rows < this.tombstonesMax;
-    if (!isOmitted || this.run.rows === runRowsMax) this.endRun();
-    this.group = row.deleted ? undefined : commonPrefixOf(sort, sparse);
-    const name = keyPrefix + (this.group ?? sort);
-    if (this.isReverse) this.position = name;
-    else this.position = this.group === undefined ? `${name}\0` : (afterPrefix(name) ?? this.end);
-    if (isOmitted) {
+  omits(sort: string, row: Row | RowState): boolean {
+    const { keyPrefix, cache } = this.parts;
+    if (row.deleted && this.omitted.rows < this.tombstonesMax) {
+      if (this.run.rows === runRowsMax) this.endRun();
       const sums = sumsOfOmitted(sort, row.version);
       addSums(this.omitted, sums);
       addSums(this.run, sums);
+      this.position = this.past(sort);
       this.step.tombstones += 1;
-    } else {
-      this.runStart = this.position;
-      this.step.rows += 1;
+      return true;
     }
-    return isOmitted;
+    const { run, runStart: from } = this;
+    this.passRow(sort, row.deleted);
+    // A row without a sort key has its metadata in the log.
+    if (this.group !== undefined && !this.isReverse && 'sort' in row)
+      cache.addSeek({ ...run, from, until: `${keyPrefix}${sort}\0`, row });
+    this.step.rows += 1;
+    return false;
+  }
+
+  private past(sort: string): string {
+    return `${this.parts.keyPrefix}${sort}${this.isReverse ? '' : '\0'}`;
+  }
+
+  private passRow(sort: string, isDeleted: boolean): void {
+    const { sparse, keyPrefix } = this.parts;
+    this.endRun();
+    this.group = isDeleted ? undefined : commonPrefixOf(sort, sparse);
+    if (this.group === undefined || this.isReverse) this.position = this.past(this.group ?? sort);
+    else {
+      const after = afterPrefix(this.group);
+      this.position = after === undefined ? this.end : keyPrefix + after;
+    }
+    this.runStart = this.position;
+  }
+
+  /** Adds the next row to the page, if the cache has it. */
+  private passSeek(page: ScannedPage): boolean {
+    if (this.isReverse || !page.hasRoom) return false;
+    const seek = this.parts.cache.seekFrom(this.position);
+    if (seek === undefined || compareUtf8(seek.until, this.end) > 0) return false;
+    if (this.omitted.rows + seek.rows > this.tombstonesMax) return false;
+    addSums(this.omitted, seek);
+    page.push(seek.row);
+    this.passRow(seek.row.sort, false);
+    return true;
   }
 
   /** Reads on where tombstones or small common prefixes came last, and otherwise little. */
@@ -131,9 +163,9 @@ export class SparseWalk implements RowFilter {
   private passRuns(): string {
     if (this.omitted.rows === this.tombstonesMax) return this.end;
     const { isReverse } = this;
-    const runs = this.parts.runs.all();
-    const first = runsBegunBefore(runs, isReverse ? this.end : this.position);
-    const last = runsEndedAt(runs, isReverse ? this.position : this.end) - 1;
+    const runs = this.parts.cache.runs();
+    const first = begunBefore(runs, isReverse ? this.end : this.position);
+    const last = endedAt(runs, isReverse ? this.position : this.end) - 1;
     for (let passed = 0; passed <= last - first; passed++) {
       const run = runs[isReverse ? last - passed : first + passed];
       if (run === undefined || this.omitted.rows + run.rows > this.tombstonesMax) break;
@@ -150,7 +182,7 @@ export class SparseWalk implements RowFilter {
     this.runStart = this.position;
     if (runStart === position) return;
     const [from, until] = this.isReverse ? [position, runStart] : [runStart, position];
-    this.parts.runs.add({ ...this.run, from, until });
+    this.parts.cache.addRun({ ...this.run, from, until });
     this.run = emptySums();
   }
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { TombstoneRuns } from './tombstone-runs.ts';
+import { ScanCache } from './scan-cache.ts';
 
 const key = (at: number) => String(at).padStart(5, '0');
 const run = (at: number) => ({
@@ -12,11 +12,11 @@ const run = (at: number) => ({
 });
 
 test('a full cache joins adjacent runs, and never across a gap', async () => {
-  await new TombstoneRuns(10_000).during('p', async (runs) => {
-    for (let at = 0; at < 1000; at++) if (at !== 500) runs.add(run(at));
-    expect(runs.all().length).toBeLessThan(75);
+  await new ScanCache(10_000).during('p', async (scan) => {
+    for (let at = 0; at < 1000; at++) if (at !== 500) scan.addRun(run(at));
+    expect(scan.runs().length).toBeLessThan(75);
     let covered = 0;
-    for (const { from, until, rows, low, high } of runs.all()) {
+    for (const { from, until, rows, low, high } of scan.runs()) {
       const length = Number(until) - Number(from);
       expect([rows, low, high]).toEqual([128 * length, length, 2 * length]);
       covered += length;
@@ -26,11 +26,11 @@ test('a full cache joins adjacent runs, and never across a gap', async () => {
 });
 
 test('a change drops only the run around its row', async () => {
-  const cache = new TombstoneRuns();
-  await cache.during('p', async (runs) => {
-    for (const at of [1, 2, 4]) runs.add(run(at));
+  const cache = new ScanCache();
+  await cache.during('p', async (scan) => {
+    for (const at of [1, 2, 4]) scan.addRun(run(at));
     for (const at of [2, 3, 5]) cache.rowChanged('p', key(at));
     cache.rowChanged('other', key(1));
-    expect(runs.all()).toEqual([run(1), run(4)]);
+    expect(scan.runs()).toEqual([run(1), run(4)]);
   });
 });
