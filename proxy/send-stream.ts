@@ -1,7 +1,9 @@
 /** Streams a response body with backpressure. */
 import { Buffer } from 'node:buffer';
+import { ServerResponse } from 'node:http';
 import type { Writable } from 'node:stream';
 import { type Clock, Failure, giveBack } from '#common';
+import { findAcknowledgedBytes } from '#common/system/acknowledged-bytes';
 import type { Reply } from './exchange.ts';
 
 export interface StreamOptions {
@@ -86,6 +88,22 @@ function clientGone(): Failure {
   );
 }
 
+function clientSlow(idleMs: number): Failure {
+  return new Failure(
+    'closed',
+    'client-slow',
+    'The client stopped reading the response. Raise proxy.sendIdleMs if clients pause that long',
+    { facts: { idleMs } },
+  );
+}
+
+/** A stalled client is released at most one check later than `idleMs`. */
+const idleChecksMax = 10;
+
+/**
+ * A socket drains only when much of the kernel's buffer is free, which takes a slow client minutes.
+ * So any byte that the client acknowledges counts as progress.
+ */
 function drained({ to, clock, idleMs }: StreamOptions): Promise<void> {
   return new Promise((resolve, reject) => {
     const settle = (failure?: Failure) => {
@@ -97,16 +115,16 @@ function drained({ to, clock, idleMs }: StreamOptions): Promise<void> {
     };
     const onDrain = () => settle();
     const onClose = () => settle(clientGone());
-    const timer = clock.after(idleMs, () => {
-      settle(
-        new Failure(
-          'closed',
-          'client-slow',
-          'The client stopped reading the response. Raise proxy.sendIdleMs if clients pause that long',
-          { facts: { idleMs } },
-        ),
-      );
-    });
+    let acknowledged: bigint | undefined;
+    let idleChecks = 0;
+    const check = () => {
+      const now = findAcknowledgedBytes(to instanceof ServerResponse ? (to.socket ?? to) : to);
+      idleChecks = now === acknowledged ? idleChecks + 1 : 0;
+      acknowledged = now;
+      if (idleChecks === idleChecksMax) settle(clientSlow(idleMs));
+      else timer = clock.after(idleMs / idleChecksMax, check);
+    };
+    let timer = clock.after(idleMs / idleChecksMax, check);
     to.on('drain', onDrain);
     to.on('close', onClose);
     if (to.destroyed) onClose();
