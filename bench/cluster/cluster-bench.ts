@@ -62,6 +62,10 @@ export async function benchCluster(
   const floor = await startFloor(siteOf('floor'));
   const run = new Run({ ...reporting, network, folder, programs, floor }, options);
   await run.add(await startMembers(siteOf('pileus'), launcherOf(options.checkout)));
+  if (options.baseline !== undefined) {
+    const column = { name: 'Pileus baseline', portBase: 7080 };
+    await run.add(await startMembers(siteOf('baseline'), launcherOf(options.baseline), column));
+  }
   for (const [name, { program, start }] of Object.entries(peers)) {
     if (options.stores?.includes(name) === false) continue;
     try {
@@ -201,11 +205,12 @@ class Run {
   }
 
   private async volumes(): Promise<void> {
-    const sequential = '--bs=1m --iodepth=16 --size=1g';
+    const span = `--size=${Math.min(1024, Math.ceil((4 * this.options.size) / mib))}m`;
+    const sequential = `--bs=1m --iodepth=16 ${span}`;
     const jobs = {
       'volume, sequential write, MiB': `--rw=write ${sequential} --end_fsync=1`,
       'volume, sequential read, MiB': `--rw=read ${sequential}`,
-      'volume, 4 KiB with a flush': '--rw=randwrite --bs=4k --fsync=1 --size=1g --io_size=8m',
+      'volume, 4 KiB with a flush': `--rw=randwrite --bs=4k --fsync=1 ${span} --io_size=8m`,
     };
     const stores = this.stores.filter(({ volume }) => volume !== undefined);
     for (const [row, job] of Object.entries(jobs))

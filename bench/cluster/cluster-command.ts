@@ -32,6 +32,7 @@ export interface ClusterOptions {
   readonly folder: string;
   readonly programs?: string;
   readonly checkout?: string;
+  readonly baseline?: string;
   readonly json?: string;
 }
 
@@ -65,7 +66,10 @@ export function clusterCommand(print: (text: string) => void, log: (line: string
     .addOption(new Option('--only <parts...>', 'parts to run').choices(names).default(names, 'all'))
     .addOption(stores.choices(['pileus', 'minio', 'seaweedfs', 'garage', 'ceph']))
     .addOption(
-      new Option('--size <size>', 'size of the large file')
+      new Option(
+        '--size <size>',
+        'size of the large file; volumes get four times that, up to 1 GiB',
+      )
         .argParser(parseSize)
         .default(256 * 1024 ** 2, '256MiB'),
     )
@@ -73,6 +77,7 @@ export function clusterCommand(print: (text: string) => void, log: (line: string
     .option('--duration <seconds>', 'time of a round of requests', numberOption(0.2, 3600), 2)
     .option('--programs <dir>', 'folder to search for the stores and the clients before PATH')
     .option('--checkout <dir>', 'measure this checkout of Pileus instead')
+    .option('--baseline <dir>', 'another checkout of Pileus, which takes turns as a further store')
     .option('--folder <dir>', 'folder for the temporary stores', tmpdir())
     .option('--json <file>', 'write the result to this file')
     .addHelpText('after', help)

@@ -8,13 +8,18 @@ import { bytesOnDisk } from '../processes.ts';
 import { BenchCloud } from '../scale/stores/bench-cloud.ts';
 import type { Contender, Node, Site } from './nodes.ts';
 
-export async function startMembers(site: Site, launcher: string): Promise<Contender[]> {
+export async function startMembers(
+  site: Site,
+  launcher: string,
+  { name = 'Pileus', portBase = 8080 } = {},
+): Promise<Contender[]> {
   const memberOn = ({ name: machine, address, enter }: Node) => {
     const data = join(site.folder, machine);
-    const cloud = new BenchCloud({ data, portBase: 8080, launcher, enter });
+    const cloud = new BenchCloud({ data, portBase, launcher, enter });
     site.running.defer(() => cloud.kill());
     const disks = ['a', 'b'].map((disk) => emptyFolder(`${data}-${disk}`));
-    const options = ['--host', address, ...disks.flatMap((disk) => ['--device', disk])];
+    const place = ['--host', address, '--port-base', `${portBase}`];
+    const options = [...place, ...disks.flatMap((disk) => ['--device', disk])];
     return { cloud, machine, options };
   };
   const [one, ...others] = site.nodes;
@@ -49,8 +54,8 @@ export async function startMembers(site: Site, launcher: string): Promise<Conten
     return bytes / 1024 ** 2;
   };
   return [
-    { ...both, name: 'Pileus', access, volume: ['--ioengine=nbd', `--uri=${nbd}`], refill },
-    { ...both, name: 'Pileus 3+3', access: { ...access, bucket: 'coded' } },
+    { ...both, name, access, volume: ['--ioengine=nbd', `--uri=${nbd}`], refill },
+    { ...both, name: `${name} 3+3`, access: { ...access, bucket: 'coded' } },
   ];
 }
 
