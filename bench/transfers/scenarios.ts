@@ -42,8 +42,11 @@ export function scenariosOf(largeBytes: number): Scenario[] {
 }
 
 /** A filter is words that must all be in a scenario's name. No filter selects everything. */
-export function selectScenarios(all: readonly Scenario[], filters: readonly string[]): Scenario[] {
-  const matches = ({ name }: Scenario, filter: string) =>
+export function selectScenarios<T extends Pick<Scenario, 'name'>>(
+  all: readonly T[],
+  filters: readonly string[],
+): T[] {
+  const matches = ({ name }: T, filter: string) =>
     filter.split(' ').every((word) => name.split(' ').includes(word));
   return all.filter((one) => filters.length === 0 || filters.some((text) => matches(one, text)));
 }

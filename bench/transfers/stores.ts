@@ -88,11 +88,16 @@ export function findProgram(name: string, folder: string | undefined, bench = 't
 
 const minioKey = 'benchmark';
 
-export async function startMinio(program: string, options: StoreOptions): Promise<Store> {
+/** Without `disks`, its drives are in its folder. */
+export async function startMinio(
+  program: string,
+  options: StoreOptions,
+  disks: readonly string[] = [],
+): Promise<Store> {
   const { layout, tls, folder, portBase, running } = options;
   const address = `127.0.0.1:${portBase}`;
   const endpoint = `${tls ? 'https' : 'http'}://${address}`;
-  const driveAt = (at: number) => join(folder, `d${at + 1}`);
+  const driveAt = (at: number) => disks[at] ?? join(folder, `d${at + 1}`);
   const drives = (layout === 'replicated' ? [0] : [0, 1, 2, 3]).map(driveAt);
   const certificates = join(folder, 'certificates');
   fs.mkdirSync(certificates, { recursive: true });
