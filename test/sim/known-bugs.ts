@@ -324,8 +324,8 @@ export const bugs: readonly Bug[] = [
     name: 'a full device refuses the deletion of a version',
     only: 'objects',
     file: 'objects/versions/delete-version.ts',
-    from: 'deleted: [found], frees: true',
-    to: 'deleted: [found]',
+    from: 'deleted, frees: true, override',
+    to: 'deleted, override',
   },
   {
     name: 'what was not flushed dies with the process',

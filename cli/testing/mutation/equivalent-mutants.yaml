@@ -144,7 +144,7 @@ objects/versions/deletion-rule.ts:
   'checkDeletionRule: !isLatest -> true': Shortcut. No version is newer than the latest.
   'checkDeletionRule: isLatest -> true': Shortcut. The search would find the latest version.
 objects/versions/delete-version.ts:
-  'deleteVersion: top !== undefined -> true': Type. A name that has a version has a top.
+  'withoutVersions: top !== undefined -> true': Type. A name that has a version has a top.
 proxy/s3/lifecycle/rule-match.ts:
   'matchesObject: sizeAbove !== undefined -> true': Type. A comparison with undefined is false.
   'matchesObject: sizeBelow !== undefined -> true': Type. A comparison with undefined is false.
