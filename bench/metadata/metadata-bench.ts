@@ -40,8 +40,11 @@ export async function benchMetadata(
     const turns = workloads.flatMap((workload) =>
       sides.map((side) => ({ ...side, workload, costs: [] as number[] })),
     );
+    for (const { workload, trial, costs } of turns)
+      if (workload.isFirst) costs.push(await workload.round(trial));
     for (let round = -options.warmUp; round < options.rounds; round++)
       for (const { workload, trial, costs } of round % 2 === 0 ? turns : turns.toReversed()) {
+        if (workload.isFirst) continue;
         const cost = await workload.round(trial);
         if (round >= 0) costs.push(cost);
       }

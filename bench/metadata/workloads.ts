@@ -22,6 +22,8 @@ export interface Workload {
   /** The largest ratio to the workload `against` on Pileus, or else to MinIO. */
   readonly limit?: number;
   readonly against?: string;
+  /** It runs only once, before the other workloads of its part have filled any cache. */
+  readonly isFirst?: true;
   /** Runs one round, and returns the result of `cost`. */
   round(trial: Trial): Promise<number>;
 }
@@ -97,7 +99,7 @@ async function checkOnlyCatalog({ client }: Trial, bucket: string): Promise<void
   checkListing(`the versions of ${bucket}`, textsOf(page, 'Key'), ['catalog', 'catalog']);
 }
 
-async function queueHead(trial: Trial, deletions: number): Promise<number> {
+async function queueHead(trial: Trial, deletions: number, count = 100): Promise<number> {
   const jobAt = (at: number) => `jobs/${numbered(at)}`;
   const bucket = await trial.once(`queue-${deletions}`, async () => {
     const bucket = await newBucket(trial);
@@ -105,7 +107,7 @@ async function queueHead(trial: Trial, deletions: number): Promise<number> {
     await putAll(trial, bucket, [jobAt(deletions)]);
     return bucket;
   });
-  return trial.cost(100, async () => {
+  return trial.cost(count, async () => {
     const listed = await listFirst(trial, `${bucket}?list-type=2&max-keys=1`, 1);
     checkListing(bucket, listed, [jobAt(deletions)]);
   });
@@ -126,15 +128,16 @@ async function lockCycle(trial: Trial, bucket: string): Promise<number> {
   return cost;
 }
 
-async function folderPage(trial: Trial, objectsEach: number): Promise<number> {
+async function folderPage(trial: Trial, objectsEach: number, isChanged: boolean): Promise<number> {
   const folders = keysOf(trial.folders, (at) => `${numbered(at)}/`);
+  const keyAt = (at: number) => `${folders[at % folders.length]}${numbered(at)}`;
   const bucket = await trial.once(`folders-${folders.length}-${objectsEach}`, async () => {
     const bucket = await newBucket(trial);
-    const keyAt = (at: number) => `${folders[at % folders.length]}${numbered(at)}`;
     await putAll(trial, bucket, keysOf(folders.length * objectsEach, keyAt));
     return bucket;
   });
-  return trial.cost(50, async () => {
+  if (isChanged) await putAll(trial, bucket, keysOf(folders.length, keyAt));
+  return trial.cost(isChanged ? 1 : 50, async () => {
     const listed = await listFirst(trial, `${bucket}?list-type=2&delimiter=%2F`, Infinity);
     checkListing(bucket, listed, folders);
   });
@@ -148,9 +151,23 @@ async function deleteVersions(trial: Trial, keyAt: (at: number) => string): Prom
   return cost / versions.length;
 }
 
+/** Overwriting the first object of every folder outdates what a store has cached of the page. */
+function folderPages(objectsEach: number): Workload[] {
+  const name = `page of folders of ${objectsEach} objects`;
+  return [
+    { name, limit: 0.7, round: (trial) => folderPage(trial, objectsEach, false) },
+    { name: `${name}, all changed`, round: (trial) => folderPage(trial, objectsEach, true) },
+  ];
+}
+
 /** The workloads of a part take turns. */
 export const parts = {
   queue: [
+    {
+      name: 'first queue head after deletions',
+      isFirst: true,
+      round: (trial) => queueHead(trial, trial.deletions, 1),
+    },
     { name: 'queue head, new bucket', round: (trial) => queueHead(trial, 0) },
     {
       name: 'queue head after deletions',
@@ -171,16 +188,8 @@ export const parts = {
       round: async (trial) => lockCycle(trial, await agedLockBucket(trial)),
     },
   ],
-  'folders-70': [
-    { name: 'page of folders of 70 objects', limit: 0.7, round: (trial) => folderPage(trial, 70) },
-  ],
-  'folders-700': [
-    {
-      name: 'page of folders of 700 objects',
-      limit: 0.7,
-      round: (trial) => folderPage(trial, 700),
-    },
-  ],
+  'folders-70': folderPages(70),
+  'folders-700': folderPages(700),
   versions: [
     {
       name: 'DeleteObjects, per version of many keys',

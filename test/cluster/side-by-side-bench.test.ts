@@ -19,7 +19,7 @@ async function rowsOf(command: string): Promise<Record<string, unknown>[]> {
 
 test('every metadata workload gets the responses that it expects', async () => {
   const sizes = '--deletions 5 --folders 1 --versions 5 --rounds 1 --warm-up 0';
-  expect(await rowsOf(`metadata --no-minio ${sizes}`)).toHaveLength(8);
+  expect(await rowsOf(`metadata --no-minio ${sizes}`)).toHaveLength(11);
 }, 300_000);
 
 test('the modelled disks see three replicas written, and a download from a cold cache', async () => {
