@@ -78,6 +78,10 @@ volume-pin:
   test: block-gateway/golden/golden.test.ts
   1: block-gateway/golden/volume-pin-1.bin
   2: block-gateway/golden/volume-pin-2.bin
+volume-attachment:
+  test: block-gateway/golden/volume-attachment.test.ts
+  1: block-gateway/golden/volume-attachment-1-fenced.bin
+  2: block-gateway/golden/volume-attachment-2.bin
 volume-content:
   test: block-gateway/golden/golden.test.ts
   1: block-gateway/golden/volume-content-1.bin

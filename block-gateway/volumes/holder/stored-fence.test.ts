@@ -63,7 +63,12 @@ async function afterFence({ sharesExport = false, canStore = true } = {}) {
   const b = await connect('b');
   expect(await b.write()).toBe('applied');
   await pass(1);
-  return { a, b, connect, restart, pass };
+  const setClockAhead = (ms: number) => {
+    const nowUs = clock.nowUs();
+    vi.spyOn(clock, 'earliestUs').mockReturnValue(nowUs);
+    vi.spyOn(clock, 'nowUs').mockReturnValue(nowUs + ms * 1000);
+  };
+  return { a, b, connect, restart, pass, setClockAhead };
 }
 
 test.each([false, true])('the loser stays fenced (one export: %s)', async (sharesExport) => {
@@ -111,6 +116,16 @@ test.each(['left', 'died'])('a guest migrates back to a host that had %s', async
   await (await connect('b')).write();
   if (how === 'died') await pass(300_000);
   expect(await (await connect('a')).write()).toBe('applied');
+});
+
+test('a clock that jumps ahead does not end a fence', async () => {
+  const { a, connect, restart, setClockAhead } = await afterFence();
+  expect(await a.write()).toBe('other-writer');
+  a.release();
+  await restart();
+  setClockAhead(7_200_000);
+  expect(await (await connect('b')).write()).toBe('applied');
+  expect(await (await connect('a')).write()).toBe('other-writer');
 });
 
 test('a fence that cannot be stored holds in memory, and fails no write', async () => {
