@@ -321,7 +321,7 @@ export class Cleaner implements SegmentListener {
       return pieces;
     }
     if (task.kind !== 'order') return [];
-    await this.recordSharedCopies(task.pieces);
+    await this.recordSharedCopies(task.pieces, task.isGathering);
     return task.pieces;
   }
 
@@ -336,13 +336,16 @@ export class Cleaner implements SegmentListener {
   }
 
   /** The head row has the account, so that reopening the volume does not renew the allowance. */
-  private async recordSharedCopies(pieces: readonly Piece[]): Promise<void> {
+  private async recordSharedCopies(pieces: readonly Piece[], isGathered = false): Promise<void> {
     const { pins, headWriter, queue } = this.options;
     let bytes = 0;
     for (const { segment, sectors } of pieces)
       if (segment.owner === undefined && isShared(pins, segment)) bytes += sectors * sectorBytes;
     if (bytes === 0) return;
-    const sharedCopies = this.policy.noteSharedCopies({ border: queue.newest + 2, bytes });
+    const sharedCopies = this.policy.noteSharedCopies(
+      { border: queue.newest + 2, bytes },
+      isGathered,
+    );
     await headWriter.change((head) => ({ ...head, sharedCopies }));
   }
 }

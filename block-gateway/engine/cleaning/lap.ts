@@ -3,10 +3,12 @@ import type { ExtentLookup } from '../map/extent-map.ts';
 import type { VolumeState } from '../reading/reader.ts';
 import type { Segment } from '../segments/segments.ts';
 import { sectorBytes } from '../units.ts';
-import { type Piece, type Survey, surveyRange } from './survey.ts';
+import { bulkOf, type Piece, type Survey, surveyRange } from './survey.ts';
 
 export interface RangeRule {
   readonly isMovable: (segment: Segment) => boolean;
+  /** Leaves the data of the segments that hold much of the range where it is. */
+  readonly sparesBulk?: boolean;
   readonly pays: (survey: Survey) => boolean;
 }
 
@@ -32,9 +34,13 @@ export class Lap {
     this.sizeBytes = sizeBytes;
   }
 
-  survey(range: number, { isMovable }: RangeRule): Survey {
+  survey(range: number, { isMovable, sparesBulk }: RangeRule): Survey {
     const start = range * this.rangeSectors;
-    return surveyRange(this.state, { start, end: start + this.rangeSectors }, isMovable);
+    const sectors = { start, end: start + this.rangeSectors };
+    const whole = surveyRange(this.state, sectors, isMovable);
+    if (sparesBulk !== true) return whole;
+    const bulk = bulkOf(whole);
+    return surveyRange(this.state, sectors, (segment) => isMovable(segment) && !bulk.has(segment));
   }
 
   /** Passes about `bytesMax` of live data. It stops early at a full batch or the volume's end. */

@@ -6,8 +6,9 @@
  *   4. Fragmented ranges that the guest has read in order.
  *   5. Once the guest is quiet, all fragmented ranges in one lap.
  *   6. Under short-lived pins, fragmented ranges in a lap that advances with the guest's writes.
- *   7. What a deleted parent lends, on request.
- *   8. Once the guest is quiet, the emptiest segments.
+ *   7. Once the guest is quiet, the fragments that this lap has left, without the data around them.
+ *   8. What a deleted parent lends, on request.
+ *   9. Once the guest is quiet, the emptiest segments.
  */
 import type { EngineContext } from '../context.ts';
 import type { SharedCopies } from '../head/head.ts';
@@ -36,18 +37,30 @@ export interface PolicyOptions {
 /** `later`: there is work, but it waits for the guest. The pieces of a stretch may be none. */
 export type Task =
   | { readonly kind: 'empty'; readonly segments: readonly Segment[] }
-  | { readonly kind: 'order'; readonly pieces: readonly Piece[] }
+  | { readonly kind: 'order'; readonly pieces: readonly Piece[]; readonly isGathering?: boolean }
   | { readonly kind: 'later' | 'none' };
 
 const kib = 1024;
 /** How many bytes may be rewritten to remove one fragment. Scans of a range add up. */
-const worthBytes = { busy: 10 * kib, eachScan: 32 * kib, scansMax: 128 * kib, quiet: 256 * kib };
+const worthBytes = {
+  busy: 10 * kib,
+  gathering: 32 * kib,
+  eachScan: 32 * kib,
+  scansMax: 128 * kib,
+  quiet: 256 * kib,
+};
 /** A range has to gain one fragment for this much of its size, and at least two. */
 const rangeBytesPerFragment = 512 * kib;
 /** In multiples of the live data, beyond a quiet volume's dead data: a lap's writes; the limit. */
 const [lapWrites, busyDead] = [0.43, 0.5];
 /** The most that is duplicated, as a share of the live data, to put shared data in order. */
 const sharedCopyShare = 1 / 4;
+/** Gathering has an allowance of its own, or it and ordering would starve each other. */
+const gatheredShare = 1 / 10;
+/** Under pins with a longer life, ordering leaves more fragments than that allowance. */
+const gatherLife = 0.05;
+/** Fragments are gathered again when the guest has written this share of the live data. */
+const gatherWrites = 1 / 64;
 /** Pinned segments are always emptied below this share of the limit for the others. */
 const sharedFactor = 0.4;
 /** A few pieces among pinned data stay scattered, and the next pin may hold their originals. */
@@ -68,14 +81,16 @@ export class CleaningPolicy {
   readonly turnover: Turnover;
   private readonly debt: GuestDebt;
   /** The batches of copied shared data, oldest first. The head has only their sum. */
-  private copies: readonly SharedCopies[];
+  private copies: readonly (SharedCopies & { readonly isGathered?: boolean })[];
   private readonly lap: Lap;
   /** Laps that move data which the others pass over must not share their position. */
   private readonly ownLaps: Partial<Record<keyof typeof this.due, Lap>>;
   /** The live data that each kind of lap has yet to pass. */
-  private readonly due = { busy: 0, quiet: 0, map: 0, rolling: 0, borrowed: 0 };
+  private readonly due = { busy: 0, quiet: 0, map: 0, rolling: 0, gathering: 0, borrowed: 0 };
   /** The guest's writes since the last quiet lap began. An earlier holder's are estimated. */
   private agedBytes: number | undefined;
+  /** The guest's writes since the last gathering began. */
+  private ungatheredBytes = 0;
   /** The number of extents after the last lap for the map. */
   private lappedExtents = 0;
   /** The fewest since the volume was opened. An earlier release may have left far too many. */
@@ -88,7 +103,7 @@ export class CleaningPolicy {
     this.options = options;
     const lap = () => new Lap(state, context.settings.segmentBytes, () => headWriter.now.sizeBytes);
     this.lap = lap();
-    this.ownLaps = { rolling: lap(), borrowed: lap() };
+    this.ownLaps = { rolling: lap(), gathering: lap(), borrowed: lap() };
     this.turnover = new Turnover(options);
     const { sharedCopies } = headWriter.now;
     this.copies = sharedCopies === undefined ? [] : [sharedCopies];
@@ -132,6 +147,7 @@ export class CleaningPolicy {
     const debt = this.due.busy + bytes / (this.quietDead + lapWrites);
     this.due.busy = Math.min(debt, this.lapDebtMax);
     if (this.agedBytes !== undefined) this.agedBytes += bytes;
+    this.ungatheredBytes += bytes;
     // Twice the pace of quiet laps, since this one cannot catch up at once.
     const rolling = this.due.rolling + (2 * bytes) / Math.max(this.quietDead, shortLife);
     this.due.rolling = this.turnover.life <= shortLife ? Math.min(rolling, this.liveBytes) : 0;
@@ -196,8 +212,11 @@ export class CleaningPolicy {
     const isRollingDue =
       due.rolling >= this.segmentBytes && this.turnover.life <= shortLife && this.mayCopyShared();
     if (mayOrder && isRollingDue) return this.advance('rolling', this.rule(worthBytes.quiet, true));
+    const isGatheringDue = due.gathering > 0 && this.mayGather();
+    if (mayOrder && guest.isQuiet && isGatheringDue) return this.forGathering();
     if (mayOrder && due.borrowed > 0) return this.forBorrowed();
-    const isLapDue = isBusyDue || isRollingDue || due.quiet > 0 || due.borrowed > 0;
+    const isLapDue =
+      isBusyDue || isRollingDue || isGatheringDue || due.quiet > 0 || due.borrowed > 0;
     const isOrderDue = isLapDue || guest.scanned.size > 0;
     if (isOrderDue && !context.storeSpace.wasFullLately) return { kind: 'later' };
     const rest = this.emptiest(census, 0);
@@ -209,12 +228,17 @@ export class CleaningPolicy {
     const { state, guest, context } = this.options;
     const { due, liveBytes } = this;
     const { extents } = state.map;
-    if (liveBytes === 0) Object.assign(due, { busy: 0, quiet: 0, map: 0, rolling: 0, borrowed: 0 });
+    if (liveBytes === 0)
+      Object.assign(due, { busy: 0, quiet: 0, map: 0, rolling: 0, gathering: 0, borrowed: 0 });
     this.agedBytes ??= Math.max(exclusive.deadBytes, extents * pageBytes);
     if (this.agedBytes > Math.max(this.quietDead * liveBytes, this.segmentBytes)) {
       due.quiet = liveBytes;
       if (guest.isQuiet) this.agedBytes = 0;
       if (guest.isQuiet) this.damaged.clear();
+    }
+    if (this.ungatheredBytes > gatherWrites * liveBytes) {
+      due.gathering = liveBytes;
+      if (guest.isQuiet) this.ungatheredBytes = 0;
     }
     this.fewestExtents = Math.min(this.fewestExtents, extents);
     this.lappedExtents = Math.min(this.lappedExtents, extents);
@@ -246,6 +270,16 @@ export class CleaningPolicy {
     this.isMapShrinking = task.pieces.length > 0;
     this.lappedExtents = this.due.map > 0 ? 0 : this.options.state.map.extents;
     return task;
+  }
+
+  private forGathering(): Task {
+    const task = this.advance('gathering', {
+      isMovable: this.movable(true),
+      sparesBulk: true,
+      pays: (survey) =>
+        this.isFragmented(survey) && survey.fragments * worthBytes.gathering >= survey.bytes,
+    });
+    return { ...task, isGathering: true };
   }
 
   private forBorrowed(): Task {
@@ -302,7 +336,22 @@ export class CleaningPolicy {
   }
 
   private mayCopyShared(): boolean {
-    return this.sharedCopyBytes() + this.segmentBytes <= sharedCopyShare * this.liveBytes;
+    const bytes = this.sharedCopyBytes() - this.gatheredBytes();
+    return bytes + this.segmentBytes <= sharedCopyShare * this.liveBytes;
+  }
+
+  /** After a reopening, gathered copies count as ordered ones, so the sum has a limit too. */
+  private mayGather(): boolean {
+    const { liveBytes } = this;
+    return (
+      this.turnover.life <= gatherLife &&
+      this.sharedCopyBytes() < (sharedCopyShare + gatheredShare) * liveBytes &&
+      this.gatheredBytes() < gatheredShare * liveBytes
+    );
+  }
+
+  private gatheredBytes(): number {
+    return this.copies.reduce((sum, { bytes, isGathered }) => sum + (isGathered ? bytes : 0), 0);
   }
 
   /** The copies of shared data whose originals may still be held. */
@@ -313,12 +362,12 @@ export class CleaningPolicy {
   }
 
   /** Returns the account for the head row. */
-  noteSharedCopies({ border, bytes }: SharedCopies): SharedCopies {
+  noteSharedCopies({ border, bytes }: SharedCopies, isGathered: boolean): SharedCopies {
     const last = this.copies.at(-1);
     // Joining batches bounds the list, and only delays their release.
-    const joins = last !== undefined && last.bytes + bytes <= this.liveBytes / 64;
+    const joins = last?.isGathered === isGathered && last.bytes + bytes <= this.liveBytes / 64;
     const earlier = joins ? this.copies.slice(0, -1) : this.copies;
-    this.copies = [...earlier, { border, bytes: bytes + (joins ? last.bytes : 0) }];
+    this.copies = [...earlier, { border, bytes: bytes + (joins ? last.bytes : 0), isGathered }];
     return { border, bytes: this.sharedCopyBytes() };
   }
 }

@@ -33,6 +33,32 @@ test('a volume with one rolling snapshot stays small and in order', async () => 
   expect(extents).toBeLessThan(pages / 6);
 });
 
+test('the fragments that one rolling snapshot leaves take one read for each range', async () => {
+  const segmentBytes = 256 * page;
+  const aged = await AgedVolume.filled(2 * pages, {
+    leaseMs: 600_000,
+    segmentBytes,
+    logFileBytes: 2 * segmentBytes,
+  });
+  let pin: Pin | undefined;
+  for (let round = 0; round < 8; round++) {
+    const older = pin;
+    pin = await aged.volume.pin({ id: `s${round}`, name: '', state: 'live' });
+    if (older !== undefined) await release(aged, older);
+    await aged.overwrite(60);
+    await aged.idle(20);
+  }
+  await aged.reopen();
+  for (let at = 0; at < aged.sizeBytes; at += segmentBytes) {
+    const before = aged.io.reads;
+    await aged.volume.read(at, segmentBytes, Buffer.alloc(segmentBytes), 0);
+    // With its checksums, the rest of the range is too long for one read.
+    expect(aged.io.reads - before).toBeLessThanOrEqual(1 + 2);
+  }
+  expect(aged.space).toBeLessThan(1.5 * 1.03);
+  expect((await aged.scan()).wrong).toEqual([]);
+});
+
 test('a volume with 24 rolling snapshots is not rewritten for order', async () => {
   const { rewrittenBytes } = await schedule(24, 28);
   expect(rewrittenBytes).toBeLessThan(0.05 * pages * page);

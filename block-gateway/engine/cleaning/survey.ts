@@ -62,6 +62,15 @@ export function surveyRange(
   return { pieces, bytes, liveBytes, ownBytes, extents, joins, fragments };
 }
 
+/** The segments whose pieces are at least a quarter of the range's data. */
+export function bulkOf({ pieces, liveBytes }: Survey): ReadonlySet<Segment> {
+  const bulk = new Set<Segment>();
+  for (const [segment, own] of Map.groupBy(pieces, (piece) => piece.segment))
+    if (own.reduce((sum, { sectors }) => sum + sectors, 0) * sectorBytes >= liveBytes / 4)
+      bulk.add(segment);
+  return bulk;
+}
+
 /** The parts of a piece that the map still has in the same place. */
 export function livePartsOf({ map }: VolumeState, piece: Piece): Piece[] {
   const { segment } = piece;
