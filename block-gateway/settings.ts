@@ -105,10 +105,11 @@ export const blockGatewaySettings = declareSettings({
   },
   readAheadBytes: {
     type: 'integer',
-    default: 4 * mib,
+    default: 32 * mib,
     min: 0,
     max: 64 * mib,
-    about: 'Read-ahead distance for sequential reads.',
+    about:
+      'Read-ahead distance for the fastest sequential reads. Each worker holds at most four times as much in long reads.',
   },
   storeReadsMax: {
     type: 'integer',

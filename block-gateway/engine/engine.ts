@@ -13,6 +13,7 @@ import { LogFiles } from './log/log-files.ts';
 import type { Continuation, OpenGuard } from './log/recovery.ts';
 import { BlockCache } from './reading/block-cache.ts';
 import { BlockFetcher } from './reading/block-fetcher.ts';
+import { nearBytesMax } from './reading/read-ahead.ts';
 import { BufferPool } from './segments/buffers.ts';
 import { type Compress, zstd } from './segments/compression.ts';
 import { CacheIds } from './segments/segments.ts';
@@ -70,7 +71,7 @@ export interface Engine {
 }
 
 const buffersMin = 8;
-/** Scattered pieces are kept for this many streams that read ahead at once. */
+/** Prefetched data is kept for this many streams that read ahead at once. */
 const prefetchedWindows = 4;
 /** Each batch of the cleaner holds a segment's worth of memory. */
 const batchesAtOnce = 2;
@@ -145,7 +146,9 @@ export function engineWith(
       blobs,
       cache,
       readsMax: settings.storeReadsMax,
-      prefetchedBytesMax: prefetchedWindows * settings.readAheadBytes,
+      clock: options.clock,
+      prefetchedBytesMax: prefetchedWindows * Math.min(nearBytesMax, settings.readAheadBytes),
+      longReadBytesMax: prefetchedWindows * settings.readAheadBytes,
     }),
     logFiles,
     openMarkers,

@@ -94,13 +94,15 @@ export class Volume {
     this.pieceBytes = pieceBytesOf(context.settings);
     this.pace = new WriteThrottle(context.buffers, context.clock);
     this.reader = new Reader(context, state);
-    this.readAhead = new ReadAhead(
-      { bytesMax: context.settings.readAheadBytes, sizeBytes: () => this.sizeBytes },
-      (offset, length, caching) => {
+    this.readAhead = new ReadAhead({
+      context,
+      reader: this.reader,
+      sizeBytes: () => this.sizeBytes,
+      fetch: (offset, length, caching) => {
         this.cleaner.noteScan(offset, length);
         this.reader.ahead(offset, length, caching);
       },
-    );
+    });
     this.bootSet = new BootSet({
       tables: context.tables,
       clock: context.clock,

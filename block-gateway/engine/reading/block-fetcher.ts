@@ -4,22 +4,33 @@
  * part of a block is read by itself, and relies on the device's checksum as objects do.
  */
 
-import { assert, Gate, giveBack } from '#common';
+import { assert, type Clock, Gate, giveBack } from '#common';
 import { noteFailedRead } from '#common/work/failed-reads';
 import type { Blobs } from '#quorum';
 import { corruptFormat } from '../encoding.ts';
 import { decodeBlock, decodeSegmentHeader, locateBlock } from '../segments/segment-format.ts';
 import type { Segment } from '../segments/segments.ts';
 import { BlockCache } from './block-cache.ts';
+import { LongReads } from './long-reads.ts';
 import { type PrefetchedPiece, PrefetchedPieces } from './prefetched-pieces.ts';
-import { type BlobRead, isSparse, type Miss, planReads, positionOf } from './read-plan.ts';
+import {
+  type BlobRead,
+  blockBytesOf,
+  isSparse,
+  keyOf,
+  type Miss,
+  planReads,
+  positionOf,
+} from './read-plan.ts';
 
 export interface BlockFetcherOptions {
   readonly blobs: Blobs;
   readonly cache: BlockCache;
+  readonly clock: Clock;
   readonly readsMax: number;
   /** The limit for scattered pieces that were read ahead. */
   readonly prefetchedBytesMax: number;
+  readonly longReadBytesMax: number;
 }
 
 /**
@@ -52,9 +63,14 @@ class Target {
   readonly fill = ({ at, length }: Miss, data: Buffer, from: number): void => {
     this.missingBytes -= data.copy(this.buffer, at, from, from + length);
   };
-}
 
-const keyOf = ({ segment, block }: Miss) => BlockCache.key(segment.cacheId, block);
+  /** False if the cache lacks the block. */
+  fillFrom(cache: BlockCache, miss: Miss): boolean {
+    const copied = cache.copy(keyOf(miss), miss.from, miss.length, this.buffer, miss.at);
+    this.missingBytes -= copied ?? 0;
+    return copied !== undefined;
+  }
+}
 
 export class BlockFetcher {
   private readonly blobs: Blobs;
@@ -62,6 +78,7 @@ export class BlockFetcher {
   private readonly gate: Gate;
   private readonly fetches = new Map<number, Fetch>();
   private readonly prefetched: PrefetchedPieces;
+  readonly longReads: LongReads;
 
   constructor(options: BlockFetcherOptions) {
     this.blobs = options.blobs;
@@ -72,6 +89,13 @@ export class BlockFetcher {
       name: 'store-reads',
       inFlightMax: options.readsMax,
       waitingMax: Number.MAX_SAFE_INTEGER,
+    });
+    this.longReads = new LongReads({
+      clock: options.clock,
+      bytesMax: options.longReadBytesMax,
+      // Most places stay free for the reads that guests wait for.
+      readsMax: Math.ceil(options.readsMax / 4),
+      load: (read, chunks) => this.loadChunks(read, chunks),
     });
   }
 
@@ -87,6 +111,7 @@ export class BlockFetcher {
   private start(misses: readonly Miss[], target: Target, caching: Caching): Promise<void>[] {
     const coming: Promise<void>[] = [];
     const lacking: Miss[] = [];
+    const early: Miss[] = [];
     const isGuests = caching === 'likely' || caching === 'scan';
     const isKept = caching === 'likely' || caching === 'all';
     const join = (fetch: Fetch, miss: Miss) => {
@@ -100,8 +125,10 @@ export class BlockFetcher {
       if (piece?.data !== undefined) target.fill(miss, piece.data, miss.from - piece.from);
       else if (piece !== undefined) coming.push(this.awaitPiece(piece, miss, target));
       else if (fetch !== undefined) join(fetch, miss);
-      else lacking.push(miss);
+      else if (!isGuests || !this.longReads.has(miss)) lacking.push(miss);
+      else early.push(miss);
     }
+    if (early.length > 0) coming.push(this.awaitLongReads(early, target, isKept));
     for (const read of planReads(lacking)) {
       const isPartial =
         caching !== 'all' && isSparse(read) && (!isKept || !this.cache.admits(keyOf(read.first)));
@@ -117,12 +144,59 @@ export class BlockFetcher {
 
   /** Prefetches the misses. Errors are ignored: a reader that needs the data will retry. */
   ahead(misses: readonly Miss[], caching: Caching = 'likely'): void {
-    const lacking = misses.filter(
-      (miss) => !this.fetches.has(keyOf(miss)) && this.prefetched.find(miss, false) === undefined,
-    );
+    const lacking = misses.filter((miss) => !this.isRequested(miss) && !this.longReads.has(miss));
+    if (caching !== 'scan') for (const miss of misses) this.moveToCache(miss);
     for (const read of planReads(lacking))
       if (isSparse(read)) this.prefetchPieces(read);
       else if (caching !== 'scan') this.fetchBlocks(read, true);
+  }
+
+  /** Prefetches those of the misses that fill most of their blocks, in reads of any length. */
+  farAhead(misses: readonly Miss[]): void {
+    const lacking = misses.filter(
+      (miss) => !this.isRequested(miss) && !this.longReads.expect(miss),
+    );
+    for (const read of planReads(lacking, Infinity))
+      if (read.wantedBytes >= blockBytesOf(read) / 2) this.longReads.start(read);
+  }
+
+  private isRequested(miss: Miss): boolean {
+    return this.fetches.has(keyOf(miss)) || this.prefetched.find(miss, false) !== undefined;
+  }
+
+  private moveToCache(miss: Miss): void {
+    this.longReads.take(miss, Infinity, (data) => this.cache.put(keyOf(miss), data));
+  }
+
+  private async awaitLongReads(misses: Miss[], target: Target, isKept: boolean): Promise<void> {
+    const { longReads, cache } = this;
+    const lacking: Miss[] = [];
+    for (const { segment } of misses) segment.readers++;
+    try {
+      for (const miss of misses) {
+        const arrival = longReads.arrivalOf(miss);
+        if (arrival !== undefined) await arrival;
+        if (isKept) this.moveToCache(miss);
+        const fill = (data: Buffer) => target.fill(miss, data, miss.from);
+        if (!longReads.take(miss, miss.length, fill) && !target.fillFrom(cache, miss))
+          lacking.push(miss);
+      }
+      await allEnded(this.start(lacking, target, 'none'));
+    } finally {
+      for (const { segment } of misses) segment.readers--;
+    }
+  }
+
+  private async loadChunks({ first, last }: BlobRead, chunks: Buffer[]): Promise<void> {
+    const { segment } = first;
+    if (segment.packed) segment.blockEnds ??= await this.readBlockEnds(segment);
+    const { offset } = locateBlock(segment, first.block);
+    const end = locateBlock(segment, last.block);
+    const length = end.offset + end.storedBytes - offset;
+    await this.gate.within(async () => {
+      for await (const chunk of this.blobs.stream(segment.blobId, offset, length))
+        chunks.push(chunk);
+    });
   }
 
   private async awaitPiece(piece: PrefetchedPiece, miss: Miss, target: Target): Promise<void> {

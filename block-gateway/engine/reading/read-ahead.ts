@@ -1,15 +1,37 @@
-/** Detects sequential reads and computes the range to prefetch. */
+/**
+ * Detects sequential reads and computes two ranges to prefetch: a near one with all its data, and
+ * for a fast reader a far one, of which only long runs are read (../DESIGN.md).
+ */
+import type { EngineContext } from '../context.ts';
+import { cacheBlockBytes, roundUp } from '../units.ts';
 import type { Caching } from './block-fetcher.ts';
+import type { Reader } from './reader.ts';
+
+export interface ReadAheadOptions {
+  readonly context: EngineContext;
+  readonly reader: Reader;
+  readonly sizeBytes: () => number;
+  /** Prefetches the near range. */
+  readonly fetch: (offset: number, length: number, caching: Caching) => void;
+}
 
 interface Stream {
   /** The offset of the stream's next sequential read. */
   next: number;
-  /** The end of the prefetched range. */
+  /** The ends of the prefetched ranges. */
   until: number;
+  farUntil: number;
+  /** What it has read in about `recentMs` up to `readMs`. */
+  recentBytes: number;
+  readMs: number;
   hits: number;
   usedAt: number;
 }
 
+export const nearBytesMax = 4 * 1024 * 1024;
+/** A hard disk's seek adds a sixth to a read of this length. */
+const stepBytesMax = 8 * 1024 * 1024;
+const recentMs = 2000;
 const streamsMax = 8;
 const firstWindow = 256 * 1024;
 const longBytesMin = 512 * 1024;
@@ -17,21 +39,18 @@ const loneReadsMax = 4;
 
 export class ReadAhead {
   private readonly bytesMax: number;
-  private readonly sizeBytes: () => number;
-  private readonly fetch: (offset: number, length: number, caching: Caching) => void;
+  private readonly stepBytes: number;
+  private readonly options: ReadAheadOptions;
   private readonly streams: Stream[] = [];
   private turn = 0;
   private longReads = 0;
   /** Consecutive long reads that found no other in flight. */
   private loneReads = 0;
 
-  constructor(
-    options: { readonly bytesMax: number; readonly sizeBytes: () => number },
-    fetch: (offset: number, length: number, caching: Caching) => void,
-  ) {
-    this.bytesMax = options.bytesMax;
-    this.sizeBytes = options.sizeBytes;
-    this.fetch = fetch;
+  constructor(options: ReadAheadOptions) {
+    this.options = options;
+    this.bytesMax = options.context.settings.readAheadBytes;
+    this.stepBytes = Math.min(stepBytesMax, roundUp(this.bytesMax / 4, cacheBlockBytes));
   }
 
   /** Called for every read. A random read costs a scan of at most eight streams. */
@@ -44,6 +63,7 @@ export class ReadAhead {
       stream.next = end;
       stream.usedAt = this.turn;
       stream.hits++;
+      this.advanceFar(stream, length);
       if (stream.hits > 1) this.advance(stream, this.cachingOf(length));
       return;
     }
@@ -68,16 +88,41 @@ export class ReadAhead {
   }
 
   private advance(stream: Stream, caching: Caching): void {
-    const window = Math.min(this.bytesMax, firstWindow * stream.hits);
+    const window = Math.min(this.bytesMax, nearBytesMax, firstWindow * stream.hits);
     const from = Math.max(stream.next, stream.until);
     if (from - stream.next > window / 2) return;
-    const until = Math.min(stream.next + window, this.sizeBytes());
-    if (until > from) this.fetch(from, until - from, caching);
+    const until = Math.min(stream.next + window, this.options.sizeBytes());
+    if (until > from) this.options.fetch(from, until - from, caching);
     stream.until = until;
   }
 
+  /** The distance is what the stream has read lately, so a short or slow one wastes little. */
+  private advanceFar(stream: Stream, length: number): void {
+    const { stepBytes, options } = this;
+    const nowMs = options.context.clock.monotonicMs();
+    stream.recentBytes = stream.recentBytes * Math.exp((stream.readMs - nowMs) / recentMs) + length;
+    stream.readMs = nowMs;
+    if (stream.recentBytes < stepBytes) return;
+    const sizeBytes = options.sizeBytes();
+    const goal = Math.min(stream.next + Math.min(this.bytesMax, stream.recentBytes), sizeBytes);
+    for (let from = Math.max(stream.next, stream.farUntil); from < goal; from = stream.farUntil) {
+      const end = Math.min(roundUp(from + 1, stepBytes), sizeBytes);
+      const endMax = Math.min(end + stepBytes, sizeBytes);
+      stream.farUntil = options.reader.farAhead(from, { end, endMax });
+      if (stream.farUntil === from) return;
+    }
+  }
+
   private remember(next: number): void {
-    const fresh = { next, until: 0, hits: 0, usedAt: this.turn };
+    const fresh = {
+      next,
+      until: 0,
+      farUntil: 0,
+      recentBytes: 0,
+      readMs: 0,
+      hits: 0,
+      usedAt: this.turn,
+    };
     if (this.streams.length < streamsMax) {
       this.streams.push(fresh);
       return;

@@ -43,10 +43,12 @@ export class ReadOnlyVolume {
     this.context = context;
     this.state = state;
     this.reader = new Reader(context, state);
-    this.readAhead = new ReadAhead(
-      { bytesMax: context.settings.readAheadBytes, sizeBytes: () => this.sizeBytes },
-      (offset, length) => this.reader.ahead(offset, length),
-    );
+    this.readAhead = new ReadAhead({
+      context,
+      reader: this.reader,
+      sizeBytes: () => this.sizeBytes,
+      fetch: (offset, length) => this.reader.ahead(offset, length),
+    });
   }
 
   readNow(offset: number, length: number, target: Buffer, at: number): boolean {

@@ -2,6 +2,7 @@
 import { locateBlock } from '../segments/segment-format.ts';
 import type { Segment } from '../segments/segments.ts';
 import { cacheBlockBytes, storedBlockBytes } from '../units.ts';
+import { BlockCache } from './block-cache.ts';
 
 /** `length` bytes at `from` in one cache block, which belong at `at` in the reader's buffer. */
 export interface Miss {
@@ -21,17 +22,19 @@ export interface BlobRead {
 }
 
 // A blob read is limited to 1 MiB.
-export const blocksPerRead = Math.floor((1024 * 1024) / storedBlockBytes);
+const blocksPerRead = Math.floor((1024 * 1024) / storedBlockBytes);
 /** Blocks of which less is wanted are not worth their room in the cache. */
 const denseShare = 1 / 4;
 
+export const keyOf = ({ segment, block }: Miss) => BlockCache.key(segment.cacheId, block);
+
 /** Sorts `misses`. */
-export function planReads(misses: Miss[]): BlobRead[] {
+export function planReads(misses: Miss[], blocksMax = blocksPerRead): BlobRead[] {
   misses.sort((a, b) => a.segment.slot - b.segment.slot || a.block - b.block || a.from - b.from);
   const reads: BlobRead[] = [];
   let read: BlobRead | undefined;
   for (const miss of misses) {
-    if (read === undefined || !continues(read, miss)) {
+    if (read === undefined || !continues(read, miss, blocksMax)) {
       read = { first: miss, last: miss, misses: [], wantedBytes: 0 };
       reads.push(read);
     }
@@ -42,19 +45,27 @@ export function planReads(misses: Miss[]): BlobRead[] {
   return reads;
 }
 
-function continues({ first, last }: BlobRead, { segment, block }: Miss): boolean {
-  return (
-    segment === first.segment && block <= last.block + 1 && block < first.block + blocksPerRead
-  );
+function continues(
+  { first, last }: BlobRead,
+  { segment, block }: Miss,
+  blocksMax: number,
+): boolean {
+  return segment === first.segment && block <= last.block + 1 && block < first.block + blocksMax;
+}
+
+/** The data of the read's blocks, whether wanted or not. */
+export function blockBytesOf({ first, last }: BlobRead): number {
+  const end = Math.min((last.block + 1) * cacheBlockBytes, first.segment.dataBytes);
+  return end - first.block * cacheBlockBytes;
 }
 
 /** Whether the read wants little of its blocks, and can decode that without the rest. */
-export function isSparse({ first, last, wantedBytes }: BlobRead): boolean {
+export function isSparse(read: BlobRead): boolean {
+  const { first, last, wantedBytes } = read;
   const { segment } = first;
-  const end = Math.min((last.block + 1) * cacheBlockBytes, segment.dataBytes);
-  if (wantedBytes >= (end - first.block * cacheBlockBytes) * denseShare) return false;
+  if (wantedBytes >= blockBytesOf(read) * denseShare) return false;
   // An image may end inside a sector.
-  if (segment.raw === true) return end < segment.dataBytes;
+  if (segment.raw === true) return (last.block + 1) * cacheBlockBytes < segment.dataBytes;
   if (segment.cipher !== undefined) return false;
   if (!segment.packed) return true;
   if (segment.blockEnds === undefined) return false;

@@ -78,9 +78,31 @@ export class Reader {
 
   /** Starts to prefetch the range. */
   ahead(offset: number, length: number, caching?: Caching): void {
+    this.context.fetcher.ahead(this.missesOf(offset, length), caching);
+  }
+
+  /**
+   * Starts long reads for the range. It goes on up to `endMax` while the segment is the same, which
+   * saves that a second read. Returns the end, which is `offset` if there is no room.
+   */
+  farAhead(offset: number, { end, endMax }: { end: number; endMax: number }): number {
+    const { extent, state, context } = this;
+    if (!context.fetcher.longReads.hasRoom(endMax - offset)) return offset;
+    state.map.locate(end / sectorBytes - 1, extent);
+    let until = end;
+    for (const { slot } = extent; until < endMax; until += extent.sectors * sectorBytes) {
+      state.map.locate(until / sectorBytes, extent);
+      if (extent.slot !== slot) break;
+    }
+    until = Math.min(until, endMax);
+    context.fetcher.farAhead(this.missesOf(offset, until - offset));
+    return until;
+  }
+
+  private missesOf(offset: number, length: number): Miss[] {
     const misses: Miss[] = [];
     this.gather(offset, length, { target: undefined, at: 0, misses, writtenBytes: 0 });
-    this.context.fetcher.ahead(misses, caching);
+    return misses;
   }
 
   private gather(offset: number, length: number, into: Gathering): boolean {
