@@ -7,6 +7,7 @@ import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
 import { isFailure } from '#common';
 import { median } from '../compare.ts';
+import { settle } from '../processes.ts';
 import { launcherOf } from '../scale/stores/bench-cloud.ts';
 import { evictFolder } from '../scale/stores/page-cache.ts';
 import { bucketOf, clients } from '../transfers/clients.ts';
@@ -64,7 +65,10 @@ export async function benchCluster(
   await run.add(await startMembers(siteOf('pileus'), launcherOf(options.checkout)));
   if (options.baseline !== undefined) {
     const column = { name: 'Pileus baseline', portBase: 7080 };
-    await run.add(await startMembers(siteOf('baseline'), launcherOf(options.baseline), column));
+    const stores = await startMembers(siteOf('baseline'), launcherOf(options.baseline), column);
+    await run.add(stores);
+    // The work after its start would otherwise count against the baseline alone.
+    await settle({ location: { pids: stores.flatMap(({ pids }) => pids()) }, settleS: 5 });
   }
   for (const [name, { program, start }] of Object.entries(peers)) {
     if (options.stores?.includes(name) === false) continue;
