@@ -105,11 +105,11 @@ export const blockGatewaySettings = declareSettings({
   },
   readAheadBytes: {
     type: 'integer',
-    default: 32 * mib,
+    default: 48 * mib,
     min: 0,
     max: 64 * mib,
     about:
-      'Read-ahead distance for the fastest sequential reads. Each worker holds at most four times as much in long reads.',
+      'Read-ahead distance for the fastest sequential reads. Each worker holds at most 128 MiB of long reads.',
   },
   storeReadsMax: {
     type: 'integer',

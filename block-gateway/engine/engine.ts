@@ -73,6 +73,8 @@ export interface Engine {
 const buffersMin = 8;
 /** Prefetched data is kept for this many streams that read ahead at once. */
 const prefetchedWindows = 4;
+/** Half of the aligned pool, which direct writes need too. */
+const longReadBytesMax = 128 * 1024 * 1024;
 /** Each batch of the cleaner holds a segment's worth of memory. */
 const batchesAtOnce = 2;
 /** Covers the entries of each buffer, and each thread's draft. */
@@ -148,7 +150,7 @@ export function engineWith(
       readsMax: settings.storeReadsMax,
       clock: options.clock,
       prefetchedBytesMax: prefetchedWindows * Math.min(nearBytesMax, settings.readAheadBytes),
-      longReadBytesMax: prefetchedWindows * settings.readAheadBytes,
+      longReadBytesMax: Math.min(longReadBytesMax, prefetchedWindows * settings.readAheadBytes),
     }),
     logFiles,
     openMarkers,
