@@ -43,6 +43,7 @@ export async function listRows(
       ...walk.range,
       limit: Math.min(scanRowsMax, Math.max(limit, rowsMin) + walk.skipped - skippedAtSeek),
     });
+    if (page.isDisputed) walk.tombstonesMax = 0;
     const end = walk.take(page.rows);
     const isGrouped = walk.devicesSeek && page.omitted !== undefined;
     rowsMax = end === 'row' || isGrouped ? rowsMax * 2 : groupedRowsMin;
@@ -60,6 +61,8 @@ class ListingWalk {
   skipped = 0;
   /** False once the first row of a common prefix was one that the request skips. */
   devicesSeek = true;
+  /** 0 after a disputed page, since the next ones would be scanned as often. */
+  tombstonesMax = allTombstones;
   private readonly request: ListRequest;
   private readonly prefix: string;
   private readonly delimiter: string;
@@ -89,7 +92,7 @@ class ListingWalk {
   get range(): Pick<ScanRequest, 'from' | 'inclusive' | 'until' | 'reverse' | 'sparse'> {
     const delimiter = this.devicesSeek ? this.delimiter : '';
     return {
-      sparse: { prefix: this.prefix, delimiter, tombstonesMax: allTombstones },
+      sparse: { prefix: this.prefix, delimiter, tombstonesMax: this.tombstonesMax },
       ...this.position,
       ...(this.until === undefined ? {} : { until: this.until }),
       ...(this.reverse ? { reverse: true } : {}),

@@ -29,7 +29,7 @@ import type { Replica } from '../replica.ts';
 import { noBytes } from './row-key.ts';
 import type { RowReader } from './row-reader.ts';
 import type { RowRepair } from './row-repair.ts';
-import { comparablePages, firstWrongSkip, narrowed } from './sparse-pages.ts';
+import { comparablePages, firstWrongSkip, guessesMax, narrowed } from './sparse-pages.ts';
 
 export interface QuorumPage {
   /** In order, tombstones included. Never empty if `more` is set. */
@@ -39,6 +39,14 @@ export interface QuorumPage {
   readonly isEmpty?: boolean;
   /** The number of tombstones left out. Undefined if the devices did not scan sparsely. */
   readonly omitted?: number | undefined;
+  /** The replicas could not agree on tombstones to omit. */
+  readonly isDisputed?: boolean;
+}
+
+interface Round {
+  readonly majority: number;
+  /** The earlier scans of this page, whose answers could not be merged. */
+  readonly repeats: number;
 }
 
 /** With more unsettled rows than this, the remaining replicas scan too. */
@@ -59,10 +67,11 @@ export class QuorumScan {
     this.repair = repair;
   }
 
-  async page(request: ScanRequest): Promise<QuorumPage> {
+  async page(request: ScanRequest, repeats = 0): Promise<QuorumPage> {
     const order = readOrder(this.core.primariesOf(request.hash), request.hash, 'row');
     const { majority } = thresholdsOf(order.length);
-    if (this.moving.has(nameOf(request))) return this.movingPage(request, order, majority);
+    const round = { majority, repeats };
+    if (this.moving.has(nameOf(request))) return this.movingPage(request, order, round);
     const digests = this.aggregates(request, order.slice(1), majority - 1);
     const leading = await this.scan(request, order, 1);
     const leader = leading.answers[0];
@@ -71,20 +80,21 @@ export class QuorumScan {
     const others = order.filter(({ device }) => device !== leader.device);
     const second = await this.scan(request, others, majority - 1);
     if (!second.enough) throw quorumFailure('list', second.failures);
-    return this.merged(request, [leader, ...second.answers], second.unused, majority);
+    return this.merged(request, [leader, ...second.answers], second.unused, round);
   }
 
   private async movingPage(
     request: ScanRequest,
     order: readonly Replica[],
-    majority: number,
+    round: Round,
   ): Promise<QuorumPage> {
+    const { majority } = round;
     const { enough, answers, failures, unused } = await this.scan(request, order, majority);
     const leader = answers[0];
     if (!enough || leader === undefined) throw quorumFailure('list', failures);
     const digests = answers.map(({ device, value }) => ({ device, value: value.aggregate }));
     if (confirmed(leader, digests, majority)) return this.agreed(request, leader);
-    return this.merged(request, answers, unused, majority);
+    return this.merged(request, answers, unused, round);
   }
 
   private agreed(request: ScanRequest, leader: ReplicaAnswer<ScanPage>): QuorumPage {
@@ -142,8 +152,9 @@ export class QuorumScan {
     request: ScanRequest,
     majorityPages: readonly ReplicaAnswer<ScanPage>[],
     unasked: readonly Replica[],
-    majority: number,
+    round: Round,
   ): Promise<QuorumPage> {
+    const { majority } = round;
     // Invariant: the pages come from a quorum, so they include every acknowledged write.
     assert(majorityPages.length >= majority, 'a quorum has scanned');
     this.core.counters.listings.inc({ way: 'merge' });
@@ -153,13 +164,20 @@ export class QuorumScan {
     let merge = mergePages(pages, request.reverse === true, majority);
     const isContested = pages.length < majority || merge.unsettled.length > unsettledFewMax;
     if (isContested && unasked.length > 0) {
-      const graceMs = Math.max(...unasked.map((replica) => replica.graceMs));
-      const rest = await this.scan(request, unasked, unasked.length, graceMs);
+      // A hung replica must not delay what another scan of the others can settle.
+      const patienceMs = Math.min(
+        Math.max(...unasked.map((replica) => replica.graceMs)),
+        pages.length < majority ? shortestLimitMs(unasked, 'scan') : Number.POSITIVE_INFINITY,
+      );
+      const rest = await this.scan(request, unasked, unasked.length, patienceMs);
       answers = answers.concat(rest.answers);
       pages = comparablePages(answers);
       merge = mergePages(pages, request.reverse === true, majority);
     }
-    if (pages.length < majority) return this.page(narrowed(request, answers, majority));
+    if (pages.length < majority) {
+      const page = await this.page(narrowed(request, answers, round), round.repeats + 1);
+      return round.repeats < guessesMax ? page : { ...page, isDisputed: true };
+    }
     for (const { sort, device } of merge.stale)
       this.repair.later(
         { table: request.table, partition: request.partition, sort, hash: request.hash },

@@ -53,6 +53,41 @@ test('a deletion in flight at the head of a queue costs one more scan', async ()
   expect([await list(2, { limit: 1 }), scans()]).toEqual([[job(2001)], 2]);
 });
 
+test('a deletion that many others have overtaken costs two more scans', async () => {
+  const { write, list, scans } = scene();
+  for (let at = 0; at < 2100; at++) await write(job(at), at < 2000 && at !== 1800);
+  await write(job(1800), true, [0]);
+  expect([await list(2, { limit: 1 }), scans()]).toEqual([[job(2000)], 3]);
+});
+
+test.each([{}, { spread: { partitions: [where.partition] } }])(
+  'scattered differences cost a listing of three pages three more scans (%j)',
+  async (request) => {
+    const { write, list, scans } = scene();
+    for (let at = 0; at < 6000; at++) await write(job(at), true, at % 500 ? [0, 1] : [0]);
+    expect([await list(2, request), scans()]).toEqual([[], 6]);
+  },
+);
+
+test('a difference among few tombstones costs one more scan', async () => {
+  const { write, list, scans } = scene();
+  for (let at = 0; at < 900; at++) await write(job(at), true, at === 0 ? [0] : [0, 1]);
+  expect([await list(2), scans()]).toEqual([[], 2]);
+});
+
+test.each([0, 1, 2])(
+  'a deletion in flight makes no listing wait for hung replica %i',
+  async (hung) => {
+    const { world, write, list } = scene();
+    for (let at = 0; at < 200; at++) await write(job(at), at < 100);
+    await write(job(100), true, [(hung + 1) % 3]);
+    world.device(hung).faults.hanging = true;
+    const startedMs = world.clock.monotonicMs();
+    expect(await list(-1, { limit: 1 })).toEqual([job(101)]);
+    expect(world.clock.monotonicMs() - startedMs).toBeLessThan(500);
+  },
+);
+
 test('a common prefix is listed although a replica starts it with a deleted row', async () => {
   const { write, list } = scene();
   await write('a/1', false, [0]);

@@ -10,8 +10,11 @@ type Pages = readonly ReplicaAnswer<ScanPage>[];
 
 export const allTombstones = 2 ** 32 - 1;
 
-/** About as many deletions as the consumers of a queue have in flight. */
-const marginRows = 32;
+/** About as many deletions as a queue has in flight: with few consumers, and with many. */
+const marginsRows = [32, 512];
+
+/** A scan that is repeated more often than this omits no tombstones. */
+export const guessesMax = marginsRows.length;
 
 /** The largest set of pages that have omitted the same tombstones. */
 export function comparablePages(pages: Pages): Pages {
@@ -23,19 +26,25 @@ export function comparablePages(pages: Pages): Pages {
 }
 
 /**
- * A request that omits fewer tombstones, and in the end none. The first guess is that the replicas
- * differ in the last ones, as at the head of a queue.
+ * A request that omits fewer tombstones, on the guess that the replicas differ in the last ones,
+ * as at the head of a queue. It omits none if they are few, or if the guesses have failed.
  */
-export function narrowed(request: ScanRequest, pages: Pages, majority: number): ScanRequest {
-  const { sparse } = request;
+export function narrowed(
+  request: ScanRequest,
+  pages: Pages,
+  { majority, repeats }: { readonly majority: number; readonly repeats: number },
+): ScanRequest {
+  const { sparse, limit } = request;
   const counts = pages.flatMap(({ value }) => value.omitted?.rows ?? []).sort((a, b) => b - a);
   const omitted = counts[majority - 1];
   if (sparse === undefined || omitted === undefined) return { ...request, sparse: undefined };
-  const agreed = sparse.tombstonesMax === allTombstones ? omitted : Math.floor(omitted / 4);
+  const margin = marginsRows[repeats];
+  if (margin === undefined) return { ...request, sparse: { ...sparse, tombstonesMax: 0 } };
+  const returned = omitted <= Math.max(limit, margin) ? omitted : margin;
   return {
     ...request,
-    limit: Math.min(scanRowsMax, request.limit + 2 * marginRows),
-    sparse: { ...sparse, tombstonesMax: Math.max(0, agreed - marginRows) },
+    limit: Math.min(scanRowsMax, limit + returned + margin),
+    sparse: { ...sparse, tombstonesMax: omitted - returned },
   };
 }
 

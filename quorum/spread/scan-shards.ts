@@ -36,7 +36,8 @@ export async function scanShards(
   const now = await pagesOf(range, spread.partitions);
   const counts = now.flatMap(({ omitted }) => omitted ?? []);
   const omitted = counts.length === 0 ? undefined : counts.reduce((a, b) => a + b);
-  return { ...joinPages(before.concat(now), request.reverse === true), omitted };
+  const isDisputed = now.some((page) => page.isDisputed);
+  return { ...joinPages(before.concat(now), request.reverse === true), omitted, isDisputed };
 }
 
 /** Names are hashed, so a shard rarely exceeds its share by three standard deviations. */
