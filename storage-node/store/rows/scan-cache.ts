@@ -3,7 +3,7 @@
  * common prefix to the first row of the next.
  *
  * Invariant: a cached range describes the committed rows. A change drops the ranges around its row
- * in the step that makes it visible, and a scan adds none in which a row has changed since it began.
+ * in the step that makes it visible, and a scan adds none that has changed since it began.
  */
 import type { Row } from '#wire';
 import { addSums, type Sums } from '../../digest.ts';
