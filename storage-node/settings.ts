@@ -181,7 +181,7 @@ export const storageNodeSettings = declareSettings({
     min: 500,
     max: 600_000,
     about:
-      'Time without progress after which a disk is set aside as hung, provided that the other disks of the machine respond.',
+      'Time without progress after which a disk is set aside as hung, provided that the other disks of the machine respond. A hard disk gets 13 seconds more, to spin up.',
   },
   diskSlowMs: {
     type: 'integer',

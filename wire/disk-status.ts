@@ -50,3 +50,12 @@ export interface DiskStatus {
   /** Several for LVM or RAID, and none for a file system without a block device. */
   readonly drives: readonly Drive[];
 }
+
+/** Virtual drives report that they rotate, whatever is behind them. */
+const virtualDrive = /^\/dev\/x?vd|qemu|vbox|virtual|persistentdisk|blockvolume/i;
+
+export function isHardDisk(disk: Pick<DiskStatus, 'drives'> | undefined): boolean {
+  const rotates = ({ rotational, path, model }: Drive) =>
+    rotational && !virtualDrive.test(`${path} ${model}`);
+  return disk?.drives.some(rotates) === true;
+}

@@ -5,7 +5,7 @@ export * from './certificates.ts';
 export { connectNode, type LocalNodeSocket, type NodeClient } from './client/node-client.ts';
 export * from './device-scan.ts';
 export * from './device-service.ts';
-export type * from './disk-status.ts';
+export * from './disk-status.ts';
 export { AcceptedConnections, updateIdentity } from './identity-changes.ts';
 export {
   certificatesIn,

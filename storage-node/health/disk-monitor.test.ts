@@ -168,6 +168,40 @@ describe('a slow disk', () => {
   );
 });
 
+describe('a hard disk', () => {
+  beforeEach(() => {
+    bay.hasHardDisks = true;
+  });
+
+  test('stays in service while it spins up, and is set aside when it hangs', async () => {
+    bad.calls.pause();
+    const first = bay.write(bad);
+    await bay.serve(12);
+    bad.calls.resume();
+    expect(await first).toBe('ok');
+    for (let second = 0; second < 8; second++) {
+      await bay.serve(1);
+      expect(bad.health()).toEqual(healthy);
+    }
+    bad.calls.pause();
+    await bay.serve(16);
+    expect(bad.health()).toEqual(aside('hung'));
+  });
+
+  test.each([
+    [6, healthy],
+    [0, aside('slow')],
+  ])('whose calls take 400 ms behind %i others is %j', async (others, expected) => {
+    bad.calls.latencyMs = 400;
+    const keepBusy = async () => {
+      for (let call = 0; call < 30; call++) await bad.calls.run('sync', 0, async () => {});
+    };
+    for (let count = 0; count < others; count++) void keepBusy();
+    await bay.serve(9);
+    expect(bad.health()).toEqual(expected);
+  });
+});
+
 describe('no disk is set aside', () => {
   test('when all are slow', async () => {
     for (const { calls } of all) calls.latencyMs = 400;

@@ -7,7 +7,7 @@
  * 4. takes unhealthy disks out of service as far as quorums allow, unresponsive ones first.
  */
 import { type Clock, type Disk, type Logger, onGrid, type Timer } from '#common';
-import type { DeviceStatus, DiskStatus } from '#wire';
+import { type DeviceStatus, type DiskStatus, isHardDisk } from '#wire';
 import { DiskMeasurements } from './disk-measurements.ts';
 import { DiskVerdict, type HealthSettings } from './disk-verdict.ts';
 import { type SharedDisk, tickMs } from './shared-disk.ts';
@@ -124,6 +124,8 @@ export class DiskMonitor {
     const { clock } = this.parts;
     const nowMs = clock.monotonicMs();
     const all = [...this.entries.values()];
+    // Drives are identified in the background.
+    for (const entry of all) entry.shared.isHardDisk = isHardDisk(entry.facts());
     if (nowMs - this.sampledMs >= sampleMs) {
       this.sampledMs = nowMs;
       for (const { signs } of all) signs.sample();

@@ -12,6 +12,10 @@ export type HealthSettings = Pick<StorageNodeSettings, 'diskHungMs' | 'diskSlowM
 
 /** One call that waits for this many `diskHungMs` marks the disk hung, even if others end. */
 const stuckFactor = 15;
+/** A hard disk may stall for this long beyond `diskHungMs`, to spin up or to empty its cache. */
+const spinUpMs = 13_000;
+/** A busy hard disk seeks several times for one synced write. */
+const hardDiskServiceFactor = 4;
 /** A slow disk's latency is this multiple of the other disks' median. */
 const slowFactor = 8;
 const slowSamplesMin = 5;
@@ -79,8 +83,10 @@ export class DiskVerdict {
 
   private findFault(peers: readonly DiskVerdict[], nowMs: number): DiskHealth | undefined {
     const { diskHungMs } = this.settings;
-    const { stalledMs, waitedMs } = this.shared;
-    if (waitedMs >= stuckFactor * diskHungMs) return 'hung';
+    const { waitedMs, isHardDisk } = this.shared;
+    const excusedMs = isHardDisk && this.health !== 'hung' ? spinUpMs : 0;
+    const stalledMs = this.shared.stalledMs - excusedMs;
+    if (waitedMs - excusedMs >= stuckFactor * diskHungMs) return 'hung';
     const isStalled = stalledMs >= diskHungMs;
     if (isStalled && this.health === 'hung') return 'hung';
     if (isStalled && this.health !== 'slow' && arePrompt(peers, nowMs, diskHungMs)) return 'hung';
@@ -121,7 +127,8 @@ export class DiskVerdict {
   /** A deep queue raises the latency of a healthy disk, but not its service time. */
   private isSlowSample({ latencyMs, serviceMs }: Sample): boolean {
     const { diskSlowMs } = this.settings;
-    return latencyMs >= diskSlowMs && serviceMs >= diskSlowMs / slowFactor;
+    const factor = this.shared.isHardDisk ? hardDiskServiceFactor : 1;
+    return latencyMs >= diskSlowMs && serviceMs >= (factor * diskSlowMs) / slowFactor;
   }
 
   /** A probe that started within `spanMs` completed in a quarter of it. */

@@ -21,6 +21,7 @@ export const counterIndex = {
   callsMax: 7,
   health: 8,
   isSetAside: 9,
+  isHardDisk: 10,
 } as const;
 
 const firstWait = 16;
@@ -59,6 +60,14 @@ export class SharedDisk {
 
   get isSetAside(): boolean {
     return this.get(counterIndex.isSetAside) === 1;
+  }
+
+  get isHardDisk(): boolean {
+    return this.get(counterIndex.isHardDisk) === 1;
+  }
+
+  set isHardDisk(value: boolean) {
+    Atomics.store(this.words, counterIndex.isHardDisk, Number(value));
   }
 
   get isIdle(): boolean {

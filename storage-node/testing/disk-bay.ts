@@ -65,6 +65,7 @@ export class DiskBay {
   readonly clock = new VirtualClock();
   /** Quorums survive the loss of this many devices. */
   spareDevices = 1;
+  hasHardDisks = false;
   unusable: number[] | undefined = [];
   private readonly slots: Slot[] = [];
   private writes = 0;
@@ -86,7 +87,10 @@ export class DiskBay {
     const shared = new SharedDisk();
     const calls = new FaultyCalls(shared, clock);
     const disk = watchedDisk(new MemoryDisk(), calls);
-    const facts = () => ({ blockDevice: '/dev/sdb', drives: [{ path: '/dev/sdb', serial: 'Z1' }] });
+    const facts = () => ({
+      blockDevice: '/dev/sdb',
+      drives: [{ path: '/dev/sdb', serial: 'Z1', rotational: this.hasHardDisks }],
+    });
     const remove = monitor.add({ shared, disk, facts }, { id, name, folder });
     const around = { random: seededRandom(id), metrics: createMetrics(), index: new MemoryIndex() };
     const store = watchedStore(

@@ -41,6 +41,8 @@ export class FaultyDisk {
     ]);
     await until(() => fs.statSync(file).size > 0);
     const loop = (await runOk('losetup', ['--find', '--show', '--direct-io=on', file])).trim();
+    // It inherits the kind of the host's disk, and a hard disk would get time to spin up.
+    fs.writeFileSync(`${loop.replace('/dev', '/sys/block')}/queue/rotational`, '0');
     // The loop device is in use then, so it is detached when the file system is unmounted.
     await runOk('mount', [loop, mountPoint]).finally(() => runOk('losetup', ['--detach', loop]));
     return new FaultyDisk(mountPoint, server);
