@@ -50,6 +50,16 @@ export function diskContract(
       await file.close();
     });
 
+    test('allocating changes no byte and no size', async () => {
+      const { disk, folder } = await make();
+      const file = await disk.open(joinPath(folder, 'allocated'), 'create');
+      await file.write([Buffer.from('kept')], 0);
+      await file.allocate?.(0, 4 * directBlockBytes);
+      const actual = Buffer.alloc(8);
+      expect(actual.toString('utf8', 0, await file.read(actual, 0))).toBe('kept');
+      await file.close();
+    });
+
     test('a direct read returns buffered and direct writes, aligned or not', async () => {
       const { disk, folder } = await make();
       const file = await disk.open(joinPath(folder, 'both'), 'create');

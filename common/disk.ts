@@ -9,7 +9,7 @@ import { type FileHandle, open as openHandle } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { Failure, isFailure, systemCodeOf } from './failure.ts';
 import { readCached } from './system/cached-reads.ts';
-import { punchHole, spaceOf } from './system/disk-space.ts';
+import { allocateBlocks, punchHole, spaceOf } from './system/disk-space.ts';
 import { openFile } from './system/open-file.ts';
 import { ReopenedFile } from './system/reopened-file.ts';
 
@@ -54,6 +54,8 @@ export interface DiskFile {
   truncate(size: number): Promise<void>;
   /** Frees the blocks of a range, which then reads as zeroes. False if that is not possible. */
   punchHole(position: number, bytes: number): Promise<boolean>;
+  /** A hint that a range will be written, and should be contiguous. It changes no size or byte. */
+  allocate?(position: number, bytes: number): Promise<void>;
   size(): Promise<number>;
   close(): Promise<void>;
 }
@@ -355,6 +357,15 @@ class SystemFile implements DiskFile {
 
   punchHole(position: number, bytes: number): Promise<boolean> {
     return guarded(this.path, () => punchHole(this.handle.fd, position, bytes));
+  }
+
+  async allocate(position: number, bytes: number): Promise<void> {
+    const file = this.withFlags(O_WRONLY | O_DIRECT);
+    const direct = file.acquire();
+    if (direct === undefined) return;
+    // Without the blocks, the writes allocate their own, and report a full or failing disk.
+    await Promise.allSettled([allocateBlocks(direct, position, bytes)]);
+    file.release();
   }
 
   size(): Promise<number> {

@@ -2,7 +2,12 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { deviceScanContract, purgeContract } from './device-scans.contract.ts';
 import type { BlobKey, DeviceService, RowKey, RowWrite } from './device-service.ts';
-import { blobReadBytesMax, referenceFenceScope, rowBodyBytesMax } from './device-service.ts';
+import {
+  blobReadBytesMax,
+  localBlobReadBytesMax,
+  referenceFenceScope,
+  rowBodyBytesMax,
+} from './device-service.ts';
 import {
   at,
   blobOf,
@@ -312,7 +317,7 @@ function blobContract(use: () => DeviceService): void {
       const content = patterned(size, size);
       const key = blobOf('a1');
       await use().putBlob(key, [content.subarray(0, 10), content.subarray(10)], {});
-      expect(await use().statBlob(key)).toEqual({ ...key, length: size });
+      expect(await use().statBlob(key)).toMatchObject({ ...key, length: size });
       for (const [offset, length] of [
         [0, blobReadBytesMax],
         [65_530, 20],
@@ -362,7 +367,7 @@ function blobContract(use: () => DeviceService): void {
       await writer.append([content.subarray(done, done + 70_001)]);
     expect(await use().statBlob(key)).toBeUndefined();
     await writer.commit();
-    expect(await use().statBlob(key)).toEqual({ ...key, length: content.length });
+    expect(await use().statBlob(key)).toMatchObject({ ...key, length: content.length });
     for (let done = 0; done < content.length; done += blobReadBytesMax) {
       const part = await use().readBlob(key, done, blobReadBytesMax);
       expect(part.equals(content.subarray(done, done + blobReadBytesMax))).toBe(true);
@@ -525,7 +530,7 @@ function boundsContract(use: () => DeviceService): void {
     await refuses(use().readBlob(bad, 0, 1), 'invalid', 'bad-request');
     await refuses(use().readBlob(blobOf('1'), -1, 1), 'invalid', 'bad-request');
     await refuses(
-      use().readBlob(blobOf('1'), 0, 4 * blobReadBytesMax + 1),
+      use().readBlob(blobOf('1'), 0, localBlobReadBytesMax + 1),
       'invalid',
       'bad-request',
     );

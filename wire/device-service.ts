@@ -52,7 +52,9 @@ export const rowBodyBytesMax = 64 * 1024;
 export const blobBytesMax = 64 * 1024 * 1024;
 export const blobReadBytesMax = 1024 * 1024;
 /** For a device of this process. Nodes of release 0.3 refuse more than `blobReadBytesMax`. */
-export const localBlobReadBytesMax = 4 * blobReadBytesMax;
+export const localBlobReadBytesMax = 9 * blobReadBytesMax;
+/** A hard disk takes three times as long for a read of this size as for the seek before it. */
+export const longReadBytes = 4 * blobReadBytesMax;
 export const scanRowsMax = 10_000;
 
 export interface RowWrite {
@@ -174,6 +176,8 @@ export interface BlobWriter {
 
 export interface BlobInfo extends BlobKey {
   readonly length: number;
+  /** A hint from `statBlob`: the blobs of one slice lie on the disk roughly in this order. */
+  readonly position?: number;
 }
 
 export interface BlobListRequest {

@@ -1,6 +1,6 @@
-/** The size and the free space of a file system, from `statfs`, and holes that free space. */
+/** The size and the free space of a file system, from `statfs`, and `fallocate`. */
 import type { StatsFs } from 'node:fs';
-import { findKoffi } from './koffi.ts';
+import { findKoffi, type Koffi } from './koffi.ts';
 
 const fuse = 0x65735546;
 const mebibyte = 1024 * 1024;
@@ -12,18 +12,26 @@ export function spaceOf({ type, bsize, frsize, blocks, bavail }: StatsFs) {
   return { totalBytes: blocks * blockBytes, freeBytes: bavail * blockBytes };
 }
 
-/** `FALLOC_FL_KEEP_SIZE | FALLOC_FL_PUNCH_HOLE` */
-const punchMode = 3;
+/** `FALLOC_FL_KEEP_SIZE` and `FALLOC_FL_PUNCH_HOLE` */
+const [keepSize, punch] = [1, 2];
 
-/** Frees the blocks of a range, through koffi. False if the system cannot do it. */
-export function punchHole(file: number, position: number, bytes: number): Promise<boolean> {
-  const parameters = ['int', 'int', 'int64_t', 'int64_t'];
-  const fallocate = findKoffi()?.load(null).func('fallocate', 'int', parameters);
-  if (fallocate === undefined) return Promise.resolve(false);
-  return new Promise((resolve, reject) => {
-    fallocate.async(file, punchMode, position, bytes, (error: unknown, result: number) => {
-      if (error) reject(error);
-      else resolve(result === 0);
+let call: ReturnType<ReturnType<Koffi['load']>['func']> | undefined;
+
+/** Frees the blocks of a range. False if the system cannot do it. */
+export const punchHole = fallocate(keepSize | punch);
+
+/** Allocates the blocks of a range, and keeps the file's size. False if the system cannot do it. */
+export const allocateBlocks = fallocate(keepSize);
+
+function fallocate(mode: number) {
+  return (file: number, position: number, bytes: number): Promise<boolean> =>
+    new Promise((resolve, reject) => {
+      const parameters = ['int', 'int', 'int64_t', 'int64_t'];
+      call ??= findKoffi()?.load(null).func('fallocate', 'int', parameters);
+      if (call === undefined) return resolve(false);
+      call.async(file, mode, position, bytes, (error: unknown, result: number) => {
+        if (error) reject(error);
+        else resolve(result === 0);
+      });
     });
-  });
 }

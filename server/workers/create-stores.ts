@@ -84,13 +84,14 @@ export function openStore(
   });
   const { indexFolder } = settings.storage;
   const site = { threads: shared.threads, folder, spec, indexFolder, random };
-  return shared.disks.open(spec, ({ disk, watch, turns, account }) =>
+  return shared.disks.open(spec, ({ disk, watch, turns, account, isHardDisk }) =>
     openDevice({
       ...location,
       hasPeers: () => isReplicated(loadMap(folder)),
       settings: settings.storage,
       disk,
       turns,
+      isHardDisk,
       account,
       // The other stores are in `stores/N`.
       deviceFolder: store === 0 ? location.folder : dirname(dirname(location.folder)),

@@ -28,6 +28,7 @@ export interface DiskAccess {
   readonly watch: DiskCalls['watch'];
   readonly turns: Turns;
   readonly account: SpaceAccount;
+  readonly isHardDisk: () => boolean;
 }
 
 interface FileSystem {
@@ -95,17 +96,21 @@ export class ProcessDisks {
     const turns = this.turns.get(calls) ?? new Turns(this.threadTime);
     this.turns.set(calls, turns);
     const { account } = calls.shared;
+    const isHardDisk = () => calls.shared.isHardDisk;
     try {
-      return watchedStore(await openStore({ disk, watch: calls.watch, turns, account }), {
-        name,
-        calls,
-        log: this.context.log.child({ room: 'storage', device: name, store }),
-        describe: () => this.monitor.describe(calls.shared),
-        onClosed: (isAbandoned) => {
-          if (isAbandoned) disk.fence();
-          unmonitor();
+      return watchedStore(
+        await openStore({ disk, watch: calls.watch, turns, account, isHardDisk }),
+        {
+          name,
+          calls,
+          log: this.context.log.child({ room: 'storage', device: name, store }),
+          describe: () => this.monitor.describe(calls.shared),
+          onClosed: (isAbandoned) => {
+            if (isAbandoned) disk.fence();
+            unmonitor();
+          },
         },
-      });
+      );
     } catch (error) {
       unmonitor();
       throw error;

@@ -5,7 +5,7 @@ import { isIntact } from './is-intact.ts';
 
 const header = Buffer.alloc(8192, 'header ');
 
-test.each([0, 100, 17 * blockBytes + 5])(
+test.each([0, 100, 65 * blockBytes + 5])(
   'a file of %i bytes is intact unless it is cut, or changed in its header or any piece',
   async (length) => {
     const content = Buffer.alloc(length, 'content');

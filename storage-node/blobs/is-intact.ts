@@ -1,5 +1,6 @@
 /** Verifies a whole blob file, header included, in one sequential read that bypasses caches. */
 import { alignedPool, type DiskFile, giveBack } from '#common';
+import { longReadBytes } from '#wire';
 import { wholeBlocks } from '../log/group-buffer.ts';
 import { blockBytes, blocksMatch } from './block-sums.ts';
 
@@ -9,15 +10,13 @@ export interface ExpectedBlob {
   readonly table: Buffer;
 }
 
-const pieceBytes = 16 * blockBytes;
-
 export async function isIntact(file: DiskFile, blob: ExpectedBlob): Promise<boolean> {
   const { header, length, table } = blob;
-  const memory = alignedPool.take(header.length + wholeBlocks(Math.min(length, pieceBytes)));
+  const memory = alignedPool.take(header.length + wholeBlocks(Math.min(length, longReadBytes)));
   try {
-    for (let at = 0; at === 0 || at < length; at += pieceBytes) {
+    for (let at = 0; at === 0 || at < length; at += longReadBytes) {
       const lead = at === 0 ? header.length : 0;
-      const end = lead + Math.min(pieceBytes, length - at);
+      const end = lead + Math.min(longReadBytes, length - at);
       const target = memory.subarray(0, wholeBlocks(end));
       if ((await file.read(target, header.length + at - lead, { isDirect: true })) < end)
         return false;

@@ -14,6 +14,9 @@ export interface WatchedDisk extends Disk {
 
 type Run = <T>(kind: CallKind, bytes: number, work: () => Promise<T>) => Promise<T>;
 
+/** Blocks that are allocated ahead are not admitted like writes, so they must not fill a disk. */
+const allocationFreeBytesMin = 4 * 1024 ** 3;
+
 export function watchedDisk(disk: Disk, calls: DiskCalls): WatchedDisk {
   let isFenced = false;
   const run: Run = (kind, bytes, work) =>
@@ -21,7 +24,7 @@ export function watchedDisk(disk: Disk, calls: DiskCalls): WatchedDisk {
   const other = <T>(work: () => Promise<T>) => run('other', 0, work);
   return {
     open: async (path, mode) =>
-      new WatchedFile(await other(() => disk.open(path, mode)), calls, run),
+      new WatchedFile(await other(() => disk.open(path, mode)), { disk, calls, run }),
     exists: (path) => other(() => disk.exists(path)),
     identify: (path) => disk.identify(path),
     makeDirectory: (path) => other(() => disk.makeDirectory(path)),
@@ -40,14 +43,16 @@ export function watchedDisk(disk: Disk, calls: DiskCalls): WatchedDisk {
 class WatchedFile implements DiskFile {
   readonly path: string;
   private readonly file: DiskFile;
+  private readonly disk: Disk;
   private readonly calls: DiskCalls;
   private readonly run: Run;
   /** Bytes written since the last sync, which count as the next sync's transfer size. */
   private unsyncedBytes = 0;
 
-  constructor(file: DiskFile, calls: DiskCalls, run: Run) {
+  constructor(file: DiskFile, { disk, calls, run }: { disk: Disk; calls: DiskCalls; run: Run }) {
     this.path = file.path;
     this.file = file;
+    this.disk = disk;
     this.calls = calls;
     this.run = run;
   }
@@ -97,6 +102,13 @@ class WatchedFile implements DiskFile {
 
   punchHole(position: number, bytes: number): Promise<boolean> {
     return this.run('other', 0, () => this.file.punchHole(position, bytes));
+  }
+
+  allocate(position: number, bytes: number): Promise<void> {
+    return this.run('other', 0, async () => {
+      const { freeBytes } = await this.disk.space(this.path);
+      if (freeBytes >= allocationFreeBytesMin) await this.file.allocate?.(position, bytes);
+    });
   }
 
   size(): Promise<number> {

@@ -79,14 +79,20 @@ function watchedWriter(writer: BlobWriter, requests: Requests): BlobWriter {
       throw error;
     }
   };
+  const abort = async () => {
+    // The store frees the writer's file once the disk recovers, even if the caller has left.
+    const aborted = Promise.allSettled([step]).then(() => writer.abort());
+    await Promise.allSettled([requests.run(() => aborted)]);
+  };
   return {
     append: (chunks, onReleased) => run(() => writer.append(chunks, onReleased)),
-    commit: () => run(() => writer.commit()),
-    abort: async () => {
-      // The store frees the writer's file once the disk recovers, even if the caller has left.
-      const aborted = Promise.allSettled([step]).then(() => writer.abort());
-      await Promise.allSettled([requests.run(() => aborted)]);
-    },
+    commit: () =>
+      run(() => writer.commit()).catch((error: unknown) => {
+        // Callers forget a writer after its commit, and one that was refused still holds memory.
+        void abort();
+        throw error;
+      }),
+    abort,
   };
 }
 

@@ -22,6 +22,8 @@ export interface WalkRange {
   readonly end: number;
   readonly isDead?: (offset: number) => boolean;
   readonly pieceBytes?: number;
+  /** For a caller that knows how far it will walk. */
+  readonly firstPieceBytes?: number;
 }
 
 /** Yields the records of the range, and resynchronizes at the next valid header after a gap. */
@@ -37,7 +39,8 @@ export async function* walkLog(
   let windowAt = from;
   const load = async (at: number, bytes: number): Promise<void> => {
     windowAt = at - (at % directBlockBytes);
-    const readBytes = Math.min(Math.max(at - windowAt + bytes, pieceBytes), end - windowAt);
+    const aheadBytes = at === from ? (range.firstPieceBytes ?? pieceBytes) : pieceBytes;
+    const readBytes = Math.min(Math.max(at - windowAt + bytes, aheadBytes), end - windowAt);
     if (memory.length < readBytes) {
       giveBack(memory);
       memory = alignedPool.take(wholeBlocks(Math.max(readBytes, pieceBytes)));

@@ -261,7 +261,7 @@ describe('a blob of an earlier release whose ID names a slice', () => {
   test('is read, listed and deleted', async () => {
     const device = await openWithIt();
     expect(await device.readBlob(key, 0, 100)).toEqual(content);
-    expect(await device.listBlobs({ limit: 9 })).toEqual([await device.statBlob(key)]);
+    expect([await device.statBlob(key)]).toMatchObject(await device.listBlobs({ limit: 9 }));
     await device.deleteBlob(key);
     expect([await device.statBlob(key), await device.listBlobs({ limit: 9 })]).toEqual([
       undefined,

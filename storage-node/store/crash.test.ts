@@ -11,6 +11,7 @@ async function story(seed: number): Promise<void> {
   const model = new Model();
   let world = new SimulatedDevice();
   for (let life = 0; life < 5; life++) {
+    world.isHardDisk = seed % 2 === 0;
     const device = await world.open(random);
     await check(device, model);
     world.crashAfter(1 + random.below(random.below(2) === 0 ? 30 : 400), random);

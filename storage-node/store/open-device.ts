@@ -91,6 +91,7 @@ export interface OpenDeviceOptions extends OpeningWatch {
   readonly turns?: Turns | undefined;
   /** Shared by all stores on one file system. By default, by those with the same `disk`. */
   readonly account?: SpaceAccount;
+  readonly isHardDisk?: () => boolean;
   /** The folder of the store's device. Without it, the store has no ballast. */
   readonly deviceFolder?: string;
   /** The store runs outside the main thread. */
@@ -324,6 +325,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   const scans = new Gate({ name: 'scans', inFlightMax: scansMax, waitingMax });
   const blobs = new Blobs({
     logger: options.log,
+    isHardDisk: options.isHardDisk ?? (() => false),
     batcher: new RecordBatcher(options.clock, settings.diskCallsMax),
     blobStates,
     fences,

@@ -12,7 +12,7 @@
  */
 
 import { alignedPool, directBlockBytes, giveBack, isFailure } from '#common';
-import { blobReadBytesMax, type DeviceScanReply, emptyDeviceScan } from '#wire';
+import { blobReadBytesMax, type DeviceScanReply, emptyDeviceScan, longReadBytes } from '#wire';
 import { encodeBlobHeader } from '../blobs/blob-file.ts';
 import { isIntact } from '../blobs/is-intact.ts';
 import type { Slots } from '../blobs/slots.ts';
@@ -114,10 +114,12 @@ export class Scrub {
       from: start,
       end: log.endOf(number),
       pieceBytes,
+      firstPieceBytes: Math.max(pieceBytes, Math.min(bytesMax, longReadBytes)),
       isDead: (offset: number) => offset < start + bytesMax && isDead(offset),
     };
     let records = 0;
     let end = start;
+    let yieldedAt = start;
     try {
       for await (const entry of walkLog(file.file, range, seed)) {
         const length = entry.kind === 'gap' ? entry.length : entry.head.length;
@@ -126,6 +128,10 @@ export class Scrub {
           await this.suspects.add({ file: number, offset: entry.offset }, length);
         records += 1;
         end = entry.offset + length;
+        if (end - yieldedAt > pieceBytes) {
+          yieldedAt = end;
+          await new Promise(setImmediate);
+        }
         if (end - start < bytesMax) continue;
         return { ...emptyDeviceScan, next: `l${number}/${end}`, records, bytes: end - start };
       }

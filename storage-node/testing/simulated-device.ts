@@ -64,6 +64,7 @@ interface Left {
 export class SimulatedDevice {
   /** The state that survived the power loss or kill, if there was one. */
   left: Left | undefined;
+  isHardDisk = false;
   readonly clock = new VirtualClock();
   readonly disk: MemoryDisk;
   private readonly index: FaultyIndex;
@@ -129,6 +130,7 @@ export class SimulatedDevice {
       readCache: new ReadCache({ bytesMax: 2 ** 26, clock: this.clock, readBytesMin: 10_000 }),
       // Makes a store that detects lost data reject reads.
       hasPeers: true,
+      isHardDisk: () => this.isHardDisk,
     } satisfies OpenDeviceOptions;
   }
 

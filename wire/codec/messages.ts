@@ -350,19 +350,22 @@ export function writeBlobInfo(to: Encoder, field: number, info: BlobInfo): void 
   const start = to.begin(field);
   writeBlobKey(to, 1, info);
   to.uint(2, info.length);
+  to.uint(3, info.position ?? 0);
   to.end(start);
 }
 
 export function readBlobInfo(from: Decoder): BlobInfo {
   let key: BlobKey | undefined;
   let length = 0;
+  let position = 0;
   for (let field = from.field(); field !== 0; field = from.field()) {
     if (field === 1) key = readBlobKey(from.message());
     else if (field === 2) length = from.uint();
+    else if (field === 3) position = from.uint();
     else from.skip();
   }
   if (key === undefined) throw badMessage('a blob without key');
-  return { ...key, length };
+  return position === 0 ? { ...key, length } : { ...key, length, position };
 }
 
 const states: readonly DeviceState[] = ['ok', 'full', 'read-only', 'failed', 'closed'];

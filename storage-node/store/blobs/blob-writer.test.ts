@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
 import { seededRandom } from '#common';
+import { blobHeaderBytes } from '../../blobs/blob-file.ts';
 import { SimulatedDevice } from '../../testing/simulated-device.ts';
+import { longWriteMemory } from './blob-writer.ts';
 
 // A caller aborts the writer of a slow device, and may reuse the chunks once that returns.
 test.each([100, 13_398, 300_000])(
@@ -27,3 +29,44 @@ test.each([100, 13_398, 300_000])(
     await device.close();
   },
 );
+
+test.each([
+  { announcedMib: 9, endsMib: [9] },
+  { announcedMib: 3, endsMib: [] },
+  { announcedMib: 0, endsMib: [] },
+])('a blob announced with $announcedMib MiB is allocated up to $endsMib', async (row) => {
+  const world = new SimulatedDevice();
+  world.isHardDisk = true;
+  const mebibyte = Buffer.alloc(2 ** 20);
+  const endsMib: number[] = [];
+  const allocate = async (position: number, bytes: number) =>
+    void endsMib.push((position + bytes - blobHeaderBytes) / mebibyte.length);
+  const open = world.disk.open.bind(world.disk);
+  world.disk.open = async (path, mode) => ({ ...(await open(path, mode)), allocate });
+  const device = await world.open(seededRandom(1));
+  const lengthHint = row.announcedMib * mebibyte.length;
+  const writer = await device.openBlob({ id: 'a'.repeat(32), hash: 1 }, { lengthHint });
+  for (let count = 0; count < (row.announcedMib || 2); count++) await writer.append([mebibyte]);
+  await writer.commit();
+  expect(endsMib).toEqual(row.endsMib);
+  await device.close();
+});
+
+test('the writers of a hard disk gather within one limit, and return their share', async () => {
+  const world = new SimulatedDevice();
+  world.isHardDisk = true;
+  const device = await world.open(seededRandom(1));
+  const before = longWriteMemory.inUse;
+  const writers = [];
+  let released = 0;
+  for (let at = 0; at < 40; at++) {
+    const writer = await device.openBlob({ id: `${at}`.padStart(32, '0'), hash: 1 }, {});
+    await writer.append([Buffer.alloc(32_768)], () => released++);
+    await writer.append([Buffer.alloc(32_768)]);
+    writers.push(writer);
+  }
+  expect(released).toBe(8 + Math.ceil(before / 2 ** 22));
+  for (const [at, writer] of writers.entries()) await (at % 2 ? writer.commit() : writer.abort());
+  expect(longWriteMemory.inUse).toBe(before);
+  await device.close();
+});

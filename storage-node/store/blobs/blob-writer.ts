@@ -1,6 +1,15 @@
-/** Writes a streamed blob with double buffering: one write is in flight while the next fills. */
-import { assert, type DiskFile, directBlockBytes } from '#common';
-import { type BlobKey, type BlobWriteOptions, type BlobWriter, blobBytesMax } from '#wire';
+/**
+ * Writes a streamed blob with double buffering: one write is in flight while the next fills. For a
+ * hard disk it gathers long writes instead, while memory lasts (../../blobs/DESIGN.md).
+ */
+import { assert, type DiskFile, directBlockBytes, Gate } from '#common';
+import {
+  type BlobKey,
+  type BlobWriteOptions,
+  type BlobWriter,
+  blobBytesMax,
+  longReadBytes,
+} from '#wire';
 import { blobHeaderBytes, encodeBlobHeader } from '../../blobs/blob-file.ts';
 import { BlockSums } from '../../blobs/block-sums.ts';
 import type { BlobFileExtent, DirectWrites } from '../../blobs/direct-writes.ts';
@@ -12,6 +21,7 @@ export interface BlobSink {
   takeSlot(length: number): Promise<FreeSlot>;
   discardSlot(slot: FreeSlot): Promise<void>;
   writeSlot(slot: number, work: (file: DiskFile) => Promise<void>): Promise<void>;
+  syncSlot(slot: number): Promise<void>;
   name(key: BlobKey, content: BlobContent, options: BlobWriteOptions): Promise<void>;
 }
 
@@ -20,7 +30,15 @@ export interface StreamedOptions {
   readonly gatherBytes: number;
   readonly ownFileBytesMin: number;
   readonly direct: DirectWrites;
+  readonly isHardDisk: boolean;
 }
+
+/** The bytes that all writers of this thread may gather for long writes. */
+export const longWriteMemory = new Gate({
+  name: 'long-writes',
+  inFlightMax: 128 * 1024 * 1024,
+  waitingMax: 0,
+});
 
 export class StreamedBlob implements BlobWriter {
   private readonly sink: BlobSink;
@@ -31,6 +49,8 @@ export class StreamedBlob implements BlobWriter {
   private releases: (() => void)[] = [];
   private gatheredBytes = 0;
   private written = 0;
+  /** Of `longWriteMemory`. */
+  private reservedBytes = 0;
   private slot: FreeSlot | undefined;
   private inFlight: Promise<void> = Promise.resolve();
   private committing: Promise<void> | undefined;
@@ -58,6 +78,7 @@ export class StreamedBlob implements BlobWriter {
     const { gatherBytes, ownFileBytesMin, options } = this.how;
     const small = Math.max(this.sums.length, options.lengthHint ?? 0) < ownFileBytesMin;
     if (small || this.gatheredBytes < gatherBytes) return;
+    if (this.reserveLongWrite() && this.gatheredBytes < longReadBytes) return;
     // Wait only for the previous write, so that the next chunks arrive during this one.
     await this.inFlight;
     this.checkOpen();
@@ -66,6 +87,21 @@ export class StreamedBlob implements BlobWriter {
       this.state = 'ended';
       this.failure = error;
     });
+    // The reservation covers one write.
+    if (this.reservedBytes > 0) await this.inFlight;
+  }
+
+  private reserveLongWrite(): boolean {
+    const { isHardDisk, options } = this.how;
+    const bytes = Math.min(options.lengthHint || longReadBytes, longReadBytes);
+    if (isHardDisk && this.reservedBytes === 0 && longWriteMemory.tryEnter(bytes))
+      this.reservedBytes = bytes;
+    return this.gatheredBytes <= this.reservedBytes;
+  }
+
+  private releaseMemory(): void {
+    longWriteMemory.leave(this.reservedBytes);
+    this.reservedBytes = 0;
   }
 
   /** Writes whole blocks, and keeps the remainder for the next write. */
@@ -79,28 +115,36 @@ export class StreamedBlob implements BlobWriter {
     this.gatheredBytes = over.length;
     const blobBytes = Math.max(how.options.lengthHint ?? 0, sums.length);
     const name = `${this.key.id} ${position} ${sums.since(position - blobHeaderBytes)}`;
-    await this.write({ chunks, position, blobBytes, name }, { isSynced: false });
+    await this.write([{ chunks, position, blobBytes, name }], { isSynced: false });
     for (const release of releases) release();
   }
 
+  /** The extents share one wait for the disk. */
   private async write(
-    stretch: BlobFileExtent,
+    extents: readonly [BlobFileExtent, ...BlobFileExtent[]],
     how: { readonly isSynced: boolean },
   ): Promise<number> {
-    const ready = this.how.direct.prepare(stretch);
+    const { lengthHint = 0 } = this.how.options;
+    // Direct writes allocate their blocks at once, so concurrent blobs would be interleaved.
+    const isFirstOfSeveral = this.slot === undefined && this.written > 0;
+    const allocates = this.how.isHardDisk && isFirstOfSeveral && lengthHint > 0;
+    const prepared = extents.map((extent) => this.how.direct.prepare(extent));
     try {
-      this.slot ??= await this.sink.takeSlot(stretch.blobBytes);
+      this.slot ??= await this.sink.takeSlot(extents[0].blobBytes);
       const { slot } = this.slot;
-      await this.sink.writeSlot(slot, (file) => ready.write(file, how));
+      await this.sink.writeSlot(slot, async (file) => {
+        if (allocates) await file.allocate?.(0, blobHeaderBytes + lengthHint);
+        for (const ready of prepared) await ready.write(file, how);
+      });
       return slot;
     } finally {
-      ready.release();
+      for (const ready of prepared) ready.release();
     }
   }
 
   async commit(): Promise<void> {
     this.checkOpen();
-    this.committing = this.finish();
+    this.committing = this.finish().finally(() => this.releaseMemory());
     await this.committing;
   }
 
@@ -136,15 +180,16 @@ export class StreamedBlob implements BlobWriter {
     const name = `${this.key.id} ${length} ${table.toString('base64')}`;
     const start = { header, position: 0, blobBytes: length };
     if (this.written === 0) {
-      await this.write({ ...start, chunks: rest, name }, { isSynced: true });
+      const isSynced = !this.how.isHardDisk;
+      const slot = await this.write([{ ...start, chunks: rest, name }], { isSynced });
+      if (!isSynced) await this.sink.syncSlot(slot);
       return;
     }
-    const unsynced = { isSynced: false };
     const position = blobHeaderBytes + this.written;
     const end = { chunks: rest, position, blobBytes: length, name: `${name} from ${position}` };
-    if (rest.length > 0) await this.write(end, unsynced);
-    const slot = await this.write({ ...start, chunks: [], name: `${name} header` }, unsynced);
-    await this.sink.writeSlot(slot, (file) => file.sync());
+    const head = { ...start, chunks: [], name: `${name} header` };
+    const slot = await this.write(rest.length > 0 ? [end, head] : [head], { isSynced: false });
+    await this.sink.syncSlot(slot);
   }
 
   async abort(): Promise<void> {
@@ -154,6 +199,7 @@ export class StreamedBlob implements BlobWriter {
     this.gathered = [];
     // Wait until nothing writes to the slot. `checkOpen` reports the write's failure.
     await this.inFlight.catch(() => {});
+    this.releaseMemory();
     await this.dropSlot();
   }
 

@@ -25,6 +25,7 @@ import type { Fences } from '../fences.ts';
 import { type BlobState, encodeDescriptor, lengthOf } from './blob-state.ts';
 import { type BlobSink, StreamedBlob } from './blob-writer.ts';
 import type { RecordBatcher } from './record-batcher.ts';
+import { SyncRounds } from './sync-rounds.ts';
 
 export interface BlobsOptions {
   readonly blobStates: BlobStates;
@@ -36,6 +37,7 @@ export interface BlobsOptions {
   readonly slots: Slots;
   readonly direct: DirectWrites;
   readonly gate: Gate;
+  readonly isHardDisk: () => boolean;
   readonly batcher: RecordBatcher;
   readonly readMemory: ReadMemory;
   readonly readCache: ReadCache | undefined;
@@ -63,6 +65,10 @@ const nothing = Buffer.alloc(0);
 /** The position of a blob's data in its file. */
 const startOf = ({ slot, offset, bodyAt }: BlobState): number =>
   slot === 0 ? offset + bodyAt : blobHeaderBytes;
+
+/** Sectors of the log, and then slots, which are first filled in the order of their numbers. */
+const positionOf = ({ slot, file, offset }: BlobState): number =>
+  slot === 0 ? file * 2 ** 21 + (offset >>> 9) : 2 ** 48 + slot;
 
 function fieldsOf(
   key: BlobKey,
@@ -97,6 +103,7 @@ export class Blobs implements BlobSink {
   private readonly options: BlobsOptions;
   private readonly reader: BlockReader;
   private readonly firstReads = new FirstReads();
+  private readonly syncRounds = new SyncRounds();
 
   constructor(options: BlobsOptions) {
     this.options = options;
@@ -163,7 +170,14 @@ export class Blobs implements BlobSink {
     const { gatherBytes, ownFileBytesMin, direct, fences, blobStates } = this.options;
     const keysOf = () => fences.addKeys([], options.fence);
     await blobStates.parts.index.decide('client', keysOf, () => fences.check(options));
-    return new StreamedBlob(this, key, { options, gatherBytes, ownFileBytesMin, direct });
+    const isHardDisk = this.options.isHardDisk();
+    return new StreamedBlob(this, key, {
+      options,
+      gatherBytes,
+      ownFileBytesMin,
+      direct,
+      isHardDisk,
+    });
   }
 
   /** True if the same content is stored. Throws if other content is. */
@@ -270,6 +284,13 @@ export class Blobs implements BlobSink {
     } finally {
       gate.leave();
     }
+  }
+
+  syncSlot(slot: number): Promise<void> {
+    const { isHardDisk, slots } = this.options;
+    const sync = (file: DiskFile) => file.sync();
+    if (!isHardDisk()) return this.writeSlot(slot, sync);
+    return this.syncRounds.join(() => slots.use(slot, sync));
   }
 
   async read(key: BlobKey, range: BlobRange): Promise<Buffer> {
@@ -408,7 +429,8 @@ export class Blobs implements BlobSink {
   async stat(key: BlobKey): Promise<BlobInfo | undefined> {
     const { blobStates } = this.options;
     const state = await blobStates.decide('client', key, () => blobStates.committed(key));
-    return state === undefined ? undefined : { id: key.id, hash: key.hash, length: state.length };
+    if (state === undefined) return undefined;
+    return { id: key.id, hash: key.hash, length: state.length, position: positionOf(state) };
   }
 
   async delete(key: BlobKey): Promise<void> {

@@ -144,6 +144,7 @@ export class FileGuard {
       readCached: (target, position) => readable().readCached(target, position),
       truncate: (size) => file.truncate(size),
       punchHole: (position, bytes) => file.punchHole(position, bytes),
+      allocate: async (position, bytes) => file.allocate?.(position, bytes),
       size: async () => readable().size(),
       close: () => {
         if (this.files.get(watched.path) === watched) this.files.delete(watched.path);
