@@ -56,6 +56,8 @@ export class Core {
   readonly streamLag: StreamLag;
   /** The blob streams that read 4 MiB at a time. */
   wideStreams = 0;
+  /** The memory of the runs that blob streams read from hard disks. */
+  runBytes = 0;
   private readonly pingWorkers: PingWorkers | undefined;
   private readonly replicas = new Map<number, Replica>();
   // Caches one array per set of primaries, to avoid an allocation on the hot path.

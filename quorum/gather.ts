@@ -156,6 +156,24 @@ export function shortestLimitMs(candidates: readonly Replica[], kind: CallClass)
   return shortestMs;
 }
 
+/** A read that is stuck on a device that answers others is hedged after this many more delays. */
+const deferralsMax = 8;
+
+/**
+ * Whether a late blob read only waits in queues: its hard disks keep answering, and are not much
+ * slower than the best. A hedge would then add a transfer to disks that are as busy.
+ */
+export function isQueued(
+  awaited: Iterable<Replica>,
+  { limitMs, deferrals }: { readonly limitMs: number; readonly deferrals: number },
+): boolean {
+  const keepsPace = (replica: Replica) =>
+    replica.hasAnsweredBlobWithin(limitMs) &&
+    replica.latency.blob.limitMs <= slowFactor * limitMs &&
+    replica.isHardDisk();
+  return deferrals < deferralsMax && [...awaited].every(keepsPace);
+}
+
 /**
  * Orders replicas for a read. Rotating from `start` sends one row to the same cache every time.
  * Devices that are suspect, being filled, distant or much slower than the best come last. With
@@ -250,7 +268,7 @@ class HedgedRound<T> {
     );
   }
 
-  private armHedge(): void {
+  private armHedge(deferrals = 0): void {
     const { candidates, kind } = this.request;
     const next = candidates[this.next];
     if (next === undefined) return;
@@ -259,6 +277,8 @@ class HedgedRound<T> {
     const ownMs = Math.max(this.request.hedgeFloorMs ?? 0, shortestLimitMs(candidates, kind));
     const limitMs = ownMs + Math.max(0, detourMs);
     this.hedge = this.request.wheel.add(limitMs, () => {
+      if (kind === 'blob' && isQueued(this.waiting.keys(), { limitMs, deferrals }))
+        return this.armHedge(deferrals + 1);
       for (const [replica, whole] of [...this.waiting]) {
         if (replica.distanceMs < limitMs) replica.overtaken();
         this.sendNext(whole);

@@ -3,6 +3,7 @@
 export { absentDevice } from './absent-device.ts';
 export * from './blobs/blob-condition.ts';
 export { countJournalsOnce } from './blobs/journal-records.ts';
+export { giveAllBack, joinPieces, readPieces } from './blobs/read-stream.ts';
 export * from './blobs.ts';
 export * from './cluster.ts';
 export { Epochs } from './epochs.ts';

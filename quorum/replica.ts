@@ -15,7 +15,7 @@
  */
 import { type Clock, Failure, isFailure } from '#common';
 import { countClientCall } from '#common/work/client-calls';
-import type { DeviceService } from '#wire';
+import { type DeviceService, isHardDisk } from '#wire';
 import { Latency } from './latency.ts';
 import type { ClusterSettings } from './settings.ts';
 import { LocalTimeout, type PingWorkers } from './threads/local-timeout.ts';
@@ -37,6 +37,8 @@ export interface ReplicaParts {
 }
 
 const overtakenMax = 2;
+/** The further timeouts of a blob call in a queue that moves. */
+const extensionsMax = 3;
 /** A straggler's grace period is divided by this, for this many full periods. */
 const stragglerFactor = 10;
 /** After a device rejects a read because it is being refilled, reads avoid it for this long. */
@@ -64,10 +66,13 @@ export class Replica {
   private asideUntilMs = 0;
   private suspendMs = 0;
   private blobAnsweredMs = Number.NEGATIVE_INFINITY;
+  /** When it last answered a blob call that had waited. A hung disk answers some from caches. */
+  private queueMovedMs = Number.NEGATIVE_INFINITY;
   /** When its last three bursts of answers to blob calls began, oldest first. */
   private burstsMs: [number, number, number] = [-Infinity, -Infinity, -Infinity];
   private stragglerUntilMs = Number.NEGATIVE_INFINITY;
   private spaceKnownMs = Number.NEGATIVE_INFINITY;
+  private rotates: boolean | undefined;
   private askingSpace: Promise<void> | undefined;
   private refillingUntilMs = Number.NEGATIVE_INFINITY;
 
@@ -133,14 +138,21 @@ export class Replica {
   }
 
   get isMakingProgress(): boolean {
-    const { clock, settings } = this.parts;
-    return clock.monotonicMs() - this.blobAnsweredMs < settings.stragglerWaitMs;
+    return this.hasAnsweredBlobWithin(this.parts.settings.stragglerWaitMs);
+  }
+
+  hasAnsweredBlobWithin(spanMs: number): boolean {
+    return this.parts.clock.monotonicMs() - this.blobAnsweredMs < spanMs;
   }
 
   /** A disk with a long queue answers steadily, and one that stalls answers in rare bursts. */
   get isSteady(): boolean {
     const { clock, settings } = this.parts;
     return clock.monotonicMs() - this.burstsMs[0] < settings.stragglerWaitMs;
+  }
+
+  private get isQueueMoving(): boolean {
+    return this.parts.clock.monotonicMs() - this.queueMovedMs < this.timeoutMs.blob / 3;
   }
 
   get isStraggler(): boolean {
@@ -163,11 +175,20 @@ export class Replica {
       };
       // The write that follows meets the same failure.
       this.call('row', 0, (device) => device.status()).then(
-        ({ state }) => learn(state === 'full'),
+        ({ state, disk }) => {
+          this.rotates = disk && isHardDisk(disk);
+          learn(state === 'full');
+        },
         () => learn(false),
       );
     });
     return ageMs < 2 * spaceFreshMs ? undefined : this.askingSpace;
+  }
+
+  /** False until the device's status has arrived, which the first call asks for. */
+  isHardDisk(): boolean {
+    if (this.rotates === undefined) void this.learnSpace();
+    return this.rotates === true;
   }
 
   /** How long it may delay a request that a quorum has answered. */
@@ -219,9 +240,11 @@ export class Replica {
     const startedMs = this.parts.clock.monotonicMs();
     return new Promise((resolve, reject) => {
       let { moveRefusals } = this;
+      let extensions = 0;
       const expire = () => {
+        const isQueued = kind === 'blob' && this.isQueueMoving && extensions++ < extensionsMax;
         // A device that reports a move is answering, so it gets another timeout.
-        if (moveRefusals < this.moveRefusals) {
+        if (isQueued || moveRefusals < this.moveRefusals) {
           moveRefusals = this.moveRefusals;
           deadline = this.startTimeout(kind, expire);
           return;
@@ -286,13 +309,14 @@ export class Replica {
   private answered(kind: CallClass, startedMs: number): void {
     const nowMs = this.parts.clock.monotonicMs();
     this.latency[kind].observe(nowMs - startedMs);
-    if (kind === 'blob') this.blobAnswered(nowMs);
+    if (kind === 'blob') this.blobAnswered(nowMs, startedMs);
     this.failuresInRow = 0;
     this.overtakenInRow = 0;
     this.suspendMs = 0;
   }
 
-  private blobAnswered(nowMs: number): void {
+  private blobAnswered(nowMs: number, startedMs: number): void {
+    if (nowMs - startedMs >= this.parts.settings.stragglerWaitMs) this.queueMovedMs = nowMs;
     this.blobAnsweredMs = nowMs;
     const [, previousMs, lastMs] = this.burstsMs;
     if (nowMs - lastMs >= this.parts.settings.stragglerWaitMs / stragglerFactor)

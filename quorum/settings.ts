@@ -14,7 +14,8 @@ export const clusterSettings = declareSettings({
     default: 15_000,
     min: 10,
     max: 300_000,
-    about: 'Timeout per replica for one blob request: a chunk, a commit or a read.',
+    about:
+      'Timeout per replica for one blob request: a chunk, a commit or a read. A request gets up to four times as long while the device works through a long queue.',
   },
   hedgeFloorMs: {
     type: 'integer',

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
-import { alignedPool, giveBack, seededRandom } from '#common';
+import { alignedPool, Gate, giveBack, seededRandom } from '#common';
 import type { Blobs } from '../blobs.ts';
+import { onHardDisk } from '../testing/hard-disk.ts';
 import { TestReplicas } from '../testing/world.ts';
-import { wideStreamsMax } from './read-stream.ts';
+import { runMemoryBytesMax, wideStreamsMax } from './read-stream.ts';
 
 const mebibyte = 1_048_576;
 // The period divides no segment or run.
@@ -72,8 +73,13 @@ test('reads go to the local replica, and to the others only while it is busy', a
   expect(readsOf(world)[1]).toBeLessThan(256);
 });
 
-test('few streams read 4 MiB at a time, and one that is abandoned makes room', async () => {
+test.each([
+  { isHard: false, streams: wideStreamsMax, shortReads: 6, reads: 2 },
+  // The memory that is left takes the end of the blob in one run.
+  { isHard: true, streams: Math.floor(runMemoryBytesMax / data.length), shortReads: 4, reads: 1 },
+])('$streams streams make long reads, and one that is abandoned makes room', async (row) => {
   const world = new TestReplicas();
+  if (row.isHard) for (const { memory } of world.devices) onHardDisk(memory);
   const { blobs } = world.cluster();
   const { id } = await blobs.put([data]);
   const countReads = async () => {
@@ -81,13 +87,14 @@ test('few streams read 4 MiB at a time, and one that is abandoned makes room', a
     await expectStream(blobs, id);
     return Math.max(...readsOf(world));
   };
-  const stalled = Array.from({ length: wideStreamsMax }, () =>
-    blobs.stream(id, 0, 2 * mebibyte)[Symbol.asyncIterator](),
+  await countReads();
+  const stalled = Array.from({ length: row.streams }, () =>
+    blobs.stream(id, 0, data.length)[Symbol.asyncIterator](),
   );
   for (const stream of stalled) await stream.next();
-  expect(await countReads()).toBe(6);
+  expect(await countReads()).toBe(row.shortReads);
   await stalled[0]?.return?.();
-  expect(await countReads()).toBe(2);
+  expect(await countReads()).toBe(row.reads);
 });
 
 test.each([
@@ -112,3 +119,61 @@ test.each([
   alignedPool.shrink();
   expect(alignedPool.allocatedBytes).toBeLessThanOrEqual(before);
 });
+
+test.each([undefined, remote])('a coded stream reads hard disks in one run', async (contact) => {
+  const world = new TestReplicas({ devices: 4, fragments: 4 });
+  for (const { service } of world.devices) service.contact = contact;
+  const [lengths] = world.devices.map(({ memory }) => onHardDisk(memory));
+  const { blobs } = world.cluster();
+  const { id } = await blobs.put([data], { code: { k: 2, m: 2 } });
+  await expectStream(blobs, id);
+  const run = contact === undefined ? [2.5] : [1, 1, 0.5];
+  expect(lengths).toEqual([...run.map((count) => count * mebibyte), 64]);
+});
+
+test('streams of hard disks give up reading ahead before they shorten their runs', async () => {
+  const world = new TestReplicas({ devices: 1, replicas: 1 });
+  const lengths = onHardDisk(world.device(0).memory);
+  const { blobs } = world.cluster();
+  const long = Buffer.concat([data, data, data, data]);
+  const { id } = await blobs.put([long]);
+  await expectStream(blobs, id);
+  lengths.length = 0;
+  const open = () => blobs.stream(id, 0, long.length);
+  for (let count = 0; count < 6; count++) await open()[Symbol.asyncIterator]().next();
+  expect(lengths.splice(0)).toHaveLength(4 * 2 + 2);
+  expect(Buffer.concat(await Array.fromAsync(open())).equals(long)).toBe(true);
+  expect(lengths).toEqual([8 * mebibyte, 8 * mebibyte, 4 * mebibyte + 400]);
+});
+
+/** Each disk serves one read in 10 ms. */
+async function queueingDisks(code?: { k: number; m: number }) {
+  const world = new TestReplicas({ devices: 3, fragments: 3 });
+  const lengths = world.devices.map(({ memory }) => {
+    const head = new Gate({ name: 'head', inFlightMax: 1, waitingMax: 1000 });
+    return onHardDisk(memory, () => head.within(() => world.clock.sleep(10)));
+  });
+  const { blobs } = world.cluster();
+  const { id } = await blobs.put([data], { code });
+  await world.run(expectStream(blobs, id));
+  const read = () => Array.fromAsync(blobs.stream(id, 0, 10, data.length));
+  return { world, read, countReads: () => lengths.flat().length };
+}
+
+test.each([undefined, { k: 2, m: 1 }])(
+  'with the code %j, reads of a hard disk are hedged when it stalls, and not in its queue',
+  async (code) => {
+    const { world, read, countReads } = await queueingDisks(code);
+    const before = countReads();
+    // Twice the hedge delay. A much longer queue would be shared with the idle disks.
+    await world.run(Promise.all(Array.from({ length: 4 }, read)));
+    expect(countReads() - before).toBe(4);
+    for (const { faults } of world.devices) {
+      faults.hanging = true;
+      const startedMs = world.clock.monotonicMs();
+      await world.run(read());
+      expect(world.clock.monotonicMs() - startedMs).toBeLessThan(200);
+      faults.hanging = false;
+    }
+  },
+);

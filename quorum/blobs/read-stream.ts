@@ -1,10 +1,19 @@
 /**
  * Streams a range of a blob, with one read ahead. A read costs the same calls whatever its size, so
- * a limited number of streams read 4 MiB at a time, and the others 1 MiB (../DESIGN.md).
+ * a limited number of streams read 4 MiB at a time, and the others 1 MiB. Hard disks are read in
+ * still longer *runs* while memory lasts (../DESIGN.md).
  */
 import { giveBack, shareLoan } from '#common';
-import { type BlobKey, blobReadBytesMax, type DeviceService, localBlobReadBytesMax } from '#wire';
+import {
+  type BlobKey,
+  blobReadBytesMax,
+  type DeviceService,
+  localBlobReadBytesMax,
+  longReadBytes,
+} from '#wire';
 import type { Core } from '../core.ts';
+import type { Replica } from '../replica.ts';
+import { bytesOf } from './blob-key.ts';
 
 export interface StreamRead {
   readonly bytes: number;
@@ -12,41 +21,71 @@ export interface StreamRead {
   readonly pieces: Promise<readonly Buffer[]>;
 }
 
+export interface StreamRange {
+  readonly offset: number;
+  readonly end: number;
+  /** The number of devices over which each read is striped. */
+  readonly width: number;
+  readonly owners: () => readonly Replica[];
+}
+
 /** Each holds up to two reads. */
 export const wideStreamsMax = 8;
+/** For all runs of a thread. */
+export const runMemoryBytesMax = 128 * 1024 * 1024;
+export const deviceRunBytes = 2 * longReadBytes;
 
 /** Yields lent pieces of up to `blobReadBytesMax`. */
 export async function* readStream(
   core: Core,
-  offset: number,
-  end: number,
+  { offset, end, width, owners }: StreamRange,
   read: (at: number, bytesMax: number) => StreamRead,
 ): AsyncGenerator<Buffer, void> {
-  const isWide = end - offset > blobReadBytesMax && core.wideStreams < wideStreamsMax;
-  const start = (at: number): StreamRead | undefined => {
+  const isLong = end - offset > blobReadBytesMax;
+  const isWide = isLong && core.wideStreams < wideStreamsMax;
+  const usualBytes = isWide ? longReadBytes : blobReadBytesMax;
+  /** Of each read that is in flight or not yet sent, oldest first. */
+  const reserved: number[] = [];
+  let at = offset;
+  const start = (): StreamRead | undefined => {
     if (at >= end) return undefined;
-    const started = read(at, isWide ? localBlobReadBytesMax : blobReadBytesMax);
+    const seeks = isLong && owners().some((owner) => owner.isHardDisk());
+    let runBytes = seeks ? runBytesOf(end - at, width) : 0;
+    // Other streams keep the disks busy then, and need the memory for their own runs.
+    if (seeks && reserved.length > 0 && core.runBytes + runBytes > runMemoryBytesMax / 2)
+      return undefined;
+    if (core.runBytes + runBytes > runMemoryBytesMax) runBytes = 0;
+    core.runBytes += runBytes;
+    reserved.push(runBytes);
+    const started = read(at, runBytes || usualBytes);
     // It may fail before it is awaited, which must not cause an unhandled rejection.
     started.pieces.catch(() => undefined);
     return started;
   };
-  let at = offset;
-  let ahead = start(at);
+  let ahead: StreamRead | undefined;
   let unsent: Buffer[] = [];
   if (isWide) core.wideStreams += 1;
   try {
-    while (ahead !== undefined) {
-      const expectedAt = at + ahead.bytes;
+    for (ahead = start(); ahead !== undefined; ahead ??= start()) {
+      const { bytes } = ahead;
       unsent = cut(await ahead.pieces);
-      for (const piece of unsent) at += piece.length;
-      ahead = at < expectedAt ? undefined : start(at);
+      at = bytesOf(unsent) < bytes ? end : at + bytes;
+      ahead = start();
       for (let piece = unsent.shift(); piece !== undefined; piece = unsent.shift()) yield piece;
+      core.runBytes -= reserved.shift() ?? 0;
     }
   } finally {
     if (isWide) core.wideStreams -= 1;
+    for (const bytes of reserved) core.runBytes -= bytes;
     giveAllBack(unsent);
     ahead?.pieces.then(giveAllBack, () => undefined);
   }
+}
+
+/** A short rest is not worth a seek of its own, and a wide code must leave memory to others. */
+function runBytesOf(leftBytes: number, width: number): number {
+  if (leftBytes <= localBlobReadBytesMax) return leftBytes;
+  return Math.min(leftBytes, Math.min(width, 2) * deviceRunBytes);
 }
 
 function cut(pieces: readonly Buffer[]): Buffer[] {
@@ -73,6 +112,15 @@ export function readPieces(
   for (let at = 0; at < length; at += blobReadBytesMax)
     reads.push(device.readBlob(key, offset + at, Math.min(blobReadBytesMax, length - at)));
   return Promise.all(reads);
+}
+
+/** Takes over the pieces' loans. It copies only if there are several. */
+export function joinPieces(pieces: readonly Buffer[]): Buffer {
+  const [first] = pieces;
+  if (pieces.length === 1 && first !== undefined) return first;
+  const whole = Buffer.concat(pieces);
+  giveAllBack(pieces);
+  return whole;
 }
 
 /** Latency estimates come mostly from shorter calls, beside which a long read would look late. */

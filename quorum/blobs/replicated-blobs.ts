@@ -115,7 +115,8 @@ export class ReplicatedBlobs implements Blobs {
 
   stream(id: string, offset: number, length: number): AsyncIterable<Buffer> {
     const end = offset + length;
-    return readStream(this.core, offset, end, (at, bytesMax) => {
+    const owners = () => this.core.ownersOf(this.core.hasher.ofBlob(id));
+    return readStream(this.core, { offset, end, width: 1, owners }, (at, bytesMax) => {
       // Reads that start on the same boundaries find each other in the read cache.
       const bytes = end - at <= bytesMax ? end - at : bytesMax - (at % blobReadBytesMax);
       const key = blobKeyOf(this.core.hasher, id);

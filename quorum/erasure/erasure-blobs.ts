@@ -11,7 +11,13 @@ import { blobReadBytesMax } from '#wire';
 import { blobMissing, bytesOf, checkBlobBytes, newBlobId } from '../blobs/blob-key.ts';
 import type { BlobRepair } from '../blobs/blob-repair.ts';
 import { deleteCopy, deleteFromHandoffs } from '../blobs/delete-copy.ts';
-import { giveAllBack, hedgeFloorMsOf, readStream, type StreamRead } from '../blobs/read-stream.ts';
+import {
+  deviceRunBytes,
+  giveAllBack,
+  hedgeFloorMsOf,
+  readStream,
+  type StreamRead,
+} from '../blobs/read-stream.ts';
 import type { BlobOptions, BlobRef, Blobs, ChunkRelease, ClusterBlobWriter } from '../blobs.ts';
 import type { Core } from '../core.ts';
 import { type HedgedOutcome, readOrder, sendHedged } from '../gather.ts';
@@ -137,7 +143,8 @@ export class ErasureBlobs implements Omit<Blobs, 'raiseFence' | 'fenced'> {
     const key = this.keyOf(id);
     const blobLength = known ?? (await this.lengthOf(key));
     const end = Math.min(offset + length, blobLength);
-    yield* readStream(this.core, offset, end, (at, bytesMax) =>
+    const owners = () => this.places.owners(key);
+    yield* readStream(this.core, { offset, end, width: key.code.k, owners }, (at, bytesMax) =>
       this.readNext(key, blobLength, at, Math.min(end, at + bytesMax)),
     );
   }
@@ -226,9 +233,9 @@ export class ErasureBlobs implements Omit<Blobs, 'raiseFence' | 'fenced'> {
   private readNext(key: CodedKey, blobLength: number, at: number, end: number): StreamRead {
     const { code } = key;
     const owners = this.places.owners(key);
-    const countMax = owners.some(({ isRemote }) => isRemote)
-      ? blobReadBytesMax / runBytes(code, segmentBytes)
-      : Number.POSITIVE_INFINITY;
+    // A long run from a remote device costs a copy, which only a saved seek repays.
+    const isShort = owners.some((owner) => owner.isRemote && !owner.isHardDisk());
+    const countMax = (isShort ? blobReadBytesMax : deviceRunBytes) / runBytes(code, segmentBytes);
     const count = Math.floor(Math.min(countMax, (end - at) / segmentBytes));
     if (count < 2 || at % segmentBytes !== 0) {
       const bytes = bytesToSegmentEnd(at, end);

@@ -10,8 +10,8 @@
  */
 import { Failure, giveBack, isFailure, shareLoan } from '#common';
 import { blobMissing } from '../blobs/blob-key.ts';
-import { giveAllBack, readPieces } from '../blobs/read-stream.ts';
-import { readOrder, shortestLimitMs } from '../gather.ts';
+import { giveAllBack, joinPieces, readPieces } from '../blobs/read-stream.ts';
+import { isQueued, readOrder, shortestLimitMs } from '../gather.ts';
 import { quorumFailure, type ReplicaFailure } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
 import type { Deadline, TimerWheel } from '../timer-wheel.ts';
@@ -54,7 +54,8 @@ class SegmentRead {
   private readonly expected = new Set<number>();
   private candidates: number[] = [];
   private readonly failures: ReplicaFailure[] = [];
-  private waiting = 0;
+  /** The device of each read in flight. */
+  private readonly waiting: Replica[] = [];
   /** Any k of `candidates` will do. */
   private isChoosing = false;
   private isByChoice = false;
@@ -100,12 +101,13 @@ class SegmentRead {
     else this.armHedge();
   }
 
-  private armHedge(): void {
+  private armHedge(deferrals = 0): void {
     const { owners, wheel, hedgeFloorMs } = this.parts;
     const farthestMs = Math.max(...owners.map(({ distanceMs }) => distanceMs));
     const limitMs = Math.max(hedgeFloorMs, shortestLimitMs(owners, 'blob'));
     this.hedge = wheel.add(farthestMs + limitMs, () => {
       if (this.done) return;
+      if (isQueued(this.waiting, { limitMs, deferrals })) return this.armHedge(deferrals + 1);
       for (const index of this.expected) owners[index]?.overtaken();
       this.expected.clear();
       this.isByChoice = false;
@@ -122,17 +124,17 @@ class SegmentRead {
     const { index, offset, length } = run;
     const covers = offset <= this.from && offset + length >= this.until;
     if (covers) this.expected.add(index);
-    this.waiting += 1;
+    this.waiting.push(replica);
     replica
       .call('blob', 0, (device) => readPieces(device, fragmentKey(key, index), offset, length))
       .then((pieces) => {
-        const bytes = joined(pieces);
+        const bytes = joinPieces(pieces);
         if (bytes.length < length) throw truncated(key, run);
         return bytes;
       })
       .then(
         (bytes) => {
-          this.left(index);
+          this.left(replica, index);
           if (this.done) {
             giveBack(bytes);
             return;
@@ -144,7 +146,7 @@ class SegmentRead {
           this.decide();
         },
         (error: unknown) => {
-          this.left(index);
+          this.left(replica, index);
           this.failures.push({ device: replica.device, error });
           if (!this.isChoosing) this.degrade();
           else this.topUp();
@@ -159,8 +161,8 @@ class SegmentRead {
     return part;
   }
 
-  private left(index: number): void {
-    this.waiting -= 1;
+  private left(replica: Replica, index: number): void {
+    this.waiting.splice(this.waiting.indexOf(replica), 1);
     this.expected.delete(index);
   }
 
@@ -173,7 +175,7 @@ class SegmentRead {
     const missing = this.missing();
     if (missing.length === 0) this.finish('whole');
     else if (this.columns.size >= this.parts.key.code.k) this.recover(missing);
-    else if (this.isChoosing && this.waiting === 0) this.runOut();
+    else if (this.isChoosing && this.waiting.length === 0) this.runOut();
   }
 
   private degrade(): void {
@@ -268,15 +270,6 @@ class SegmentRead {
     giveAllBack(this.loans);
     this.reject(verdictOf(this.parts.key, this.failures));
   }
-}
-
-/** There are several pieces only if a long read had to go to a remote handoff. */
-function joined(pieces: readonly Buffer[]): Buffer {
-  const [first] = pieces;
-  if (pieces.length === 1 && first !== undefined) return first;
-  const whole = Buffer.concat(pieces);
-  giveAllBack(pieces);
-  return whole;
 }
 
 const isAbsent = (owner: Replica | undefined): boolean =>
