@@ -1,6 +1,12 @@
 /** Wraps a device for the replicator: adds a deadline to every call, and counts the traffic. */
 import { type Clock, Failure, isFailure } from '#common';
-import type { DeviceScanReply, DeviceScanRequest, DeviceService, DeviceStatus } from '#wire';
+import {
+  type DeviceScanReply,
+  type DeviceScanRequest,
+  type DeviceService,
+  type DeviceStatus,
+  isHardDisk,
+} from '#wire';
 
 export interface DeviceClientParts {
   readonly device: number;
@@ -18,6 +24,7 @@ export class DeviceClient {
   readBytes = 0;
   writtenBytes = 0;
   private readonly parts: DeviceClientParts;
+  private rotates: boolean | undefined;
 
   constructor(parts: DeviceClientParts) {
     this.device = parts.device;
@@ -79,6 +86,14 @@ export class DeviceClient {
       if (!isFailure(error)) throw error;
       return undefined;
     }
+  }
+
+  /** Asks the device until it has described its disk. */
+  async isHardDisk(): Promise<boolean> {
+    this.rotates ??= await this.findStatus().then(
+      (status) => status?.disk && isHardDisk(status.disk),
+    );
+    return this.rotates === true;
   }
 
   survey(request: DeviceScanRequest): Promise<DeviceScanReply> {

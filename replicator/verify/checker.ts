@@ -11,6 +11,7 @@ import { type Counts, type Damage, noCounts, type Subject } from './findings.ts'
 import { Judge, type Storage, type VolumeReader } from './judge.ts';
 import { allPartitionKeys, type KeyFilter } from './partition-keys.ts';
 import type { Depth } from './probe.ts';
+import { sortedItemsMax } from './read-queue.ts';
 import { type Position, projectOf, type Scope, type Step, type WalkParts, walk } from './walk.ts';
 
 export interface CheckerParts {
@@ -81,7 +82,8 @@ export class Checker {
       const counts = { ...from.counts };
       const damage: Damage[] = [];
       let { position, hasGap = false } = from;
-      const pageRows = options.depth === 'bytes' ? 32 : 500;
+      const deepRows = view.hasHardDisks ? sortedItemsMax : 32;
+      const pageRows = options.depth === 'bytes' ? deepRows : 500;
       const isInternal = (bucket: StoredBucket) => this.isInternal(bucket);
       const ended = (isDone: boolean) => ({ position, counts, hasGap, damage, isDone });
       for await (const step of walk({ ...options, view, judge, pageRows, isInternal }, position)) {

@@ -11,8 +11,9 @@ import {
   ringPlacement,
 } from '#quorum';
 import { removedMark } from '#ring';
-import type { DeviceService, DeviceStatus } from '#wire';
+import { type DeviceService, type DeviceStatus, isHardDisk } from '#wire';
 import { DeviceClient } from '../devices/device-client.ts';
+import { type Place, ReadQueue } from './read-queue.ts';
 
 export interface VerifiedRing extends RingLike {
   readonly devices?: readonly ((FragmentDevice & { readonly meta?: string }) | undefined)[];
@@ -64,11 +65,13 @@ export class DeviceView {
   readonly ring: VerifiedRing;
   /** Devices that do not answer, and may return. */
   readonly away = new Set<number>();
+  hasHardDisks = false;
   /** Why the last device that had reported its status was given up. */
   lastError: string | undefined;
   private readonly parts: ViewParts;
   private readonly placements: Placements;
   private readonly answering = new Map<number, DeviceClient>();
+  private readonly queues = new Map<number, ReadQueue>();
   private readonly refilling = new Set<number>();
   private readonly quarantined = new Set<string>();
 
@@ -147,6 +150,14 @@ export class DeviceView {
     }
   }
 
+  /** With hard disks a check probes many items at once, and each device reads one of them. */
+  inTurn<T>(device: number, place: Place, read: () => Promise<T>): Promise<T> {
+    if (!this.hasHardDisks) return read();
+    const queue = this.queues.get(device) ?? new ReadQueue();
+    this.queues.set(device, queue);
+    return queue.within(place, read);
+  }
+
   /** For the life of this view, so that a hung device costs one timeout. */
   giveUp(device: number, reason?: string): void {
     this.lastError = reason ?? this.lastError;
@@ -162,6 +173,7 @@ export class DeviceView {
       return;
     }
     this.answering.set(device, peer);
+    this.hasHardDisks ||= isHardDisk(status.disk);
     if (status.refilling === true) this.refilling.add(device);
     if (status.quarantined > 0) await this.listQuarantined(device);
   }

@@ -27,6 +27,7 @@ import {
   withRanges,
 } from './findings.ts';
 import { type ProbeParts, probeBlob, probeRow } from './probe.ts';
+import { sortedItemsMax } from './read-queue.ts';
 
 export interface Storage {
   readonly tables: Tables;
@@ -82,7 +83,8 @@ export class Judge {
       readsSegments: parts.skipsSegments !== true,
       isReadable: async (id) => ['intact', 'degraded'].includes((await probeBlob(parts, id)).state),
     });
-    this.atOnce = parts.depth === 'bytes' ? 4 : 16;
+    const readsAtOnce = parts.view.hasHardDisks ? sortedItemsMax : 4;
+    this.atOnce = parts.depth === 'bytes' ? readsAtOnce : 16;
   }
 
   async items(bucket: StoredBucket, items: readonly StoredItem[]): Promise<Damage[]> {

@@ -5,12 +5,15 @@ import {
   type BlobCondition,
   codeOfId,
   fragmentId,
+  giveAllBack,
   type KeyHasher,
   type RowRef,
+  readPieces,
   stemOf,
 } from '#quorum';
-import { type BlobKey, blobReadBytesMax } from '#wire';
+import { type BlobKey, blobReadBytesMax, longReadBytes } from '#wire';
 import type { DeviceView, NoAnswer } from './device-view.ts';
+import { placeOfRows } from './read-queue.ts';
 
 /**
  * - `index`: asks the devices' indexes, and reads only what they have quarantined.
@@ -64,15 +67,17 @@ export async function probeRow(
   { table, partition, sort }: RowRef,
 ): Promise<BlobCondition> {
   const key = { table, partition, sort, hash: hasher.ofPartition(table, partition) };
+  const read = (device: number) =>
+    view.ask(device, async (service): Promise<Answer> => {
+      const row = await service.readRow(key, { body: true });
+      if (row?.body !== undefined) giveBack(row.body);
+      onRead?.(row?.bodyLength ?? 0);
+      return row === undefined || row.deleted ? 'absent' : 'good';
+    });
   const answers = await Promise.all(
-    view.primariesOf(key.hash).map((device) =>
-      view.ask(device, async (service): Promise<Answer> => {
-        const row = await service.readRow(key, { body: true });
-        if (row?.body !== undefined) giveBack(row.body);
-        onRead?.(row?.bodyLength ?? 0);
-        return row === undefined || row.deleted ? 'absent' : 'good';
-      }),
-    ),
+    view
+      .primariesOf(key.hash)
+      .map((device) => view.inTurn(device, placeOfRows, () => read(device))),
   );
   if (!answers.includes('corrupt')) return { state: 'intact', isFound: answers.includes('good') };
   if (answers.includes('good')) return { state: 'degraded', isFound: true };
@@ -126,16 +131,17 @@ async function askFor(parts: ProbeParts, device: number, key: BlobKey): Promise<
   if (info === undefined || typeof info === 'string') return info ?? 'absent';
   if (depth === 'index' && !view.mayBeQuarantined(key.id)) return 'good';
   const { length } = info;
-  for (
-    let at = depth === 'bytes' ? 0 : Math.max(0, length - 1);
-    at < length;
-    at += blobReadBytesMax
-  ) {
-    const bytes = Math.min(blobReadBytesMax, length - at);
-    const piece = await view.ask(device, (service) => service.readBlob(key, at, bytes));
-    if (typeof piece === 'string') return piece;
-    giveBack(piece);
-    onRead?.(bytes);
-  }
-  return 'good';
+  const readFrom = async (offset: number, runBytes: number): Promise<Answer> => {
+    for (let at = offset; at < length; at += runBytes) {
+      const bytes = Math.min(runBytes, length - at);
+      const pieces = await view.ask(device, (service) => readPieces(service, key, at, bytes));
+      if (typeof pieces === 'string') return pieces;
+      giveAllBack(pieces);
+      onRead?.(bytes);
+    }
+    return 'good';
+  };
+  if (depth !== 'bytes') return readFrom(Math.max(0, length - 1), 1);
+  const runBytes = view.hasHardDisks ? longReadBytes : blobReadBytesMax;
+  return view.inTurn(device, info, () => readFrom(0, runBytes));
 }

@@ -3,6 +3,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { withCode } from '#common/testing/failures';
 import type { Container } from '#objects';
+import { onHardDisk } from '../../quorum/testing/hard-disk.ts';
 import { blobBytes, type VerifiedStore, verifiedStore } from './testing/verified-store.ts';
 import { Verifier } from './verifier.ts';
 
@@ -234,4 +235,15 @@ test('more losses than are listed are counted, and listed as others are remedied
     lost: 2,
     findings: [{ key: 'b' }, { key: 'c' }],
   });
+});
+
+test('a deep check of hard disks reads every replica, and finds a corrupt one', async () => {
+  const plain = await bucket('plain');
+  for (const name of ['a', 'b', 'c']) await put(plain, name);
+  const lengths = store.world.memories.map((memory) => onHardDisk(memory));
+  expect((await store.verify({ deep: true })).names).toEqual([]);
+  expect(lengths.flat()).toEqual(new Array(9).fill(blobBytes));
+  for (const { device, key } of (await put(plain, 'rotten')).slice(0, 1))
+    store.world.memory(device).damageBlob(key);
+  expect((await store.verify({ deep: true })).names).toEqual(['degraded: object plain/rotten']);
 });

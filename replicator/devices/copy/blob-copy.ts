@@ -1,6 +1,7 @@
-/** Copies a blob from the first device with an intact replica, in chunks of up to 1 MiB. */
+/** Copies a blob from the first device with an intact replica, chunk by chunk. */
 import { giveBack, isFailure } from '#common';
-import { type BlobInfo, type BlobKey, blobReadBytesMax } from '#wire';
+import { giveAllBack, readPieces } from '#quorum';
+import { type BlobInfo, type BlobKey, blobReadBytesMax, longReadBytes } from '#wire';
 import { type DeviceClient, nearFirst } from '../device-client.ts';
 import type { CopyOutcome } from './row-copy.ts';
 
@@ -44,13 +45,14 @@ async function stream(
     giveBack(whole);
     return;
   }
+  const runBytes = (await source.isHardDisk()) ? longReadBytes : blobReadBytesMax;
   const writer = await target.call((service) => service.openBlob(key, { lengthHint: length }));
   try {
-    for (let offset = 0; offset < length; offset += blobReadBytesMax) {
-      const chunkBytes = Math.min(blobReadBytesMax, length - offset);
+    for (let offset = 0; offset < length; offset += runBytes) {
+      const chunkBytes = Math.min(runBytes, length - offset);
       await wait(chunkBytes);
-      const chunk = await source.call((service) => service.readBlob(key, offset, chunkBytes));
-      await target.call(() => writer.append([chunk], () => giveBack(chunk)));
+      const pieces = await source.call((service) => readPieces(service, key, offset, chunkBytes));
+      await target.call(() => writer.append(pieces, () => giveAllBack(pieces)));
     }
     await target.call(() => writer.commit());
   } catch (error) {

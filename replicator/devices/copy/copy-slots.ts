@@ -1,4 +1,4 @@
-/** Limits concurrent copies: a row takes one slot, and a blob one per 128 KiB held in memory. */
+/** Limits concurrent copies: a row takes one slot, and a blob one per 128 KiB, up to eight. */
 import { Gate } from '#common';
 import { blobReadBytesMax } from '#wire';
 

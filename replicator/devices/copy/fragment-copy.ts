@@ -11,14 +11,18 @@ import {
   encodeTrailer,
   fragmentId,
   fragmentOf,
+  joinPieces,
   ReedSolomon,
+  readPieces,
   trailerBytes,
 } from '#quorum';
-import type { BlobKey } from '#wire';
+import { type BlobKey, blobReadBytesMax, longReadBytes } from '#wire';
 import type { DeviceClient } from '../device-client.ts';
 import type { CopyOutcome } from './row-copy.ts';
 
-const stepBytes = 262_144;
+const shortStepBytes = 262_144;
+/** Of all k sources together. */
+const longStepMibMax = 16;
 
 export interface FragmentSource {
   readonly index: number;
@@ -42,6 +46,7 @@ export async function reconstructFragment(work: FragmentWork): Promise<CopyOutco
   const dataBytes = work.length - trailerBytes;
   try {
     const trailer = await sources.trailer(dataBytes);
+    const stepBytes = await sources.chooseStepBytes();
     const { target, key, wait } = work;
     const writer = await target.call((service) =>
       service.openBlob(key, { lengthHint: work.length }),
@@ -96,6 +101,13 @@ class Sources {
     }
   }
 
+  async chooseStepBytes(): Promise<number> {
+    const areHard = await Promise.all(this.chosen.map(({ peer }) => peer.isHardDisk()));
+    if (!areHard.includes(true)) return shortStepBytes;
+    const shareBytes = Math.ceil(longStepMibMax / this.code.k) * blobReadBytesMax;
+    return Math.min(longReadBytes, shareBytes);
+  }
+
   /** Returns the trailer that the sources share. A source with a different one is rejected. */
   async trailer(dataBytes: number) {
     const ends = await this.read(dataBytes, trailerBytes, (bytes, index) => {
@@ -141,7 +153,9 @@ class Sources {
 
   private async readOne({ index, peer }: FragmentSource, offset: number, length: number) {
     const key = { id: fragmentId(this.blobId, index), hash: this.key.hash };
-    const bytes = await peer.call((service) => service.readBlob(key, offset, length));
+    const bytes = joinPieces(
+      await peer.call((service) => readPieces(service, key, offset, length)),
+    );
     peer.readBytes += bytes.length;
     if (bytes.length < length) throw tooFew;
     return bytes;
