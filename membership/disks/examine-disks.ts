@@ -1,5 +1,7 @@
 /** The disks of devices that have not been opened yet. */
+import { unlessLate } from '#common';
 import { spaceOf } from '#common/system/disk-space';
+import { isHardDisk } from '#wire';
 import type { DataFolder } from '../folder/data-folder.ts';
 import { deviceName } from '../folder/device-name.ts';
 import { findMountOf } from '../folder/mounts.ts';
@@ -33,4 +35,21 @@ export async function examineDisks(
     disks.set(id, disk);
   }
   return disks;
+}
+
+/** A disk that hangs must not hold up the start. */
+const lookupMsMax = 2000;
+
+/** Devices that cannot be identified do not count. */
+export async function areOnHardDisks(
+  folder: DataFolder,
+  ids: readonly number[],
+  { findBlockDevices, clock }: Pick<InventoryParts, 'findBlockDevices' | 'clock'>,
+): Promise<boolean> {
+  const isHard = async (id: number) => {
+    const mount = await findMountOf(folder.files, folder.path('devices', deviceName(id)));
+    return mount && isHardDisk(await findBlockDevices(mount));
+  };
+  const kinds = await Promise.all(ids.map((id) => unlessLate(clock, lookupMsMax, isHard(id))));
+  return kinds.includes(true) && !kinds.includes(false);
 }

@@ -133,7 +133,12 @@ export async function openCloud(
       },
     );
     const own = isMember ? arranged : ownDevices(map);
-    const ofWorkers = { folder, devices: own.length, shrinksCaches: only === 'storage' };
+    const ofWorkers = {
+      folder,
+      devices: own.length,
+      deviceIds: own,
+      shrinksCaches: only === 'storage',
+    };
     const context = await startWorkers(main, ofWorkers, opened);
     onStep(`opening ${own.length} storage ${own.length === 1 ? 'device' : 'devices'}`);
     const guard = await openGuard({ folder, expectsWitnesses: isMember }, context, opened);

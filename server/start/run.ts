@@ -133,7 +133,11 @@ const reportsOf = (context: ServerContext, calls: Readonly<Record<string, CallHa
 export function runStorage(config: NodeConfig, print: Print): Promise<void> {
   return live(config, print, async (opened, refusal) => {
     const folder = dataFolder(config.data);
-    const machine = { folder, devices: Math.max(1, config.devices.length) };
+    const machine = {
+      folder,
+      devices: Math.max(1, config.devices.length),
+      deviceIds: config.devices,
+    };
     const context = await startWorkers(await contextOf(config, opened), machine, opened);
     watchDataFolder({ folder }, context, opened);
     const expectsWitnesses = config.controller !== undefined;

@@ -8,12 +8,17 @@ export interface MachineResources {
   readonly memoryBytes: number;
   /** The devices of this process; 0 for an API node. */
   readonly devices: number;
+  /** All of them are on hard disks. */
+  readonly hasHardDisks?: boolean;
 }
 
 /** A request costs about twice as much with several workers, so two would gain nothing over one. */
 const coresMin = 4;
 /** Each worker writes a log of its own to every device. */
 const workersPerDevice = 8;
+/** A hard disk seeks between those logs, and limits a machine long before its cores do. */
+const hardDisksPerWorker = 4;
+const hardDiskWorkersMin = 3;
 const memoryBytesPerWorker = 2 * 1024 ** 3;
 
 /** The workers that serve even without load. */
@@ -23,7 +28,7 @@ export function workersMin({ proxy }: Pick<Settings, 'proxy'>, count: number): n
 
 export function workerCount(
   { cloud, proxy }: Pick<Settings, 'cloud' | 'proxy'>,
-  { cores, memoryBytes, devices }: MachineResources,
+  { cores, memoryBytes, devices, hasHardDisks }: MachineResources,
 ): number {
   if (cloud.workers > 0) return cloud.workers;
   const limits = [
@@ -31,6 +36,9 @@ export function workerCount(
     cores < coresMin ? 1 : cores - Math.ceil(cores / 8),
     Math.floor(memoryBytes / memoryBytesPerWorker),
     devices === 0 ? slicesMax : devices * workersPerDevice,
+    hasHardDisks
+      ? Math.max(hardDiskWorkersMin, Math.ceil(devices / hardDisksPerWorker))
+      : slicesMax,
     proxy.httpWorkers < 0 ? slicesMax : proxy.httpWorkers + 1,
   ];
   return Math.min(slicesMax, Math.max(Math.min(...limits), proxy.httpWorkersMin + 1));

@@ -8,6 +8,7 @@ import {
   randomHex,
   type Undo,
 } from '#common';
+import { areOnHardDisks } from '#membership/disks/examine-disks';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { nodeJobs } from '#membership/status/jobs';
 import type { NodeJob } from '#membership/status/peer-work';
@@ -27,6 +28,8 @@ import { WorkerScaler } from './worker-scaler.ts';
 export interface WorkersOptions {
   readonly folder: DataFolder;
   readonly devices: number;
+  /** Those that are known before the start. */
+  readonly deviceIds?: readonly number[];
   readonly shrinksCaches?: boolean;
 }
 
@@ -36,12 +39,15 @@ const lightJobs = new Set(['scrub', 'deletion queue', 'usage']);
 /** Returns the process's context, which with a single worker is the given one. */
 export async function startWorkers(
   context: ServerContext,
-  { folder, devices, shrinksCaches = false }: WorkersOptions,
+  { folder, devices, deviceIds = [], shrinksCaches = false }: WorkersOptions,
   opened: Undo,
 ): Promise<ServerContext> {
   const { clusterId, name, settings, log, clock, machine } = context;
   meterWorker(0, context.metrics);
-  const count = workerCount(settings, { ...machine, devices });
+  const [usual = 1, fewer = 1] = [false, true].map((hasHardDisks) =>
+    workerCount(settings, { ...machine, devices, hasHardDisks }),
+  );
+  const count = fewer < usual && (await areOnHardDisks(folder, deviceIds, machine)) ? fewer : usual;
   if (count === 1) return context;
   const group = machine.openThreads(count);
   if (group === undefined) {
