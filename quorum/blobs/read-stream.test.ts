@@ -1,3 +1,4 @@
+import { buffer } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 import { alignedPool, Gate, giveBack, seededRandom } from '#common';
 import type { Blobs } from '../blobs.ts';
@@ -142,7 +143,7 @@ test('streams of hard disks give up reading ahead before they shorten their runs
   const open = () => blobs.stream(id, 0, long.length);
   for (let count = 0; count < 6; count++) await open()[Symbol.asyncIterator]().next();
   expect(lengths.splice(0)).toHaveLength(4 * 2 + 2);
-  expect(Buffer.concat(await Array.fromAsync(open())).equals(long)).toBe(true);
+  expect((await buffer(open())).equals(long)).toBe(true);
   expect(lengths).toEqual([8 * mebibyte, 8 * mebibyte, 4 * mebibyte + 400]);
 });
 
@@ -156,7 +157,7 @@ async function queueingDisks(code?: { k: number; m: number }) {
   const { blobs } = world.cluster();
   const { id } = await blobs.put([data], { code });
   await world.run(expectStream(blobs, id));
-  const read = () => Array.fromAsync(blobs.stream(id, 0, 10, data.length));
+  const read = () => buffer(blobs.stream(id, 0, 10, data.length));
   return { world, read, countReads: () => lengths.flat().length };
 }
 
