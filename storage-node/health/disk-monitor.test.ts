@@ -188,6 +188,28 @@ describe('a hard disk', () => {
     expect(bad.health()).toEqual(aside('hung'));
   });
 
+  test.each([3, 5, 14])('is set aside when every call takes %i s', async (seconds) => {
+    bad.calls.latencyMs = seconds * 1000;
+    await bay.serve(40);
+    for (let round = 0; round < 4; round++) {
+      await bay.serve(10);
+      expect(bad.health().isSetAside).toBe(true);
+    }
+    bad.calls.latencyMs = 0;
+    await bay.serve(30);
+    expect(bad.health()).toEqual(healthy);
+  });
+
+  test('may spin up every minute', async () => {
+    for (let minute = 0; minute < 4; minute++) {
+      bad.calls.pause();
+      await bay.serve(12);
+      expect(bad.health()).toEqual(healthy);
+      bad.calls.resume();
+      await bay.clock.advance(48_000);
+    }
+  });
+
   test.each([
     [6, healthy],
     [0, aside('slow')],

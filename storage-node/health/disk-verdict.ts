@@ -14,6 +14,8 @@ export type HealthSettings = Pick<StorageNodeSettings, 'diskHungMs' | 'diskSlowM
 const stuckFactor = 15;
 /** A hard disk may stall for this long beyond `diskHungMs`, to spin up or to empty its cache. */
 const spinUpMs = 13_000;
+/** Stalls use that allowance up, and it returns at this share of the time between them. */
+const regainedShare = 1 / 4;
 /** A busy hard disk seeks several times for one synced write. */
 const hardDiskServiceFactor = 4;
 /** A slow disk's latency is this multiple of the other disks' median. */
@@ -36,6 +38,8 @@ export class DiskVerdict {
   private readonly settings: HealthSettings;
   private changedMs = Number.NEGATIVE_INFINITY;
   private probationMs = 0;
+  private allowanceMs = spinUpMs;
+  private updatedMs = 0;
 
   constructor(shared: SharedDisk, signs: DiskMeasurements, settings: HealthSettings) {
     this.shared = shared;
@@ -66,6 +70,7 @@ export class DiskVerdict {
 
   update(others: readonly DiskVerdict[], nowMs: number): boolean {
     const peers = others.filter(({ health }) => health === 'healthy');
+    this.updateAllowance(peers, nowMs);
     const health = this.findFault(peers, nowMs) ?? this.withoutFault(peers, nowMs);
     if (health === this.health) return false;
     if (this.health === 'healthy') {
@@ -81,10 +86,22 @@ export class DiskVerdict {
     return true;
   }
 
+  /** A disk that stalls at every call ends too few of them to be measured as slow. */
+  private updateAllowance(peers: readonly DiskVerdict[], nowMs: number): void {
+    const { diskHungMs } = this.settings;
+    const elapsedMs = nowMs - this.updatedMs;
+    const overMs = this.shared.stalledMs - diskHungMs;
+    this.updatedMs = nowMs;
+    if (overMs < 0)
+      this.allowanceMs = Math.min(spinUpMs, this.allowanceMs + regainedShare * elapsedMs);
+    else if (arePrompt(peers, nowMs, diskHungMs))
+      this.allowanceMs = Math.max(0, this.allowanceMs - Math.min(elapsedMs, overMs));
+  }
+
   private findFault(peers: readonly DiskVerdict[], nowMs: number): DiskHealth | undefined {
     const { diskHungMs } = this.settings;
     const { waitedMs, isHardDisk } = this.shared;
-    const excusedMs = isHardDisk && this.health !== 'hung' ? spinUpMs : 0;
+    const excusedMs = isHardDisk && this.health !== 'hung' && this.allowanceMs > 0 ? spinUpMs : 0;
     const stalledMs = this.shared.stalledMs - excusedMs;
     if (waitedMs - excusedMs >= stuckFactor * diskHungMs) return 'hung';
     const isStalled = stalledMs >= diskHungMs;
