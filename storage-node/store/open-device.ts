@@ -326,6 +326,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   const blobs = new Blobs({
     logger: options.log,
     isHardDisk: options.isHardDisk ?? (() => false),
+    freeBytes: () => space.freeBytes,
     batcher: new RecordBatcher(options.clock, settings.diskCallsMax),
     blobStates,
     fences,

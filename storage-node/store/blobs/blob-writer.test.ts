@@ -34,6 +34,7 @@ test.each([
   { announcedMib: 9, endsMib: [9] },
   { announcedMib: 3, endsMib: [] },
   { announcedMib: 0, endsMib: [] },
+  { announcedMib: 8, endsMib: [], reserveBytes: 2 ** 40 - 2 ** 30 },
 ])('a blob announced with $announcedMib MiB is allocated up to $endsMib', async (row) => {
   const world = new SimulatedDevice();
   world.isHardDisk = true;
@@ -43,7 +44,7 @@ test.each([
     void endsMib.push((position + bytes - blobHeaderBytes) / mebibyte.length);
   const open = world.disk.open.bind(world.disk);
   world.disk.open = async (path, mode) => ({ ...(await open(path, mode)), allocate });
-  const device = await world.open(seededRandom(1));
+  const device = await world.open(seededRandom(1), { reserveBytes: row.reserveBytes ?? 0 });
   const lengthHint = row.announcedMib * mebibyte.length;
   const writer = await device.openBlob({ id: 'a'.repeat(32), hash: 1 }, { lengthHint });
   for (let count = 0; count < (row.announcedMib || 2); count++) await writer.append([mebibyte]);
@@ -68,5 +69,26 @@ test('the writers of a hard disk gather within one limit, and return their share
   expect(released).toBe(8 + Math.ceil(before / 2 ** 22));
   for (const [at, writer] of writers.entries()) await (at % 2 ? writer.commit() : writer.abort());
   expect(longWriteMemory.inUse).toBe(before);
+  await device.close();
+});
+
+test.each([false, true])('uploads stop at the reserve; hard disk: %s', async (isHardDisk) => {
+  const world = new SimulatedDevice();
+  const chunk = Buffer.alloc(2 ** 19);
+  const reserveBytes = 32 * chunk.length;
+  world.isHardDisk = isHardDisk;
+  world.disk.faults.capacityBytes = reserveBytes + 10 * chunk.length;
+  const device = await world.open(seededRandom(1), { reserveBytes });
+  const writers = [];
+  for (let at = 0; at < 8; at++)
+    writers.push(await device.openBlob({ id: `${at}`.padStart(32, '0'), hash: 1 }, {}));
+  for (let round = 0; round < 6; round++)
+    for (const writer of writers) {
+      await writer.append([chunk]).catch((error) => expect(error.code).toBe('device-full'));
+      await world.clock.advance(10);
+    }
+  await Promise.allSettled(writers.map((writer) => writer.commit()));
+  expect((await world.disk.space()).freeBytes).toBeGreaterThan(reserveBytes - 2 * chunk.length);
+  for (const writer of writers) await writer.abort();
   await device.close();
 });

@@ -31,7 +31,12 @@ export interface StreamedOptions {
   readonly ownFileBytesMin: number;
   readonly direct: DirectWrites;
   readonly isHardDisk: boolean;
+  /** Without the reserve. */
+  readonly freeBytes: () => number;
 }
+
+/** The account of space misses what is gathered or allocated ahead, so both need this much. */
+const aheadFreeBytesMin = 4 * 1024 ** 3;
 
 /** The bytes that all writers of this thread may gather for long writes. */
 export const longWriteMemory = new Gate({
@@ -91,11 +96,14 @@ export class StreamedBlob implements BlobWriter {
     if (this.reservedBytes > 0) await this.inFlight;
   }
 
+  private get writesLong(): boolean {
+    return this.how.isHardDisk && this.how.freeBytes() >= aheadFreeBytesMin;
+  }
+
   private reserveLongWrite(): boolean {
-    const { isHardDisk, options } = this.how;
-    const bytes = Math.min(options.lengthHint || longReadBytes, longReadBytes);
-    if (isHardDisk && this.reservedBytes === 0 && longWriteMemory.tryEnter(bytes))
-      this.reservedBytes = bytes;
+    if (!this.writesLong) return false;
+    const bytes = Math.min(this.how.options.lengthHint || longReadBytes, longReadBytes);
+    if (this.reservedBytes === 0 && longWriteMemory.tryEnter(bytes)) this.reservedBytes = bytes;
     return this.gatheredBytes <= this.reservedBytes;
   }
 
@@ -127,7 +135,7 @@ export class StreamedBlob implements BlobWriter {
     const { lengthHint = 0 } = this.how.options;
     // Direct writes allocate their blocks at once, so concurrent blobs would be interleaved.
     const isFirstOfSeveral = this.slot === undefined && this.written > 0;
-    const allocates = this.how.isHardDisk && isFirstOfSeveral && lengthHint > 0;
+    const allocates = this.writesLong && isFirstOfSeveral && lengthHint > 0;
     const prepared = extents.map((extent) => this.how.direct.prepare(extent));
     try {
       this.slot ??= await this.sink.takeSlot(extents[0].blobBytes);

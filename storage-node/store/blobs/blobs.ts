@@ -38,6 +38,7 @@ export interface BlobsOptions {
   readonly direct: DirectWrites;
   readonly gate: Gate;
   readonly isHardDisk: () => boolean;
+  readonly freeBytes: () => number;
   readonly batcher: RecordBatcher;
   readonly readMemory: ReadMemory;
   readonly readCache: ReadCache | undefined;
@@ -177,6 +178,7 @@ export class Blobs implements BlobSink {
       ownFileBytesMin,
       direct,
       isHardDisk,
+      freeBytes: this.options.freeBytes,
     });
   }
 
