@@ -32,8 +32,9 @@ test.each([100, 13_398, 300_000])(
 
 test.each([
   { announcedMib: 9, endsMib: [9] },
+  { announcedMib: 64, sentMib: 5, endsMib: [64, 5] },
   { announcedMib: 3, endsMib: [] },
-  { announcedMib: 0, endsMib: [] },
+  { announcedMib: 0, sentMib: 2, endsMib: [] },
   { announcedMib: 8, endsMib: [], reserveBytes: 2 ** 40 - 2 ** 30 },
 ])('a blob announced with $announcedMib MiB is allocated up to $endsMib', async (row) => {
   const world = new SimulatedDevice();
@@ -43,11 +44,16 @@ test.each([
   const allocate = async (position: number, bytes: number) =>
     void endsMib.push((position + bytes - blobHeaderBytes) / mebibyte.length);
   const open = world.disk.open.bind(world.disk);
-  world.disk.open = async (path, mode) => ({ ...(await open(path, mode)), allocate });
+  world.disk.open = async (path, mode) => {
+    const file = await open(path, mode);
+    const truncate = (size: number) => file.truncate(size).then(() => allocate(0, size));
+    return path.endsWith('.blob') ? { ...file, allocate, truncate } : file;
+  };
   const device = await world.open(seededRandom(1), { reserveBytes: row.reserveBytes ?? 0 });
   const lengthHint = row.announcedMib * mebibyte.length;
   const writer = await device.openBlob({ id: 'a'.repeat(32), hash: 1 }, { lengthHint });
-  for (let count = 0; count < (row.announcedMib || 2); count++) await writer.append([mebibyte]);
+  for (let count = 0; count < (row.sentMib ?? row.announcedMib); count++)
+    await writer.append([mebibyte]);
   await writer.commit();
   expect(endsMib).toEqual(row.endsMib);
   await device.close();

@@ -197,6 +197,9 @@ export class StreamedBlob implements BlobWriter {
     const end = { chunks: rest, position, blobBytes: length, name: `${name} from ${position}` };
     const head = { ...start, chunks: [], name: `${name} header` };
     const slot = await this.write(rest.length > 0 ? [end, head] : [head], { isSynced: false });
+    // Blocks beyond the end would stay with the slot, for every blob that reuses it.
+    if (this.how.isHardDisk && length < (this.how.options.lengthHint ?? 0))
+      await this.sink.writeSlot(slot, (file) => file.truncate(blobHeaderBytes + length));
     await this.sink.syncSlot(slot);
   }
 
