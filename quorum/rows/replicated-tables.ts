@@ -27,6 +27,7 @@ import type {
   WriteOptions,
   WriteOutcome,
 } from '../tables.ts';
+import { Disputes } from './disputes.ts';
 import { readUnlessHandedOff } from './handed-off-rows.ts';
 import { listRows } from './listing.ts';
 import { QuorumScan } from './quorum-scan.ts';
@@ -45,6 +46,7 @@ export class ReplicatedTables implements Tables {
   private readonly reader: RowReader;
   private readonly writer: RowWriter;
   private readonly scan: QuorumScan;
+  private readonly disputes: Disputes;
   private readonly counts: Totals;
   private readonly locks: KeyedLocks;
   private readonly mover: RowMover;
@@ -56,6 +58,7 @@ export class ReplicatedTables implements Tables {
     this.reader = new RowReader(core, this.register, this.repair);
     this.writer = new RowWriter(core, this.register);
     this.scan = new QuorumScan(core, this.reader, this.repair);
+    this.disputes = new Disputes(core.clock);
     this.counts = new Totals(core, (request) => this.scan.page(request));
     this.locks = new KeyedLocks(core.settings.updatesWaitingMax);
     const { register, reader, writer, locks } = this;
@@ -166,7 +169,9 @@ export class ReplicatedTables implements Tables {
     const { epochs, hasher } = this.core;
     const { spread } = request;
     const scan = async (one: ScanRequest) => {
-      const page = await epochs.within(() => this.scan.page(one));
+      const page = await this.disputes.page(one, (sent) =>
+        epochs.within(() => this.scan.page(sent)),
+      );
       // While rows move, a tombstone in one shard may hide an older copy in another.
       return page.isEmpty && spread?.leaving === undefined ? { rows: [], more: false } : page;
     };
