@@ -27,7 +27,7 @@ export interface Step {
   readonly stores: readonly StoreName[];
   /** The steps that write its data. */
   readonly needs?: readonly Step[];
-  /** Caches are emptied before it. Neighbours with one label read different data, and share that. */
+  /** Caches are emptied before it. Neighbours with one label share that: their data differs. */
   readonly cold?: string;
   readonly files?: FileSet;
   /** What it adds to the disks, without metadata. */
