@@ -69,7 +69,10 @@ async function* runStore(name: StoreName, steps: Step[], run: Run): AsyncGenerat
     const figures = await measure(disks, () => step.run(stage));
     run.signal.throwIfAborted();
     const bytes = step.readBytes === 'stored' ? storedBytes : step.readBytes;
-    yield { name: step.name, store: name, ...figures, bytes_alone_s: bytes && bytes / bytesPerS };
+    const row = { name: step.name, store: name, bytes_alone_s: bytes && bytes / bytesPerS };
+    const isWarm = figures.read_bytes < (step.readBytesMin ?? 0);
+    const error = 'Background work had read the objects into the cache. Repeat the run';
+    yield { ...row, ...(isWarm && { error }), ...figures };
   }
 }
 

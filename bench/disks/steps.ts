@@ -34,6 +34,8 @@ export interface Step {
   storedBytes?(store: StoreName): number;
   /** What it has to read, if the time for those bytes is its reference. */
   readonly readBytes?: number | 'stored';
+  /** If the disks read less, the caches were not cold, and the row fails. */
+  readonly readBytesMin?: number;
   readonly minioRatioMax?: number;
   readonly elapsedRatioMax?: number;
   /** A number is the elapsed seconds, as the client has measured them. */
@@ -62,6 +64,7 @@ export function stepsOf(scale: number): Step[] {
     stores: storeNames,
     needs: uploads.filter(({ files }) => files === set),
     cold: 'reads',
+    readBytesMin: (set.files * set.fileBytes) / 2,
     minioRatioMax: 0.7,
     ...(set === large && { readBytes: set.files * set.fileBytes }),
     run: (stage) => download(stage, set),

@@ -113,6 +113,8 @@ export async function startMinio(
     MINIO_BROWSER: 'off',
     // Allows drives on the root file system.
     MINIO_CI_CD: 'on',
+    // After a restart, its scanner would read the small objects into the emptied page cache.
+    ...(disks.length > 0 && { _MINIO_SCANNER: 'off' }),
   };
   const logFile = join(folder, 'log');
   const log = running.adopt(fs.openSync(logFile, 'a'), fs.closeSync);
