@@ -106,6 +106,24 @@ describe('a restored bucket', () => {
     expect(await into('new')).toMatchObject({ account: 'AUTH_new', name: 'photos' });
   });
 
+  test('with large objects joins only the restored containers of its own project', async () => {
+    const site = await protectedSite();
+    site.parts.projectIds = async () => ['a', 'b', 'c', 'd'];
+    site.parts.owners = async () => ({ accounts: [account, 'AUTH_b'], projects: [] });
+    for (const owner of [account, 'AUTH_b'])
+      await site.objects.containers.create({ account: owner, name: 'segments' });
+    await site.put('large', '', { kind: 'dlo' });
+    await site.work();
+    const restore = (name: string, project: string, more = {}) =>
+      site.call('backup-restore-bucket', { name, project, ...more });
+    await restore('AUTH_b/segments', 'c');
+    await expect(restore('photos', 'c')).rejects.toThrow(withCode('import-refused'));
+    await restore('AUTH_a/segments', 'd');
+    await site.clock.advance(10_000);
+    await restore('photos', 'd');
+    await expect(restore('photos', 'd', { to: 'old' })).rejects.toThrow(withCode('import-refused'));
+  });
+
   test('needs only one copy of the index', async () => {
     const site = await protectedSite();
     await site.put('a', 'body');

@@ -3,7 +3,7 @@ import { Failure } from '#common';
 import { type ContainerName, containerNames } from '#objects';
 import { isInternal } from '#objects/for-replicator';
 import type { CloudParts } from '../cloud-parts.ts';
-import { bucketKey, parseObjectKey } from '../repository/entries.ts';
+import { bucketId, bucketKey, parseObjectKey } from '../repository/entries.ts';
 import { IndexReader, type OnDamage } from '../repository/index-reader.ts';
 import type { Manifest } from '../repository/manifests.ts';
 import type { Repository } from '../repository/repository.ts';
@@ -38,7 +38,9 @@ export async function restoreNamedBucket(parts: CloudParts, request: NamedRestor
   if (!(await parts.projectIds()).map(parts.accountOf).includes(account)) throw noOwner(request);
   const to = { account, name: request.to ?? bucket.name };
   const isBesideOthers =
-    account === bucket.account ? to.name !== bucket.name : await hasOwnBuckets(parts, account);
+    to.name !== bucket.name ||
+    (account !== bucket.account &&
+      (await hasOtherBuckets(parts, account, { ...bucket, repositoryId: access.id })));
   if (isBesideOthers) await refuseManifests(request, bucket);
   const kept = Object.entries(bucket.system).filter(([field]) => !ruleField.test(field));
   const system = Object.fromEntries(kept);
@@ -57,11 +59,16 @@ export async function restoreNamedVolume(parts: CloudParts, request: NamedRestor
   return { name };
 }
 
-/** Whether the account has a bucket that was not restored by name. */
-async function hasOwnBuckets({ objects, imports }: CloudParts, account: string): Promise<boolean> {
-  for await (const name of containerNames(objects.accounts, account)) {
-    const { source = '' } = (await (await imports()).find(name)) ?? {};
-    if (parseSourceName(source)?.scope !== 'bucket') return true;
+/** Whether the account has a bucket that is not the restored copy of its namesake in `origin`. */
+async function hasOtherBuckets(
+  { objects, imports }: CloudParts,
+  account: string,
+  origin: { readonly repositoryId: string; readonly account: string },
+): Promise<boolean> {
+  for await (const one of containerNames(objects.accounts, account)) {
+    const { source = '', bucket } = (await (await imports()).find(one)) ?? {};
+    if (parseSourceName(source)?.repositoryId !== origin.repositoryId) return true;
+    if (bucket !== bucketId({ account: origin.account, name: one.name })) return true;
   }
   return false;
 }
