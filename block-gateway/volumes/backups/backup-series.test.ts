@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { withCode } from '#common/testing/failures';
 import { backupFixture, blocks } from '../../testing/backup-fixture.ts';
+import { manifestName } from './stored/manifest.ts';
 
 it('two backups of a volume that are started together are both made', async () => {
   const { write, backUp, calls, place } = await backupFixture();
@@ -9,10 +10,14 @@ it('two backups of a volume that are started together are both made', async () =
   expect((await calls.list(place)).map(({ name }) => name)).toEqual(['manual', 'nightly']);
 });
 
-it('a forgotten passphrase does not send the volume in the clear', async () => {
-  const { write, backUp, objects } = await backupFixture();
+const losses = ['nothing', 'the snapshot', 'the manifest', 'all files'] as const;
+it.each(losses)('a forgotten passphrase sends no plaintext after the loss of %s', async (lost) => {
+  const { write, backUp, objects, calls, place, id } = await backupFixture();
   await write(0, 1, 'a secret');
-  await backUp({ passphrase: 'right' });
+  const { prefix } = await backUp({ passphrase: 'right' });
+  if (lost === 'the snapshot') await calls.release(place, id);
+  if (lost === 'the manifest') objects.delete(manifestName(prefix));
+  if (lost === 'all files') objects.clear();
   const isReadable = () => Buffer.concat([...objects.values()]).includes('a secret');
   await expect(backUp()).rejects.toThrow(withCode('backup-key'));
   expect(isReadable()).toBe(false);

@@ -13,6 +13,7 @@ import { collectGarbage, type Freed, forgetBackup } from './delete-backup.ts';
 import { orDamage, unlessFailing } from './failures.ts';
 import { listBackups } from './list-backups.ts';
 import { BackupFolder, folderOf } from './stored/backup-folder.ts';
+import { passphraseOmitted } from './stored/backup-key.ts';
 import { draftLifeUs, draftPaths, readDrafts } from './stored/draft.ts';
 import { findManifest, type Manifest, manifestName } from './stored/manifest.ts';
 
@@ -37,6 +38,8 @@ export type CreatedBackup = BackupRecord & { fullReason?: string; repairedBytes?
 const pinPrefix = 'backup-';
 /** A pin that expires does not keep its volume from being deleted. */
 const pinKeepS = 100 * 86_400;
+/** Ends the name of a pin whose backup only a passphrase protects. That backup may vanish. */
+const passphraseMark = ' (passphrase)';
 const idLength = 24;
 
 const idAt = (ms: number): string => new Date(ms).toISOString().replaceAll(/[:.]/g, '-');
@@ -63,13 +66,18 @@ export class BackupSeries {
 
   async create(request: CreateBackup): Promise<CreatedBackup> {
     const { volumes, volume, store } = this;
+    const isPlain = (await volumes.get(volume)).encryption === undefined;
+    const hasPassphrase = request.passphrase !== undefined;
+    if (isPlain && !hasPassphrase && request.full !== true && (await this.hadPassphrase()))
+      throw passphraseOmitted();
     const { id, parent, unfinished } = await this.survey();
     await this.dropPins((pin) => unfinished.some((one) => pin === this.ownPins + idOf(one)));
     const snapshot = this.ownPins + id;
+    const name = `backup ${id}${isPlain && hasPassphrase ? passphraseMark : ''}`;
     const notes: Pick<CreatedBackup, 'fullReason' | 'repairedBytes'> = {};
     let record: BackupRecord;
     try {
-      await volumes.snapshot(volume, { id: snapshot, name: `backup ${id}`, keepS: pinKeepS });
+      await volumes.snapshot(volume, { id: snapshot, name, keepS: pinKeepS });
       record = await volumes.backup({
         ...request,
         id,
@@ -171,6 +179,13 @@ export class BackupSeries {
     for (const prefix of prefixes)
       if ((await draftPaths(this.store, prefix)).length === 0) return prefix;
     return undefined;
+  }
+
+  private async hadPassphrase(): Promise<boolean> {
+    const snapshots = await this.volumes.listSnapshots(this.volume);
+    return snapshots.some(
+      ({ id, name }) => id.startsWith(this.ownPins) && name.endsWith(passphraseMark),
+    );
   }
 
   private isOwn(prefix: string): boolean {

@@ -43,11 +43,13 @@ export async function newBackupKey(secrets: Secrets, random: Random): Promise<Ba
 /** Fails if only a passphrase protects the earlier backup, and nothing would protect the next. */
 export function checkStaysEncrypted(earlier: WrappedKey, { keyId, passphrase }: Secrets): void {
   if (earlier.byPassphrase === undefined || earlier.keyId !== undefined) return;
-  if (keyId !== undefined || passphrase !== undefined) return;
-  throw locked(
+  if (keyId === undefined && passphrase === undefined) throw passphraseOmitted();
+}
+
+export const passphraseOmitted = (): Failure =>
+  locked(
     'The earlier backup has a passphrase. Give --passphrase-file, or --full for an unencrypted backup',
   );
-}
 
 /** An earlier backup's key, if exactly these secrets open it. */
 export async function findReusableKey(
