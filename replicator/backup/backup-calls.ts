@@ -21,6 +21,7 @@ export function backupCalls(
   signal: AbortSignal,
 ): BackupHandlers {
   const { records } = parts;
+  const { clock } = parts.objects.internals.context;
   const status = () => activityOf(parts, job);
   const open = async (given?: Access) => {
     const access = given ?? (await records.protection.find())?.access;
@@ -39,9 +40,14 @@ export function backupCalls(
       return await status();
     },
     'backup-unprotect': async () => {
-      const { access, plan, damagedFiles = [] } = (await records.protection.find()) ?? {};
+      const {
+        access,
+        plan,
+        lossUs = 0,
+        damagedFiles = [],
+      } = (await records.protection.find()) ?? {};
       if (access && plan)
-        await records.former.update(() => ({ id: access.id, plan, damagedFiles }));
+        await records.former.update(() => ({ id: access.id, plan, damagedFiles, lossUs }));
       await records.protection.update(() => undefined);
       job.interrupt();
       for await (const { id } of volumeItems(parts, (await parts.owners()).projects))
@@ -74,7 +80,7 @@ export function backupCalls(
             continue;
           }
           await records.protection.update((present) =>
-            present?.access.id === opened.access.id ? withVerdict(present, value) : present,
+            present?.access.id === opened.access.id ? withVerdict(present, value, clock) : present,
           );
           return value.proof;
         }

@@ -10,11 +10,12 @@ import { checkWriter } from './repository/writer.ts';
 import { listRestoringBuckets } from './restoring/source-name.ts';
 import { dueTask, withBackup, withOutcome, withVerdict } from './schedule.ts';
 import type { BackupSummary, Proof } from './schemas.ts';
-import { verifyBackup } from './verify-backup.ts';
+import { type Verdict, verifyBackup } from './verify-backup.ts';
 import { writeBackup } from './writing/write-backup.ts';
 
 type Change = (protection: Protection) => Protection;
 type Steps = AsyncGenerator<BackupSummary | Proof | undefined, Change>;
+type TaskRun = Protection & { repository: Repository; signal: AbortSignal; isRead: boolean };
 
 interface Running {
   readonly task: Task;
@@ -116,11 +117,7 @@ export class BackupJob {
 const termsOf = (protection: Protection | undefined): string =>
   JSON.stringify([protection?.access, protection?.plan, protection?.writer]);
 
-async function* runTask(
-  parts: CloudParts,
-  task: Task,
-  run: Protection & { repository: Repository; signal: AbortSignal; isRead: boolean },
-): Steps {
+async function* runTask(parts: CloudParts, task: Task, run: TaskRun): Steps {
   const { repository, signal } = run;
   const { clock } = parts.objects.internals.context;
   const check = () => checkWriter(repository, run.writer);
@@ -143,12 +140,28 @@ async function* runTask(
   if (task === 'verify') {
     const id = run.newest?.id ?? '';
     const verdict = yield* verifyBackup(parts, { repository, signal, id, isFull: false });
-    return (present) => withVerdict(present, verdict);
+    return (present) => withVerdict(present, verdict, clock);
+  }
+  return yield* pruneAll(parts, run);
+}
+
+async function* pruneAll(parts: CloudParts, run: TaskRun): Steps {
+  const { repository, signal, lossUs } = run;
+  const { clock } = parts.objects.internals.context;
+  let damage: Verdict | undefined;
+  async function* isSound(id: string) {
+    const verdict = yield* verifyBackup(parts, { repository, signal, id, isFull: false });
+    if (verdict.proof.damage.count > 0) damage = verdict;
+    return damage === undefined;
   }
   if (!run.isRead && (await listRestoringBuckets(parts)).length === 0) {
-    const oldest = yield* prune(repository, clock.earliestUs() - run.plan.keepMs * 1000);
+    const keptSinceUs = clock.earliestUs() - run.plan.keepMs * 1000;
+    const oldest = yield* prune(repository, { keptSinceUs, lossUs, isSound });
     const store = repository.volumeStore();
     if (oldest !== undefined) await parts.volumes.prune({ store, signal }, oldest);
   }
-  return (present) => ({ ...present, prunedUs: clock.latestUs() });
+  return (present) => ({
+    ...(damage ? withVerdict(present, damage, clock) : present),
+    prunedUs: clock.latestUs(),
+  });
 }

@@ -45,6 +45,7 @@ const Former = Type.Object({
   id: Type.String(),
   plan: Plan,
   damagedFiles: Protection.properties.damagedFiles,
+  lossUs: Protection.properties.lossUs,
 });
 
 /** The restore of a whole cloud. */

@@ -87,7 +87,7 @@ function notesOf({ protection, restore }: Stored, clock: Clock): string[] {
   return [
     ...(lossUs && plan && isRecent(clock, lossUs, plan.keepMs * 1000)
       ? [
-          `backups from before ${new Date(lossUs / 1000).toISOString()} were found damaged or gone. Verify one before you rely on it`,
+          `backups from before ${new Date(lossUs / 1000).toISOString()} were found damaged or gone. Verify one before you rely on it. None is pruned until a later one is older than --keep`,
         ]
       : []),
     ...(newest?.failures.count

@@ -48,7 +48,8 @@ async function claim(parts: CloudParts, access: Access, request: Request): Promi
   const former = await records.former.find();
   const known = former?.id === access.id ? former : undefined;
   const plan = known?.plan ?? last?.plan ?? present?.plan ?? defaultPlan;
-  return { access, writer, plan, requests: 0, damagedFiles: known?.damagedFiles ?? [], errors: [] };
+  const { damagedFiles = [], lossUs } = known ?? {};
+  return { access, writer, plan, requests: 0, damagedFiles, errors: [], ...(lossUs && { lossUs }) };
 }
 
 /** The backups of an incomplete cloud would in time displace those that have the rest. */

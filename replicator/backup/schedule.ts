@@ -38,9 +38,9 @@ export function withBackup(
   return { ...protection, newest, requests: protection.requests + 1 };
 }
 
-export function withVerdict(present: Protection, verdict: Verdict): Protection {
+export function withVerdict(present: Protection, verdict: Verdict, clock: Clock): Protection {
   const { proof } = verdict;
-  const protection = proof.damage.count > 0 ? { ...present, lossUs: proof.atUs } : present;
+  const protection = proof.damage.count > 0 ? { ...present, lossUs: clock.latestUs() } : present;
   const known = protection.damagedFiles;
   const files = known === 'all' ? known : [...new Set([...known, ...verdict.damagedFiles])];
   const damagedFiles = files.length > damagedFilesMax ? 'all' : files;

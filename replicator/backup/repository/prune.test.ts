@@ -89,3 +89,31 @@ test.each(['incomplete', 'damaged'])('an expired backup stays if the next is %s'
   expect((await site.backUp()).problems).toEqual([]);
   expect(await idsOf(site)).toContain(first);
 });
+
+test.each(['unseen', 'seen once'])('a backup with damage %s displaces no other', async (how) => {
+  const site = await protectedSite();
+  await site.put('a', 'first');
+  await site.work();
+  await site.clock.advance(1);
+  await site.put('a', 'x'.repeat(50_000));
+  await site.backUp();
+  await remove(site, 'a');
+  const [first = '', second = ''] = await idsOf(site);
+  const [, bytes] = largestOf(site);
+  bytes.reverse();
+  if (how === 'seen once') {
+    await site.call('backup-verify', { id: second, isFull: true });
+    // Stands for a later sample that misses it.
+    bytes.reverse();
+    await site.call('backup-unprotect', {});
+    await site.protect();
+  }
+  await site.clock.advance(keepMs + 1);
+  expect((await site.backUp()).protection?.lossUs).toBeDefined();
+  expect(await (await restored(site, first)).read()).toEqual(['a null true {} first']);
+  for (let round = 0; round < 2; round++) {
+    await site.clock.advance(keepMs + 1);
+    expect((await site.backUp()).problems).toEqual([]);
+  }
+  expect(await idsOf(site)).toHaveLength(2);
+});

@@ -2,15 +2,16 @@
  * Deletes the backups that are past the retention, and the files that only they name.
  *
  * 1. Find the newest complete backup that ended before the retention began. It shows the state at
- *    that moment, so it stays, with all later ones.
+ *    that moment, so it stays, with all later ones. It must be newer than any known damage.
  * 2. Mark the files of each of these whose parent is not among them.
- * 3. Delete the earlier manifests.
+ * 3. Verify that backup, and delete the earlier manifests only if it is sound.
  * 4. Delete the unmarked files of earlier generations.
  *
  * Invariant: a backup names only files of its own generation and files that its parent names. So
  * the marks also cover all later backups, and one that is being written.
  */
 import { inParallel } from '#common';
+import type { Proof } from '../schemas.ts';
 import { filesOf } from './bodies.ts';
 import { FileSet, listDataFiles } from './data-files.ts';
 import { withCopies } from './index-files.ts';
@@ -18,17 +19,26 @@ import { IndexReader } from './index-reader.ts';
 import { type ListedBackup, listBackups, type Manifest, manifestPath } from './manifests.ts';
 import { generationOf, pathOf, type Repository } from './repository.ts';
 
+interface PruneRequest {
+  readonly keptSinceUs: number;
+  /** Backups that had started by then may be damaged, even if a sample does not show it. */
+  readonly lossUs: number | undefined;
+  isSound(id: string): AsyncGenerator<Proof, boolean>;
+}
+
 const inFlightMax = 8;
 
 /** Yields between steps. Returns the oldest generation that is left, if any was due. */
 export async function* prune(
   repository: Repository,
-  keptSinceUs: number,
-): AsyncGenerator<undefined, string | undefined> {
+  { keptSinceUs, lossUs = 0, isSound }: PruneRequest,
+): AsyncGenerator<Proof | undefined, string | undefined> {
   const { store } = repository;
   const all = await listBackups(repository);
   const isBase = ({ manifest }: ListedBackup) =>
-    manifest?.summary.failures.count === 0 && manifest.summary.finishedUs < keptSinceUs;
+    manifest?.summary.failures.count === 0 &&
+    manifest.summary.startedUs > lossUs &&
+    manifest.summary.finishedUs < keptSinceUs;
   const base = all.findLast(isBase);
   if (base === undefined) return undefined;
   const oldest = generationOf(base.id);
@@ -38,6 +48,7 @@ export async function* prune(
   for (const manifest of manifests.values())
     if (manifest !== undefined && manifests.get(manifest.parent) === undefined)
       yield* mark(repository, manifest, marks);
+  if (kept.length < all.length && !(yield* isSound(base.id))) return undefined;
   for (const { id } of all) if (!manifests.has(id)) await store.delete(manifestPath(id));
   for await (const files of listDataFiles(repository)) {
     const unused = files.filter((file) => generationOf(file) < oldest && !marks.mayHave(file));
