@@ -53,6 +53,8 @@ const Restore = Type.Object({
   id: Type.String(),
   /** The key of the last volume that has been tried. */
   cursor: Type.String(),
+  /** The keys up to the cursor that the next attempt tries again. */
+  deferred: Type.Optional(Type.Array(Type.String())),
   volumesLeft: Type.Number(),
   failures: Findings,
   /** Why the last attempt to restore the volumes has ended. */

@@ -337,9 +337,9 @@ test('backups that have vanished from the target are reported', async () => {
   expect((await site.call('backup-verify', {})).damage.count).toBe(1);
 });
 
-test('volumes are excluded, and restored past a damaged one and an outage', async () => {
+test('volumes are excluded, and restored past a damaged and a failing one', async () => {
   const site = await protectedSite();
-  const ids = ['damaged', 'excluded', 'good'];
+  const ids = ['damaged', 'excluded', 'failing', 'good'];
   const [released, back]: [string[], string[]] = [[], []];
   Object.assign(site.parts.volumes, {
     findNext: async (_, after) => ids.map((id) => ({ id, name: id })).find(({ id }) => id > after),
@@ -351,18 +351,23 @@ test('volumes are excluded, and restored past a damaged one and an outage', asyn
   const id = (await site.work()).protection?.newest?.id ?? '';
   expect(released).toEqual(['excluded']);
   const other = openSite({ files: site.files, seed: 2 });
-  const failures = [new Failure('corrupt', 'backup-damaged', 'It is damaged'), away()];
+  const failures = [away(), away()];
   other.parts.volumes.restore = async (_, { name }) => {
-    if (failures.length > 0) throw failures.shift();
+    if (name === 'damaged') throw new Failure('corrupt', 'backup-damaged', 'It is damaged');
+    if (name === 'failing' && failures.length > 0) throw failures.shift();
     back.push(name);
   };
   const order = { version: 1, access: testAccess, id } as const;
   await restoreBuckets(other.parts, order);
   const attempt = () => restoreVolumes(other.parts, order, other.signal);
-  await expect(attempt()).rejects.toThrow(withCode('backup-target-away'));
-  expect((await other.work()).problems[1]).toContain('The target is down');
+  while (failures.length > 0) {
+    await expect(attempt()).rejects.toThrow(withCode('backup-target-away'));
+    const { problems, restore } = await other.work();
+    expect(problems[1]).toContain('volume failing: The target is down');
+    expect([back, restore?.volumesLeft]).toEqual([['good'], 1]);
+  }
   await attempt();
-  expect(back).toEqual(['good']);
+  expect(back).toEqual(['good', 'failing']);
   expect((await other.work()).problems).toEqual([expect.stringContaining('volume damaged')]);
 });
 

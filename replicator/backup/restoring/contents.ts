@@ -33,9 +33,7 @@ export async function* bucketsOf(
 export async function* volumesOf(
   index: IndexReader,
   onDamage: OnDamage,
-  afterKey = '',
 ): AsyncGenerator<ListedVolume, void> {
-  const from = afterKey === '' ? volumePrefix : `${afterKey}\0`;
-  for await (const [key, { volume }] of index.scan(volumePrefix, from, onDamage))
+  for await (const [key, { volume }] of index.scan(volumePrefix, volumePrefix, onDamage))
     if (volume !== undefined) yield { ...volume, key, ...parseVolumeKey(key) };
 }

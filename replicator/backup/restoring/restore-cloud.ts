@@ -1,8 +1,9 @@
 /** Fills the empty devices of a restored data folder. Both parts continue after an interruption. */
-import { type Failure, isFailure, messageOf } from '#common';
+import { compareUtf8, Failure, isFailure, messageOf } from '#common';
 import { regionsOf } from '#objects';
 import type { Restore } from '../backup-records.ts';
 import { type CloudParts, openRepository } from '../cloud-parts.ts';
+import type { BackedUpVolume, VolumeWork } from '../cloud-volumes.ts';
 import { bucketId } from '../repository/entries.ts';
 import { IndexReader } from '../repository/index-reader.ts';
 import { readManifest } from '../repository/manifests.ts';
@@ -10,6 +11,9 @@ import { addFinding, type RestoreOrder } from '../schemas.ts';
 import { bucketsOf, volumesOf } from './contents.ts';
 import { restoreBucket } from './restore-bucket.ts';
 import { sourceName } from './source-name.ts';
+
+/** When so many volumes fail, the cause is common to all, and the attempt ends. */
+const deferredMax = 16;
 
 /** Must end before clients connect. It copies no object. */
 export async function restoreBuckets(parts: CloudParts, { access, id }: RestoreOrder) {
@@ -52,7 +56,7 @@ export async function restoreVolumes(parts: CloudParts, order: RestoreOrder, sig
   }
 }
 
-/** A volume whose backup is unusable is reported. Any other failure ends this attempt. */
+/** A volume whose backup is unusable is reported. One that fails otherwise is deferred. */
 async function copyVolumes(parts: CloudParts, order: RestoreOrder, signal: AbortSignal) {
   const { records } = parts;
   const restore = await records.restore.find();
@@ -62,17 +66,41 @@ async function copyVolumes(parts: CloudParts, order: RestoreOrder, signal: Abort
   const index = new IndexReader(repository, (await readManifest(repository, order.id)).branches);
   delete restore.error;
   await records.restore.update(() => restore);
-  for await (const volume of volumesOf(index, noteDamage(restore, 'volumes'), restore.cursor)) {
-    try {
-      await parts.volumes.restore({ store: repository.volumeStore(), signal }, volume);
-    } catch (error) {
-      if (!isFailure(error) || !['corrupt', 'missing', 'invalid'].includes(error.kind)) throw error;
-      addFinding(restore.failures, `volume ${volume.name}: ${messageOf(error)}`);
+  const deferred = new Set(restore.deferred);
+  const damage: Failure[] = [];
+  let obstacle: Failure | undefined;
+  for await (const volume of volumesOf(index, (failure) => damage.push(failure))) {
+    if (compareUtf8(volume.key, restore.cursor) > 0) {
+      if (deferred.size >= deferredMax && obstacle !== undefined) break;
+      restore.cursor = volume.key;
+    } else if (!deferred.delete(volume.key)) continue;
+    const failure = await tryVolume(parts, { store: repository.volumeStore(), signal }, volume);
+    if (failure === undefined || ['corrupt', 'missing', 'invalid'].includes(failure.kind)) {
+      if (failure !== undefined) addFinding(restore.failures, failure.message);
+      restore.volumesLeft -= 1;
+    } else {
+      deferred.add(volume.key);
+      obstacle ??= failure;
     }
-    [restore.cursor, restore.volumesLeft] = [volume.key, restore.volumesLeft - 1];
+    restore.deferred = [...deferred];
     await records.restore.update(() => restore);
   }
+  if (obstacle !== undefined) throw obstacle;
+  damage.forEach(noteDamage(restore, 'volumes'));
   await records.restore.update(() => ({ ...restore, volumesLeft: 0 }));
+}
+
+/** Returns its failure, with the volume's name. */
+async function tryVolume({ volumes }: CloudParts, work: VolumeWork, volume: BackedUpVolume) {
+  try {
+    await volumes.restore(work, volume);
+    return undefined;
+  } catch (cause) {
+    if (!isFailure(cause) || work.signal.aborted) throw cause;
+    return new Failure(cause.kind, cause.code, `volume ${volume.name}: ${cause.message}`, {
+      cause,
+    });
+  }
 }
 
 const noteDamage =
