@@ -110,8 +110,14 @@ export class GatewayFirewall {
     return [...names].filter((name) => !inward.test(name));
   }
 
-  /** Undefined when the table is gone. If nft itself is broken, `write` reports that. */
-  private list(): Promise<string | undefined> {
-    return run('nft', [`list ${this.table}`], this.where).catch(() => undefined);
+  /** Undefined when the table is gone. nft has no exit code for that, so its tables are listed. */
+  private async list(): Promise<string | undefined> {
+    try {
+      return await run('nft', [`list ${this.table}`], this.where);
+    } catch (error) {
+      const tables = await run('nft', ['list tables'], this.where);
+      if (tables.split('\n').includes(this.table)) throw error;
+      return undefined;
+    }
   }
 }
