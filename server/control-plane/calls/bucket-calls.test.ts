@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { withCode } from '#common/testing/failures';
+import { partial } from '#common/testing/partial';
 import { type Cursor, storageCallTable } from '../../operator/storage-call-table.ts';
 import { accessCalls } from './access-calls.ts';
 import { type BucketCallParts, bucketCalls } from './bucket-calls.ts';
@@ -12,7 +13,7 @@ const all = Object.entries(counts).flatMap(([id, length]) =>
 
 const operator = {
   get: async (_: string, name: string) => ({ id: name, name }),
-  listProjects: async ({ after, limit }: { after?: Cursor; limit: number }) =>
+  listProjects: async ({ after, limit }: { after?: Cursor | undefined; limit: number }) =>
     projects.filter(({ name }) => name > (after?.name ?? '')).slice(0, limit),
 };
 const list = async (account: string, { marker, limit }: { marker: string; limit: number }) => {
@@ -23,7 +24,7 @@ const list = async (account: string, { marker, limit }: { marker: string; limit:
 
 test.each([1, 2, 3, 5, 100])('pages of %i list every bucket once', async (pageMax) => {
   const parts = { identity: { operator }, objects: { buckets: { list } }, pageMax };
-  const calls = bucketCalls(parts as unknown as BucketCallParts, () => []);
+  const calls = bucketCalls(partial(parts), () => []);
   const listed = async (filter: { project?: string }, after?: Cursor): Promise<string[]> => {
     const request = { ...filter, ...(after && { after }) };
     const { entries, next } = await calls['bucket-list'](request, () => {});
@@ -42,7 +43,7 @@ test('every call that takes a requester authorizes it before anything else', asy
     authorize: async (_: object, operation: string) => Promise.reject(new Error(`no ${operation}`)),
   };
   const identity = { operator: { ...operator, find: async () => undefined } };
-  const parts = { identity, objects, admin: {} } as unknown as BucketCallParts;
+  const parts = partial<BucketCallParts>({ identity, objects, admin: {} });
   const calls = Object.entries({ ...bucketCalls(parts, () => []), ...accessCalls(parts) });
   const args = { project: 'a', container: 'b', mode: 'revert', requester: {} };
   const refusals: Record<string, string> = {};
@@ -63,14 +64,14 @@ test('a grant is not revoked by a name that two of its users have', async () => 
   const objects = {
     buckets: {
       show: async () => ({ grants: [{ user_id: 'one' }, { user_id: 'two' }] }),
-      setGrant: async (_: object, id: string) => revoked.push(id),
+      setGrant: async (_: object, id: string) => void revoked.push(id),
     },
     containers: { open: async (account: string) => ({ account }) },
     iamUsers: { list: async () => [] },
   };
   const find = async (_: string, id: string) => ({ id, name: 'alice' });
   const parts = { identity: { operator: { ...operator, find } }, objects, admin: {} };
-  const calls = bucketCalls(parts as unknown as BucketCallParts, () => []);
+  const calls = bucketCalls(partial(parts), () => []);
   const revoke = (user: string) =>
     calls['bucket-revoke']({ project: 'a', container: 'b', user }, () => {});
   await expect(revoke('alice')).rejects.toThrow(withCode('user-name-ambiguous'));

@@ -1,6 +1,7 @@
 import { assert, expect, test } from 'vitest';
 import { seededRandom } from '#common';
 import { withCode } from '#common/testing/failures';
+import { partial } from '#common/testing/partial';
 import {
   backupFixture,
   contentOf,
@@ -12,16 +13,14 @@ const { signal } = new AbortController();
 
 function adapterOf({ volumes }: Pick<Awaited<ReturnType<typeof emptyCloud>>, 'volumes'>) {
   const none = async () => [];
-  const gateway = { volumes, iscsiAttachments: none, restoreIscsi: none };
+  const gateway = { volumes, iscsiAttachments: none, restoreIscsi: async () => {} };
   const plane = {
     gateway,
     cluster: volumes.options,
     salt: Buffer.alloc(24),
     control: { call: none },
   };
-  return cloudVolumes(plane as unknown as Parameters<typeof cloudVolumes>[0], {
-    random: seededRandom(1),
-  });
+  return cloudVolumes(partial(plane), { random: seededRandom(1) });
 }
 
 test('a prune keeps the backups from the first kept one on, also of a deleted volume', async () => {
