@@ -33,6 +33,7 @@ const release = [
     'demo',
     'guest-data',
     'openstack-server-verbs',
+    'outside-access',
     'sparse-disks',
     'stack-kills',
   ].map((name) => `test/conformance/${name}.test.ts`),
