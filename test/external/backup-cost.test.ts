@@ -2,7 +2,7 @@
  * What a backup costs after 1 % of the objects has changed, beside restic with the same files and
  * the same MinIO. `PILEUS_TEST_OBJECTS` sets their number. It needs `micromamba`.
  */
-// @needs restic
+// @needs restic time
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -20,7 +20,6 @@ const timeoutMs = 3_600_000;
 function usageOf(pid: number) {
   const stat = fs.readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? [];
   const peak = /VmHWM:\s*(\d+)/.exec(fs.readFileSync(`/proc/${pid}/status`, 'utf8'));
-  fs.writeFileSync(`/proc/${pid}/clear_refs`, '5');
   return { seconds: (Number(stat[11]) + Number(stat[12])) / 100, peakMiB: Number(peak?.[1]) >> 10 };
 }
 
@@ -54,13 +53,16 @@ test('it sends at most three times the change', { timeout: timeoutMs }, async ()
       if (status !== 200) throw new Error(`A PUT has failed with ${status}`);
     });
   const measure = async (title: string, ...words: string[]): Promise<number> => {
+    // Resets the peak to the present size.
+    fs.writeFileSync(`/proc/${cloud.pidOf('data-plane')}/clear_refs`, '5');
     const before = usageOf(cloud.pidOf('data-plane'));
     const printed = await cloud.pileus(['backup', ...words, '--wait', '--json'], options);
     const { seconds, peakMiB } = usageOf(cloud.pidOf('data-plane'));
     const { sentBytes } = JSON.parse(printed).protection.newest;
-    const timed = "TIMEFORMAT='%U + %S s'; { time restic backup files | grep Added; } 2>&1";
+    const timed =
+      "env time -f '%U + %S s, %M KiB' -o usage restic backup files | grep Added; cat usage";
     const restic = (await runOk('bash', ['-ec', timed], options)).trim().replace('\n', ', ');
-    const ours = `${sentBytes} bytes, ${(seconds - before.seconds).toFixed(1)} s, ${peakMiB} MiB`;
+    const ours = `${sentBytes} bytes, ${(seconds - before.seconds).toFixed(1)} s, from ${before.peakMiB} to ${peakMiB} MiB`;
     process.stdout.write(`${title}: ${ours}. restic: ${restic}\n`);
     return sentBytes;
   };
