@@ -7,6 +7,7 @@
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { scriptOf } from '../conformance/guides/guide-script.ts';
 import { launcher, runOk, scratchFolder, TestCloud } from '../support/cloud.ts';
 import { LoopbackMember } from '../support/loopback-member.ts';
@@ -19,6 +20,8 @@ import { s3, tagsOf } from '../sweep/fixture/requests.ts';
 
 const scratch = scratchFolder('lost-cluster');
 const timeoutMs = 1_800_000;
+const expiresOld =
+  '<LifecycleConfiguration><Rule><Status>Enabled</Status><Filter><Prefix>old</Prefix></Filter><Expiration><Date>2020-01-01T00:00:00Z</Date></Expiration></Rule></LifecycleConfiguration>';
 let minio: Awaited<ReturnType<typeof startOffsite>>;
 let cloud: TestCloud;
 let a: LoopbackMember;
@@ -30,7 +33,8 @@ let before: unknown;
 
 beforeAll(async () => {
   minio = await startOffsite(join(scratch, 'minio'));
-  const settings = '{ image: { guest: false }, cloud: { partPower: 4, memberTimeoutMs: 60000 } }';
+  const settings =
+    '{ image: { guest: false }, cloud: { partPower: 4, memberTimeoutMs: 60000 }, s3: { lifecycleRestS: 1 } }';
   cloud = await TestCloud.start('lost-cluster', settings);
   fs.symlinkSync(launcher, join(dirname(cloud.data), 'pileus'));
   a = new LoopbackMember(cloud);
@@ -86,6 +90,7 @@ test('any member protects the cluster, and a new controller goes on', {
   fixture = await fillFixture(client);
   await s3(client, 'PUT /rights');
   await s3(client, 'PUT /rights/shared', { body: 'x', headers: { 'x-amz-acl': 'public-read' } });
+  await s3(client, 'PUT /rights/old', { body: 'x' });
   const made = await a.pileus('user', 'create', 'app', '--bucket', 'plain-bucket', '--json');
   application = JSON.parse(made).s3;
   before = await idsAndRights();
@@ -104,9 +109,31 @@ test('all of it comes back on one empty machine', { timeout: timeoutMs }, async 
   for (const { folder } of [a, b, c]) fs.rmSync(folder.root, { recursive: true });
   await follow('Restore', a);
   expect(await idsAndRights()).toEqual(before);
+  const client = await connectFixture(cloud.info);
+  await s3(client, 'PUT /rights?lifecycle', { body: expiresOld });
+  await a.pileus('backup', 'status', '--wait');
+  // A bucket that is new, and later in the order, shows that the job has passed.
+  await s3(client, 'PUT /witness');
+  await s3(client, 'PUT /witness/old', { body: 'x' });
+  await s3(client, 'PUT /witness?lifecycle', { body: expiresOld });
+  const isGone = async (path: string) => (await client.s3({ method: 'GET', path })).status === 404;
+  await until(() => isGone('/witness/old'));
+  expect(await isGone('/rights/old')).toBe(false);
   expect(await follow('Finish', a)).toContain('has ended');
+  await until(() => isGone('/rights/old'));
   await minio.stop();
   await checkFixture(await connectFixture(cloud.info), restorable());
   expect(await idsAndRights()).toEqual(before);
   await a.pileus('verify', '--deep');
+});
+
+test('new machines join the restored one, and take over', { timeout: timeoutMs }, async () => {
+  const { token } = await a.call('member-invite');
+  await Promise.all([b.join(token), c.join(token)]);
+  await a.call('failover-switchover');
+  const request = { method: 'GET', path: '/plain-bucket/source' };
+  const { body } = await a.s3(application, request);
+  for (const member of [b, c])
+    expect(await member.s3(application, request)).toMatchObject({ status: 200, body });
+  await checkFixture(await connectFixture(cloud.info), restorable());
 });
