@@ -3,6 +3,7 @@
 export * from './accounts/account-service.ts';
 export * from './accounts/census.ts';
 export { containerNames } from './accounts/count-account.ts';
+export { holdLifecycle, isLifecycleHeld, releaseLifecycle } from './backup/lifecycle-hold.ts';
 export { hasSettings } from './backup/settings-rows.ts';
 export {
   builtInPolicyOf,

@@ -96,18 +96,22 @@ export class RestoreState {
   /** Refused while an operation is held. */
   async finish(): Promise<void> {
     await this.parts.store.transaction(async (tx) => {
-      const held = await countIn(tx, holds.held);
-      if (held > 0)
-        throw new Failure(
-          'conflict',
-          'operations-held',
-          `${held} operations are still held: release or cancel them first`,
-        );
+      await this.checkNoneHeld(tx);
       await tx
         .updateTable('operation_restore')
         .set({ cause: null, restored_at_us: null })
         .execute();
     });
+  }
+
+  async checkNoneHeld(db: Kysely<OperationTables> = this.parts.store.db): Promise<void> {
+    const held = await countIn(db, holds.held);
+    if (held > 0)
+      throw new Failure(
+        'conflict',
+        'operations-held',
+        `${held} operations are still held: release or cancel them first`,
+      );
   }
 
   countHeld(): Promise<number> {

@@ -23,6 +23,8 @@ export interface RecoveryParts {
   compare(): Differences;
   /** Volumes are still coming back from a backup, so the storage proves nothing yet. */
   isRestoring(): Promise<boolean>;
+  /** Lets the lifecycle rules of restored buckets apply again. */
+  releaseLifecycle(): Promise<void>;
 }
 
 const repairEvent = 'recovery.repair';
@@ -165,6 +167,9 @@ export class Recovery {
         'recovery-undecided',
         `Finishing could delete ${first.resource} ${first.id}${atRisk.length > 1 ? ` and ${atRisk.length - 1} more` : ''}: see pileus backup review list and decide, or add --force`,
       );
+    await restore.checkNoneHeld();
+    // First, because a finished recovery cannot repeat it.
+    await this.parts.releaseLifecycle();
     await restore.finish();
     return differences;
   }

@@ -4,7 +4,7 @@ import { buffer } from 'node:stream/consumers';
 import { describe, expect, test } from 'vitest';
 import { Failure, seededRandom } from '#common';
 import { withCode } from '#common/testing/failures';
-import { importedTimeUs, isImporting } from '#objects';
+import { importedTimeUs, isImporting, isLifecycleHeld } from '#objects';
 import type { CloudVolumes } from './cloud-volumes.ts';
 import { chunkBytes } from './repository/bodies.ts';
 import { restoreBuckets, restoreVolumes } from './restoring/restore-cloud.ts';
@@ -298,6 +298,7 @@ test('a restored cloud writes only when it is told to, and then its original sto
   await other.clock.advance(10_000);
   expect(await other.work()).toMatchObject({ restoringBuckets: 0, restore: { id } });
   expect(site.files).toEqual(before);
+  expect(await isLifecycleHeld(other.objects.records, await other.open())).toBe(true);
   expect((await other.protect()).protection?.plan.keepMs).toBe(keepMs);
   expect((await other.work()).protection?.newest?.objects).toBe(1);
   expect((await site.backUp()).problems).toEqual([expect.stringContaining('A restored copy')]);

@@ -11,7 +11,7 @@ import {
 } from '#block-gateway';
 import { type ReadPart, readVolume, snapshotBytes } from '#block-gateway/volume-bytes';
 import type { SparseBytes } from '#common/system/sparse';
-import type { Container, ObjectService } from '#objects';
+import { type Container, type ObjectService, releaseLifecycle } from '#objects';
 import {
   type AccessParts,
   accessKeyCalls,
@@ -67,6 +67,7 @@ export function objectCalls(
     workIndex: methodsOf(workIndex, ['readCursor', 'writeCursor']),
     objects: methodsOf(objects, ['get', 'put', 'delete', 'lend', 'hold']),
     keys: methodsOf(keys, ['makeKey', 'openKey']),
+    releaseLifecycle: () => releaseLifecycle(service.records),
     auditOutbox: auditOutboxRows(service.records),
     accessKeys: accessKeyCalls(service.records),
   };

@@ -1,7 +1,13 @@
 /** The cost of a lifecycle round, and its resumption after a restart. */
 import { expect, test } from 'vitest';
 import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
-import { createObjectService, type ObjectService, objectSettings } from '#objects';
+import {
+  createObjectService,
+  holdLifecycle,
+  type ObjectService,
+  objectSettings,
+  releaseLifecycle,
+} from '#objects';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
 import { TestReplicas } from '../../../quorum/testing/world.ts';
 import { BacklogFull, silentNotifier } from '../notify/notifier.ts';
@@ -65,6 +71,23 @@ test('the noncurrent versions of many keys expire at once', async () => {
   expect(await start().step(signal)).toBe('idle');
   expect(deletions.runningMax).toBe(50);
   expect(await usage()).toMatchObject({ objects: 50, versions: 0 });
+});
+
+test('the rules of a restored bucket wait for the review', async () => {
+  const { service, clock, start, bucket } = open();
+  const usages = [
+    await bucket('restored', expiration, 1, { import: '{}' }),
+    await bucket('new', expiration, 1),
+  ];
+  const leftAfterRound = async () => {
+    await clock.advance(3_000);
+    expect(await start().step(signal)).toBe('idle');
+    return await Promise.all(usages.map(async (usage) => (await usage()).objects));
+  };
+  await holdLifecycle(service.records);
+  expect(await leftAfterRound()).toEqual([1, 0]);
+  await releaseLifecycle(service.records);
+  expect(await leftAfterRound()).toEqual([0, 0]);
 });
 
 test('small buckets share a step and its checkpoint', async () => {

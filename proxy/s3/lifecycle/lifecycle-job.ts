@@ -6,6 +6,7 @@ import {
   indexedContainers,
   isAtHome,
   isImporting,
+  isLifecycleHeld,
   type Marker,
   type RecurringWalker,
   regionsOf,
@@ -74,6 +75,7 @@ async function visitPage(
   if (rules === undefined) await context.objects.workIndex.drop(duty, container);
   // An import has not copied all its versions yet.
   if (rules === undefined || isImporting(container)) return undefined;
+  if (await isLifecycleHeld(context.objects.records, container)) return undefined;
   const verdict = await checkRules(context, { container, rules });
   if (verdict !== 'apply') return verdict === 'retry' ? position : undefined;
   const [first = 'objects', ...within] = position;

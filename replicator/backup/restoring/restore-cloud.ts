@@ -1,6 +1,6 @@
 /** Fills the empty devices of a restored data folder. Both parts continue after an interruption. */
 import { compareUtf8, Failure, isFailure, messageOf } from '#common';
-import { regionsOf } from '#objects';
+import { holdLifecycle, regionsOf } from '#objects';
 import type { Restore } from '../backup-records.ts';
 import { type CloudParts, openRepository } from '../cloud-parts.ts';
 import type { BackedUpVolume, VolumeWork } from '../cloud-volumes.ts';
@@ -19,6 +19,7 @@ const deferredMax = 16;
 export async function restoreBuckets(parts: CloudParts, { access, id }: RestoreOrder) {
   const { records } = parts;
   if ((await records.restore.find())?.id === id) return;
+  await holdLifecycle(parts.objects.records);
   await records.source(access.id).update(() => access);
   const repository = openRepository(parts, access);
   const { branches, summary } = await readManifest(repository, id);

@@ -17,6 +17,7 @@ export interface OpenRecoveryParts
     Pick<ControlCore, 'state' | 'events' | 'onAnswered' | 'onOperation'> {
   readonly folder: DataFolder;
   isRestoring(): Promise<boolean>;
+  releaseLifecycle(): Promise<void>;
   /** The key manager's work; undefined while it is not running. */
   readonly copying: BackgroundWork | undefined;
 }

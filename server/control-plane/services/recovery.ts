@@ -18,6 +18,7 @@ export const open: OpenService<'recovery'> = async (parts) => {
       objects,
       tables,
       isRestoring: () => data.isRestoring(),
+      releaseLifecycle: () => objects.releaseLifecycle(),
       copying: services.find('key-manager')?.copying,
       services: () => {
         const secrets = services.get('key-manager');
