@@ -53,7 +53,7 @@ export const imageOperations: readonly ImageOperation[] = [
     parameters:
       'glance-direct, web-download (an object of this cloud by reference), copy-image; stores, all_stores',
     state: 'works',
-    note: 'glance-download (from another cloud) is refused (400)',
+    note: 'glance-download (from another cloud) is refused (400). So is a URL with a user name or password, also by `pileus server create --image`',
   },
   ...list('works', [
     'GET /v2/images/:image_id/tasks',
