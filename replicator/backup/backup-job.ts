@@ -147,12 +147,14 @@ async function* runTask(parts: CloudParts, task: Task, run: TaskRun): Steps {
 
 async function* pruneAll(parts: CloudParts, run: TaskRun): Steps {
   const { repository, signal, lossUs } = run;
-  const { clock } = parts.objects.internals.context;
+  const { clock, log } = parts.objects.internals.context;
   let damage: Verdict | undefined;
   async function* isSound(id: string) {
     const verdict = yield* verifyBackup(parts, { repository, signal, id, isFull: false });
-    if (verdict.proof.damage.count > 0) damage = verdict;
-    return damage === undefined;
+    if (verdict.proof.damage.count === 0) return true;
+    log.warn({ id, damage: verdict.proof.damage }, 'a backup is damaged, so none is pruned');
+    damage = verdict;
+    return false;
   }
   if (!run.isRead && (await listRestoringBuckets(parts)).length === 0) {
     const keptSinceUs = clock.earliestUs() - run.plan.keepMs * 1000;

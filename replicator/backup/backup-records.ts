@@ -40,6 +40,10 @@ const Protection = Type.Object({
 });
 export type Protection = Static<typeof Protection>;
 
+/** The newest backup may share damaged data. That of volumes is not in `damagedFiles`. */
+export const needsRepair = ({ damagedFiles, newest, lossUs = 0 }: Protection): boolean =>
+  damagedFiles.length > 0 || (newest !== undefined && newest.startedUs < lossUs);
+
 /** What outlasts `backup unprotect`. */
 const Former = Type.Object({
   id: Type.String(),

@@ -1,6 +1,11 @@
 /** What `status`, the metrics and the dashboard say about the backups. It holds no secret. */
 import { type Clock, isRecent } from '#common';
-import type { BackupRecords, Protection, Restore } from './backup-records.ts';
+import {
+  type BackupRecords,
+  needsRepair,
+  type Protection,
+  type Restore,
+} from './backup-records.ts';
 import { placeOf } from './repository/file-store.ts';
 import type { Findings } from './schemas.ts';
 
@@ -42,11 +47,11 @@ export async function readBackupStatus(
 async function readStored(records: BackupRecords): Promise<Stored> {
   const found = await records.protection.find();
   if (found === undefined) return { restore: await records.restore.find() };
-  const { access, writer: _, damagedFiles, ...rest } = found;
+  const { access, writer: _, damagedFiles: _files, ...rest } = found;
   return {
     protection: {
       ...rest,
-      needsRepair: damagedFiles.length > 0,
+      needsRepair: needsRepair(found),
       place: placeOf(access.target),
       endpoint: access.target.endpoint,
     },

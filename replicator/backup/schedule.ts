@@ -1,6 +1,6 @@
 /** Decides what the backup job does next, and what each result changes. */
 import { backoffMs, type Clock, isRecent } from '#common';
-import { type Protection, type Task, tasks } from './backup-records.ts';
+import { needsRepair, type Protection, type Task, tasks } from './backup-records.ts';
 import type { BackupSummary } from './schemas.ts';
 import { damagedFilesMax, type Verdict } from './verify-backup.ts';
 
@@ -12,8 +12,7 @@ export function dueTask(clock: Clock, protection: Protection): Task | undefined 
   const { plan, requests, newest, proof, prunedUs, errors } = protection;
   const everyUs = plan.everyMs * 1000;
   const isVerified = proof?.id === newest?.id;
-  const isDamaged =
-    (isVerified && Boolean(proof?.damage.count)) || protection.damagedFiles.length > 0;
+  const isDamaged = (isVerified && Boolean(proof?.damage.count)) || needsRepair(protection);
   const periodUs = isDamaged || newest?.failures.count ? Math.min(everyUs, repeatUs) : everyUs;
   const isDue: Record<Task, boolean> = {
     verify: newest !== undefined && !isVerified,

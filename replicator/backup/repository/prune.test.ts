@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
+import { Failure } from '#common';
 import { openRepository } from '../cloud-parts.ts';
+import type { CloudVolumes } from '../cloud-volumes.ts';
 import { testAccess } from '../testing/memory-files.ts';
 import {
   dataOf,
@@ -116,4 +118,26 @@ test.each(['unseen', 'seen once'])('a backup with damage %s displaces no other',
     expect((await site.backUp()).problems).toEqual([]);
   }
   expect(await idsOf(site)).toHaveLength(2);
+});
+
+test('damage in an older backup of a volume is a problem, and is repaired in an hour', async () => {
+  const site = await protectedSite();
+  let made = 0;
+  Object.assign(site.parts.volumes, {
+    findNext: async (_, after) => (after === '' ? { id: 'data', name: 'data' } : undefined),
+    backUp: async () => ({ name: 'data', sizeBytes: 1, record: String(++made) }),
+    verify: async (_, { record }) => {
+      await site.clock.advance(1);
+      // The sample of the third backup misses the data that it shares with the second.
+      if (record === '2' && made > 2) throw new Failure('corrupt', 'backup-damaged', 'It is bad');
+      return 1;
+    },
+  } satisfies Partial<CloudVolumes>);
+  await site.work();
+  await site.backUp();
+  await site.clock.advance(keepMs + 1);
+  expect((await site.backUp()).problems).toEqual([expect.stringContaining('damaged files')]);
+  await site.clock.advance(3_600_000);
+  expect((await site.work()).problems).toEqual([]);
+  expect(await idsOf(site)).toHaveLength(4);
 });
