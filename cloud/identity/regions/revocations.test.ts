@@ -1,4 +1,4 @@
-/** Revocations across a cut link. `test/sim/regions/identity/` adds rollbacks and lost regions. */
+/** Revocations across a cut link, a rollback and a move of the home. */
 // @slow
 import { createHmac } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';
