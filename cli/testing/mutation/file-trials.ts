@@ -16,10 +16,12 @@ export interface Effort {
   readonly testMsMax: number;
 }
 
-export type Verdict = 'killed' | 'survived' | 'unreached';
+/** A mutant is `stalled` if a test twice gives no result with it. Load can cause that too. */
+export type Verdict = 'killed' | 'stalled' | 'survived' | 'unreached';
 
 const untraced: Cost = { processorMs: 120_000, idleMs: 120_000 };
 const loadingMs = 10_000;
+const stalls = ['hung', 'endless', 'exited'];
 
 export class FileTrials {
   private readonly process: TrialProcess;
@@ -64,7 +66,9 @@ export class FileTrials {
     let spentMs = 0;
     for (const test of new Set([...first, ...usable])) {
       if (spentMs > this.effort.mutantMsMax) break;
-      if (await this.kills(test, mutant)) {
+      const failure = await this.findFailure(test, mutant);
+      if (failure !== undefined) {
+        if (stalls.includes(failure)) return 'stalled';
         this.lastKiller = test;
         return 'killed';
       }
@@ -73,13 +77,13 @@ export class FileTrials {
     return reaching.length > 0 ? 'survived' : 'unreached';
   }
 
-  private async kills(test: TestTrace, mutant: number): Promise<boolean> {
+  private async findFailure(test: TestTrace, mutant: number): Promise<string | undefined> {
     const first = await this.run(test, mutant);
-    if (first.failure === undefined) return false;
+    if (first.failure === undefined) return undefined;
     if ((await this.run(test)).failure === undefined) {
-      // These are measured in steps and processor time, and a repetition takes seconds.
-      if (first.failure === 'endless' || first.failure === 'looped') return true;
-      return (await this.run(test, mutant)).failure !== undefined;
+      // A loop is measured in steps, so load cannot cause it.
+      if (first.failure === 'looped') return first.failure;
+      return (await this.run(test, mutant)).failure;
     }
     // Either the process is ruined, by this mutant or an earlier one, or the test is dependent.
     this.process.stop();
@@ -90,7 +94,7 @@ export class FileTrials {
     }
     const { failure } = await this.run(test, mutant);
     if (failure !== undefined && !this.dependent.has(test)) this.process.stop();
-    return failure !== undefined;
+    return failure;
   }
 
   private run(test: TestTrace, mutant?: number): Promise<TrialResult> {

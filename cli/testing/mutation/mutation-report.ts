@@ -34,13 +34,22 @@ export function findStale(
 export function renderMutation(
   judged: readonly Judged[],
   { equivalents, stale }: { readonly equivalents: Equivalents; readonly stale: readonly string[] },
-): { readonly problems: readonly string[]; readonly table: string } {
+): {
+  readonly problems: readonly string[];
+  readonly stalled: readonly string[];
+  readonly table: string;
+} {
   const isKilled = ({ verdict }: Judged) => verdict === 'killed';
   const isListed = (mutant: Judged) => isEquivalent(mutant, equivalents);
-  const survivors = judged.filter((mutant) => !isKilled(mutant) && !isListed(mutant));
+  const isStalled = ({ verdict }: Judged) => verdict === 'stalled';
+  const describe = (one: Judged) =>
+    `${one.verdict.padEnd(9)} ${one.path}:${one.firstLine}  ${one.name}`;
+  const survivors = judged.filter(
+    (mutant) => !isKilled(mutant) && !isStalled(mutant) && !isListed(mutant),
+  );
   const refuted = judged.filter((mutant) => isKilled(mutant) && isListed(mutant));
   const problems = [
-    ...survivors.map((one) => `${one.verdict.padEnd(9)} ${one.path}:${one.firstLine}  ${one.name}`),
+    ...survivors.map(describe),
     ...[...stale, ...refuted.map(({ path, name }) => `${path}: a test kills it: ${name}`)].map(
       (entry) => `stale entry in ${equivalentList}: ${entry}`,
     ),
@@ -50,13 +59,19 @@ export function renderMutation(
     const surviving = own.filter((mutant) => survivors.includes(mutant)).length;
     const files = new Set(own.map(({ path }) => path)).size;
     const share = `${(Math.floor((1000 * killed) / own.length) / 10).toFixed(1)} %`;
-    return [subject, files, own.length, killed, own.length - killed - surviving, surviving, share];
+    const stalled = own.filter(isStalled).length;
+    const equivalent = own.length - killed - stalled - surviving;
+    return [subject, files, own.length, killed, stalled, equivalent, surviving, share];
   };
   const rows = [
-    ['subject', 'files', 'mutants', 'killed', 'equivalent', 'surviving', 'killed/all'],
+    ['subject', 'files', 'mutants', 'killed', 'stalled', 'equivalent', 'surviving', 'killed/all'],
     ...[...Map.groupBy(judged, ({ subject }) => subject), ['all', judged] as const].map(rowOf),
   ];
   const lineOf = ([subject, ...cells]: readonly (string | number)[]) =>
     String(subject).padEnd(10) + cells.map((cell) => String(cell).padStart(11)).join('');
-  return { problems, table: judged.length === 0 ? 'No mutants' : rows.map(lineOf).join('\n') };
+  return {
+    problems,
+    stalled: judged.filter(isStalled).map(describe),
+    table: judged.length === 0 ? 'No mutants' : rows.map(lineOf).join('\n'),
+  };
 }

@@ -58,7 +58,7 @@ function trialsOf(testText: string) {
   return { path, mutants, trials: new FileTrials(process, file, effort) };
 }
 
-test('a mutant is killed by a failure, an endless loop or a hang, and the source is unchanged', async () => {
+test('a mutant is killed by a failure or an endless loop but not by a timeout, and the source is unchanged', async () => {
   const { path, mutants, trials } = trialsOf(tests);
   await trials.trace();
   const verdicts: Record<string, string> = {};
@@ -71,7 +71,7 @@ test('a mutant is killed by a failure, an endless loop or a hang, and the source
     'countDown: from - ++steps === 0 -> true': 'killed',
     'countDown: from - ++steps === 0 -> false': 'killed',
     'whenReady: isReady -> true': 'unreached',
-    'whenReady: isReady -> false': 'killed',
+    'whenReady: isReady -> false': 'stalled',
     'sum: for (const number of numbers) -> once': 'killed',
     'untested: await step() -> removed': 'unreached',
   });
@@ -159,5 +159,5 @@ test('names outlast other edits, and an entry without a surviving mutant is stal
     'gone.ts: no such mutant: any',
     `a.ts: a test kills it: ${second}`,
   ]);
-  expect(table).toMatch(/^locks +1 +4 +2 +1 +1 +50\.0 %$/m);
+  expect(table).toMatch(/^locks +1 +4 +2 +0 +1 +1 +50\.0 %$/m);
 });

@@ -12,7 +12,7 @@ import { type Effort, FileTrials, type Verdict } from './file-trials.ts';
 import { KnownVerdicts } from './known-verdicts.ts';
 import { type Mutant, mutate } from './mutants.ts';
 import { equivalentList, findStale, isEquivalent, renderMutation } from './mutation-report.ts';
-import { ownTestOf, selectTargets, type Target, type TargetRequest } from './targets.ts';
+import { selectTargets, type Target, type TargetRequest } from './targets.ts';
 import { TrialProcess } from './trial-process.ts';
 
 export interface MutationRequest extends TargetRequest {
@@ -30,7 +30,7 @@ const usualEffort: Effort = { mutantMsMax: 300, testMsMax: 1500 };
 const fullEffort: Effort = { mutantMsMax: Infinity, testMsMax: Infinity };
 const read = (path: string) => fs.readFileSync(join(root, path), 'utf8');
 
-/** Returns whether every mutant is killed or listed as equivalent. */
+/** Returns whether every mutant is killed, stalls a test, or is listed as equivalent. */
 export async function runMutation(request: MutationRequest): Promise<boolean> {
   // Tests must not reach a cloud whose `openrc` this shell has sourced.
   for (const name of Object.keys(process.env).filter(isClientVariable)) delete process.env[name];
@@ -51,7 +51,7 @@ export async function runMutation(request: MutationRequest): Promise<boolean> {
       const isOpen = (mutant: Candidate) =>
         mutant.tests.includes(test) &&
         known.find(mutant, test) === undefined &&
-        verdictOf(mutant, known) !== 'killed';
+        !['killed', 'stalled'].includes(verdictOf(mutant, known));
       const open = tried.filter(isOpen);
       if (open.length === 0) continue;
       const file = new FileTrials(trials, join(root, test), isThorough ? fullEffort : usualEffort);
@@ -67,9 +67,15 @@ export async function runMutation(request: MutationRequest): Promise<boolean> {
 
   const judged = candidates.map((mutant) => ({ ...mutant, verdict: verdictOf(mutant, known) }));
   const stale = findStale(equivalents, { all, exists: (path) => fs.existsSync(join(root, path)) });
-  const { problems, table } = renderMutation(judged, { equivalents, stale });
+  const { problems, stalled, table } = renderMutation(judged, { equivalents, stale });
   print(
-    [...problems, '', table, `${Math.round(processorSeconds())} s of processor time`].join('\n'),
+    [
+      ...stalled,
+      ...problems,
+      '',
+      table,
+      `${Math.round(processorSeconds())} s of processor time`,
+    ].join('\n'),
   );
   return problems.length === 0;
 }
@@ -90,14 +96,14 @@ function mutateAll(targets: readonly Target[]) {
   return { all, candidates, scripts };
 }
 
-/** A source's own test file is the likeliest killer, and the cheapest. */
+/** A source's first test file is the likeliest killer, and the cheapest. */
 function orderTests(targets: readonly Target[]): Set<string> {
-  const own = targets.flatMap(({ path, tests }) => tests.filter((one) => one === ownTestOf(path)));
-  return new Set([...own, ...targets.flatMap(({ tests }) => tests)]);
+  const first = targets.flatMap(({ tests }) => tests.slice(0, 1));
+  return new Set([...first, ...targets.flatMap(({ tests }) => tests)]);
 }
 
 function verdictOf(mutant: Candidate, known: KnownVerdicts): Verdict {
   const verdicts = mutant.tests.map((test) => known.find(mutant, test));
-  if (verdicts.includes('killed')) return 'killed';
-  return verdicts.includes('survived') ? 'survived' : 'unreached';
+  const strongestFirst = ['killed', 'stalled', 'survived'] as const;
+  return strongestFirst.find((verdict) => verdicts.includes(verdict)) ?? 'unreached';
 }

@@ -80,12 +80,12 @@ export function selectTargets({ filters, changed, base }: TargetRequest): Target
     const named = group.tests.map((name) => `${name}.test.ts`);
     const gone = [path, ...named].find((file) => !paths.includes(file));
     if (gone !== undefined) throw notThere(gone);
-    const own = testPaths.filter((test) => test === ownTestOf(path));
-    return { path, subject: group.subject, tests: [...new Set([...own, ...named])], lines };
+    const own = testPaths.filter((test) => test === ownTestOf(path) && !named.includes(test));
+    return { path, subject: group.subject, tests: [...own, ...named], lines };
   });
 }
 
-export const ownTestOf = (path: string): string => path.replace(/\.ts$/, '.test.ts');
+const ownTestOf = (path: string): string => path.replace(/\.ts$/, '.test.ts');
 
 function nearest(path: string, tests: readonly string[]): string[] {
   const stepsTo = (test: string) => {

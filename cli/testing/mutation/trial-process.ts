@@ -68,8 +68,8 @@ export class TrialProcess {
     const result = await replyOf<TrialResult>(child);
     clearInterval(watchdog);
     const failure = child.killed ? 'endless' : 'exited';
-    if (result === undefined || result.failure === 'endless' || ++this.trials > trialsMax)
-      this.stop();
+    const mayRunOn = result?.failure === 'endless' || result?.failure === 'looped';
+    if (result === undefined || mayRunOn || ++this.trials > trialsMax) this.stop();
     return result ?? { failure, cost: trial.costMax, tests: [] };
   }
 

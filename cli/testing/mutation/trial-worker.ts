@@ -62,7 +62,8 @@ async function runBounded(trial: Trial): Promise<TrialResult> {
   const exceeded = Promise.withResolvers<Omit<TrialResult, 'cost'>>();
   const timer = setInterval(() => {
     const { processorMs, idleMs } = costSince(start);
-    if (processorMs > trial.costMax.processorMs || mutants.hasLooped)
+    if (mutants.hasLooped) exceeded.resolve({ failure: 'looped', tests: [] });
+    if (processorMs > trial.costMax.processorMs)
       exceeded.resolve({ failure: 'endless', tests: [] });
     if (idleMs > trial.costMax.idleMs) exceeded.resolve({ failure: 'hung', tests: [] });
   }, checkEveryMs);
