@@ -26,7 +26,7 @@ async function open(version: number) {
     await volume.read(0, data.length, data, 0).finally(release);
     return data.toString().replaceAll(/(.)\1{511}/g, '$1');
   };
-  return { calls, place, objects, lettersOf, listed: await calls.list(place) };
+  return { calls, volumes, place, objects, lettersOf, listed: await calls.list(place) };
 }
 
 test.each([1, 2])(
@@ -84,4 +84,18 @@ test.each([
   expect((await calls.list(place))[1]).toMatchObject({ backup, state });
   const { damage } = await calls.verify(place, { backup });
   expect(damage === undefined).toBe(state === 'complete');
+});
+
+test('a chain of version 1 is deleted at once, with its pins and only then with `latest`', async () => {
+  const { calls, place, objects, listed, volumes } = await open(1);
+  const { volume = '', id } = listed[1] ?? {};
+  await volumes.create({ id: volume, name: 'v', project: 'p', sizeBytes: 2048 });
+  await volumes.snapshot(volume, { id: `backup-${id}` });
+  const unfinished = `${volume}/2100-01-01T00-00-00-000Z`;
+  objects.set(`${unfinished}/00000000`, Buffer.alloc(1));
+  await calls.delete(place, { volume, backups: [unfinished] });
+  expect(objects.has(`${volume}/latest`)).toBe(true);
+  await calls.delete(place, { volume, backups: listed.slice(0, 2).map(({ backup }) => backup) });
+  expect([...objects.keys()].filter((name) => name.startsWith(volume))).toEqual([]);
+  expect(await volumes.listSnapshots(volume)).toEqual([]);
 });

@@ -180,3 +180,21 @@ block-gateway/engine/segments/deletion.ts:
   'deleteVolumeBlobs: await context.openMarkers.remove(volumeId) -> removed': The next start drops the marker of a volume that is not open here.
   'deleteUnpinnedBlobs: keptBytes === head.keptBytes -> false': Shortcut. The deletions would be repeated.
   'deleteUnpinnedBlobs: !headNeeds(head, checkpoint) -> true': A checkpoint is retired only when the head no longer refers to it.
+
+objects/move-object.ts:
+  'checkUpload: uploadId === undefined -> false': Shortcut. No upload has the ID "undefined".
+objects/uploads/complete-upload.ts:
+  "isClaimed: state !== 'completing' -> false": An open upload is always written without a claim.
+objects/import/reconcile-key.ts:
+  'unlessLocked: isFailure(error) -> true': Type. Only a Failure has this code.
+  'updateFields: isFailure(error) -> true': Type. Only a Failure has this code.
+  'reconcileVersion: old -> true': Type. Only an existing copy can have the same content.
+replicator/backup/repository/prune.ts:
+  'prune: manifests.get(manifest.parent) === undefined -> true': Shortcut. Of earlier generations, a backup names only files that its parent names.
+block-gateway/volumes/backups/backup-series.ts:
+  'delete: folderOf(backup) !== folder.path -> false': '`isOwn` compares the folder too.'
+  'pinOf: isFailure(manifest) -> false': Type. A Failure has no version.
+server/data-plane/backup/cloud-volumes.ts:
+  'findNext: for await (const { id, name } of this.indexOf(project, afterId)) -> once': The first round returns.
+  'isExpired: name !== undefined -> true': Type. A comparison with undefined is false.
+  'prune: at < lastExpired -> <=': The last expired backup has a name, so it is complete.

@@ -1,5 +1,6 @@
 # The files that decide each subject, for `pileus test --mutate`. A file's mutants are tried against
 # the test file of its own name, and then against those of its group, which lack `.test.ts` here.
+# A group that names a file's own test gives it that place in the order.
 
 - subject: quorums
   files:
@@ -209,4 +210,48 @@
   files:
     - replicator/backup/repository/prune.ts
   tests:
-    - replicator/backup/backup
+    - replicator/backup/repository/prune-rules
+- subject: deletion
+  files:
+    - block-gateway/volumes/backups/delete-backup.ts
+    - block-gateway/volumes/backups/backup-series.ts
+  tests:
+    - block-gateway/volumes/backups/deletion-rules
+    - block-gateway/volumes/backups/backup-calls
+    - block-gateway/volumes/backups/unlisted-store
+    - block-gateway/golden/backup-folders
+- subject: deletion
+  files:
+    - cloud/volume/schedules/schedule.ts
+    - server/control-plane/calls/choose-backups.ts
+  tests: []
+- subject: deletion
+  files:
+    - server/data-plane/backup/cloud-volumes.ts
+  tests:
+    - server/data-plane/backup/volume-rules
+    - server/data-plane/backup/cloud-volumes
+- subject: deletion
+  files:
+    - objects/containers/internal-container.ts
+    - objects/move-object.ts
+    - objects/uploads/complete-upload.ts
+  tests:
+    - objects/rewrite-rules
+    - objects/uploads/completion-races
+    - objects/unknown-outcome
+    - objects/beside-handoffs
+    - objects/deletion-evidence
+    - objects/object-service
+- subject: deletion
+  files:
+    - objects/import/reconcile-key.ts
+  tests:
+    - replicator/foreign/import/import
+    - proxy/s3/replication/imported.http
+
+- subject: access
+  files:
+    - replicator/foreign/migration/take-iam.ts
+  tests:
+    - replicator/foreign/migration/takeover.http

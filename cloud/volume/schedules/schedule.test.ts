@@ -25,6 +25,8 @@ test('a schedule is written with its shortest period first, and without counts o
   expect([parseSchedule('none'), parseSchedule('daily=0')]).toEqual([undefined, undefined]);
 });
 
+test('a schedule may keep 500', () => expect(scheduleOf('daily=500')[0].count).toBe(500));
+
 test.each([
   '',
   '24',

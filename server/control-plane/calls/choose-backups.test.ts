@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { ListedBackup } from '#block-gateway/backups';
 import { withCode } from '#common/testing/failures';
-import { getBackup, planBackupPruning } from './choose-backups.ts';
+import { findBackups, getBackup, planBackupPruning } from './choose-backups.ts';
 
 const dayUs = 86_400e6;
 const backup = (id: string, day: number, more: Partial<ListedBackup> = {}): ListedBackup => ({
@@ -27,6 +27,7 @@ test('a retention keeps its periods, the newest, what those need, and what it ca
   const plan = (keep: object) => planBackupPruning(listed, keep, 200 * dayUs).join('');
   const rules = [{ keepLast: 1 }, { keep: 'daily=2' }, { keep: 'daily=2', keepLast: 2 }];
   expect(rules.map(plan)).toEqual(['abcd', 'ad', 'a']);
+  expect(plan({ keepLast: 2 })).toBe('abc');
   for (const none of [{}, { keep: 'daily=0' }])
     expect(() => plan(none)).toThrow(withCode('bad-arguments'));
 });
@@ -46,6 +47,15 @@ test('a backup is named by IDs or names, and never guessed', async () => {
   await expect(get('v/nightly')).rejects.toThrow(withCode('bad-backup'));
   await expect(get('renamed')).rejects.toThrow(withCode('volume-name-ambiguous'));
   await expect(get('v/d')).rejects.toThrow(withCode('backup-missing'));
+});
+
+test('a prefix finds one backup, no name finds all, and none is an error', async () => {
+  const both = [backup('a', 0), backup('b', 1, { volume: 'w' })];
+  const find = (given?: string, listed = both) =>
+    findBackups({ list: async () => listed }, { folder: '/' }, given);
+  expect([await find('b'), await find()]).toEqual([both.slice(1), both]);
+  await expect(find('c')).rejects.toThrow(withCode('backup-missing', 'no backup of c'));
+  await expect(find(undefined, [])).rejects.toThrow(withCode('backup-missing', 'no backups.'));
 });
 
 test("a volume's name cannot stand in for another volume's backup", async () => {

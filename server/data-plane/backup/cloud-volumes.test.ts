@@ -1,27 +1,13 @@
 import { assert, expect, test } from 'vitest';
-import { seededRandom } from '#common';
 import { withCode } from '#common/testing/failures';
-import { partial } from '#common/testing/partial';
 import {
   backupFixture,
   contentOf,
   emptyCloud,
 } from '../../../block-gateway/testing/backup-fixture.ts';
-import { cloudVolumes } from './cloud-volumes.ts';
+import { adapterOf } from './testing/volume-adapter.ts';
 
 const { signal } = new AbortController();
-
-function adapterOf({ volumes }: Pick<Awaited<ReturnType<typeof emptyCloud>>, 'volumes'>) {
-  const none = async () => [];
-  const gateway = { volumes, iscsiAttachments: none, restoreIscsi: async () => {} };
-  const plane = {
-    gateway,
-    cluster: volumes.options,
-    salt: Buffer.alloc(24),
-    control: { call: none },
-  };
-  return cloudVolumes(partial(plane), { random: seededRandom(1) });
-}
 
 test('a prune keeps the backups from the first kept one on, also of a deleted volume', async () => {
   const source = await backupFixture();
