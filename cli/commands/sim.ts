@@ -108,7 +108,7 @@ export function simCommand(): Command {
     )
     .option(
       '--only <parts>',
-      'comma-separated list of product, cluster, quorums, rollbacks, failover, leases, members, member-record, objects, volumes, gateways, regions, region-link, region-identity, rebuilds (default: all but rebuilds, or product when exploring)',
+      'comma-separated list of product, cluster, rollbacks, failover, leases, members, member-record, objects, volumes, gateways, regions, region-link, rebuilds (default: all but rebuilds, or product when exploring)',
     )
     .option(
       '--without <kinds>',
@@ -116,7 +116,7 @@ export function simCommand(): Command {
     )
     .option(
       '--workers <n>',
-      'worker threads of each process in product, cluster, quorums, objects and volumes (default: varies by seed)',
+      'worker threads of each process in product, cluster, objects and volumes (default: varies by seed)',
       integerArgument(1, slicesMax),
     )
     .option('--twice', 'run each seed twice, and fail if the two runs differ')

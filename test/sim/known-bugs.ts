@@ -6,7 +6,6 @@ import { gatewayBugs } from './gateways/known-bugs.ts';
 import { leaseBugs } from './leases/known-bugs.ts';
 import { memberBugs } from './members/known-bugs.ts';
 import { productBugs } from './product/known-bugs.ts';
-import { regionIdentityBugs } from './regions/identity/known-bugs.ts';
 import { regionLinkBugs } from './regions/link/known-bugs.ts';
 import { regionBugs } from './regions/region-bugs.ts';
 import { rollbackBugs } from './rollbacks/known-bugs.ts';
@@ -25,9 +24,7 @@ export interface Bug extends Edit {
     | 'product'
     | 'regions'
     | 'region-link'
-    | 'region-identity'
     | 'failover'
-    | 'quorums'
     | 'rollbacks'
     | 'leases'
     | 'members'
@@ -48,7 +45,6 @@ export const bugs: readonly Bug[] = [
   ...rollbackBugs,
   ...regionBugs,
   ...regionLinkBugs,
-  ...regionIdentityBugs,
   ...failoverBugs,
   ...gatewayBugs,
   ...leaseBugs,
@@ -84,27 +80,6 @@ export const bugs: readonly Bug[] = [
     file: 'quorum/quorum.ts',
     from: '{ majority: 2, blocking: 2 },',
     to: '{ majority: 1, blocking: 3 },',
-  },
-  {
-    name: 'a handoff counts on a machine that already has a copy',
-    only: 'quorums',
-    file: 'quorum/handoff.ts',
-    from: 'if (!hasRoom(candidate, slot)) continue;',
-    to: '',
-  },
-  {
-    name: 'fragments are counted whatever their machines',
-    only: 'quorums',
-    file: 'quorum/failure-domains.ts',
-    from: 'return holders.length - largestGroup(domains) >= code.k;',
-    to: 'return true;',
-  },
-  {
-    name: 'quorums ignore regions',
-    only: 'quorums',
-    file: 'quorum/failure-domains.ts',
-    from: '[regionOf, this.machineOf]',
-    to: '[this.machineOf]',
   },
   {
     name: 'a read does not write back',

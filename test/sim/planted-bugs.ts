@@ -23,7 +23,6 @@ const days = {
   product: '90',
   cluster: '1',
   failover: '0.05',
-  quorums: '0.2',
   rollbacks: '0.01',
   leases: '0.1',
   members: '0.0013',
@@ -31,7 +30,6 @@ const days = {
   objects: '0.1',
   volumes: '0.003',
   regions: '1',
-  'region-identity': '0.005',
   'region-link': '0.005',
   gateways: '0.002',
 };

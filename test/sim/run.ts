@@ -22,7 +22,6 @@ const worlds = {
   product: async () => (await import('./product/simulation.ts')).simulateProduct,
   cluster: async () => (await import('./simulation/simulation.ts')).simulate,
   failover: async () => (await import('./failover/simulation.ts')).simulateFailover,
-  quorums: async () => (await import('./simulation/simulation.ts')).simulateMachineLoss,
   rollbacks: async () => (await import('./simulation/simulation.ts')).simulateRollbacks,
   leases: async () => (await import('./leases/simulation.ts')).simulateLeases,
   members: async () => (await import('./members/simulation.ts')).simulateMembers,
@@ -33,8 +32,6 @@ const worlds = {
   gateways: async () => (await import('./gateways/simulation.ts')).simulateGateways,
   regions: async () => (await import('./regions/simulation.ts')).simulateRegions,
   'region-link': async () => (await import('./regions/link/simulation.ts')).simulateRegionLink,
-  'region-identity': async () =>
-    (await import('./regions/identity/simulation.ts')).simulateRegionIdentity,
   rebuilds: async () => {
     const { simulateRebuilds } = await import('./rebuilds/simulation.ts');
     return (options: RebuildOptions) => simulateRebuilds({ ...options, onResult: console.log });

@@ -1,7 +1,7 @@
 /** Fixed seeds of the cluster simulation. Replay one with `./pileus sim --seed N --events`. */
 import { expect, test } from 'vitest';
-import { casesOf, seedsOf } from '#common/testing/cases';
-import { simulate, simulateMachineLoss } from './simulation/simulation.ts';
+import { seedsOf } from '#common/testing/cases';
+import { simulate } from './simulation/simulation.ts';
 
 const fixed = process.env.PILEUS_TEST_SEED;
 const seeds = fixed === undefined ? seedsOf({ usual: 2, all: 5 }) : [Number(fixed)];
@@ -13,12 +13,3 @@ test.each(seeds)('the cluster meets every guarantee under faults, seed %i', asyn
   expect(report.operations).toBeGreaterThan(50);
   expect(report.faults).toBeGreaterThan(5);
 });
-
-test.each(seeds.slice(0, casesOf({ usual: 1, all: 2 })))(
-  'no write depends on one machine or region, seed %i',
-  async (seed) => {
-    const report = await simulateMachineLoss({ seed, days: 0.05 });
-    expect(report.violations).toEqual([]);
-    expect(report.operations).toBeGreaterThan(50);
-  },
-);

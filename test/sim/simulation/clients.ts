@@ -2,7 +2,7 @@
 
 import { isFailure, type Random, type VirtualClock } from '#common';
 import type { Blobs, Code, RowValue, StoredRow } from '#quorum';
-import { blobReadBytesMax, type Version } from '#wire';
+import { blobReadBytesMax } from '#wire';
 import type { Value } from '../../../cli/storm/linearizability.ts';
 import type { ApiNode } from './api-node.ts';
 import { outcomeOf, type RecordedSteps, record } from './record.ts';
@@ -19,8 +19,6 @@ export interface ClientParts {
   readonly codes: readonly Code[];
   readonly paces: SimIntervals;
   readonly report: (violation: string) => void;
-  /** Called with the ID of each acknowledged blob and the version of each acknowledged put. */
-  readonly onWritten?: ((written: string | Version) => void) | undefined;
   /** Called after a change with an unknown outcome. */
   readonly onDoubt: (register: Register) => void;
 }
@@ -161,8 +159,7 @@ export class Client {
     await this.record(register, `put ${text}`, {
       run: () =>
         this.parts.front.request(async ({ tables }) => {
-          const { version } = await tables.put(register.ref, rowOf(text), { mode, frees });
-          this.parts.onWritten?.(version);
+          await tables.put(register.ref, rowOf(text), { mode, frees });
         }),
       apply: () => apply,
       maybe: apply,
@@ -192,7 +189,6 @@ export class Client {
       const stored = await front.request(({ blobs }) => this.store(blobs, bytes));
       if (stored === 'died') return;
       id = stored.id;
-      this.parts.onWritten?.(id);
       bodies.note(id, body);
       // One client in eight disconnects before it writes the row.
       if (random.below(8) === 0) return;

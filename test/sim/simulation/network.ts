@@ -97,7 +97,7 @@ export class Network {
   readonly kinds = new Set<string>();
   messages = 0;
   private healings = 0;
-  /** The devices that took a write, by its version or blob ID. */
+  /** The devices that took a write, by its version. */
   private readonly takers = new Map<string, Set<string>>();
   private readonly time: VirtualClock;
   private readonly random: Random;
@@ -123,8 +123,8 @@ export class Network {
     this.healings += 1;
   }
 
-  takersOf(written: Version | string): Set<string> {
-    const name = typeof written === 'string' ? written : `${written.timeUs} ${written.coordinator}`;
+  private takersOf(written: Version): Set<string> {
+    const name = `${written.timeUs} ${written.coordinator}`;
     const takers = this.takers.get(name) ?? new Set();
     this.takers.set(name, takers);
     return takers;
@@ -137,14 +137,6 @@ export class Network {
       again: Duplication = 'late',
       row?: RowKey,
     ) => this.carry({ from, to, what, again, run, ...(row === undefined ? {} : { row }) });
-    const stored = ({ id }: BlobKey, storing: Promise<void>) => {
-      // The caller handles the failure.
-      storing.then(
-        () => this.takersOf(id).add(to.name),
-        () => undefined,
-      );
-      return storing;
-    };
     return {
       readRow: (key, want) => call('read-row', (device) => device.readRow(key, want), 'late', key),
       acceptRow: (write) => this.accept(from, to, write),
@@ -155,7 +147,7 @@ export class Network {
         call('aggregate', (device) => device.aggregate(table, partition, hash, fence)),
       putBlob: (key, chunks, options) => {
         const copies = chunks.map((chunk) => Buffer.from(chunk));
-        return call('put-blob', (device) => stored(key, device.putBlob(key, copies, options)));
+        return call('put-blob', (device) => device.putBlob(key, copies, options));
       },
       openBlob: async (key, options) => {
         const open = (device: DeviceService) => device.openBlob(key, options);
@@ -165,7 +157,7 @@ export class Network {
             const copies = chunks.map((chunk) => Buffer.from(chunk));
             await call('append', () => writer.append(copies), 'never');
           },
-          commit: () => call('commit', () => stored(key, writer.commit()), 'never'),
+          commit: () => call('commit', () => writer.commit(), 'never'),
           abort: () => writer.abort(),
         };
       },

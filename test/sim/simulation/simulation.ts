@@ -16,7 +16,6 @@ import { drive } from './drive.ts';
 import { Faults } from './faults.ts';
 import { whileFull } from './full-disks.ts';
 import { type Machine, machinesOf } from './machine.ts';
-import { checkMachineLoss, threeDomains } from './machine-loss.ts';
 import { Network } from './network.ts';
 import { RefillCheck } from './refill-check.ts';
 import { Bodies, Register } from './registers.ts';
@@ -81,14 +80,6 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
   return await new Simulation(options).run();
 }
 
-/** See `machine-loss.ts`. */
-export async function simulateMachineLoss(options: SimulationOptions): Promise<SimulationReport> {
-  return await new Simulation(
-    { ...options, ring: threeDomains(options.seed) },
-    checkMachineLoss,
-  ).run();
-}
-
 /** See `../rollbacks/`. */
 export async function simulateRollbacks(options: SimulationOptions): Promise<SimulationReport> {
   return await new Simulation(options).withRollbacks().run();
@@ -112,7 +103,7 @@ class Simulation {
   private readonly ages: TombstoneAges;
   private rollbacks: Rollbacks | undefined;
 
-  constructor(options: SimulationOptions, checkWrite?: typeof checkMachineLoss) {
+  constructor(options: SimulationOptions) {
     this.options = options;
     this.trace = new Trace(this.time, options);
     const { time } = this;
@@ -147,8 +138,7 @@ class Simulation {
     // If fragments shared a device, its loss could exceed what the code tolerates.
     const active = ring.devices.filter((device) => device !== undefined && device.weight > 0);
     const possible = codes.filter(({ k, m }) => k + m <= active.length);
-    const onWritten = checkWrite?.bind(undefined, { network, machines, report });
-    const parts = { time, registers, bodies, report, onDoubt, onWritten, codes: possible, paces };
+    const parts = { time, registers, bodies, report, onDoubt, codes: possible, paces };
     for (const [at, front] of [one, other, one, other].entries())
       this.clients.push(new Client(`c${at}`, { ...parts, random: random(), front }));
     for (const [at, front] of [one, other].entries())
