@@ -61,6 +61,10 @@ test('an object is not rewritten while its upload exists', async () => {
   await expect(replace({ uploadId })).rejects.toThrow(withCode('upload-completing'));
 });
 
+test('an object without versions is found as a plain row', async () => {
+  expect((await start()).row).not.toHaveProperty('stored');
+});
+
 test('a refused copy is freed', async () => {
   const { replace, update, blobsLeft } = await start();
   update.mockRejectedValue(ruleNoLongerApplies());

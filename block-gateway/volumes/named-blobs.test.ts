@@ -5,9 +5,9 @@ import { withCode } from '#common/testing/failures';
 import { headerCrc } from '../engine/encoding.ts';
 import { type CheckpointRef, encodeHead, headRef, type VolumeHead } from '../engine/head/head.ts';
 import { encodeCheckpoint } from '../engine/map/checkpoint-format.ts';
-import { encodePin, type Pin } from '../engine/points/pin-rows.ts';
+import { encodePin, listPins, type Pin } from '../engine/points/pin-rows.ts';
 import { checkpointBlobId, segmentBlobId, tailBlobId } from '../engine/segments/blob-names.ts';
-import { deleteVolumeBlobs } from '../engine/segments/deletion.ts';
+import { deleteUnpinnedBlobs, deleteVolumeBlobs } from '../engine/segments/deletion.ts';
 import { EngineFixture, volumeId } from '../testing/engine-fixture.ts';
 import { volumeReferrers } from './references.ts';
 
@@ -183,6 +183,9 @@ describe('garbage collection', () => {
   test.each<[Partial<VolumeHead>, Partial<Pin> | undefined, boolean]>([
     [{}, undefined, false],
     [{ state: 'deleting' }, undefined, true],
+    [{ state: 'creating', hold: 'h' }, undefined, true],
+    [{ state: 'creating' }, undefined, false],
+    [{ hold: 'h' }, undefined, false],
     [{}, {}, false],
     [{}, { isDraft: true }, true],
     [{}, { state: 'ending' }, true],
@@ -307,6 +310,16 @@ describe('deletion', () => {
     await setHead({ checkpoint: checkpointOf(1) });
     vi.spyOn(world.store.blobs, 'read').mockRejectedValue(new Failure(kind, 'failed', 'Failed'));
     expect(await run().catch(() => false)).toBe(goesOn);
+  });
+
+  test('counts the pinned segments of every run, and every checkpoint, as kept', async () => {
+    const { setHead, setPin, checkpointOf, contents, context, tables } = await deleter();
+    const runs = [1, 2, 4].flatMap((number) => closed(number).tail);
+    for (const { first } of runs) contents.set(segment(first), Buffer.alloc(first));
+    await setHead({ tail: runs, checkpoint: { ...checkpointOf(2), bytes: 10 } });
+    await setPin('p', { border: 3, checkpoint: { ...checkpointOf(1), bytes: 100 } });
+    const pins = await listPins(tables, volumeId);
+    expect(await deleteUnpinnedBlobs(context, { id: volumeId, createdUs: 0 }, pins)).toBe(113);
   });
 
   test('is repeated without reading a part that is gone', async () => {

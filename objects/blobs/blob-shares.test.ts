@@ -5,7 +5,7 @@ import { JsonRow, jsonRowValue } from '../rows/json-row.ts';
 import { noEpoch } from '../rows/object-row.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
 import { blobOf, objectRowOf, putObjectRow, rowRefOf } from '../testing/stored-rows.ts';
-import { BlobShares } from './blob-shares.ts';
+import { BlobShares, referencesOf } from './blob-shares.ts';
 
 const blob = blobOf(1);
 const { id } = blob;
@@ -42,6 +42,20 @@ test('only a listed holder can be the last, and only once', async () => {
   for (const holder of [undefined, a, a, c, b])
     released.push(await shares.release(id, holder, noEpoch));
   expect([released, await row()]).toEqual([[noEpoch, noEpoch, noEpoch, noEpoch, 0], undefined]);
+});
+
+test('blobs may have other holders if any lists one, or was restored after a loss', async () => {
+  const { shares } = await start();
+  const mayHaveOthers = () => shares.mayHaveOthers([blobOf(0), blob], a);
+  expect(await mayHaveOthers()).toBe(true);
+  await shares.release(id, b, noEpoch);
+  expect(await mayHaveOthers()).toBe(false);
+  await shares.restore(id, a);
+  expect(await mayHaveOthers()).toBe(true);
+});
+
+test('a borrower is never the sole holder, whatever its row says', () => {
+  expect(referencesOf(objectRowOf([1], 'copy'))).toMatchObject([{ soleIn: noEpoch }]);
 });
 
 test('an empty row of an earlier release makes nobody the last holder', async () => {

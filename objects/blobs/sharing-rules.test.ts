@@ -200,6 +200,14 @@ describe('a share', () => {
     expect(givenUp()).toHaveLength(1);
   });
 
+  test('releases every source', async () => {
+    const { context, source } = await sharer();
+    const release = vi.fn();
+    vi.spyOn(context.reads, 'begin').mockReturnValue(release);
+    await whileCopying(context, [source, source], async () => undefined);
+    expect(release).toHaveBeenCalledTimes(2);
+  });
+
   test('holds its sources, and rewrites none that already says that it is shared', async () => {
     const { context, cluster, at, source, share } = await sharer();
     expect(

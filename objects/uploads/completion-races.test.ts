@@ -129,13 +129,14 @@ test.each([
   expect((await complete()).info.size).toBe(4);
 });
 
-test('a first completion does not search the versions, and a malformed ID reads one page', async () => {
+test('a completion and its repeat list no versions, and a malformed ID reads one page', async () => {
   const { service, ref, cluster, complete, context } = await start();
   for (let at = 0; at < 120; at++) await service.objects.put({ ...ref, body: Buffer.alloc(0) });
   let pages = 0;
   cluster.fault = (operation, what) => {
     if (operation === 'list' && !what.startsWith(partTable)) pages += 1;
   };
+  await complete();
   await complete();
   expect(pages).toBe(0);
   const malformed = completeUpload(context, { ...ref, uploadId: '1z', parts: [] });

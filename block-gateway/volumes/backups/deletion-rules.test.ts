@@ -45,16 +45,16 @@ it('forgetting deletes the drafts, the manifest and the rest, in that order and 
 });
 
 it('a collection takes 20,000 entries at a time, and reads nothing if there are none', async () => {
-  const names = [1, 2, 3].map((area) => `v/data/${area}/${objectOf('a')}`);
+  const names = [1, 2, 3, 4].map((area) => `v/data/${area}/${objectOf('a')}`);
   const store = new MemoryBackups(new Map(names.map((name) => [name, Buffer.alloc(1)])));
   const list = store.list.bind(store);
   const others = Array(19_999).fill({ name: 'other' });
-  store.list = async (path) => (await list(path)).concat(path === 'v/data/1/' ? others : []);
+  store.list = async (path) => (await list(path)).concat(/[12]/.test(path) ? others : []);
   const folder = new BackupFolder(store, 'v/');
   const passes = vi.spyOn(folder, 'prefixes');
-  expect(await collectGarbage(folder)).toEqual({ freedBytes: 3 });
+  expect(await collectGarbage(folder)).toEqual({ freedBytes: 4 });
   await collectGarbage(folder);
-  expect(passes).toHaveBeenCalledTimes(4);
+  expect(passes).toHaveBeenCalledTimes(6);
 });
 
 it('the objects of every draft stay', async () => {

@@ -177,7 +177,9 @@
 - subject: deletion
   files:
     - objects/versions/delete-version.ts
+    - objects/versions/deletion-groups.ts
   tests:
+    - objects/versions/delete-version
     - objects/versions/check-locks
     - objects/versions/versions
     - proxy/s3/lifecycle/expiry
@@ -205,6 +207,7 @@
     - objects/blobs/copy-blobs
     - objects/blobs/share-blobs
     - objects/deletion-evidence
+    - objects/beside-handoffs
 
 - subject: deletion
   files:
@@ -217,6 +220,7 @@
     - block-gateway/volumes/backups/backup-series.ts
   tests:
     - block-gateway/volumes/backups/deletion-rules
+    - block-gateway/volumes/backups/delete-backup
     - block-gateway/volumes/backups/backup-calls
     - block-gateway/volumes/backups/unlisted-store
     - block-gateway/golden/backup-folders
@@ -238,6 +242,7 @@
     - objects/uploads/complete-upload.ts
   tests:
     - objects/rewrite-rules
+    - objects/move-object
     - objects/uploads/completion-races
     - objects/unknown-outcome
     - objects/beside-handoffs

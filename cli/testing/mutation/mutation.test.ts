@@ -58,7 +58,7 @@ function trialsOf(testText: string) {
   return { path, mutants, trials: new FileTrials(process, file, effort) };
 }
 
-test('a mutant is killed by a failure or an endless loop but not by a timeout, and the source is unchanged', async () => {
+test('a mutant is killed by a failure but not by a timeout, and the source is unchanged', async () => {
   const { path, mutants, trials } = trialsOf(tests);
   await trials.trace();
   const verdicts: Record<string, string> = {};
@@ -69,7 +69,7 @@ test('a mutant is killed by a failure or an endless loop but not by a timeout, a
     'isAdult: age < 18 -> false': 'killed',
     'isAdult: !isKnown || age < 18 -> true': 'killed',
     'countDown: from - ++steps === 0 -> true': 'killed',
-    'countDown: from - ++steps === 0 -> false': 'killed',
+    'countDown: from - ++steps === 0 -> false': 'stalled',
     'whenReady: isReady -> true': 'unreached',
     'whenReady: isReady -> false': 'stalled',
     'sum: for (const number of numbers) -> once': 'killed',

@@ -87,7 +87,7 @@ test('only a full verification reads more than a sample', async () => {
   await write(0, 6 * 1024, 'text');
   const volume = await backUp();
   const sampled = await adapter.verify(work, volume, false);
-  expect(await adapter.verify(work, volume, true)).toBeGreaterThan(sampled);
+  expect(await adapter.verify(work, volume, true)).toBeGreaterThan(1.3 * sampled);
 });
 
 test('names are read once in each round', async () => {
