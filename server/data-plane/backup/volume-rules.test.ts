@@ -1,5 +1,6 @@
 /** Which volumes a cloud's backup takes, prunes and restores over. */
 import { assert, expect, test, vi } from 'vitest';
+import type { BackupCalls } from '#block-gateway/backups';
 import { StoredKeys } from '#cloud/secret/stored-keys';
 import { Failure } from '#common';
 import { withCode } from '#common/testing/failures';
@@ -83,11 +84,12 @@ test('a restore brings the key and the targets, and refuses an unknown record', 
 });
 
 test('only a full verification reads more than a sample', async () => {
-  const { write, backUp, adapter, work } = await start();
-  await write(0, 6 * 1024, 'text');
+  const { backUp, adapter, work } = await start();
   const volume = await backUp();
-  const sampled = await adapter.verify(work, volume, false);
-  expect(await adapter.verify(work, volume, true)).toBeGreaterThan(1.3 * sampled);
+  const backups: BackupCalls = Reflect.get(adapter, 'backups');
+  const verify = vi.spyOn(backups, 'verify');
+  for (const isFull of [false, true]) await adapter.verify(work, volume, isFull);
+  expect(verify.mock.calls.map(([, { sampleBytes }]) => sampleBytes)).toEqual([2 ** 24, undefined]);
 });
 
 test('names are read once in each round', async () => {
