@@ -135,7 +135,8 @@ async function checkSpace({ world }: Scene, users: Users): Promise<void> {
 /** Between the rounds of the slow jobs, a disk that holds only devices is not read or written. */
 async function checkIdleness({ world }: Scene): Promise<void> {
   const drives = world.present.flatMap((host) => host.drives.slice(1));
-  if (drives.length === 0) return;
+  // Each change of the number of workers hands stores over, which writes to their indexes.
+  if (drives.length === 0 || world.blueprint.settings.cloud.workerCycleMs > 0) return;
   // Jobs that are behind after the leaps need some rounds to catch up.
   for (let round = 0; round < 12; round++) {
     // A leap ends the members' leases, which is work.
