@@ -103,7 +103,7 @@ test('a null version that was written again with the same content is replaced on
   const { source, pass, copies } = await start('off', { here: 'enabled' });
   const held = source.put(name, 'one');
   await pass();
-  held.modifiedUs += 5e6;
+  Object.assign(held, { modifiedUs: held.modifiedUs + 5e6 });
   expect(await pass()).toBe('1 list find read');
   expect(await copies()).toMatchObject([
     { info: { modifiedUs: held.modifiedUs }, version: { isNull: true } },
@@ -120,7 +120,8 @@ test('a version whose content differs is replaced under a neighbouring order', a
   while (!(await newestOrder())?.endsWith('0'));
   const held = source.keys.get(name) ?? [];
   held.splice(2);
-  for (const [at, one] of held.entries()) one.modifiedUs -= at * 1e6;
+  for (const [at, one] of held.entries())
+    Object.assign(one, { modifiedUs: one.modifiedUs - at * 1e6 });
   await pass();
   const before = await ordersOf();
   expect(before[0]).toBe(await newestOrder());

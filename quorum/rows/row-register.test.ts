@@ -160,6 +160,17 @@ describe('renewing a row', () => {
 });
 
 describe('a row is marked as moved', () => {
+  test("not after a rival's promise", async () => {
+    const { world, register } = await start({ prepares: 'ppp' });
+    expect(await world.run(register.leave(key, old, false))).toBe(false);
+  });
+
+  test('and then takes no update', async () => {
+    const { world, update } = await start();
+    await world.hold(all, undefined, movedBallot({ ...old, timeUs: 11 }));
+    await expect(update(write)).rejects.toThrow(withCode('row-moved'));
+  });
+
   test('only in the version that was copied', async () => {
     const { world, register, chosen } = await start();
     const other = { ...old, timeUs: 9 };

@@ -258,5 +258,4 @@
 - subject: access
   files:
     - replicator/foreign/migration/take-iam.ts
-  tests:
-    - replicator/foreign/migration/takeover.http
+  tests: []

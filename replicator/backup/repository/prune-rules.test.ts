@@ -23,7 +23,10 @@ async function start() {
   const second = await readManifest(repository, secondId);
   return {
     ...{ site, pack, first, second },
-    run: (lateUs = 1) => Array.fromAsync(prune(repository, second.summary.finishedUs + lateUs)),
+    async run(lateUs = 1) {
+      const steps = prune(repository, second.summary.finishedUs + lateUs);
+      while (!(await steps.next()).done);
+    },
     write: (id: string, manifest: Manifest) =>
       repository.writeJson(manifestPath(id), { ...manifest, summary: { ...manifest.summary, id } }),
   };

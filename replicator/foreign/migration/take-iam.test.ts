@@ -110,3 +110,55 @@ test('a policy that allows only by address is left', async () => {
   const { sent, noted } = await start()({ policies: { inside: policyOf('Allow', { Condition }) } });
   expect([noted, sent.includes('inside')]).toEqual(['inside', false]);
 });
+
+test('what is disabled at the source is disabled here, at once or later', async () => {
+  const groups = { one: { members: ['ann'], status: 'disabled' } };
+  const take = start();
+  await take();
+  expect((await take({ groups, svcaccts: {} })).sent).toMatch(/one&status=disabled.*"off"/s);
+  const users = { ...files.users, bob: { secretKey, status: 'off' } };
+  const { sent } = await start(/set-group-status/)({ groups, users });
+  expect(sent).toMatch(/add-user\?accessKey=bob/);
+  expect(sent).not.toContain('status=enabled');
+});
+
+test('a built-in policy that Pileus has changed is not attached, but a taken one is', async () => {
+  let lookups = 0;
+  const isThere = (path: string) => /readonly/.test(path) || (/=open/.test(path) && lookups++ > 1);
+  const take = start(/^$/, (path) => (isThere(path) ? { CreateDate: '' } : undefined));
+  const { sent } = await take({ user_mappings: { ann: { policy: 'readonly,writeonly,open' } } });
+  expect(sent.match(/(?<="policies":\[")\w+/g)).toEqual(['writeonly', 'open']);
+});
+
+test("late users and keys of a changed group are off, except root's keys", async () => {
+  const take = start();
+  await take();
+  const { sent, noted } = await take({
+    groups: { one: { members: ['bob', 'root'] } },
+    group_mappings: { one: { policy: 'open' } },
+    users: { bob: { secretKey } },
+    svcaccts: { a: { parent: 'bob', secretKey }, b: { parent: 'root', secretKey } },
+  });
+  expect([noted, sent.includes('status=enabled')]).toEqual(['a,ann,app,bob,one', false]);
+  expect(sent).toContain('"targetUser":"bob","status":"off"');
+});
+
+test("only root's keys lack an owner, and are off with root", async () => {
+  const svcaccts = { a: { parent: 'root', secretKey }, b: { parent: 'nobody', secretKey } };
+  const { sent, noted } = await start()({ svcaccts }, { isRootOff: true });
+  expect([noted, sent.match(/"accessKey":.*/g)]).toEqual([
+    '(root),a,b',
+    ['"accessKey":"a","status":"off"}'],
+  ]);
+  const ofUser = await start()({ svcaccts, users: { root: { secretKey } } }, { isRootOff: true });
+  expect(ofUser.sent).toContain('"targetUser":"root"}');
+});
+
+test.each([
+  ['Allow', policyOf('Allow')],
+  ['Deny', { ...policyOf('Allow'), Statement: [] }],
+])('a key gets %s for the policy %j', async (effect, policy) => {
+  const claims = { sessionPolicy: btoa(JSON.stringify(policy)) };
+  const { sent } = await start()({ svcaccts: { app: { ...files.svcaccts.app, claims } } });
+  expect(sent.split('add-service-account')[1]).toContain(effect);
+});
