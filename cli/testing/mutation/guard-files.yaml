@@ -214,6 +214,7 @@
     - replicator/backup/repository/prune.ts
   tests:
     - replicator/backup/repository/prune-rules
+    - replicator/backup/repository/prune
 - subject: deletion
   files:
     - block-gateway/volumes/backups/delete-backup.ts

@@ -23,9 +23,20 @@ async function start() {
   const second = await readManifest(repository, secondId);
   return {
     ...{ site, pack, first, second },
-    async run(lateUs = 1) {
-      const steps = prune(repository, second.summary.finishedUs + lateUs);
+    /** Returns the backups that it verified. */
+    async run(lateUs = 1, { lossUs = 0, isDamaged = false } = {}) {
+      const verified: string[] = [];
+      const steps = prune(repository, {
+        keptSinceUs: second.summary.finishedUs + lateUs,
+        lossUs,
+        async *isSound(id) {
+          verified.push(id);
+          yield* [];
+          return !isDamaged;
+        },
+      });
       while (!(await steps.next()).done);
+      return verified;
     },
     write: (id: string, manifest: Manifest) =>
       repository.writeJson(manifestPath(id), { ...manifest, summary: { ...manifest.summary, id } }),
@@ -42,6 +53,15 @@ test('it deletes all unused files of earlier generations, once the retention has
   expect(dataOf(site).map(([path]) => path)).toEqual(expect.arrayContaining([pack, ...strays]));
   await run();
   expect([pack, ...strays].filter((path) => site.files.has(path))).toEqual(strays.slice(2));
+});
+
+test('it deletes backups only for a sound one that began after the last loss', async () => {
+  const { site, second, run } = await start();
+  const { id, startedUs } = second.summary;
+  await run(1, { lossUs: startedUs });
+  await run(1, { isDamaged: true });
+  expect(await idsOf(site)).toHaveLength(2);
+  expect([await run(), await run()]).toEqual([[id], []]);
 });
 
 test('it keeps the files of every leaf', async () => {

@@ -1,6 +1,7 @@
 /** `cloudVolumes` over a gateway in memory, without iSCSI and the control plane. */
 import type { VolumesOfGateway } from '#block-gateway';
 import { seededRandom } from '#common';
+import { partial } from '#common/testing/partial';
 import { cloudVolumes } from '../cloud-volumes.ts';
 
 export const salt = Buffer.alloc(24);
@@ -8,12 +9,10 @@ const none = async (_name: string): Promise<object[]> => [];
 
 export function adapterOf(
   { volumes }: { readonly volumes: VolumesOfGateway },
-  { call = none, restoreIscsi = none } = {},
+  { call = none, restoreIscsi = async () => {} } = {},
 ) {
   const keys = { get: async () => Buffer.alloc(32, 1), hasFile: () => false };
-  const gateway = { volumes, keys, iscsiAttachments: none, restoreIscsi };
+  const gateway = { volumes, keys, iscsiAttachments: async () => [], restoreIscsi };
   const plane = { gateway, cluster: volumes.options, salt, control: { call } };
-  return cloudVolumes(plane as unknown as Parameters<typeof cloudVolumes>[0], {
-    random: seededRandom(1),
-  });
+  return cloudVolumes(partial(plane), { random: seededRandom(1) });
 }
