@@ -68,7 +68,7 @@ export class BackupSeries {
     const { volumes, volume, store } = this;
     const isPlain = (await volumes.get(volume)).encryption === undefined;
     const hasPassphrase = request.passphrase !== undefined;
-    if (isPlain && !hasPassphrase && request.full !== true && (await this.hadPassphrase()))
+    if (!hasPassphrase && request.full !== true && (await this.hadPassphrase()))
       throw passphraseOmitted();
     const { id, parent, unfinished } = await this.survey();
     await this.dropPins((pin) => unfinished.some((one) => pin === this.ownPins + idOf(one)));

@@ -182,3 +182,20 @@ it('an outage while cleaning up does not fail a backup, but a bug does', async (
     await expect(backUp()).rejects.toBe(bug);
   }
 });
+
+const encryption = { keyId: 'key', cipher: 'aes-256-xts' } as const;
+
+it.each([
+  { volume: {}, isAsked: true },
+  { volume: { encryption }, isAsked: false },
+])('a pin records that only a passphrase protects its backup: %j', async ({ volume, isAsked }) => {
+  const { volumes, backUp, calls, id } = await backupFixture(volume);
+  // Without the slow derivation of a key, and without a manifest that could answer instead.
+  const backup = volumes.backup.bind(volumes);
+  volumes.backup = ({ passphrase: _, ...request }) => backup(request);
+  await backUp({ passphrase: 'right' });
+  await backUp({ passphrase: 'right' });
+  await calls.create({ store: new MemoryBackups(), id: 'other' }, { volume: id });
+  if (isAsked) await expect(backUp()).rejects.toThrow(withCode('backup-key'));
+  await expect(backUp({ full: isAsked })).resolves.toHaveProperty('prefix');
+});
