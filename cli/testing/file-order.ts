@@ -58,7 +58,10 @@ function rankOf({ moduleId, project }: TestSpecification): number {
 function positionOf({ moduleId, project }: TestSpecification): number {
   const seed = process.env.PILEUS_TEST_SEED;
   const path = moduleId.slice(project.config.root.length);
-  const isLong = /^\/(test\/(sim|sweep)|block-gateway\/volumes\/long-sequences|cloud\/network\/ovn\.test)/.test(path);
+  const isLong =
+    /^\/(test\/(sim|sweep)|block-gateway\/volumes\/long-sequences|cloud\/network\/ovn\.test)/.test(
+      path,
+    );
   if (seed !== undefined) return hash('sha256', `${seed} ${path}`, 'buffer').readUInt32BE();
   if (isLong) return -(2 ** 32);
   return project.getProvidedContext().run.isFirstTier ? 0 : -fs.statSync(moduleId).size;
