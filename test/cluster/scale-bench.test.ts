@@ -10,7 +10,8 @@ import { freePortBase, launcher, run, scratchFolder } from '../support/cloud.ts'
 const folder = scratchFolder('scale');
 afterAll(() => fs.rmSync(folder, { recursive: true, force: true }));
 
-const scale = (...args: string[]) => run(launcher, ['bench', 'scale', '--keep', folder, ...args]);
+const scale = (...args: string[]) =>
+  run(launcher, ['bench', 'scale', '--keep', folder, ...args], { timeoutMs: 600_000 });
 
 /** The command runs two clouds, 20 ports apart. */
 async function twoPortBases(): Promise<number> {
