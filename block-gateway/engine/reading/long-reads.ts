@@ -3,8 +3,8 @@
  * without a copy, until it has been read or has expired. All volumes of a thread share the limit.
  *
  * Invariant: blocks are found by their blob, which never changes, and not by a volume's addresses.
- * A block is verified when it is used. Whoever finds none reads it in the usual way, and so gets
- * any error.
+ * A block is verified when it is used. If it is missing or corrupt, the caller reads it from the
+ * store, and gets any error from that read.
  */
 import { type Clock, Gate, giveBack, isFailure, type Timer } from '#common';
 import { decodeBlock, locateBlock } from '../segments/segment-format.ts';
