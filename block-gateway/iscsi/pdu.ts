@@ -32,6 +32,8 @@ export const taskTagOf = ({ header }: Pdu): number => header.readUInt32BE(16);
 export const isFinal = ({ header }: Pdu): boolean => (header.readUInt8(1) & 0x80) !== 0;
 /** A command with the R bit and without the W bit. */
 export const isRead = ({ header }: Pdu): boolean => (header.readUInt8(1) & 0x60) === 0x40;
+/** A command with the W bit. */
+export const hasDataOut = ({ header }: Pdu): boolean => (header.readUInt8(1) & 0x20) !== 0;
 
 /** The transfer tag of the ping that a request answers. */
 export function findPingTag(pdu: Pdu): number | undefined {

@@ -10,7 +10,7 @@
  * the responses that are queued behind it unsent until its next ping.
  */
 import type { Clock, Timer } from '#common';
-import { findPingTag, isRead, opcode, opcodeOf, type Pdu, sizeOf, taskTagOf } from './pdu.ts';
+import { findPingTag, hasDataOut, isRead, opcode, opcodeOf, type Pdu, sizeOf, taskTagOf } from './pdu.ts';
 
 export interface SessionLink {
   /** Passes a request to tgtd. */
@@ -33,6 +33,8 @@ export class SessionFence {
   readonly clock: Clock;
   /** By target name. */
   readonly sessions = new Map<string, Set<FencedSession>>();
+  /** The targets that have been written to since they were connected to their volumes. */
+  readonly written = new Set<string>();
   heldBytes = 0;
 
   constructor(clock: Clock) {
@@ -132,7 +134,10 @@ export class FencedSession {
   }
 
   private forward(pdu: Pdu): void {
-    if (opcodeOf(pdu) === opcode.command && !isRead(pdu)) this.writes.add(taskTagOf(pdu));
+    if (opcodeOf(pdu) === opcode.command && !isRead(pdu)) {
+      this.writes.add(taskTagOf(pdu));
+      if (hasDataOut(pdu)) this.fence.written.add(this.target);
+    }
     this.link.forward(pdu);
     if (this.writes.size > writesMax) this.link.cut('too many commands have no response');
   }

@@ -169,9 +169,13 @@ export class IscsiTargets {
   private async prepareLogin(target: Target): Promise<void> {
     const source = await this.findSource(target);
     if (source === undefined) return;
+    const { fence } = this.parts;
+    const { iqn } = target.name;
+    // A connection that has written may have been fenced since, by another writer of the volume.
     const isFresh = () =>
-      this.parts.fence.isInUse(target.name.iqn) ||
-      systemClock.monotonicMs() - (target.served?.sinceMs ?? 0) < freshMs;
+      fence.isInUse(iqn) ||
+      (!fence.written.has(iqn) &&
+        systemClock.monotonicMs() - (target.served?.sinceMs ?? 0) < freshMs);
     // Rebuilding would break a login in progress, such as that of the initiator's other path.
     const waitMs = target.loginMs + freshMs - systemClock.monotonicMs();
     await pollUntil({ clock: systemClock, everyMs: 50, limitMs: Math.max(waitMs, 0) }, isFresh);
@@ -227,6 +231,7 @@ export class IscsiTargets {
     target.served = undefined;
     if (this.isRunning) await this.tgt.disconnect(target.name);
     await target.file.close();
+    this.parts.fence.written.delete(target.name.iqn);
   }
 
   private async remove(target: Target): Promise<void> {

@@ -25,14 +25,15 @@ test('an initiator writes, flushes, unmaps and reads the same blocks as an NBD c
   await cloud.pileus(['volume', 'create', '--name', 'disk', '--size', '64MiB']);
   const uri = await exportTarget(cloud, 'disk');
   onTestFinished(() => removeTargets(cloud, 'disk iscsi'));
+  const nbd = JSON.parse(await cloud.pileus(['volume', 'export', 'disk', '--json'])).uri;
 
   const before = await flushesOf(cloud);
   const changes = ['write -P 1 0 4M', 'flush', 'discard 0 2M', 'flush'];
   await io(uri, ...changes, 'read -P 0 0 2M', 'read -P 1 2M 2M');
   expect((await flushesOf(cloud)) - before).toBeGreaterThanOrEqual(2);
 
-  const nbd = JSON.parse(await cloud.pileus(['volume', 'export', 'disk', '--json'])).uri;
   expect(await runOk('nbdinfo', ['--map', nbd])).toMatch(/^ *0 +2097152 +3 +hole/);
+  // This fences the target's connection, which the next login must not inherit.
   await io(nbd, 'read -P 1 2M 2M', 'write -P 2 2M 1M');
   await io(uri, 'read -P 2 2M 1M');
   await writeOnTwoPaths(uri);

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { onTestFinished } from 'vitest';
+import { expect, onTestFinished } from 'vitest';
 import { until } from '#common/testing/until';
 import { runtimeFolder } from '../../../block-gateway/iscsi/targets.ts';
 import { runOk, type TestCloud } from '../../support/cloud.ts';
@@ -42,7 +42,8 @@ export function openSession(uri: string) {
   const write = async (options: string) => {
     output = '';
     begin(`write ${options}`);
-    await until(() => output.includes('wrote'));
+    await until(() => /wrote|failed/.test(output));
+    expect(output).toContain('wrote');
   };
   return { begin, write, kill };
 }
