@@ -10,7 +10,16 @@
  * the responses that are queued behind it unsent until its next ping.
  */
 import type { Clock, Timer } from '#common';
-import { findPingTag, hasDataOut, isRead, opcode, opcodeOf, type Pdu, sizeOf, taskTagOf } from './pdu.ts';
+import {
+  findPingTag,
+  hasDataOut,
+  isRead,
+  opcode,
+  opcodeOf,
+  type Pdu,
+  sizeOf,
+  taskTagOf,
+} from './pdu.ts';
 
 export interface SessionLink {
   /** Passes a request to tgtd. */

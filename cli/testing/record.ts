@@ -8,10 +8,14 @@ export interface Entry {
   readonly result: 'passed' | 'failed';
   readonly commit: string;
   readonly seconds: number;
+  /** The options and variables that set its size, or `default`. */
+  readonly size: string;
+  /** This run and the failed ones directly before it. */
+  readonly attempts: number;
 }
 
 export const recordPath = 'test/record.tsv';
-const heading = `file (version ${version})\tresult\tcommit\tseconds`;
+const heading = `file (version ${version})\tresult\tcommit\tseconds\tsize\tattempts`;
 
 export const keyOf = ({ path, onPostgresql }: Pick<TestFile, 'path' | 'onPostgresql'>): string =>
   onPostgresql ? `${path} on PostgreSQL` : path;
@@ -20,11 +24,9 @@ export const keyOf = ({ path, onPostgresql }: Pick<TestFile, 'path' | 'onPostgre
 export function parseRecord(text: string): Map<string, Entry> {
   const [first, ...lines] = text.trimEnd().split(/\r?\n/);
   const entries = (first === heading ? lines : []).map((line): [string, Entry] => {
-    const [key = '', result, commit = '', seconds] = line.split('\t');
-    return [
-      key,
-      { result: result === 'passed' ? result : 'failed', commit, seconds: Number(seconds) },
-    ];
+    const [key = '', result, commit = '', seconds, size = '', attempts] = line.split('\t');
+    const run = { commit, seconds: Number(seconds), size, attempts: Number(attempts) };
+    return [key, { result: result === 'passed' ? result : 'failed', ...run }];
   });
   return new Map(entries);
 }
@@ -36,7 +38,9 @@ export function renderRecord(
 ): string {
   const lines = files.map(keyOf).flatMap((key) => {
     const entry = entries.get(key);
-    return entry ? [key, entry.result, entry.commit, entry.seconds.toFixed(1)].join('\t') : [];
+    if (entry === undefined) return [];
+    const { result, commit, seconds, size, attempts } = entry;
+    return [key, result, commit, seconds.toFixed(1), size, attempts].join('\t');
   });
   return `${[heading, ...lines].join('\n')}\n`;
 }
@@ -46,12 +50,30 @@ export function readRecord(): Map<string, Entry> {
   return parseRecord(fs.existsSync(file) ? fs.readFileSync(file, 'utf8') : '');
 }
 
+export function withEntries(
+  record: ReadonlyMap<string, Entry>,
+  added: ReadonlyMap<string, Entry>,
+): Map<string, Entry> {
+  const entries = new Map(record);
+  for (const [key, entry] of added) {
+    const last = record.get(key);
+    const failures = last?.result === 'failed' ? last.attempts : 0;
+    entries.set(key, { ...entry, attempts: entry.attempts + failures });
+  }
+  return entries;
+}
+
+/** A variable that names a file is listed without its value, which describes only this machine. */
+export function renderSize(thorough: boolean, environment: NodeJS.ProcessEnv): string {
+  const variables = Object.entries(environment)
+    .filter(([name]) => name.startsWith('PILEUS_TEST_') && name !== 'PILEUS_TEST_PATH')
+    .map(([name, value = '']) => (/[/\s]/.test(value) ? name : `${name}=${value}`));
+  return [...(thorough ? ['--thorough'] : []), ...variables.sort()].join(' ') || 'default';
+}
+
 /** Reads the file again, because another run may have added to it. */
 export function addToRecord(added: ReadonlyMap<string, Entry>, files: readonly TestFile[]): void {
   const [file, draft] = [join(root, recordPath), join(root, `${recordPath}.${process.pid}.log`)];
-  fs.writeFileSync(draft, renderRecord(new Map([...readRecord(), ...added]), files));
+  fs.writeFileSync(draft, renderRecord(withEntries(readRecord(), added), files));
   fs.renameSync(draft, file);
 }
-
-export const withoutPass = (files: readonly TestFile[], record = readRecord()): TestFile[] =>
-  files.filter((file) => record.get(keyOf(file))?.result !== 'passed');

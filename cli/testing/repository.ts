@@ -46,6 +46,9 @@ export function findBase(wanted: string | undefined): Base {
   throw new Failure('invalid', 'no-such-base', message);
 }
 
+export const hasCommit = (name: string): boolean =>
+  /^[0-9a-f]{7,}$/.test(name) && tryGit('cat-file', '-e', `${name}^{commit}`) !== undefined;
+
 /** Committed or not. A renamed file counts under both names. */
 export const changedSince = ({ commit }: Base): string[] => [
   ...pathsOf('diff', '--name-only', '--no-renames', commit),

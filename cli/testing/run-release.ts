@@ -4,7 +4,8 @@ import { Failure, isFailure } from '#common/failure';
 import { print } from '../commands/options.ts';
 import { installNeeds } from './needs.ts';
 import { type Outcome, withRunFailure } from './outcome.ts';
-import { addToRecord, type Entry, keyOf, readRecord, recordPath, withoutPass } from './record.ts';
+import { addToRecord, type Entry, keyOf, readRecord, recordPath, renderSize } from './record.ts';
+import { withoutPass } from './record-expiry.ts';
 import { filesOf } from './report.ts';
 import { changedSince, findBase } from './repository.ts';
 import { type RunOptions, runVitest } from './run-vitest.ts';
@@ -32,6 +33,7 @@ export async function runRelease(
   options: ReleaseOptions,
 ): Promise<Outcome[]> {
   const commit = cleanCommit();
+  const size = renderSize(options.thorough, process.env);
   const ofTier = (wanted: string) => selected.filter(({ tier }) => tier === wanted);
   const outcomes: Outcome[] = [];
   const run = async (part: readonly TestFile[]) => {
@@ -41,7 +43,7 @@ export async function runRelease(
     print(`── ${part.length === 1 ? path : `${tier} tier: ${part.length} files`}`);
     const printsAtEnd = tier === 'on-request' && options.jobs > 1;
     const outcome = await runPart(part, { ...options, tier, name: undefined, printsAtEnd });
-    addToRecord(entriesOf(part, outcome, commit), options.all);
+    addToRecord(entriesOf(part, outcome, { commit, size }), options.all);
     outcomes.push(outcome);
   };
   await run(ofTier('first'));
@@ -65,7 +67,7 @@ async function runPart(part: readonly TestFile[], options: ReleaseOptions & RunO
 export function entriesOf(
   part: readonly TestFile[],
   outcome: Outcome,
-  commit: string,
+  run: Pick<Entry, 'commit' | 'size'>,
 ): Map<string, Entry> {
   const ran = new Map(
     outcome.files.map((one) => [keyOf({ ...one, onPostgresql: one.label === 'postgresql' }), one]),
@@ -73,7 +75,7 @@ export function entriesOf(
   const entryOf = (key: string): Entry => {
     const { passed = 0, failed = 0, seconds = 0 } = ran.get(key) ?? {};
     const isPassed = passed > 0 && failed + outcome.failedOutside === 0;
-    return { result: isPassed ? 'passed' : 'failed', commit, seconds };
+    return { result: isPassed ? 'passed' : 'failed', ...run, seconds, attempts: 1 };
   };
   return new Map(part.map(keyOf).map((key) => [key, entryOf(key)]));
 }
@@ -81,8 +83,9 @@ export function entriesOf(
 export function renderRecordSummary(all: readonly TestFile[]): string {
   const record = readRecord();
   const open = withoutPass(all, record);
-  const failed = open.filter((file) => record.has(keyOf(file))).length;
-  const counts = `${all.length - open.length} passed, ${failed} failed, ${open.length - failed} not run`;
+  const count = (result: Entry['result'] | undefined) =>
+    open.filter((file) => record.get(keyOf(file))?.result === result).length;
+  const counts = `${all.length - open.length} passed, ${count('failed')} failed, ${count('passed')} expired, ${count(undefined)} not run`;
   const next = open.length === 0 ? 'Commit it.' : 'Repeat the command to continue.';
   return `${recordPath} has, of ${filesOf(all.length)}: ${counts}. ${next}`;
 }

@@ -2,7 +2,7 @@
 import { isAbsolute, normalize, relative } from 'node:path';
 import { Failure } from '#common/failure';
 import type { Kind } from './kinds.ts';
-import { withoutPass } from './record.ts';
+import { withoutPass } from './record-expiry.ts';
 import { root, type TestFile } from './test-files.ts';
 
 export interface Request {

@@ -3,23 +3,26 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { ifThere } from '#common/if-there';
 import { filesOf } from '../report.ts';
-import { changedSince, findBase, findTextAt, trackedFiles } from '../repository.ts';
+import { type Base, changedSince, findBase, findTextAt, trackedFiles } from '../repository.ts';
 import type { Selection } from '../selection.ts';
 import { root, type TestFile } from '../test-files.ts';
-import { findAffectedTests, moduleOf } from './affected-tests.ts';
+import { type Change, findAffectedTests, moduleOf } from './affected-tests.ts';
+
+export const changeSince = (base: Base): Change => ({
+  paths: trackedFiles(),
+  changed: changedSince(base),
+  findText: (path) => ifThere(() => fs.readFileSync(join(root, path), 'utf8')),
+  findEarlierText: (path) => findTextAt(base, path),
+});
 
 export function selectChanged(
   { selected, leftOut }: Selection,
   wantedBase: string | undefined,
 ): Selection & { readonly explanation: string } {
   const base = findBase(wantedBase);
-  const changed = changedSince(base);
-  const { reasons, notCovering } = findAffectedTests([...selected, ...leftOut], {
-    paths: trackedFiles(),
-    changed,
-    findText: (path) => ifThere(() => fs.readFileSync(join(root, path), 'utf8')),
-    findEarlierText: (path) => findTextAt(base, path),
-  });
+  const change = changeSince(base);
+  const { changed } = change;
+  const { reasons, notCovering } = findAffectedTests([...selected, ...leftOut], change);
   const isAffected = ({ path }: TestFile) => reasons.has(path);
   const chosen = selected.filter(isAffected);
   const count = `${changed.length} ${changed.length === 1 ? 'file differs' : 'files differ'}`;
