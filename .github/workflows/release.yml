@@ -44,6 +44,7 @@ jobs:
         run: docker build --tag localhost/pileus .
       - name: Store an object in it
         run: tools/release/release.sh try docker localhost/pileus
+      - run: tools/release/release.sh list docker localhost/pileus >"dist/DEPENDENCIES-${{ matrix.architecture }}.tsv"
       - run: docker save --output "dist/image-${{ matrix.architecture }}.tar" localhost/pileus
       - uses: actions/upload-artifact@v4
         with:
@@ -62,7 +63,7 @@ jobs:
       GH_TOKEN: ${{ github.token }}
     steps:
       - uses: actions/checkout@v4
-        with: { persist-credentials: false }
+        with: { persist-credentials: false, fetch-depth: 0 }
       - uses: actions/download-artifact@v4
         with: { path: dist, merge-multiple: true }
       - name: Log in
@@ -78,4 +79,4 @@ jobs:
       - name: Publish the packages
         run: >
           gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file dist/notes.md
-          dist/*.deb dist/*.tgz dist/SHA256SUMS
+          dist/*.deb dist/*.tgz dist/*.tsv dist/SHA256SUMS

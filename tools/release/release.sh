@@ -4,6 +4,7 @@
 #   release.sh check TAG            fails unless the tag, the package, the chart and the changelog name one version, and every test has passed
 #   release.sh tag                  checks that, and tags the present commit
 #   release.sh try ENGINE IMAGE     stores and reads an object in a container of the image, with docker or podman
+#   release.sh list ENGINE IMAGE    prints the software in the image, with its licenses
 #   release.sh pack FOLDER IMAGE    adds the chart, which uses IMAGE, npm's tarball, the notes and the checksums to FOLDER
 #   release.sh push FOLDER IMAGE    publishes FOLDER/image-*.tar as IMAGE, and the chart below IMAGE/charts
 set -euo pipefail
@@ -36,6 +37,15 @@ case "${1:-} $#" in
     s3 --retry 60 --retry-delay 1 --retry-connrefused -X PUT -d stored 2>/dev/null || { $engine logs "$container"; die 'the image stores nothing'; }
     [ "$(s3)" = stored ] || die 'the image returns other bytes than it stored'
     ;;
+  'list 3')
+    engine=$2
+    container=$($engine create "$3")
+    work=$(mktemp -d)
+    trap 'rm -rf "$work"; $engine rm --volumes "$container" >/dev/null' EXIT
+    $engine export "$container" | tar x -C "$work" usr/lib/pileus var/lib/dpkg
+    "$work"/usr/lib/pileus/.runtime/node_modules/node-linux-*/bin/node --disable-warning=ExperimentalWarning \
+      "$SOURCES/tools/release/dependencies.ts" "$work"
+    ;;
   'pack 3')
     work=$(mktemp -d)
     trap 'rm -rf "$work"' EXIT
@@ -44,16 +54,21 @@ case "${1:-} $#" in
     helm package --destination "$work" "$work/pileus" >/dev/null
     # npm's tarball has the same name.
     mv "$work/pileus-$VERSION.tgz" "$2/pileus-chart-$VERSION.tgz"
-    npm pack --ignore-scripts --loglevel=error --pack-destination "$2" "$SOURCES" >/dev/null
+    "$SOURCES/tools/release/tarball.sh" "$2" >/dev/null
     notes >"$2/notes.md"
-    (cd "$2" && sha256sum -- *.deb *.tgz >SHA256SUMS)
+    (cd "$2" && sha256sum -- *.deb *.tgz *.tsv >SHA256SUMS)
     ;;
   'push 3')
     list=$(podman manifest create "localhost/pileus-release:$$")
     trap 'podman manifest rm "$list" >/dev/null' EXIT
     for archive in "$2"/image-*.tar; do podman manifest add "$list" "docker-archive:$archive" >/dev/null; done
-    for tag in "$VERSION" latest; do podman manifest push --all "$list" "docker://$3:$tag"; done
+    tags=("$VERSION")
+    # A fix of an older release must not move the users of `latest` back.
+    newest=$(git -C "$SOURCES" tag --list --sort=version:refname | grep -Ex 'v[0-9]+(\.[0-9]+){2}' | tail -1) ||
+      die "this clone has no tag of a release: run \`release.sh tag\`, or fetch the tags"
+    [ "$newest" != "v$VERSION" ] || tags+=(latest)
+    for tag in "${tags[@]}"; do podman manifest push --all "$list" "docker://$3:$tag"; done
     helm push "$2/pileus-chart-$VERSION.tgz" "oci://$3/charts"
     ;;
-  *) sed -n '2,8s/^# \?//p' "$0" && exit 2 ;;
+  *) sed -n '2,9s/^# \?//p' "$0" && exit 2 ;;
 esac
