@@ -19,7 +19,7 @@ import type { AdminCall, AdminInput, AdminOperation, AdminOperations } from './a
 import { AdminFailure, accessDenied, renderedAdminError } from './admin-failure.ts';
 import { authorizeCall } from './authorize-call.ts';
 import { policyOperations } from './canned-policies.ts';
-import { decryptBody, encryptBody } from './encrypted-body.ts';
+import { type Algorithm, decryptBody, encryptBody, replyAlgorithmOf } from './encrypted-body.ts';
 import { groupOperations } from './groups.ts';
 import { serverOperations } from './server-info.ts';
 import { serviceAccountOperations } from './service-accounts.ts';
@@ -144,9 +144,11 @@ async function run(
     head.headers.get('x-amz-security-token'),
     proving,
   );
+  let algorithm: Algorithm | undefined;
   const read = async () => {
     const body = await readDocument(request, bodyBytesMax);
     const isEncrypted = encrypts === 'request' || encrypts === 'both';
+    if (isEncrypted) algorithm = replyAlgorithmOf(body);
     return textOf(
       isEncrypted ? await decryptBody(body, secret) : body,
       'The body',
@@ -195,7 +197,7 @@ async function run(
   if (result === undefined) return emptyReply(status);
   const json = JSON.stringify(result);
   if (encrypts !== 'response' && encrypts !== 'both') return jsonReply(200, json);
-  const body = await encryptBody(Buffer.from(json), secret, random);
+  const body = await encryptBody(Buffer.from(json), secret, random, algorithm);
   return { status: 200, headers: { 'content-type': 'application/octet-stream' }, body };
 }
 

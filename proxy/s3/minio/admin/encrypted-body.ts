@@ -63,12 +63,18 @@ function mapFragments(
   return Buffer.concat(fragments);
 }
 
+export type Algorithm = keyof typeof algorithms;
+
+/** A client that writes the much cheaper PBKDF2 also reads it. */
+export const replyAlgorithmOf = (request: Buffer): Algorithm =>
+  request[saltBytes] === algorithms.pbkdf2Aes ? 'pbkdf2Aes' : 'argon2Aes';
+
 /** With Argon2 by default, because MinIO's Python and Java clients read nothing else. */
 export async function encryptBody(
   data: Buffer,
   secret: string,
   random: Random,
-  algorithm: keyof typeof algorithms = 'argon2Aes',
+  algorithm: Algorithm = 'argon2Aes',
 ): Promise<Buffer> {
   const head = random.bytes(headBytes);
   head[saltBytes] = algorithms[algorithm];
