@@ -26,6 +26,7 @@ export class BenchCloud {
   readonly data: string;
   readonly #portBase: number;
   readonly #launcher: readonly string[];
+  #bundling: Promise<ToolResult> | undefined;
 
   constructor({ data, portBase, launcher = ownLauncher, enter = [] }: BenchCloudOptions) {
     this.data = data;
@@ -75,11 +76,13 @@ export class BenchCloud {
     return (await this.#run(args)).stdout;
   }
 
-  #run(args: readonly string[]): Promise<ToolResult> {
-    // The sources are bundled first, as they are after any first start.
+  async #run(args: readonly string[]): Promise<ToolResult> {
     const env = { PILEUS_JOIN: process.env.PILEUS_JOIN ?? 'now' };
     const options = { env, inheritsEnvironment: true, timeoutMs: Infinity };
-    return tryTool([...this.#launcher, ...args, '--data', this.data], options);
+    // The command that bundles the sources still runs without the bundle, and more slowly.
+    this.#bundling ??= tryTool([...this.#launcher, '--version'], options);
+    await this.#bundling;
+    return await tryTool([...this.#launcher, ...args, '--data', this.data], options);
   }
 
   async command(...args: string[]): Promise<string> {
