@@ -233,11 +233,14 @@ test('every change is audited with its resource, and no secret', async () => {
   expect([unserved.status, JSON.parse(unserved.text).Code]).toEqual([501, 'NotImplemented']);
 });
 
-test.each(['pbkdf2Aes', 'argon2Aes'] as const)('a request in %s is answered in it', async (name) => {
-  const json = JSON.stringify({ accessKey: name, secretKey: 'long secret' });
-  const body = await encryptBody(Buffer.from(json), blueKey.secret, random, name);
-  const path = '/minio/admin/v3/add-service-account';
-  const reply = await send(world, { method: 'PUT', path, body });
-  expect(reply.body[32]).toBe(body[32]);
-  expect(String(await decryptBody(reply.body, blueKey.secret))).toContain(name);
-});
+test.each(['pbkdf2Aes', 'argon2Aes'] as const)(
+  'a request in %s is answered in it',
+  async (name) => {
+    const json = JSON.stringify({ accessKey: name, secretKey: 'long secret' });
+    const body = await encryptBody(Buffer.from(json), blueKey.secret, random, name);
+    const path = '/minio/admin/v3/add-service-account';
+    const reply = await send(world, { method: 'PUT', path, body });
+    expect(reply.body[32]).toBe(body[32]);
+    expect(String(await decryptBody(reply.body, blueKey.secret))).toContain(name);
+  },
+);
