@@ -8,14 +8,15 @@
  * one stops.
  *
  * A call waits while the device moves a store to another worker, and that is not a failure. Nor
- * does a stall of another thread of this process count against a local device.
+ * does a stall of another thread of this process count against a local device. A row call or a scan
+ * also waits for a hard disk to spin up.
  *
  * The device is *suspect* for reads after losing two hedges in a row, and a *straggler* for a while
  * after it has used up a grace period.
  */
 import { type Clock, Failure, isFailure } from '#common';
 import { countClientCall } from '#common/work/client-calls';
-import { type DeviceService, isHardDisk } from '#wire';
+import { type DeviceService, isHardDisk, spinUpMs } from '#wire';
 import { Latency } from './latency.ts';
 import type { ClusterSettings } from './settings.ts';
 import { LocalTimeout, type PingWorkers } from './threads/local-timeout.ts';
@@ -73,6 +74,7 @@ export class Replica {
   private stragglerUntilMs = Number.NEGATIVE_INFINITY;
   private spaceKnownMs = Number.NEGATIVE_INFINITY;
   private rotates: boolean | undefined;
+  private isAskingDisk = false;
   private askingSpace: Promise<void> | undefined;
   private refillingUntilMs = Number.NEGATIVE_INFINITY;
 
@@ -191,6 +193,17 @@ export class Replica {
     return this.rotates === true;
   }
 
+  /** Not by `call`, where the answer of a device with a hung disk would end its suspension. */
+  private async learnDisk(): Promise<void> {
+    if (this.isAskingDisk || this.rotates !== undefined || this.isDown) return;
+    this.isAskingDisk = true;
+    // The call that waits meets the same failure.
+    const [asked] = await Promise.allSettled([started((device) => device.status(), this.service)]);
+    this.isAskingDisk = false;
+    if (asked.status === 'fulfilled' && asked.value.disk !== undefined)
+      this.rotates = isHardDisk(asked.value.disk);
+  }
+
   /** How long it may delay a request that a quorum has answered. */
   get graceMs(): number {
     const { stragglerWaitMs } = this.parts.settings;
@@ -249,19 +262,29 @@ export class Replica {
           deadline = this.startTimeout(kind, expire);
           return;
         }
+        if (kind !== 'blob' && this.rotates === true && !this.isDown && extensions++ === 0) {
+          deadline = this.parts.wheel.add(spinUpMs, expire);
+          return;
+        }
         const failure = this.late(kind);
         this.failed(failure);
         reject(failure);
       };
       let deadline = this.startTimeout(kind, expire);
+      const halfway =
+        kind !== 'blob' && this.rotates === undefined
+          ? this.parts.wheel.add(this.timeoutMs[kind] / 2, () => void this.learnDisk())
+          : undefined;
       started(run, this.service).then(
         (value) => {
+          halfway?.cancel();
           this.left(bytes);
           // A reply after the deadline still shows that the device is alive.
           this.answered(kind, startedMs);
           if (deadline.cancel()) resolve(value);
         },
         (error: unknown) => {
+          halfway?.cancel();
           this.left(bytes);
           if (!deadline.cancel()) return;
           if (isFailure(error) && error.code === 'device-refilling')

@@ -7,7 +7,8 @@ export const clusterSettings = declareSettings({
     default: 5000,
     min: 10,
     max: 120_000,
-    about: 'Timeout per replica for a row request, a listing page or a count.',
+    about:
+      'Timeout per replica for a row request, a listing page or a count. A hard disk gets 13 seconds more, to spin up.',
   },
   blobTimeoutMs: {
     type: 'integer',

@@ -51,6 +51,9 @@ export interface DiskStatus {
   readonly drives: readonly Drive[];
 }
 
+/** What a hard disk gets beyond a limit, to spin up or to empty its cache. */
+export const spinUpMs = 13_000;
+
 /** Virtual drives report that they rotate, whatever is behind them. */
 const virtualDrive = /^\/dev\/x?vd|qemu|vbox|virtual|persistentdisk|blockvolume/i;
 

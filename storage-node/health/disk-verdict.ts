@@ -3,7 +3,7 @@
  * overloaded or paused machine delays all disks, so a delay counts only while the others are
  * prompt.
  */
-import type { DiskHealth } from '#wire';
+import { type DiskHealth, spinUpMs } from '#wire';
 import type { StorageNodeSettings } from '../settings.ts';
 import type { DiskMeasurements, Sample } from './disk-measurements.ts';
 import type { SharedDisk } from './shared-disk.ts';
@@ -12,9 +12,7 @@ export type HealthSettings = Pick<StorageNodeSettings, 'diskHungMs' | 'diskSlowM
 
 /** One call that waits for this many `diskHungMs` marks the disk hung, even if others end. */
 const stuckFactor = 15;
-/** A hard disk may stall for this long beyond `diskHungMs`, to spin up or to empty its cache. */
-const spinUpMs = 13_000;
-/** Stalls use that allowance up, and it returns at this share of the time between them. */
+/** Stalls use the `spinUpMs` up, and it returns at this share of the time between them. */
 const regainedShare = 1 / 4;
 /** A busy hard disk seeks several times for one synced write. */
 const hardDiskServiceFactor = 4;
