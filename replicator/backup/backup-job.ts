@@ -151,6 +151,8 @@ async function* pruneAll(parts: CloudParts, run: TaskRun): Steps {
   let damage: Verdict | undefined;
   async function* isSound(id: string) {
     const verdict = yield* verifyBackup(parts, { repository, signal, id, isFull: false });
+    // Marking and verifying can take hours, and a new writer may have a longer retention.
+    await checkWriter(repository, run.writer);
     if (verdict.proof.damage.count === 0) return true;
     log.warn({ id, damage: verdict.proof.damage }, 'a backup is damaged, so none is pruned');
     damage = verdict;
@@ -159,7 +161,11 @@ async function* pruneAll(parts: CloudParts, run: TaskRun): Steps {
   if (!run.isRead && (await listRestoringBuckets(parts)).length === 0) {
     const keptSinceUs = clock.earliestUs() - run.plan.keepMs * 1000;
     const oldest = yield* prune(repository, { keptSinceUs, lossUs, isSound });
-    const store = repository.volumeStore();
+    const volumes = repository.volumeStore();
+    // A new writer's running backup of a volume that this cloud lacks would look abandoned.
+    const remove = (name: string) =>
+      checkWriter(repository, run.writer).then(() => volumes.delete(name));
+    const store = { ...volumes, delete: remove };
     if (oldest !== undefined) await parts.volumes.prune({ store, signal }, oldest);
   }
   return (present) => ({
