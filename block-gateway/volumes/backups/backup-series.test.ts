@@ -25,3 +25,31 @@ it.each(losses)('a forgotten passphrase sends no plaintext after the loss of %s'
   await backUp();
   expect(isReadable()).toBe(true);
 });
+
+it.each(['was interrupted', 'is damaged and has no snapshot'])(
+  'a forgotten passphrase is noticed if the last backup %s',
+  async (how) => {
+    const { write, backUp, objects, calls, place, id } = await backupFixture();
+    await write(0, 1, 'a secret');
+    if (how === 'was interrupted') {
+      const cancelled = backUp({ passphrase: 'right', signal: AbortSignal.abort() });
+      await expect(cancelled).rejects.toThrow(withCode('backup-cancelled'));
+    } else {
+      await backUp({ passphrase: 'right' });
+      await calls.release(place, id);
+      objects.set(manifestName(`${id}/2100-01-01T00-00-00-000Z`), Buffer.alloc(1));
+    }
+    await expect(backUp()).rejects.toThrow(withCode('backup-key'));
+    expect(Buffer.concat([...objects.values()]).includes('a secret')).toBe(false);
+    await backUp({ full: true });
+    expect((await backUp()).chain).toHaveLength(1);
+  },
+);
+
+it('a volume that has become encrypted needs no passphrase any more', async () => {
+  const { backUp, place, id } = await backupFixture();
+  await backUp({ passphrase: 'right' });
+  const retyped = await backupFixture({ id, encryption: { keyId: 'key', cipher: 'aes-256-xts' } });
+  const { fullReason } = await retyped.calls.create(place, { volume: id });
+  expect(fullReason).toContain('another key');
+});

@@ -13,7 +13,7 @@ import { collectGarbage, type Freed, forgetBackup } from './delete-backup.ts';
 import { orDamage, unlessFailing } from './failures.ts';
 import { listBackups } from './list-backups.ts';
 import { BackupFolder, folderOf } from './stored/backup-folder.ts';
-import { passphraseOmitted } from './stored/backup-key.ts';
+import { needsPassphrase, passphraseOmitted } from './stored/backup-key.ts';
 import { draftLifeUs, draftPaths, readDrafts } from './stored/draft.ts';
 import { findManifest, type Manifest, manifestName } from './stored/manifest.ts';
 
@@ -68,7 +68,7 @@ export class BackupSeries {
     const { volumes, volume, store } = this;
     const isPlain = (await volumes.get(volume)).encryption === undefined;
     const hasPassphrase = request.passphrase !== undefined;
-    if (!hasPassphrase && request.full !== true && (await this.hadPassphrase()))
+    if (isPlain && !hasPassphrase && request.full !== true && (await this.hadPassphrase()))
       throw passphraseOmitted();
     const { id, parent, unfinished } = await this.survey();
     await this.dropPins((pin) => unfinished.some((one) => pin === this.ownPins + idOf(one)));
@@ -181,11 +181,23 @@ export class BackupSeries {
     return undefined;
   }
 
+  /** By the pin, or else by the newest manifest or draft that can be read. */
   private async hadPassphrase(): Promise<boolean> {
     const snapshots = await this.volumes.listSnapshots(this.volume);
-    return snapshots.some(
-      ({ id, name }) => id.startsWith(this.ownPins) && name.endsWith(passphraseMark),
-    );
+    if (
+      snapshots.some(({ id, name }) => id.startsWith(this.ownPins) && name.endsWith(passphraseMark))
+    )
+      return true;
+    for (const prefix of (await this.folder.prefixes())
+      .filter((one) => this.isOwn(one))
+      .reverse()) {
+      const manifest = await orDamage(findManifest(this.store, prefix));
+      if (manifest !== undefined && !isFailure(manifest))
+        return manifest.version === 2 && needsPassphrase(manifest.key);
+      const drafts = await orDamage(readDrafts(this.store, prefix));
+      if (!isFailure(drafts) && drafts.some(({ key }) => needsPassphrase(key))) return true;
+    }
+    return false;
   }
 
   private isOwn(prefix: string): boolean {

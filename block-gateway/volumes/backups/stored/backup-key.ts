@@ -40,10 +40,14 @@ export async function newBackupKey(secrets: Secrets, random: Random): Promise<Ba
   return { key, wrapped: { keyId, byKey, byPassphrase } };
 }
 
+/** Whether only a passphrase protects the data. */
+export const needsPassphrase = ({ byPassphrase, keyId }: WrappedKey): boolean =>
+  byPassphrase !== undefined && keyId === undefined;
+
 /** Fails if only a passphrase protects the earlier backup, and nothing would protect the next. */
 export function checkStaysEncrypted(earlier: WrappedKey, { keyId, passphrase }: Secrets): void {
-  if (earlier.byPassphrase === undefined || earlier.keyId !== undefined) return;
-  if (keyId === undefined && passphrase === undefined) throw passphraseOmitted();
+  if (needsPassphrase(earlier) && keyId === undefined && passphrase === undefined)
+    throw passphraseOmitted();
 }
 
 export const passphraseOmitted = (): Failure =>
