@@ -67,3 +67,14 @@ test("a volume's name cannot stand in for another volume's backup", async () => 
     getBackup({ list }, { folder: '/' }, { given: 'db/first', isExact: false }),
   ).rejects.toThrow(withCode('volume-name-ambiguous'));
 });
+
+test("a volume stands for the newer of its own last backup and Cinder's", async () => {
+  const get = async (...listed: ListedBackup[]) => {
+    const choice = { given: 'db', isExact: false };
+    return (await getBackup({ list: async () => listed }, { folder: '/' }, choice)).id;
+  };
+  expect(await get(backup('v/a', 2), backup('volume_v/b', 1))).toBe('v/a');
+  expect(await get(backup('volume_v/b', 2), backup('v/a', 1))).toBe('volume_v/b');
+  const { createdUs: _, ...damaged } = backup('v/a', 0, { state: 'damaged' });
+  expect(await get(damaged, backup('volume_v/b', 1))).toBe('v/a');
+});

@@ -1,5 +1,10 @@
 /** Finds the backups that a command names, and those that a retention does not keep. */
-import type { BackupCalls, BackupPlace, ListedBackup } from '#block-gateway/backups';
+import {
+  type BackupCalls,
+  type BackupPlace,
+  isOfCinder,
+  type ListedBackup,
+} from '#block-gateway/backups';
 import { parseSchedule, planPruning } from '#cloud/volume';
 import { Failure } from '#common';
 
@@ -25,13 +30,21 @@ export async function getBackup(
     const message = `${given} does not name one backup. Use VOLUME-ID/BACKUP-ID, as pileus volume backups lists it`;
     throw new Failure('invalid', 'bad-backup', message);
   }
-  const newest = found.findLast(({ state }) => isExact || state !== 'unfinished');
+  const newest = newestOf(found.filter(({ state }) => isExact || state !== 'unfinished'));
   if (newest !== undefined) return newest;
   throw new Failure(
     'missing',
     'backup-missing',
     `The backup of ${given} did not finish. Use another backup`,
   );
+}
+
+/** Cinder's backups are in a folder of their own, and a listing is ordered only within a folder. */
+function newestOf(listed: readonly ListedBackup[]): ListedBackup | undefined {
+  const own = listed.findLast(({ backup }) => !isOfCinder(backup));
+  const cinder = listed.findLast(({ backup }) => isOfCinder(backup));
+  if (own?.createdUs === undefined) return own ?? cinder;
+  return (cinder?.createdUs ?? 0) > own.createdUs ? cinder : own;
 }
 
 async function match(backups: Lister, place: BackupPlace, given: string | undefined) {
