@@ -381,3 +381,25 @@ test('an excluded volume that cannot be opened stops no backup', async () => {
   await site.protect({ exclude: [{ id: 'broken', label: '' }] });
   expect(await site.work()).toMatchObject({ problems: [], protection: { newest: { buckets: 1 } } });
 });
+
+test.each([false, true])(
+  'a restored cloud keeps expiry times (versions: %s)',
+  async (isVersioned) => {
+    const site = await protectedSite({ isVersioned });
+    const nowS = site.clock.nowUs() / 1e6;
+    await site.put('due', 'body', { deleteAtS: nowS + 5 });
+    await site.put('later', 'body', { deleteAtS: nowS + 500 });
+    const id = (await site.work()).protection?.newest?.id ?? '';
+    const other = openSite({ files: site.files, seed: 2 });
+    await other.clock.advance(10_000);
+    await restoreBuckets(other.parts, { version: 1, access: testAccess, id });
+    const head = async (name: string) =>
+      await other.objects.objects.head({ container: await other.open(), name });
+    for (const restoringBuckets of [1, 0]) {
+      expect(await other.work()).toMatchObject({ restoringBuckets, problems: [] });
+      await expect(head('due')).rejects.toMatchObject({ kind: 'missing' });
+      expect((await head('later')).deleteAtS).toBe(nowS + 500);
+      await other.clock.advance(10_000);
+    }
+  },
+);

@@ -57,7 +57,7 @@ async function restore(place: string | undefined, options: RestoreOptions, comma
   print(`Restored. Start the cloud: ${hint('up')}`);
   if (isOfCloud && !options.controlOnly)
     print(
-      `It then copies its data back, and serves objects meanwhile: ${hint('backup status --wait')}\nThe lifecycle rules of its buckets wait for \`backup review finish\`.\nIt writes nothing to ${place} until you run \`backup protect\`.`,
+      `It then copies its data back, and serves objects meanwhile: ${hint('backup status --wait')}\nThe lifecycle rules of its buckets wait for \`backup review finish\`. Objects past their X-Delete-At stay deleted.\nIt writes nothing to ${place} until you run \`backup protect\`.`,
     );
   print(
     `Automatic deletions of servers, volumes and images are paused until you review the recovery: ${hint('backup review list')}`,
