@@ -8,6 +8,6 @@ export async function serviceProject(identity: Pick<Identity, 'projectId'>): Pro
   throw new Failure(
     'missing',
     'no-service-project',
-    'The project named service is missing. Restart the cloud to create it',
+    'The project named service is missing. If it was renamed, restore its name. If it was deleted, restore a backup of the control plane, or create it and upload the images again. Then restart the cloud',
   );
 }

@@ -4,11 +4,11 @@ import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { domainOf, type IdentityCaller } from '../../caller.ts';
 import type { IdentityCore } from '../../core.ts';
-import { forbidden } from '../../failures.ts';
 import { collectionRoutes } from '../collection.ts';
 import * as fields from '../fields.ts';
 import { refuseImmutable, refuseImmutableRemoval } from '../options.ts';
-import { defaultDomainId, domainRow, domains, domainView, emptyDomain } from './domain-rows.ts';
+import { domainRow, domains, domainView, emptyDomain } from './domain-rows.ts';
+import { checkedChange } from './own-projects.ts';
 import { matchesTags, updatedProject } from './project-rows.ts';
 
 const shared = {
@@ -53,11 +53,7 @@ export function domainRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       }),
     changed: (before, input) => {
       refuseImmutable(before, input, 'domain');
-      if (before.id === defaultDomainId && input.enabled === false)
-        throw forbidden(
-          'The default domain cannot be disabled. Disable its users or projects instead.',
-        );
-      return updatedProject(before, input, fields.extraOf(input, known));
+      return checkedChange(before, updatedProject(before, input, fields.extraOf(input, known)));
     },
     removing: async (row, transaction) => {
       refuseImmutableRemoval(row, 'domain');

@@ -13,6 +13,7 @@ import * as fields from '../fields.ts';
 import { refuseImmutable, refuseImmutableRemoval } from '../options.ts';
 import { revokesProtectedRoles } from '../roles/protected-roles.ts';
 import { domainRow, emptyDomain } from './domain-rows.ts';
+import { checkedChange, refuseOwnRemoval } from './own-projects.ts';
 import { hierarchyOf } from './project-hierarchy.ts';
 import {
   clearProject,
@@ -99,10 +100,11 @@ export function projectRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       refuseImmutable(before, input, what);
       refuseMove(before, input);
       if (input.enabled !== undefined) await refuseSplit(before, input.enabled, transaction);
-      return updatedProject(before, input, fields.extraOf(input, known));
+      return checkedChange(before, updatedProject(before, input, fields.extraOf(input, known)));
     },
     removing: async (row, transaction) => {
       refuseImmutableRemoval(row, row.is_domain === 1 ? 'domain' : 'project');
+      refuseOwnRemoval(row);
       if (row.is_domain === 1) await emptyDomain(transaction, row);
       else await clearProject(transaction, row);
     },
