@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { Failure } from '#common';
 import { withCode } from '#common/testing/failures';
 import { partial } from '#common/testing/partial';
 import { type Cursor, storageCallTable } from '../../operator/storage-call-table.ts';
@@ -33,6 +34,26 @@ test.each([1, 2, 3, 5, 100])('pages of %i list every bucket once', async (pageMa
   };
   expect(await listed({})).toEqual(all);
   expect(await listed({ project: 'b' })).toEqual(all.slice(0, 5));
+});
+
+test('the buckets of a deleted project are found by its ID', async () => {
+  const id = 'a'.repeat(32);
+  const objects = {
+    buckets: { list: async (name: string) => ({ buckets: [{ name }] }) },
+    containers: { open: async (account: string) => ({ account }) },
+  };
+  const get = async () => Promise.reject(new Failure('missing', 'project-missing', 'No project'));
+  const parts = {
+    identity: { operator: { get, find: async () => undefined } },
+    objects,
+    admin: {},
+  };
+  const calls = bucketCalls(partial(parts), () => []);
+  const find = (project: string) => calls['bucket-find']({ project, container: 'b' }, () => {});
+  const { entries } = await calls['bucket-list']({ project: id }, () => {});
+  expect(entries).toEqual([{ name: `AUTH_${id}`, project: id, project_id: id }]);
+  expect(await find(id)).toEqual({ account: `AUTH_${id}`, container: 'b' });
+  await expect(find('acme')).rejects.toThrow(withCode('project-missing'));
 });
 
 test('every call that takes a requester authorizes it before anything else', async () => {

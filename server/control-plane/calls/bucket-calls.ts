@@ -139,13 +139,20 @@ function quotaOf({ quotaBytes, quotaObjects }: { quotaBytes?: number; quotaObjec
   };
 }
 
+/** An ID is accepted without its project, since the buckets of a deleted project remain. */
+async function getOwner(operator: Identity['operator'], project: string): Promise<Named> {
+  const id = projectOf(project);
+  if (!/^[0-9a-f]{32}$/.test(id)) return await operator.get('project', id);
+  return (await operator.find('project', id)) ?? { id, name: id };
+}
+
 /** Without a project, the name means what it means to the administrator's S3 client. */
 export async function findBucket(
   { identity: { operator }, admin, objects: { containers } }: BucketCallParts,
   { container, project }: CallArguments<'bucket-find'>,
 ): Promise<Bucket> {
   const home = await operator.find('project', admin.project);
-  const given = project && (await operator.get('project', projectOf(project)));
+  const given = project && (await getOwner(operator, project));
   const opening = given
     ? containers.open(accountOf(given.id), container)
     : containers.resolve(container, home && accountOf(home.id));
@@ -197,7 +204,7 @@ async function listBuckets(
       ? [after]
       : project === undefined
         ? await operator.listProjects({ after, limit: pageMax })
-        : [await operator.get('project', projectOf(project))];
+        : [await getOwner(operator, project)];
   const entries: BucketSummary[] = [];
   for (const { id, name } of projects) {
     const range = { prefix, marker: after?.marker ?? '', limit: pageMax - entries.length };
