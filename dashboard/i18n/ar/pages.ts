@@ -82,7 +82,7 @@ export const words: PageWords = {
   },
   identity: {
     add: 'إضافة',
-    deleteWhy: 'لن يتمكن أحد بعدها من الوصول إلى ما في المشروع. احذف محتواه قبل ذلك.',
+    deleteWhy: 'تبقى موارد المشروع، ويظل العام منها متاحًا للجميع. احذف محتواه قبل ذلك.',
     limits: 'الحصص',
     limitsOf: (project) => `حصص ${project}`,
     noLimit: '-1 تعني بلا حد.',

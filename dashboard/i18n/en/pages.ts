@@ -89,7 +89,7 @@ export const words = {
   },
   identity: {
     add: 'Add',
-    deleteWhy: 'Resources left in the project become inaccessible. Delete them first.',
+    deleteWhy: 'Its resources remain, and public buckets stay public. Delete them first.',
     limits: 'Quotas',
     limitsOf: (project: string) => `Quotas of ${project}`,
     noLimit: '-1 means unlimited.',
