@@ -325,3 +325,17 @@ test.each([
   expect(await restore({ atMs })).toMatchObject(task);
   expect(await contents()).toEqual({ a: content });
 });
+
+test('a restore can be undone although the member that started it has a faster clock', async () => {
+  const { put, begin, run, restore, contents, context } = await start();
+  await put('k', 'old');
+  const atMs = await mark();
+  await put('k', 'new');
+  const aheadUs = systemClock.latestUs() + 100_000;
+  const faster = vi.spyOn(context.clock, 'latestUs').mockReturnValue(aheadUs);
+  const { startedMs } = await begin({ atMs }).finally(() => faster.mockRestore());
+  await run();
+  await until(() => systemClock.latestUs() > aheadUs);
+  await restore({ atMs: startedMs });
+  expect(await contents()).toEqual({ k: 'new' });
+});

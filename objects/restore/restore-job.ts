@@ -2,7 +2,7 @@
  * Carries out one page of a restore. It may be repeated after a crash or by another member, because
  * each write requires the version that its plan saw to be current.
  */
-import { inParallel, isFailure, messageOf } from '#common';
+import { inParallel, isFailure, isInFuture, messageOf } from '#common';
 import type { Container } from '../containers/container-service.ts';
 import type { ObjectContext } from '../context.ts';
 import type { DeleteOutcome, ObjectRef, ObjectService, PutOutcome } from '../object-service.ts';
@@ -22,14 +22,22 @@ export interface RestoreParts {
 type Restoring = RestoreParts & Turn & { readonly context: ObjectContext };
 
 const writesInFlightMax = 32;
+/** A longer wait is left to a later round. */
+const sleepMsMax = 1_000;
 const failuresMax = 10;
 const failingKinds = ['missing', 'corrupt', 'invalid', 'conflict'];
 
 /** A failure stays in the task, for the command that follows it. */
 export async function restorePage(restoring: Restoring, task: RestoreTask): Promise<RestoreTask> {
   const { clock } = restoring.context;
-  // The restore's own versions are recognized by their later time.
-  if (Math.floor(clock.latestUs() / 1000) === task.startedMs) await clock.sleep(1);
+  // The restore's own versions are recognized by their later time, and undone by it. The member
+  // that started it may have a faster clock.
+  while (!isInFuture(clock, task.startedMs * 1000)) {
+    const earlyMs = task.startedMs + 1 - Math.floor(clock.latestUs() / 1000);
+    if (earlyMs <= 0) break;
+    if (earlyMs > sleepMsMax) return task;
+    await clock.sleep(earlyMs);
+  }
   try {
     checkRestorable(restoring.container, task, task.startedMs);
     const first = await applyPage(restoring, task);
