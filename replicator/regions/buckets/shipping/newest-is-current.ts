@@ -46,5 +46,12 @@ async function copyOnTop(
   const { [borrowedField]: _, ...system } = info.system;
   const code = context.coding.codeFor(ref.container.policy, system);
   const copied = await rewriteBlobs(context, blobs, code, async (written) => written);
-  return { info: { ...info, system, versionId: next.order }, version: next, blobs: copied, body };
+  // Lifecycle rules and restores take this as the time at which the copy replaced other versions.
+  const modifiedUs = context.clock.latestUs();
+  return {
+    info: { ...info, system, modifiedUs, versionId: next.order },
+    version: next,
+    blobs: copied,
+    body,
+  };
 }
