@@ -9,6 +9,7 @@ import { importedOrderUs } from '../import/origin.ts';
 import { isExpired } from '../live-rows.ts';
 import { isOrder, orderTimeUs, type PastChange, timeDigits } from '../rows/version-block.ts';
 import type { Entry, VersionRow } from './version-rows.ts';
+import { byRuleField } from './versioning.ts';
 
 export interface History {
   readonly name: string;
@@ -39,6 +40,8 @@ export const isImported = (order: string): boolean =>
 
 /** A write's time is taken just before its order, and an update of metadata moves it later. */
 function createdUs({ version: { order }, info }: Entry): number {
+  // In an asynchronous bucket, the order of a rule's marker has the time of the version it hides.
+  if (byRuleField in info.system) return info.modifiedUs;
   return Math.min(versionTimeUs(order), isImported(order) ? Infinity : info.modifiedUs);
 }
 
@@ -136,7 +139,10 @@ export function pastAfter(
   const changes = leaves ? withExpiry(context, top, recordedIn(top)) : recordedIn(top);
   for (const entry of deleted)
     if (entry.version.order !== order && entry.version.order !== inserted?.version.order)
-      changes.push([createdUs(entry), isObject(entry) ? 'gone' : 'none']);
+      changes.push([
+        createdUs(entry),
+        isObject(entry) || mayBeOutranked(entry, top) ? 'gone' : 'none',
+      ]);
   changes.sort(([one], [other]) => one - other);
   const [lastUs = Number.NEGATIVE_INFINITY, , lastOrder] = changes.at(-1) ?? [];
   // An entry that was read from a row is not new. An absence is dated to tell it from old ones.
@@ -145,6 +151,11 @@ export function pastAfter(
     changes.push(becoming(Math.max(context.clock.latestUs(), afterUs(changes, top)), next));
   return changes.length === 0 ? undefined : bounded(changes);
 }
+
+/** An earlier write in another region may have kept a rule's marker from ever being current. */
+const mayBeOutranked = (entry: Entry, top: Entry): boolean =>
+  entry.version.order !== top.version.order &&
+  createdUs(entry) > versionTimeUs(entry.version.order);
 
 /** Replaces the oldest changes by the period on which they had a bearing. */
 function bounded(changes: PastChange[]): PastChange[] {

@@ -64,6 +64,18 @@ function siteOf(world: RegionsWorld, region: Region) {
     delete: async (name: string, options?: DeleteOptions) =>
       objects.delete(await ref(name), options),
     head: async (name: string) => objects.head(await ref(name)),
+    rollBack: async (name: string, versionId = '') =>
+      objects.restore(await ref(name), { versionId }),
+    /** What a restore would do to each name. */
+    planRestore: async (atMs: number, mode: 'revert' | 'undelete' = 'revert') => {
+      const plan: Record<string, string> = {};
+      const scope = { prefix: '', mode, atMs };
+      for await (const page of member.objects.restores.preview(await open(), scope, '')) {
+        for (const { name, action } of page.changes) plan[name] = action;
+        for (const { name } of page.unrestorable) plan[name] = 'report';
+      }
+      return plan;
+    },
     startUpload: async () => uploads.create(await ref('upload'), {}),
     uploads: async () => (await uploads.list(await open(), { limit: 9 })).entries.length,
     versions: async () =>
@@ -240,4 +252,57 @@ test('an expiry that nobody has noted is found when a bucket is first followed',
     await passDay(paris);
     const { entries } = await containers.list(await containers.open(account, 'old'), { limit: 9 });
     expect(entries).toEqual([]);
+  }));
+
+/** A time between the earlier and the later writes, on every region's clock. */
+async function mark({ time }: RegionsWorld): Promise<number> {
+  await time.sleep(4_000);
+  return time.nowUs() / 1000 - 2_000;
+}
+
+test('a restore in any region undoes what a rule has deleted', () =>
+  inRegions('enabled', async ({ world, paris, oslo, deleteAtS, reconnect, passDay }) => {
+    for (const name of ['deleted', 'rewritten']) await paris.put(name, '1', due);
+    await paris.put('expired', '1', { deleteAtS });
+    const beforeMs = await mark(world);
+    await passDay();
+    await passDay(paris);
+    const afterMs = await mark(world);
+    await paris.put('rewritten', '22');
+    await reconnect();
+    for (const site of [paris, oslo]) {
+      const plan = { deleted: 'undelete', expired: 'report' };
+      expect(await site.planRestore(beforeMs)).toEqual({ ...plan, rewritten: 'revert' });
+      expect(await site.planRestore(beforeMs, 'undelete')).toEqual(plan);
+      expect(await site.planRestore(afterMs)).toEqual({ rewritten: 'delete' });
+    }
+  }));
+
+test("a restore deletes no write that has outranked a rule's marker", () =>
+  inRegions('enabled', async ({ world, paris, oslo, cut, reconnect, passDay }) => {
+    await paris.put('k', '1', due);
+    await cut();
+    await oslo.put('k', '22');
+    await passDay();
+    await passDay(paris);
+    await reconnect();
+    const atMs = await mark(world);
+    expect([await paris.versions(), await paris.planRestore(atMs)]).toEqual([3, {}]);
+    await passDay();
+    await passDay(paris);
+    expect([await paris.versions(), await paris.planRestore(atMs)]).toEqual([1, { k: 'report' }]);
+  }));
+
+test("the version that Swift's rollback replaces is noncurrent only from then on", () =>
+  inRegions('enabled', async ({ world, paris, oslo, reconnect, passDay }) => {
+    const { versionId } = await paris.put('k', '1');
+    await passDay();
+    await passDay();
+    await paris.put('k', '22');
+    const atMs = await mark(world);
+    await paris.rollBack('k', versionId);
+    await reconnect();
+    const plans = [await paris.planRestore(atMs), await oslo.planRestore(atMs)];
+    await paris.work();
+    expect([await paris.versions(), ...plans]).toEqual([3, { k: 'revert' }, { k: 'revert' }]);
   }));
