@@ -6,7 +6,10 @@ import { TestReplicas } from '../quorum/testing/world.ts';
 import { createObjectService } from './create-service.ts';
 import type { ObjectInfo, ObjectRef, ObjectService } from './object-service.ts';
 import { storageClassField } from './rows/storage-class.ts';
+import { uploadRef } from './rows/tables.ts';
 import { objectSettings } from './settings.ts';
+import { encodeUpload } from './uploads/upload-rows.ts';
+import { withVersioning } from './versions/versioning.ts';
 
 const mode = 'available';
 const colder = (info: ObjectInfo) => ({ ...info, system: { [storageClassField]: 'GLACIER_IR' } });
@@ -38,6 +41,12 @@ const unlessConflict = (error: unknown) => {
   if (!isFailure(error, 'conflict')) throw error;
 };
 
+async function abortWithPart({ uploads }: ObjectService, ref: ObjectRef): Promise<void> {
+  const { uploadId } = await uploads.create(ref, {});
+  await uploads.putPart({ ...ref, uploadId, number: 1, body: Buffer.alloc(1) });
+  await uploads.abort({ ...ref, uploadId });
+}
+
 const readers: Record<string, (service: ObjectService, ref: ObjectRef) => Promise<unknown>> = {
   copy: async ({ objects }, ref) =>
     objects.copy({ source: await objects.get(ref), target: { ...ref, name: 'copy' } }),
@@ -45,6 +54,21 @@ const readers: Record<string, (service: ObjectService, ref: ObjectRef) => Promis
     objects.move(ref, colder, { keepModified: true }).catch(unlessConflict),
   'expiry by a rule': ({ objects }, ref) =>
     objects.delete(ref, { onlyIf: ({ info }) => info.size === 300_000 }).catch(unlessConflict),
+  'delete marker by a rule': async ({ objects, containers }, ref) => {
+    const system = withVersioning({}, 'enabled');
+    const container = await containers.update(ref.container, () => ({ system }));
+    await objects.delete({ ...ref, container }, { onlyIf: () => true }).catch(unlessConflict);
+  },
+  "deletion of an upload's blobs": async (service, ref) => {
+    await abortWithPart(service, ref);
+    await service.internals.context.clock.sleep(150_000);
+  },
+  'cleanup of a failed completion': async ({ uploads, internals }, ref) => {
+    const upload = await uploads.create(ref, {});
+    const row = uploadRef(ref.container, ref.name, upload.uploadId);
+    await internals.context.tables.put(row, encodeUpload({ upload, state: 'completing' }));
+    await uploads.abort({ ...ref, uploadId: upload.uploadId }).catch(unlessConflict);
+  },
   conversion: async (service, { container }) => {
     await service.conversions.start(container, { k: 2, m: 1 });
     const work = service.conversions.work;
@@ -74,8 +98,11 @@ describe.for(Object.entries(readers))('after a %s that read stale primaries', ([
     await world.run(read(service, ref));
     setDown();
     // What repair does.
-    for (const write of missed)
-      for (const id of [0, 1]) await world.device(id).memory.acceptRow(...write);
+    for (const [write] of missed)
+      for (const id of [0, 1])
+        await world
+          .device(id)
+          .memory.acceptRow({ ...write, key: { ...write.key, fence: undefined } });
     await world.run(world.clock.sleep(120_000));
     const found = objects.head(ref).then(
       ({ size }) => size,
@@ -92,4 +119,13 @@ test('a transition waits for a handoff device that is down', async () => {
   setDown();
   const { system } = await world.run(service.objects.move(ref, colder));
   expect(system[storageClassField]).toBe('GLACIER_IR');
+});
+
+test("a bucket that only S3 writes to frees an upload's blobs while a handoff is down", async () => {
+  const { world, service, setDown } = await start();
+  const { container } = await world.run(service.containers.create({ account: 'a', name: 's3' }));
+  setDown(3);
+  await world.run(abortWithPart(service, { container, name: 'k' }));
+  await world.run(world.clock.sleep(150_000));
+  expect(world.device(0).calls.get('deleteBlob')).toBe(1);
 });

@@ -15,6 +15,7 @@ import { regionsOf } from './regions/bucket-regions.ts';
 import { deleteInBackground, isBackground } from './regions/stamps/background-deletions.ts';
 import { replaceUnversioned } from './replace-unversioned.ts';
 import { objectRef } from './rows/tables.ts';
+import { NameVersions } from './versions/name-versions.ts';
 import { putReplicaMarker } from './versions/put-replica.ts';
 import { putMarker } from './versions/put-version.ts';
 import { versioningOf } from './versions/versioning.ts';
@@ -35,6 +36,11 @@ export async function deleteObject(
     async (present) => {
       const now = { ...target, ...present };
       if (versioningOf(now.container) === 'off') return await deleteOnly(context, now, options);
+      if (isBackground(options) && now.container.strictOnly !== true) {
+        // A write from before versioning may have been handed off.
+        const { head } = await NameVersions.read(context, now, false);
+        if (head?.version.legacy === true) await checkHandoffs(context, now);
+      }
       const makesMarker = options.versionId === undefined && options.leaves === undefined;
       return await context.cache.writing(now.container, () => {
         if (isBackground(options) && regionsOf(now.container) !== undefined)
@@ -66,7 +72,7 @@ async function deleteOnly(
       throw ruleNoLongerApplies();
     return 'delete';
   });
-  const existed = discardReplaced(context, ref, previous);
+  const existed = discardReplaced(context, target, previous);
   return { existed, ...(versionId === undefined ? {} : { versionId }) };
 }
 

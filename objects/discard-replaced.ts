@@ -3,12 +3,14 @@ import type { RowRef, StoredRow } from '#quorum';
 import { claimOf, referencesOf } from './blobs/blob-shares.ts';
 import type { ObjectContext } from './context.ts';
 import { isExpired } from './live-rows.ts';
+import type { ObjectRef } from './object-service.ts';
 import { decodeObjectRow, type ObjectRow } from './rows/object-row.ts';
+import { objectRef } from './rows/tables.ts';
 
 /** Queues the replaced object's blobs for deletion. True if that object was live. */
 export function discardReplaced(
   context: ObjectContext,
-  ref: RowRef,
+  ref: ObjectRef,
   previous: StoredRow | undefined,
   next?: ObjectRow,
 ): boolean {
@@ -20,16 +22,17 @@ export function discardReplaced(
   return !isExpired(context, old.info);
 }
 
-/** `ref` is the object's row, and `others` are further rows that may hold this version. */
+/** `others` are the rows besides the object's own that may hold this version. */
 export function discardBlobs(
   context: ObjectContext,
-  ref: RowRef,
+  { container, name }: ObjectRef,
   old: ObjectRow,
   others: readonly RowRef[] = [],
 ): void {
-  context.garbage.add([ref, ...others], referencesOf(old), {
+  context.garbage.add([objectRef(container, name), ...others], referencesOf(old), {
     own: old.uploadId === undefined,
     uploadId: old.uploadId,
     claim: claimOf(old),
+    container,
   });
 }

@@ -61,7 +61,7 @@ export async function replaceBlobs<T>(
       }),
     );
     if ('stored' in row) discardVersion(context, ref, row);
-    else discardBlobs(context, objectRef(ref.container, ref.name), row);
+    else discardBlobs(context, ref, row);
     return result;
   } finally {
     release();

@@ -115,5 +115,5 @@ async function writeOnly(
     if (request.conditions !== undefined) checkConditions(request.conditions, live?.info);
     return value;
   });
-  return { info: row.info, replaced: discardReplaced(context, ref, previous, row) };
+  return { info: row.info, replaced: discardReplaced(context, request, previous, row) };
 }

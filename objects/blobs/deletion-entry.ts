@@ -30,6 +30,8 @@ const Entry = Type.Object({
       row: Ref,
       /** The row that its completions write. */
       object: Ref,
+      /** Tells whether handoff devices may have a newer write of that row. */
+      container: Type.Optional(Type.Object({ account: Type.String(), name: Type.String() })),
       /** Its row was deleted so long ago that no completion is still in progress. */
       hasEnded: Type.Boolean(),
       /** Makes the entry invalid: release 0.5.0 set it when it queued the source of a part copy. */

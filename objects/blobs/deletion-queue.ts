@@ -20,6 +20,7 @@ import {
 } from '#common';
 import type { WorkFolder } from '#common/work/line-file';
 import type { Blobs, RowRef, StoredRow, Tables } from '#quorum';
+import { supersedeCompletions } from '../check-handoffs.ts';
 import type { SoleCoordinator } from '../containers/sole-coordinator.ts';
 import { listAll } from '../rows/list-all.ts';
 import {
@@ -30,10 +31,10 @@ import {
   noEpoch,
   soleInOf,
 } from '../rows/object-row.ts';
-import { rewriteRow } from '../rows/rewrite-row.ts';
 import { claimLifeUs, objectTable, partTable, uploadOf, versionTable } from '../rows/tables.ts';
 import type { ObjectSettings } from '../settings.ts';
 import { partBlobs } from '../uploads/upload-rows.ts';
+import type { ContainerName } from '../work-index.ts';
 import { type BlobHolds, localHolds } from './blob-holds.ts';
 import { BlobShares, claimOf, sharesInFlightMax } from './blob-shares.ts';
 import { DelayQueue } from './delay-queue.ts';
@@ -45,6 +46,7 @@ interface Origin {
   readonly own?: boolean;
   readonly claim?: string | undefined;
   readonly uploadId?: string | undefined;
+  readonly container?: ContainerName;
 }
 
 export interface DeletionQueueOptions {
@@ -121,11 +123,12 @@ export class DeletionQueue {
    * - `own`: only one row and its put used them, so a sole coordinator needs only a short delay.
    * - `claim`: that of the first of `refs`. Without it, shared blobs are left alone.
    * - `uploadId`: they were parts, and stay while that upload can be completed.
+   * - `container`: that of the upload.
    */
   add(
     refs: RowRef | readonly RowRef[] | undefined,
     blobs: readonly BodyBlob[],
-    { own, claim, uploadId }: Origin = {},
+    { own, claim, uploadId, container }: Origin = {},
   ): void {
     const soleIn = soleInOf(blobs);
     if (blobs.length === 0 || (soleIn === noEpoch && claim === undefined)) return;
@@ -137,7 +140,12 @@ export class DeletionQueue {
     if (soleIn !== 0) entry.soleIn = soleIn;
     if (claim !== undefined) entry.claim = claim;
     if (object !== undefined && uploadId !== undefined)
-      entry.upload = { row: storedRef(uploadOf(object, uploadId)), object, hasEnded: false };
+      entry.upload = {
+        row: storedRef(uploadOf(object, uploadId)),
+        object,
+        hasEnded: false,
+        ...(container && { container: { account: container.account, name: container.name } }),
+      };
     const isFreed = object !== undefined && soleIn === this.options.lossEpoch();
     const bytes = isFreed ? sumOf(blobs.map(({ length }) => length)) : 0;
     this.queue(own === true && this.isSoleProcess ? this.soon : this.late, entry, bytes);
@@ -278,7 +286,7 @@ export class DeletionQueue {
         return false;
       }
     }
-    await rewriteRow(tables, upload.object);
+    await supersedeCompletions(this.options, upload.object, upload.container);
     return true;
   }
 

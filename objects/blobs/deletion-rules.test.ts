@@ -90,7 +90,7 @@ test.each<[Partial<DeletionQueueOptions>, Parameters<DeletionQueue['add']>, stri
   [
     {},
     [ref, blobsOf(1), { uploadId: 'u' }],
-    ['get upload', 'update object', object, 'list object-version', share],
+    ['get upload', object, 'update object', object, 'list object-version', share],
   ],
 ])(
   'an entry reads only the rows that may keep its blobs, case %#',

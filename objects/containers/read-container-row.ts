@@ -6,7 +6,7 @@ import type { Container } from './container-service.ts';
 
 /** Reads a container's row, bypassing the cache. */
 export async function readContainer(
-  { tables }: ObjectContext,
+  { tables }: Pick<ObjectContext, 'tables'>,
   { account, name }: ContainerName,
 ): Promise<Container | undefined> {
   const row = await tables.get(containerRef(account, name));

@@ -77,7 +77,7 @@ async function swapObject(
       { wasRead: true },
     );
     if (!changed) continue;
-    discardReplaced(context, row, previous);
+    discardReplaced(context, { container, name }, previous);
     return true;
   }
   throw tooManyChanges({ ref: { container, name } });

@@ -16,6 +16,7 @@
 import { Buffer } from 'node:buffer';
 import { isRecent, messageOf } from '#common';
 import { stopwatch } from '../blobs/body-writer.ts';
+import { supersedeCompletions } from '../check-handoffs.ts';
 import type { ObjectContext } from '../context.ts';
 import { partIvsField } from '../encryption/object-encryption.ts';
 import { isRefusal, objectFailure } from '../failures.ts';
@@ -24,7 +25,6 @@ import { infoOf } from '../live-rows.ts';
 import type { PutOutcome } from '../object-service.ts';
 import { decodeObjectRow, type ObjectRow } from '../rows/object-row.ts';
 import { held } from '../rows/object-value.ts';
-import { rewriteRow } from '../rows/rewrite-row.ts';
 import { claimLifeUs, objectRef, partRef, uploadRef } from '../rows/tables.ts';
 import { orderTimeUs } from '../rows/version-block.ts';
 import { readVersions } from '../versions/find-version.ts';
@@ -197,7 +197,8 @@ export async function abortUpload(context: ObjectContext, ref: UploadRef): Promi
   const seen = await getUpload(context, ref);
   const isBusy = isClaimed(context, seen, context.processId);
   if (seen.state === 'completing') {
-    if (!isBusy) await rewriteRow(context.tables, objectRef(ref.container, ref.name));
+    if (!isBusy)
+      await supersedeCompletions(context, objectRef(ref.container, ref.name), ref.container);
     if ((await findCompleted(context, ref)) !== undefined) throw uploadMissing(ref);
   }
   let isOpen = false;
@@ -233,8 +234,8 @@ async function dropParts(
   unused: readonly PartRow[],
 ): Promise<void> {
   const blobs = unused.flatMap((part) => part.blobs);
-  const { uploadId } = ref;
-  context.garbage.add(objectRef(ref.container, ref.name), blobs, { uploadId, claim: uploadId });
+  const { container, name, uploadId } = ref;
+  context.garbage.add(objectRef(container, name), blobs, { uploadId, claim: uploadId, container });
   const inFlightMax = context.settings.usageInFlightMax;
   for (let at = 0; at < parts.length; at += inFlightMax) {
     const batch = parts.slice(at, at + inFlightMax);

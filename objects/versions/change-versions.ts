@@ -271,5 +271,5 @@ function swapHead(
 /** Queues a version's blobs, which are deleted once no row of the name refers to them. */
 export function discardVersion(context: ObjectContext, ref: ObjectRef, removed: Entry): void {
   const version = versionRef(ref.container, ref.name, removed.version.order);
-  discardBlobs(context, objectRef(ref.container, ref.name), removed, [version]);
+  discardBlobs(context, ref, removed, [version]);
 }

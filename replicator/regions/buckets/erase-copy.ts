@@ -85,7 +85,7 @@ export async function erase({ site, signal }: Upkeep, container: Container): Pro
       await inParallel(keys, inFlightMax, async (sort) => {
         const ref = { ...objectRef(container, sort), table };
         const { previous } = await context.tables.update(ref, () => 'delete', { wasRead: true });
-        if (table === objectTable) discardReplaced(context, ref, previous);
+        if (table === objectTable) discardReplaced(context, { container, name: sort }, previous);
       });
       marker = page.more ? keys.at(-1) : undefined;
     }

@@ -33,7 +33,6 @@ import {
   isOutranked,
   justAfter,
   mergeRevisions,
-  objectRef,
   objectValue,
   recordDeletion,
   reviseVersion,
@@ -250,7 +249,7 @@ async function mergeUnversioned(
       return objectValue(row, body);
     }),
   );
-  discardReplaced(context, objectRef(target.container, target.name), previous, written);
+  discardReplaced(context, target, previous, written);
   return verdict;
 }
 
