@@ -210,6 +210,22 @@ describe('garbage collection', () => {
     expect(await copies(world, [needed])).toBe(3);
   });
 
+  test('ends when the devices admit only one call at a time', async () => {
+    const world = new ReplicatorFixture();
+    const { orphans } = await filled(world);
+    const needed = orphans.at(-1) ?? '';
+    let isAsking = false;
+    const replicator = world.replicator(quick, referrers, async (id) => {
+      if (isAsking) throw new Failure('busy', 'too-many-waiting', 'The request queue is full');
+      isAsking = true;
+      await Promise.resolve();
+      isAsking = false;
+      return id === needed;
+    });
+    for (let pass = 0; pass < 9; pass++) await replicator.reclaimOnce();
+    expect([await copies(world, orphans), await copies(world, [needed])]).toEqual([3, 3]);
+  });
+
   test('purges tombstones that all primaries have, and rejects an older write afterwards', async () => {
     const world = new ReplicatorFixture();
     const { cluster } = await filled(world);

@@ -14,7 +14,7 @@
  * unchanged. Rows keep their order in every ring, so the rest may be read under another one.
  */
 
-import { assert, type Clock, Failure, type Logger } from '#common';
+import { assert, type Clock, Failure, isFailure, type Logger } from '#common';
 import type { MovingRows, Referrers, RowSweep } from '#quorum';
 import type { BlobKey } from '#wire';
 import type { ReplicatorSettings } from '../../settings.ts';
@@ -214,7 +214,7 @@ class Pass {
     for await (const lines of scratch.read(scratch.state.due, this.pass.sweptBlobs))
       for (let at = 0; at < lines.length; at += deletesAtOnce) {
         const some = lines.slice(at, at + deletesAtOnce);
-        await Promise.all(some.map((line) => this.free(parseDue(line))));
+        await this.freeAll(some.map(parseDue));
         this.pass.sweptBlobs += some.length;
         if (await this.restAndCheckDue()) yield* this.checkpoint();
       }
@@ -228,6 +228,18 @@ class Pass {
         this.pass.sweptOwners += 1;
         if (await this.restAndCheckDue()) yield* this.checkpoint();
       }
+  }
+
+  /** A device may admit fewer calls than this, so the refused ones are repeated one at a time. */
+  private async freeAll(blobs: readonly DueBlob[]): Promise<void> {
+    const refused: DueBlob[] = [];
+    const tryFree = (blob: DueBlob) =>
+      this.free(blob).catch((error: unknown) => {
+        if (!isFailure(error, 'busy')) throw error;
+        refused.push(blob);
+      });
+    await Promise.all(blobs.map(tryFree));
+    for (const blob of refused) await this.free(blob);
   }
 
   private async free(blob: DueBlob): Promise<void> {
