@@ -20,6 +20,7 @@ export {
   readFolderUsage,
   type UsagePosition,
 } from './containers/folder-usage.ts';
+export { isInternal } from './containers/internal-container.ts';
 export { partitionKeysOf } from './containers/partition-keys.ts';
 export { isPublicGrant, publicAccessField } from './containers/public-access.ts';
 export type { ObjectContext } from './context.ts';

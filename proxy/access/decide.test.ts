@@ -96,6 +96,14 @@ function ask(identity: Identity | undefined, asked: Asked = {}): string {
 
 const noGrant = 'none no-grant';
 
+test('an internal bucket admits only cloud administrators', () => {
+  const system = { internal: '', ...allowing('*') };
+  for (const identity of [owner, iam(owner, policy('Allow')), stranger, undefined])
+    expect(ask(identity, { system })).toBe('none internal-bucket');
+  expect(ask(undefined, { system, caller: { grant: { account } } })).toBe('none internal-bucket');
+  expect(ask({ ...stranger, reseller: true }, { system })).toBe('allow cloud administrator');
+});
+
 test('a derived credential is refused whatever its origin is refused', () => {
   const [allowed, denied] = [iam(owner, policy('Allow')), iam(owner, policy('Deny'))];
   const parents = [owner, roleless(owner), denied];

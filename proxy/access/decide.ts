@@ -7,18 +7,22 @@
  * 4. The resource allows, by its policy or an ACL. A grant to a whole project reaches only those
  *    of its users whose own permissions include the action.
  * 5. A derived credential is refused whatever its origin is refused.
+ * 6. An internal bucket has the data of all projects, and admits only cloud administrators.
  */
+import { isInternal } from '#objects';
 import { accountOf, type Identity } from '../authenticator.ts';
 import { rightsOf } from '../s3/access/bucket-rights.ts';
 import { findAclGrant, whyNoAclGrant } from './acl-grants.ts';
 import { type Action, includes } from './action-table.ts';
-import { type Caller, findRole, type Grant, isOwnAccount, isOwner } from './caller.ts';
+import { type Caller, findRole, type Grant, isOwnAccount, isOwner, isReseller } from './caller.ts';
 import type { Decision, Principal, Reason, Resource, Rule } from './decision.ts';
 import { type Findings, noFindings, PolicySearch } from './policy-search.ts';
 import { breaksAccessRules } from './token-rules.ts';
 
 export function decide(principal: Principal, action: Action, resource: Resource): Decision {
   const { caller } = principal;
+  if (resource.bucket !== undefined && isInternal(resource.bucket) && !isReseller(caller))
+    return refuse('internal-bucket');
   if (caller.grant !== undefined) return decideSigned(principal, caller.grant, action, resource);
   const own = decideAs(caller, { principal, action, resource });
   const parent = caller.identity?.parent;

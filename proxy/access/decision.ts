@@ -77,6 +77,7 @@ export type Rule =
   | 'access-rules'
   | 'public-access-blocked'
   | 'old-versions'
+  | 'internal-bucket'
   | 'project-disabled'
   | 'too-costly'
   | 'owner-keeps-policy'
