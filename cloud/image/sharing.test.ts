@@ -89,3 +89,15 @@ it.each([false, true])(
     expect(await shown()).toMatchObject(hashes);
   },
 );
+
+it("an upload never depends on the clone of a volume, which may need that volume's key", async () => {
+  const disk = Buffer.alloc(4_096, 'disk');
+  remains.volumes.set('volume', disk);
+  const source = { volume: 'volume', snapshot: 'now' };
+  await world.forVolumes.fill(await newImage(world, ann), source, { checksums: true });
+  const encrypted = [...remains.volumes.keys()];
+  const upload = await newImage(world, bob, {}, disk);
+  await world.settled();
+  for (const id of encrypted) remains.volumes.set(id, Buffer.alloc(disk.length));
+  expect((await download(bob, upload)).equals(disk)).toBe(true);
+});

@@ -100,7 +100,10 @@ export async function fillFromVolume(
     await core.change(async (tx) => {
       await completeTransfer(core, tx, transfer);
       await updateRows(tx, 'image_content', { id }, { unpacked_bytes });
-      await attachContent(core, tx, imageId, await storeOrDeduplicate(tx, { id, ...content }));
+      // A raw image has only the clone, which may need the volume's key, so no other may share it.
+      const stored = { id, ...content, sha512: tool === undefined ? null : content.sha512 };
+      await attachContent(core, tx, imageId, await storeOrDeduplicate(tx, stored));
+      await updateRows(tx, 'image_image', { id: imageId }, { os_hash_value: content.sha512 });
     });
   });
 }
