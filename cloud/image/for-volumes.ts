@@ -15,7 +15,7 @@ import { reserve } from './images/quotas.ts';
 import { findImage, type ImageRecord, requireImage } from './images/records.ts';
 import type { Authenticate } from './service.ts';
 import type { ContentRow } from './tables.ts';
-import { requestImageVolume } from './tasks/volume-operation.ts';
+import { ensureImageDisk } from './tasks/volume-operation.ts';
 
 export interface BootableImage extends ImageSource {
   /** The read-only volume with the image's disk. Undefined while it is being created. */
@@ -112,18 +112,12 @@ export function imagesForVolumes(
 async function contentOf(core: ImageCore, image: ImageRecord): Promise<ContentRow> {
   if (image.status !== 'active' || image.content_id === null)
     throw refused('image-not-active', `Image ${image.id} is ${image.status}, not active`);
-  const content = await core.db
-    .selectFrom('image_content')
-    .selectAll()
-    .where('id', '=', image.content_id)
-    .executeTakeFirstOrThrow();
+  const content = await ensureImageDisk(core, image);
   if (content.volume_state === 'failed')
     throw refused(
       'image-without-disk',
       `Image ${image.id} could not be converted to a volume: ${content.volume_reason}`,
     );
-  if (content.volume_state === 'none')
-    await core.change((tx) => requestImageVolume(core, tx, content, image.owner));
   return content;
 }
 

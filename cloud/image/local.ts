@@ -22,6 +22,7 @@ import {
 } from './images/records.ts';
 import { declaredFormatsOf } from './tasks/import-progress.ts';
 import { startTask } from './tasks/task-rows.ts';
+import { ensureImageDisk } from './tasks/volume-operation.ts';
 import { recordImageUsage } from './usage.ts';
 
 export interface NewLocalImage {
@@ -121,7 +122,6 @@ async function volumeOf(core: ImageCore, idOrName: string): Promise<ImageVolume>
     .selectFrom('image_image')
     .innerJoin('image_content', 'image_content.id', 'image_image.content_id')
     .select(['image_image.id', 'image_image.name', 'image_image.visibility'])
-    .select(['volume_state', 'volume_id', 'volume_reason', 'image_content.virtual_size'])
     .where((where) =>
       where.or([where('image_image.id', '=', idOrName), where('image_image.name', '=', idOrName)]),
     )
@@ -135,7 +135,8 @@ async function volumeOf(core: ImageCore, idOrName: string): Promise<ImageVolume>
       'missing',
       `Image ${idOrName} does not exist or has no data. Check its status with pileus image list`,
     );
-  const { volume_state: state, volume_id: volumeId, volume_reason: reason } = image;
+  const content = await ensureImageDisk(core, await requireImage(core, image.id));
+  const { volume_state: state, volume_id: volumeId, volume_reason: reason } = content;
   if (state === 'wanted')
     throw refused('busy', 'The image is still being converted to a volume. Try again shortly');
   if (volumeId === null)
@@ -143,7 +144,7 @@ async function volumeOf(core: ImageCore, idOrName: string): Promise<ImageVolume>
       'conflict',
       `The image has no backing volume; upload it again in a supported disk format. ${reason}`.trim(),
     );
-  return { volumeId, virtualBytes: image.virtual_size ?? 0 };
+  return { volumeId, virtualBytes: content.virtual_size ?? 0 };
 }
 
 function viewOf(image: ImageRecord): LocalImage {

@@ -2,15 +2,39 @@
 import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
 import { findRow, tablesOf, updateRows } from '#cloud/state';
-import { hasObject } from '../content/contents.ts';
+import { Failure } from '#common';
+import { hasObject, openContent } from '../content/contents.ts';
+import { isCompressed } from '../content/decompress.ts';
 import type { Converter } from '../content/qemu-img.ts';
-import type { ImageCore, Tx } from '../core.ts';
+import type { Db, ImageCore, Tx } from '../core.ts';
+import type { ImageRecord } from '../images/records.ts';
 import { recordUnpacked } from '../images/unpacked.ts';
 import type { ContentRow, ImageTables } from '../tables.ts';
 import { withDetailedMessage } from './reasons.ts';
 import { type MadeVolume, makeVolume } from './volume.ts';
 
 const Input = Type.Object({ contentId: Type.String() });
+
+/** Returns the image's content, after requesting its volume if it has none yet. */
+export async function ensureImageDisk(core: ImageCore, image: ImageRecord): Promise<ContentRow> {
+  const read = (db: Db) =>
+    db
+      .selectFrom('image_content')
+      .selectAll()
+      .where('id', '=', image.content_id ?? '')
+      .executeTakeFirstOrThrow();
+  const content = await read(core.db);
+  const mayBeCompressed = image.container_format === 'compressed';
+  if (mayBeCompressed && (await isCompressed(await openContent(core, content.id)))) {
+    const message = `Image ${image.id} is a compressed file, and cannot be used as a disk. Unpack it, and upload it with the container format bare`;
+    throw new Failure('conflict', 'image-without-disk', message);
+  }
+  if (content.volume_state !== 'none') return content;
+  return await core.change(async (tx) => {
+    await requestImageVolume(core, tx, content, image.owner);
+    return await read(tx);
+  });
+}
 
 /** Starts the creation of a content's volume, unless it has one or cannot have one. */
 export async function requestImageVolume(
@@ -21,13 +45,16 @@ export async function requestImageVolume(
 ): Promise<void> {
   const able = core.volumes !== undefined && core.settings.volumes;
   const hasDisk = content.format !== 'ovf' && (content.size ?? 0) > 0;
-  if (!able || !hasDisk || content.volume_state === 'wanted' || content.volume_state === 'made')
-    return;
-  await tx
+  if (!able || !hasDisk) return;
+  // `content` may be stale, and two operations would delete each other's volume.
+  const { numUpdatedRows } = await tx
     .updateTable('image_content')
     .set({ volume_state: 'wanted', volume_reason: '' })
     .where('id', '=', content.id)
-    .execute();
+    .where('state', '=', 'stored')
+    .where('volume_state', 'in', ['none', 'failed'])
+    .executeTakeFirst();
+  if (numUpdatedRows === 0n) return;
   await core.operations.start(
     {
       workflow: 'image.volume',
