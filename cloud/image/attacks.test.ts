@@ -29,7 +29,7 @@ const ids: Record<'secret' | 'shared' | 'community' | 'public', string> = {
 
 beforeAll(async () => {
   remains = await newImageTestStorage();
-  world = await startImageTestService(remains);
+  world = await startImageTestService(remains, { object: Buffer.from('a disk') });
   const data = Buffer.from('secret bytes of alpha');
   const fields = { name: 'crown jewels', tags: ['jewel'], colour: 'gold' };
   ids.secret = await newImage(world, owner, { ...fields, visibility: 'private' }, data);
@@ -228,11 +228,24 @@ describe('a visible image', () => {
   });
 });
 
+const importObject = (id: string) =>
+  call(owner, 'POST', `/v2/images/${id}/import`, {
+    body: { method: { name: 'web-download', uri: 'swift://box/disk' } },
+  });
+
+it('shows an import, whose URL may be a secret, only to its project', async () => {
+  const id = await newImage(world, owner, { visibility: 'community' });
+  await importObject(id);
+  await world.settled();
+  const tasksFor = async (who: string) =>
+    (await call(who, 'GET', `/v2/images/${id}/tasks`)).json.tasks;
+  for (const who of [owner, admin]) expect(await tasksFor(who)).toHaveLength(1);
+  expect(await tasksFor(mallory)).toEqual([]);
+});
+
 it('refuses data whose signature it would not verify', async () => {
   const id = await newImage(world, owner, { name: 'signed', img_signature: 'c2ln' });
   const upload = await world.call(owner, 'PUT', `/v2/images/${id}/file`, { raw: Buffer.from('x') });
-  expect([upload.status, String(upload.bytes)]).toEqual([
-    400,
-    expect.stringContaining('img_signature'),
-  ]);
+  for (const { status, bytes } of [upload, await importObject(id)])
+    expect([status, String(bytes)]).toEqual([400, expect.stringContaining('img_signature')]);
 });

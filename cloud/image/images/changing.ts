@@ -34,6 +34,13 @@ export function checkFormatChange(
   }
 }
 
+export function refuseSigned(image: ImageRecord): void {
+  if (image.properties.has('img_signature'))
+    throw invalid(
+      'Signature verification is not implemented, so the data would be stored unchecked. Remove the property img_signature, and compare os_hash_value after the upload.',
+    );
+}
+
 export function checkCounts(
   draft: Pick<Draft, 'tags' | 'properties'>,
   settings: ImageSettings,

@@ -9,6 +9,7 @@ import { receiveData, stageData } from '../content/transfers.ts';
 import type { ImageCore, Tx } from '../core.ts';
 import { conflict, forbidden, imageFailure, invalid } from '../failures.ts';
 import { getImage } from '../images/access.ts';
+import { refuseSigned } from '../images/changing.ts';
 import type { ImageRecord } from '../images/records.ts';
 import { storeId } from '../images/view.ts';
 
@@ -79,10 +80,7 @@ function checkReady(image: ImageRecord, next: string, detects = false): ImageRec
   // Staging needs no formats yet. The import requires them.
   if (next === 'saving' && missingOnes.length > 0 && !(detects && image.disk_format === null))
     throw invalid(`Properties ${missingOnes.join(', ')} must be set prior to saving data.`);
-  if (image.properties.has('img_signature'))
-    throw invalid(
-      'Signature verification is not implemented, so the data would be stored unchecked. Remove the property img_signature, and compare os_hash_value after the upload.',
-    );
+  refuseSigned(image);
   if (image.status !== 'queued' && image.status !== 'killed')
     throw conflict(`Image status transition from ${image.status} to ${next} is not allowed`);
   return image;

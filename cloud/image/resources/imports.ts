@@ -3,7 +3,7 @@
 import type { Static } from 'typebox';
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
-import { callerOf, type ImageCaller, projectOf, type Request, route } from '../caller.ts';
+import { callerOf, type ImageCaller, isAdmin, projectOf, type Request, route } from '../caller.ts';
 import { isRegistryUri, parseReference } from '../containers/registry.ts';
 import { objectAt } from '../content/user-objects.ts';
 import { checkUri } from '../content/web-download.ts';
@@ -82,7 +82,10 @@ export function importRoutes(core: ImageCore): Route<ImageCaller>[] {
           .orderBy('created_at_us')
           .limit(core.settings.limitMax)
           .execute();
-        return { body: { tasks: rows.map(taskView) } };
+        // A task has its source's URL, which may be presigned.
+        const { projectId } = callerOf(request);
+        const own = rows.filter(({ owner }) => isAdmin(request) || owner === projectId);
+        return { body: { tasks: own.map(taskView) } };
       },
     }),
   ];

@@ -2,6 +2,8 @@
 import type { SourceObject } from '#cloud/api';
 import type { ImageCore, Tx } from '../core.ts';
 import { conflict } from '../failures.ts';
+import { refuseSigned } from '../images/changing.ts';
+import { findImage } from '../images/records.ts';
 import type { TaskRow } from '../tables.ts';
 
 export interface ImportSource {
@@ -24,6 +26,8 @@ export interface NewTask {
 /** Creates the task and its operation in one transaction. */
 export async function startTask(core: ImageCore, tx: Tx, task: NewTask): Promise<TaskRow> {
   if (await hasActiveTask(tx, task.imageId)) throw conflict('Image has active task');
+  const image = await findImage(core, task.imageId, { projectId: undefined, db: tx });
+  if (image?.content_id === null) refuseSigned(image);
   const nowUs = core.nowUs();
   const row: TaskRow = {
     id: core.newId(),
