@@ -5,7 +5,7 @@
  */
 import { hasEnded } from '#cloud/operations';
 import { deleteRows, findRows } from '#cloud/state';
-import { Failure, pollUntil } from '#common';
+import { Failure, pollUntil, toleratedSkewUs } from '#common';
 import { disconnect, endConnection } from '../attachments.ts';
 import type { Tx, VolumeCore } from '../core.ts';
 import {
@@ -19,6 +19,7 @@ import {
 import { type ExportConnection, exportConnection } from '../exports/export-views.ts';
 import { completeExport, nameTaken, reserveExport } from '../exports/exports.ts';
 import { isWritableMount, refuseMounted, refuseOtherWriter } from '../exports/mounts.ts';
+import { volumeFailure } from '../failures.ts';
 import { refuseMirror } from '../mirrors/mirror-rules.ts';
 import { countExisting, volumeAmounts } from '../quotas.ts';
 import { gibOf } from '../recovery/comparison.ts';
@@ -160,6 +161,10 @@ export async function beginRevertTo(
   await refuseChanging(transaction, volume);
   const { id, project_id: projectId } = volume;
   await refuseMounted(transaction, id);
+  if ('atMs' in to && to.atMs * 1000 > core.clock.latestUs() + toleratedSkewUs)
+    throw volumeFailure('refused', {
+      why: `Volume ${id} cannot be reverted to a time in the future. Check the time and its zone.`,
+    });
   const input = { volumeId: id, ...('snapshot' in to ? { snapshotId: to.snapshot } : to) };
   const start = { id, kind: 'volume.revert', input, projectId };
   return await beginRowOperation(core, transaction, by, { ...start, table: 'volume' });

@@ -1,6 +1,7 @@
 /** Volume actions that extend, revert and set flags. */
 
 import Type from 'typebox';
+import { parseIsoTime } from '#common';
 import { flagOf, parameter, type Request } from '../../caller.ts';
 import type { VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
@@ -176,7 +177,7 @@ async function beginAnyRevert(
 ): Promise<void> {
   const refused = (why: string) => volumeFailure('refused', { why });
   const { snapshot_id: snapshot, as_of: time, undo_point_id: undo } = point;
-  const atMs = Date.parse(time ?? '');
+  const atMs = Math.floor((parseIsoTime(time ?? '') ?? Number.NaN) / 1000);
   const given = [snapshot, undo, time].filter((one) => one !== undefined);
   if (given.length !== 1 || (time !== undefined && Number.isNaN(atMs)))
     throw refused('Give either snapshot_id, undo_point_id, or as_of as an ISO 8601 time.');
