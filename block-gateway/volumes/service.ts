@@ -13,7 +13,7 @@
  */
 
 import type { SparseBytes } from '#common/system/sparse';
-import type { Durability, HeadState } from '../engine/head/head.ts';
+import type { Durability, HeadState, VolumeHead } from '../engine/head/head.ts';
 import type { Pin } from '../engine/points/pin-rows.ts';
 import type { VolumeQos } from '../engine/qos.ts';
 import type { ReadOnlyVolume } from '../engine/reading/read-only-volume.ts';
@@ -190,7 +190,8 @@ export interface OpenPoint {
 
 export type ChangeVolume = Partial<
   Pick<CreateVolume, 'name' | 'project' | 'qos' | 'retentionS' | 'durability' | 'sealed'> &
-    Pick<VolumeInfo, 'mirror'>
+    Pick<VolumeInfo, 'mirror'> &
+    Pick<VolumeHead, 'keptSinceUs'>
 >;
 
 export interface DeleteVolume {

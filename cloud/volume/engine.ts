@@ -202,6 +202,8 @@ export interface VolumeEngine {
       readonly name?: string;
       readonly project?: string;
       readonly mirror?: boolean;
+      /** Earlier times can no longer be recovered. */
+      readonly keptSinceUs?: number;
     },
   ): Promise<EngineVolume>;
   /** Rewraps the data keys without rewriting any data. */

@@ -258,6 +258,39 @@ test('a refused revert leaves no undo point, and a transfer passes none on', asy
   await ask(202, 'DELETE', `/volume-transfers/${transfer.id}`);
 });
 
+/** It had the byte 1 at the time, which has no offset, and has had 2 for half an hour. */
+async function volumeWithHistory() {
+  const id = await newVolume();
+  await engine.change(id, { retentionS: 86_400 });
+  await write(id, 1);
+  const time = new Date((clock.nowUs() + hourUs / 4) / 1000).toISOString().slice(0, -1);
+  aheadUs += hourUs / 2;
+  await write(id, 2);
+  aheadUs += hourUs / 2;
+  return { id, time };
+}
+
+test("a revert's time is UTC in every zone, and must have passed", async () => {
+  const { id, time } = await volumeWithHistory();
+  vi.stubEnv('TZ', 'America/New_York');
+  await act(202, id, { 'pileus-revert': { as_of: time } }).finally(() => vi.unstubAllEnvs());
+  expect(await read(id)).toBe(1);
+  for (const as_of of ['2999-01-01T00:00:00Z', '01/02/2020'])
+    await act(400, id, { 'pileus-revert': { as_of } });
+  const atMs = (clock.nowUs() + hourUs) / 1000;
+  await expect(operator().revert(id, { atMs })).rejects.toThrow(withCode('refused'));
+});
+
+test('the recipient of a transfer cannot return to what the donor has overwritten', async () => {
+  const { id, time } = await volumeWithHistory();
+  const { transfer } = await ask(202, 'POST', '/volume-transfers', { transfer: { volume_id: id } });
+  const accept = { auth_key: transfer.auth_key };
+  await ask(202, 'POST', `/volume-transfers/${transfer.id}/accept`, { accept }, 'other');
+  await act(202, id, { 'pileus-revert': { as_of: `${time}Z` } }, 'other');
+  expect([await read(id), (await engine.get(id)).retentionS]).toEqual([2, 86_400]);
+  await ask(202, 'DELETE', `/volumes/${id}`, undefined, 'other');
+});
+
 test('an export serves a snapshot read-only to the network, and keeps it from the schedule', async () => {
   const id = await scheduledVolume('hourly=1');
   await write(id, 1);

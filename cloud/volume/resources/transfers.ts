@@ -203,7 +203,9 @@ async function accept(
     if (keyId !== null) await core.keys.move(transaction, keyId, { projectId, userId });
     return row;
   });
-  await core.engine.change(accepted.volume_id, { project: projectId });
+  // The history has what the previous owner has overwritten.
+  const keptSinceUs = Math.ceil(core.clock.latestUs());
+  await core.engine.change(accepted.volume_id, { project: projectId, keptSinceUs });
   // The previous owner may have passed on the address that `pileus volume show` printed.
   await core.engine.detach(accepted.volume_id, ownAddress.id);
   return accepted;
