@@ -44,10 +44,11 @@ export function backupCalls(
         access,
         plan,
         lossUs = 0,
+        inheritedUs = 0,
         damagedFiles = [],
       } = (await records.protection.find()) ?? {};
-      if (access && plan)
-        await records.former.update(() => ({ id: access.id, plan, damagedFiles, lossUs }));
+      const damage = { damagedFiles, lossUs, inheritedUs };
+      if (access && plan) await records.former.update(() => ({ id: access.id, plan, ...damage }));
       await records.protection.update(() => undefined);
       job.interrupt();
       for await (const { id } of volumeItems(parts, (await parts.owners()).projects))

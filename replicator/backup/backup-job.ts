@@ -146,7 +146,8 @@ async function* runTask(parts: CloudParts, task: Task, run: TaskRun): Steps {
 }
 
 async function* pruneAll(parts: CloudParts, run: TaskRun): Steps {
-  const { repository, signal, lossUs } = run;
+  const { repository, signal, inheritedUs = 0 } = run;
+  const lossUs = Math.max(run.lossUs ?? 0, inheritedUs - 1);
   const { clock, log } = parts.objects.internals.context;
   let damage: Verdict | undefined;
   async function* isSound(id: string) {

@@ -29,6 +29,8 @@ const Protection = Type.Object({
   damagedFiles: Type.Union([Type.Array(Type.String()), Type.Literal('all')]),
   /** When backups were last found to be damaged or gone. A later backup does not repair them. */
   lossUs: Type.Optional(Type.Number()),
+  /** Backups that began before this may have damage whose record is lost or in another cloud. */
+  inheritedUs: Type.Optional(Type.Number()),
   errors: Type.Array(
     Type.Object({
       task: Type.Enum(tasks),
@@ -50,6 +52,7 @@ const Former = Type.Object({
   plan: Plan,
   damagedFiles: Protection.properties.damagedFiles,
   lossUs: Protection.properties.lossUs,
+  inheritedUs: Protection.properties.inheritedUs,
 });
 
 /** The restore of a whole cloud. */

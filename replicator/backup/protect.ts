@@ -49,7 +49,12 @@ async function claim(parts: CloudParts, access: Access, request: Request): Promi
   const known = former?.id === access.id ? former : undefined;
   const plan = known?.plan ?? last?.plan ?? present?.plan ?? defaultPlan;
   const { damagedFiles = [], lossUs } = known ?? {};
-  return { access, writer, plan, requests: 0, damagedFiles, errors: [], ...(lossUs && { lossUs }) };
+  // A change of the target does not update `former`, and another cloud's clock may be ahead.
+  const nowUs = parts.objects.internals.context.clock.earliestUs();
+  const inheritedUs =
+    known && !present ? known.inheritedUs : last && Math.min(nowUs, last.summary.startedUs + 1);
+  const damage = { damagedFiles, ...(lossUs && { lossUs }), ...(inheritedUs && { inheritedUs }) };
+  return { access, writer, plan, requests: 0, errors: [], ...damage };
 }
 
 /** The backups of an incomplete cloud would in time displace those that have the rest. */

@@ -31,6 +31,8 @@ export interface BackupRun {
   readonly writer: string;
   /** They are not shared with the parent. */
   readonly damagedFiles: readonly string[] | 'all';
+  /** Nothing is shared with a parent that began before this. */
+  readonly inheritedUs?: number;
   /** Fails if this cloud may no longer write. */
   checkWriter(): Promise<void>;
 }
@@ -68,10 +70,7 @@ export async function* writeBackup(
       : await startDraft(parts, run, { premises, generation, parent: newest ?? '' });
   const { manifest, position } = draft;
   const { summary } = manifest;
-  const parent =
-    newest === undefined || damagedFiles === 'all'
-      ? undefined
-      : await unlessDamaged(readManifest(repository, newest), onDamage);
+  const parent = await unlessDamaged(findParent(run, newest), onDamage);
   const writing = { ...parts, ...run, generation, failures: summary.failures };
   const items = cloudItems(parts, position, new Set(plan.excluded.map(({ id }) => id)));
   const batches = batchesOf(items, {
@@ -103,6 +102,15 @@ export async function* writeBackup(
   summary.sentBytes = sentBefore + repository.sentBytes;
   await repository.writeJson(manifestPath(summary.id), { ...manifest, plan });
   return summary;
+}
+
+async function findParent(
+  { repository, damagedFiles, inheritedUs = 0 }: BackupRun,
+  newest: string | undefined,
+): Promise<Manifest | undefined> {
+  if (newest === undefined || damagedFiles === 'all') return undefined;
+  const manifest = await readManifest(repository, newest);
+  return manifest.summary.startedUs < inheritedUs ? undefined : manifest;
 }
 
 async function startDraft(

@@ -1,0 +1,46 @@
+/** Damage is recorded in the cloud that found it, and only for its last target. */
+import { expect, test } from 'vitest';
+import { memoryFiles, testAccess } from '../testing/memory-files.ts';
+import { idsOf, keepMs, largestOf, openSite, protectedSite, restored } from '../testing/site.ts';
+
+/** The second backup was found damaged, and every later sample misses that. */
+async function withKnownDamage() {
+  const site = await protectedSite();
+  await site.put('a', 'first');
+  await site.work();
+  await site.put('a', 'x'.repeat(50_000));
+  await site.backUp();
+  const [pack, bytes] = largestOf(site);
+  bytes.reverse();
+  expect((await site.call('backup-verify', { isFull: true })).damage.count).toBe(1);
+  bytes.reverse();
+  await site.clock.advance(1);
+  return { site, pack };
+}
+
+test.each([false, true])('an inherited backup displaces no other (paused: %s)', async (pauses) => {
+  const { site } = await withKnownDamage();
+  const [first] = await idsOf(site);
+  const heir = openSite({ files: site.files, seed: 3 });
+  await heir.clock.advance(keepMs + 1);
+  expect(await heir.protect()).toMatchObject({ problems: [], notes: [] });
+  if (pauses) await heir.call('backup-unprotect', {}).then(() => heir.protect());
+  await heir.work();
+  expect(await (await restored(site, first)).read()).toEqual(['a null true {} first']);
+  await heir.clock.advance(keepMs + 1);
+  await heir.backUp();
+  expect((await idsOf(heir)).map((id) => Number.parseInt(id, 10))).toEqual([3, 4]);
+});
+
+test('a cloud that returns to a target sends everything again, once', async () => {
+  const { site, pack } = await withKnownDamage();
+  const { openStore } = site.parts;
+  Object.assign(site.parts, { openStore: () => memoryFiles(new Map()) });
+  await site.protect({ repository: { ...testAccess, id: 'other' } });
+  Object.assign(site.parts, { openStore });
+  await site.protect();
+  expect((await site.work()).problems).toEqual([]);
+  site.files.delete(pack);
+  expect((await site.call('backup-verify', { isFull: true })).damage.count).toBe(0);
+  expect((await site.backUp()).protection?.newest?.sentBytes).toBeLessThan(50_000);
+});
