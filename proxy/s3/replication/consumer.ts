@@ -8,6 +8,7 @@ import {
   type FeedDestination,
   hasImport,
   isAtHome,
+  isInternal,
   type ScanPage,
   versionTimeUs,
 } from '#objects';
@@ -50,7 +51,7 @@ export function replicationConsumer(parts: ReplicationParts): FeedConsumer {
     destinations: (container) =>
       [
         ...Map.groupBy(
-          isAtHome(container) ? enabledRules(container) : [],
+          isAtHome(container) && !isInternal(container) ? enabledRules(container) : [],
           ({ destination }) => destination.arn,
         ),
       ].map(([arn, rules]) => destinationOf(container, arn, rules)),

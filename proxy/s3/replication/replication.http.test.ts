@@ -219,3 +219,15 @@ test("locks need the destination's permission, and its legal hold is never relea
   expect(await lockOf('retained', 'legal-hold')).toBe('ON');
   expect(await lockOf('held', 'legal-hold')).toBe('ON');
 });
+
+test('rules that a bucket had before it became internal replicate nothing', async () => {
+  await buckets(['inner', 'plain', 'outer']);
+  const { containers, objects } = world.objects;
+  const open = (name: string) => containers.open('AUTH_blue', name);
+  for (const name of ['inner', 'plain']) await configure(name, rule('outer'));
+  await containers.makeInternal(await open('inner'));
+  for (const name of ['inner', 'plain'])
+    await objects.put({ container: await open(name), name, body: Buffer.from('x'), isOwner: true });
+  await until(async () => expect(await statusOf('/plain/plain')).toBe('COMPLETED'));
+  expect(texts(await ask('GET', '/outer'), 'Key')).toEqual(['plain']);
+});

@@ -6,6 +6,7 @@ import {
   type Container,
   type FeedDestination,
   isAtHome,
+  isInternal,
   type ScanPage,
   syncToField,
 } from '#objects';
@@ -68,6 +69,7 @@ function jobOf(
   random: Random,
   container: Container,
 ): Omit<SyncJob, 'signal'> | undefined {
+  if (isInternal(container)) return undefined;
   const [to, userKey] = [container.system[syncToField], container.system[syncKeyField]];
   const target = parseSyncTo(to ?? '', swift);
   if (userKey === undefined || typeof target === 'string' || !isAtHome(container)) return undefined;
