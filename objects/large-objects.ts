@@ -270,14 +270,19 @@ async function dynamicSegments(
   return { segments, size, etag: etags.digest('hex') };
 }
 
-/** Opens and checks the segments of a static manifest, and nested ones, each once. */
+const segmentsOf = async (options: AssembleOptions, manifest: StoredObject) =>
+  isDynamic(manifest.info)
+    ? (await dynamicSegments(options, manifest)).segments
+    : await readSegments(manifest);
+
+/** Opens and checks the segments of a manifest, and nested ones, each once. */
 export async function* openSegments(
   options: AssembleOptions,
   manifest: StoredObject,
   { seen, depth } = { seen: new Set<string>(), depth: 1 },
 ): AsyncIterable<{ readonly name: string; readonly stored: StoredObject }> {
   checkDepth(manifest, depth);
-  for (const segment of await readSegments(manifest)) {
+  for (const segment of await segmentsOf(options, manifest)) {
     const { name, hash, bytes } = segment;
     const id = `${hash} ${bytes} ${name}`;
     if (name === undefined || segmentBounds(segment).length === 0 || seen.has(id)) continue;
@@ -296,11 +301,8 @@ export async function wholeSegments(
   options: AssembleOptions,
   stored: StoredObject,
 ): Promise<readonly ObjectRef[] | undefined> {
-  const segments = isDynamic(stored.info)
-    ? (await dynamicSegments(options, stored)).segments
-    : await readSegments(stored);
   const refs: ObjectRef[] = [];
-  for (const segment of segments) {
+  for (const segment of await segmentsOf(options, stored)) {
     if (segment.data !== undefined || segment.range !== undefined) return undefined;
     const { container: name, object } = splitName(segment.name ?? '');
     const opened = await openSegment(options, name, object);

@@ -182,6 +182,33 @@ test('a manifest exposes its segments only to a caller who may read the whole ac
   expect((await whole(source)).equals(bytes('c'))).toBe(true);
 });
 
+test.each(['slo', 'dlo'] as const)('a %s exposes no denied or internal segment', async (kind) => {
+  const Resource = `arn:aws:s3:::${kind}/denied-1`;
+  const Statement = [{ Effect: 'Deny', Principal: '*', Action: 's3:GetObject', Resource }];
+  const { container } = await service.containers.create({
+    account: accountOf(projects.alpha ?? ''),
+    name: kind,
+    system: { 's3-policy': JSON.stringify({ Version: '2012-10-17', Statement }) },
+  });
+  const findManifest = async (prefix: string) => {
+    const { info } = await put('alpha', kind, `${prefix}-1`);
+    const body = Buffer.from(JSON.stringify([{ name: `/${kind}/${prefix}-1`, bytes: info.size }]));
+    const system = {
+      slo: { 'slo-etag': info.etag, 'slo-size': String(info.size) },
+      dlo: { 'x-object-manifest': `${kind}/${prefix}` },
+    }[kind];
+    await put('alpha', 'secret', kind, { kind, body, system });
+    return (await find('alpha.rob', `swift://secret/${kind}`)) as SourceObject;
+  };
+  const unreadable = /cannot be read|is not readable/;
+  await expect(findManifest('denied')).rejects.toThrow(nothing);
+  const source = await findManifest('allowed');
+  expect((await whole(source)).equals(bytes('a'))).toBe(true);
+  await service.containers.makeInternal(container);
+  await expect(whole(source)).rejects.toThrow(unreadable);
+  await expect(objects.share(source, 'stolen')).rejects.toThrow(unreadable);
+});
+
 test('an object replaced by a manifest with the same ETag after the request is not followed', async () => {
   const ref = { container: await containerOf('alpha', 'lent'), name: 'turncoat' };
   await put('alpha', 'lent', 'turncoat');

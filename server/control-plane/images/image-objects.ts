@@ -8,7 +8,9 @@ import type { Endpoints } from '#membership/endpoints';
 import type { Container, ObjectRef, StoredObject } from '#objects';
 import {
   type AssembleOptions,
+  isInternal,
   isManifest,
+  openSegments,
   publicEtag,
   resolveContent,
   wholeSegments,
@@ -75,6 +77,7 @@ async function findObject(
   } catch (error) {
     if (isFailure(error) && (error.kind === 'missing' || error.kind === 'denied'))
       throw notThere(error);
+    if (isFailure(error) && error.code === 'segment-changed') throw notThere(error);
     throw error;
   }
 }
@@ -92,9 +95,12 @@ async function readable(
   };
   await mayRead(container, object);
   const source = await describeSource({ service: objects, mayRead }, { container, name: object });
+  if (!source.isManifest) return source;
   // Segments are resolved later without the caller, so a manifest needs account-wide access.
-  if (source.isManifest && !(await objects.mayRead(reader, source.account, undefined)))
-    throw notThere();
+  if (!(await objects.mayRead(reader, source.account, undefined))) throw notThere();
+  // A policy can still deny single segments. Opening each one authorizes it.
+  const options = { service: objects, account: source.account, mayRead };
+  for await (const _segment of openSegments(options, await openSource(objects, source)));
   return source;
 }
 
@@ -127,7 +133,7 @@ async function openContainer(
 /** Limits a manifest's segments to its own account, for which the caller was authorized. */
 export function assembleInAccount(service: ObjectStore, account: string): AssembleOptions {
   const mayRead = (container: Container) => {
-    if (container.account !== account) throw notThere();
+    if (container.account !== account || isInternal(container)) throw notThere();
   };
   return { service, account, mayRead };
 }
