@@ -43,12 +43,13 @@ export function backupCalls(
       const {
         access,
         plan,
+        writer = '',
         lossUs = 0,
         inheritedUs = 0,
         damagedFiles = [],
       } = (await records.protection.find()) ?? {};
-      const damage = { damagedFiles, lossUs, inheritedUs };
-      if (access && plan) await records.former.update(() => ({ id: access.id, plan, ...damage }));
+      const kept = { writer, damagedFiles, lossUs, inheritedUs };
+      if (access && plan) await records.former.update(() => ({ id: access.id, plan, ...kept }));
       await records.protection.update(() => undefined);
       job.interrupt();
       for await (const { id } of volumeItems(parts, (await parts.owners()).projects))

@@ -50,6 +50,7 @@ export const needsRepair = ({ damagedFiles, newest, lossUs = 0 }: Protection): b
 const Former = Type.Object({
   id: Type.String(),
   plan: Plan,
+  writer: Type.Optional(Type.String()),
   damagedFiles: Protection.properties.damagedFiles,
   lossUs: Protection.properties.lossUs,
   inheritedUs: Protection.properties.inheritedUs,

@@ -5,7 +5,7 @@ import type { Protection } from './backup-records.ts';
 import type { backupCallTable } from './call-table.ts';
 import { type CloudParts, openRepository } from './cloud-parts.ts';
 import { listBackups } from './repository/manifests.ts';
-import { claimRepository } from './repository/writer.ts';
+import { claimRepository, findWriter } from './repository/writer.ts';
 import { listCancelledBuckets, listRestoringBuckets } from './restoring/source-name.ts';
 import { type Access, defaultPlan, type Plan } from './schemas.ts';
 
@@ -40,21 +40,24 @@ async function claim(parts: CloudParts, access: Access, request: Request): Promi
   await checkRestored(parts, request);
   const present = await records.protection.find();
   const repository = openRepository(parts, access);
-  const isKnown = present?.access.id === access.id;
-  const writer = isKnown ? present.writer : randomHex(repository.random, 16);
+  const former = await records.former.find();
+  const running = present?.access.id === access.id ? present : undefined;
+  const known = running ?? (former?.id === access.id ? former : undefined);
   // The default retention must not prune what an earlier plan was keeping.
   const last = (await listBackups(repository)).findLast(({ manifest }) => manifest)?.manifest;
+  // Whoever has held the target since this record may have found damage.
+  const isHeld = known?.writer !== undefined && known.writer === (await findWriter(repository));
+  const writer = isHeld && running ? running.writer : randomHex(repository.random, 16);
   await claimRepository(repository, writer);
-  const former = await records.former.find();
-  const known = former?.id === access.id ? former : undefined;
   const plan = known?.plan ?? last?.plan ?? present?.plan ?? defaultPlan;
   const { damagedFiles = [], lossUs } = known ?? {};
-  // A change of the target does not update `former`, and another cloud's clock may be ahead.
+  // Another cloud's clock may be ahead.
   const nowUs = parts.objects.internals.context.clock.earliestUs();
-  const inheritedUs =
-    known && !present ? known.inheritedUs : last && Math.min(nowUs, last.summary.startedUs + 1);
+  const inheritedUs = isHeld
+    ? known?.inheritedUs
+    : last && Math.min(nowUs, last.summary.startedUs + 1);
   const damage = { damagedFiles, ...(lossUs && { lossUs }), ...(inheritedUs && { inheritedUs }) };
-  return { access, writer, plan, requests: 0, errors: [], ...damage };
+  return { requests: 0, errors: [], ...running, access, writer, plan, ...damage };
 }
 
 /** The backups of an incomplete cloud would in time displace those that have the rest. */

@@ -44,3 +44,38 @@ test('a cloud that returns to a target sends everything again, once', async () =
   expect((await site.call('backup-verify', { isFull: true })).damage.count).toBe(0);
   expect((await site.backUp()).protection?.newest?.sentBytes).toBeLessThan(50_000);
 });
+
+test.each([false, true])('taking a target back is a takeover too (paused: %s)', async (pauses) => {
+  const site = await protectedSite();
+  await site.put('a', 'first');
+  await site.work();
+  const [first] = await idsOf(site);
+  await site.put('a', 'x'.repeat(50_000));
+  await site.backUp();
+  if (pauses) await site.call('backup-unprotect', {});
+  const heir = openSite({ files: site.files, seed: 3 });
+  await heir.protect();
+  const [pack, bytes] = largestOf(site);
+  bytes.reverse();
+  expect((await heir.call('backup-verify', { isFull: true })).damage.count).toBe(1);
+  bytes.reverse();
+  await site.clock.advance(keepMs + 1);
+  await site.protect();
+  await site.work();
+  site.files.delete(pack);
+  const { damage } = await site.call('backup-verify', { isFull: true });
+  expect([(await idsOf(site))[0], damage.count]).toEqual([first, 0]);
+});
+
+test.each([false, true])(
+  'a target that was kept gets only changes (paused: %s)',
+  async (pauses) => {
+    const site = await protectedSite();
+    await site.put('a', 'x'.repeat(50_000));
+    await site.work();
+    await site.clock.advance(1);
+    if (pauses) await site.call('backup-unprotect', {});
+    await site.protect();
+    expect((await site.work()).protection?.newest?.sentBytes).toBeLessThan(50_000);
+  },
+);

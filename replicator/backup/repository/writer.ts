@@ -7,8 +7,11 @@ const name = 'writer';
 export const claimRepository = (repository: Repository, writer: string): Promise<void> =>
   repository.write(name, Buffer.from(writer));
 
+export const findWriter = async (repository: Repository): Promise<string | undefined> =>
+  (await unlessDamaged(repository.read(name)))?.toString();
+
 export async function checkWriter(repository: Repository, writer: string): Promise<void> {
-  const found = (await unlessDamaged(repository.read(name)))?.toString();
+  const found = await findWriter(repository);
   if (found === writer) return;
   const cause =
     found === undefined
