@@ -5,10 +5,9 @@
 import { isFailure, randomHex, randomUuid } from '#common';
 import type { Manifest, VolumeHead } from '../engine/head/head.ts';
 import { findPin, missingSnapshot, type Pin } from '../engine/points/pin-rows.ts';
-import { findCurrentHead } from './contents/content-row.ts';
 import { putIndex } from './index-rows.ts';
 import { badVolume, type NewContent, newHead, sectorAlignedSize } from './new-volume.ts';
-import { bestEffort, checkReady, requireHead } from './points.ts';
+import { bestEffort } from './points.ts';
 import type { VolumeCreatorParts } from './volume-creator.ts';
 
 /** The ID prefix of the pin that the clones of a read-only volume share. */
@@ -16,7 +15,7 @@ const sealedPin = 'sealed';
 /** The shared pin may be released just before its use, which needs a retry. */
 const sharedPinTries = 20;
 
-interface From {
+export interface From {
   readonly volume: string;
   readonly snapshot?: string;
   readonly atMs?: number;
@@ -36,10 +35,8 @@ export class Cloning {
     this.parts = parts;
   }
 
-  async clone(request: NewContent, from: From): Promise<VolumeHead> {
+  async clone(request: NewContent, source: VolumeHead, from: From): Promise<VolumeHead> {
     const { tables } = this.parts.options;
-    const source = requireHead(await findCurrentHead(tables, from.volume), from.volume);
-    checkReady(source);
     if (source.sealed === true) return await this.ofSealed(request, source);
     if (from.snapshot === undefined)
       return await this.make(request, { source, pin: undefined, atMs: from.atMs });

@@ -13,7 +13,8 @@ import type { RestoreRequest } from './backups/backup-types.ts';
 import { originalSettings, restoreInto, restoreOriginal } from './backups/restore.ts';
 import { unwrapKey } from './backups/stored/backup-key.ts';
 import { keyIdOf, readManifest } from './backups/stored/manifest.ts';
-import { Cloning } from './cloning.ts';
+import { Cloning, type From } from './cloning.ts';
+import { findCurrentHead } from './contents/content-row.ts';
 import { fillVolume } from './fill.ts';
 import { settleIndex } from './index-rows.ts';
 import {
@@ -23,7 +24,7 @@ import {
   newHead,
   sectorAlignedSize,
 } from './new-volume.ts';
-import type { Points } from './points.ts';
+import { checkReady, type Points, requireHead } from './points.ts';
 import type { StoredBytes } from './stored-bytes.ts';
 import type { VolumesOptions } from './volumes.ts';
 
@@ -32,6 +33,7 @@ export interface VolumeCreatorParts {
   readonly engine: Engine;
   readonly points: Points;
   readonly attempts: Attempts;
+  readonly read: (id: string, length: number) => SparseBytes;
   /** Called for a volume whose head still names this gateway after it was closed. */
   readonly onLeft: (id: string) => void;
 }
@@ -54,9 +56,26 @@ export class VolumeCreator {
     const present = await this.attempts.findCompleted(request.id);
     if (present !== undefined) return present;
     const { from } = request;
-    if (from !== undefined && 'volume' in from) return await this.cloning.clone(request, from);
+    if (from !== undefined && 'volume' in from) return await this.createFrom(request, from);
     if (from !== undefined && 'bytes' in from) return await this.createOver(request, from.bytes);
     return await this.createOwn(request, from?.stream);
+  }
+
+  /**
+   * An image is copied if only one side is encrypted. A clone without a key of its own would depend
+   * on the image's, which another project can delete.
+   */
+  private async createFrom(request: NewContent, from: From): Promise<VolumeHead> {
+    const source = requireHead(
+      await findCurrentHead(this.options.tables, from.volume),
+      from.volume,
+    );
+    checkReady(source);
+    const isAlike = (request.encryption === undefined) === (source.encryption === undefined);
+    if (source.sealed !== true || isAlike) return await this.cloning.clone(request, source, from);
+    const { sizeBytes } = source;
+    const read = () => this.parts.read(from.volume, sizeBytes);
+    return await this.createOver(request, { sizeBytes, hold: async () => undefined, read });
   }
 
   /**

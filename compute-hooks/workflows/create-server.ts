@@ -26,7 +26,8 @@ export function createServerWorkflow(core: ComputeCore): Workflow {
     steps: [
       {
         name: 'disks',
-        timeoutMs: 10 * minuteMs,
+        // The image of an encrypted volume is copied.
+        timeoutMs: 60 * minuteMs,
         retriesMax: 3,
         // The request reserves the volumes and ports that it names.
         isBegunByRequest: () => true,

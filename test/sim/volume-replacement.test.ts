@@ -1,5 +1,6 @@
 /** Restore, reimage and retype leave a volume with its old or its new content, after any crash. */
 // @slow
+import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import { Failure, randomUuid, systemRandom } from '#common';
 import { casesOf } from '#common/testing/cases';
@@ -357,6 +358,34 @@ describe('an operation of a release that deleted the old content first', () => {
     await resume(scene, 'retype', { workflow: 'volume.convert', step, input });
     expect(await scene.show()).toMatchObject({ status: 'available', encryption_key_id: toKeyId });
     expect([await scene.read(), await scene.listed()]).toEqual([bytes.present, [volumeId]]);
+    await scene.end();
+  });
+});
+
+describe.each(['__DEFAULT__', 'safe'])('a new or reimaged volume of the type %s', (type) => {
+  it.each([false, true])('needs no key but its own (encrypted image: %s)', async (isEncrypted) => {
+    const scene = await VolumeFixture.start(type);
+    const { volumes, remains, imageId } = scene;
+    remains.keys.add('foreign');
+    const disk = await volumes.create({
+      name: 'uploaded',
+      project: 'images',
+      sealed: true,
+      sizeBytes: 4096,
+      from: { stream: Readable.from([Buffer.alloc(4096, bytes.image)]) },
+      ...(isEncrypted && { encryption: { keyId: 'foreign', cipher: 'aes-256-xts' } as const }),
+    });
+    remains.imageVolumes.set(imageId, disk.id);
+    const wanted = { size: 1, imageRef: imageId, volume_type: type };
+    const { volume } = await scene.ask('POST', '/volumes', { volume: wanted });
+    await replace(scene, 'reimage');
+    remains.keys.delete('foreign');
+    for (const id of [volume.id, scene.volumeId]) {
+      expect(await scene.read(id)).toBe(bytes.image);
+      const { encryption } = await volumes.get(id);
+      expect(encryption?.keyId).toBe((await scene.show(id)).encryption_key_id);
+    }
+    await volumes.delete(disk.id);
     await scene.end();
   });
 });
