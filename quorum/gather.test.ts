@@ -3,6 +3,7 @@ import { Failure } from '#common';
 import {
   gather,
   type HedgedRequest,
+  isQueued,
   type QuorumRequest,
   readOrder,
   sendHedged,
@@ -175,6 +176,36 @@ describe('a hedged read', () => {
     const { enough, answers = [], failures = [], unused = [] } = outcome.value ?? {};
     const lists = [answers, failures, unused].map(devicesOf);
     expect([enough, ...lists, late]).toEqual([true, '34', '0', '567', [1]]);
+  });
+
+  test.each([
+    ['blob', true, '0*'],
+    ['blob', false, '0*1*'],
+    ['row', true, '0*1*'],
+  ] as const)(
+    'of a %s on a busy disk (rotating: %s) first asks %s',
+    async (kind, rotates, sent) => {
+      const calls = new Calls({ devices: 3 });
+      calls.make(0, { isHardDisk: () => rotates, hasAnsweredBlobWithin: () => true });
+      start(calls, { kind, needed: 1, hedgeFloorMs: 200, candidates: calls.all.slice(0, 2) });
+      await calls.clock.advance(8.5 * 200);
+      expect(calls.sent).toBe(sent);
+      await calls.clock.advance(250);
+      expect(calls.sent).toBe('0*1*');
+    },
+  );
+
+  test('waits only for hard disks that answer others, and are not much slower than the best', () => {
+    const isAwaited = (answers: boolean, limitMs: number) => {
+      const disk = { isHardDisk: () => true, hasAnsweredBlobWithin: () => answers };
+      const replica = { ...disk, latency: { blob: { limitMs } } } as unknown as Replica;
+      return isQueued([replica], { limitMs: 10, deferrals: 0 });
+    };
+    expect([isAwaited(true, 30), isAwaited(true, 31), isAwaited(false, 10)]).toEqual([
+      true,
+      false,
+      false,
+    ]);
   });
 
   test('ends when all have failed, or when its patience has', async () => {

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
 import { seedsOf } from '#common/testing/cases';
-import { commonPrefixOf, noDigest } from '#wire';
+import { commonPrefixOf, noDigest, type Row, type ScanPage, type ScanRequest } from '#wire';
 import type { ListRequest } from '../tables.ts';
 import { TestReplicas } from '../testing/world.ts';
+import { comparablePages, firstWrongSkip, narrowed } from './sparse-pages.ts';
 
 const none = Buffer.alloc(0);
 const where = { table: 'objects', partition: 'c' };
@@ -34,6 +35,44 @@ function scene(seed = 1) {
   const scans = () => world.device(0).calls.get('scanRows');
   return { world, write, list, scans };
 }
+
+const sparse = { prefix: '', delimiter: '/', tombstonesMax: 1000 };
+const sparseScan = { limit: 10, sparse } as ScanRequest;
+const answersOf = (...pages: object[]) =>
+  pages.map((page, device) => ({ device, value: page as ScanPage }));
+const omitting = (...counts: number[]) =>
+  answersOf(...counts.map((rows) => ({ omitted: { rows, digest: 'd' } })));
+
+test.each([
+  [
+    [1, 2, 2],
+    [1, 2],
+  ],
+  [
+    [2, 2, 1],
+    [0, 1],
+  ],
+  [[1, 2], [0]],
+])('of pages that omit %j tombstones, those at %j are merged', (counts, devices) => {
+  expect(comparablePages(omitting(...counts)).map(({ device }) => device)).toEqual(devices);
+});
+
+test('each repetition of a scan omits fewer tombstones', () => {
+  const next = (counts: number[], repeats: number, request = sparseScan) =>
+    narrowed(request, omitting(...counts), { majority: 2, repeats }).sparse?.tombstonesMax;
+  expect([0, 1, 2].map((repeats) => next([900, 901], repeats))).toEqual([868, 388, 0]);
+  expect(next([50, 51], 0, { ...sparseScan, limit: 50 })).toBe(0);
+  expect(next([900], 0)).toBeUndefined();
+  expect(next([900, 901], 0, { ...sparseScan, sparse: undefined })).toBeUndefined();
+});
+
+test('a page ends with the first deleted row after which any replica has skipped', () => {
+  const rowsOf = (...names: string[]) =>
+    names.map((name) => ({ sort: name.replace('-', ''), deleted: name.startsWith('-') }) as Row);
+  const merged = rowsOf('-a', '-b/1', 'c/1', '-d/1');
+  const pages = answersOf({ rows: merged }, { rows: rowsOf('a', '-b/1', 'c/1', 'd/1') });
+  expect(firstWrongSkip(sparseScan, pages, merged)).toBe(3);
+});
 
 test.each([0, 300, 999])(
   'a deletion that one replica has stays in effect once it was listed (row %i)',

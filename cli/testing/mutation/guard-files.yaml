@@ -25,6 +25,7 @@
 - subject: quorums
   files:
     - quorum/gather.ts
+    - quorum/rows/sparse-pages.ts
     - quorum/blobs/blob-reader.ts
     - quorum/erasure/erasure-writer.ts
   tests: []
