@@ -4,14 +4,13 @@ import type { BackupJob } from './backup-job.ts';
 import { readBackupStatus } from './backup-status.ts';
 import type { BackupActivity, backupCallTable } from './call-table.ts';
 import { type CloudParts, openRepository } from './cloud-parts.ts';
-import { notProtected, protect } from './protect.ts';
+import { notProtected, protect, releaseVolumes } from './protect.ts';
 import { type BackupChoice, getManifest, listBackups } from './repository/manifests.ts';
 import { restoreNamedBucket, restoreNamedVolume } from './restoring/restore-by-name.ts';
 import { listCancelledBuckets, listRestoringBuckets } from './restoring/source-name.ts';
 import { withVerdict } from './schedule.ts';
 import type { Access } from './schemas.ts';
 import { verifyBackup } from './verify-backup.ts';
-import { volumeItems } from './writing/cloud-items.ts';
 
 export type BackupHandlers = HandlersOf<typeof backupCallTable>;
 
@@ -52,8 +51,7 @@ export function backupCalls(
       if (access && plan) await records.former.update(() => ({ id: access.id, plan, ...kept }));
       await records.protection.update(() => undefined);
       job.interrupt();
-      for await (const { id } of volumeItems(parts, (await parts.owners()).projects))
-        await parts.volumes.release(id);
+      await releaseVolumes(parts);
       return {};
     },
     'backup-run': async () => {

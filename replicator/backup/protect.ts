@@ -8,6 +8,7 @@ import { listBackups } from './repository/manifests.ts';
 import { claimRepository, findWriter } from './repository/writer.ts';
 import { listCancelledBuckets, listRestoringBuckets } from './restoring/source-name.ts';
 import { type Access, defaultPlan, type Plan } from './schemas.ts';
+import { volumeItems } from './writing/cloud-items.ts';
 
 type Request = ArgumentsOf<typeof backupCallTable, 'backup-protect'>;
 
@@ -48,6 +49,7 @@ async function claim(parts: CloudParts, access: Access, request: Request): Promi
   // Whoever has held the target since this record may have found damage.
   const isHeld = known?.writer !== undefined && known.writer === (await findWriter(repository));
   const writer = isHeld && running ? running.writer : randomHex(repository.random, 16);
+  if (running && last && !isHeld) await releaseVolumes(parts);
   await claimRepository(repository, writer);
   const plan = known?.plan ?? last?.plan ?? present?.plan ?? defaultPlan;
   const { damagedFiles = [], lossUs } = known ?? {};
@@ -58,6 +60,12 @@ async function claim(parts: CloudParts, access: Access, request: Request): Promi
     : last && Math.min(nowUs, last.summary.startedUs + 1);
   const damage = { damagedFiles, ...(lossUs && { lossUs }), ...(inheritedUs && { inheritedUs }) };
   return { requests: 0, errors: [], ...running, access, writer, plan, ...damage };
+}
+
+/** The next backup of each volume is then a full one. */
+export async function releaseVolumes(parts: CloudParts): Promise<void> {
+  for await (const { id } of volumeItems(parts, (await parts.owners()).projects))
+    await parts.volumes.release(id);
 }
 
 /** The backups of an incomplete cloud would in time displace those that have the rest. */

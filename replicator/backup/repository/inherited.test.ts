@@ -79,3 +79,17 @@ test.each([false, true])(
     expect((await site.work()).protection?.newest?.sentBytes).toBeLessThan(50_000);
   },
 );
+
+test('volumes are sent in full after the target was taken back, and only then', async () => {
+  const site = await protectedSite();
+  await site.work();
+  const released: string[] = [];
+  const { volumes } = site.parts;
+  volumes.findNext = async (_, after) => (after === '' ? { id: 'data', name: 'data' } : undefined);
+  volumes.release = async (id) => void released.push(id);
+  await site.protect();
+  expect(released).toEqual([]);
+  await openSite({ files: site.files, seed: 3 }).protect();
+  await site.protect();
+  expect(released).toEqual(['data']);
+});
