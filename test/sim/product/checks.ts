@@ -211,7 +211,10 @@ export async function checkDisaster(scene: Scene, users: Users): Promise<void> {
         (one) =>
           one.bucket === bucket && one.key === key && (one.versionId ?? 'null') === versionId,
       );
-      if (isOk(response) && users.contents.writeOf(response.body) === undefined)
+      const isWritten = (body: Buffer) =>
+        users.volumes?.sourceBodies.get(`/${bucket}/${key}`)?.equals(body) ??
+        users.contents.writeOf(body) !== undefined;
+      if (isOk(response) && !isWritten(response.body))
         world.report('data', `${path} has other bytes than were written`);
       if (isOk(response) === isNamed && response.status !== 404)
         world.report(

@@ -31,6 +31,8 @@ interface Point {
 }
 
 export class VolumeUsers {
+  /** By path, what was written to the objects from which volumes were made. */
+  readonly sourceBodies = new Map<string, Buffer>();
   private readonly world: World;
   private readonly operator: Operator;
   private readonly client: ObjectClient;
@@ -141,11 +143,9 @@ export class VolumeUsers {
       stampOf(number, this.world.count('volume writes')),
     ];
     const path = `/${object}`;
-    const response = await this.client.insist({
-      method: 'PUT',
-      path,
-      body: stamped(stamp, 0, sectors),
-    });
+    const body = stamped(stamp, 0, sectors);
+    this.sourceBodies.set(path, body);
+    const response = await this.client.insist({ method: 'PUT', path, body });
     if (!isOk(response)) this.world.report('availability', `PUT ${path}: ${describe(response)}`);
     content.write(0, sectors, {
       stamp,
