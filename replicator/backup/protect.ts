@@ -49,7 +49,7 @@ async function claim(parts: CloudParts, access: Access, request: Request): Promi
   // Whoever has held the target since this record may have found damage.
   const isHeld = known?.writer !== undefined && known.writer === (await findWriter(repository));
   const writer = isHeld && running ? running.writer : randomHex(repository.random, 16);
-  if (running && last && !isHeld) await releaseVolumes(parts);
+  if (present && last && !isHeld) await releaseVolumes(parts);
   await claimRepository(repository, writer);
   const plan = known?.plan ?? last?.plan ?? present?.plan ?? defaultPlan;
   const { damagedFiles = [], lossUs } = known ?? {};

@@ -93,3 +93,18 @@ test('volumes are sent in full after the target was taken back, and only then', 
   await site.protect();
   expect(released).toEqual(['data']);
 });
+
+test('volumes are sent in full also if the cloud named another target in between', async () => {
+  const site = await protectedSite();
+  await site.work();
+  await openSite({ files: site.files, seed: 3 }).protect();
+  const released: string[] = [];
+  const { volumes, openStore } = site.parts;
+  volumes.findNext = async (_, after) => (after === '' ? { id: 'data', name: 'data' } : undefined);
+  volumes.release = async (id) => void released.push(id);
+  Object.assign(site.parts, { openStore: () => memoryFiles(new Map()) });
+  await site.protect({ repository: { ...testAccess, id: 'other' } });
+  Object.assign(site.parts, { openStore });
+  await site.protect();
+  expect(released).toEqual(['data']);
+});
