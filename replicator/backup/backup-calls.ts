@@ -44,10 +44,10 @@ export function backupCalls(
         plan,
         writer = '',
         lossUs = 0,
-        inheritedUs = 0,
+        inherited = '',
         damagedFiles = [],
       } = (await records.protection.find()) ?? {};
-      const kept = { writer, damagedFiles, lossUs, inheritedUs };
+      const kept = { writer, damagedFiles, lossUs, inherited };
       if (access && plan) await records.former.update(() => ({ id: access.id, plan, ...kept }));
       await records.protection.update(() => undefined);
       job.interrupt();

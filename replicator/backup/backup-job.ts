@@ -146,8 +146,7 @@ async function* runTask(parts: CloudParts, task: Task, run: TaskRun): Steps {
 }
 
 async function* pruneAll(parts: CloudParts, run: TaskRun): Steps {
-  const { repository, signal, inheritedUs = 0 } = run;
-  const lossUs = Math.max(run.lossUs ?? 0, inheritedUs - 1);
+  const { repository, signal, lossUs, inherited } = run;
   const { clock, log } = parts.objects.internals.context;
   let damage: Verdict | undefined;
   async function* isSound(id: string) {
@@ -161,7 +160,7 @@ async function* pruneAll(parts: CloudParts, run: TaskRun): Steps {
   }
   if (!run.isRead && (await listRestoringBuckets(parts)).length === 0) {
     const keptSinceUs = clock.earliestUs() - run.plan.keepMs * 1000;
-    const oldest = yield* prune(repository, { keptSinceUs, lossUs, isSound });
+    const oldest = yield* prune(repository, { keptSinceUs, lossUs, inherited, isSound });
     const volumes = repository.volumeStore();
     // A new writer's running backup of a volume that this cloud lacks would look abandoned.
     const remove = (name: string) =>

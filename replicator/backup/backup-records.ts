@@ -29,8 +29,8 @@ const Protection = Type.Object({
   damagedFiles: Type.Union([Type.Array(Type.String()), Type.Literal('all')]),
   /** When backups were last found to be damaged or gone. A later backup does not repair them. */
   lossUs: Type.Optional(Type.Number()),
-  /** Backups that began before this may have damage whose record is lost or in another cloud. */
-  inheritedUs: Type.Optional(Type.Number()),
+  /** Backups up to this generation may have damage whose record is lost or in another cloud. */
+  inherited: Type.Optional(Type.String()),
   errors: Type.Array(
     Type.Object({
       task: Type.Enum(tasks),
@@ -53,7 +53,7 @@ const Former = Type.Object({
   writer: Type.Optional(Type.String()),
   damagedFiles: Protection.properties.damagedFiles,
   lossUs: Protection.properties.lossUs,
-  inheritedUs: Protection.properties.inheritedUs,
+  inherited: Protection.properties.inherited,
 });
 
 /** The restore of a whole cloud. */

@@ -32,6 +32,20 @@ test.each([false, true])('an inherited backup displaces no other (paused: %s)', 
   expect((await idsOf(heir)).map((id) => Number.parseInt(id, 10))).toEqual([3, 4]);
 });
 
+test("a backup that is dated in the new cloud's future is inherited too", async () => {
+  const site = await protectedSite();
+  await site.put('a', 'first');
+  await site.work();
+  const [first] = await idsOf(site);
+  await site.clock.advance(1000);
+  await site.backUp();
+  const heir = openSite({ files: site.files, seed: 3 });
+  await heir.protect();
+  await heir.clock.advance(keepMs + 2000);
+  await heir.work();
+  expect((await idsOf(heir))[0]).toBe(first);
+});
+
 test('a cloud that returns to a target sends everything again, once', async () => {
   const { site, pack } = await withKnownDamage();
   const { openStore } = site.parts;

@@ -23,6 +23,8 @@ interface PruneRequest {
   readonly keptSinceUs: number;
   /** Backups that had started by then may be damaged, even if a sample does not show it. */
   readonly lossUs: number | undefined;
+  /** So may those up to this generation. */
+  readonly inherited?: string | undefined;
   isSound(id: string): AsyncGenerator<Proof, boolean>;
 }
 
@@ -31,11 +33,12 @@ const inFlightMax = 8;
 /** Yields between steps. Returns the oldest generation that is left, if any was due. */
 export async function* prune(
   repository: Repository,
-  { keptSinceUs, lossUs = 0, isSound }: PruneRequest,
+  { keptSinceUs, lossUs = 0, inherited = '', isSound }: PruneRequest,
 ): AsyncGenerator<Proof | undefined, string | undefined> {
   const { store } = repository;
   const all = await listBackups(repository);
-  const isBase = ({ manifest }: ListedBackup) =>
+  const isBase = ({ id, manifest }: ListedBackup) =>
+    generationOf(id) > inherited &&
     manifest?.summary.failures.count === 0 &&
     manifest.summary.startedUs > lossUs &&
     manifest.summary.finishedUs < keptSinceUs;

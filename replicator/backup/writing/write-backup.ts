@@ -14,7 +14,12 @@ import type { Keyed } from '../repository/entries.ts';
 import { writeIndexFile } from '../repository/index-files.ts';
 import { IndexNode, IndexReader } from '../repository/index-reader.ts';
 import { listBackupIds, Manifest, manifestPath, readManifest } from '../repository/manifests.ts';
-import { generationAfter, type Repository, unlessDamaged } from '../repository/repository.ts';
+import {
+  generationAfter,
+  generationOf,
+  type Repository,
+  unlessDamaged,
+} from '../repository/repository.ts';
 import { addFinding, type BackupSummary, noFindings, type Plan } from '../schemas.ts';
 import { type Batch, batchBytesMax, batchesOf } from './batches.ts';
 import { BodyWriter } from './body-writer.ts';
@@ -31,8 +36,8 @@ export interface BackupRun {
   readonly writer: string;
   /** They are not shared with the parent. */
   readonly damagedFiles: readonly string[] | 'all';
-  /** Nothing is shared with a parent that began before this. */
-  readonly inheritedUs?: number;
+  /** Nothing is shared with a parent of this generation or an earlier one. */
+  readonly inherited?: string;
   /** Fails if this cloud may no longer write. */
   checkWriter(): Promise<void>;
 }
@@ -105,12 +110,11 @@ export async function* writeBackup(
 }
 
 async function findParent(
-  { repository, damagedFiles, inheritedUs = 0 }: BackupRun,
+  { repository, damagedFiles, inherited = '' }: BackupRun,
   newest: string | undefined,
 ): Promise<Manifest | undefined> {
   if (newest === undefined || damagedFiles === 'all') return undefined;
-  const manifest = await readManifest(repository, newest);
-  return manifest.summary.startedUs < inheritedUs ? undefined : manifest;
+  return generationOf(newest) > inherited ? await readManifest(repository, newest) : undefined;
 }
 
 async function startDraft(
