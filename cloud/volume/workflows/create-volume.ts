@@ -49,7 +49,7 @@ const source = Type.Union([
 const input = Type.Object({ volumeId: Type.String(), source });
 export type CreateInput = Static<typeof input>;
 
-// A restore transfers a whole disk. The other sources take constant time.
+// A restore transfers a whole disk, and so may the copy of an image or an object.
 export const transferTimeoutMs = 24 * 3_600_000;
 
 type Report = (done: number, total: number, unit?: string) => void;
