@@ -82,6 +82,11 @@ export function backupCalls(
           await records.protection.update((present) =>
             present?.access.id === opened.access.id ? withVerdict(present, value, clock) : present,
           );
+          // Protecting this target again then counts as a takeover.
+          if (value.proof.damage.count > 0)
+            await records.former.update((former) =>
+              former?.id === opened.access.id ? { ...former, writer: '' } : former,
+            );
           return value.proof;
         }
       }),

@@ -4,7 +4,7 @@ import type { ArgumentsOf } from '#wire/operator/call-table';
 import type { Protection } from './backup-records.ts';
 import type { backupCallTable } from './call-table.ts';
 import { type CloudParts, openRepository } from './cloud-parts.ts';
-import { listBackups } from './repository/manifests.ts';
+import { listBackupIds, listBackups } from './repository/manifests.ts';
 import { generationOf } from './repository/repository.ts';
 import { claimRepository, findWriter } from './repository/writer.ts';
 import { listCancelledBuckets, listRestoringBuckets } from './restoring/source-name.ts';
@@ -45,9 +45,8 @@ async function claim(parts: CloudParts, access: Access, request: Request): Promi
   const former = await records.former.find();
   const running = present?.access.id === access.id ? present : undefined;
   const known = running ?? (former?.id === access.id ? former : undefined);
-  const backups = await listBackups(repository);
   // The default retention must not prune what an earlier plan was keeping.
-  const last = backups.findLast(({ manifest }) => manifest)?.manifest;
+  const last = (await listBackups(repository)).findLast(({ manifest }) => manifest)?.manifest;
   // Whoever has held the target since this record may have found damage.
   const isHeld = known?.writer !== undefined && known.writer === (await findWriter(repository));
   const writer = isHeld && running ? running.writer : randomHex(repository.random, 16);
@@ -55,7 +54,10 @@ async function claim(parts: CloudParts, access: Access, request: Request): Promi
   await claimRepository(repository, writer);
   const plan = known?.plan ?? last?.plan ?? present?.plan ?? defaultPlan;
   const { damagedFiles = [], lossUs } = known ?? {};
-  const inherited = isHeld ? known?.inherited : generationOf(backups.at(-1)?.id ?? '');
+  // The previous writer may have ended a backup just before the claim.
+  const inherited = isHeld
+    ? known?.inherited
+    : generationOf((await listBackupIds(repository)).at(-1) ?? '');
   const damage = { damagedFiles, ...(lossUs && { lossUs }), ...(inherited && { inherited }) };
   return { requests: 0, errors: [], ...running, access, writer, plan, ...damage };
 }

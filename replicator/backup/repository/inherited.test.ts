@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { memoryFiles, testAccess } from '../testing/memory-files.ts';
 import { idsOf, keepMs, largestOf, openSite, protectedSite, restored } from '../testing/site.ts';
+import { manifestPath } from './manifests.ts';
 
 /** The second backup was found damaged, and every later sample misses that. */
 async function withKnownDamage() {
@@ -44,6 +45,40 @@ test("a backup that is dated in the new cloud's future is inherited too", async 
   await heir.clock.advance(keepMs + 2000);
   await heir.work();
   expect((await idsOf(heir))[0]).toBe(first);
+});
+
+test('damage that is found while the protection is off is not shared afterwards', async () => {
+  const site = await protectedSite();
+  await site.put('a', 'x'.repeat(50_000));
+  await site.work();
+  await site.call('backup-unprotect', {});
+  const [pack, bytes] = largestOf(site);
+  bytes.reverse();
+  await site.call('backup-verify', { isFull: true, repository: testAccess });
+  bytes.reverse();
+  await site.protect();
+  await site.work();
+  site.files.delete(pack);
+  expect((await site.call('backup-verify', { isFull: true })).damage.count).toBe(0);
+});
+
+test('if the backup that repaired damage vanishes, the next has new files and a new number', async () => {
+  const { site, pack } = await withKnownDamage();
+  await site.backUp();
+  site.files.delete(manifestPath((await idsOf(site)).at(-1) ?? ''));
+  await site.backUp();
+  site.files.delete(pack);
+  expect((await site.call('backup-verify', { isFull: true })).damage.count).toBe(0);
+  expect((await idsOf(site)).map((id) => Number.parseInt(id, 10))).toEqual([1, 2, 4]);
+});
+
+test('new backups are numbered after the inherited ones, also if those are gone', async () => {
+  const { site } = await withKnownDamage();
+  const heir = openSite({ files: site.files, seed: 3 });
+  await heir.protect();
+  for (const id of await idsOf(site)) site.files.delete(manifestPath(id));
+  await heir.work();
+  expect((await idsOf(heir)).map((id) => Number.parseInt(id, 10))).toEqual([3]);
 });
 
 test('a cloud that returns to a target sends everything again, once', async () => {

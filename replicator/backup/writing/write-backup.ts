@@ -38,6 +38,8 @@ export interface BackupRun {
   readonly damagedFiles: readonly string[] | 'all';
   /** Nothing is shared with a parent of this generation or an earlier one. */
   readonly inherited?: string;
+  /** The last backup that this cloud has recorded. */
+  readonly newest?: Pick<BackupSummary, 'id'>;
   /** Fails if this cloud may no longer write. */
   checkWriter(): Promise<void>;
 }
@@ -66,8 +68,10 @@ export async function* writeBackup(
   const { clock, log } = parts.objects.internals.context;
   const onDamage = (err: Failure) => log.warn({ err }, 'a damaged part of a backup is sent again');
   const newest = (await listBackupIds(repository)).at(-1);
-  const generation = generationAfter(newest);
-  const premises = JSON.stringify([run.writer, newest, plan.excluded, damagedFiles]);
+  // The files of a vanished backup may remain, damaged, so its generation is not used again.
+  const used = [newest, run.newest?.id, run.inherited].map((id = '') => generationOf(id));
+  const generation = generationAfter(used.sort().at(-1));
+  const premises = JSON.stringify([run.writer, newest, generation, plan.excluded, damagedFiles]);
   const saved = await unlessDamaged(repository.readJson(draftName, draftFile));
   const draft =
     saved?.premises === premises
@@ -110,10 +114,12 @@ export async function* writeBackup(
 }
 
 async function findParent(
-  { repository, damagedFiles, inherited = '' }: BackupRun,
+  { repository, damagedFiles, inherited = '', newest: recorded }: BackupRun,
   newest: string | undefined,
 ): Promise<Manifest | undefined> {
   if (newest === undefined || damagedFiles === 'all') return undefined;
+  // The vanished backup may have repaired this one's damage.
+  if (generationOf(newest) < generationOf(recorded?.id ?? '')) return undefined;
   return generationOf(newest) > inherited ? await readManifest(repository, newest) : undefined;
 }
 
