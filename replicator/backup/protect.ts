@@ -47,7 +47,7 @@ async function claim(parts: CloudParts, access: Access, request: Request): Promi
   const known = running ?? (former?.id === access.id ? former : undefined);
   // The default retention must not prune what an earlier plan was keeping.
   const last = (await listBackups(repository)).findLast(({ manifest }) => manifest)?.manifest;
-  // Whoever has held the target since this record may have found damage.
+  // Another cloud that has held the target since then may have found damage.
   const isHeld = known?.writer !== undefined && known.writer === (await findWriter(repository));
   const writer = isHeld && running ? running.writer : randomHex(repository.random, 16);
   if (present && last && !isHeld) await releaseVolumes(parts);
