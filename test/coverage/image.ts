@@ -40,7 +40,7 @@ export const imageOperations: readonly ImageOperation[] = [
     operation: 'PUT /v2/images/:image_id/file',
     parameters: 'X-Image-Meta-Store, Content-Length or chunked',
     state: 'works',
-    note: 'signatures are not verified, so an image with `img_signature` is refused (400)',
+    note: 'signatures are not verified, so an image with `img_signature` is refused (400), also by imports',
   },
   { operation: 'PUT /v2/images/:image_id/stage', state: 'works' },
   {
