@@ -66,9 +66,10 @@ export function expectStatus(response: S3Response, expected: readonly number[]):
   // The message of a 403 names the operator's account, and users see this error.
   const detail = status === 403 ? undefined : s3ErrorField(response, 'Message');
   const reason = [s3Code ?? `HTTP ${status}`, detail].filter(Boolean).join(': ');
-  const remedy = isTransientS3(response)
-    ? 'Try again later'
-    : (remedies[s3Code ?? ''] ?? 'Check the endpoint, region, bucket and keys');
+  const usual = isTransientS3(response) ? 'Try again later' : remedies[s3Code ?? ''];
+  const remedy = /(QuotaExceeded|StorageFull)$/.test(s3Code ?? '')
+    ? 'Enlarge the target, or back up to another place'
+    : (usual ?? 'Check the endpoint, region, bucket and keys');
   const region = headers['x-amz-bucket-region']?.toString();
   throw new Failure(
     isTransientS3(response) ? 'unreachable' : 'denied',

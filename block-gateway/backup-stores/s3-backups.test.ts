@@ -5,6 +5,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { seededRandom, systemClock } from '#common';
 import type { BackupBucket } from '#common/http/s3-targets';
 import { withCode } from '#common/testing/failures';
+import { expectStatus } from './backup-requests.ts';
 import { s3Backups } from './s3-backups.ts';
 
 const withoutPauses = { clock: { ...systemClock, sleep: async () => {} }, random: seededRandom(1) };
@@ -91,4 +92,13 @@ it('lists all pages below its root, and refuses a listing that is cut short', as
     listings = [short];
     await expect(list()).rejects.toThrow(withCode('backup-target-refused'));
   }
+});
+
+it.each([
+  [403, 'QuotaExceeded'],
+  [507, 'XMinioStorageFull'],
+])('names the remedy for a full target: %i %s', (status, code) => {
+  const request = { method: 'PUT', path: '/a' } as const;
+  const body = Buffer.from(`<Error><Code>${code}</Code></Error>`);
+  expect(() => expectStatus({ request, status, headers: {}, body }, [200])).toThrow('Enlarge');
 });
