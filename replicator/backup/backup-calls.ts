@@ -8,7 +8,7 @@ import { notProtected, protect, releaseVolumes } from './protect.ts';
 import { type BackupChoice, getManifest, listBackups } from './repository/manifests.ts';
 import { restoreNamedBucket, restoreNamedVolume } from './restoring/restore-by-name.ts';
 import { listCancelledBuckets, listRestoringBuckets } from './restoring/source-name.ts';
-import { withVerdict } from './schedule.ts';
+import { withProof } from './schedule.ts';
 import type { Access } from './schemas.ts';
 import { verifyBackup } from './verify-backup.ts';
 
@@ -20,7 +20,7 @@ export function backupCalls(
   signal: AbortSignal,
 ): BackupHandlers {
   const { records } = parts;
-  const { clock } = parts.objects.internals.context;
+  const { context } = parts.objects.internals;
   const status = () => activityOf(parts, job);
   const open = async (given?: Access) => {
     const access = given ?? (await records.protection.find())?.access;
@@ -39,16 +39,9 @@ export function backupCalls(
       return await status();
     },
     'backup-unprotect': async () => {
-      const {
-        access,
-        plan,
-        writer = '',
-        lossUs = 0,
-        inherited = '',
-        damagedFiles = [],
-      } = (await records.protection.find()) ?? {};
-      const kept = { writer, damagedFiles, lossUs, inherited };
-      if (access && plan) await records.former.update(() => ({ id: access.id, plan, ...kept }));
+      const { access, plan, writer = '', lossUs = 0 } = (await records.protection.find()) ?? {};
+      if (access && plan)
+        await records.former.update(() => ({ id: access.id, plan, writer, lossUs }));
       await records.protection.update(() => undefined);
       job.interrupt();
       await releaseVolumes(parts);
@@ -67,10 +60,10 @@ export function backupCalls(
     },
     'backup-verify': ({ isFull = false, ...choice }, report) =>
       job.whileReading(async () => {
-        const opened = await open(choice.repository);
+        const own = choice.repository ? undefined : await records.protection.find();
+        const opened = await open(choice.repository ?? own?.access);
         // If the newest backup has vanished, that is damage, and no older one takes its place.
-        const isNewest = (choice.repository ?? choice.id ?? choice.atMs) === undefined;
-        const newest = isNewest ? (await records.protection.find())?.newest : undefined;
+        const newest = (choice.id ?? choice.atMs) === undefined ? own?.newest : undefined;
         const { id } = newest ?? (await getManifest(opened.repository, choice)).summary;
         const steps = verifyBackup(parts, { ...opened, id, isFull });
         for (;;) {
@@ -79,15 +72,14 @@ export function backupCalls(
             report({ what: 'read', done: value.readBytes, total: 0, unit: 'bytes' });
             continue;
           }
-          await records.protection.update((present) =>
-            present?.access.id === opened.access.id ? withVerdict(present, value, clock) : present,
-          );
-          // Protecting this target again then counts as a takeover.
-          if (value.proof.damage.count > 0)
-            await records.former.update((former) =>
-              former?.id === opened.access.id ? { ...former, writer: '' } : former,
-            );
-          return value.proof;
+          await records.protection.update((present) => {
+            if (present?.access.id !== opened.access.id) return present;
+            const next = withProof(present, value, context);
+            // Damage that this or any other verification found meanwhile has ended the epoch.
+            const isSound = isFull && next.epoch.id === own?.epoch.id;
+            return isSound ? { ...next, epoch: { ...next.epoch, verified: id } } : next;
+          });
+          return value;
         }
       }),
     'backup-restore-bucket': (request) =>

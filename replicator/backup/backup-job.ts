@@ -1,6 +1,6 @@
 /** Runs the backup, verification or pruning that is due, one step at a time. */
 import { messageOf, type RoundProgress, type StepOutcome } from '#common';
-import type { Protection, Task } from './backup-records.ts';
+import { needsRepair, type Protection, type Task } from './backup-records.ts';
 import { type CloudParts, openRepository } from './cloud-parts.ts';
 import { ensureKeyFiles } from './repository/key-file.ts';
 import { manifestPath } from './repository/manifests.ts';
@@ -8,9 +8,9 @@ import { prune } from './repository/prune.ts';
 import type { Repository } from './repository/repository.ts';
 import { checkWriter } from './repository/writer.ts';
 import { listRestoringBuckets } from './restoring/source-name.ts';
-import { dueTask, withBackup, withOutcome, withVerdict } from './schedule.ts';
+import { dueTask, withLoss, withOutcome, withProof } from './schedule.ts';
 import type { BackupSummary, Proof } from './schemas.ts';
-import { type Verdict, verifyBackup } from './verify-backup.ts';
+import { verifyBackup } from './verify-backup.ts';
 import { writeBackup } from './writing/write-backup.ts';
 
 type Change = (protection: Protection) => Protection;
@@ -119,48 +119,41 @@ const termsOf = (protection: Protection | undefined): string =>
 
 async function* runTask(parts: CloudParts, task: Task, run: TaskRun): Steps {
   const { repository, signal } = run;
-  const { clock } = parts.objects.internals.context;
-  const check = () => checkWriter(repository, run.writer);
-  await check();
+  const { context } = parts.objects.internals;
+  await checkWriter(repository, run.writer);
   if (task === 'backup') {
     await ensureKeyFiles(repository.store, run.access);
     const isGone = run.newest && !(await repository.store.has(manifestPath(run.newest.id)));
-    const summary = yield* writeBackup(parts, {
-      ...run,
-      request: run.requests,
-      checkWriter: check,
-    });
-    return (present) =>
-      withBackup(
-        { ...present, ...(isGone && { lossUs: summary.startedUs }) },
-        summary,
-        run.damagedFiles,
-      );
+    // The backup stays due, and starts again in the new epoch.
+    if (isGone && !needsRepair(run)) return (present) => withLoss(present, context);
+    const newest = yield* writeBackup(parts, run);
+    return ({ prunedUs: _, ...present }) => ({ ...present, newest });
   }
   if (task === 'verify') {
     const id = run.newest?.id ?? '';
-    const verdict = yield* verifyBackup(parts, { repository, signal, id, isFull: false });
-    return (present) => withVerdict(present, verdict, clock);
+    const proof = yield* verifyBackup(parts, { repository, signal, id, isFull: false });
+    return (present) => withProof(present, proof, context);
   }
   return yield* pruneAll(parts, run);
 }
 
 async function* pruneAll(parts: CloudParts, run: TaskRun): Steps {
-  const { repository, signal, lossUs, inherited } = run;
-  const { clock, log } = parts.objects.internals.context;
-  let damage: Verdict | undefined;
+  const { repository, signal, epoch } = run;
+  const { clock, log, random } = parts.objects.internals.context;
+  let damage: Proof | undefined;
   async function* isSound(id: string) {
-    const verdict = yield* verifyBackup(parts, { repository, signal, id, isFull: false });
-    // Marking and verifying can take hours, and a new writer may have a longer retention.
+    const proof = yield* verifyBackup(parts, { repository, signal, id, isFull: false });
+    // Marking and verifying can take hours, in which the writer or the epoch may change.
     await checkWriter(repository, run.writer);
-    if (verdict.proof.damage.count === 0) return true;
-    log.warn({ id, damage: verdict.proof.damage }, 'a backup is damaged, so none is pruned');
-    damage = verdict;
+    if (proof.damage.count === 0)
+      return (await parts.records.protection.find())?.epoch.id === epoch.id;
+    log.warn({ id, damage: proof.damage }, 'a backup is damaged, so none is pruned');
+    damage = proof;
     return false;
   }
   if (!run.isRead && (await listRestoringBuckets(parts)).length === 0) {
     const keptSinceUs = clock.earliestUs() - run.plan.keepMs * 1000;
-    const oldest = yield* prune(repository, { keptSinceUs, lossUs, inherited, isSound });
+    const oldest = yield* prune(repository, { keptSinceUs, epoch, isSound });
     const volumes = repository.volumeStore();
     // A new writer's running backup of a volume that this cloud lacks would look abandoned.
     const remove = (name: string) =>
@@ -169,7 +162,7 @@ async function* pruneAll(parts: CloudParts, run: TaskRun): Steps {
     if (oldest !== undefined) await parts.volumes.prune({ store, signal }, oldest);
   }
   return (present) => ({
-    ...(damage ? withVerdict(present, damage, clock) : present),
+    ...(damage ? withProof(present, damage, { clock, random }) : present),
     prunedUs: clock.latestUs(),
   });
 }

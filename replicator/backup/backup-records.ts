@@ -18,6 +18,13 @@ const Protection = Type.Object({
   plan: Plan,
   /** Random. The repository names the one cloud that may write to it. */
   writer: Type.String(),
+  /** Replaced whenever damage is found, or could have been found without being recorded here. */
+  epoch: Type.Object({
+    /** Random. */
+    id: Type.String(),
+    /** The last backup that was read in full within this epoch, and was sound. */
+    verified: Type.Optional(Type.String()),
+  }),
   /** How many backups have been asked for besides the schedule. */
   requests: Type.Number(),
   newest: Type.Optional(BackupSummary),
@@ -26,11 +33,8 @@ const Protection = Type.Object({
   /** When the last one without damage began. */
   provenUs: Type.Optional(Type.Number()),
   prunedUs: Type.Optional(Type.Number()),
-  damagedFiles: Type.Union([Type.Array(Type.String()), Type.Literal('all')]),
-  /** When backups were last found to be damaged or gone. A later backup does not repair them. */
+  /** When backups were last found to be damaged or gone. Sharing and pruning do not use it. */
   lossUs: Type.Optional(Type.Number()),
-  /** Backups up to this generation may have damage whose record is lost or in another cloud. */
-  inherited: Type.Optional(Type.String()),
   errors: Type.Array(
     Type.Object({
       task: Type.Enum(tasks),
@@ -42,18 +46,16 @@ const Protection = Type.Object({
 });
 export type Protection = Static<typeof Protection>;
 
-/** The newest backup may share damaged data. That of volumes is not in `damagedFiles`. */
-export const needsRepair = ({ damagedFiles, newest, lossUs = 0 }: Protection): boolean =>
-  damagedFiles.length > 0 || (newest !== undefined && newest.startedUs < lossUs);
+/** The newest backup may share damaged data. */
+export const needsRepair = ({ epoch, newest, lossUs = 0 }: Protection): boolean =>
+  newest !== undefined && newest.epoch !== epoch.id && newest.startedUs <= lossUs;
 
 /** What outlasts `backup unprotect`. */
 const Former = Type.Object({
   id: Type.String(),
   plan: Plan,
-  writer: Type.Optional(Type.String()),
-  damagedFiles: Protection.properties.damagedFiles,
-  lossUs: Protection.properties.lossUs,
-  inherited: Protection.properties.inherited,
+  writer: Type.String(),
+  lossUs: Type.Number(),
 });
 
 /** The restore of a whole cloud. */

@@ -12,7 +12,7 @@ import type { Findings } from './schemas.ts';
 interface Stored {
   /** Absent unless the cloud is protected. */
   readonly protection?:
-    | (Omit<Protection, 'access' | 'writer' | 'damagedFiles'> & {
+    | (Omit<Protection, 'access' | 'writer' | 'epoch'> & {
         readonly needsRepair: boolean;
         readonly place: string;
         readonly endpoint: string;
@@ -34,6 +34,8 @@ const taskNames = {
   verify: 'the verification of the backup',
   prune: 'the pruning of old backups',
 };
+const fullTargetRemedy =
+  'if the target is full, shorten the retention to the age of a complete, sound backup. For 7 days, run `pileus backup verify --all --at -7d` and then `pileus backup protect --keep 7d`. Without such a backup, enlarge the target or protect the cloud at another place';
 const lateUsMin = 3_600_000_000;
 
 export async function readBackupStatus(
@@ -47,7 +49,7 @@ export async function readBackupStatus(
 async function readStored(records: BackupRecords): Promise<Stored> {
   const found = await records.protection.find();
   if (found === undefined) return { restore: await records.restore.find() };
-  const { access, writer: _, damagedFiles: _files, ...rest } = found;
+  const { access, writer: _, epoch: _epoch, ...rest } = found;
   return {
     protection: {
       ...rest,
@@ -87,12 +89,13 @@ function problemsOf({ protection, restore }: Stored, clock: Clock): string[] {
 }
 
 function notesOf({ protection, restore }: Stored, clock: Clock): string[] {
-  const { lossUs, plan, newest } = protection ?? {};
+  const { lossUs, plan, newest, errors } = protection ?? {};
   const labels = plan?.excluded.map(({ label }) => label) ?? [];
   return [
+    ...(newest && errors?.some(({ task }) => task === 'backup') ? [fullTargetRemedy] : []),
     ...(lossUs && plan && isRecent(clock, lossUs, plan.keepMs * 1000)
       ? [
-          `backups from before ${new Date(lossUs / 1000).toISOString()} were found damaged or gone. Verify one before you rely on it. None is pruned until a later one is older than --keep`,
+          `backups from before ${new Date(lossUs / 1000).toISOString()} were found damaged or gone. Verify one before you rely on it. None is pruned until a later or fully verified one is older than --keep`,
         ]
       : []),
     ...(newest?.failures.count

@@ -15,6 +15,13 @@ export interface VolumeWork {
   readonly signal: AbortSignal;
 }
 
+interface VolumeRequest {
+  readonly id: string;
+  readonly backupId: string;
+  /** Unless it is set, a backup that shares data is read in full, and fails if it is damaged. */
+  readonly isTrusted?: boolean;
+}
+
 export interface CloudVolumes {
   /** The project's first volume after this ID, including the disks of servers and images. */
   findNext(
@@ -22,10 +29,7 @@ export interface CloudVolumes {
     afterId: string,
   ): Promise<{ readonly id: string; readonly name: string } | undefined>;
   /** Can be repeated. Undefined if the volume has been deleted. */
-  backUp(
-    work: VolumeWork,
-    request: { readonly id: string; readonly backupId: string },
-  ): Promise<BackedUpVolume | undefined>;
+  backUp(work: VolumeWork, request: VolumeRequest): Promise<BackedUpVolume | undefined>;
   /** Reads all of it or a sample, and returns the number of bytes. The next backup repairs it. */
   verify(work: VolumeWork, volume: BackedUpVolume, isFull: boolean): Promise<number>;
   /** Deletes what only backups with a lower ID need. */

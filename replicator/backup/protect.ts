@@ -1,13 +1,13 @@
 /** Starts the protection of a cloud, or changes it. What the request omits stays as it is. */
-import { Failure, randomHex } from '#common';
+import { Failure } from '#common';
 import type { ArgumentsOf } from '#wire/operator/call-table';
 import type { Protection } from './backup-records.ts';
 import type { backupCallTable } from './call-table.ts';
 import { type CloudParts, openRepository } from './cloud-parts.ts';
-import { listBackupIds, listBackups } from './repository/manifests.ts';
-import { generationOf } from './repository/repository.ts';
-import { claimRepository, findWriter } from './repository/writer.ts';
+import { listBackups } from './repository/manifests.ts';
+import { claimRepository } from './repository/writer.ts';
 import { listCancelledBuckets, listRestoringBuckets } from './restoring/source-name.ts';
+import { newEpoch } from './schedule.ts';
 import { type Access, defaultPlan, type Plan } from './schemas.ts';
 import { volumeItems } from './writing/cloud-items.ts';
 
@@ -24,6 +24,7 @@ export async function protect(parts: CloudParts, request: Request): Promise<void
   const { records } = parts;
   const claimed = request.repository && (await claim(parts, request.repository, request));
   await records.protection.update((present) => {
+    // The epoch goes on only if this cloud has protected the target and held it throughout.
     const isSame = claimed === undefined || claimed.writer === present?.writer;
     const found = isSame ? present : claimed;
     if (found === undefined) throw notProtected();
@@ -47,19 +48,14 @@ async function claim(parts: CloudParts, access: Access, request: Request): Promi
   const known = running ?? (former?.id === access.id ? former : undefined);
   // The default retention must not prune what an earlier plan was keeping.
   const last = (await listBackups(repository)).findLast(({ manifest }) => manifest)?.manifest;
-  // Another cloud that has held the target since then may have found damage.
-  const isHeld = known?.writer !== undefined && known.writer === (await findWriter(repository));
-  const writer = isHeld && running ? running.writer : randomHex(repository.random, 16);
-  if (present && last && !isHeld) await releaseVolumes(parts);
-  await claimRepository(repository, writer);
   const plan = known?.plan ?? last?.plan ?? present?.plan ?? defaultPlan;
-  const { damagedFiles = [], lossUs } = known ?? {};
-  // The previous writer may have ended a backup just before the claim.
-  const inherited = isHeld
-    ? known?.inherited
-    : generationOf((await listBackupIds(repository)).at(-1) ?? '');
-  const damage = { damagedFiles, ...(lossUs && { lossUs }), ...(inherited && { inherited }) };
-  return { requests: 0, errors: [], ...running, access, writer, plan, ...damage };
+  const writer = await claimRepository(repository, known?.writer);
+  const found = {
+    ...(last && { newest: last.summary }),
+    ...(known?.lossUs && { lossUs: known.lossUs }),
+  };
+  const [requests, epoch] = [last?.summary.request ?? 0, newEpoch(repository.random)];
+  return { requests, errors: [], ...found, ...running, access, writer, plan, epoch };
 }
 
 /** The next backup of each volume is then a full one. */

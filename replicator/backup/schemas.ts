@@ -45,6 +45,8 @@ export function addFinding(findings: Findings, text: string): void {
 
 export const BackupSummary = Type.Object({
   id: Type.String(),
+  /** The ID of the epoch in which it began. */
+  epoch: Type.String(),
   startedUs: Type.Number(),
   finishedUs: Type.Number(),
   /** The number of the last request for a backup before its start. */

@@ -5,7 +5,7 @@
 import { type Failure, inParallel, isFailure } from '#common';
 import { type NameVersions, readContainer } from '#objects/for-replicator';
 import type { CloudParts } from './cloud-parts.ts';
-import { type Body, chunksOf, filesOf, readChunk } from './repository/bodies.ts';
+import { chunksOf, filesOf, readChunk } from './repository/bodies.ts';
 import { FileSet, listDataFiles } from './repository/data-files.ts';
 import { describeVersion, type Keyed, parseObjectKey } from './repository/entries.ts';
 import type { ByteRange } from './repository/file-store.ts';
@@ -22,15 +22,8 @@ interface VerifyRequest {
   readonly isFull: boolean;
 }
 
-export interface Verdict {
-  readonly proof: Proof;
-  /** If it has more than `damagedFilesMax`, it may lack others. */
-  readonly damagedFiles: Set<string>;
-}
+type Reading = Pick<CloudParts, 'objects'> & Pick<VerifyRequest, 'repository' | 'isFull'>;
 
-type Check = CloudParts & VerifyRequest & Verdict;
-
-export const damagedFilesMax = 1_000;
 /** A sample has about this many objects, and one chunk of each. */
 const sampleObjects = 200;
 const inFlightMax = 4;
@@ -39,19 +32,16 @@ const inFlightMax = 4;
 export async function* verifyBackup(
   parts: CloudParts,
   request: VerifyRequest,
-): AsyncGenerator<Proof, Verdict> {
+): AsyncGenerator<Proof, Proof> {
   const { repository, id, isFull, signal } = request;
   const atUs = parts.objects.internals.context.clock.latestUs();
   const counts = { objects: 0, compared: 0, volumes: 0, readBytes: 0 };
   const proof: Proof = { id, atUs, isFull, ...counts, damage: noFindings() };
-  const verdict = { proof, damagedFiles: new Set<string>() };
-  const check = { ...parts, ...request, ...verdict };
-  const note = (what: string, body?: Body) => (damage: Failure) => {
+  const reading = { ...parts, ...request };
+  const note = (what: string) => (damage: Failure) =>
     addFinding(proof.damage, `${what}: ${damage.message}`);
-    if (body && verdict.damagedFiles.size <= damagedFilesMax) verdict.damagedFiles.add(body.file);
-  };
   const manifest = await unlessDamaged(readManifest(repository, id), note('the manifest'));
-  if (manifest === undefined) return verdict;
+  if (manifest === undefined) return proof;
   const { control, branches, summary } = manifest;
   for (const { offset } of chunksOf(control.size))
     await unlessDamaged(readChunk(repository, control, offset), note('the control plane'));
@@ -75,17 +65,23 @@ export async function* verifyBackup(
       const [key, { body }] = keyed;
       if (body === undefined) return;
       const absent = filesOf(body).find((file) => !present.mayHave(file));
-      if (absent) note(describeVersion(key), body)(damaged(pathOf(absent), 'is missing'));
+      if (absent) note(describeVersion(key))(damaged(pathOf(absent), 'is missing'));
       else if (repository.random.unit() < share)
-        await unlessDamaged(verifyBody(check, keyed, body), note(describeVersion(key), body));
+        await unlessDamaged(verifyBody(reading, keyed, proof), note(describeVersion(key)));
     });
     yield proof;
   }
-  return verdict;
+  return proof;
 }
 
-async function verifyBody(check: Check, keyed: Keyed, body: Body): Promise<void> {
-  const { repository, proof } = check;
+/** Fails if the body is damaged, and otherwise adds it to the counts. */
+export async function verifyBody(
+  check: Reading,
+  keyed: Keyed,
+  proof = { objects: 0, compared: 0, readBytes: 0 },
+): Promise<void> {
+  const [{ repository }, [, { body }]] = [check, keyed];
+  if (body === undefined) return;
   const chunks = chunksOf(body.size);
   const chosen = check.isFull ? chunks : chunks.splice(repository.random.below(chunks.length), 1);
   let isCompared = true;
@@ -105,7 +101,7 @@ async function verifyBody(check: Check, keyed: Keyed, body: Body): Promise<void>
 
 /** Undefined if the version has changed or cannot be read, which says nothing about the backup. */
 async function findOriginal(
-  { objects }: Check,
+  { objects }: Reading,
   [key, { content }]: Keyed,
   range: ByteRange,
 ): Promise<Buffer | undefined> {

@@ -1,7 +1,11 @@
 import * as fs from 'node:fs';
 import { expect, test } from 'vitest';
 import { withCode } from '#common/testing/failures';
+import { openRepository } from '../cloud-parts.ts';
+import { IndexReader } from '../repository/index-reader.ts';
 import { createRepository, unlock } from '../repository/key-file.ts';
+import { getManifest } from '../repository/manifests.ts';
+import { findWriter } from '../repository/writer.ts';
 import { testAccess } from '../testing/memory-files.ts';
 import { openSite } from '../testing/site.ts';
 
@@ -22,6 +26,13 @@ test('version 1 opens with its passphrase, also after the loss of one key file',
   expect(await site.read()).toEqual(site.versions);
   const proof = await site.call('backup-verify', { repository, isFull: true });
   expect(proof).toMatchObject({ objects: 4, damage: { count: 0 } });
+  const opened = openRepository(site.parts, repository);
+  const { summary, branches } = await getManifest(opened, {});
+  expect([await findWriter(opened), summary.epoch]).toEqual(['a1'.repeat(16), 'e1'.repeat(16)]);
+  const carried: string[] = [];
+  for await (const [key, { isCarried }] of new IndexReader(opened, branches).scan(''))
+    if (isCarried) carried.push(key);
+  expect(carried).toEqual([expect.stringContaining('secret')]);
 });
 
 test('no repository is created over other files', async () => {

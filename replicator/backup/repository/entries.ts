@@ -27,6 +27,8 @@ export const Entry = Type.Object({
   /** Equal for versions that are known to have the same stored bytes. */
   content: Type.Optional(Type.String()),
   body: Type.Optional(Body),
+  /** The original could not be read, so this is the parent's entry, unverified. */
+  isCarried: Type.Optional(Type.Boolean()),
 });
 export type Entry = Static<typeof Entry>;
 

@@ -24,11 +24,14 @@ async function start() {
   return {
     ...{ site, pack, first, second },
     /** Returns the backups that it verified. */
-    async run(lateUs = 1, { lossUs = 0, isDamaged = false } = {}) {
+    async run(
+      lateUs = 1,
+      { epoch = { id: second.summary.epoch, verified: '' }, isDamaged = false } = {},
+    ) {
       const verified: string[] = [];
       const steps = prune(repository, {
         keptSinceUs: second.summary.finishedUs + lateUs,
-        lossUs,
+        epoch,
         async *isSound(id) {
           verified.push(id);
           yield* [];
@@ -55,13 +58,14 @@ test('it deletes all unused files of earlier generations, once the retention has
   expect([pack, ...strays].filter((path) => site.files.has(path))).toEqual(strays.slice(2));
 });
 
-test('it deletes backups only for a sound one that began after the last loss', async () => {
+test('it deletes backups only for a sound one of the present epoch', async () => {
   const { site, second, run } = await start();
-  const { id, startedUs } = second.summary;
-  await run(1, { lossUs: startedUs });
+  const { id } = second.summary;
+  await run(1, { epoch: { id: 'later', verified: 'another' } });
   await run(1, { isDamaged: true });
   expect(await idsOf(site)).toHaveLength(2);
-  expect([await run(), await run()]).toEqual([[id], []]);
+  const epoch = { id: 'later', verified: id };
+  expect([await run(1, { epoch }), await run()]).toEqual([[id], []]);
 });
 
 test('it keeps the files of every leaf', async () => {

@@ -2,7 +2,7 @@
  * Deletes the backups that are past the retention, and the files that only they name.
  *
  * 1. Find the newest complete backup that ended before the retention began. It shows the state at
- *    that moment, so it stays, with all later ones. It must be newer than any known damage.
+ *    that moment, so it stays, with all later ones. It must be trusted in the present epoch.
  * 2. Mark the files of each of these whose parent is not among them.
  * 3. Verify that backup, and delete the earlier manifests only if it is sound.
  * 4. Delete the unmarked files of earlier generations.
@@ -11,6 +11,7 @@
  * the marks also cover all later backups, and one that is being written.
  */
 import { inParallel } from '#common';
+import type { Protection } from '../backup-records.ts';
 import type { Proof } from '../schemas.ts';
 import { filesOf } from './bodies.ts';
 import { FileSet, listDataFiles } from './data-files.ts';
@@ -21,10 +22,7 @@ import { generationOf, pathOf, type Repository } from './repository.ts';
 
 interface PruneRequest {
   readonly keptSinceUs: number;
-  /** Backups that had started by then may be damaged, even if a sample does not show it. */
-  readonly lossUs: number | undefined;
-  /** So may those up to this generation. */
-  readonly inherited?: string | undefined;
+  readonly epoch: Protection['epoch'];
   isSound(id: string): AsyncGenerator<Proof, boolean>;
 }
 
@@ -33,14 +31,13 @@ const inFlightMax = 8;
 /** Yields between steps. Returns the oldest generation that is left, if any was due. */
 export async function* prune(
   repository: Repository,
-  { keptSinceUs, lossUs = 0, inherited = '', isSound }: PruneRequest,
+  { keptSinceUs, epoch, isSound }: PruneRequest,
 ): AsyncGenerator<Proof | undefined, string | undefined> {
   const { store } = repository;
   const all = await listBackups(repository);
   const isBase = ({ id, manifest }: ListedBackup) =>
-    generationOf(id) > inherited &&
     manifest?.summary.failures.count === 0 &&
-    manifest.summary.startedUs > lossUs &&
+    (manifest.summary.epoch === epoch.id || id === epoch.verified) &&
     manifest.summary.finishedUs < keptSinceUs;
   const base = all.findLast(isBase);
   if (base === undefined) return undefined;

@@ -1,11 +1,16 @@
 /** One cloud writes to a repository. A restored one can take it over from its original. */
-import { Failure } from '#common';
+import { Failure, randomHex } from '#common';
 import { type Repository, unlessDamaged } from './repository.ts';
 
 const name = 'writer';
 
-export const claimRepository = (repository: Repository, writer: string): Promise<void> =>
-  repository.write(name, Buffer.from(writer));
+/** Returns the writer's ID. A cloud that still holds the target writes nothing: it may be full. */
+export async function claimRepository(repository: Repository, known?: string): Promise<string> {
+  if (known !== undefined && known === (await findWriter(repository))) return known;
+  const writer = randomHex(repository.random, 16);
+  await repository.write(name, Buffer.from(writer));
+  return writer;
+}
 
 export const findWriter = async (repository: Repository): Promise<string | undefined> =>
   (await unlessDamaged(repository.read(name)))?.toString();

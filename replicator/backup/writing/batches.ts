@@ -31,7 +31,7 @@ export interface Batch {
 export interface Parent {
   readonly index: IndexReader;
   readonly from: string;
-  readonly damagedFiles: ReadonlySet<string>;
+  readonly isTrusted: boolean;
   readonly onDamage: OnDamage;
 }
 
@@ -59,15 +59,14 @@ export async function* batchesOf(
     }
     base = leaf;
     const content = item.kind === 'version' ? contentOf(item.container, item.row) : '';
-    const known = leaf?.bodies.get(content);
-    const body = known && parent.damagedFiles.has(known.file) ? undefined : known;
+    const body = leaf?.bodies.get(content);
     const isLatest = item.kind === 'version' && item.isLatest;
     const old = isLatest ? leaf?.latest.get(withoutOrder(item.key)) : leaf?.entries.get(item.key);
     planned.push({ item, content, body, old });
     const bytes = item.kind === 'version' ? item.row.stored.meta : JSON.stringify(item);
     indexBytes += Math.max(entryBytesMin, item.key.length + bytes.length);
     if (item.kind === 'volume') newBytes += batchBytesMax / volumesMax;
-    if (item.kind === 'version' && body === undefined) newBytes += item.row.info.size;
+    if (item.kind === 'version' && !(body && parent.isTrusted)) newBytes += item.row.info.size;
   }
   if (planned.length > 0) yield { planned, base };
 }
@@ -91,7 +90,9 @@ function leafFinder({ index, from, onDamage }: Parent) {
       latest: new Map(
         entries?.filter(([, one]) => one.isLatest).map(([key, one]) => [withoutOrder(key), one]),
       ),
-      bodies: new Map(entries?.map(([, { content, body }]) => [content, body])),
+      bodies: new Map(
+        entries?.map(([, one]) => [one.content, one.isCarried ? undefined : one.body]),
+      ),
     };
     return current;
   };

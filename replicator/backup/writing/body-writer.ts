@@ -1,11 +1,13 @@
 /** Uploads the bodies of one leaf. They are stored only when `flush` has returned. */
+import { hash } from 'node:crypto';
 import { Gate, inParallel } from '#common';
 import { type Body, chunkBytes, chunkFile, chunksOf } from '../repository/bodies.ts';
 import type { ByteRange } from '../repository/file-store.ts';
 import { pathOf, type Repository } from '../repository/repository.ts';
 
 interface Bytes {
-  readonly content: string;
+  /** Chunks that the target has under the same identity are not sent again. */
+  readonly identity: string;
   readonly size: number;
   read(range: ByteRange): Promise<Buffer>;
 }
@@ -25,12 +27,12 @@ export class BodyWriter {
     this.generation = generation;
   }
 
-  async write({ content, size, read }: Bytes): Promise<Body> {
+  async write({ identity, size, read }: Bytes): Promise<Body> {
     if (size <= packedBytesMax)
       return await this.addToPack(await read({ offset: 0, length: size }));
     const { repository } = this;
     // The name repeats after an interruption, so a large object goes on at its missing chunks.
-    const file = `${this.generation}-${content}`;
+    const file = `${this.generation}-${hash('sha256', identity).slice(0, 24)}`;
     await inParallel(chunksOf(size), inFlightMax, (range) =>
       this.slots.within(async () => {
         const path = pathOf(chunkFile(file, range.offset));

@@ -6,6 +6,7 @@ import { describeVersion, type Entry, type Keyed } from '../repository/entries.t
 import { overheadBytes, type Repository } from '../repository/repository.ts';
 import { addFinding, type Findings } from '../schemas.ts';
 import { contentOf, encodeVersion, withVersion } from '../stored-versions.ts';
+import { verifyBody } from '../verify-backup.ts';
 import type { Planned } from './batches.ts';
 import { BodyWriter } from './body-writer.ts';
 import type { VersionItem } from './cloud-items.ts';
@@ -13,6 +14,9 @@ import type { VersionItem } from './cloud-items.ts';
 export interface Writing extends CloudParts {
   readonly repository: Repository;
   readonly generation: string;
+  readonly epoch: { readonly id: string };
+  /** The parent is of this epoch. Otherwise its data is read before it is shared. */
+  readonly isTrusted: boolean;
   readonly signal: AbortSignal;
   readonly failures: Findings;
 }
@@ -65,29 +69,38 @@ async function storeOrReport(storing: Storing, planned: Planned): Promise<Entry 
       const what = item.kind === 'volume' ? `volume ${item.name}` : describeVersion(item.key);
       addFinding(storing.failures, `${what}: ${messageOf(error)}`);
       storing.objects.internals.context.log.warn({ err: error, what }, 'cannot back up');
-      return old;
+      return old && { ...old, isCarried: true };
     }
 }
 
 async function storeItem(storing: Storing, planned: Planned): Promise<Entry | undefined> {
-  const { item, content, body } = planned;
+  const { item, content, body, old } = planned;
   if (item.kind === 'bucket') return { bucket: item.record };
   if (item.kind === 'volume') {
     const work = { store: storing.repository.volumeStore(), signal: storing.signal };
     const volume = await storing.volumes.backUp(work, {
       id: item.id,
       backupId: storing.generation,
+      isTrusted: storing.isTrusted && old !== undefined && !old.isCarried,
     });
     return volume && { volume };
   }
   const isStored = body !== undefined && !storing.sparse.has(body.file);
   if (item.row.info.size > 0 && !isStored) return await storeVersion(storing, item);
   const row = await encodeVersion(storing.objects.internals.context, item.row);
-  return { row, isLatest: item.isLatest, ...(body && { content, body }) };
+  const entry = { row, isLatest: item.isLatest, ...(body && { content, body }) };
+  try {
+    if (!storing.isTrusted) await verifyBody({ ...storing, isFull: true }, [item.key, entry]);
+    return entry;
+  } catch (err) {
+    if (!isFailure(err) || err.code === 'backup-target-away') throw err;
+    storing.objects.internals.context.log.warn({ err }, 'a damaged part of a backup is sent again');
+    return await storeVersion(storing, item);
+  }
 }
 
 function storeVersion(
-  { objects, bodies }: Storing,
+  { objects, bodies, epoch }: Storing,
   { container, row: listed, isLatest }: VersionItem,
 ): Promise<Entry | undefined> {
   const { context } = objects.internals;
@@ -103,7 +116,7 @@ function storeVersion(
       contentOf(container, version.row),
     ];
     if (size === 0) return { row, isLatest };
-    const body = await bodies.write({ content, size, read: version.read });
+    const body = await bodies.write({ identity: epoch.id + content, size, read: version.read });
     return { row, isLatest, content, body };
   });
 }

@@ -9,39 +9,24 @@
 import { type Static, Type } from 'typebox';
 import { Compile } from 'typebox/compile';
 import { assert, compareUtf8, Failure, randomHex } from '#common';
+import type { Protection } from '../backup-records.ts';
 import type { CloudParts } from '../cloud-parts.ts';
 import type { Keyed } from '../repository/entries.ts';
 import { writeIndexFile } from '../repository/index-files.ts';
 import { IndexNode, IndexReader } from '../repository/index-reader.ts';
 import { listBackupIds, Manifest, manifestPath, readManifest } from '../repository/manifests.ts';
-import {
-  generationAfter,
-  generationOf,
-  type Repository,
-  unlessDamaged,
-} from '../repository/repository.ts';
-import { addFinding, type BackupSummary, noFindings, type Plan } from '../schemas.ts';
+import { generationAfter, type Repository, unlessDamaged } from '../repository/repository.ts';
+import { checkWriter } from '../repository/writer.ts';
+import { addFinding, type BackupSummary, noFindings } from '../schemas.ts';
 import { type Batch, batchBytesMax, batchesOf } from './batches.ts';
 import { BodyWriter } from './body-writer.ts';
 import { cloudItems } from './cloud-items.ts';
 import { storeBatch, type Writing } from './store-batch.ts';
 import { writeLeaf } from './write-leaf.ts';
 
-export interface BackupRun {
+export interface BackupRun extends Protection {
   readonly repository: Repository;
   readonly signal: AbortSignal;
-  readonly plan: Plan;
-  readonly request: number;
-  /** The ID under which this cloud writes to the repository. */
-  readonly writer: string;
-  /** They are not shared with the parent. */
-  readonly damagedFiles: readonly string[] | 'all';
-  /** Nothing is shared with a parent of this generation or an earlier one. */
-  readonly inherited?: string;
-  /** The last backup that this cloud has recorded. */
-  readonly newest?: Pick<BackupSummary, 'id'>;
-  /** Fails if this cloud may no longer write. */
-  checkWriter(): Promise<void>;
 }
 
 const Draft = Type.Object({
@@ -64,14 +49,13 @@ export async function* writeBackup(
   parts: CloudParts,
   run: BackupRun,
 ): AsyncGenerator<BackupSummary, BackupSummary> {
-  const { repository, plan, damagedFiles } = run;
+  const { repository, plan, epoch, writer } = run;
   const { clock, log } = parts.objects.internals.context;
   const onDamage = (err: Failure) => log.warn({ err }, 'a damaged part of a backup is sent again');
   const newest = (await listBackupIds(repository)).at(-1);
-  // The files of a vanished backup may remain, damaged, so its generation is not used again.
-  const used = [newest, run.newest?.id, run.inherited].map((id = '') => generationOf(id));
-  const generation = generationAfter(used.sort().at(-1));
-  const premises = JSON.stringify([run.writer, newest, generation, plan.excluded, damagedFiles]);
+  // The generation of a vanished backup is not used again.
+  const generation = generationAfter([newest ?? '', run.newest?.id ?? ''].sort().at(-1));
+  const premises = JSON.stringify([epoch.id, newest, generation, plan.excluded]);
   const saved = await unlessDamaged(repository.readJson(draftName, draftFile));
   const draft =
     saved?.premises === premises
@@ -79,13 +63,16 @@ export async function* writeBackup(
       : await startDraft(parts, run, { premises, generation, parent: newest ?? '' });
   const { manifest, position } = draft;
   const { summary } = manifest;
-  const parent = await unlessDamaged(findParent(run, newest), onDamage);
-  const writing = { ...parts, ...run, generation, failures: summary.failures };
+  const parent = newest
+    ? await unlessDamaged(readManifest(repository, newest), onDamage)
+    : undefined;
+  const isTrusted = parent?.summary.epoch === epoch.id;
+  const writing = { ...parts, ...run, generation, isTrusted, failures: summary.failures };
   const items = cloudItems(parts, position, new Set(plan.excluded.map(({ id }) => id)));
   const batches = batchesOf(items, {
     index: new IndexReader(repository, parent?.branches ?? [], { needsBoth: true }),
     from: position.key,
-    damagedFiles: new Set(damagedFiles === 'all' ? [] : damagedFiles),
+    isTrusted,
     onDamage,
   });
   const sentBefore = summary.sentBytes;
@@ -96,14 +83,14 @@ export async function* writeBackup(
     summary.sentBytes = sentBefore + repository.sentBytes;
     const unsavedBytes = repository.sentBytes - savedBytes;
     if (clock.monotonicMs() - savedMs >= saveEveryMs || unsavedBytes >= batchBytesMax) {
-      await run.checkWriter();
+      await checkWriter(repository, writer);
       await repository.writeJson(draftName, draft);
       [savedMs, savedBytes] = [clock.monotonicMs(), repository.sentBytes];
     }
     yield summary;
   }
   await closeBranch(writing, draft);
-  await run.checkWriter();
+  await checkWriter(repository, writer);
   if ((await listBackupIds(repository)).at(-1) !== newest) throw overtaken();
   // Two members may finish one draft. Neither manifest must replace the other.
   summary.id = `${generation}-${randomHex(repository.random, 4)}`;
@@ -113,23 +100,14 @@ export async function* writeBackup(
   return summary;
 }
 
-async function findParent(
-  { repository, damagedFiles, inherited = '', newest: recorded }: BackupRun,
-  newest: string | undefined,
-): Promise<Manifest | undefined> {
-  if (newest === undefined || damagedFiles === 'all') return undefined;
-  // The vanished backup may have repaired this one's damage.
-  if (generationOf(newest) < generationOf(recorded?.id ?? '')) return undefined;
-  return generationOf(newest) > inherited ? await readManifest(repository, newest) : undefined;
-}
-
 async function startDraft(
   parts: CloudParts,
-  { repository, plan, request }: BackupRun,
+  { repository, plan, requests: request, epoch }: BackupRun,
   { premises, generation, parent }: Record<'premises' | 'generation' | 'parent', string>,
 ): Promise<Draft> {
   const summary: BackupSummary = {
     id: '',
+    epoch: epoch.id,
     startedUs: parts.objects.internals.context.clock.latestUs(),
     finishedUs: 0,
     request,

@@ -1,4 +1,4 @@
-import { assert, expect, test } from 'vitest';
+import { assert, expect, test, vi } from 'vitest';
 import { withCode } from '#common/testing/failures';
 import {
   backupFixture,
@@ -35,4 +35,20 @@ test('a prune keeps the backups from the first kept one on, also of a deleted vo
   }
   await adapter.prune(work, '4');
   expect([...source.objects.keys()]).toEqual([]);
+});
+
+test('shared data is read unless it is trusted, and a repeat sends damaged data again', async () => {
+  const source = await backupFixture();
+  const [adapter, work] = [adapterOf(source), { store: source.place.store, signal }];
+  const verify = vi.spyOn(adapter, 'verify');
+  const backUp = (isTrusted = false) =>
+    adapter.backUp(work, { id: source.id, backupId: '1', isTrusted });
+  await source.write(0, 9);
+  await backUp();
+  for (const bytes of source.objects.values()) if (bytes.length > 30_000) bytes.fill(0, 999, 1_999);
+  await backUp(true);
+  expect(verify).not.toHaveBeenCalled();
+  await expect(backUp()).rejects.toThrow(withCode('backup-damaged'));
+  expect(verify.mock.lastCall?.[2]).toBe(true);
+  expect(await adapter.verify(work, (await backUp()) ?? assert.fail(), true)).toBe(9 * 4_096);
 });

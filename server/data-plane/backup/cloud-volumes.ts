@@ -66,7 +66,7 @@ class GatewayVolumes implements CloudVolumes {
 
   async backUp(
     work: VolumeWork,
-    { id, backupId }: { readonly id: string; readonly backupId: string },
+    { id, backupId, isTrusted }: Parameters<CloudVolumes['backUp']>[1],
   ): Promise<BackedUpVolume | undefined> {
     const volume = await this.findReady(id);
     if (volume === undefined) return undefined;
@@ -79,14 +79,16 @@ class GatewayVolumes implements CloudVolumes {
         passphrase: key?.key,
         signal: work.signal,
       };
-      const { prefix, sizeBytes } = await this.backups.create(placeOf(work), request);
+      const { prefix, sizeBytes, chain } = await this.backups.create(placeOf(work), request);
       if ((await this.parts.gateway.volumes.get(id)).encryption?.keyId !== key?.id) {
         const message = `The key of volume ${id} changed during its backup. Back up again`;
         throw new Failure('conflict', 'volume-busy', message);
       }
       const iscsi = await this.parts.gateway.iscsiAttachments(id);
       const record = JSON.stringify({ backup: prefix, project: volume.project, key, iscsi });
-      return { name: await this.nameOf(volume), sizeBytes, record };
+      const made = { name: await this.nameOf(volume), sizeBytes, record };
+      if (!isTrusted && chain.length > 0) await this.verify(work, made, true);
+      return made;
     } catch (error) {
       if (isFailure(error) && (await this.findReady(id)) === undefined) return undefined;
       throw error;
