@@ -3,6 +3,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { Failure, pollUntil, systemClock } from '#common';
+import { loopDevicesOn } from '#common/system/loop-devices';
 import { tryToolSync } from '#common/system/tools';
 import { isMounted, listMounts } from '#membership/folder/mounts';
 
@@ -63,20 +64,8 @@ export async function unmountDisk({ file, mountPoint }: DiskImage): Promise<void
 function isHeld(file: string): boolean {
   if (!fs.existsSync(file)) return false;
   const path = fs.realpathSync(file);
-  const devices = fs.readdirSync('/sys/block').filter((name) => name.startsWith('loop'));
-  return devices.some((name) => {
-    try {
-      return fs.readFileSync(`/sys/block/${name}/loop/backing_file`, 'utf8').trimEnd() === path;
-    } catch (error) {
-      // The loop device is unused, or has just been detached.
-      if (isNotThere(error)) return false;
-      throw error;
-    }
-  });
+  return loopDevicesOn((backingFile) => backingFile === path).length > 0;
 }
-
-const isNotThere = (error: unknown): boolean =>
-  ['ENOENT', 'ENXIO', 'ENODEV'].includes(String((error as NodeJS.ErrnoException).code));
 
 /** Retries, because a process that has just exited may still hold files. */
 async function unmount(mountPoint: string): Promise<void> {

@@ -15,9 +15,9 @@ import { createInterface } from 'node:readline';
 import type { Clock } from '../clock.ts';
 import { Cgroup } from '../confinement/cgroups.ts';
 import { Failure } from '../failure.ts';
-import { ifThere } from '../if-there.ts';
 import { pollUntil } from '../time/poll.ts';
 import { startDaemon } from './daemon.ts';
+import { loopDevicesOn } from './loop-devices.ts';
 import { findProcess, signalProcess } from './processes.ts';
 import { runScript, runTool } from './tools.ts';
 
@@ -86,12 +86,9 @@ export class NbdFile {
 
   /** The loop devices on the file, or on `device`. It does not touch either. */
   loopDevices(device?: string): string[] {
-    return fs.readdirSync('/sys/block').flatMap((name) => {
-      const path = `/sys/block/${name}/loop/backing_file`;
-      const backing = ifThere(() => fs.readFileSync(path, 'utf8').trim());
-      const isOwn = backing?.startsWith(`${this.folder}/`) || (device && backing === device);
-      return isOwn ? [`/dev/${name}`] : [];
-    });
+    return loopDevicesOn(
+      (file) => file.startsWith(`${this.folder}/`) || (!!device && file === device),
+    );
   }
 
   /** Fails all waiting and later I/O. */
