@@ -392,8 +392,9 @@ export class SegmentQueue implements BufferOwner {
     else buffers.giveBack(buffer);
   }
 
+  /** At the limit of a wind-down, writes wait for uploads too. */
   get isAwaited(): boolean {
-    return this.stored.isAwaited;
+    return this.stored.isAwaited || this.all.length >= this.windDownLimit;
   }
 
   /** Resolves when all segments up to `number` are stored. */
