@@ -3,7 +3,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { duplexPair } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { Failure, seededRandom, systemNet } from '#common';
+import { Failure, seededRandom, systemClock, systemNet } from '#common';
 import { MemoryKept } from '#common/memory-kept';
 import { until } from '#common/testing/until';
 import { sliceOfBlob } from '#wire/slices';
@@ -240,6 +240,9 @@ describe('a volume in a worker', () => {
   });
 
   it('returns for a session that fences an earlier one', async () => {
+    // After `togetherMs` the second connection would be another client, and the first stay open.
+    await gateway.close();
+    gateway = await startThreadedGateway({ clock: { ...systemClock, monotonicMs: () => 0 } });
     const { id, client: abandoned, volume } = await connected(1);
     const client = await gateway.connect(id);
     expect(await write(client, 1)).toEqual(done);

@@ -166,9 +166,11 @@ describe('a policy file', () => {
 });
 
 describe('every request', () => {
+  const stoppedClock = { ...systemClock, monotonicMs: () => 0 };
+
   it("is rate-limited per caller, in the service's error format", async () => {
     const settings = { ...defaultsOf(apiSettings), requestsPerSecondMax: 1, requestsBurstMax: 2 };
-    server = await startTestServer({ routes }, { settings });
+    server = await startTestServer({ routes }, { settings, clock: stoppedClock });
     const statuses = [];
     for (let at = 0; at < 4; at++) statuses.push((await get('/by/x')).status);
     expect(statuses).toEqual([200, 200, 429, 429]);
@@ -187,10 +189,7 @@ describe('every request', () => {
       requestsBurstMax: 1,
       trustedProxies: '127.0.0.1',
     });
-    server = await startTestServer(
-      { routes },
-      { settings, clock: { ...systemClock, monotonicMs: () => 0 } },
-    );
+    server = await startTestServer({ routes }, { settings, clock: stoppedClock });
     const from = async (address: string) =>
       (await get('/by/x', { 'x-forwarded-for': address })).status;
     expect([await from('192.0.2.1'), await from('192.0.2.1'), await from('192.0.2.2')]).toEqual([

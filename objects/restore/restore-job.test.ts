@@ -1,7 +1,15 @@
 import * as fs from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
-import { defaultsOf, Failure, inParallel, seededRandom, silentLogger, systemClock } from '#common';
+import {
+  type BackgroundWork,
+  defaultsOf,
+  Failure,
+  inParallel,
+  seededRandom,
+  silentLogger,
+  systemClock,
+} from '#common';
 import { withCode } from '#common/testing/failures';
 import { until } from '#common/testing/until';
 import { BlobShares } from '../blobs/blob-shares.ts';
@@ -25,6 +33,11 @@ afterEach(async () => {
   for (const close of closing.splice(0)) await close();
 });
 
+/** A step also ends after some time, so a round may take several. */
+async function runRound(work: Pick<BackgroundWork, 'step'>): Promise<void> {
+  while ((await work.step(new AbortController().signal)) === 'busy');
+}
+
 async function start(system = withVersioning({}, 'enabled'), devices: Devices = () => []) {
   const random = seededRandom(7);
   const settings = {
@@ -45,7 +58,7 @@ async function start(system = withVersioning({}, 'enabled'), devices: Devices = 
       deleting: plainly,
       ...hooks,
     });
-    while ((await work.step(new AbortController().signal)) === 'busy');
+    await runRound(work);
     return await service.restores.find(container);
   };
   const begin = (scope: Partial<RestoreScope>) =>
@@ -227,7 +240,7 @@ test('a restore that a quota stops is paused, and counts what it has done', asyn
   const creating: RestoreParts['creating'] = (_, write) =>
     room-- > 0 ? write() : Promise.reject(new Failure('denied', 'quota-exceeded', 'Over quota'));
   const work = service.restores.work({ objects: service, creating, deleting: (_, run) => run() });
-  for (let rounds = 0; rounds < 2; rounds++) await work.step(new AbortController().signal);
+  for (let rounds = 0; rounds < 2; rounds++) await runRound(work);
   expect(work.progress()).toMatchObject({ done: 5, pausedBecause: 'bucket c: Over quota' });
   expect(work.lastError).toBeUndefined();
   await service.restores.cancel(container);
@@ -244,7 +257,7 @@ test("a restore that waits for its bucket's versioning is no failure of the clou
   }));
   const plainly = <T>(_: unknown, write: () => Promise<T>) => write();
   const work = service.restores.work({ objects: service, creating: plainly, deleting: plainly });
-  await work.step(new AbortController().signal);
+  await runRound(work);
   expect(work.progress()?.pausedBecause).toContain('is suspended');
   expect(work.lastError).toBeUndefined();
 });

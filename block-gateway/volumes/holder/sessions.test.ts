@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished, test } from 'vitest';
-import { seededRandom, silentLogger, VirtualClock } from '#common';
+import { seededRandom, silentLogger, systemClock, VirtualClock } from '#common';
 import { withCode } from '#common/testing/failures';
 import { until } from '#common/testing/until';
 import { startHoldingRelay } from '../../testing/holding-relay.ts';
@@ -105,7 +105,8 @@ test('byte ranges cover everything added, and keep a large gap when they are coa
 });
 
 test.each([0, 100])('a write held back on TCP after %i bytes is not applied', async (sent) => {
-  const world = await startVolumesFixture();
+  // After `togetherMs` the second connection would be another client, and the first stay open.
+  const world = await startVolumesFixture({}, { ...systemClock, monotonicMs: () => 0 });
   onTestFinished(() => world.close());
   const { id } = await world.volumes.create({ name: 'v', project: 'p', sizeBytes: 2 ** 20 });
   const { exportName } = await world.volumes.attach({ volume: id });
