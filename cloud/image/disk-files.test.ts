@@ -93,6 +93,11 @@ test.each(['qcow2', 'qcow2 -c', 'vdi', 'vmdk'])('a truncated %s is rejected', as
   await expect(length).rejects.toThrow(withCode('conversion-failed', 'truncated'));
 });
 
+test('a qcow2 file that ends before an L2 table is rejected', async () => {
+  const length = read(`${convert('qcow2')}; truncate -s 256K made`).then((bytes) => bytes.length);
+  await expect(length).rejects.toThrow(withCode('conversion-failed', 'truncated'));
+});
+
 test('a qcow2 file may end inside its last cluster', async () => {
   expect((await read(`${convert('qcow2')}; truncate -s -8K made`)).equals(disk)).toBe(true);
 });

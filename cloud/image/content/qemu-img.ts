@@ -129,19 +129,34 @@ export async function convertFile(
 async function refuseTruncated(file: FileConversion, settings: ConverterSettings, name: string) {
   const { source, format } = file;
   if (format === 'vpc' || format === 'vhdx') return;
-  await using input = await open(source);
-  const { buffer: clusterBits } = await input.read(Buffer.alloc(4), 0, 4, 20);
-  // A valid qcow2 file may end inside its last cluster.
-  const unitBytes = format === 'qcow2' ? 2 ** clusterBits.readUInt32BE() : 512;
-  const endBytes = Math.ceil((await input.stat()).size / unitBytes) * unitBytes;
   const options = ['--output=json', '-f', format, name];
   await using map = await open(await runLimited(file, settings, { command: 'map', options }));
+  await using input = await open(source);
+  const { size } = await input.stat();
+  // A valid qcow2 file may end inside its last cluster of data.
+  const unitBytes = format === 'qcow2' ? await checkL2Tables(input, size) : 512;
+  const endBytes = Math.ceil(size / unitBytes) * unitBytes;
   for await (const line of map.readLines()) {
     const [, length, offset] = /"length": (\d+).*"data": true.*"offset": (\d+)/.exec(line) ?? [];
-    if (Number(offset) + Number(length) > endBytes)
-      throw refused('its file is truncated. Copy or download it again');
+    if (Number(offset) + Number(length) > endBytes) throw truncated();
   }
 }
+
+/** A qcow2 table that was cut off lists no extents. Returns the size of a cluster. */
+async function checkL2Tables(input: FileHandle, fileBytes: number): Promise<number> {
+  const read = async (at: number, length: number) =>
+    (await input.read(Buffer.alloc(length), 0, length, at)).buffer;
+  const head = await read(0, 48);
+  const clusterBytes = 2 ** head.readUInt32BE(20);
+  // QEMU has opened the file, so the L1 table has at most 32 MiB.
+  const l1 = await read(Number(head.readBigUInt64BE(40)), head.readUInt32BE(36) * 8);
+  // The first byte of an entry has flags, and the others the offset.
+  for (let at = 0; at < l1.length; at += 8)
+    if (l1.readUIntBE(at + 1, 6) * 256 + clusterBytes > fileBytes) throw truncated();
+  return clusterBytes;
+}
+
+const truncated = (): Failure => refused('its file is truncated. Copy or download it again');
 
 /** Returns the path of the output. */
 async function runLimited(conversion: FileConversion, settings: ConverterSettings, way: Way) {
