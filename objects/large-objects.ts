@@ -8,7 +8,7 @@ import { type FailureKind, isFailure } from '#common';
 import { publicEtag } from './conditions.ts';
 import type { Container } from './containers/container-service.ts';
 import { objectFailure } from './failures.ts';
-import type { ObjectInfo, ObjectRef, ReadableObjects, StoredObject } from './object-service.ts';
+import type { ObjectInfo, ReadableObjects, SharedSource, StoredObject } from './object-service.ts';
 import { type FollowedObject, followLinks } from './symlinks.ts';
 import { hasLock } from './versions/version-lock.ts';
 
@@ -300,8 +300,8 @@ export async function* openSegments(
 export async function wholeSegments(
   options: AssembleOptions,
   stored: StoredObject,
-): Promise<readonly ObjectRef[] | undefined> {
-  const refs: ObjectRef[] = [];
+): Promise<readonly SharedSource[] | undefined> {
+  const refs: SharedSource[] = [];
   for (const segment of await segmentsOf(options, stored)) {
     if (segment.data !== undefined || segment.range !== undefined) return undefined;
     const { container: name, object } = splitName(segment.name ?? '');
@@ -314,7 +314,7 @@ export async function wholeSegments(
       object,
     };
     const container = await options.service.containers.open(account, location.container);
-    refs.push({ container, name: location.object });
+    refs.push({ container, name: location.object, etag: opened.stored.info.etag });
   }
   return refs;
 }

@@ -192,9 +192,14 @@ export interface CopyObject {
   readonly encryption?: WriteKey;
 }
 
+export interface SharedSource extends ObjectRef {
+  /** Nothing is shared if the object has another ETag by now. */
+  readonly etag?: string;
+}
+
 export interface ShareBlobs {
   /** Objects with their own blobs, in order. The caller must be authorized to read them. */
-  readonly sources: readonly ObjectRef[];
+  readonly sources: readonly SharedSource[];
   readonly target: ObjectRef;
 }
 

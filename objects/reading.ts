@@ -2,4 +2,5 @@
 export { publicEtag } from './conditions.ts';
 export { isInternal } from './containers/internal-container.ts';
 export { type AssembleOptions, isManifest, openSegments, wholeSegments } from './large-objects.ts';
+export type { SharedSource } from './object-service.ts';
 export { resolveContent } from './resolve-content.ts';

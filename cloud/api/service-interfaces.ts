@@ -40,6 +40,8 @@ export interface SourceObject {
   readonly sizeBytes: number;
   /** Access to a manifest's segments was checked too, so a plain object must not become one. */
   readonly isManifest?: boolean | undefined;
+  /** A manifest must still lead to the segments that were checked. */
+  readonly segmentsDigest?: string;
 }
 
 /** The caller with whose rights a `SourceObject` is resolved. */

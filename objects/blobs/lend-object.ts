@@ -22,6 +22,7 @@ export async function lendObject(
   for (const ref of request.sources) {
     const row = await findRow(context, ref, undefined);
     if (!isLendable(row) || !accepts(row)) return undefined;
+    if (ref.etag !== undefined && ref.etag !== row.info.etag) return undefined;
     rows.push(row);
     sources.push(originOf(context, ref, row));
   }

@@ -1,12 +1,13 @@
 /** Creating an image from an object must not bypass the object store's authorization. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { SourceObject, UserObjects } from '#cloud/image';
+import type { SourceObject, StoredContent, UserObjects } from '#cloud/image';
 import { defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
 import type { Endpoints } from '#membership/endpoints';
 import { createObjectService, type ObjectService } from '#objects';
 import { accountOf, proxySettings, swiftSettings } from '#proxy';
 import { userObjects } from '#server/control-plane/images/image-objects';
-import { objectCalls } from '#server/interfaces/storage-calls';
+import { storedBytes } from '#server/control-plane/volumes/volume-objects';
+import { type ObjectStore, objectCalls } from '#server/interfaces/storage-calls';
 import { adaptIdentity } from '#server/workers/authenticator';
 import { adminToken, call, inProject, logIn, textAt } from '../../cloud/identity/testing/client.ts';
 import { startTestCloud, type TestCloud } from '../../cloud/identity/testing/cloud.ts';
@@ -17,6 +18,7 @@ const tokens: Record<string, string> = {};
 const projects: Record<string, string> = {};
 let cloud: TestCloud;
 let service: ObjectService;
+let store: ObjectStore;
 let objects: UserObjects;
 
 const nothing = /does not exist or is not readable/;
@@ -35,8 +37,9 @@ const find = (who: string, uri: string) =>
 const swift = (account: string, path: string) =>
   `http://127.0.0.1:1/v1/${accountOf(projects[account] ?? '')}/${path}`;
 
-async function whole(source: SourceObject): Promise<Buffer> {
-  const { sizeBytes, read } = await objects.open(source);
+const whole = async (source: SourceObject) => await readAll(await objects.open(source));
+
+async function readAll({ sizeBytes, read }: StoredContent): Promise<Buffer> {
   const chunks: Buffer[] = [];
   for await (const chunk of read(0, sizeBytes)) chunks.push(Buffer.from(chunk));
   return Buffer.concat(chunks);
@@ -98,8 +101,9 @@ beforeAll(async () => {
     clock: systemClock,
     random: seededRandom(1),
   };
+  store = objectCalls(service, rules);
   objects = userObjects({
-    objects: objectCalls(service, rules),
+    objects: store,
     identity: cloud.identity,
     endpoints: { api: `${base}:3`, swift: `${base}:1`, s3: `${base}:2` } as Endpoints,
     imageAccount: image.account,
@@ -231,6 +235,66 @@ test('an object replaced by a manifest with the same ETag after the request is n
   });
   await expect(whole(source)).rejects.toMatchObject({ code: 'source-changed' });
   await expect(objects.share(source, 'stolen')).rejects.toMatchObject({ code: 'source-changed' });
+});
+
+const putIn = (name: string, more = {}) => put('alpha', 'secret', name, more);
+const dynamic = (prefix: string) => ({ system: { 'x-object-manifest': `secret/${prefix}` } });
+const linkTo = (name: string) => ({
+  kind: 'symlink',
+  body: Buffer.alloc(0),
+  system: { 'symlink-target': `secret/${name}` },
+});
+const listing = (name: string) => ({
+  kind: 'slo',
+  body: Buffer.from(JSON.stringify([{ name: `/secret/${name}`, bytes: 40_000 }])),
+  system: { 'slo-etag': '0'.repeat(32), 'slo-size': '40000' },
+});
+const remove = async (name: string) =>
+  await service.objects.delete({ container: await containerOf('alpha', 'secret'), name });
+const hold = (source: SourceObject, from = store) =>
+  storedBytes({ objects: from, imageAccount: image.account }, source).hold('pin');
+
+test.each<[string, object, () => Promise<unknown>]>([
+  ['another prefix', dynamic('part'), () => putIn('large', dynamic('crown'))],
+  ['another list', listing('part'), () => putIn('large', listing('crown'))],
+  ['another nested list', listing('nested'), () => putIn('nested', listing('crown'))],
+  ['a redirected symlink', listing('link'), () => putIn('link', linkTo('crown'))],
+  ['a replaced segment', dynamic('part'), () => putIn('part', { body: bytes('c') })],
+  ['a deleted segment', dynamic('part'), () => remove('part')],
+  ['an added segment', dynamic('part'), () => putIn('part-2')],
+])('a manifest is not read with %s after the request', async (what, manifest, change) => {
+  await putIn('part');
+  await putIn('part-2', { body: Buffer.alloc(0) });
+  await putIn('nested', listing('part'));
+  await putIn('link', linkTo('part'));
+  await putIn('large', manifest);
+  const source = (await find('alpha.ann', 'swift://secret/large')) as SourceObject;
+  expect((await whole(source)).equals(bytes('p'))).toBe(true);
+  await objects.share(source, what);
+  const opened = await objects.open(source);
+  await change();
+  const changed = { code: 'source-changed' };
+  await expect(objects.open(source)).rejects.toMatchObject(changed);
+  await expect(objects.share(source, 'stolen')).rejects.toMatchObject(changed);
+  await expect(hold(source)).rejects.toMatchObject(changed);
+  const begun = await readAll(opened).then(
+    (read) => (read.equals(bytes('p')) ? 'as requested' : 'other bytes'),
+    (error) => error.code,
+  );
+  expect(['as requested', 'segment-changed']).toContain(begun);
+});
+
+test.each(['raced', 'large'])('%s is not shared if it changes after its check', async (name) => {
+  await putIn('raced');
+  await putIn('large', dynamic('raced'));
+  const source = (await find('alpha.ann', `swift://secret/${name}`)) as SourceObject;
+  expect(await hold(source)).toHaveLength(1);
+  const late: ObjectStore['objects']['hold'] = async (request) => {
+    await putIn('raced', { body: bytes('c') });
+    return await store.objects.hold(request);
+  };
+  const racing = { ...store, objects: { ...store.objects, hold: late } };
+  expect(await hold(source, racing)).toBeUndefined();
 });
 
 test('a token with access rules can refer only to objects that it may GET', async () => {

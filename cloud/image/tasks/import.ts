@@ -47,6 +47,7 @@ const Input = Type.Object({
       etag: Type.String(),
       sizeBytes: Type.Integer(),
       isManifest: Type.Optional(Type.Boolean()),
+      segmentsDigest: Type.Optional(Type.String()),
     }),
   ),
   sha512: Type.Optional(Type.String()),

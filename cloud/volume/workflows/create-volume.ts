@@ -43,6 +43,7 @@ const source = Type.Union([
       etag: Type.String(),
       sizeBytes: Type.Number(),
       isManifest: Type.Optional(Type.Boolean()),
+      segmentsDigest: Type.Optional(Type.String()),
     }),
   }),
 ]);

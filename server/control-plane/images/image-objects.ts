@@ -5,14 +5,14 @@ import type { SourceObject, SourceReader, StoredContent, UserObjects } from '#cl
 import { unlessMissing } from '#cloud/operations';
 import { Failure, isFailure } from '#common';
 import type { Endpoints } from '#membership/endpoints';
-import type { Container, ObjectRef, StoredObject } from '#objects';
+import type { Container, ObjectRef } from '#objects';
 import {
   type AssembleOptions,
   isInternal,
   isManifest,
-  openSegments,
   publicEtag,
   resolveContent,
+  type SharedSource,
   wholeSegments,
 } from '#objects/reading';
 import type { ObjectReader } from '#proxy';
@@ -20,6 +20,7 @@ import { accountOf } from '#proxy/authenticator';
 import { holdContainer, type ObjectStore } from '../../interfaces/storage-calls.ts';
 import { adaptIdentity } from '../../workers/authenticator.ts';
 import { objectUrlReader, type UrlObject } from '../object-urls.ts';
+import { fixSegments, sourceChanged } from './fixed-segments.ts';
 
 export interface UserObjectsParts {
   readonly objects: ObjectStore;
@@ -39,10 +40,9 @@ export function userObjects(parts: UserObjectsParts): UserObjects {
     },
     share: async (source, name) => {
       const { objects, imageAccount, imageContainer } = parts;
-      const stored = await openSource(objects, source);
+      const sources = await piecesOf(objects, source);
       const container = await ensureContainer(objects, imageAccount, imageContainer);
       await objects.containers.makeInternal(container);
-      const sources = await piecesOf(objects, source, stored);
       if (sources === undefined) return false;
       const target = { container, name, isOwner: true };
       return (await objects.objects.lend({ sources, target })) !== undefined;
@@ -98,9 +98,6 @@ async function readable(
   if (!source.isManifest) return source;
   // Segments are resolved later without the caller, so a manifest needs account-wide access.
   if (!(await objects.mayRead(reader, source.account, undefined))) throw notThere();
-  // A policy can still deny single segments. Opening each one authorizes it.
-  const options = { service: objects, account: source.account, mayRead };
-  for await (const _segment of openSegments(options, await openSource(objects, source)));
   return source;
 }
 
@@ -111,12 +108,20 @@ async function describeSource(
 ): Promise<SourceObject> {
   const { account } = container;
   const named = await options.service.objects.get({ container, name });
-  const { stored, at, assemble } = await resolveContent(options, named, account);
+  const { stored, at } = await resolveContent(options, named, account);
+  const inAccount = { ...options, account: at?.account ?? account };
+  const segments = isManifest(stored.info) ? await fixSegments(inAccount, stored) : undefined;
+  const { assemble } = await resolveContent(
+    segments?.options ?? options,
+    stored,
+    inAccount.account,
+  );
   return {
     ...(at ?? { account, container: container.name, object: name }),
     etag: publicEtag(stored.info),
     sizeBytes: (await assemble()).size,
-    isManifest: isManifest(stored.info),
+    isManifest: segments !== undefined,
+    ...(segments && { segmentsDigest: segments.digest }),
   };
 }
 
@@ -131,7 +136,7 @@ async function openContainer(
 }
 
 /** Limits a manifest's segments to its own account, for which the caller was authorized. */
-export function assembleInAccount(service: ObjectStore, account: string): AssembleOptions {
+function assembleInAccount(service: ObjectStore, account: string): AssembleOptions {
   const mayRead = (container: Container) => {
     if (container.account !== account || isInternal(container)) throw notThere();
   };
@@ -152,8 +157,7 @@ export async function openObject(
   objects: ObjectStore,
   source: SourceObject,
 ): Promise<StoredContent> {
-  const stored = await openSource(objects, source);
-  const options = assembleInAccount(objects, source.account);
+  const { stored, options } = await openSource(objects, source);
   const { size, read } = await (await resolveContent(options, stored, source.account)).assemble();
   return { sizeBytes: size, read };
 }
@@ -162,38 +166,29 @@ export async function openObject(
  * Invariant: the ETag alone never identifies the object. A manifest can have any ETag, and can name
  * segments that the caller may not read.
  */
-export async function openSource(
-  objects: ObjectStore,
-  source: SourceObject,
-): Promise<StoredObject> {
+async function openSource(objects: ObjectStore, source: SourceObject) {
   const container = await objects.containers.open(source.account, source.container);
   const stored = await objects.objects.get({ container, name: source.object });
   const isSame =
     publicEtag(stored.info) === source.etag &&
     isManifest(stored.info) === (source.isManifest === true);
-  if (isSame && stored.info.kind !== 'symlink') return stored;
-  throw new Failure(
-    'conflict',
-    'source-changed',
-    'The source object was replaced while it was being read. Retry the request',
-    {
-      facts: {
-        reason: `Object ${source.container}/${source.object} was replaced while it was being read. Retry the request.`,
-      },
-    },
-  );
+  if (!isSame || stored.info.kind === 'symlink')
+    throw sourceChanged(source.container, source.object);
+  const options = assembleInAccount(objects, source.account);
+  const segments = isManifest(stored.info) ? await fixSegments(options, stored) : undefined;
+  if (segments?.digest !== source.segmentsDigest)
+    throw sourceChanged(source.container, source.object);
+  return { container, stored, options: segments?.options ?? options };
 }
 
 /** The objects that make up the source, or undefined if any piece is only part of an object. */
 export async function piecesOf(
   objects: ObjectStore,
   source: SourceObject,
-  stored: StoredObject,
-): Promise<readonly ObjectRef[] | undefined> {
-  if (isManifest(stored.info))
-    return await wholeSegments(assembleInAccount(objects, source.account), stored);
-  const container = await objects.containers.open(source.account, source.container);
-  return [{ container, name: source.object }];
+): Promise<readonly SharedSource[] | undefined> {
+  const { container, stored, options } = await openSource(objects, source);
+  if (isManifest(stored.info)) return await wholeSegments(options, stored);
+  return [{ container, name: source.object, etag: stored.info.etag }];
 }
 
 /** Only reads if the container exists. */

@@ -9,7 +9,6 @@ import { holdContainer } from '../../interfaces/storage-calls.ts';
 import {
   ensureContainer,
   openObject,
-  openSource,
   piecesOf,
   type UserObjectsParts,
   userObjects,
@@ -32,7 +31,7 @@ export function storedBytes(
   return {
     sizeBytes: source.sizeBytes,
     hold: async (name) => {
-      const sources = await piecesOf(objects, source, await openSource(objects, source));
+      const sources = await piecesOf(objects, source);
       if (sources === undefined) return undefined;
       const container = await ensureContainer(objects, imageAccount, holdContainer);
       return await objects.objects.hold({ sources, target: { container, name } });
