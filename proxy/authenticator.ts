@@ -118,6 +118,9 @@ export function accountOf(projectId: string): string {
   return `AUTH_${projectId}`;
 }
 
+/** Whether identity may have issued this ID. A reseller can create accounts with any other. */
+export const isProjectId = (id: string): boolean => /^[0-9a-f]{32}$/.test(id);
+
 /** A member of the project whom no policy can name. */
 export function memberOf(projectId: string): Identity {
   return {

@@ -14,6 +14,7 @@ import type {
 import type { AuditSink } from '#common/audit/audit-record';
 import type { ConnectionBalance } from '#common/threads/connection-balance';
 import { type ObjectService, withQuotas } from '#objects';
+import { s3AccessRules } from './access/caller.ts';
 import { cacheAuthenticator } from './auth-cache.ts';
 import type { Authenticator } from './authenticator.ts';
 import type { Handler, Reply } from './exchange.ts';
@@ -72,8 +73,8 @@ const isMainThread = ({ workers }: ObjectListenerOptions): boolean =>
 export interface S3ListenerOptions extends ObjectListenerOptions {
   readonly s3: S3Settings;
   readonly foreignStores?: ForeignStores | undefined;
-  /** Swift's setting, since both APIs follow the same symlinks. */
-  readonly symlinkHopsMax: number;
+  /** Both APIs follow the same symlinks and container ACLs. */
+  readonly swift: SwiftSettings;
   /** While true, another API node applies lifecycle rules and writes inventories. */
   readonly isPaused?: () => boolean;
   /** The program's, for `mc admin info`. */
@@ -138,7 +139,9 @@ export async function createS3Server(input: S3ListenerOptions): Promise<S3Server
     isMainThread: isMainThread(options),
   });
   const accessLog = new AccessLog({ objects, clock, log, random, region: settings.region });
-  const s3 = { ...options, settings, notifier, accessLog };
+  const { symlinkHopsMax } = input.swift;
+  const accessRules = s3AccessRules(input.swift);
+  const s3 = { ...options, settings, notifier, accessLog, symlinkHopsMax, accessRules };
   let accounts: Accounts | undefined;
   const server = await openListener(options, {
     name: 's3',

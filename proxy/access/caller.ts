@@ -40,11 +40,11 @@ export interface Caller {
   /** For the conditions of Swift's callers in bucket policies. */
   readonly origin?: Origin;
   /** Absent: the default rules. */
-  readonly rules?: AccessRules;
+  readonly rules?: AccessRules | undefined;
   /** The caller's rights from the account ACLs loaded so far. */
   readonly rights?: Map<string, AccountRight | undefined>;
   /** Loaded accounts outside the default domain. Names in their ACLs never match. */
-  readonly namelessAccounts?: Set<string>;
+  readonly namelessAccounts?: Set<string> | undefined;
 }
 
 export interface AccessRules {
@@ -75,6 +75,11 @@ export function accessRules(settings: SwiftSettings): AccessRules {
     namesInAcls: settings.namesInAcls,
     projectsInAcls: settings.projectsInAcls,
   };
+}
+
+/** S3 reads the same container ACLs as Swift, but has fixed roles. */
+export function s3AccessRules({ namesInAcls, projectsInAcls }: SwiftSettings): AccessRules {
+  return { ...accessRules(defaultsOf(swiftSettings)), namesInAcls, projectsInAcls };
 }
 
 let defaultRules: AccessRules | undefined;

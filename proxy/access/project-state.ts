@@ -1,5 +1,5 @@
 /** The credentials that belong to a project and to none of its users: signing keys and exports. */
-import { type Authenticator, accountOf } from '../authenticator.ts';
+import { type Authenticator, accountOf, isProjectId } from '../authenticator.ts';
 import { decide } from './decide.ts';
 import type { Decision } from './decision.ts';
 
@@ -8,7 +8,7 @@ export type ProjectDirectory = Pick<Authenticator, 'isProjectOpen' | 'findOwner'
 /** Also true once it is deleted. A reseller may create an account that never was a project's. */
 export async function isProjectDisabled(directory: ProjectDirectory, id: string): Promise<boolean> {
   if (await directory.isProjectOpen(id)) return false;
-  return /^[0-9a-f]{32}$/.test(id) || (await directory.findOwner?.({ id })) !== undefined;
+  return isProjectId(id) || (await directory.findOwner?.({ id })) !== undefined;
 }
 
 /** For a client that has presented the secret of an export of one of the project's volumes. */

@@ -2,6 +2,7 @@
 
 import type { Clock, Logger, Random } from '#common';
 import type { Container, ContainerService, ObjectService } from '#objects';
+import type { AccessRules } from '../access/caller.ts';
 import type { OpenId, Owner, OwnerQuery } from '../authenticator.ts';
 import type { Directory } from './access/check-principals.ts';
 import type { Accounts } from './iam/accounts.ts';
@@ -31,6 +32,7 @@ export interface S3Services {
   readonly notifier: Notifier;
   readonly foreignStores?: ForeignStores | undefined;
   readonly symlinkHopsMax?: number | undefined;
+  readonly accessRules?: AccessRules | undefined;
   /** Undefined if IAM is disabled. */
   readonly accounts: Accounts | undefined;
   readonly keyUses: KeyUses;

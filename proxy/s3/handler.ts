@@ -19,6 +19,7 @@ import {
 } from '#common';
 import type { AuditSink } from '#common/audit/audit-record';
 import type { BodySource, ObjectService } from '#objects';
+import type { AccessRules } from '../access/caller.ts';
 import type { Authenticator } from '../authenticator.ts';
 import { type Exchange, type Handler, singleChunk } from '../exchange.ts';
 import { directoryOf } from './access/check-principals.ts';
@@ -87,6 +88,7 @@ export interface S3Options {
   readonly audit?: AuditSink | undefined;
   readonly foreignStores?: ForeignStores | undefined;
   readonly symlinkHopsMax?: number | undefined;
+  readonly accessRules?: AccessRules | undefined;
 }
 
 /** Browsers then neither guess a type, nor reuse a response without CORS headers for a script. */
@@ -119,6 +121,7 @@ export function createS3Handler(options: S3Options): Handler {
     notifier: options.notifier ?? silentNotifier,
     foreignStores: options.foreignStores,
     symlinkHopsMax: options.symlinkHopsMax,
+    accessRules: options.accessRules,
     accounts: options.accounts,
     keyUses: new KeyUses({ records: objects.records, clock, log: options.log }),
     openId: authenticator.openId,
@@ -355,6 +358,8 @@ function requestOf(
     requestId,
     hostId,
     trace: progress.trace,
+    rules: services.accessRules,
+    namelessAccounts: new Set(),
     followsMinio: services.settings.followsMinio,
     dayMs: services.settings.lifecycleDayS * 1000,
     clientIp: exchange.peer?.remoteAddress ?? '',

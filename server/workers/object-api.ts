@@ -150,7 +150,7 @@ export async function listenForObjects(
     ...(workers && { iamChanges: workers.counters.iamChanges }),
     foreignStores: replicationTargets(secretFilePath(folder, settings, 'replication-targets.yaml')),
     s3: settings.s3,
-    symlinkHopsMax: settings.swift.symlinkHopsMax,
+    swift: settings.swift,
     version,
     secret: salt,
     sessionKey: followSecret(folder, sessionKeyFile, clock),

@@ -10,8 +10,9 @@ import { Accounts } from '../../s3/iam/accounts.ts';
 import { loadAccountRight } from '../../swift/access/account-acl.ts';
 import { withoutEndedKeys } from '../../swift/access/signing-keys.ts';
 import type { SwiftSettings } from '../../swift/settings.ts';
+import { loadAccountDomain } from '../account-domain.ts';
 import type { Action } from '../action-table.ts';
-import { accessRules, type Caller } from '../caller.ts';
+import { accessRules, type Caller, s3AccessRules } from '../caller.ts';
 import { decide } from '../decide.ts';
 import { arnOf, type Decision } from '../decision.ts';
 import { describeCaller, describeDecision } from './describe.ts';
@@ -160,9 +161,11 @@ async function answer(
   const caller: Caller = {
     identity,
     referer: undefined,
-    ...(api === 'swift' && { ...ofSwift, namelessAccounts: new Set() }),
+    namelessAccounts: new Set(),
+    ...(api === 'swift' ? ofSwift : { rules: s3AccessRules(parts.settings) }),
   };
-  await loadAccountRight(caller, account, parts);
+  if (api === 'swift') await loadAccountRight(caller, account, parts);
+  else await loadAccountDomain(caller, account, parts.authenticator);
   const object = isOnObjects(action) ? await objectOf(parts, bucket, key) : undefined;
   const nowMs = parts.clock.nowUs() / 1000;
   const given = { ...question, nowMs, prefix: object === undefined ? key : undefined };

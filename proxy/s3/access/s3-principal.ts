@@ -13,9 +13,15 @@ import { type MatchBudget, matchBudgetOf } from './glob.ts';
 import { contextOf } from './request-context.ts';
 
 /** Referrer rules see no referrer, because an S3 request does not come from a web page. */
-const callerOf = (caller: Caller | undefined): AccessCaller => ({
+const callerOf = ({
+  caller,
+  rules,
+  namelessAccounts,
+}: Pick<S3Request, 'caller' | 'rules' | 'namelessAccounts'>): AccessCaller => ({
   identity: caller?.identity,
   referer: undefined,
+  rules,
+  namelessAccounts,
 });
 
 class S3Principal implements Principal {
@@ -25,7 +31,7 @@ class S3Principal implements Principal {
   private readonly request: S3Request;
 
   constructor(request: S3Request) {
-    this.caller = callerOf(request.caller);
+    this.caller = callerOf(request);
     this.trace = request.trace;
     this.request = request;
   }
@@ -48,7 +54,7 @@ export interface IamRequester {
 }
 
 export function iamPrincipal({ caller, context, trace }: IamRequester): Principal {
-  return { api: 's3', caller: callerOf(caller), trace, conditions: () => context };
+  return { api: 's3', caller: callerOf({ caller }), trace, conditions: () => context };
 }
 
 /** What a new key rests on: the caller's credentials, and the policies that allowed it. */

@@ -8,10 +8,12 @@
  */
 import { isFailure } from '#common';
 import type { Container, ObjectInfo } from '#objects';
+import { loadAccountDomain } from '../../access/account-domain.ts';
 import type { Action } from '../../access/action-table.ts';
 import { DeclaredInputs, DeclaredNames } from '../../declared-inputs.ts';
 import { accountNumber } from '../access/account-number.ts';
 import { ownerId } from '../access/owner-id.ts';
+import { s3Principal } from '../access/s3-principal.ts';
 import type { Dispatch, DispatchServices, Operation } from '../context.ts';
 import { invalidArgument, S3Failure } from '../reply/s3-failure.ts';
 import { onlyParameters } from '../request/query.ts';
@@ -243,7 +245,10 @@ export function findBucket(
   const cached = account === undefined ? undefined : containers.findCached(account, name);
   if (cached !== undefined) return addressed(cached, request, expectedOwner);
   return containers.resolve(name, account).then(
-    (container) => addressed(container, request, expectedOwner),
+    async (container) => {
+      await loadAccountDomain(s3Principal(request).caller, container.account, services);
+      return addressed(container, request, expectedOwner);
+    },
     (error: unknown) => {
       if (!isFailure(error, 'missing') && !isFailure(error, 'invalid')) throw error;
       throw new S3Failure(couldBeBucket.test(name) ? 'NoSuchBucket' : 'InvalidBucketName', {

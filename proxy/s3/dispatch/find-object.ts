@@ -12,7 +12,9 @@ import {
   type StoredObject,
   segmentBounds,
 } from '#objects';
+import { loadAccountDomain } from '../../access/account-domain.ts';
 import { findForPolicy } from '../access/bucket-rights.ts';
+import { s3Principal } from '../access/s3-principal.ts';
 import { readDocument } from '../body/read-document.ts';
 import { manifestEtag } from '../reply/manifest-etag.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
@@ -202,6 +204,7 @@ async function authorizedContent(
   let last: Pick<Lookup, 'container' | 'key'> = lookup;
   const mayRead = async (container: Container, key: string) => {
     last = { container, key };
+    await loadAccountDomain(s3Principal(permit.request).caller, container.account, services);
     const info = await findForPolicy(services.objects, container, key);
     if (!permit.may('s3:GetObject', container, { key, info })) throw new S3Failure('AccessDenied');
   };

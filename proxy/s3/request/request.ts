@@ -2,6 +2,7 @@
 
 import type { Clock } from '#common';
 import type { BodySource, Container } from '#objects';
+import type { Caller as AccessCaller } from '../../access/caller.ts';
 import type { RefusalTrace } from '../../access/decision.ts';
 import type { Identity } from '../../authenticator.ts';
 import type { Reply } from '../../exchange.ts';
@@ -17,7 +18,7 @@ export interface Caller {
   readonly session?: Session;
 }
 
-export interface S3Request {
+export interface S3Request extends Pick<AccessCaller, 'rules' | 'namelessAccounts'> {
   readonly head: RequestHead;
   readonly query: ReadonlyMap<string, string>;
   readonly bucket: string;

@@ -135,7 +135,7 @@ export async function startS3TestServer(options: S3TestServerOptions = {}): Prom
     authenticator,
     settings,
     s3: settingsWith(s3Settings, options.s3),
-    symlinkHopsMax: settingsWith(swiftSettings, options.swift).symlinkHopsMax,
+    swift: settingsWith(swiftSettings, options.swift),
     metrics: createMetrics(),
     secret: Buffer.alloc(32, 5),
     sessionKey: () => options.sessionKey?.(),

@@ -1,6 +1,7 @@
 /** Validates and evaluates account ACLs (`X-Account-Access-Control`). */
 
 import type { Account } from '#objects';
+import { loadAccountDomain } from '../../access/account-domain.ts';
 import {
   type AccountRight,
   type Caller,
@@ -91,10 +92,7 @@ export async function loadAccountRight(
   if (caller.rights === undefined || caller.rights.has(account)) return;
   if (isOwner(caller, account)) return;
   const found = await services.objects.accounts.get(account);
-  if (namesAreDefault(caller) && !isOwnAccount(caller, account)) {
-    const domainId = await domainOf(caller, account, services);
-    if (domainId !== undefined && domainId !== 'default') caller.namelessAccounts?.add(account);
-  }
+  await loadAccountDomain(caller, account, services.authenticator);
   caller.rights.set(account, rightOf(caller, account, readAccountAcl(found)));
 }
 
