@@ -12,7 +12,13 @@ export interface AdminAccessParts {
   readonly folder: DataFolder;
   readonly identity: Pick<
     Identity,
-    'hasPassword' | 'setPassword' | 'replaceS3Key' | 'renameUser' | 's3Secret' | 'onRevoked'
+    | 'hasPassword'
+    | 'setPassword'
+    | 'replaceS3Key'
+    | 'renameUser'
+    | 's3Secret'
+    | 'onRevoked'
+    | 'projectId'
   >;
   readonly admin: AdminCredentials;
   readonly cloud: Omit<CloudInfo, 'admin' | 's3'>;
@@ -27,6 +33,7 @@ export class AdminAccess {
   /** Writes are serialized, so that the latest one wins. */
   private writing: Promise<void> = Promise.resolve();
   private following: Promise<void> | undefined;
+  private isProjectMissing = false;
 
   constructor(parts: AdminAccessParts) {
     this.parts = parts;
@@ -42,6 +49,8 @@ export class AdminAccess {
     const { username, password, project, domain, accessKey, secretKey } = this.admin;
     const isOurs = await identity.hasPassword(username, password);
     const hasKey = (await identity.s3Secret(accessKey))?.secretKey === secretKey;
+    // The key still finds a renamed project.
+    this.isProjectMissing = !hasKey && (await identity.projectId(project)) === undefined;
     return {
       ...cloud,
       ...(this.parts.s3Region && { s3_region: this.parts.s3Region }),
@@ -50,6 +59,16 @@ export class AdminAccess {
         ? { access_key: accessKey, secret_key: secretKey }
         : { access_key: '', secret_key: '' },
     };
+  }
+
+  /** Releases up to 0.5.0 allowed the project's deletion. Otherwise this needs no database. */
+  async outages(): Promise<string[]> {
+    if (this.isProjectMissing) await this.info();
+    if (!this.isProjectMissing) return [];
+    const { project, username } = this.admin;
+    return [
+      `the project ${project} is missing, so the administrator's credentials do not work. If it was renamed, restore its name. Otherwise run \`pileus user create NAME --project ${project} --role reader\`, \`pileus user role ${username} admin --project ${project}\`, \`pileus user rotate-admin\` and \`pileus user delete NAME\``,
+    ];
   }
 
   write(): Promise<void> {

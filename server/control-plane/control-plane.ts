@@ -210,7 +210,11 @@ export async function openServices(
       isDiskAt: async (host, disk) =>
         (await services.find('host-registry')?.disks.isAt(host, disk)) === true,
       stored: (account) => services.find('dashboard')?.stored(account),
-      status: async () => joinStatus([await services.status(), { notes: await identity.notes() }]),
+      status: async () =>
+        joinStatus([
+          await services.status(),
+          { notes: await identity.notes(), outages: await access.outages() },
+        ]),
     },
     info: () => access.info(),
     listen: async () => {

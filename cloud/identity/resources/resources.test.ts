@@ -214,26 +214,31 @@ describe.each(engines)('on %s', (engine) => {
       expect(home.status).toBe(403);
     });
 
-    it('that is the default stays enabled, and keeps its project service', async () => {
-      const path = `/v3/projects/${await cloud.identity.projectId('service')}`;
-      const joined = `/v3/projects/${await make('projects', 'project', { name: 'service@oslo' })}`;
-      const domain_id = await make('domains', 'domain', { name: 'tenant' });
-      const namesake = await make('projects', 'project', { name: 'service', domain_id });
-      const refused = [
-        await patch(path, { project: { name: 'services' } }),
-        await remove(path),
-        await remove(joined),
-        await patch('/v3/projects/default', { project: { enabled: false } }),
-      ];
-      expect(refused.map(({ status }) => status)).toEqual([403, 403, 403, 403]);
-      const allowed = [
-        await patch(path, { project: { name: 'service', description: 'Ours' } }),
-        await patch(joined, { project: { name: 'former' } }),
-        await remove(joined),
-        await remove(`/v3/projects/${namesake}`),
-      ];
-      expect(allowed.map(({ status }) => status)).toEqual([200, 200, 204, 204]);
-    });
+    it.each(['service', 'admin'])(
+      'that is the default stays enabled, and keeps %s',
+      async (name) => {
+        const path = `/v3/projects/${await cloud.identity.projectId(name)}`;
+        const admin = `/v3/projects/${await cloud.identity.projectId('admin')}`;
+        const joined = `/v3/projects/${await make('projects', 'project', { name: `${name}@oslo` })}`;
+        const domain_id = await make('domains', 'domain', { name: `with-${name}` });
+        const namesake = await make('projects', 'project', { name, domain_id });
+        const refused = [
+          await patch(path, { project: { name: 'services' } }),
+          await remove(path),
+          await remove(joined),
+          await patch(admin, { project: { enabled: false } }),
+          await patch('/v3/projects/default', { project: { enabled: false } }),
+        ];
+        expect(refused.map(({ status }) => status)).toEqual([403, 403, 403, 403, 403]);
+        const allowed = [
+          await patch(path, { project: { name, description: 'Ours' } }),
+          await patch(joined, { project: { name: 'former' } }),
+          await remove(joined),
+          await remove(`/v3/projects/${namesake}`),
+        ];
+        expect(allowed.map(({ status }) => status)).toEqual([200, 200, 204, 204]);
+      },
+    );
   });
 
   describe('roles', () => {

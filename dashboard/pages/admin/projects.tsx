@@ -36,9 +36,10 @@ import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 
-/** The cloud keeps its own resources in the service project. */
+/** The cloud keeps its own resources in the projects `admin` and `service`. */
 const isDeletable = ({ id, name, domain_id }: Project): boolean =>
-  id !== currentSession.value?.project?.id && !(name === 'service' && domain_id === 'default');
+  id !== currentSession.value?.project?.id &&
+  !(['admin', 'service'].includes(name) && domain_id === 'default');
 
 export function Projects() {
   const members = Map.groupBy(useCollection(memberships) ?? [], ({ project }) => project);

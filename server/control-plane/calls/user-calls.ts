@@ -64,7 +64,8 @@ export function userCalls(
       return user;
     },
     'user-role': async ({ name, project, role }) => {
-      if ((await operator.get('project', project)).name === admin.project) await unlessAdmin(name);
+      const isOwn = (await operator.get('project', project)).name === admin.project;
+      if (isOwn && role !== 'admin') await unlessAdmin(name);
       await operator.setRole(name, project, role === 'none' ? undefined : role);
       return await operator.showUser(name);
     },

@@ -1,18 +1,22 @@
 /**
- * Protects the default domain and the project `service`. The cloud finds that project by its name,
- * and keeps images and the data of volumes under its ID, which a new project would not have.
+ * Protects the default domain and the projects `admin` and `service`. The cloud finds them by name,
+ * and keeps data under their IDs, which new projects would not have.
  */
 import { forbidden } from '../../failures.ts';
 import type { ProjectRow } from '../../tables.ts';
 import { defaultDomainId } from './domain-rows.ts';
 
-const isService = ({ domain_id, name }: ProjectRow): boolean =>
-  domain_id === defaultDomainId && name === 'service';
+const contents = new Map([
+  ['service', 'the data of images and volumes'],
+  ['admin', "the administrator's credentials, buckets and volumes"],
+]);
 
-const serviceNeeded = (verb: string) =>
-  forbidden(
-    `The project service holds the data of images and volumes, so it cannot be ${verb}. To free its space, delete those instead.`,
+function refuseIfOwn({ domain_id, name }: ProjectRow, verb: string): void {
+  if (domain_id !== defaultDomainId || !contents.has(name)) return;
+  throw forbidden(
+    `The project ${name} holds ${contents.get(name)}, so it cannot be ${verb}. Change or delete those instead.`,
   );
+}
 
 /** Returns `after`. A domain can also be changed through the routes of projects. */
 export function checkedChange(before: ProjectRow, after: ProjectRow): ProjectRow {
@@ -20,15 +24,17 @@ export function checkedChange(before: ProjectRow, after: ProjectRow): ProjectRow
     throw forbidden(
       'The default domain cannot be disabled. Disable its users or projects instead.',
     );
-  if (isService(before) && !isService(after)) throw serviceNeeded('renamed');
+  if (after.name !== before.name) refuseIfOwn(before, 'renamed');
+  if (before.name === 'admin' && after.enabled < before.enabled) refuseIfOwn(before, 'disabled');
   return after;
 }
 
 export function refuseOwnRemoval(row: ProjectRow): void {
-  if (isService(row)) throw serviceNeeded('deleted');
+  refuseIfOwn(row, 'deleted');
   // Only the joined region knows this project's ID, and it finds the project under any name.
-  if (row.domain_id === defaultDomainId && row.name.startsWith('service@'))
+  const held = contents.get(row.name.replace(/@.*/, ''));
+  if (row.domain_id === defaultDomainId && held !== undefined)
     throw forbidden(
-      `The project ${row.name} holds the data of a joined region's images and volumes. If there is no such region, rename the project and then delete it.`,
+      `The project ${row.name} holds ${held} for a joined region. If there is no such region, rename the project and then delete it.`,
     );
 }
