@@ -174,8 +174,9 @@ export async function openServices(
   const calls: ControlCalls = {
     info: () => access.info(),
     ...withIamUsers({ identity, admin, objects }, userCalls(identity, access, admin)),
-    ...bucketCalls({ identity, admin, objects }, (bucket) =>
-      websiteUrls(access.endpoints.s3, context.settings.s3, bucket),
+    ...bucketCalls(
+      { identity, admin, objects, storedAccounts: () => data.storedAccounts() },
+      (bucket) => websiteUrls(access.endpoints.s3, context.settings.s3, bucket),
     ),
     ...accessCalls({ identity, admin, objects }),
     ...quotaCalls({ identity, quotas: core.quotas, objects }),

@@ -7,6 +7,7 @@ import type { HistoryRecorder } from '#cloud/dashboard/history/history-recorder'
 import type { Metrics, Undo } from '#common';
 import { ringCalls } from '#membership/disks/ring-calls';
 import { type ListenersTls, openPublicTls } from '#membership/tls/public-tls';
+import { containerTable } from '#objects';
 import { suspectS3Documents } from '#proxy';
 import { expectedBytesPerSecond } from '#replicator';
 import type { Verifier } from '#replicator/verify/index';
@@ -160,6 +161,12 @@ function forControlPlane(
     isRestoring: plane.gateway.isRestoring,
     hosts: { listen: () => listener.listen(), dismiss: async (name) => listener.dismiss(name) },
     doubtfulS3Documents: (...call) => suspectS3Documents(plane, ...call),
+    storedAccounts: async () => {
+      const keys = plane.verifier.partitionKeys(({ table }) => table === containerTable);
+      const accounts: string[] = [];
+      for await (const { partition } of keys) accounts.push(partition);
+      return accounts;
+    },
     identityChanged: plane.identityChanged,
     takeTraffic: async () => {
       await workers.collectTraffic(traffic);

@@ -49,6 +49,8 @@ export interface DataPlane {
     projectIds: () => Promise<readonly string[]>,
     signal: AbortSignal,
   ): AsyncIterable<SuspectDocument>;
+  /** The accounts that have containers, with or without a project. It asks every device. */
+  storedAccounts(): Promise<readonly string[]>;
   /** The object traffic counted since the last call. */
   takeTraffic(): Promise<TrafficByContainer>;
   status(): Promise<CloudStatus>;

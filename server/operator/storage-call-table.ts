@@ -53,6 +53,8 @@ export interface Cursor {
   readonly id: string;
   readonly name: string;
   readonly marker?: string;
+  /** Deleted projects follow all others. */
+  readonly isDeleted?: boolean;
 }
 
 /** A page may be empty although another follows. */
@@ -61,7 +63,9 @@ export interface CallPage<Entry> {
   readonly next?: Cursor | undefined;
 }
 
-export const cursor = optional(Type.Object({ id: name, name, marker: optional(text(256)) }));
+export const cursor = optional(
+  Type.Object({ id: name, name, marker: optional(text(256)), isDeleted: optional(Type.Boolean()) }),
+);
 const bucket = { container: text(256), project: optional(name) };
 /** -1 removes the limit. */
 const limit = integer(-1, Number.MAX_SAFE_INTEGER);

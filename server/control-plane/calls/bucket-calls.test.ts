@@ -6,25 +6,31 @@ import { type Cursor, storageCallTable } from '../../operator/storage-call-table
 import { accessCalls } from './access-calls.ts';
 import { type BucketCallParts, bucketCalls } from './bucket-calls.ts';
 
-const counts = { a: 0, b: 5, c: 2, d: 0, e: 0, f: 0, g: 1, h: 3 };
+const counts = { a: 0, b: 5, c: 2, d: 0, e: 0, ['e'.repeat(32)]: 1, f: 0, g: 1, h: 3 };
 const projects = Object.keys(counts).map((name) => ({ id: name, name }));
-const all = Object.entries(counts).flatMap(([id, length]) =>
+const deleted = { ['0'.repeat(32)]: 3, ['f'.repeat(32)]: 2 };
+const all = Object.entries({ ...counts, ...deleted }).flatMap(([id, length]) =>
   Array.from({ length }, (_, at) => `${id}${at}`),
 );
 
 const operator = {
   get: async (_: string, name: string) => ({ id: name, name }),
+  find: async (_: string, id: string) => projects.find((one) => one.id === id),
   listProjects: async ({ after, limit }: { after?: Cursor | undefined; limit: number }) =>
     projects.filter(({ name }) => name > (after?.name ?? '')).slice(0, limit),
 };
 const list = async (account: string, { marker, limit }: { marker: string; limit: number }) => {
-  const rest = all.filter((name) => `AUTH_${name[0]}` === account && name > marker);
+  const rest = all.filter((name) => `AUTH_${name.slice(0, -1)}` === account && name > marker);
   const buckets = rest.slice(0, limit).map((name) => ({ name }));
   return { buckets, next: rest.length > limit ? rest[limit - 1] : undefined };
 };
 
 test.each([1, 2, 3, 5, 100])('pages of %i list every bucket once', async (pageMax) => {
-  const parts = { identity: { operator }, objects: { buckets: { list } }, pageMax };
+  const storedAccounts = async () =>
+    Object.keys({ ...counts, ...deleted })
+      .map((id) => `AUTH_${id}`)
+      .reverse();
+  const parts = { identity: { operator }, objects: { buckets: { list } }, storedAccounts, pageMax };
   const calls = bucketCalls(partial(parts), () => []);
   const listed = async (filter: { project?: string }, after?: Cursor): Promise<string[]> => {
     const request = { ...filter, ...(after && { after }) };
@@ -65,7 +71,7 @@ test('every call that takes a requester authorizes it before anything else', asy
   };
   const identity = { operator: { ...operator, find: async () => undefined } };
   const parts = partial<BucketCallParts>({ identity, objects, admin: {} });
-  const calls = Object.entries({ ...bucketCalls(parts, () => []), ...accessCalls(parts) });
+  const calls = Object.entries({ ...bucketCalls(partial(parts), () => []), ...accessCalls(parts) });
   const args = { project: 'a', container: 'b', mode: 'revert', requester: {} };
   const refusals: Record<string, string> = {};
   for (const [name, call] of Object.entries(storageCallTable)) {

@@ -4,11 +4,12 @@ import type { Identity, Named } from '#cloud/identity';
 import { Failure, isFailure } from '#common';
 import { findOnlyMatch } from '#common/input/only-match';
 import type { ControlOperation } from '#proxy';
-import { accountOf } from '#proxy/authenticator';
+import { accountOf, isProjectId } from '#proxy/authenticator';
 import { checkBucketName } from '#proxy/s3/request/bucket-name';
+import type { DataPlane } from '../../interfaces/plane-interfaces.ts';
 import type { ObjectStore } from '../../interfaces/storage-calls.ts';
 import type { CallArguments, Handlers } from '../../operator/call-table.ts';
-import type { BucketDetails, BucketSummary } from '../../operator/storage-call-table.ts';
+import type { BucketDetails, BucketSummary, Cursor } from '../../operator/storage-call-table.ts';
 import { namedGrants, setGrant } from './bucket-grants.ts';
 
 export interface BucketCallParts {
@@ -22,6 +23,8 @@ export interface BucketCallParts {
   readonly pageMax?: number;
 }
 
+type ListParts = BucketCallParts & Pick<DataPlane, 'storedAccounts'>;
+
 export interface Bucket {
   readonly account: string;
   readonly container: string;
@@ -32,7 +35,7 @@ const projectOf = (account: string): string => account.replace(/^AUTH_/, '');
 const ofProject = ({ id, name }: Named) => ({ project: name, project_id: id });
 
 export function bucketCalls(
-  parts: BucketCallParts,
+  parts: ListParts,
   websiteUrls: (bucket: string) => string[],
 ): Omit<Handlers<'bucket-'>, 'bucket-traffic'> {
   const { operator } = parts.identity;
@@ -142,7 +145,7 @@ function quotaOf({ quotaBytes, quotaObjects }: { quotaBytes?: number; quotaObjec
 /** An ID is accepted without its project, since the buckets of a deleted project remain. */
 async function getOwner(operator: Identity['operator'], project: string): Promise<Named> {
   const id = projectOf(project);
-  if (!/^[0-9a-f]{32}$/.test(id)) return await operator.get('project', id);
+  if (!isProjectId(id)) return await operator.get('project', id);
   return (await operator.find('project', id)) ?? { id, name: id };
 }
 
@@ -196,24 +199,42 @@ async function refuseTaken(parts: BucketCallParts, container: string): Promise<v
 }
 
 async function listBuckets(
-  { identity: { operator }, objects: { buckets }, pageMax = 500 }: BucketCallParts,
+  parts: ListParts,
   { project, prefix = '', after }: CallArguments<'bucket-list'>,
 ) {
-  const projects =
+  const { identity, objects, pageMax = 500 } = parts;
+  const owners: readonly Cursor[] =
     after?.marker !== undefined
       ? [after]
       : project === undefined
-        ? await operator.listProjects({ after, limit: pageMax })
-        : [await getOwner(operator, project)];
+        ? await listOwners(parts, after, pageMax)
+        : [await getOwner(identity.operator, project)];
   const entries: BucketSummary[] = [];
-  for (const { id, name } of projects) {
-    const range = { prefix, marker: after?.marker ?? '', limit: pageMax - entries.length };
-    const page = await buckets.list(accountOf(id), range);
-    for (const { name: bucket, grants: _, ...state } of page.buckets)
-      entries.push({ name: bucket, ...ofProject({ id, name }), ...state });
-    if (page.next !== undefined) return { entries, next: { id, name, marker: page.next } };
-    if (entries.length >= pageMax && project === undefined) return { entries, next: { id, name } };
+  let last: Cursor | undefined;
+  for (const { marker = '', ...owner } of owners) {
+    const range = { prefix, marker, limit: pageMax - entries.length };
+    const page = await objects.buckets.list(accountOf(owner.id), range);
+    for (const { name, grants: _, ...state } of page.buckets)
+      entries.push({ name, ...ofProject(owner), ...state });
+    if (page.next !== undefined) return { entries, next: { ...owner, marker: page.next } };
+    last = owner;
+    if (entries.length >= pageMax) break;
   }
-  const last = project === undefined ? projects.at(-1) : undefined;
-  return { entries, next: last && { id: last.id, name: last.name } };
+  return { entries, next: project === undefined ? last : undefined };
+}
+
+/** The projects by name, and then by ID the deleted ones that have left buckets. */
+async function listOwners(
+  { identity: { operator }, storedAccounts }: ListParts,
+  after: Cursor | undefined,
+  limit: number,
+): Promise<readonly Cursor[]> {
+  const projects = after?.isDeleted ? [] : await operator.listProjects({ after, limit });
+  if (projects.length > 0) return projects;
+  const afterId = after?.isDeleted ? after.id : '';
+  const deleted: Cursor[] = [];
+  for (const id of (await storedAccounts()).map(projectOf).filter(isProjectId).sort())
+    if (id > afterId && deleted.length < limit && !(await operator.find('project', id)))
+      deleted.push({ id, name: id, isDeleted: true });
+  return deleted;
 }

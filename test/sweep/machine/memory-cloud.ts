@@ -108,7 +108,10 @@ export class MemoryCloud implements Cloud {
     const handlers = this.once('operator', () => {
       const identity = { operator: directory } as unknown as BucketCallParts['identity'];
       return {
-        ...bucketCalls({ identity, admin: { project }, objects: this.store }, () => []),
+        ...bucketCalls(
+          { identity, admin: { project }, objects: this.store, storedAccounts: async () => [] },
+          () => [],
+        ),
         ...containerCalls(objects),
         ...importCalls({ load: () => this.imports(), close: async () => undefined }),
         ...keyCalls(objects),
