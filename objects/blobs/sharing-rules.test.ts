@@ -246,6 +246,14 @@ describe('lent blobs', () => {
     expect((await lend('m'))?.info.parts).toEqual(parts);
   });
 
+  test('come only from an object that still has the expected ETag', async () => {
+    const { context, at } = await start();
+    const lend = (etag: string) =>
+      lendObject(context, { sources: [{ ...at('a'), etag }], target: at('t') });
+    expect(await lend('other')).toBeUndefined();
+    expect((await lend(md5))?.info.etag).toBe(md5);
+  });
+
   test('are copied instead only if their list is too long', async () => {
     const { cluster, context, at } = await start();
     const failing = (error: unknown) => {
