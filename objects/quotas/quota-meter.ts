@@ -10,10 +10,11 @@
  *    an old figure, and a deletion frees quota at once.
  * 3. It then asks the other API nodes what they have admitted meanwhile. Each node records a claim
  *    before it asks, so of two rivals at least one sees the other, and withdraws.
+ * 4. Only a claim within the small share goes ahead without the answer of a slow node.
  */
-import { backoffMs, type Clock, type Random } from '#common';
+import { backoffMs, type Clock, type Random, unlessLate } from '#common';
 import type { CountedContainer } from '../containers/container-holdings.ts';
-import type { Amount, QuotaTally } from './quota-service.ts';
+import type { Amount, AskPeers, QuotaTally } from './quota-service.ts';
 
 type Tallies = ReadonlyMap<string, QuotaTally>;
 
@@ -22,7 +23,7 @@ export interface MeterParts {
   readonly random: Random;
   /** Must be exact for `written`, the containers of the waiting claims. */
   count(written: readonly CountedContainer[]): Promise<Amount>;
-  askPeers(): Promise<Tallies>;
+  askPeers(): ReturnType<AskPeers>;
 }
 
 export interface Excess {
@@ -37,6 +38,8 @@ interface Count {
   /** As they were before the count began. */
   readonly ended: Amount;
   readonly peers: Tallies;
+  /** A node was too slow to be among `peers`. */
+  readonly isPartial: boolean;
   /** As it was when the count ended. */
   readonly admitted: Amount;
   /** The bound on usage when the count ended. */
@@ -49,6 +52,8 @@ const roomShares = 64;
 const reuseMsMin = 2_000;
 /** A slow count is reused for this multiple of its duration. */
 const reuseRatio = 20;
+/** A small claim waits no longer for another node's tally. */
+const tallyMsMax = 500;
 const attemptsMax = 4;
 const backoff = { firstMs: 20, maxMs: 200 };
 
@@ -68,6 +73,8 @@ export class QuotaMeter implements QuotaTally {
   ended = noAmount;
   private readonly parts: MeterParts;
   private claims = 0;
+  /** The claims that wait for a count with all reachable nodes. */
+  private largeClaims = 0;
   private last: Count | undefined;
   private running: Promise<unknown> = Promise.resolve();
   private next: { written: Map<string, CountedContainer>; count: Promise<Count> } | undefined;
@@ -94,7 +101,9 @@ export class QuotaMeter implements QuotaTally {
     this.claims += 1;
     try {
       for (let attempt = 1; ; attempt++) {
-        const count = await this.countFromNow(container);
+        let count = await this.countFromNow(container);
+        if (count.isPartial && !this.isWithinShare(amount, limit))
+          count = await this.countWithAllPeers(container);
         const excess = await this.takeAfter(count, amount, limit);
         if (excess === undefined || attempt === attemptsMax) return excess;
         if (findExcess(count.used, amount, limit) !== undefined) return excess;
@@ -131,9 +140,32 @@ export class QuotaMeter implements QuotaTally {
     const isSmall = this.isWithinShare(amount, limit);
     this.admitted = plus(before, amount);
     if (isSmall || count.peers.size === 0) return undefined;
-    const rivalry = findExcess(boundOf(count, before, await this.parts.askPeers()), amount, limit);
+    const { peers } = await this.askPeers({ waitsForAll: true });
+    const rivalry = findExcess(boundOf(count, before, peers), amount, limit);
     if (rivalry !== undefined) this.end(amount);
     return rivalry;
+  }
+
+  private async askPeers({ waitsForAll }: { waitsForAll: boolean }) {
+    const peers = new Map<string, QuotaTally>();
+    const answers = [...this.parts.askPeers()].map(async ([name, answer]) => {
+      const tally = await answer;
+      if (tally !== undefined) peers.set(name, tally);
+    });
+    if (answers.length === 0) return { peers, isPartial: false };
+    const all = Promise.all(answers);
+    const answered = await (waitsForAll ? all : unlessLate(this.parts.clock, tallyMsMax, all));
+    // A copy, which a late answer does not change.
+    return { peers: new Map(peers), isPartial: answered === undefined };
+  }
+
+  private async countWithAllPeers(container: CountedContainer | undefined): Promise<Count> {
+    this.largeClaims += 1;
+    try {
+      return await this.countFromNow(container);
+    } finally {
+      this.largeClaims -= 1;
+    }
   }
 
   /** One count runs at a time. The claims that arrive meanwhile share the next. */
@@ -153,9 +185,9 @@ export class QuotaMeter implements QuotaTally {
 
   private async count(written: readonly CountedContainer[]): Promise<Count> {
     const { clock } = this.parts;
-    const peers = await this.parts.askPeers();
+    const { peers, isPartial } = await this.askPeers({ waitsForAll: this.largeClaims > 0 });
     const [ended, startedMs] = [this.ended, clock.monotonicMs()];
-    const found = { ended, peers, used: await this.parts.count(written) };
+    const found = { ended, peers, isPartial, used: await this.parts.count(written) };
     const [admitted, nowMs] = [this.admitted, clock.monotonicMs()];
     const expiresMs = nowMs + Math.max(reuseMsMin, reuseRatio * (nowMs - startedMs));
     this.last = { ...found, admitted, bound: boundOf(found, admitted, peers), expiresMs };

@@ -38,8 +38,8 @@ export interface QuotaTally {
   readonly ended: Amount;
 }
 
-/** Returns the tallies of the other API nodes that answer, by name. */
-export type AskPeers = (key: string) => Promise<ReadonlyMap<string, QuotaTally>>;
+/** Asks the other API nodes, by name. An answer is undefined if its node has become unreachable. */
+export type AskPeers = (key: string) => ReadonlyMap<string, Promise<QuotaTally | undefined>>;
 
 export interface QuotaService {
   /**

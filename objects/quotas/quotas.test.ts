@@ -68,16 +68,31 @@ test('concurrent uploads through all workers stop exactly at the quota', async (
   expect((await Promise.all(writes)).filter(Boolean)).toHaveLength(10);
 });
 
-test('concurrent uploads through two API nodes do not exceed the quota', async () => {
-  const { main, other, container, accepts } = await project({ 'quota-bytes': '1000' });
-  main.quotas.askPeersWith(async (key) => new Map([['other', other.quotas.tally(key)]]));
-  other.quotas.askPeersWith(async (key) => new Map([['main', main.quotas.tally(key)]]));
+test.each([0, 700])('two API nodes that answer in %i ms do not exceed the quota', async (ms) => {
+  const { clock, main, other, container, accepts } = await project({ 'quota-bytes': '1000' });
+  const ask = async ({ quotas }: ObjectService, key: string) => {
+    if (ms > 0) await clock.sleep(ms);
+    return quotas.tally(key);
+  };
+  main.quotas.askPeersWith((key) => new Map([['other', ask(other, key)]]));
+  other.quotas.askPeersWith((key) => new Map([['main', ask(main, key)]]));
   const claims = Array.from({ length: 30 }, (_, at) =>
     accepts((at % 2 ? main : other).quotas.claim(container, { bytes: 100 })),
   );
   const { length } = (await Promise.all(claims)).filter(Boolean);
   expect(length).toBeLessThanOrEqual(10);
   expect(length).toBeGreaterThanOrEqual(5);
+});
+
+test('a silent node holds up no small claim, and a large one until it is unreachable', async () => {
+  const { clock, main, container, accepts } = await project({ 'quota-bytes': '1000' });
+  const lost = Promise.withResolvers<undefined>();
+  main.quotas.askPeersWith(() => new Map([['other', lost.promise]]));
+  expect(await accepts(main.quotas.claim(container, { bytes: 1 }))).toBe(true);
+  const large = main.quotas.claim(container, { bytes: 100 });
+  expect(await Promise.race([large, clock.advance(3_000).then(() => 'waits')])).toBe('waits');
+  lost.resolve(undefined);
+  expect(await accepts(large)).toBe(true);
 });
 
 test("another node's finished upload counts at once, and a deletion frees quota at once", async () => {

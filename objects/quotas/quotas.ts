@@ -120,7 +120,7 @@ export class Quotas implements QuotaService {
     const meter = new QuotaMeter({
       clock: context.clock,
       random: context.random,
-      askPeers: async () => (await this.askPeers?.(key)) ?? new Map(),
+      askPeers: () => this.askPeers?.(key) ?? new Map(),
       count: (written) =>
         policy === null ? this.countOwn(written) : this.countAccount(account, policy, written),
     });

@@ -3,7 +3,7 @@
  * on all of them when it is acknowledged. Also asks the others what they admitted under a quota.
  */
 
-import { messageOf, unlessLate } from '#common';
+import { messageOf } from '#common';
 import type { Invalidation, ObjectService, QuotaTally } from '#objects';
 import type { MemberContext, MemberRole } from '../member-interfaces.ts';
 
@@ -17,8 +17,6 @@ interface CacheCalls {
 }
 
 const service = 'object-caches';
-/** A write waits no longer for a member's tally. */
-const tallyMsMax = 500;
 
 export const cacheRole: MemberRole<CachingMember> = async ({ peers, objects, context }, opened) => {
   const { invalidations, quotas } = objects;
@@ -41,21 +39,19 @@ export const cacheRole: MemberRole<CachingMember> = async ({ peers, objects, con
     return sent.every(Boolean);
   });
   opened.add(() => invalidations.sendWith(undefined));
-  quotas.askPeersWith(async (key) => {
-    const tallies = new Map<string, QuotaTally>();
+  quotas.askPeersWith((key) => {
     const ask = async (member: string) => {
       try {
-        tallies.set(member, await peers.of<CacheCalls>(member, service).quotaTally(key));
+        return await peers.of<CacheCalls>(member, service).quotaTally(key);
       } catch (error) {
         context.log.debug({ member, reason: messageOf(error) }, 'running uploads are not counted');
+        return undefined;
       }
     };
     const others = peers
       .list()
       .filter(({ name }) => name !== peers.self.name && peers.isReachable(name));
-    await unlessLate(context.clock, tallyMsMax, Promise.all(others.map(({ name }) => ask(name))));
-    // A copy, which a late answer does not change.
-    return new Map(tallies);
+    return new Map(others.map(({ name }) => [name, ask(name)]));
   });
   opened.add(() => quotas.askPeersWith(undefined));
 };
