@@ -214,7 +214,7 @@ describe("the operator's commands", () => {
       /^decision +refused\n.*\ncaller +.*user ann/,
     );
     const refused = await ann.getBucketAcl({ Bucket: container }).catch((error) => error);
-    const reason = () => access(`--request ${refused.$metadata.requestId}`).catch(() => undefined);
+    const reason = () => access(`--request ${refused.$metadata.requestId}`);
     expect(await until(reason)).toMatch(/^action +s3:GetBucketAcl$/m);
 
     await machine.call('user-disable', { name: 'ann' });
