@@ -54,11 +54,25 @@ export function mountDisk({ file, mountPoint }: DiskImage): void {
  * namespace of a process that has just exited may still write to the file system.
  */
 export async function unmountDisk({ file, mountPoint }: DiskImage): Promise<void> {
-  if (isMounted(mountPoint)) await unmount(mountPoint);
+  if (isMounted(mountPoint)) {
+    await unmount(mountPoint);
+    detachCopies(mountPoint);
+  }
   const polling = { clock: systemClock, everyMs: 20, limitMs: heldMsMax };
   if (await pollUntil(polling, () => !isHeld(file))) return;
   const message = `The disk image ${file} is still mounted. Stop the processes that use it, then retry`;
   throw new Failure('busy', 'disk-held', message);
+}
+
+/**
+ * Every mount namespace that began since the mount has a copy of it, which keeps the file system
+ * and its caches alive. Removing the mount point detaches these copies (mount_namespaces(7)).
+ */
+function detachCopies(mountPoint: string): void {
+  if (fs.readdirSync(mountPoint).length > 0) return;
+  const { mode } = fs.statSync(mountPoint);
+  fs.rmdirSync(mountPoint);
+  fs.mkdirSync(mountPoint, { mode });
 }
 
 function isHeld(file: string): boolean {

@@ -4,6 +4,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
+import { unmountDisk } from '../../cli/testbed/disks.ts';
 import { run, runOk, scratchFolder, TestCloud } from '../support/cloud.ts';
 import { mountImage } from '../support/faulty-disk.ts';
 import { cloudStatus, simulated } from '../support/light-clouds.ts';
@@ -43,7 +44,7 @@ test('the crash of an index process is logged with its folder, and blames no dev
 
 test('a machine starts and serves with a device whose inode is damaged', async () => {
   await cloud.down();
-  await until(() => runOk('umount', [disk]));
+  await unmountDisk({ file: `${disk}.img`, mountPoint: disk });
   await runOk('debugfs', ['-w', '-R', 'clri /d4', `${disk}.img`]);
   await runOk('mount', ['-o', 'loop', `${disk}.img`, disk]);
   // Without `--json`, so that the notes for people are computed too.

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { isMounted } from '#membership/folder/mounts';
 import {
@@ -58,6 +58,17 @@ test('a disk is free only after the kernel has released it', async () => {
   await freed;
   mountDisk(disk);
   expect(fs.statSync(join(disk.mountPoint, 'late')).size).toBe(8_388_608);
+});
+
+test('a namespace that has only copied the mount does not hold the disk', async () => {
+  const bystander = spawn('unshare', ['--mount', 'sh', '-c', 'echo; exec cat']);
+  onTestFinished(() => void bystander.kill());
+  await once(bystander.stdout, 'data');
+  const mounts = () => fs.readFileSync(`/proc/${bystander.pid}/mounts`, 'utf8');
+  expect(mounts()).toContain(disk.mountPoint);
+  await letGo();
+  await unmountDisk(disk);
+  expect(mounts()).not.toContain(disk.mountPoint);
 });
 
 test('late writes to a disk do not reach its replacement', async () => {
