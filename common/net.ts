@@ -67,14 +67,20 @@ export function listenerAt(address: Address): nodeNet.Server {
   throw new Failure('bug', 'no-socket', message);
 }
 
-/** Also accepts connections on the same port of `host`. The result closes both it and them. */
+export interface ExtraListener {
+  /** Closes its connections. Later ones are accepted, and wait unanswered for `close`. */
+  disconnect(): void;
+  close(): void;
+}
+
+/** Also accepts connections on the same port of `host`. */
 export async function acceptAlsoAt(
   address: Exclude<Address, { readonly path: string }>,
   host: string,
-): Promise<() => void> {
+): Promise<ExtraListener> {
   const extra = forwardTo(renderAddress(address));
   await systemNet.listen(extra.server, { ...address, host });
-  return extra.close;
+  return extra;
 }
 
 /** Reports the connections that this thread's listener accepts, until the result is called. */
@@ -87,22 +93,28 @@ export function watchConnections(
 }
 
 /** A server that passes its connections to the listener of an address. */
-function forwardTo(key: string): { readonly server: nodeNet.Server; close(): void } {
+function forwardTo(key: string): ExtraListener & { readonly server: nodeNet.Server } {
   const sockets = new Set<nodeNet.Socket>();
+  let isForwarding = true;
   const extra = nodeNet.createServer({ noDelay: true, pauseOnConnect: true }, (socket) => {
     const server = listeners.get(key);
     if (server === undefined || sockets.size >= server.maxConnections) return void socket.destroy();
     sockets.add(socket);
     socket.once('close', () => sockets.delete(socket));
+    if (!isForwarding) return;
     socket.allowHalfOpen = Reflect.get(server, 'allowHalfOpen') === true;
     server.emit('connection', socket);
     if (Reflect.get(server, 'pauseOnConnect') !== true) socket.resume();
   });
-  const close = () => {
-    extra.close();
+  const disconnect = () => {
+    isForwarding = false;
     for (const socket of sockets) socket.destroy();
   };
-  return { server: extra, close };
+  const close = () => {
+    extra.close();
+    disconnect();
+  };
+  return { server: extra, disconnect, close };
 }
 
 /** Creates again this thread's unix sockets in `folder` whose files were deleted. */

@@ -9,6 +9,8 @@ function cluster() {
   const { clock, shared } = members;
   const [holders, unfit] = [new Set<string>(), new Set<string>()];
   const sent: string[] = [];
+  const steps: [step: string, atMs: number][] = [];
+  const note = (step: string) => void steps.push([step, clock.monotonicMs()]);
   const connection = { client: '10.0.0.7', clientPort: 40_000, port: 8088 };
   void shared.set(virtualIpKey, '10.0.0.200');
   const open = (name: string) => {
@@ -18,13 +20,22 @@ function cluster() {
       reports,
       shared,
       context: { clock, log },
-      address: { listen: async () => ({ close: () => {}, connections: () => [connection] }) },
+      address: {
+        listen: async () => ({
+          disconnect: () => note('disconnect'),
+          close: () => note('close'),
+          connections: () => [connection],
+        }),
+      },
       isServing: () => !unfit.has(name),
     };
     new VirtualIp(parts, (address) => ({
       address,
       set: () => void holders.add(name),
-      remove: () => void holders.delete(name),
+      remove: () => {
+        holders.delete(name);
+        note('remove');
+      },
       announce: () => {},
       send: (packets) => void sent.push(...packets.map((one) => `${name} ${one.toString('hex')}`)),
     }));
@@ -45,7 +56,7 @@ function cluster() {
     running.splice(0, running.length, ...running.filter((one) => one.name !== name));
     members.down.add(name);
   };
-  return { unfit, holdersAfter, sent, kill };
+  return { unfit, holdersAfter, sent, steps, kill };
 }
 
 test('the next holder sends tickle ACKs to the clients of a dead one, for a while', async () => {
@@ -72,4 +83,17 @@ test('a holder that cannot serve releases the address early, and does not take i
   expect(await holdersAfter(2_000)).toEqual(['b']);
   unfit.clear();
   expect(await holdersAfter(10_000)).toEqual(['b']);
+});
+
+test('a holder listens for as long as it has the address, so that no client is refused', async () => {
+  const { unfit, holdersAfter, steps } = cluster();
+  await holdersAfter(5_000);
+  unfit.add('a');
+  await holdersAfter(2_000);
+  const startMs = steps[0]?.[1] ?? 0;
+  expect(steps).toEqual([
+    ['disconnect', startMs],
+    ['close', startMs + 50],
+    ['remove', startMs + 50],
+  ]);
 });

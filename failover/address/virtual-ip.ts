@@ -120,9 +120,12 @@ export class VirtualIp {
 
   private async withdraw(): Promise<void> {
     this.lease.isCandidate = false;
-    this.listeners?.close();
+    const { listeners } = this;
     this.listeners = undefined;
+    listeners?.disconnect();
     if (this.isSet) await this.clock.sleep(resetsMs);
+    // Together, because an address without listeners refuses all of a client's quick retries.
+    listeners?.close();
     this.remove();
     this.onInterface = undefined;
     this.lease.release();

@@ -116,6 +116,8 @@ export interface SharedAddress {
 export interface SharedListeners {
   /** The open NBD connections at that host. Their clients have no timeout and no ping. */
   connections(): Iterable<ClientConnection>;
+  /** Closes the open connections. Later ones are not refused, but wait for `close`. */
+  disconnect(): void;
   close(): void;
 }
 

@@ -1,5 +1,5 @@
 /** Makes the public listeners accept connections at the shared address too. */
-import { acceptAlsoAt, isFailure, Undo, watchConnections } from '#common';
+import { acceptAlsoAt, type ExtraListener, isFailure, watchConnections } from '#common';
 import type { ClientConnection, SharedListeners } from '#membership/members/member-interfaces';
 import {
   addressOf,
@@ -19,33 +19,44 @@ export async function listenAlsoAt(
   baseAddress: BaseAddress,
   { workers, settings, log }: ServerContext,
 ): Promise<SharedListeners> {
-  const opened = new Undo();
-  const connections = watchNbd(host, baseAddress, opened);
-  const listeners = { connections: () => connections, close: () => void opened.run() };
+  const { connections, unwatch } = watchNbd(host, baseAddress);
+  const extras: ExtraListener[] = [];
+  const listeners: SharedListeners = {
+    connections: () => connections,
+    disconnect: () => {
+      if (extras.length === 0) return;
+      for (const extra of extras) extra.disconnect();
+      workers
+        ?.each((worker: WorkerCalls) => worker.dropConnectionsAt(host))
+        .catch((err: unknown) => log.warn({ err }, 'connections at the shared address stay open'));
+    },
+    close: () => {
+      unwatch();
+      for (const extra of extras) extra.close();
+    },
+  };
   if (isWildcard(baseAddress.host)) return listeners;
-  opened.add(async () => {
-    await workers?.each((worker: WorkerCalls) => worker.dropConnectionsAt(host));
-  });
   try {
     for (const service of publicServices) {
       if (service === 'dashboard' && !settings.api.dashboard) continue;
-      opened.add(await acceptAlsoAt(movedAddressOf(baseAddress, service, settings.api), host));
+      extras.push(await acceptAlsoAt(movedAddressOf(baseAddress, service, settings.api), host));
     }
     try {
-      opened.add(await acceptAlsoAt(portalOf(baseAddress, settings.gateway), host));
+      extras.push(await acceptAlsoAt(portalOf(baseAddress, settings.gateway), host));
     } catch (error) {
       // The address must not depend on a port that the cloud may never use.
       if (!isFailure(error, 'conflict')) throw error;
       log.warn({ err: error }, 'cannot serve iSCSI at the shared address');
     }
   } catch (error) {
-    await opened.run();
+    listeners.disconnect();
+    listeners.close();
     throw error;
   }
   return listeners;
 }
 
-function watchNbd(host: string, baseAddress: BaseAddress, opened: Undo): Set<ClientConnection> {
+function watchNbd(host: string, baseAddress: BaseAddress): { readonly connections: Set<ClientConnection>; unwatch(): void } {
   const connections = new Set<ClientConnection>();
   const unmapped = (address = '') => address.replace(/^::ffff:/, '');
   const nbd = addressOf(baseAddress, 'nbd');
@@ -56,6 +67,5 @@ function watchNbd(host: string, baseAddress: BaseAddress, opened: Undo): Set<Cli
     connections.add(connection);
     socket.once('close', () => connections.delete(connection));
   });
-  opened.add(unwatch);
-  return connections;
+  return { connections, unwatch };
 }
