@@ -5,6 +5,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { S3 } from '@aws-sdk/client-s3';
 import { expect } from 'vitest';
+import { systemCodeOf } from '#common';
 import { until } from '#common/testing/until';
 import type { TestMachine } from '../machines/test-machine.ts';
 
@@ -47,6 +48,16 @@ export class CheckedLoad {
       forcePathStyle: true,
       credentials: { accessKeyId: keys.access_key, secretAccessKey: keys.secret_key },
     });
+    // Release 0.5 refuses connections for 50 ms or more when it gives up the address, which can
+    // outlast both quick retries of this SDK. The load pauses then, as the manual advises.
+    s3.middlewareStack.add(
+      (next) => (request) =>
+        next(request).catch(async (error: unknown) => {
+          if (systemCodeOf(error) === 'ECONNREFUSED') await sleep(2_000);
+          throw error;
+        }),
+      { step: 'deserialize' },
+    );
     const coded = { LocationConstraint: ':coded' as never };
     await s3.createBucket({ Bucket: 'coded', CreateBucketConfiguration: coded });
     await s3.createBucket({ Bucket: 'locked', ObjectLockEnabledForBucket: true });
@@ -109,7 +120,6 @@ export class CheckedLoad {
     );
   }
 
-  /** It also deletes coded objects, whose leftover fragments release 0.4 takes for lost data. */
   private async writeObjects(): Promise<void> {
     const n = this.rounds++;
     for (const Bucket of ['coded', 'versioned', 'locked']) {
