@@ -56,7 +56,10 @@ export async function listenAlsoAt(
   return listeners;
 }
 
-function watchNbd(host: string, baseAddress: BaseAddress): { readonly connections: Set<ClientConnection>; unwatch(): void } {
+function watchNbd(
+  host: string,
+  baseAddress: BaseAddress,
+): { readonly connections: Set<ClientConnection>; unwatch(): void } {
   const connections = new Set<ClientConnection>();
   const unmapped = (address = '') => address.replace(/^::ffff:/, '');
   const nbd = addressOf(baseAddress, 'nbd');

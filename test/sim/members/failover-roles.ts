@@ -45,7 +45,9 @@ export class FailoverRoles {
     this.opened.add(member);
     const shared = { get: (key: string) => (key === virtualIpKey ? '10.0.0.200' : undefined) };
     const common = { peers, shared, context: { clock, log } };
-    const address = { listen: async () => ({ disconnect: () => {}, close: () => {}, connections: () => [] }) };
+    const address = {
+      listen: async () => ({ disconnect: () => {}, close: () => {}, connections: () => [] }),
+    };
     new VirtualIp({ ...common, reports, address, isServing: () => core.isServing() }, (ip) =>
       this.onInterface(name, ip),
     );
