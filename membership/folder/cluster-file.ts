@@ -19,8 +19,9 @@ import { secretFiles } from './secret-files.ts';
  *  3. Object row version 4, volume contents, and further migrations.
  *  4. One record for each volume, and further migrations and formats.
  *  5. Blobs that copies share, and condemned blobs.
+ *  6. Volume attachments and backups of version 2, pins that expire, and further migrations.
  */
-export const dataFormatVersion = 5;
+export const dataFormatVersion = 6;
 
 const ClusterFile = Type.Object({
   formatVersion: Type.Integer({ minimum: 1 }),
