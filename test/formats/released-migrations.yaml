@@ -1,5 +1,5 @@
-# The digest (migration-digest.ts) of each migration of releases 196d9d5, 9fb59517, 88e80482 and
-# 8df1d06c, by module and in order. Digests are added at a release and never changed.
+# The digest (migration-digest.ts) of each migration of releases 196d9d5, 9fb59517, 88e80482,
+# 8df1d06c and d0dab476, by module and in order. Digests are added at a release and never changed.
 identity:
   - '761ccbee0b0c7d67' # 1
   - '0175e031ea538064' # 2

@@ -1,10 +1,10 @@
 # Every setting, metric (without `pileus_`), command and option of releases 196d9d5, 9fb59517,
-# 88e80482 and 8df1d06c. Names are added at a release and never removed.
+# 88e80482, 8df1d06c and d0dab476. Names are added at a release and never removed.
 settings:
-  cloud: [clockGapMaxMs, clockSkewMaxMs, controlPlaneStallMs, dashboardIdleMs, devices,
-    drainAfterMs, installPackages, logLevel, memberDiscovery, memberTimeoutMs, nativeChecksums,
-    partPower, peerSecretFile, peers, processes, replicas, waveMovesMax, witnessWaitMs,
-    workerCycleMs, workerIdleMs, workers]
+  cloud: [clockGapMaxMs, clockSkewMaxMs, configFolder, controlPlaneStallMs, dashboardIdleMs,
+    devices, drainAfterMs, installPackages, logLevel, memberDiscovery, memberTimeoutMs,
+    nativeChecksums, partPower, peerSecretFile, peers, processes, replicas, waveMovesMax,
+    witnessWaitMs, workerCycleMs, workerIdleMs, workers]
   storage: [blobCacheMax, cachedBodyBytesMax, checkpointBytes, compactBelowFraction,
     compactionRestRatio, directBytesMin, directLog, diskCallsMax, diskHungMs, diskSlowMs,
     freeSlotBytesMax, freeSlotsMax, gatherBytes, groupBytesMax, indexBatchEntries, indexCacheBytes,
@@ -20,9 +20,9 @@ settings:
     flowWindowBytes, handshakeMs, heartbeatMs, inFlightMax, keepaliveMs, pendingBytesMax,
     receiveBufferBytes, reconnectMs, reconnectMsMax, transport]
   replicator: [callTimeoutMs, copiesInFlightMax, copyBytesPerSecond, enabled, irreparableMax,
-    orphanGraceMs, passEveryMs, reclaim, reclaimCandidatesMax, reclaimEveryMs, reclaimPassTargetMs,
-    reclaimRestRatio, reclaimShareMax, refillRestRatio, restRatio, scrubBytes, scrubEveryMs,
-    scrubPassRestRatio, scrubRestRatio, settleMs, tombstoneAgeMs, tombstoneSettleMs]
+    orphanGraceMs, orphanKeepMs, passEveryMs, reclaim, reclaimCandidatesMax, reclaimEveryMs,
+    reclaimPassTargetMs, reclaimRestRatio, reclaimShareMax, refillRestRatio, restRatio, scrubBytes,
+    scrubEveryMs, scrubPassRestRatio, scrubRestRatio, settleMs, tombstoneAgeMs, tombstoneSettleMs]
   proxy: [authCacheMax, authCacheMs, blobBytesMax, blobDeleteDelayMs, blobDeletesMax,
     bodyBufferBytes, bodyDurationMsMax, bodyIdleMs, classPolicies, closeMs, containerCacheMax,
     containerCacheMs, erasurePolicies, frontThreads, frontThreadsKept, headerBytesMax,
@@ -30,8 +30,9 @@ settings:
     objectBytesMax, partBytesMin, requestsInFlightMax, sendIdleMs, shardRequestsPerSecondMax,
     shardRowsMax, slowRequestMs, spareBodyBytes, tokenLifeSeconds, usageInFlightMax]
   s3: [baseDomains, clockSkewMaxS, corsOrigins, defaultChecksum, deletesInFlightMax,
-    documentBytesMax, lifecycleDayS, lifecycleRestS, notificationTargets, notificationsMax,
-    openIdProviders, region, signingKeysMax, storageClasses, websiteDomains]
+    documentBytesMax, followsMinio, lifecycleDayS, lifecycleRestS, notificationTargets,
+    notificationsMax, openIdProviders, region, signingKeysMax, staleUploadMs, storageClasses,
+    websiteDomains]
   swift: [accountManagement, accountRateMax, cnameDepthMax, cnameLookups, containerRates,
     containersPerAccountMax, corsAllowOrigin, corsExposeHeaders, corsStrict, crossDomainPolicy,
     digests, encryption, etagsQuoted, expireIntervalMs, extractContainersMax, extractFailuresMax,
@@ -122,23 +123,27 @@ metrics: [api_request_seconds, api_requests_total, awaiting_witnesses, backgroun
     replicator_full_devices, replicator_handed_back, replicator_healed, replicator_irreparable,
     replicator_lag_seconds, replicator_moved_bytes, replicator_moving_partitions,
     replicator_partitions, replicator_partitions_compared, replicator_rebuild_lag_seconds,
-    replicator_reclaim_due, replicator_reclaim_lag_seconds, replicator_reclaim_suspects,
-    replicator_refilling_devices, replicator_scrubbed_bytes, rollback_timestamp_seconds,
-    s3_notifications_backlog, s3_notifications_delivered_total, s3_notifications_lost_total,
-    s3_notifications_refused_total, s3_requests_total, volume_bytes_total, volume_cache_bytes,
+    replicator_reclaim_condemned, replicator_reclaim_due, replicator_reclaim_lag_seconds,
+    replicator_reclaim_suspects, replicator_refilling_devices, replicator_restored_blobs,
+    replicator_scrub_completed_timestamp_seconds, replicator_scrubbed_bytes,
+    rollback_timestamp_seconds, s3_notifications_backlog, s3_notifications_delivered_total,
+    s3_notifications_lost_total, s3_notifications_refused_total, s3_requests_total,
+    verify_age_seconds, verify_lost, verify_unavailable, volume_bytes_total, volume_cache_bytes,
     volume_cache_hits, volume_cache_misses, volume_flushes_total, volume_moves_total,
-    volume_requests_total, volume_routes_total, volumes_open, worker_cpu_seconds_total,
-    worker_volumes, workers]
+    volume_requests_total, volume_routes_total, volume_snapshot_bytes, volume_stored_bytes,
+    volume_used_bytes, volumes_open, worker_cpu_seconds_total, worker_volumes, workers]
 commands:
-  up: [--data, --device, --foreground, --host, --json, --only, --port, --port-base, --region,
-    --replicas, --summary]
+  up: [--data, --device, --foreground, --host, --json, --master-key, --only, --port, --port-base,
+    --region, --replicas, --summary]
   down: [--all, --data, --timeout]
   status: [--all, --data, --json, --verbose, -v]
   doctor: [--bundle, --data, --json]
   demo: [--keep, --only, --port-base]
-  test: [--all, --kind, --list, --minutes, --name, --rest, --seed, --skip-packages, --thorough]
+  test: [--all, --base, --changed, --jobs, --kind, --list, --minutes, --name, --release, --rest,
+    --seed, --skip-packages, --thorough]
   bench: []
-  sim: [--days, --events, --jobs, --minutes, --only, --ring, --seed, --seeds, --without, --workers]
+  sim: [--days, --events, --jobs, --keep-going, --minutes, --only, --profile, --ring, --seed,
+    --seeds, --shrink-minutes, --without, --workers]
   run: [--config]
   prepare: [--host, --nodes, --port-base, --region, --replicas]
   ring: []
@@ -193,8 +198,8 @@ commands:
   conflict list: [--data, --json, --prefix]
   conflict restore: [--as, --data, --id, --json]
   user: []
-  user create: [--bucket, --data, --json, --name, --password, --password-stdin, --project, --role,
-    --s3]
+  user create: [--bucket, --data, --json, --name, --password, --password-stdin, --project,
+    --read-only, --role, --s3]
   user list: [--data, --json]
   user password: [--data]
   container: []
@@ -261,7 +266,7 @@ commands:
   failover install: []
   recover: [--accept-loss, --data, --json]
   backup: [--data]
-  restore: [--data]
+  restore: [--data, --empty-disks]
   recovery: []
   recovery list: [--data, --json]
   recovery release: [--all, --data, --json]
@@ -275,7 +280,8 @@ commands:
   settings reference: []
   completion: []
   bucket list: [--data, --json, --prefix, --project]
-  bucket create: [--data, --json, --objects, --project, --public, --quota]
+  bucket create: [--cors, --data, --encryption, --erasure, --expire-days, --expire-versions-days,
+    --json, --objects, --project, --public, --quota, --versioning, --website]
   bucket show: [--data, --json, --project]
   bucket quota: [--data, --json, --objects, --project]
   bucket public: [--data, --json, --list, --project]
@@ -309,7 +315,7 @@ commands:
   disk start: [--data, --json]
   disk accept-loss: [--data, --json, --yes]
   backup create: [--data]
-  backup restore: [--data]
+  backup restore: [--data, --empty-disks]
   backup review list: [--data, --json]
   backup review release: [--all, --data, --json]
   backup review cancel: [--all, --data, --json]
@@ -364,6 +370,26 @@ commands:
   cluster heal: [--json]
   cluster storm: [--faults, --json, --minutes, --seed]
   cluster check: [--json]
+  bucket set: [--cors, --data, --encryption, --expire-days, --expire-versions-days, --json,
+    --project, --versioning, --website]
+  bucket du: [--data, --json, --project, --top]
+  bucket undelete: [--data, --json, --project, --since, --yes]
+  bucket restore: [--at, --cancel, --data, --json, --project, --yes]
+  bucket access: [--action, --as, --data, --from, --http, --json, --project, --request, --swift]
+  disk add: [--data, --json, --wait]
+  disk remove: [--data, --force, --json, --wait]
+  verify: [--assume-lost, --data, --deep, --json, --project]
+  master-key export: [--data, --json]
+  migrate status: [--data, --json, --wait]
+  migrate finish: [--data, --json, --wait]
+  migrate cancel: [--data, --json]
+  migrate start: [--bandwidth, --ca-file, --data, --follow, --json, --wait]
+  tls on: [--acme, --acme-directory, --bucket-domain, --certificate, --data, --json, --key, --name,
+    --website-domain]
+  tls off: [--data, --json]
+  settings set: [--data, --json]
+  settings unset: [--data, --json]
+  key export: [--data, --json]
 # The commands that take arguments, by their form: `<>` is required and `[]` optional.
 arguments:
   '<>': [prepare, ring show, cluster up, cluster restart, cluster down, node add, node remove,
@@ -377,21 +403,22 @@ arguments:
     user enable, user delete, quota show, quota set, disk show, disk stop, disk start,
     backup create, backup restore, node find, node trust, testbed up, testbed restart,
     testbed faults, testbed storm, testbed check, testbed down, cluster faults, cluster storm,
-    cluster check]
+    cluster check, bucket set, migrate start, settings unset]
   '<> <>': [cluster start, cluster stop, container show, container split, container merge,
     volume snapshot-delete, volume clone, volume branch, volume extend, volume detach,
     volume restore, stack replay, cluster kill, policy show, conflict list, container import finish,
     container import cancel, container import start, bucket public, bucket grant, bucket revoke,
     bucket import limit, user key delete, user role, ca issue, testbed start, testbed stop,
     testbed kill, testbed pause, testbed isolate, testbed clock, testbed snapshot, testbed rollback,
-    cluster pause, cluster isolate, cluster clock, cluster snapshot, cluster rollback]
+    cluster pause, cluster isolate, cluster clock, cluster snapshot, cluster rollback, settings set]
   '<> <> <>': [policy apply, conflict restore, container import limit, testbed cut, testbed delay,
     cluster cut, cluster delay]
   '<> <> []': [ring build]
-  '<…>': [run, recovery adopt, disk accept-loss, backup review adopt]
+  '<…>': [run, recovery adopt, disk accept-loss, backup review adopt, disk add, disk remove]
   '[]': [ring add-device, key show, key rotate, upgrade, region wait, bucket import status,
-    master-key show, master-key rotate, logs, region verify]
-  '[] []': [container import status]
+    master-key show, master-key rotate, logs, region verify, verify]
+  '[] []': [container import status, bucket access]
   '[…]': [test, bench, recovery release, recovery cancel, recovery delete, backup review release,
     backup review cancel, backup review delete, server, help]
-  '<> []': [bucket quota, disk replace, testbed heal, cluster heal]
+  '<> []': [bucket quota, disk replace, testbed heal, cluster heal, bucket du, bucket undelete,
+    bucket restore]
