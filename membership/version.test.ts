@@ -17,15 +17,15 @@ test('versions one step apart work together, others do not', () => {
   expect(worksWith('1.2.0', 'what')).toBe(false);
 });
 
-test('release 0.5 runs beside 0.4 and 0.6 only', () => {
-  const all = [undefined, '0.1.0', '0.4.0', '0.5.1', '0.6.0', '0.7.0'];
+test('release 0.6 runs beside 0.5 and 0.7 only', () => {
+  const all = [undefined, '0.1.0', '0.4.0', '0.5.0', '0.6.1', '0.7.0', '0.8.0'];
   const refused = all.filter((one) => releaseMismatch('Node a', one));
-  expect(refused).toEqual([undefined, '0.1.0', '0.7.0']);
+  expect(refused).toEqual([undefined, '0.1.0', '0.4.0', '0.8.0']);
   expect(releaseMismatch('Node a', '0.1.0')?.message).toMatch(/0.3 or earlier.*Stop all machines/);
 });
 
-test('the version in a join request of release 0.4 is accepted', () => {
-  expect(acceptsVersion('0.2.0+really0.4.0')).toBe(true);
+test('the version in a join request of release 0.4 is refused', () => {
+  expect(acceptsVersion('0.2.0+really0.4.0')).toBe(false);
 });
 
 test('versions are ordered by their numbers', () => {

@@ -16,20 +16,8 @@ export const commit: string | null = findCommit(root)?.slice(0, 8) ?? null;
 /** As people see it: `0.5.0 (1a2b3c4d)`. */
 export const versionText = commit === null ? version : `${version} (${commit})`;
 
-/** Sent in handshakes and never read. Release 0.4 turns a feature off for a peer that omits it. */
-export const abilities: readonly string[] = [
-  'repair',
-  'witness',
-  'ca-rotation',
-  'shared-iam',
-  'volume-slices',
-];
-
 /** Releases 0.1 to 0.3 all report this version, or none. */
 const unnumbered = '0.1.0';
-
-/** In join requests and upgrades, release 0.4 puts a prefix before its version. */
-export const plainVersion = (reported: string): string => reported.replace('0.2.0+really', '');
 
 export const isOlder = (one: string, other: string): boolean =>
   one.localeCompare(other, 'en', { numeric: true }) < 0;
@@ -42,8 +30,7 @@ export function worksWith(one: string, other: string): boolean {
   return major === otherMajor && Math.abs(minor - otherMinor) <= 1;
 }
 
-export const acceptsVersion = (reported: string): boolean =>
-  worksWith(version, plainVersion(reported));
+export const acceptsVersion = (reported: string): boolean => worksWith(version, reported);
 
 /** Names the members whose release can destroy the data of the whole cluster. */
 export function releaseWarnings(

@@ -6,7 +6,6 @@ import type { HeartbeatReports } from './mesh/heartbeat-reports.ts';
 /** Several heartbeats, so that every member hears of it. */
 const reportedMs = 5_000;
 
-/** A member of release 0.4 sends no report, and counts as active. */
 export function shareActivity(reports: HeartbeatReports, log: Logger): void {
   const { idleness } = log;
   if (idleness === undefined) return;

@@ -17,7 +17,7 @@ import {
   type RecordCalls,
   ReplicatedRecord,
 } from '../record/replicated-record.ts';
-import { abilities, version } from '../version.ts';
+import { version } from '../version.ts';
 import { AddressBook } from './addresses/address-book.ts';
 import { DiskLocations } from './disks/disk-locations.ts';
 import { type FileEdit, type FileReplica, withEdits } from './file-replica.ts';
@@ -239,7 +239,6 @@ export class MemberCore {
       epoch: this.membership.map.epoch,
       isLeading: this.record.isLeading,
       version,
-      abilities,
       ...(caller !== undefined && { reports: this.reports.write(caller) }),
     };
   }

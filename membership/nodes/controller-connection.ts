@@ -7,7 +7,7 @@ import { type ClusterMap, decodeMap } from '../cluster-map.ts';
 import { alpn, type ClusterPort, tlsTo } from '../cluster-port.ts';
 import { ProgramIdentity } from '../program-identity.ts';
 import { workCalls } from '../status/peer-work.ts';
-import { abilities, releaseMismatch, version } from '../version.ts';
+import { releaseMismatch, version } from '../version.ts';
 import type { NodeWitness } from './node-witness.ts';
 import { OutageLog } from './outage.ts';
 
@@ -56,7 +56,7 @@ async function link(parts: ControllerConnectionParts, signal: AbortSignal): Prom
       mismatch = releaseMismatch('The controller', Value.Parse(ProgramIdentity, args).version);
       outage.over();
       // The controller refuses this answer in turn, shows that in `node list`, and disconnects.
-      return { name, role, version, abilities, address: parts.address };
+      return { name, role, version, address: parts.address };
     },
     ...workCalls(parts.work),
     ...parts.calls,

@@ -11,7 +11,7 @@ import { isLoopback, isWildcard } from '../ports.ts';
 import { ProgramIdentity } from '../program-identity.ts';
 import { withNodeAddresses } from '../ring/node-addresses.ts';
 import { PeerWork } from '../status/peer-work.ts';
-import { abilities, releaseMismatch, version } from '../version.ts';
+import { releaseMismatch, version } from '../version.ts';
 import type { RollbackGuard } from '../witness/rollback-guard.ts';
 import { witnessNode } from './node-witness.ts';
 
@@ -69,7 +69,7 @@ export class NodeSessions implements MapPublisher {
     // The node tries the next member.
     if (this.membership.isMember && this.membership.isFollower) return void socket.destroy();
     const client = new RpcClient(socket, { clock: this.membership.clock });
-    const hello = await client.call('hello', { version, abilities });
+    const hello = await client.call('hello', { version });
     if (!Value.Check(Hello, hello)) {
       const message =
         'A node sent an invalid handshake. Check that all nodes run compatible releases';

@@ -16,7 +16,7 @@ import { containerAt, firstPartition } from '../shards/shard-map.ts';
 
 /** The system field that marks an object whose blobs another object wrote. It holds the claim. */
 export const borrowedField = 'borrowed';
-/** The claim of all links and images before release 0.5.1. */
+/** The claim of all links and images before release 0.6.0. */
 export const oldLinkClaim = '1';
 
 /** An object that wrote its own blobs in one request has the empty claim. */

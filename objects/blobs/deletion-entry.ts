@@ -18,7 +18,7 @@ const Entry = Type.Object({
   refs: Type.Array(Ref),
   /** Any version of the same objects may refer to them too. */
   isShared: Type.Boolean(),
-  /** Before release 0.5.1: the row that had borrowed the blobs. */
+  /** Before release 0.6.0: the row that had borrowed the blobs. */
   borrower: Type.Optional(Ref),
   /** The claim under which the first of `refs` held them. */
   claim: Type.Optional(Type.String()),

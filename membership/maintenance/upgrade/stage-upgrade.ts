@@ -8,7 +8,6 @@ import type { MembershipArguments } from '../../call-table.ts';
 import type { Release } from '../../call-types.ts';
 import type { MemberContext } from '../../members/member-interfaces.ts';
 import { findUpgrade, refuseOtherWork, type UpgradeRequest } from '../../record/planned-work.ts';
-import { plainVersion } from '../../version.ts';
 import { cannotUpgrade } from './installation.ts';
 import { agentOf, digestOf, ownInstallation } from './upgrade-agent.ts';
 
@@ -42,7 +41,7 @@ export async function stageUpgrade(
     }
     const content = request.package === undefined ? undefined : contentOf(request.package);
     try {
-      versions.set(name, plainVersion(await agentOf(member, name).stage(release, content)));
+      versions.set(name, await agentOf(member, name).stage(release, content));
     } catch (error) {
       throw cannotUpgrade(`Member ${name} failed its check: ${messageOf(error)}`);
     }

@@ -18,7 +18,7 @@ export interface InstallState {
 export interface UpgradeAgent {
   /** Fetches and checks the release. Returns the version that a restart would run after it. */
   stage(release: Release | null, content?: AsyncIterable<Buffer>): Promise<string>;
-  /** Whether the running program is the staged release. Release 0.4 lacks it. */
+  /** Whether the running program is the staged release. */
   runs(release: Release): Promise<boolean>;
   /** Starts the installation once per attempt, and does not wait for it. */
   install(attempt: string, release: Release | null): Promise<InstallState>;

@@ -20,7 +20,6 @@ export interface Heartbeat {
   readonly epoch: number;
   readonly isLeading: boolean;
   readonly version: string;
-  readonly abilities: readonly string[];
   /** Sent only to members. */
   readonly reports?: Reports;
 }

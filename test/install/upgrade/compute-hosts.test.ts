@@ -10,7 +10,7 @@ import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
 import { freePortBase, launcher, run, runOk, scratchFolder } from '../../support/cloud.ts';
-import { previousRelease, releasedProgram, releases } from './released.ts';
+import { previousRelease, refusalOf, releasedProgram, releases } from './released.ts';
 import { smallCloud } from './released-cluster.ts';
 
 test.each(releases)(
@@ -33,7 +33,7 @@ test.each(releases)(
       const ended = once(child, 'exit');
       try {
         if (isAdjacent) await until(isJoined);
-        else await until(async () => expect(await report()).toMatch(/runs release 0.3.* Stop all/));
+        else await until(async () => expect(await report()).toMatch(refusalOf(release)));
         expect([await isJoined(), child.exitCode]).toEqual([isAdjacent, null]);
       } finally {
         child.kill();

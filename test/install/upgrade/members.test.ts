@@ -56,9 +56,6 @@ test('with a member off, the others are upgraded, and it follows when it has ret
   // One of three members cannot serve alone.
   await load.stop();
   await m3.powerOff();
-  await m2.pileus(['down']);
-  await shell(machines, 'cd m2-clone; git pull -q --ff-only; PILEUS_JOIN=now ./pileus --version');
-  await m2.pileus(['up']);
   await expect(m2.pileus(upgrade)).rejects.toThrow('add --allow-downtime');
   const printed = await m2.pileus([...upgrade, '--allow-downtime'], patience);
   expect(printed).toContain('Left out, because they were down: m3');

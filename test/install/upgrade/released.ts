@@ -13,11 +13,17 @@ import {
 } from '../../support/cloud.ts';
 
 export const releasesFolder = join(root, '.cache', 'released');
-export const releases = ['196d9d5', '9fb59517', '88e80482', '8df1d06c'] as const;
+export const releases = ['196d9d5', '9fb59517', '88e80482', '8df1d06c', 'd0dab476'] as const;
 export type Release = (typeof releases)[number];
 
 /** The only release that may run beside the working tree. */
-export const previousRelease: Release = '8df1d06c';
+export const previousRelease: Release = 'd0dab476';
+
+/** Matches the refusal between a release and the working tree, which either side may word. */
+export const refusalOf = (release: Release, machine = ''): RegExp =>
+  new RegExp(
+    `${machine} runs release ${release === '8df1d06c' ? '0.[46].0' : '0.3 or earlier'}.* Stop all machines, install the newer`,
+  );
 
 /** The `formatVersion` that each release writes to `pileus.json`. */
 export const dataFormats: Readonly<Record<Release, number>> = {
@@ -25,6 +31,7 @@ export const dataFormats: Readonly<Record<Release, number>> = {
   '9fb59517': 2,
   '88e80482': 3,
   '8df1d06c': 4,
+  d0dab476: 5,
 };
 
 export async function releasedProgram(release: Release): Promise<ReleasedProgram> {

@@ -17,11 +17,8 @@ import type { CloudStatus } from '#membership/status/cloud-status';
 import { getMachineByName } from '../../../cli/testbed/test-cluster.ts';
 import { ObjectLoad } from '../../cluster/object-load.ts';
 import { launcher, run } from '../../support/cloud.ts';
-import { previousRelease, releases } from './released.ts';
+import { previousRelease, refusalOf, releases } from './released.ts';
 import { ReleasedCluster } from './released-cluster.ts';
-
-const refusalOf = (machine: string) =>
-  new RegExp(`${machine} runs release 0.3 or earlier.* Stop all machines, install the newer`);
 
 describe.each(releases.slice(0, releases.indexOf(previousRelease)))('from %s', (release) => {
   let cluster: ReleasedCluster;
@@ -65,14 +62,14 @@ describe.each(releases.slice(0, releases.indexOf(previousRelease)))('from %s', (
     const { namespace, config } = getMachineByName(cluster.folder, 'z1n1');
     const words = ['netns', 'exec', namespace, launcher, 'run', 'storage', '--config', config];
     const { code, stderr } = await run('ip', words);
-    expect(stderr).toMatch(refusalOf('The controller'));
+    expect(stderr).toMatch(refusalOf(release, 'The controller'));
     expect(code).not.toBe(0);
     expect((await nodes())[0]?.refused).toContain('does not work with this controller');
   });
 
   test('an upgraded API node exits beside the old controller, before it serves', async () => {
     const { code, stdout, stderr } = await run('ip', secondApiNode([launcher], 'new-api'));
-    expect(stderr).toMatch(refusalOf('The controller'));
+    expect(stderr).toMatch(refusalOf(release, 'The controller'));
     expect([code === 0, stdout.includes('is ready')]).toEqual([false, false]);
   });
 
@@ -80,14 +77,15 @@ describe.each(releases.slice(0, releases.indexOf(previousRelease)))('from %s', (
     await cluster.stop('front', 'z2n1', 'z3n1');
     await cluster.start('release', 'z3n1');
     await cluster.start('working tree', 'z1n1', 'z2n1', 'front');
-    await until(async () => expect(await problems()).toMatch(refusalOf('Node z3n1')));
-    expect((await nodes())[2]?.refused).toMatch(refusalOf('Node z3n1'));
-    expect(logOf('front')).toMatch(refusalOf('Node z3n1'));
+    await until(async () => expect(await problems()).toMatch(refusalOf(release, 'Node z3n1')));
+    expect((await nodes())[2]?.refused).toMatch(refusalOf(release, 'Node z3n1'));
+    expect(logOf('front')).toMatch(refusalOf(release, 'Node z3n1'));
     await write('meanwhile');
     const { devices } = await cluster.command<CloudStatus>('status');
     expect(devices.slice(0, 2).map(({ state }) => state)).toEqual(['ok', 'ok']);
-    // A node of 0.3 may go on serving the ring that it has.
-    if (release !== '88e80482') expect(devices[2]?.error).toBeDefined();
+    // A node of 0.3 or later may go on serving the ring that it has.
+    if (releases.indexOf(release) < releases.indexOf('88e80482'))
+      expect(devices[2]?.error).toBeDefined();
   });
 
   test('an API node that was left out is refused, also by the storage nodes', async () => {
@@ -95,7 +93,7 @@ describe.each(releases.slice(0, releases.indexOf(previousRelease)))('from %s', (
     const child = spawn('ip', words, { stdio: 'ignore' });
     const ended = once(child, 'exit');
     try {
-      await until(async () => expect(await problems()).toMatch(refusalOf('Node old-api')));
+      await until(async () => expect(await problems()).toMatch(refusalOf(release, 'Node old-api')));
       await until(() => expect(logOf('z1n1')).toContain('stale-ring'));
     } finally {
       child.kill('SIGKILL');
