@@ -13,14 +13,7 @@ export interface BenchResponse {
 }
 
 type State =
-  | 'idle'
-  | 'head'
-  | 'length'
-  | 'chunk-line'
-  | 'chunk'
-  | 'chunk-end'
-  | 'trailer'
-  | 'until-close';
+  'idle' | 'head' | 'length' | 'chunk-line' | 'chunk' | 'chunk-end' | 'trailer' | 'until-close';
 
 export class ResponseReader {
   #state: State = 'idle';

@@ -15,8 +15,7 @@ export interface BackupRecord {
 
 /** `unreadable` is the system's error code. */
 export type LastBackup =
-  | (BackupRecord & { readonly isGone: boolean })
-  | { readonly unreadable: string };
+  (BackupRecord & { readonly isGone: boolean }) | { readonly unreadable: string };
 
 const pathIn = (folder: DataFolder): string => folder.path('log', 'last-backup');
 

@@ -4,12 +4,7 @@ import type { SavedState } from './workflow.ts';
 
 /** `succeeded`, `failed` and `cancelled` are final; the last two follow a rollback. */
 export type OperationState =
-  | 'waiting'
-  | 'running'
-  | 'undoing'
-  | 'succeeded'
-  | 'failed'
-  | 'cancelled';
+  'waiting' | 'running' | 'undoing' | 'succeeded' | 'failed' | 'cancelled';
 
 export const endStates = ['succeeded', 'failed', 'cancelled'] as const satisfies OperationState[];
 

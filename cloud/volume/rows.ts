@@ -68,11 +68,7 @@ export function targetOf<T extends keyof Owned>(db: Db, table: T, name: string) 
 }
 
 export type OperatedTable =
-  | 'volume'
-  | 'volume_snapshot'
-  | 'volume_backup'
-  | 'volume_group'
-  | 'volume_group_snapshot';
+  'volume' | 'volume_snapshot' | 'volume_backup' | 'volume_group' | 'volume_group_snapshot';
 
 /** Updates the operation columns. With `operationId`, only if that operation holds the row. */
 export async function setOperationColumns(

@@ -4,14 +4,7 @@ import { call, headersAt } from './http.ts';
 import { sessionIdOf, unlessStorageOnly } from './session.ts';
 
 export type QuotaResource =
-  | 'servers'
-  | 'cpus'
-  | 'memory'
-  | 'volumes'
-  | 'disk'
-  | 'addresses'
-  | 'networks'
-  | 'files';
+  'servers' | 'cpus' | 'memory' | 'volumes' | 'disk' | 'addresses' | 'networks' | 'files';
 
 export interface QuotaEntry {
   readonly id: QuotaResource;

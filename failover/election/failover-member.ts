@@ -15,12 +15,7 @@ export type FailoverContext = Pick<
 >;
 
 type Hooks =
-  | 'addStatus'
-  | 'addCalls'
-  | 'addToControlPlane'
-  | 'addJoinStep'
-  | 'onJoin'
-  | 'onCaRotation';
+  'addStatus' | 'addCalls' | 'addToControlPlane' | 'addJoinStep' | 'onJoin' | 'onCaRotation';
 
 export interface FailoverMember
   extends Pick<MemberContext, 'folder' | 'only' | 'salt' | 'peers' | Hooks> {

@@ -69,8 +69,7 @@ export interface ListUploads {
 }
 
 export type UploadListEntry =
-  | (Upload & { readonly prefix?: never })
-  | { readonly prefix: string; readonly name?: never };
+  (Upload & { readonly prefix?: never }) | { readonly prefix: string; readonly name?: never };
 
 export interface UploadService {
   create(ref: ObjectRef, fields: ObjectFields): Promise<Upload>;

@@ -31,9 +31,7 @@ type Write = (to: Encoder) => void;
 
 /** A frame, a frame with a lent row body, or blob data that is sent in parts. */
 export type Reply =
-  | Write
-  | { readonly write: Write; readonly body: Buffer }
-  | { readonly data: Buffer };
+  Write | { readonly write: Write; readonly body: Buffer } | { readonly data: Buffer };
 
 export interface DeviceRequest {
   readonly frame: Frame;

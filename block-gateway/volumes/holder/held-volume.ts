@@ -10,13 +10,7 @@ import type { SessionConnection } from './sessions.ts';
 
 type State = 'id' | 'epoch' | 'head' | 'sizeBytes' | 'isReplicated' | 'failed' | 'ended';
 type Calls =
-  | 'flush'
-  | 'settle'
-  | 'change'
-  | 'isWaitingForSpace'
-  | 'isCleaning'
-  | 'close'
-  | 'discard';
+  'flush' | 'settle' | 'change' | 'isWaitingForSpace' | 'isCleaning' | 'close' | 'discard';
 
 export interface VolumeControl
   extends Pick<Volume, State | Calls | 'pin' | 'releasePin' | 'dropDrafts'> {

@@ -1,6 +1,6 @@
 /** Fonts for invoices: the bundled DejaVu, and system fonts for scripts that it does not cover. */
 import { fileURLToPath } from 'node:url';
-import { type Font, type FontCollection, openSync } from 'fontkit';
+import { openSync } from 'fontkit';
 import { runTool } from '#common/system/tools';
 
 export interface FontFace {
@@ -26,8 +26,8 @@ export const boldFont = () =>
 function faceOf(name: string, file: string, within?: string): FontFace {
   const cached = known.get(name);
   if (cached !== undefined) return cached;
-  const opened: Font | FontCollection = openSync(file, within);
-  const font = 'fonts' in opened ? opened.fonts[0] : opened;
+  const opened = openSync(file, within);
+  const font = opened !== null && 'fonts' in opened ? opened.fonts[0] : opened;
   const face = {
     name,
     file,

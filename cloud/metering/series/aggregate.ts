@@ -1,16 +1,7 @@
 /** Aggregation methods over periods. They run at query time, so late measures are included. */
 
 export type Method =
-  | 'mean'
-  | 'sum'
-  | 'last'
-  | 'max'
-  | 'min'
-  | 'std'
-  | 'median'
-  | 'first'
-  | 'count'
-  | `${number}pct`;
+  'mean' | 'sum' | 'last' | 'max' | 'min' | 'std' | 'median' | 'first' | 'count' | `${number}pct`;
 
 export const total = (values: readonly number[]) => values.reduce((sum, value) => sum + value, 0);
 

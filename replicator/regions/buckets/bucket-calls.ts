@@ -76,12 +76,7 @@ export interface Offer extends VersionSlot, Partial<OfferContent> {
  * - `deleted`: the peer has this newer deletion.
  */
 export type OfferVerdict =
-  | 'held'
-  | 'fields'
-  | 'body'
-  | 'later'
-  | { readonly deleted: string }
-  | { readonly error: string };
+  'held' | 'fields' | 'body' | 'later' | { readonly deleted: string } | { readonly error: string };
 
 /** `forced`: never answer `later`. `confirm`: the sender is about to purge these deletions. */
 export type MergeMode = 'background' | 'forced' | 'confirm';

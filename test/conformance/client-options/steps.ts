@@ -3,18 +3,11 @@
 import type { RunResult } from '../../support/cloud.ts';
 
 export type Json =
-  | null
-  | boolean
-  | number
-  | string
-  | readonly Json[]
-  | { readonly [name: string]: Json };
+  null | boolean | number | string | readonly Json[] | { readonly [name: string]: Json };
 
 /** The expected output: none, matching text, an object with these fields, or a column's values. */
 export type ExpectedOutput =
-  | RegExp
-  | { readonly has: Json }
-  | { readonly lists: readonly string[]; readonly column: string };
+  RegExp | { readonly has: Json } | { readonly lists: readonly string[]; readonly column: string };
 
 export interface Step {
   readonly command: string;

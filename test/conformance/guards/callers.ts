@@ -3,13 +3,7 @@ import { type BucketFixture, keyOf, type Signer } from './objects.ts';
 import { projectScope, type SweepCloud, type Team } from './sweep-cloud.ts';
 
 export type CallerName =
-  | 'nobody'
-  | 'without roles'
-  | 'reader'
-  | 'other member'
-  | 'other manager'
-  | 'confined'
-  | 'ended';
+  'nobody' | 'without roles' | 'reader' | 'other member' | 'other manager' | 'confined' | 'ended';
 
 export interface Caller {
   readonly name: CallerName;
