@@ -53,8 +53,6 @@ export interface Cursor {
   readonly id: string;
   readonly name: string;
   readonly marker?: string;
-  /** Deleted projects follow all others. */
-  readonly isDeleted?: boolean;
 }
 
 /** A page may be empty although another follows. */
@@ -63,9 +61,7 @@ export interface CallPage<Entry> {
   readonly next?: Cursor | undefined;
 }
 
-export const cursor = optional(
-  Type.Object({ id: name, name, marker: optional(text(256)), isDeleted: optional(Type.Boolean()) }),
-);
+export const cursor = optional(Type.Object({ id: name, name, marker: optional(text(256)) }));
 const bucket = { container: text(256), project: optional(name) };
 /** -1 removes the limit. */
 const limit = integer(-1, Number.MAX_SAFE_INTEGER);
@@ -117,6 +113,7 @@ export const storageCallTable = {
   'bucket-find': takes(bucket).returns<BucketPath>(),
   'bucket-list': takes({
     project: optional(name),
+    deletedProjects: optional(Type.Boolean()),
     prefix: optional(text(256)),
     after: cursor,
   }).returns<CallPage<BucketSummary>>(),

@@ -1,6 +1,6 @@
 /** `pileus bucket …`: the buckets of all projects, without an S3 client. */
 
-import { Argument, type Command } from 'commander';
+import { Argument, type Command, Option } from 'commander';
 import { renderBytes } from '#common/amounts';
 import type { Code } from '#quorum';
 import { call } from '#server/operator/client';
@@ -76,15 +76,23 @@ export function bucketCommand(): Command {
   ).addHelpText('after', examples);
 }
 
+interface ListOptions extends OutputOptions {
+  readonly project?: string;
+  readonly deletedProjects?: boolean;
+  readonly prefix?: string;
+}
+
 function listCommand(): Command {
+  const about = 'list the buckets of deleted projects instead; this searches every device';
   return cloudCommand('list', 'list the buckets of all projects, with their usage')
     .option('--project <project>', 'only the buckets of this project, by name or id')
+    .addOption(new Option('--deleted-projects', about).conflicts('project'))
     .option('--prefix <text>', 'only names that begin with this')
-    .action((options: OutputOptions & { project?: string; prefix?: string }) => {
-      const { project, prefix } = options;
+    .action((options: ListOptions) => {
+      const { project, deletedProjects, prefix } = options;
       return printPages(options, {
         read: (after?: Cursor) =>
-          call(folderOf(options), 'bucket-list', { project, prefix, after }),
+          call(folderOf(options), 'bucket-list', { project, deletedProjects, prefix, after }),
         headings: ['name', 'project', 'objects', 'size', 'quota', 'public', 'created'],
         cellsOf: (one: BucketSummary) => [
           ...[one.name, one.project, String(one.objects), renderBytes(one.bytes)],

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { Failure } from '#common';
 import { withCode } from '#common/testing/failures';
 import { partial } from '#common/testing/partial';
@@ -26,20 +26,23 @@ const list = async (account: string, { marker, limit }: { marker: string; limit:
 };
 
 test.each([1, 2, 3, 5, 100])('pages of %i list every bucket once', async (pageMax) => {
-  const storedAccounts = async () =>
+  const storedAccounts = vi.fn(async () =>
     Object.keys({ ...counts, ...deleted })
       .map((id) => `AUTH_${id}`)
-      .reverse();
+      .reverse(),
+  );
   const parts = { identity: { operator }, objects: { buckets: { list } }, storedAccounts, pageMax };
   const calls = bucketCalls(partial(parts), () => []);
-  const listed = async (filter: { project?: string }, after?: Cursor): Promise<string[]> => {
+  const listed = async (filter: object, after?: Cursor): Promise<string[]> => {
     const request = { ...filter, ...(after && { after }) };
     const { entries, next } = await calls['bucket-list'](request, () => {});
     expect(entries.length).toBeLessThanOrEqual(pageMax);
     return [...entries.map(({ name }) => name), ...(next ? await listed(filter, next) : [])];
   };
-  expect(await listed({})).toEqual(all);
+  expect(await listed({})).toEqual(all.slice(0, -5));
   expect(await listed({ project: 'b' })).toEqual(all.slice(0, 5));
+  expect(storedAccounts).not.toHaveBeenCalled();
+  expect(await listed({ deletedProjects: true })).toEqual(all.slice(-5));
 });
 
 test('the buckets of a deleted project are found by its ID', async () => {

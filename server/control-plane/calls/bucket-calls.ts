@@ -198,43 +198,34 @@ async function refuseTaken(parts: BucketCallParts, container: string): Promise<v
   throw new Failure('conflict', 'container-exists', message);
 }
 
-async function listBuckets(
-  parts: ListParts,
-  { project, prefix = '', after }: CallArguments<'bucket-list'>,
-) {
-  const { identity, objects, pageMax = 500 } = parts;
-  const owners: readonly Cursor[] =
-    after?.marker !== undefined
-      ? [after]
-      : project === undefined
-        ? await listOwners(parts, after, pageMax)
-        : [await getOwner(identity.operator, project)];
+async function listBuckets(parts: ListParts, request: CallArguments<'bucket-list'>) {
+  const { objects, pageMax = 500 } = parts;
+  const { project, prefix = '', after } = request;
   const entries: BucketSummary[] = [];
   let last: Cursor | undefined;
-  for (const { marker = '', ...owner } of owners) {
-    const range = { prefix, marker, limit: pageMax - entries.length };
-    const page = await objects.buckets.list(accountOf(owner.id), range);
-    for (const { name, grants: _, ...state } of page.buckets)
-      entries.push({ name, ...ofProject(owner), ...state });
-    if (page.next !== undefined) return { entries, next: { ...owner, marker: page.next } };
-    last = owner;
+  for (const { id, name } of await listOwners(parts, request, pageMax)) {
+    last = { id, name };
+    const range = { prefix, marker: after?.marker ?? '', limit: pageMax - entries.length };
+    const page = await objects.buckets.list(accountOf(id), range);
+    for (const { name: bucket, grants: _, ...state } of page.buckets)
+      entries.push({ name: bucket, ...ofProject(last), ...state });
+    if (page.next !== undefined) return { entries, next: { id, name, marker: page.next } };
     if (entries.length >= pageMax) break;
   }
   return { entries, next: project === undefined ? last : undefined };
 }
 
-/** The projects by name, and then by ID the deleted ones that have left buckets. */
 async function listOwners(
   { identity: { operator }, storedAccounts }: ListParts,
-  after: Cursor | undefined,
+  { project, deletedProjects, after }: CallArguments<'bucket-list'>,
   limit: number,
-): Promise<readonly Cursor[]> {
-  const projects = after?.isDeleted ? [] : await operator.listProjects({ after, limit });
-  if (projects.length > 0) return projects;
-  const afterId = after?.isDeleted ? after.id : '';
-  const deleted: Cursor[] = [];
+): Promise<readonly Named[]> {
+  if (after?.marker !== undefined) return [after];
+  if (project !== undefined) return [await getOwner(operator, project)];
+  if (!deletedProjects) return await operator.listProjects({ after, limit });
+  const deleted: Named[] = [];
   for (const id of (await storedAccounts()).map(projectOf).filter(isProjectId).sort())
-    if (id > afterId && deleted.length < limit && !(await operator.find('project', id)))
-      deleted.push({ id, name: id, isDeleted: true });
+    if (id > (after?.id ?? '') && deleted.length < limit && !(await operator.find('project', id)))
+      deleted.push({ id, name: id });
   return deleted;
 }
