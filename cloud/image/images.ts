@@ -2,6 +2,7 @@
 import { type MountableService, Policy, type PolicyRules } from '#cloud/api';
 import type { Differences } from '#cloud/operations';
 import { compareImages, type ImageComparison } from './content/compare.ts';
+import { ownersOf } from './content/contents.ts';
 import { qemuImgConverter } from './content/qemu-img.ts';
 import { Sweeper } from './content/sweeper.ts';
 import { type CoreOptions, ImageCore } from './core.ts';
@@ -25,6 +26,8 @@ export interface Images {
   readonly forVolumes: ImagesForVolumes;
   /** Compares the images with the storage after a database restore. */
   compare(comparison: ImageComparison): Differences;
+  /** The projects of the images whose data is this volume. */
+  ownersOf(volumeId: string): Promise<(string | null)[]>;
   close(): Promise<void>;
 }
 
@@ -45,6 +48,7 @@ export async function createImages(options: ImagesOptions): Promise<Images> {
     local: localImages(core),
     forVolumes: imagesForVolumes(core, { converter, authenticate: options.authenticate, policy }),
     compare: (comparison) => compareImages(core, comparison),
+    ownersOf: (volumeId) => ownersOf(core, volumeId),
     close: () => sweeper.close(),
   };
 }

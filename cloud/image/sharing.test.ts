@@ -101,3 +101,13 @@ it("an upload never depends on the clone of a volume, which may need that volume
   for (const id of encrypted) remains.volumes.set(id, Buffer.alloc(disk.length));
   expect((await download(bob, upload)).equals(disk)).toBe(true);
 });
+
+it('an upload is kept if the data of an identical image is gone', async () => {
+  const disk = Buffer.alloc(4_096, 'disk');
+  await newImage(world, ann, {}, disk);
+  await world.settled();
+  remains.volumes.clear();
+  const upload = await newImage(world, bob, {}, disk);
+  await world.settled();
+  expect((await download(bob, upload)).equals(disk)).toBe(true);
+});

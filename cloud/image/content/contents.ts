@@ -23,6 +23,16 @@ export async function hasObject(core: ImageCore, contentId: string): Promise<boo
   return (await unlessMissing(core.store.open(contentId))) !== undefined;
 }
 
+export async function ownersOf(core: ImageCore, volumeId: string): Promise<(string | null)[]> {
+  const ids = core.db.selectFrom('image_content').select('id').where('volume_id', '=', volumeId);
+  const images = await core.db
+    .selectFrom('image_image')
+    .select('owner')
+    .where((where) => where.or([where('content_id', 'in', ids), where('staged_id', 'in', ids)]))
+    .execute();
+  return images.map(({ owner }) => owner);
+}
+
 /** Call this after removing a reference. It drops the content if that was the last one. */
 export async function releaseContent(tx: Tx, contentId: string): Promise<void> {
   // Lock the row first. A transaction that adds a reference locks it too.
@@ -43,6 +53,29 @@ export async function releaseContent(tx: Tx, contentId: string): Promise<void> {
     .executeTakeFirst();
   if (user !== undefined) return;
   await updateRows(tx, 'image_content', { id: contentId }, { state: 'dropping' });
+}
+
+/** A container image must not share content with an identical raw image: their volumes differ. */
+export const containerMark = 'container:';
+
+/**
+ * Keeps an upload from being replaced by an identical content whose data is gone, or needs a
+ * volume's key. Up to release 0.5.0, the clone of an encrypted volume had a hash.
+ */
+export async function excludeUnfitDuplicates(core: ImageCore, sha512: string): Promise<void> {
+  const duplicates = await core.db
+    .selectFrom('image_content')
+    .select('id')
+    .where('sha512', 'in', [sha512, containerMark + sha512])
+    .where('state', '=', 'stored')
+    // The operation that creates the volume verifies it by this hash.
+    .where('volume_state', '<>', 'wanted')
+    .execute();
+  for (const { id } of duplicates) {
+    const stored = await unlessMissing(openContent(core, id));
+    if (stored === undefined || stored.needsKey === true)
+      await updateRows(core.db, 'image_content', { id }, { sha512: null });
+  }
 }
 
 /** Deduplicates: if an identical content exists, the one that was stored first is used. */

@@ -6,6 +6,7 @@ import { findFormatMismatch } from '../formats/declared.ts';
 import type { Inspection } from '../formats/inspection.ts';
 import { ImageInspector } from '../formats/inspector.ts';
 import { growingClaim, quotaLeft, type SizeQuota } from '../images/quotas.ts';
+import { excludeUnfitDuplicates } from './contents.ts';
 import { decompressed } from './decompress.ts';
 
 export interface DeclaredFormats {
@@ -70,7 +71,9 @@ export async function ingestImageData(
   const { md5 } = await core.store.put(intake.contentId, pass(), lengthBytes);
   if (inspection === undefined)
     throw invalid('The image upload ended before its format was checked. Upload the data again.');
-  return { size, md5, sha512: sha512.digest('hex'), inspection };
+  const digest = sha512.digest('hex');
+  await excludeUnfitDuplicates(core, digest);
+  return { size, md5, sha512: digest, inspection };
 }
 
 export async function inspectStoredData(
@@ -94,6 +97,7 @@ export async function inspectStoredData(
   }
   const inspection = inspector.finish();
   checkDeclared(core, intake.declared, inspection);
+  await excludeUnfitDuplicates(core, hashes.sha512);
   return { size, ...hashes, inspection };
 }
 

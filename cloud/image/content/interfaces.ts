@@ -6,6 +6,8 @@ import type { VolumeSnapshot } from './from-volume.ts';
 
 export interface StoredContent {
   readonly sizeBytes: number;
+  /** It is encrypted with a key that a project can delete. */
+  readonly needsKey?: boolean;
   /** Leaving the iteration early stops reading. */
   read(offset: number, length: number): AsyncIterable<Buffer>;
 }

@@ -19,7 +19,7 @@ import { declaredFormatsOf } from '../tasks/import-progress.ts';
 import { hasActiveTask } from '../tasks/task-rows.ts';
 import { requestImageVolume } from '../tasks/volume-operation.ts';
 import { recordImageUsage } from '../usage.ts';
-import { insertFilling, releaseContent, storeOrDeduplicate } from './contents.ts';
+import { containerMark, insertFilling, releaseContent, storeOrDeduplicate } from './contents.ts';
 import { type IngestedContent, ingestImageData } from './ingest.ts';
 
 export interface Transfer {
@@ -226,9 +226,6 @@ function deletedMeanwhile(id: string) {
     why: `Image ${id} could not be found after upload. The image may have been deleted during the upload, cleaning up the chunks uploaded.`,
   });
 }
-
-/** A container image must not share content with an identical raw image: their volumes differ. */
-const containerMark = 'container:';
 
 export async function markContentStored(
   tx: Tx,

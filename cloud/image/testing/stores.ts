@@ -54,7 +54,9 @@ export function memoryVolumes(volumes: Map<string, Buffer>, hook: Hook): ImageVo
       return id;
     },
     open: async (id) => {
-      const bytes = volumes.get(id) ?? Buffer.alloc(0);
+      const bytes = volumes.get(id);
+      if (bytes === undefined)
+        throw new Failure('missing', 'no-image-volume', 'There is no such volume');
       return { ...contentOf(bytes), readSparse: () => Readable.from([bytes]) };
     },
     dataBytes: async (id) => volumes.get(id)?.length ?? 0,

@@ -99,6 +99,7 @@ function imageVolumes({ volumes }: GatewayCalls, project: string): ImageVolumes 
       const read = (offset: number, length: number) => volumes.read(present.id, { offset, length });
       return {
         sizeBytes: present.sizeBytes,
+        needsKey: present.encryption !== undefined,
         read: (offset, length) => withoutHoles(read(offset, length)),
         readSparse: () => read(0, present.sizeBytes),
       };
