@@ -12,12 +12,17 @@ import type { SecretTables } from './tables.ts';
 export type Db = Kysely<SecretTables>;
 export type Tx = Transaction<SecretTables>;
 
+/** The project of each stored disk or image that needs the key, or null if that is unknown. */
+export type KeyUsers = (keyId: string) => Promise<readonly (string | null)[]>;
+
 export interface SecretCoreOptions extends ServiceParts {
   readonly operations: Operations;
   readonly quotas: Quotas;
   readonly masterKeys: MasterKeys;
   readonly keyCopies: KeyCopies;
   readonly settings: SecretSettings;
+  /** Undefined without block storage. */
+  readonly keyUsers?: KeyUsers | undefined;
 }
 
 export class SecretCore extends ServiceCore<SecretTables> {
@@ -26,6 +31,7 @@ export class SecretCore extends ServiceCore<SecretTables> {
   readonly cipher: PayloadCipher;
   readonly keyCopies: KeyCopies;
   readonly settings: SecretSettings;
+  readonly keyUsers: KeyUsers;
 
   constructor(options: SecretCoreOptions) {
     super(options);
@@ -35,6 +41,7 @@ export class SecretCore extends ServiceCore<SecretTables> {
     this.cipher = new PayloadCipher(options.masterKeys, options.random);
     this.keyCopies = options.keyCopies;
     this.settings = options.settings;
+    this.keyUsers = options.keyUsers ?? (async () => []);
   }
 
   /** A transaction that affects a project's quotas. These run one at a time per project. */

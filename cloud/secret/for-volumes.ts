@@ -3,6 +3,7 @@ import type { KeyHolder, KeyOwner, VolumeKeySpec, VolumeKeys } from '#cloud/api'
 import { deleteRows, tablesOf, updateRows } from '#cloud/state';
 import { Failure, isFailure } from '#common';
 import type { SecretCore, Tx } from './core.ts';
+import { conflict } from './failures.ts';
 import {
   copyKey,
   findLostKey,
@@ -14,7 +15,7 @@ import {
 import { registerConsumer } from './resources/consumers.ts';
 import { consumersOf, findSecret } from './rows.ts';
 import { deleteSecret, insertSecret } from './store.ts';
-import type { ConsumerRow, SecretTables } from './tables.ts';
+import type { ConsumerRow, SecretRow, SecretTables } from './tables.ts';
 
 export interface KeysForVolumes extends VolumeKeys {
   /** Recreates a missing secret from the storage's copy. False if neither has the key. */
@@ -29,6 +30,7 @@ export interface KeysForVolumes extends VolumeKeys {
 }
 
 const service = 'volume';
+const keyMode = 'xts';
 
 export function keysForVolumes(core: SecretCore): KeysForVolumes {
   return {
@@ -97,7 +99,7 @@ async function insertKey(core: SecretCore, spec: VolumeKeySpec, bytes: Buffer): 
       secretType: 'symmetric',
       algorithm: 'aes',
       bitLength: keyBits,
-      mode: 'xts',
+      mode: keyMode,
       expiresUs: null,
       payload: { bytes, contentType: 'application/octet-stream' },
     });
@@ -108,19 +110,42 @@ async function insertKey(core: SecretCore, spec: VolumeKeySpec, bytes: Buffer): 
   }
 }
 
+/** A project may destroy its own data by deleting the key, but not that of another. */
+export async function refuseSharedKey(core: SecretCore, row: SecretRow): Promise<void> {
+  if (row.mode !== keyMode) return;
+  const other = (await core.keyUsers(row.id)).find((one) => one !== null && one !== row.project_id);
+  if (other !== undefined)
+    throw conflict(
+      `Secret ${row.id} also encrypts disks or images of project ${other}. Ask the operator to have those replaced or deleted first.`,
+    );
+}
+
+/** A clone can inherit the key without becoming a consumer, so the storage is asked too. */
 async function releaseKey(core: SecretCore, id: string, holder: KeyHolder): Promise<void> {
-  await core.change(async (tx) => {
+  if (await dropConsumer(core, id, { holder })) return;
+  await dropConsumer(core, id, { holder, isUsed: (await core.keyUsers(id)).length > 0 });
+}
+
+/** False if it is the last consumer, which needs `isUsed`. */
+function dropConsumer(
+  core: SecretCore,
+  id: string,
+  { holder, isUsed }: { readonly holder: KeyHolder; readonly isUsed?: boolean },
+): Promise<boolean> {
+  return core.change(async (tx) => {
     const row = await findSecret(core, tx, id);
-    if (row === undefined) return;
+    if (row === undefined) return true;
     const consumers = await consumersOf(tx, id);
     const own = consumers.find((one) => isOf(one, holder));
-    if (own === undefined) return;
-    if (consumers.length === 1) {
+    if (own === undefined) return true;
+    if (consumers.length === 1 && isUsed !== true) {
+      if (isUsed === undefined) return false;
       await deleteSecret(core, tx, row);
-      return;
+      return true;
     }
     await deleteRows(tx, 'secret_consumer', { id: own.id });
     await core.quotas.release(tx, own.id);
+    return true;
   });
 }
 

@@ -3,7 +3,13 @@
  * the database.
  */
 import { authenticatorFor } from '#cloud/identity';
-import { createSecrets, type KeyCopies, type MasterKeys, type Secrets } from '#cloud/secret';
+import {
+  createSecrets,
+  type KeyCopies,
+  type KeyUsers,
+  type MasterKeys,
+  type Secrets,
+} from '#cloud/secret';
 import type { ServerContext } from '../process/context.ts';
 import type { ControlCore } from './core.ts';
 
@@ -11,6 +17,7 @@ export interface SecretsParts
   extends Pick<ControlCore, 'state' | 'operations' | 'quotas' | 'identity'> {
   readonly masterKeys: MasterKeys;
   readonly keyCopies: KeyCopies;
+  readonly keyUsers: KeyUsers;
 }
 
 export async function openSecrets(parts: SecretsParts, context: ServerContext): Promise<Secrets> {
@@ -21,6 +28,7 @@ export async function openSecrets(parts: SecretsParts, context: ServerContext): 
     quotas,
     masterKeys,
     keyCopies,
+    keyUsers: parts.keyUsers,
     settings: context.settings.secret,
     clock: context.clock,
     random: context.random,

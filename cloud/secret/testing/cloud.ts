@@ -4,6 +4,7 @@ import { type BackgroundWork, defaultsOf, systemRandom } from '#common';
 import { type Call, startServiceCloud, testUserOf } from '../../api/testing/service-cloud.ts';
 import type { EngineName } from '../../state/testing/engines.ts';
 import type { SecretCaller } from '../caller.ts';
+import type { KeyUsers } from '../core.ts';
 import type { MasterKeys } from '../encryption.ts';
 import type { KeysForVolumes } from '../for-volumes.ts';
 import type { KeyCopies, KeyCopy } from '../key-copies.ts';
@@ -29,6 +30,7 @@ export interface SecretCloud {
 export async function startSecretCloud(
   engine: EngineName = 'sqlite',
   keyCopies = memoryCopies(),
+  keyUsers?: KeyUsers,
 ): Promise<SecretCloud> {
   const {
     state,
@@ -44,6 +46,7 @@ export async function startSecretCloud(
         ...parts,
         masterKeys: memoryKeys(),
         keyCopies,
+        keyUsers,
         settings: defaultsOf(secretSettings),
         authenticate: async (token) => callerOf(token),
       });

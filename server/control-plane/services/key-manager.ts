@@ -1,12 +1,19 @@
 /** The key manager (Barbican). */
 import { StoredKeys } from '#cloud/secret/stored-keys';
 import { openSecrets } from '../secrets.ts';
+import { listKeyUsers } from '../volumes/key-users.ts';
 import type { OpenService } from './service.ts';
 
-export const open: OpenService<'key-manager'> = async ({ core, data, salt, context }) => {
+export const open: OpenService<'key-manager'> = async ({ core, data, salt, services, context }) => {
   const store = { tables: data.tables, secret: salt, random: context.random };
   const keyCopies = new StoredKeys('volume-key', store);
   const masterKeys = data.objects.keys;
-  const secrets = await openSecrets({ ...core, masterKeys, keyCopies }, context);
+  const keyUsers = (keyId: string) =>
+    listKeyUsers(keyId, {
+      volumes: data.gateway.volumes,
+      identity: core.identity,
+      images: services.find('image'),
+    });
+  const secrets = await openSecrets({ ...core, masterKeys, keyCopies, keyUsers }, context);
   return { provides: { ...secrets, keyCopies }, apis: { '/key-manager': secrets.service } };
 };
