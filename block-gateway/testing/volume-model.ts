@@ -25,24 +25,23 @@ export const steps = [
 
 export type Step = (typeof steps)[number];
 
-const sector = 512;
-const sizeBytes = 12 * sector;
+const units = 12;
 const retentionS = 20;
+const idleSealMs = 5000;
 
 /** Three segments fill the volume, and the cleaner moves whatever it may. */
-const settings = {
+const settingsFor = (unitBytes: number) => ({
   ...smallSettings,
-  segmentBytes: 4 * sector,
-  logFileBytes: 16_384,
+  segmentBytes: 4 * unitBytes,
+  logFileBytes: Math.max(16_384, 8 * unitBytes),
   cacheBytes: 0,
-  readAheadBytes: 0,
   reclaimDeadShare: 0,
   checkpointSegments: 2,
-  idleSealMs: 5000,
+  idleSealMs,
   writeBackMs: 5000,
   leaseMs: 600_000,
   idleCloseMs: 600_000,
-};
+});
 
 interface Known {
   readonly id: string;
@@ -54,10 +53,11 @@ interface State {
   readonly volumes: readonly Known[];
   /** Of the first volume, oldest first. */
   readonly snapshots: readonly (Known & { readonly expires?: true })[];
-  /** A time between two writes of one sector, within the retention period. */
+  /** A time between two writes of one unit, within the retention period. */
   readonly instant: { readonly atMs: number; readonly content: Buffer } | undefined;
   readonly backup: { readonly record: BackupRecord; readonly mirror: Known } | undefined;
   readonly hasRetention: boolean;
+  readonly unitBytes: number;
   readonly history: readonly Step[];
 }
 
@@ -77,10 +77,11 @@ export class VolumeModel {
   }
 
   /** A volume with dead data, a snapshot that will expire, and later writes. */
-  static async create(hasRetention: boolean): Promise<VolumeModel> {
-    const cluster = new Gateways(settings);
+  static async create(hasRetention: boolean, unitBytes: number): Promise<VolumeModel> {
+    const cluster = new Gateways(settingsFor(unitBytes));
+    const sizeBytes = units * unitBytes;
     const { volumes } = await cluster.start();
-    const state = { snapshots: [], instant: undefined, backup: undefined, history: [] };
+    const state = { snapshots: [], instant: undefined, backup: undefined, history: [], unitBytes };
     const model = new VolumeModel(cluster, volumes, { ...state, volumes: [], hasRetention });
     const { id } = await volumes.create({ ...model.request, sizeBytes });
     model.set({ volumes: [{ id, content: Buffer.alloc(sizeBytes) }] });
@@ -157,7 +158,7 @@ export class VolumeModel {
       const { release } = await this.volumes.open(this.own.id);
       await this.cluster.clock.advance((retentionS + 1) * 1000);
       await runToIdle(this.volumes.expiry.work());
-      await this.cluster.clock.advance(3 * settings.idleSealMs);
+      await this.cluster.clock.advance(3 * idleSealMs);
       release();
       const snapshots = this.state.snapshots.filter(({ expires }) => !expires);
       this.set({ snapshots, instant: undefined });
@@ -221,6 +222,7 @@ export class VolumeModel {
     await this.compare(restored.id, undefined, own);
     await volumes.delete(restored.id);
     if (before && !parent) await volumes.delete(before.mirror.id);
+    const sizeBytes = own.content.length;
     const mirror =
       (parent && before?.mirror) ?? (await volumes.create({ name: 'm', project: 'p', sizeBytes }));
     const calls = mirrorCalls(volumes);
@@ -253,11 +255,12 @@ export class VolumeModel {
   }
 
   /** A stamp of 0 trims. */
-  private async write(first: number, sectors: number, stamp: number): Promise<void> {
-    const [offset, length] = [first * sector, sectors * sector];
+  private async write(first: number, count: number, stamp: number): Promise<void> {
+    const { unitBytes } = this.state;
+    const [offset, length] = [first * unitBytes, count * unitBytes];
     const content = Buffer.from(this.own.content).fill(stamp, offset, offset + length);
-    // Each sector differs from its neighbours.
-    for (let at = first; stamp > 0 && at < first + sectors; at++) content[at * sector] = at;
+    // Each unit differs from its neighbours.
+    for (let at = first; stamp > 0 && at < first + count; at++) content[at * unitBytes] = at;
     await this.cluster.clock.advance(stamp === 0 ? 1 : 0);
     const { volume, release } = await this.volumes.open(this.own.id);
     if (stamp === 0) await volume.zero(offset, length);
@@ -274,9 +277,12 @@ export class VolumeModel {
   ): Promise<void> {
     const isOpen = at === undefined && this.volumes.routerParts.held.has(id);
     const opened = await (isOpen ? this.volumes.open(id) : this.volumes.openReadOnly(id, at));
-    const volume: Pick<Volume, 'read'> = opened.volume;
-    const found = Buffer.alloc(sizeBytes, 0xee);
-    await volume.read(0, sizeBytes, found, 0);
+    const volume: Pick<Volume, 'read' | 'readNow'> = opened.volume;
+    const found = Buffer.alloc(content.length, 0xee);
+    // Read-ahead begins with the third read in a row.
+    const stepBytes = found.length / 4;
+    for (let at = 0; at < found.length; at += stepBytes)
+      if (!volume.readNow(at, stepBytes, found, at)) await volume.read(at, stepBytes, found, at);
     await opened.release();
     if (!found.equals(content)) throw this.fault(`${id} at ${JSON.stringify(at)} has wrong data`);
   }
@@ -313,8 +319,10 @@ export async function checkSequences(options: {
   readonly hasRetention: boolean;
   readonly depth: number;
   readonly openSteps: number;
+  /** The smallest write. Long reads ahead need a volume of several cache blocks. */
+  readonly unitBytes?: number;
 }): Promise<number> {
-  const { hasRetention, depth, openSteps } = options;
+  const { hasRetention, depth, openSteps, unitBytes = 512 } = options;
   let count = 0;
   const visit = async (start: () => Promise<VolumeModel>, path: readonly Step[]) => {
     const model = await start();
@@ -333,6 +341,6 @@ export async function checkSequences(options: {
     count++;
     for (const step of possible) await visit(next.start, [...next.path, step]);
   };
-  await visit(() => VolumeModel.create(hasRetention), []);
+  await visit(() => VolumeModel.create(hasRetention, unitBytes), []);
   return count;
 }
