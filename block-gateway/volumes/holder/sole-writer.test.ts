@@ -91,6 +91,16 @@ test('a guest migrates and returns, also if its source reconnects or had a late 
   expect(await (await connect()).write()).toBe('applied');
 });
 
+test('a host that has got the volume back is no longer barred', async () => {
+  const { connect } = holder();
+  const [loser, winner] = [await connect(), await connect(otherExport)];
+  for (const one of [loser, winner]) await one.write();
+  expect(await loser.write()).toBe('other-writer');
+  winner.cut();
+  for (const host of [{}, otherExport, {}])
+    expect(await (await connect(host)).write()).toBe('applied');
+});
+
 test('the connections of one client all write, and each can be replaced', async () => {
   const { connect, connectNow } = holder();
   const one = connectNow();

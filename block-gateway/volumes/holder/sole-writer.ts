@@ -162,6 +162,7 @@ export class WritingClient {
       if (other.isFenced && other.origin !== this.origin) other.storeFence(Infinity);
     if (this.arrival.fence?.isSet || this.rivals.decided.has(this.origin)) this.storeFence(0);
     this.arrival.writerDue.atMs = Number.NEGATIVE_INFINITY;
+    this.rivals.refusedMs.delete(this.origin);
     this.hadLost = false;
     this.hasWritten = true;
     return true;
