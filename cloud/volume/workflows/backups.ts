@@ -6,7 +6,7 @@
 import Type, { type Static } from 'typebox';
 import { declareWorkflow, type Operation, type Workflow } from '#cloud/operations';
 import { deleteRows, tablesOf, updateRows } from '#cloud/state';
-import { isFailure } from '#common';
+import { Failure, isFailure } from '#common';
 import { restoredColumns, restoredNames } from '../backed-up-volume.ts';
 import type { Tx, VolumeCore } from '../core.ts';
 import { holdKey, releaseKey } from '../key-holders.ts';
@@ -67,6 +67,7 @@ function createWorkflow(core: VolumeCore): Workflow {
         retriesMax: 5,
         run: async ({ input: { backupId, volumeId }, operation, progress, signal }) => {
           const row = await theBackup(core, backupId);
+          if (row.encryption_key_id === null) await refuseInheritedKey(core, volumeId);
           await holdKey(core, row.encryption_key_id, { kind: 'backups', id: backupId });
           const parent = row.parent_id === null ? undefined : await theBackup(core, row.parent_id);
           let whyFull: string | undefined;
@@ -244,4 +245,11 @@ function restoreWorkflow(core: VolumeCore): Workflow {
       await unlockRow(transaction, 'volume_backup', backupId, operation);
     },
   });
+}
+
+/** Up to release 0.5.0, a volume of a plain type inherited the key of an encrypted image. */
+async function refuseInheritedKey(core: VolumeCore, volumeId: string): Promise<void> {
+  if ((await core.engine.get(volumeId)).encryption === undefined) return;
+  const message = `Volume ${volumeId} is encrypted with the key of its image, so its backup could not be restored. Retype or clone it to an encrypted type first`;
+  throw new Failure('conflict', 'inherited-key', message);
 }
