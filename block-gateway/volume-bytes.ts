@@ -3,6 +3,7 @@
 import { Failure } from '#common';
 import type { SparseBytes } from '#common/system/sparse';
 import { sectorBytes } from './engine/units.ts';
+import type { OpenPoint } from './volumes/service.ts';
 import type { StoredBytes } from './volumes/stored-bytes.ts';
 import type { VolumesOfGateway } from './volumes/volumes.ts';
 
@@ -24,22 +25,29 @@ export async function* readVolume(
   const at = snapshot === undefined ? undefined : { snapshot };
   const { volume, release } = await volumes.openReadOnly(id, at);
   try {
-    const end = offset + length;
-    const sectorsEnd = Math.ceil(end / sectorBytes) * sectorBytes;
-    for (let from = offset - (offset % sectorBytes); from < end; ) {
-      let bytes = Math.min(readBytes, sectorsEnd - from);
-      if (volume.isHole(from, bytes)) {
-        bytes = volume.allocation(from, sectorsEnd - from, 1)[0]?.bytes ?? bytes;
-        yield Math.min(from + bytes, end) - Math.max(from, offset);
-      } else {
-        const chunk = Buffer.alloc(bytes);
-        await volume.read(from, bytes, chunk, 0);
-        yield chunk.subarray(Math.max(0, offset - from), Math.min(bytes, end - from));
-      }
-      from += bytes;
-    }
+    yield* readPoint(volume, { offset, length });
   } finally {
     await release();
+  }
+}
+
+export async function* readPoint(
+  volume: OpenPoint['volume'],
+  { offset, length }: Omit<ReadPart, 'snapshot'>,
+): SparseBytes {
+  const end = offset + length;
+  const sectorsEnd = Math.ceil(end / sectorBytes) * sectorBytes;
+  for (let from = offset - (offset % sectorBytes); from < end; ) {
+    let bytes = Math.min(readBytes, sectorsEnd - from);
+    if (volume.isHole(from, bytes)) {
+      bytes = volume.allocation(from, sectorsEnd - from, 1)[0]?.bytes ?? bytes;
+      yield Math.min(from + bytes, end) - Math.max(from, offset);
+    } else {
+      const chunk = Buffer.alloc(bytes);
+      await volume.read(from, bytes, chunk, 0);
+      yield chunk.subarray(Math.max(0, offset - from), Math.min(bytes, end - from));
+    }
+    from += bytes;
   }
 }
 

@@ -8,6 +8,7 @@ import { changeOwnHead, changeThisHead, findHead, missingVolume } from '../engin
 import { raiseEpoch } from '../engine/head/raise-epoch.ts';
 import { putCheckpoint, rawCheckpoint, rawContent } from '../engine/map/raw-checkpoint.ts';
 import type { Volume } from '../engine/volume.ts';
+import { readPoint } from '../volume-bytes.ts';
 import type { Attempts } from './attempts.ts';
 import type { RestoreRequest } from './backups/backup-types.ts';
 import { originalSettings, restoreInto, restoreOriginal } from './backups/restore.ts';
@@ -24,7 +25,9 @@ import {
   newHead,
   sectorAlignedSize,
 } from './new-volume.ts';
+import type { PointName } from './point-reader.ts';
 import { checkReady, type Points, requireHead } from './points.ts';
+import type { OpenPoint } from './service.ts';
 import type { StoredBytes } from './stored-bytes.ts';
 import type { VolumesOptions } from './volumes.ts';
 
@@ -33,7 +36,7 @@ export interface VolumeCreatorParts {
   readonly engine: Engine;
   readonly points: Points;
   readonly attempts: Attempts;
-  readonly read: (id: string, length: number) => SparseBytes;
+  readonly open: (head: VolumeHead, at: PointName) => Promise<OpenPoint>;
   /** Called for a volume whose head still names this gateway after it was closed. */
   readonly onLeft: (id: string) => void;
 }
@@ -62,8 +65,8 @@ export class VolumeCreator {
   }
 
   /**
-   * An image is copied if only one side is encrypted. A clone without a key of its own would depend
-   * on the image's, which another project can delete.
+   * Plain data is copied into an encrypted volume. So is an encrypted image into a plain one, which
+   * would otherwise depend on a key that another project can delete.
    */
   private async createFrom(request: NewContent, from: From): Promise<VolumeHead> {
     const source = requireHead(
@@ -71,11 +74,22 @@ export class VolumeCreator {
       from.volume,
     );
     checkReady(source);
-    const isAlike = (request.encryption === undefined) === (source.encryption === undefined);
-    if (source.sealed !== true || isAlike) return await this.cloning.clone(request, source, from);
-    const { sizeBytes } = source;
-    const read = () => this.parts.read(from.volume, sizeBytes);
-    return await this.createOver(request, { sizeBytes, hold: async () => undefined, read });
+    const hasKey = request.encryption !== undefined;
+    const isCopied = source.encryption === undefined ? hasKey : !hasKey && source.sealed === true;
+    if (!isCopied) return await this.cloning.clone(request, source, from);
+    const { snapshot, atMs } = from;
+    const time = atMs === undefined ? undefined : { atMs };
+    const { volume, release } = await this.parts.open(
+      source,
+      snapshot === undefined ? time : { snapshot },
+    );
+    try {
+      const { sizeBytes } = volume;
+      const read = () => readPoint(volume, { offset: 0, length: sizeBytes });
+      return await this.createOver(request, { sizeBytes, hold: async () => undefined, read });
+    } finally {
+      await release();
+    }
   }
 
   /**

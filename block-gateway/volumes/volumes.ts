@@ -8,7 +8,6 @@ import { missingVolume } from '../engine/head/head-row.ts';
 import { oldestInstantMs } from '../engine/points/instant.ts';
 import { missingSnapshot } from '../engine/points/pin-rows.ts';
 import { VolumeThreads, type VolumeThreadsOptions } from '../threads/volume-threads.ts';
-import { readVolume } from '../volume-bytes.ts';
 import { Attachments } from './attachments.ts';
 import { Attempts } from './attempts.ts';
 import { backUp } from './backups/backup.ts';
@@ -148,8 +147,8 @@ export class VolumesOfGateway implements Volumes {
     this.report = volumeReports(context, router);
     const attempts = new Attempts(options, this.points);
     const onLeft = (id: string) => this.left.closeLater(id);
-    const read = (id: string, length: number) => readVolume(this, id, { offset: 0, length });
-    this.creator = new VolumeCreator({ options, engine, points, attempts, read, onLeft });
+    const open = (head: VolumeHead, at: PointName) => this.openPoint(head, at);
+    this.creator = new VolumeCreator({ options, engine, points, attempts, open, onLeft });
     this.replacements = new Replacements({
       tables,
       points: this.points,

@@ -390,6 +390,41 @@ describe.each(['__DEFAULT__', 'safe'])('a new or reimaged volume of the type %s'
   });
 });
 
+it('an encrypted clone of a plain volume or snapshot is a copy under its own key', async () => {
+  const scene = await VolumeFixture.start();
+  const { volumeId, volumes } = scene;
+  const { snapshot } = await scene.ask('POST', '/snapshots', { snapshot: { volume_id: volumeId } });
+  await scene.write(bytes.later);
+  for (const [source, byte] of [
+    [{ source_volid: volumeId }, bytes.later],
+    [{ snapshot_id: snapshot.id }, bytes.present],
+  ] as const) {
+    const wanted = { ...source, volume_type: 'safe' };
+    const { id } = (await scene.ask('POST', '/volumes', { volume: wanted })).volume;
+    const shown = await scene.show(id);
+    expect(shown).toMatchObject({ status: 'available', encrypted: true });
+    const { encryption, parent } = await volumes.get(id);
+    expect([encryption?.keyId, parent]).toEqual([shown.encryption_key_id, undefined]);
+    expect(await scene.read(id)).toBe(byte);
+  }
+  await scene.end();
+});
+
+it('a volume with an inherited key is backed up only once it has its own', async () => {
+  const scene = await VolumeFixture.start('safe');
+  const plain = (await scene.ask('POST', '/volumes', { volume: { size: 1 } })).volume.id;
+  await scene.volumes.delete(plain);
+  const { project } = await scene.volumes.get(scene.volumeId);
+  await scene.volumes.create({ id: plain, name: 'old', project, from: { volume: scene.volumeId } });
+  expect((await scene.backUp({ volume_id: plain })).fail_reason).toContain('Retype');
+  const retype = { new_type: 'safe', migration_policy: 'on-demand' };
+  await scene.ask('POST', `/volumes/${plain}/action`, { 'os-retype': retype });
+  const backup_id = (await scene.backUp({ volume_id: plain })).id;
+  const { volume } = await scene.ask('POST', '/volumes', { volume: { backup_id } });
+  expect(await scene.read(volume.id)).toBe(bytes.present);
+  await scene.end();
+});
+
 describe('an incremental backup', () => {
   it.each([
     { when: "its parent's manifest is gone", gone: () => '/manifest', says: 'is a full backup' },
