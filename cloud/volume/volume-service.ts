@@ -23,6 +23,7 @@ import { reimageWorkflow } from './workflows/reimage.ts';
 import { rekeyWorkflow } from './workflows/rekey.ts';
 import { retypeWorkflows } from './workflows/retype.ts';
 import { snapshotWorkflows } from './workflows/snapshots.ts';
+import { transferWorkflow } from './workflows/transfer.ts';
 import { uploadImageWorkflow } from './workflows/upload-image.ts';
 
 export interface BlockStorageOptions extends VolumeCoreOptions {
@@ -64,6 +65,7 @@ export async function createBlockStorage(options: BlockStorageOptions): Promise<
     ...retypeWorkflows(core),
     convertWorkflow(core),
     rekeyWorkflow(core),
+    transferWorkflow(core),
     ...snapshotWorkflows(core),
     ...backupWorkflows(core),
     ...groupWorkflows(core),

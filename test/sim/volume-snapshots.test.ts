@@ -291,6 +291,32 @@ test('the recipient of a transfer cannot return to what the donor has overwritte
   await ask(202, 'DELETE', `/volumes/${id}`, undefined, 'other');
 });
 
+test('a transfer that the storage interrupts is completed before anyone can use the volume', async () => {
+  const { id, time } = await volumeWithHistory();
+  const address = await operator().addressOf(id);
+  const { transfer } = await ask(202, 'POST', '/volume-transfers', { transfer: { volume_id: id } });
+  const post = (path: string, body: object) => cloud.call('other', 'POST', path, body, '3.70');
+  const revert = { 'pileus-revert': { as_of: `${time}Z` } };
+  let early = 0;
+  vi.spyOn(gateway, 'change').mockImplementationOnce(async () => {
+    early = (await post(`/volumes/${id}/action`, revert)).status;
+    throw new Failure('unreachable', 'no-quorum', 'The storage is down');
+  });
+  const accept = { auth_key: transfer.auth_key };
+  const { status } = await post(`/volume-transfers/${transfer.id}/accept`, { accept });
+  await cloud.settled();
+  const { project } = await engine.get(id);
+  const grant = await engine.attachments.authenticate(address);
+  expect([status, early, project, await read(id), grant]).toEqual([
+    202,
+    409,
+    projects.two,
+    2,
+    undefined,
+  ]);
+  await ask(202, 'DELETE', `/volumes/${id}`, undefined, 'other');
+});
+
 test('an export serves a snapshot read-only to the network, and keeps it from the schedule', async () => {
   const id = await scheduledVolume('hourly=1');
   await write(id, 1);

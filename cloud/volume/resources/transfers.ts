@@ -5,7 +5,7 @@ import { createHmac, timingSafeEqual } from 'node:crypto';
 import Type from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
 import { deleteRows, findRow, findRows, insertRows, updateRows } from '#cloud/state';
-import { randomHex } from '#common';
+import { pollUntil, randomHex } from '#common';
 import {
   callerOf,
   flagOf,
@@ -18,11 +18,11 @@ import {
   type VolumeCaller,
 } from '../caller.ts';
 import type { Db, Tx, VolumeCore } from '../core.ts';
-import { ownAddress } from '../exports/export-rows.ts';
 import { notFound, volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { keptHolderOf, reserveVolumeQuota, snapshotAmounts, volumeAmounts } from '../quotas.ts';
 import { visibleRow } from '../rows.ts';
+import { beginRowOperation } from '../status/operations.ts';
 import { snapshotStatus } from '../status/status.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
 import type { TransferRow, VolumeRow } from '../tables.ts';
@@ -35,6 +35,7 @@ import { refuseWhileCloning } from './volumes.ts';
 
 const saltBytes = 4;
 const keyBytes = 8;
+const acceptWaitMs = 30_000;
 const paths = ['/os-volume-transfer', '/volume-transfers'];
 
 const createBody = closedObject({
@@ -201,14 +202,22 @@ async function accept(
     const { encryption_key_id: keyId } = volume;
     const { userId } = callerOf(request);
     if (keyId !== null) await core.keys.move(transaction, keyId, { projectId, userId });
-    return row;
+    const keptSinceUs = Math.ceil(core.clock.latestUs());
+    const operationId = await beginRowOperation(core, transaction, request, {
+      table: 'volume',
+      id: volume.id,
+      kind: 'volume.transfer',
+      input: { volumeId: volume.id, project: projectId, keptSinceUs },
+      projectId,
+    });
+    return { row, operationId };
   });
-  // The history has what the previous owner has overwritten.
-  const keptSinceUs = Math.ceil(core.clock.latestUs());
-  await core.engine.change(accepted.volume_id, { project: projectId, keptSinceUs });
-  // The previous owner may have passed on the address that `pileus volume show` printed.
-  await core.engine.detach(accepted.volume_id, ownAddress.id);
-  return accepted;
+  // Clients expect the volume to be available at once. During an outage, its status says otherwise.
+  await pollUntil({ clock: core.clock, everyMs: 20, limitMs: acceptWaitMs }, async () => {
+    const volume = await findRow(core.db, 'volume', { id: accepted.row.volume_id });
+    return volume?.operation_id !== accepted.operationId;
+  });
+  return accepted.row;
 }
 
 /**

@@ -15,6 +15,7 @@ export const volumeKinds = {
   'volume.revert': 'reverting',
   'volume.retype': 'retyping',
   'volume.rekey': 'retyping',
+  'volume.transfer': 'awaiting-transfer',
   'volume.upload': 'uploading',
   'volume.backup': 'backing-up',
   'volume.reimage': 'downloading',

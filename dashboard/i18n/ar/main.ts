@@ -171,6 +171,7 @@ export const words: Words = {
     'volume.retype': 'تغيير نوع وحدة التخزين',
     'volume.migrate': 'ترحيل وحدة التخزين',
     'volume.rekey': 'تغيير مفتاح وحدة التخزين',
+    'volume.transfer': 'نقل ملكية وحدة التخزين',
     'volume.upload': 'إنشاء صورة من وحدة التخزين',
     'volume.convert': 'استيراد وحدة التخزين',
     'snapshot.create': 'إنشاء اللقطة',

@@ -179,6 +179,7 @@ export const words: Words = {
     'volume.retype': 'Typ des Datenträgers ändern:',
     'volume.migrate': 'Datenträger migrieren:',
     'volume.rekey': 'Schlüssel des Datenträgers ändern:',
+    'volume.transfer': 'Datenträger übertragen:',
     'volume.upload': 'Abbild vom Datenträger erstellen:',
     'volume.convert': 'Datenträger importieren:',
     'snapshot.create': 'Snapshot erstellen:',

@@ -169,6 +169,7 @@ export const words = {
     'volume.retype': 'Retype volume',
     'volume.migrate': 'Migrate volume',
     'volume.rekey': 'Rotate key of volume',
+    'volume.transfer': 'Transfer volume',
     'volume.upload': 'Create image from volume',
     'volume.convert': 'Import volume',
     'snapshot.create': 'Create snapshot',

@@ -69,6 +69,7 @@ export function recordedVolumes(cloud: MemoryCloud, api: VolumeApi): Omit<CloudV
     },
     delete: async (name) => {
       await leaveGroups(api);
+      await cancelTransfers(api);
       if (isBackup(name)) await deleteBackup(api, name);
       else await cloud.operator('volume-delete', { volume: name, cascade: true });
       await api.settled();
@@ -163,4 +164,10 @@ async function leaveGroups(api: VolumeApi): Promise<void> {
   }
   for (const { id, group_id } of await listOf<Resource & { group_id?: string }>(api, 'volumes'))
     if (group_id) await api.request(`PUT /groups/${group_id}`, { group: { remove_volumes: id } });
+}
+
+/** A volume that is on offer cannot be deleted. */
+async function cancelTransfers(api: VolumeApi): Promise<void> {
+  const { transfers } = await api.request<{ transfers: Resource[] }>('GET /volume-transfers');
+  for (const { id } of transfers) await api.request(`DELETE /volume-transfers/${id}`);
 }

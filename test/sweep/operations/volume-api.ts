@@ -181,6 +181,20 @@ async function withoutSnapshot(scene: Scene): Promise<void> {
 
 const encrypted: Step = (scene) => withoutSnapshot(scene).then(() => retype(scene, 'encrypted'));
 
+async function offered(scene: Scene): Promise<string> {
+  const { transfer } = await send<{ transfer: { id: string; auth_key: string } }>(
+    scene,
+    'POST /volume-transfers',
+    { transfer: { volume_id: scene.id } },
+  );
+  return `${transfer.id} ${transfer.auth_key}`;
+}
+
+function acceptOffer(scene: Scene) {
+  const [id, auth_key] = scene.made.split(' ');
+  return send(scene, `POST /volume-transfers/${id}/accept`, { accept: { auth_key } });
+}
+
 async function grouped(scene: Scene): Promise<string> {
   const specs = { consistent_group_snapshot_enabled: '<is> True' };
   const body = { group_type: { name: 'together', group_specs: specs } };
@@ -226,6 +240,8 @@ export const workflowTable: Readonly<Record<string, Entry<MemoryCloud>>> = {
     exempt: 'Nothing starts it. It only finishes what an earlier release began.',
   },
   'volume.rekey': recorded([], (scene) => action(scene, { 'pileus:rotate-key': {} }), encrypted),
+  // The machine's API has one project, which accepts its own offer.
+  'volume.transfer': recorded(source, acceptOffer, offered),
   'volume.reimage': recorded(
     source,
     (scene) => action(scene, { 'os-reimage': { image_id: image(scene) } }),
