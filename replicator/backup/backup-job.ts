@@ -1,14 +1,14 @@
 /** Runs the backup, verification or pruning that is due, one step at a time. */
-import { messageOf, type RoundProgress, type StepOutcome } from '#common';
+import { type Failure, messageOf, type RoundProgress, type StepOutcome } from '#common';
 import { needsRepair, type Protection, type Task } from './backup-records.ts';
-import { type CloudParts, openRepository } from './cloud-parts.ts';
+import { type CloudParts, openForChecking } from './cloud-parts.ts';
 import { ensureKeyFiles } from './repository/key-file.ts';
 import { manifestPath } from './repository/manifests.ts';
 import { prune } from './repository/prune.ts';
 import type { Repository } from './repository/repository.ts';
 import { checkWriter } from './repository/writer.ts';
 import { listRestoringBuckets } from './restoring/source-name.ts';
-import { dueTask, withLoss, withOutcome, withProof } from './schedule.ts';
+import { dueTask, withBackup, withLoss, withOutcome, withProof } from './schedule.ts';
 import type { BackupSummary, Proof } from './schemas.ts';
 import { verifyBackup } from './verify-backup.ts';
 import { writeBackup } from './writing/write-backup.ts';
@@ -103,7 +103,7 @@ export class BackupJob {
     if (task === undefined) return undefined;
     const stopping = new AbortController();
     const signal = AbortSignal.any([closing, stopping.signal]);
-    const repository = openRepository(parts, protection.access, signal);
+    const repository = openForChecking(parts, protection.access, signal);
     const steps = runTask(parts, task, {
       ...protection,
       repository,
@@ -126,8 +126,13 @@ async function* runTask(parts: CloudParts, task: Task, run: TaskRun): Steps {
     const isGone = run.newest && !(await repository.store.has(manifestPath(run.newest.id)));
     // The backup stays due, and starts again in the new epoch.
     if (isGone && !needsRepair(run)) return (present) => withLoss(present, context);
-    const newest = yield* writeBackup(parts, run);
-    return ({ prunedUs: _, ...present }) => ({ ...present, newest });
+    let metDamage = false;
+    const onDamage = (err?: Failure) => {
+      metDamage = true;
+      context.log.warn({ err }, 'a damaged part of a backup is sent again');
+    };
+    const newest = yield* writeBackup(parts, { ...run, onDamage });
+    return (present) => withBackup(present, { before: run, newest, metDamage }, context);
   }
   if (task === 'verify') {
     const id = run.newest?.id ?? '';

@@ -1,7 +1,7 @@
 /** Decides what the backup job does next, and what each result changes. */
 import { backoffMs, type Clock, isRecent, type Random, randomHex } from '#common';
 import { needsRepair, type Protection, type Task, tasks } from './backup-records.ts';
-import type { Proof } from './schemas.ts';
+import type { BackupSummary, Proof } from './schemas.ts';
 
 type Context = { readonly clock: Clock; readonly random: Random };
 
@@ -32,6 +32,22 @@ export const newEpoch = (random: Random) => ({ id: randomHex(random, 16) });
 export function withLoss(present: Protection, { clock, random }: Context): Protection {
   const lossUs = Math.max(clock.latestUs(), present.newest?.startedUs ?? 0);
   return { ...present, epoch: newEpoch(random), lossUs };
+}
+
+export function withBackup(
+  { prunedUs: _, ...present }: Protection,
+  { before, newest, metDamage }: { before: Protection; newest: BackupSummary; metDamage: boolean },
+  context: Context,
+): Protection {
+  const next = { ...present, newest };
+  const { lossUs = 0, epoch } = present;
+  // Damage that was found meanwhile may be dated before the backup's start.
+  if (newest.epoch !== epoch.id && lossUs !== (before.lossUs ?? 0))
+    return { ...next, lossUs: Math.max(lossUs, newest.startedUs) };
+  if (!metDamage) return next;
+  if (before.newest?.epoch === newest.epoch) return withLoss(next, context);
+  // The first backup of an epoch has read all that it shares, so only older ones are in doubt.
+  return { ...next, epoch: { id: epoch.id }, lossUs: Math.max(lossUs, newest.startedUs - 1) };
 }
 
 export function withProof(present: Protection, proof: Proof, context: Context): Protection {

@@ -33,10 +33,26 @@ export async function* verifyBackup(
   parts: CloudParts,
   request: VerifyRequest,
 ): AsyncGenerator<Proof, Proof> {
-  const { repository, id, isFull, signal } = request;
+  const { id, isFull, signal } = request;
   const atUs = parts.objects.internals.context.clock.latestUs();
   const counts = { objects: 0, compared: 0, volumes: 0, readBytes: 0 };
   const proof: Proof = { id, atUs, isFull, ...counts, damage: noFindings() };
+  try {
+    return yield* readBackup(parts, request, proof);
+  } catch (error) {
+    // The next attempt takes another sample, and would forget the damage.
+    if (proof.damage.count === 0 || !isFailure(error) || signal.aborted) throw error;
+    addFinding(proof.damage, `possibly the rest, which was not read: ${error.message}`);
+    return { ...proof, isFull: false };
+  }
+}
+
+async function* readBackup(
+  parts: CloudParts,
+  request: VerifyRequest,
+  proof: Proof,
+): AsyncGenerator<Proof, Proof> {
+  const { repository, id, isFull, signal } = request;
   const reading = { ...parts, ...request };
   const note = (what: string) => (damage: Failure) =>
     addFinding(proof.damage, `${what}: ${damage.message}`);

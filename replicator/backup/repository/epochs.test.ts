@@ -1,8 +1,9 @@
 /** Damage that was once found reaches no new backup, and displaces no sound one. */
 import { expect, test } from 'vitest';
-import { Failure } from '#common';
+import { Failure, messageOf } from '#common';
 import { memoryFiles, testAccess } from '../testing/memory-files.ts';
 import {
+  dataOf,
   idsOf,
   keepMs,
   largestOf,
@@ -252,4 +253,73 @@ test.each(['a pause', 'damage'])('the remedy for a full target works after %s', 
   await site.call('backup-protect', { keepMs, exclude: [] });
   expect((await site.work()).problems).toEqual([]);
   expect((await idsOf(site)).map((one) => Number.parseInt(one, 10))).toEqual([2, 3]);
+});
+
+test('damage that is found while a backup starts is still a problem after it', async () => {
+  const site = await protectedSite();
+  await site.put('a', 'x'.repeat(50_000));
+  await site.work();
+  damage(site);
+  const { has } = site.store;
+  site.store.has = async (name) => {
+    site.store.has = has;
+    expect(await countDamage(site)).toBe(1);
+    await site.clock.advance(1);
+    return await has(name);
+  };
+  const { problems } = await site.backUp();
+  expect([problems.length, await countDamage(site)]).toEqual([1, 1]);
+});
+
+test.each(['an object', 'a volume'])('damage that a backup finds in %s counts', async (what) => {
+  const site = await protectedSite();
+  await site.put('a', 'first');
+  await site.work();
+  await site.put('a', 'x'.repeat(50_000));
+  await site.backUp();
+  const [first] = await idsOf(site);
+  if (what === 'an object') {
+    await site.call('backup-unprotect', {});
+    await site.protect();
+    expect(await countDamage(site)).toBe(0);
+    damage(site);
+  } else {
+    const { volumes } = site.parts;
+    volumes.findNext = async (_, after) => (after === '' ? { id: 'v', name: 'v' } : undefined);
+    volumes.backUp = async (_, { onDamage }) => void onDamage?.();
+  }
+  await site.clock.advance(keepMs - 1);
+  const { notes } = await site.backUp();
+  await site.clock.advance(2);
+  await site.backUp();
+  expect([notes, (await idsOf(site))[0]]).toEqual([[expect.stringContaining('damaged')], first]);
+});
+
+test.each([
+  ['one file', 1],
+  ['every file', 'Down'],
+  ['one request', 0],
+])('a target that fails for %s has the damage: %s', async (what, expected) => {
+  const site = await protectedSite();
+  await site.put('a', 'x'.repeat(50_000));
+  await site.work();
+  const [[pack], { get }] = [largestOf(site), site.store];
+  const down = () => Promise.reject(new Failure('unreachable', 'backup-target-away', 'Down'));
+  site.store.get = (name, range) => {
+    if (name !== pack) return get(name, range);
+    if (what !== 'one file') site.store.get = what === 'every file' ? down : get;
+    return down();
+  };
+  expect(await countDamage(site).catch(messageOf)).toBe(expected);
+  if (what === 'every file') site.store.get = get;
+  expect([(await site.backUp()).problems, await countDamage(site)]).toEqual([[], 0]);
+});
+
+test('a verification that fails after it has found damage records that damage', async () => {
+  const site = await protectedSite();
+  await site.work();
+  for (const [, bytes] of dataOf(site)) bytes.reverse();
+  site.store.list = () => Promise.reject(new Failure('unreachable', 'backup-target-away', 'Down'));
+  await site.call('backup-verify', {});
+  expect((await site.work()).protection?.needsRepair).toBe(true);
 });

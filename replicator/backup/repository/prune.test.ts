@@ -38,7 +38,11 @@ test('it deletes nothing if the index of a remaining backup is damaged', async (
   const site = await withExpiredBackup();
   for (const [name] of dataOf(site)) if (name.includes('/00000002-')) site.files.delete(name);
   const before = [...site.files.keys()];
-  expect((await site.backUp()).problems).toEqual([expect.stringContaining('pruning')]);
+  await site.protect();
+  expect((await site.work()).problems).toEqual([
+    expect.stringContaining('pruning'),
+    expect.stringContaining('damaged files'),
+  ]);
   expect([...site.files.keys()]).toEqual(expect.arrayContaining(before));
 });
 
@@ -88,7 +92,7 @@ test.each(['incomplete', 'damaged'])('an expired backup stays if the next is %s'
   manifest.summary.failures.count = 1;
   if (how === 'damaged') site.files.set(manifestPath(second), Buffer.alloc(99));
   else await repository.writeJson(manifestPath(second), manifest);
-  expect((await site.backUp()).problems).toEqual([]);
+  expect((await site.backUp()).problems).toHaveLength(how === 'damaged' ? 1 : 0);
   expect(await idsOf(site)).toContain(first);
 });
 

@@ -19,7 +19,7 @@ export interface Validator<T> {
 
 export const overheadBytes = gcmNonceBytes + gcmTagBytes;
 export const dataFolder = 'data';
-const volumesFolder = 'volumes/';
+export const volumesFolder = 'volumes/';
 const generationDigits = 8;
 
 export const generationOf = (id: string): string => id.slice(0, generationDigits);

@@ -2,18 +2,18 @@
 import { Failure, randomHex } from '#common';
 import { type Repository, unlessDamaged } from './repository.ts';
 
-const name = 'writer';
+export const writerFile = 'writer';
 
 /** Returns the writer's ID. A cloud that still holds the target writes nothing: it may be full. */
 export async function claimRepository(repository: Repository, known?: string): Promise<string> {
   if (known !== undefined && known === (await findWriter(repository))) return known;
   const writer = randomHex(repository.random, 16);
-  await repository.write(name, Buffer.from(writer));
+  await repository.write(writerFile, Buffer.from(writer));
   return writer;
 }
 
 export const findWriter = async (repository: Repository): Promise<string | undefined> =>
-  (await unlessDamaged(repository.read(name)))?.toString();
+  (await unlessDamaged(repository.read(writerFile)))?.toString();
 
 export async function checkWriter(repository: Repository, writer: string): Promise<void> {
   const found = await findWriter(repository);

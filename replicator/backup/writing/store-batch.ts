@@ -1,5 +1,5 @@
 /** Uploads what is new in one batch, and returns its entries. */
-import { inParallel, isFailure, messageOf } from '#common';
+import { type Failure, inParallel, isFailure, messageOf } from '#common';
 import type { NameVersions } from '#objects/for-replicator';
 import type { CloudParts } from '../cloud-parts.ts';
 import { describeVersion, type Entry, type Keyed } from '../repository/entries.ts';
@@ -19,6 +19,8 @@ export interface Writing extends CloudParts {
   readonly isTrusted: boolean;
   readonly signal: AbortSignal;
   readonly failures: Findings;
+  /** Called for damage in an earlier backup. */
+  readonly onDamage: (damage?: Failure) => void;
 }
 
 type Storing = Writing & { readonly bodies: BodyWriter; readonly sparse: ReadonlySet<string> };
@@ -65,6 +67,7 @@ async function storeOrReport(storing: Storing, planned: Planned): Promise<Entry 
       storing.signal.throwIfAborted();
       storing.bodies.throwIfTargetFailed();
       if (!isFailure(error) || error.code.startsWith('backup-target-')) throw error;
+      if (error.code === 'backup-damaged') storing.onDamage(error);
       if (attempt < attemptsMax) continue;
       const what = item.kind === 'volume' ? `volume ${item.name}` : describeVersion(item.key);
       addFinding(storing.failures, `${what}: ${messageOf(error)}`);
@@ -82,6 +85,7 @@ async function storeItem(storing: Storing, planned: Planned): Promise<Entry | un
       id: item.id,
       backupId: storing.generation,
       isTrusted: storing.isTrusted && old !== undefined && !old.isCarried,
+      onDamage: storing.onDamage,
     });
     return volume && { volume };
   }
@@ -93,8 +97,8 @@ async function storeItem(storing: Storing, planned: Planned): Promise<Entry | un
     if (!storing.isTrusted) await verifyBody({ ...storing, isFull: true }, [item.key, entry]);
     return entry;
   } catch (err) {
-    if (!isFailure(err) || err.code === 'backup-target-away') throw err;
-    storing.objects.internals.context.log.warn({ err }, 'a damaged part of a backup is sent again');
+    if (!isFailure(err) || err.kind === 'unreachable') throw err;
+    storing.onDamage(err);
     return await storeVersion(storing, item);
   }
 }

@@ -27,6 +27,7 @@ import { writeLeaf } from './write-leaf.ts';
 export interface BackupRun extends Protection {
   readonly repository: Repository;
   readonly signal: AbortSignal;
+  readonly onDamage: Writing['onDamage'];
 }
 
 const Draft = Type.Object({
@@ -49,9 +50,8 @@ export async function* writeBackup(
   parts: CloudParts,
   run: BackupRun,
 ): AsyncGenerator<BackupSummary, BackupSummary> {
-  const { repository, plan, epoch, writer } = run;
-  const { clock, log } = parts.objects.internals.context;
-  const onDamage = (err: Failure) => log.warn({ err }, 'a damaged part of a backup is sent again');
+  const { repository, plan, epoch, writer, onDamage } = run;
+  const { clock } = parts.objects.internals.context;
   const newest = (await listBackupIds(repository)).at(-1);
   // The generation of a vanished backup is not used again.
   const generation = generationAfter([newest ?? '', run.newest?.id ?? ''].sort().at(-1));

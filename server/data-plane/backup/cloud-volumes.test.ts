@@ -52,3 +52,28 @@ test('shared data is read unless it is trusted, and a repeat sends damaged data 
   expect(verify.mock.lastCall?.[2]).toBe(true);
   expect(await adapter.verify(work, (await backUp()) ?? assert.fail(), true)).toBe(9 * 4_096);
 });
+
+test('the data of an interrupted upload is read before it is trusted', async () => {
+  const source = await backupFixture();
+  const [adapter, work] = [adapterOf(source), { store: source.place.store, signal }];
+  const request = { id: source.id, backupId: '1' };
+  await source.write(0, 9);
+  const { store } = source.hooked(async (method, name) => {
+    if (method === 'put' && name.endsWith('manifest')) throw new Error('Killed');
+  });
+  await expect(adapter.backUp({ store, signal }, request)).rejects.toThrow('Killed');
+  for (const bytes of source.objects.values()) if (bytes.length > 30_000) bytes.fill(0, 999, 1_999);
+  const backUp = async () => (await adapter.backUp(work, request)) ?? assert.fail();
+  expect(await adapter.verify(work, await backUp().catch(backUp), true)).toBe(9 * 4_096);
+});
+
+test('a backup reports the damage that it repairs', async () => {
+  const source = await backupFixture();
+  const [adapter, work] = [adapterOf(source), { store: source.place.store, signal }];
+  const request = { id: source.id, backupId: '1', isTrusted: true, onDamage: vi.fn() };
+  await source.write(0, 9);
+  await adapter.backUp(work, request);
+  for (const [name, { length }] of source.objects) if (length > 30_000) source.objects.delete(name);
+  await adapter.backUp(work, request);
+  expect(request.onDamage).toHaveBeenCalledOnce();
+});

@@ -66,7 +66,7 @@ class GatewayVolumes implements CloudVolumes {
 
   async backUp(
     work: VolumeWork,
-    { id, backupId, isTrusted }: Parameters<CloudVolumes['backUp']>[1],
+    { id, backupId, isTrusted, onDamage }: Parameters<CloudVolumes['backUp']>[1],
   ): Promise<BackedUpVolume | undefined> {
     const volume = await this.findReady(id);
     if (volume === undefined) return undefined;
@@ -79,7 +79,12 @@ class GatewayVolumes implements CloudVolumes {
         passphrase: key?.key,
         signal: work.signal,
       };
-      const { prefix, sizeBytes, chain } = await this.backups.create(placeOf(work), request);
+      // Even a full backup adopts the data of an unfinished one.
+      const earlier = isTrusted ? [] : await this.backups.list(placeOf(work), id);
+      const resumes = earlier.at(-1)?.state === 'unfinished';
+      const created = await this.backups.create(placeOf(work), request);
+      const { prefix, sizeBytes, chain, repairedBytes } = created;
+      if (repairedBytes) onDamage?.();
       if ((await this.parts.gateway.volumes.get(id)).encryption?.keyId !== key?.id) {
         const message = `The key of volume ${id} changed during its backup. Back up again`;
         throw new Failure('conflict', 'volume-busy', message);
@@ -87,7 +92,7 @@ class GatewayVolumes implements CloudVolumes {
       const iscsi = await this.parts.gateway.iscsiAttachments(id);
       const record = JSON.stringify({ backup: prefix, project: volume.project, key, iscsi });
       const made = { name: await this.nameOf(volume), sizeBytes, record };
-      if (!isTrusted && chain.length > 0) await this.verify(work, made, true);
+      if (!isTrusted && (resumes || chain.length > 0)) await this.verify(work, made, true);
       return made;
     } catch (error) {
       if (isFailure(error) && (await this.findReady(id)) === undefined) return undefined;
