@@ -1,10 +1,13 @@
-import { expect, test } from 'vitest';
+import { setImmediate } from 'node:timers/promises';
+import { expect, onTestFinished, test } from 'vitest';
 import { silentLogger, systemClock, Undo } from '#common';
 import { withCode } from '#common/testing/failures';
+import { until } from '#common/testing/until';
 import type { Replicator } from '#replicator';
 import { buildRing, nextWave, parseRingSpec, type Ring } from '#ring';
 import type { NodeClient } from '#wire';
 import type { ClusterMap } from '../cluster-map.ts';
+import type { ChangeFile } from '../folder/change-file.ts';
 import { Membership } from '../membership.ts';
 import { withoutAsking } from '../status/survival.ts';
 import { RingChange } from './ring-change.ts';
@@ -83,3 +86,78 @@ test.each([true, false])(
     await opened.run();
   },
 );
+
+/** The removal of the drained device d4, which has stopped in one of the waits of its last step. */
+async function removalWaitingFor(wait: 'device' | 'map' | 'nodes') {
+  const [reached, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const pass = async (place: typeof wait) => {
+    if (place !== wait) return;
+    reached.resolve();
+    await released.promise;
+  };
+  const ring = ringOf([1, 1, 1, 0]);
+  const membership = new Membership({
+    map: { clusterId: 'some-cluster', epoch: 1, ring, nodes: [] },
+    saveMap: () => pass('map'),
+    local: new Map(),
+    clock: systemClock,
+    log: silentLogger,
+    connect: () => ({}) as NodeClient,
+  });
+  const publish = async ({ epoch }: ClusterMap) => {
+    if (epoch > 1) await pass('nodes');
+    return new Set<string>();
+  };
+  membership.publishTo([{ publish }]);
+  const replicator: Partial<Replicator> = {
+    status: () => ({ movedBytes: 0, movesWaitFor: [] }) as never,
+    holds: () => pass('device').then(() => false),
+  };
+  let file: ChangeFile | undefined;
+  const open = () =>
+    new RingChange({
+      store: { load: () => file, save: (next) => (file = next) },
+      membership,
+      replicator: replicator as Replicator,
+      partitionsMax: 64,
+      log: silentLogger,
+    });
+  const change = open();
+  change.begin(withoutAsking(ringOf([1, 1, 1], ring)), 0);
+  change.start(new Undo());
+  onTestFinished(() => {
+    released.resolve();
+    return change.stop();
+  });
+  await reached.promise;
+  const outcome = async () => {
+    released.resolve();
+    // The rest of the step needs no timer.
+    await setImmediate();
+    await until(() => !['running', 'undoing'].includes(change.progress().state));
+    await change.stop();
+    return [change.progress().state, membership.map.ring.devices[3]?.device];
+  };
+  return { change, open, outcome };
+}
+
+test.each([
+  ['undo', 'undone', 'd4'],
+  ['pause', 'paused', 'd4'],
+  ['resume', 'done', undefined],
+] as const)('%s is obeyed while a drained device is examined', async (call, ...expected) => {
+  const { change, outcome } = await removalWaitingFor('device');
+  change[call]();
+  expect(await outcome()).toEqual(expected);
+});
+
+test.each(['undo', 'pause'] as const)('%s is refused while the last map is saved', async (call) => {
+  const { change, outcome } = await removalWaitingFor('map');
+  expect(() => change[call]()).toThrow(withCode('ring-change-ending'));
+  expect(await outcome()).toEqual(['done', undefined]);
+});
+
+test('the next controller does not undo a change whose device has left the ring', async () => {
+  const { open } = await removalWaitingFor('nodes');
+  expect(() => open().undo()).toThrow(withCode('ring-change-ending'));
+});

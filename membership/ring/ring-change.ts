@@ -72,6 +72,7 @@ export class RingChange {
   private change: ChangeFile | undefined;
   /** The replicator's counter at the last update of `change.movedBytes`. */
   private countedBytes: number;
+  private isIssuingLastMap = false;
   private endRest = () => {};
   private lastError: string | undefined;
   /** The drained devices that still have data. */
@@ -147,6 +148,18 @@ export class RingChange {
     );
   }
 
+  /** Too late for a pause or an undo, because a device that leaves the ring is closed. */
+  get isEnding(): boolean {
+    const { change } = this;
+    if (this.isIssuingLastMap) return true;
+    if (change?.state !== 'running') return false;
+    // An interrupted step, or the last controller, may have issued that map.
+    const rings = [this.parts.membership.map.ring, ringIn(change.target)];
+    return ringIn(change.from).devices.some(
+      (one) => one !== undefined && rings.every(({ devices }) => devices[one.id] === undefined),
+    );
+  }
+
   begin(target: ApprovedRing, plannedBytes: number): void {
     this.parts.membership.mustLead();
     if (this.isRunning) throw ringChangeRunning();
@@ -174,7 +187,7 @@ export class RingChange {
   }
 
   pause(): void {
-    this.save({ ...this.activeChange(), paused: true });
+    this.save({ ...this.stoppableChange(), paused: true });
   }
 
   resume(): void {
@@ -187,7 +200,7 @@ export class RingChange {
   }
 
   undo(): void {
-    const change = this.activeChange();
+    const change = this.stoppableChange();
     const { ring, next } = this.parts.membership.map;
     const { partitionsMax = this.parts.partitionsMax } = change;
     // The running wave finishes first.
@@ -230,6 +243,14 @@ export class RingChange {
       throw new Failure('missing', 'no-ring-change', message);
     }
     return change;
+  }
+
+  private stoppableChange(): ChangeFile {
+    const change = this.activeChange();
+    if (!this.isEnding) return change;
+    const message =
+      'The ring change has moved all data, and can no longer be paused or undone. Wait until pileus ring status shows that it has finished';
+    throw new Failure('conflict', 'ring-change-ending', message);
   }
 
   private async run(): Promise<void> {
@@ -285,7 +306,10 @@ export class RingChange {
     const { partitionsMax = this.parts.partitionsMax } = change;
     const wave = nextWave(ring, goal, { partitionsMax });
     if (wave === undefined) {
-      if (await this.isCleared(ring)) await this.end(change, goal, signal);
+      const isCleared = await this.isCleared(ring);
+      // It was paused or undone meanwhile.
+      if (this.change !== change) return;
+      if (isCleared) await this.end(change, goal, signal);
       else await membership.clock.sleep(clearedEveryMs, signal);
     } else await membership.change((map) => ({ ...map, next: wave }), signal);
   }
@@ -321,7 +345,12 @@ export class RingChange {
     // The version increases, also after an undo.
     const version = (membership.map.ring.version ?? 0) + 1;
     const ring = new Ring({ ...goal, version });
-    await membership.change((map) => withRing(withoutLostNodes(map, ring), ring), signal);
+    this.isIssuingLastMap = true;
+    try {
+      await membership.change((map) => withRing(withoutLostNodes(map, ring), ring), signal);
+    } finally {
+      this.isIssuingLastMap = false;
+    }
     const state = change.state === 'running' ? 'done' : 'undone';
     this.save({ ...change, state, endedAt: this.now() });
   }

@@ -97,6 +97,7 @@ export class RingChanges implements MapPublisher {
     while (this.isRunning()) {
       await time.sleep(pollEveryMs);
       if (time.monotonicMs() < undoMs || this.file?.state !== 'running') continue;
+      if (this.change.ring.isEnding) continue;
       note('ring change undone');
       this.change.ring.undo();
     }
