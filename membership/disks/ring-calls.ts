@@ -1,7 +1,7 @@
 /** The calls behind `pileus ring`. */
 import { Failure } from '#common';
 import type { Replicator } from '#replicator';
-import type { Ring } from '#ring';
+import { encodeRingFile, type Ring } from '#ring';
 import type { DeviceService } from '#wire';
 import type { MembershipArguments, MembershipHandlers } from '../call-table.ts';
 import type { RingChangeRequest } from '../call-types.ts';
@@ -75,16 +75,16 @@ export function ringCalls(parts: RingCallsParts): MembershipHandlers<'ring-'> {
       return { ...progress(), changed };
     },
     'ring-undo': async ({ force }) => {
-      const origin = change.origin();
-      if (removedDevices(parts.membership.map).some((id) => origin.devices[id] !== undefined)) {
-        const message =
-          'This ring change rebuilds the replicas of removed devices, and cannot be undone. Wait until it has finished';
-        throw new Failure('conflict', 'ring-change-running', message);
-      }
+      const origin = reachableOrigin(parts);
       await checkWidth(parts, origin);
       await recountCodes(parts);
       const { membership } = parts;
       const sites = { nodes: membership.map.nodes, disks: await surveyDisks(membership) };
+      // A recovery or a join may have redirected the change meanwhile.
+      if (!encodeRingFile(reachableOrigin(parts)).equals(encodeRingFile(origin))) {
+        const message = 'Another ring change has just begun. See pileus ring status, then retry';
+        throw new Failure('conflict', 'ring-change-running', message);
+      }
       // Codes that were chosen during the change rely on its target.
       const [before, codes] = [change.finalRing(), codesInUse(parts, origin)];
       judgeChange({ before, after: origin, sites, codes }).approve(force);
@@ -93,6 +93,16 @@ export function ringCalls(parts: RingCallsParts): MembershipHandlers<'ring-'> {
     },
     'ring-add-device': async (args) => addDevice(parts, args),
   };
+}
+
+function reachableOrigin({ change, membership }: RingCallsParts): Ring {
+  const origin = change.origin();
+  if (removedDevices(membership.map).some((id) => origin.devices[id] !== undefined)) {
+    const message =
+      'This ring change rebuilds the replicas of removed devices, and cannot be undone. Wait until it has finished';
+    throw new Failure('conflict', 'ring-change-running', message);
+  }
+  return origin;
 }
 
 async function planned(parts: RingCallsParts, request: RingChangeRequest) {

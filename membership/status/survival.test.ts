@@ -7,7 +7,7 @@ import { isFailure, type Random, seededRandom, systemClock } from '#common';
 import { seedsOf } from '#common/testing/cases';
 import { withCode } from '#common/testing/failures';
 import { type Code, fragmentPlacementOfRing } from '#quorum';
-import { buildClusterRing, parseRingSpec, type Ring } from '#ring';
+import { buildClusterRing, parseRingSpec, Ring, removedMark } from '#ring';
 import type { RingChangeRequest } from '../call-types.ts';
 import { ringCalls } from '../disks/ring-calls.ts';
 import type { ChangeFile } from '../folder/change-file.ts';
@@ -319,4 +319,18 @@ test.each([
     expect(change.progress().state).toBe('running');
   }
   expect((await calls['ring-undo']({ force: needsForce }, () => {})).state).toBe('undoing');
+});
+
+test('an undo is refused if a device is given up while it is being judged', async () => {
+  const { parts, ring } = fourMachines();
+  const map = { ...parts.membership.map };
+  const membership = { ...parts.membership, map, waitsFor: [], mustLead: () => {} };
+  const store = { load: () => undefined, save: () => {} };
+  const change = new RingChange({ ...parts, membership, store } as never);
+  const calls = ringCalls({ ...parts, membership, change } as never);
+  await calls['ring-apply']({ weights: {}, remove: ['d7', 'd8'] }, () => {});
+  const undoing = calls['ring-undo']({}, () => {});
+  const devices = ring.devices.map((one) => (one?.id === 7 ? { ...one, meta: removedMark } : one));
+  map.ring = new Ring({ ...ring, devices });
+  await expect(undoing).rejects.toThrow('cannot be undone');
 });
