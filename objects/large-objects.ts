@@ -265,9 +265,10 @@ async function dynamicSegments(
       size += entry.size;
       marker = entry.name;
     }
-    if (!listed.more) break;
+    if (!listed.more) return { segments, size, etag: etags.digest('hex') };
   }
-  return { segments, size, etag: etags.digest('hex') };
+  const message = `The dynamic large object has more than ${segments.length} segments. Read them separately, or list them in nested static manifests`;
+  throw objectFailure('segment-changed', message, { facts: { object: stored.info.name } });
 }
 
 const segmentsOf = async (options: AssembleOptions, manifest: StoredObject) =>
