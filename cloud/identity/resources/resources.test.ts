@@ -222,6 +222,7 @@ describe.each(engines)('on %s', (engine) => {
         const joined = `/v3/projects/${await make('projects', 'project', { name: `${name}@oslo` })}`;
         const domain_id = await make('domains', 'domain', { name: `with-${name}` });
         const namesake = await make('projects', 'project', { name, domain_id });
+        const personal = await make('projects', 'project', { name: `${name}@example.org` });
         const refused = [
           await patch(path, { project: { name: 'services' } }),
           await remove(path),
@@ -235,8 +236,9 @@ describe.each(engines)('on %s', (engine) => {
           await patch(joined, { project: { name: 'former' } }),
           await remove(joined),
           await remove(`/v3/projects/${namesake}`),
+          await remove(`/v3/projects/${personal}`),
         ];
-        expect(allowed.map(({ status }) => status)).toEqual([200, 200, 204, 204]);
+        expect(allowed.map(({ status }) => status)).toEqual([200, 200, 204, 204, 204]);
       },
     );
   });

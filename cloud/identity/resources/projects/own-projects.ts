@@ -32,7 +32,8 @@ export function checkedChange(before: ProjectRow, after: ProjectRow): ProjectRow
 export function refuseOwnRemoval(row: ProjectRow): void {
   refuseIfOwn(row, 'deleted');
   // Only the joined region knows this project's ID, and it finds the project under any name.
-  const held = contents.get(row.name.replace(/@.*/, ''));
+  // Unlike an email address, a region's name has no dot.
+  const held = contents.get(row.name.replace(/@[^.]*$/, ''));
   if (row.domain_id === defaultDomainId && held !== undefined)
     throw forbidden(
       `The project ${row.name} holds ${held} for a joined region. If there is no such region, rename the project and then delete it.`,
