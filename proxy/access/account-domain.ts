@@ -12,8 +12,9 @@ export async function loadAccountDomain(
   const user = caller.identity?.parent ?? caller.identity;
   // An IAM user's name matches only with its project's ID, so no domain has a namesake.
   if (user === undefined || user.policies !== undefined) return;
-  const id = projectOf(caller, account);
-  if (id === undefined || !namesAreDefault(caller) || isOwnAccount(caller, account)) return;
+  if (!namesAreDefault(caller) || isOwnAccount(caller, account)) return;
+  // S3's rules have only the default reseller prefix, but it reaches the containers of any.
+  const id = projectOf(caller, account) ?? account.slice(account.lastIndexOf('_') + 1);
   const owner = await directory.findOwner?.({ id });
   // A deleted project may have been in any domain.
   const isNameless = owner ? (owner.domainId ?? 'default') !== 'default' : isProjectId(id);

@@ -73,8 +73,11 @@ function rightOf(caller: Caller, account: string, acl: Acl): AccountRight | unde
   const names = [`${identity.projectId}:${identity.userId}`, `${identity.projectId}:*`];
   const named = namesAreDefault(caller) && caller.namelessAccounts?.has(account) !== true;
   const [project, user] = [aclName(caller, 'project'), aclName(caller, 'user')];
-  if (rulesOf(caller).namesInAcls && named && project !== undefined)
-    names.push(project, ...(user === undefined ? [] : [`${project}:${user}`]));
+  const { namesInAcls, projectsInAcls } = rulesOf(caller);
+  if (namesInAcls && named && project !== undefined) {
+    if (projectsInAcls) names.push(project);
+    if (user !== undefined) names.push(`${project}:${user}`);
+  }
   const holds = (grantees: readonly string[] = []) =>
     grantees.some((grantee) => names.includes(grantee));
   return accountRights.find((right) => holds(acl[right]));
