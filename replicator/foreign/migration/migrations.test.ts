@@ -1,7 +1,9 @@
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
+import { withCode } from '#common/testing/failures';
 import { createObjectService, legalHoldField, lockModeField, lockUntilField } from '#objects';
 import { objectSettings } from '#objects/settings';
+import { failWithoutQuorum } from '../../../objects/testing/hooked-service.ts';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
 import { MemorySource } from '../../../objects/testing/memory-source.ts';
 import { startImports } from '../import/lazy-imports.ts';
@@ -80,7 +82,7 @@ async function migrating(versioning: 'off' | 'enabled' = 'off') {
     return (await objects.objects.get({ container, name }, {})).info;
   };
   const has = async (bucket: string, name: string) => (await infoOf(bucket, name)).size > 0;
-  return { old, minio, stored, scanner, migrations, imports, objects, run, has, infoOf };
+  return { old, clock, minio, stored, scanner, migrations, imports, objects, run, has, infoOf };
 }
 
 test('a small bucket follows its source until the large one is copied', async () => {
@@ -214,4 +216,22 @@ test('a bucket that is made private at the source does not stay public', async (
   expect((await run()).state).toBe('completed');
   expect(stored.get('/small?policy=')).toBeUndefined();
   expect(stored.get('/large?policy=')).toContain('Allow');
+});
+
+test('an import whose start was interrupted is not taken for a cancelled one', async () => {
+  const { clock, minio, objects, migrations, run, has } = await migrating();
+  minio.buckets = async () => ['small'];
+  const { tables } = objects.internals.context;
+  const update = tables.update.bind(tables);
+  const outage = vi
+    .spyOn(tables, 'update')
+    .mockImplementation(async (ref, ...rest) =>
+      ref.partition === 'progress' ? failWithoutQuorum() : await update(ref, ...rest),
+    );
+  await expect(migrations.advance()).rejects.toThrow(withCode('no-quorum'));
+  outage.mockRestore();
+  // A start advances twice, and may do so before the job of the import has begun.
+  await Promise.all([migrations.advance().then(() => migrations.advance()), clock.advance(100)]);
+  expect((await run()).report).toMatch(/3 versions.*no differences/);
+  expect(await has('small', 'b/d')).toBe(true);
 });

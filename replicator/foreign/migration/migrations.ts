@@ -263,8 +263,10 @@ export class Migrations {
       const hasVersions = source.versioned?.includes(name) === true;
       const request = { account, name, source: migrationSource, bucket: name, hasVersions };
       const startImport = async () => {
-        const started = (await this.parts.imports.find(request))?.source === migrationSource;
-        if (!started) await this.parts.imports.start({ ...request, follows, bytesPerSecond });
+        const last = await this.parts.imports.find(request);
+        // An interrupted start may have left an active import that nothing lists or runs.
+        if (last?.source === migrationSource && last.state !== 'active') return;
+        await this.parts.imports.start({ ...request, follows, bytesPerSecond });
       };
       await ledger.take({
         ...{ kind: 'bucket', name, content: comparable(documents) },
