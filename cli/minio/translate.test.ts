@@ -53,6 +53,13 @@ test('an existing cloud keeps its credentials and port base if no variable is se
   expect(warnings).toEqual([expect.stringContaining('stored root user')]);
 });
 
+test('a start keeps one copy on one drive until the ring exists', () => {
+  const replicasWith = (files: Record<string, string>) =>
+    started(root, {}, folderWith({ 'pileus.json': '{}', ...files })).variables.PILEUS_REPLICAS;
+  expect(replicasWith({})).toBe('1');
+  expect(replicasWith({ 'ring/': '', 'ring/map.json': '{}' })).toBeUndefined();
+});
+
 test('variables become settings, and each of the others is named', () => {
   const env = {
     ...root,

@@ -59,9 +59,9 @@ export function translateServer(
     PILEUS_API_S3_PORT: String(s3.port),
     PILEUS_API_DASHBOARD_PORT: String(dashboard.port),
     PILEUS_HOST: s3.host,
-    ...(isFirstStart && {
-      PILEUS_PORT_BASE: portBase,
-      PILEUS_ONLY: 'storage',
+    ...(isFirstStart && { PILEUS_PORT_BASE: portBase, PILEUS_ONLY: 'storage' }),
+    // A first start may have been interrupted before it built the ring.
+    ...(!fs.existsSync(join(drives.data, 'ring', 'map.json')) && {
       PILEUS_REPLICAS: String(Math.min(3, drives.devices.length || 1)),
       PILEUS_CLOUD_DEVICES: env.PILEUS_REPLICAS ?? '1',
     }),
