@@ -55,6 +55,20 @@ test.each([
   expect([cluster.stored.size, update.mock.calls]).toEqual([blobs, []]);
 });
 
+test('a receipt of replication waits for a write from before versioning', async () => {
+  const { service, ref, handOff } = await start();
+  const enable = () => ({ system: { versioning: 'enabled' } });
+  const container = await service.containers.update(ref.container, enable);
+  const version = { ...ref, container, versionId: 'null' };
+  const annotate = () => service.versions.annotate(version, { receipt: '1' });
+  let isBehind = true;
+  handOff(() => isBehind);
+  await expect(annotate()).rejects.toThrow(withCode('no-quorum'));
+  isBehind = false;
+  await annotate();
+  expect((await service.versions.find(version))?.info.system).toEqual({ receipt: '1' });
+});
+
 test('an object is not rewritten while its upload exists', async () => {
   const { service, ref, replace } = await start();
   const { uploadId } = await service.uploads.create(ref, {});

@@ -1,6 +1,7 @@
 /** Version operations for S3 replication: list, record a status, and copy under the same ID. */
 
 import { borrowedField } from '../blobs/blob-shares.ts';
+import { checkHandoffs, mayBeHandedOff } from '../check-handoffs.ts';
 import type { Container } from '../containers/container-service.ts';
 import { withCurrentContainer } from '../containers/current-container.ts';
 import type { ObjectContext } from '../context.ts';
@@ -49,9 +50,18 @@ export class VersionCopies {
     return found && { info: found.info, isDeleteMarker: found.version.kind === 'marker' };
   }
 
+  /** Fails while handoff devices may have a newer write from before versioning. */
+  async checkHandoffs(ref: ObjectRef): Promise<void> {
+    const { context } = this;
+    if (ref.container.strictOnly === true) return;
+    const { head } = await readVersions(context, ref, false);
+    if (head && (await mayBeHandedOff(context, ref, head))) await checkHandoffs(context, ref);
+  }
+
   /** Adds system fields to a version or a delete marker, if it still exists. */
-  annotate(ref: VersionedRef, fields: Fields): Promise<void> {
-    return this.change(ref, async (versions, top) => {
+  async annotate(ref: VersionedRef, fields: Fields): Promise<void> {
+    await this.checkHandoffs(ref);
+    await this.change(ref, async (versions, top) => {
       const existing = await versions.find(ref.versionId);
       if (existing === undefined) return { answer: undefined };
       const info = { ...existing.info, system: { ...existing.info.system, ...fields } };

@@ -107,6 +107,8 @@ async function checkImported(
 
 async function replicate(parts: ReplicationParts, source: Pending): Promise<void> {
   if (!isReplicable(source)) return await fail(parts, source);
+  // Without its receipt, the version would be sent again and again.
+  await parts.objects.versions.checkHandoffs(source.ref);
   const write = source.rule.destination.target === '' ? writeLocalReplica : writeForeignReplica;
   await asAuthor(parts, source, async () =>
     note(parts, source, { status: 'COMPLETED', replicaId: await write(parts, source) }),
