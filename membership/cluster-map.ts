@@ -59,6 +59,12 @@ export const withAcceptedLoss = (map: ClusterMap): ClusterMap => ({
   lossEpoch: map.epoch + 1,
 });
 
+type Epochs = Pick<ClusterMap, 'epoch' | 'lossEpoch'>;
+
+/** Release 0.5.0 stores a map without its `lossEpoch`, so one of the same epoch can add to it. */
+export const supersedes = (map: Epochs, known: Epochs): boolean =>
+  (map.epoch - known.epoch || (map.lossEpoch ?? 0) - (known.lossEpoch ?? 0)) > 0;
+
 /** The placement that reads and writes use. */
 export function viewOf({ ring, next }: ClusterMap): RingView {
   return next === undefined ? ring : new JointRing(ring, next);

@@ -80,3 +80,19 @@ test('a local device is released when it leaves the ring, and not before it has 
   await membership.adopt({ ...map, epoch: 3, ring: ringOf(0) });
   expect(left).toEqual([1]);
 });
+
+test('an accepted loss is remembered although release 0.5.0 drops it from a map', async () => {
+  const devices = [{ id: 0, region: 1, zone: 1, ip: 'a', port: 1, device: 'd1', weight: 1 }];
+  const { ring } = buildRing(parseRingSpec({ part_power: 2, replicas: 1, overload: 0, devices }));
+  const map = { clusterId: 'some-cluster', epoch: 7, ring, nodes: [] };
+  const saved: unknown[] = [];
+  const membership = new Membership({
+    ...{ map, clock: new VirtualClock(), log: silentLogger },
+    saveMap: ({ epoch, lossEpoch }) => void saved.push(`${epoch} ${lossEpoch}`),
+    local: new Map(),
+    connect: () => ({}) as NodeClient,
+  });
+  for (const one of [{ epoch: 6, lossEpoch: 5 }, { lossEpoch: 5 }, {}, { epoch: 8 }])
+    await membership.adopt({ ...map, ...one });
+  expect(saved).toEqual(['7 5', '8 5']);
+});

@@ -15,7 +15,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { assert, type Clock, Failure, type Logger } from '#common';
 import { JointRing, type RingView } from '#ring';
 import type { DeviceService, NodeClient } from '#wire';
-import { type ClusterMap, type ClusterNode, viewOf } from './cluster-map.ts';
+import { type ClusterMap, type ClusterNode, supersedes, viewOf } from './cluster-map.ts';
 
 /** Sends a map to a group of peers, such as the members or the connected nodes. */
 export interface MapPublisher {
@@ -202,7 +202,10 @@ export class Membership {
   adopt(map: ClusterMap): Promise<void> {
     this.isLed = true;
     return this.whileUnchanged(async () => {
-      if (map.epoch > this.current.epoch) await this.activate(map);
+      if (!supersedes(map, this.current)) return;
+      // A controller of release 0.5.0 omits it.
+      const { lossEpoch = this.current.lossEpoch } = map;
+      await this.activate(lossEpoch === undefined ? map : { ...map, lossEpoch });
     });
   }
 

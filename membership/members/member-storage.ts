@@ -5,7 +5,7 @@
  */
 import { unlessLate } from '#common';
 import type { DeviceService, RingEpochs } from '#wire';
-import { decodeMap, encodeMap } from '../cluster-map.ts';
+import { decodeMap, encodeMap, supersedes } from '../cluster-map.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
 import { deviceName } from '../folder/device-name.ts';
 import { deviceSizes } from '../folder/mounts.ts';
@@ -42,7 +42,7 @@ export async function openMemberStorage(
   const endStale = await serve({ devices: membership.local, address, ringEpochs: epochs });
   const adopt = async () => {
     const { map } = record.value;
-    if (map.epoch > membership.map.epoch) await membership.adopt(decodeMap(map, 'ring/record'));
+    if (supersedes(map, membership.map)) await membership.adopt(decodeMap(map, 'ring/record'));
     epochs.current = membership.map.epoch;
     await endStale();
     return epochs.current;
