@@ -141,7 +141,9 @@ export class MemberStatus {
       outages: [`member ${name} cannot report all of its status: ${messageOf(error)}`],
     });
     const roles = await Promise.all(this.roles.map((part) => part().catch(failed)));
-    return joinStatus([...roles, { problems: files.refusals.map((why) => `on ${name}, ${why}`) }]);
+    const problems = files.refusals.map((why) => `on ${name}, ${why}`);
+    // Every member warns, because the controller may be one of those that run the old release.
+    return joinStatus([...roles, { problems, notes: releaseWarnings(mesh.verdict().members) }]);
   }
 
   private missingQuorum(): string[] {
@@ -174,7 +176,6 @@ export class MemberStatus {
     if (isRingBlocked())
       notes.push(`${tooFewDevices}. Remedy: ${advice('unblock-ring', { machine })}`);
     const verdict = core.mesh.verdict();
-    notes.push(...releaseWarnings(verdict.members));
     const machines = core.mesh.list().map(({ name, host }) => ({
       name,
       kind: 'member' as const,
