@@ -16,6 +16,7 @@ export function renderMachines(status: Reported): string[] {
   if (redundancy === undefined) return [];
   const failures = singleFailures(status);
   if (machines.length === 1) return failures;
+  const survivesAny = machines.every(({ state, ifLost }) => state === 'down' || ifLost.survives);
   const headings = [
     'machine',
     'address',
@@ -31,10 +32,8 @@ export function renderMachines(status: Reported): string[] {
     renderTable(headings, machines.map(cellsOf)),
     '',
     ...renderRedundancy(redundancy),
-    ...(machines.every(({ state, ifLost }) => state === 'down' || ifLost.survives)
-      ? [survivesMachine]
-      : []),
-    ...renderResilience(status),
+    ...(survivesAny ? [survivesMachine] : []),
+    ...(survivesAny && status.resilience?.survives === 'machine' ? [] : renderResilience(status)),
     ...failures,
   ];
 }
