@@ -1,5 +1,6 @@
 /** The calls behind `pileus ring`. */
 import { Failure } from '#common';
+import type { Code } from '#quorum';
 import type { Replicator } from '#replicator';
 import { encodeRingFile, type Ring } from '#ring';
 import type { DeviceService } from '#wire';
@@ -12,11 +13,11 @@ import { linkDevice } from '../folder/link-device.ts';
 import { type Membership, nodeName } from '../membership.ts';
 import { removedDevices } from '../removed-devices.ts';
 import {
+  bucketCodes,
   type CodeSources,
   checkShrink,
   codesInUse,
   policiesLost,
-  recountCodes,
   weightedDevices,
 } from '../ring/code-width.ts';
 import type { Sites } from '../ring/failure-domains.ts';
@@ -26,7 +27,7 @@ import { type RingChange, ringChangeRunning } from '../ring/ring-change.ts';
 import { majorityMachineOf, planRing, targetOf } from '../ring/ring-plan.ts';
 import { findUnhealthy } from '../ring/unhealthy-devices.ts';
 import { findRetirementObstacle } from '../status/drain-obstacles.ts';
-import { judgeChange } from '../status/survival.ts';
+import { judgeChange, type RingChangeCase } from '../status/survival.ts';
 import { checkAddedFolders } from './add-disks.ts';
 import { checkMayRemove } from './loss-recovery.ts';
 
@@ -77,7 +78,7 @@ export function ringCalls(parts: RingCallsParts): MembershipHandlers<'ring-'> {
     'ring-undo': async ({ force }) => {
       const origin = reachableOrigin(parts);
       await checkWidth(parts, origin);
-      await recountCodes(parts);
+      const ofBuckets = await bucketCodes(parts);
       const { membership } = parts;
       const sites = { nodes: membership.map.nodes, disks: await surveyDisks(membership) };
       // A recovery or a join may have redirected the change meanwhile.
@@ -86,7 +87,7 @@ export function ringCalls(parts: RingCallsParts): MembershipHandlers<'ring-'> {
         throw new Failure('conflict', 'ring-change-running', message);
       }
       // Codes that were chosen during the change rely on its target.
-      const [before, codes] = [change.finalRing(), codesInUse(parts, origin)];
+      const [before, codes] = [change.finalRing(), codesInUse(parts, origin, ofBuckets)];
       judgeChange({ before, after: origin, sites, codes }).approve(force);
       change.undo();
       return progress();
@@ -107,7 +108,7 @@ function reachableOrigin({ change, membership }: RingCallsParts): Ring {
 
 async function planned(parts: RingCallsParts, request: RingChangeRequest) {
   const { membership, change, replicator, partitionsMax } = parts;
-  await recountCodes(parts);
+  const ofBuckets = await bucketCodes(parts);
   const unhealthy = await findUnhealthy(membership.devices);
   const { ring } = membership.map;
   // A change that waits for dead devices would otherwise keep them from being removed.
@@ -120,7 +121,7 @@ async function planned(parts: RingCallsParts, request: RingChangeRequest) {
   const whole = completed(membership, { goal, disks }, request);
   const sites = { nodes: membership.map.nodes, disks };
   const build = (one: RingChangeRequest) => targetOf(goal, one, hardware);
-  const { target, obstacle } = withRetirement({ ...parts, sites, build }, whole);
+  const { target, obstacle } = withRetirement({ ...parts, sites, build }, whole, ofBuckets);
   const policiesUnusable = await checkWidth(parts, target);
   const plan = await planRing({
     policiesUnusable,
@@ -132,25 +133,41 @@ async function planned(parts: RingCallsParts, request: RingChangeRequest) {
     nodeOf: (device) => nodeName(membership, device),
     unhealthy,
   });
-  const codes = codesInUse(parts, target);
-  const { lowers, approve } = judgeChange({ before: goal, after: target, sites, codes });
-  const leaving = goal.devices.flatMap((one) =>
-    one?.weight && !target.devices[one.id]?.weight ? one.id : [],
-  );
-  // What only dead devices provided is lost already, and their replicas must be rebuilt.
-  const isRepair =
-    leaving.length > 0 &&
-    leaving.every((id) => !disks.has(id) || removedDevices(membership.map).includes(id)) &&
-    target.replicaCount >= goal.replicaCount;
+  const codes = codesInUse(parts, target, ofBuckets);
+  const judged = { before: goal, after: target, sites, codes };
+  const { lowers, approve } = judgeChange(judged);
+  const isLost = (id: number) => !disks.has(id) || removedDevices(membership.map).includes(id);
+  const isAccepted = () => request.force === true || isRepair(judged, isLost, build);
   return {
     plan: { ...plan, lowers, ...(obstacle !== undefined && { kept_because: obstacle }) },
-    approve: () => approve(request.force === true || isRepair),
+    approve: () => approve(lowers === undefined || isAccepted()),
   };
+}
+
+/**
+ * What only dead devices provided is lost already, and their replicas must be rebuilt. The rest of
+ * a change is judged against the ring without them.
+ */
+function isRepair(
+  change: RingChangeCase,
+  isLost: (id: number) => boolean,
+  build: (request: RingChangeRequest) => Ring,
+): boolean {
+  const { before, after } = change;
+  const leaving = before.devices.flatMap((one) =>
+    one?.weight && !after.devices[one.id]?.weight ? one : [],
+  );
+  if (leaving.length === 0 || !leaving.every(({ id }) => isLost(id))) return false;
+  if (after.replicaCount < before.replicaCount) return false;
+  if (weightedDevices(before) - leaving.length < before.replicaCount) return true;
+  const repaired = build({ weights: {}, remove: leaving.map(({ device }) => device) });
+  return judgeChange({ ...change, before: repaired }).lowers === undefined;
 }
 
 function withRetirement(
   parts: RingCallsParts & { readonly sites: Sites; build(request: RingChangeRequest): Ring },
   request: RingChangeRequest,
+  ofBuckets: readonly Code[],
 ): { target: Ring; obstacle?: string } {
   const { sites, build } = parts;
   const { retire = [], remove, replicas } = request;
@@ -164,7 +181,7 @@ function withRetirement(
       obstacle: `the replicas need ${needed} disks, and ${left.length} would remain`,
     };
   const target = build({ ...request, remove: [...remove, ...retire] });
-  const codes = codesInUse(parts, target);
+  const codes = codesInUse(parts, target, ofBuckets);
   const obstacle = findRetirementObstacle({ before: kept, after: target, sites, codes });
   return obstacle === undefined ? { target } : { target: kept, obstacle };
 }

@@ -26,7 +26,7 @@ export interface RingParts {
   readonly deviceIds: Pick<DeviceIds, 'allocate'>;
   readonly replicator: Pick<Replicator, 'status' | 'measure'>;
   readonly objects: Pick<ObjectService, 'codingPolicies'>;
-  readonly census?: Pick<Census, 'latest' | 'refresh'>;
+  readonly census?: Pick<Census, 'latest' | 'listCodes'>;
 }
 
 /** Throws if the settings files in the folder are invalid. */

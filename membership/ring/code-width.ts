@@ -19,23 +19,24 @@ export interface CodeSources {
   readonly membership: { readonly view: RingView };
   readonly replicator: Pick<Replicator, 'status'>;
   readonly policies: readonly CodingPolicy[];
-  readonly census?: Pick<Census, 'latest' | 'refresh'> | undefined;
+  readonly census?: Pick<Census, 'latest' | 'listCodes'> | undefined;
 }
 
 /** Those of stored blobs, and those of the storage policies and buckets that fit the ring. */
 export function codesInUse(
   { replicator, policies, membership, census }: CodeSources,
   ring = membership.view,
+  ofBuckets: readonly Code[] = census?.latest?.codes ?? [],
 ): Code[] {
   const fits = (code: Code) => widthOf(code) <= weightedDevices(ring);
   const usable = policies.filter(({ code, mayShareDevices }) => mayShareDevices || fits(code));
-  const ofBuckets = census?.latest?.codes.filter(fits) ?? [];
-  return [...replicator.status().fragments.codes, ...usable.map(({ code }) => code), ...ofBuckets];
+  const stored = replicator.status().fragments.codes;
+  return [...stored, ...usable.map(({ code }) => code), ...ofBuckets.filter(fits)];
 }
 
 /** Before a change is judged. The replicator learns of a bucket's code only from its blobs. */
-export async function recountCodes({ census }: Pick<CodeSources, 'census'>): Promise<void> {
-  await census?.refresh({ ratio: 1, msMin: 0 });
+export async function bucketCodes({ census }: Pick<CodeSources, 'census'>): Promise<Code[]> {
+  return (await census?.listCodes()) ?? [];
 }
 
 /** Refuses a ring that takes devices away from blobs that need them. */

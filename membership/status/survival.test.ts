@@ -261,14 +261,24 @@ function fourMachines(): Cluster {
 
 test('the code of a bucket that has no objects yet counts', async () => {
   const cluster = fourMachines();
-  const census = {
-    latest: undefined as object | undefined,
-    refresh: async () => (census.latest = { codes: [{ k: 3, m: 1 }] }),
-  };
+  const census = { listCodes: async () => [{ k: 3, m: 1 }] };
   const calls = ringCalls({ ...cluster.parts, census: census as never });
   await expect(
     calls['ring-apply']({ weights: {}, remove: ['d7', 'd8'] }, () => {}),
   ).rejects.toThrow(withCode('lowers-redundancy', '3+1 would no longer survive'));
+});
+
+test('the removal of a dead device excuses only its own effect', async () => {
+  const cluster = fourMachines();
+  cluster.codes.push({ k: 3, m: 1 });
+  cluster.down.add(6).add(7);
+  const apply = (more: Partial<RingChangeRequest>) =>
+    ringCalls(cluster.parts)['ring-apply'](
+      { weights: {}, remove: ['d7', 'd8'], ...more },
+      () => {},
+    );
+  await expect(apply({ replicas: 4 })).rejects.toThrow(withCode('lowers-redundancy', 'the data'));
+  expect((await apply({})).lowers).toContain('3+1');
 });
 
 test('a weak code needs force also when another bucket uses it', async () => {
@@ -310,10 +320,11 @@ test.each([
   const membership = { ...cluster.parts.membership, waitsFor: [], mustLead: () => {} };
   const store = { load: () => undefined, save: () => {} };
   const change = new RingChange({ ...cluster.parts, membership, store } as never);
-  const census = { latest: { codes: [] as Code[] }, refresh: async () => {} };
+  const ofBuckets: Code[] = [];
+  const census = { listCodes: async () => ofBuckets };
   const calls = ringCalls({ ...cluster.parts, change, census: census as never });
   await calls['ring-apply'](weigh(weight), () => {});
-  census.latest.codes.push(code);
+  ofBuckets.push(code);
   if (needsForce) {
     await expect(calls['ring-undo']({}, () => {})).rejects.toThrow(withCode('lowers-redundancy'));
     expect(change.progress().state).toBe('running');

@@ -59,3 +59,20 @@ test('a count that had to wait is not reused for a multiple of that wait', async
   await clock.advance(10_000);
   expect((await census.refresh())?.containers).toMatchObject([{ container: 'new' }]);
 });
+
+test('the codes of buckets are current while a count runs, and outlast an outage', async () => {
+  const [clock, random] = [new VirtualClock(), seededRandom(1)];
+  const cluster = createMemoryCluster(random);
+  const parts = { ...cluster, clock, random, log: silentLogger, deviceCount: () => 3 };
+  const service = createObjectService({ ...parts, settings: defaultsOf(objectSettings) });
+  onTestFinished(() => service.close());
+  await service.containers.create({ account: 'AUTH_a', name: 'coded', policy: 'ec-2-1' });
+  const census = service.createCensus(() => clock.sleep(3_000).then(() => ['AUTH_a']));
+  const listed = async () =>
+    (await Promise.all([census.refresh(), census.listCodes(), clock.advance(4_000)]))[1];
+  expect(await listed()).toEqual([{ k: 2, m: 1 }]);
+  cluster.fault = () => {
+    throw new Failure('unreachable', 'no-quorum', 'Down');
+  };
+  expect(await listed()).toEqual([{ k: 2, m: 1 }]);
+});

@@ -48,6 +48,7 @@ const usualReuse = { ratio: 100, msMin: 2_000 };
 /** A longer duration for each project and bucket was a wait, such as for the start or a quorum. */
 const itemMsMax = 50;
 const waitMsMax = 1_000;
+const listingMsMax = 10_000;
 
 export class Census {
   /** Undefined until a count has succeeded. */
@@ -95,6 +96,32 @@ export class Census {
       });
     await unlessLate(clock, waitMsMax, this.counting);
     return this.latest;
+  }
+
+  /**
+   * The present codes, at one listing for each project. If that fails, those of the last count are
+   * added, since the repair of an outage may be what needs them.
+   */
+  async listCodes(): Promise<Code[]> {
+    const { context } = this;
+    const policies = new Set<string>();
+    const add = async (account: string) => {
+      for await (const page of containerPages(context, account))
+        for (const { policy } of page) policies.add(policy);
+    };
+    const listing = this.accountNames()
+      .then((names) => inParallel(names, context.settings.usageInFlightMax, add))
+      .then(
+        () => true,
+        (error: unknown) => {
+          if (!isFailure(error)) throw error;
+          context.log.info({ reason: messageOf(error) }, 'the codes of buckets were not listed');
+          return false;
+        },
+      );
+    const isWhole = await unlessLate(context.clock, listingMsMax, listing);
+    const codes = [...policies].flatMap((policy) => context.coding.codeOf(policy) ?? []);
+    return isWhole ? codes : [...codes, ...(this.latest?.codes ?? [])];
   }
 
   async close(): Promise<void> {

@@ -23,7 +23,7 @@ import {
 } from '../../record/cluster-record.ts';
 import { formRing } from '../../record/form-ring.ts';
 import { removedDevices, removedNodeName } from '../../removed-devices.ts';
-import { codesInUse, recountCodes, widthProblems } from '../../ring/code-width.ts';
+import { bucketCodes, codesInUse, widthProblems } from '../../ring/code-width.ts';
 import type { ApprovedRing } from '../../ring/failure-domains.ts';
 import { type DeviceDisks, type DriveOf, drivesOf, surveyDisks } from '../../ring/hardware.ts';
 import { isMisplaced, withNodeAddresses } from '../../ring/node-addresses.ts';
@@ -110,12 +110,13 @@ export class Reconciler {
   async forecast(record: ClusterRecord): Promise<RingChangeCase | undefined> {
     const { membership } = this.core;
     const { change, objects } = this.data;
-    await recountCodes(this.data);
+    const ofBuckets = await bucketCodes(this.data);
     const disks = await surveyDisks(membership);
     const after = this.plan(record, drivesOf(disks));
     if (after === undefined) return undefined;
     const { ring, nodes } = membership.map;
-    const codes = codesInUse({ ...this.data, membership, policies: objects.codingPolicies }, after);
+    const sources = { ...this.data, membership, policies: objects.codingPolicies };
+    const codes = codesInUse(sources, after, ofBuckets);
     return { before: change.target() ?? ring, after, sites: { nodes, disks }, codes };
   }
 
