@@ -7,6 +7,7 @@ import {
 } from 'node:worker_threads';
 import { disownMappings } from '#common/memory/aligned-region';
 import { burstPauseMs, prepareCollector, watchIdleMemory } from '#common/system/idle-memory';
+import { loadKoffi } from '#common/system/koffi';
 import { SharedTransport } from '#common/threads/shared-transport';
 import { HandoverNet } from '#common/threads/socket-handover';
 import { runWorker } from './run-worker.ts';
@@ -18,7 +19,8 @@ new ArrayBuffer(1).transfer(0);
 
 const { memory, port, ...start }: ThreadStart = workerData;
 const machine = systemMachine();
-const transport = new SharedTransport(start.self, memory);
+// An upgrade may have replaced koffi. Without it, this thread could not read lent buffers.
+const transport = new SharedTransport(start.self, memory, loadKoffi());
 transport.connect(0, port);
 
 runWorker(start, machine, {
