@@ -1,3 +1,4 @@
+import * as fs from 'node:fs';
 import { expect, test } from 'vitest';
 import {
   acceptsVersion,
@@ -39,4 +40,11 @@ test('the members whose part copies can delete their source are named', () => {
   }));
   expect(releaseWarnings(members)).toEqual([expect.stringContaining('runs on m0, m3, where')]);
   expect(releaseWarnings(members.slice(1, 3))).toEqual([]);
+});
+
+// An upgrade installs its packages under the running program, and a worker of release 0.5 that then
+// finds another version of koffi fails requests. Release 0.7 is free to update it.
+test('koffi has the version that release 0.5 has loaded', () => {
+  const manifest = JSON.parse(fs.readFileSync(new URL('../package.json', import.meta.url), 'utf8'));
+  expect(manifest.dependencies.koffi).toBe('3.3.4');
 });
