@@ -280,6 +280,8 @@ export interface VolumeEngine {
     readonly sizeBytes?: number;
     /** The key that the backup must be encrypted with, or null if it must be unencrypted. */
     readonly keyId: string | null;
+    /** Encrypts the volume with this key instead of the backup's. */
+    readonly newKeyId?: string;
     readonly onProgress?: (progress: EngineProgress) => void;
     readonly signal?: AbortSignal;
   }): Promise<EngineVolume>;

@@ -410,6 +410,40 @@ it('an encrypted clone of a plain volume or snapshot is a copy under its own key
   await scene.end();
 });
 
+it('a plain backup is encrypted when it is restored into an encrypted type', async () => {
+  const scene = await VolumeFixture.start();
+  const { backupId, volumes, remains } = scene;
+  const create = async (source: object) =>
+    (await scene.ask('POST', '/volumes', { volume: { ...source, volume_type: 'safe' } })).volume.id;
+  const restoreTo = async (restore: object) =>
+    (await scene.ask('POST', `/backups/${backupId}/restore`, { restore })).restore.volume_id;
+  expect((await scene.show(await restoreTo({}))).encrypted).toBe(false);
+  const default_type = { volume_type: 'safe' };
+  await scene.cloud.call(
+    'admin',
+    'PUT',
+    `/default-types/${projects.one}`,
+    { default_type },
+    '3.70',
+  );
+  const withoutKey = await create({ size: 1 });
+  remains.keys.clear();
+  const existing = await scene.show(await create({ size: 1 }));
+  for (const id of [
+    await create({ backup_id: backupId }),
+    await restoreTo({}),
+    await restoreTo({ volume_id: existing.id }),
+    await restoreTo({ volume_id: withoutKey }),
+  ]) {
+    const shown = await scene.show(id);
+    expect(shown).toMatchObject({ status: 'available', volume_type: 'safe', encrypted: true });
+    expect((await volumes.get(id)).encryption?.keyId).toBe(shown.encryption_key_id);
+    expect(await scene.read(id)).toBe(bytes.backup);
+  }
+  expect((await scene.show(existing.id)).encryption_key_id).toBe(existing.encryption_key_id);
+  await scene.end();
+});
+
 it('a volume with an inherited key is backed up only once it has its own', async () => {
   const scene = await VolumeFixture.start('safe');
   const plain = (await scene.ask('POST', '/volumes', { volume: { size: 1 } })).volume.id;

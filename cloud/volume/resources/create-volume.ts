@@ -320,8 +320,8 @@ function rowOf(
     ...(spec.metadata ? { metadata_json: JSON.stringify(spec.metadata) } : {}),
     // A restored volume keeps the key with which its backup is encrypted.
     encryption_key_id:
-      source.input.kind === 'backup'
-        ? (source.row.encryption_key_id ?? null)
+      source.input.kind === 'backup' && source.row.encryption_key_id
+        ? source.row.encryption_key_id
         : encrypted
           ? core.newId()
           : null,

@@ -6,12 +6,18 @@ import type { EngineBackupRecord, EngineBackupStore } from '../engine.ts';
 import { findRow } from '../rows.ts';
 import type { BackupRow } from '../tables.ts';
 
+export async function theBackup(core: VolumeCore, backupId: string): Promise<BackupRow> {
+  const row = await findRow(core.db, 'volume_backup', backupId);
+  if (row !== undefined) return row;
+  throw backupDeleted(backupId);
+}
+
 export async function recordOf(
   core: VolumeCore,
   backupId: string,
 ): Promise<{ readonly record: EngineBackupRecord; readonly store: EngineBackupStore }> {
-  const row = await findRow(core.db, 'volume_backup', backupId);
-  if (row === undefined || row.record_json === null) throw backupDeleted(backupId);
+  const row = await theBackup(core, backupId);
+  if (row.record_json === null) throw backupDeleted(backupId);
   return { record: parseRecord(row.record_json), store: storeOf(core, row) };
 }
 
@@ -43,7 +49,7 @@ export function parseRecord(text: string): EngineBackupRecord {
   return JSON.parse(text) as EngineBackupRecord;
 }
 
-export const backupDeleted = (backupId: string): Failure =>
+const backupDeleted = (backupId: string): Failure =>
   new Failure(
     'missing',
     'backup-row-missing',

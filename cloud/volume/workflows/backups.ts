@@ -17,27 +17,26 @@ import { finishRowOperation, markCreated, unlockRow } from '../status/operations
 import { recordVolumeUsage } from '../status/usage.ts';
 import type { BackupRow, VolumeTables } from '../tables.ts';
 import {
-  backupDeleted,
   backupsSharingContainer,
   parseRecord,
   recordOf,
   storeOf,
+  theBackup,
 } from './backup-records.ts';
 import { makeVolume, transferTimeoutMs } from './create-volume.ts';
 import { ignoreMissingResource } from './missing.ts';
 import { replacementSteps } from './replace-content.ts';
 
 const input = Type.Object({ backupId: Type.String(), volumeId: Type.String() });
+const restoreInput = Type.Object({
+  ...input.properties,
+  /** Encrypts the content if the backup has no key. */
+  toKeyId: Type.Optional(Type.Union([Type.String(), Type.Null()])),
+});
 const minuteMs = 60_000;
 
 export function backupWorkflows(core: VolumeCore): readonly Workflow[] {
   return [createWorkflow(core), deleteWorkflow(core), restoreWorkflow(core)];
-}
-
-async function theBackup(core: VolumeCore, backupId: string): Promise<BackupRow> {
-  const row = await findRow(core.db, 'volume_backup', backupId);
-  if (row !== undefined) return row;
-  throw backupDeleted(backupId);
 }
 
 function createWorkflow(core: VolumeCore): Workflow {
@@ -219,8 +218,8 @@ async function deleteObjects(core: VolumeCore, row: BackupRow): Promise<void> {
 function restoreWorkflow(core: VolumeCore): Workflow {
   return declareWorkflow({
     name: 'backup.restore',
-    input,
-    ...replacementSteps<Static<typeof input>>(
+    input: restoreInput,
+    ...replacementSteps<Static<typeof restoreInput>>(
       core,
       {
         timeoutMs: transferTimeoutMs,
@@ -231,9 +230,9 @@ function restoreWorkflow(core: VolumeCore): Workflow {
         },
       },
       {
-        columns: async ({ backupId }) => {
-          const { encryption_key_id, volume_json } = await theBackup(core, backupId);
-          return { encryption_key_id, ...restoredColumns(volume_json) };
+        columns: async ({ backupId, toKeyId = null }) => {
+          const { encryption_key_id: keyId, volume_json } = await theBackup(core, backupId);
+          return { encryption_key_id: keyId ?? toKeyId, ...restoredColumns(volume_json) };
         },
         fill: (row, replace, { input: { backupId }, progress, signal }) =>
           makeVolume(core, row, { kind: 'backup', backupId }, { progress, signal, replace }),

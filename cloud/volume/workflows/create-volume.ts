@@ -12,7 +12,7 @@ import { findRow, type Reader, requireType } from '../rows.ts';
 import { engineQos, engineTypeSettings, findUnmetSpec } from '../specs.ts';
 import { finishRowOperation, markCreated } from '../status/operations.ts';
 import type { VolumeRow } from '../tables.ts';
-import { recordOf } from './backup-records.ts';
+import { recordOf, theBackup } from './backup-records.ts';
 import { ignoreMissingResource } from './missing.ts';
 
 const source = Type.Union([
@@ -99,7 +99,9 @@ export async function makeVolume(
   },
 ): Promise<boolean> {
   const terms = await typeSettingsOf(core, row.type_id);
-  if (from.kind === 'backup') await holdBackupKey(core, row);
+  const backup = from.kind === 'backup' ? await theBackup(core, from.backupId) : undefined;
+  const keyId = backup?.encryption_key_id ?? null;
+  if (keyId !== null) await holdBackupKey(core, row);
   else await ensureVolumeKey(core, row);
   const { replace } = step;
   const common = { ...contentFor(row), ...(replace === undefined ? {} : { replace }) };
@@ -112,7 +114,8 @@ export async function makeVolume(
   await core.engine.restore({
     ...common,
     ...(await recordOf(core, from.backupId)),
-    keyId: row.encryption_key_id,
+    keyId,
+    ...(row.encryption_key_id === null ? {} : { newKeyId: row.encryption_key_id }),
     signal: step.signal,
     onProgress: ({ doneBytes, totalBytes }) => step.progress(doneBytes, totalBytes, 'bytes'),
   });

@@ -5,10 +5,17 @@ import { callerOf, projectOf, type Request } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import { insertVolume, refuseTooLarge } from '../../quotas.ts';
-import { blankVolumeColumns, hasSnapshots, newRowColumns, visibleRow } from '../../rows.ts';
+import {
+  blankVolumeColumns,
+  hasSnapshots,
+  newRowColumns,
+  requireType,
+  visibleRow,
+} from '../../rows.ts';
 import { beginRowOperation, lockRowForOperation } from '../../status/operations.ts';
 import type { BackupRow, VolumeRow } from '../../tables.ts';
 import { volumeDetailsOf } from '../../volume-details.ts';
+import { encryptionOf } from '../types/type-encryption.ts';
 import { defaultType } from '../types/types.ts';
 import { refuseWhileCloning } from '../volumes.ts';
 
@@ -35,7 +42,8 @@ export async function beginRestore(
     type_id: type.id,
     zone: core.settings.zone,
     multiattach: 0,
-    encryption_key_id: backup.encryption_key_id,
+    encryption_key_id:
+      backup.encryption_key_id ?? (encryptionOf(type) === undefined ? null : core.newId()),
     ...newRowColumns(core.clock.nowUs(), 0),
     ...restoredColumns(backup.volume_json),
     ...(spec.name ? {} : restoredNames(backup.volume_json)),
@@ -76,7 +84,7 @@ async function overwrite(
       id: volumeId,
       kind: 'volume.restore',
       workflow: 'backup.restore',
-      input: { backupId: backup.id, volumeId },
+      input: { backupId: backup.id, volumeId, toKeyId: await keyFor(core, transaction, volume) },
       projectId: volume.project_id,
     });
     await lockRowForOperation(
@@ -88,6 +96,17 @@ async function overwrite(
     );
     return volume;
   });
+}
+
+/** A volume of an encrypted type keeps its key, or gets a new one if that was deleted. */
+async function keyFor(
+  core: VolumeCore,
+  transaction: Tx,
+  volume: VolumeRow,
+): Promise<string | null> {
+  if (encryptionOf(await requireType(transaction, volume.type_id)) === undefined) return null;
+  const { encryption_key_id: keyId, project_id: projectId } = volume;
+  return keyId !== null && (await core.keys.owned(keyId, projectId)) ? keyId : core.newId();
 }
 
 /** A restore replaces the whole content, which would orphan the volume's snapshots. */
