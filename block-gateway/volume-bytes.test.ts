@@ -1,7 +1,9 @@
 import { Buffer } from 'node:buffer';
-import { expect, test } from 'vitest';
-import { seededRandom } from '#common';
+import { Readable } from 'node:stream';
+import { expect, onTestFinished, test } from 'vitest';
+import { Failure, seededRandom } from '#common';
 import { withoutHoles } from '#common/system/sparse';
+import { startVolumesFixture } from './testing/volumes-fixture.ts';
 import { readVolume } from './volume-bytes.ts';
 import type { VolumesOfGateway } from './volumes/volumes.ts';
 
@@ -38,4 +40,25 @@ test('reads unaligned ranges of a volume', async () => {
     const found = Buffer.concat(parts);
     expect(found.equals(content.subarray(offset, offset + length)), `${offset}`).toBe(true);
   }
+});
+
+test('an uncached read notices lost blobs that an open clone keeps in the cache', async () => {
+  const { volumes, store, close } = await startVolumesFixture();
+  onTestFinished(close);
+  const length = 2 ** 20;
+  const content = seededRandom(1).bytes(length);
+  const image = { name: 'image', project: 'p', sizeBytes: length, sealed: true };
+  const { id } = await volumes.create({ ...image, from: { stream: Readable.from([content]) } });
+  const segments = [...store.contents].filter(([, bytes]) => bytes.length >= length / 2);
+  const clone = await volumes.create({ name: 'disk', project: 'p', from: { volume: id } });
+  const { release } = await volumes.open(clone.id);
+  const isWhole = async (uncached: boolean) => {
+    const read = withoutHoles(readVolume(volumes, id, { offset: 0, length, uncached }));
+    return Buffer.concat(await Readable.from(read).toArray()).equals(content);
+  };
+  expect([await isWhole(true), await isWhole(false)]).toEqual([true, true]);
+  for (const [blobId] of segments) store.contents.delete(blobId);
+  expect(await isWhole(false)).toBe(true);
+  await expect(isWhole(true)).rejects.toThrow(Failure);
+  release();
 });

@@ -3,13 +3,14 @@
 import { Failure } from '#common';
 import type { SparseBytes } from '#common/system/sparse';
 import { sectorBytes } from './engine/units.ts';
+import type { ReadOptions } from './volumes/point-reader.ts';
 import type { OpenPoint } from './volumes/service.ts';
 import type { StoredBytes } from './volumes/stored-bytes.ts';
 import type { VolumesOfGateway } from './volumes/volumes.ts';
 
 const readBytes = 1024 * 1024;
 
-export interface ReadPart {
+export interface ReadPart extends ReadOptions {
   /** Without a snapshot, the volume itself is read, and must be read-only. */
   readonly snapshot?: string;
   readonly offset: number;
@@ -20,10 +21,10 @@ export interface ReadPart {
 export async function* readVolume(
   volumes: VolumesOfGateway,
   id: string,
-  { snapshot, offset, length }: ReadPart,
+  { snapshot, offset, length, ...options }: ReadPart,
 ): SparseBytes {
   const at = snapshot === undefined ? undefined : { snapshot };
-  const { volume, release } = await volumes.openReadOnly(id, at);
+  const { volume, release } = await volumes.openReadOnly(id, at, options);
   try {
     yield* readPoint(volume, { offset, length });
   } finally {
@@ -33,7 +34,7 @@ export async function* readVolume(
 
 export async function* readPoint(
   volume: OpenPoint['volume'],
-  { offset, length }: Omit<ReadPart, 'snapshot'>,
+  { offset, length }: Pick<ReadPart, 'offset' | 'length'>,
 ): SparseBytes {
   const end = offset + length;
   const sectorsEnd = Math.ceil(end / sectorBytes) * sectorBytes;

@@ -13,6 +13,11 @@ const retryMs = 30_000;
 
 export type PointName = { readonly snapshot: string } | { readonly atMs: number } | undefined;
 
+export interface ReadOptions {
+  /** Ignores what other readers have cached, so that the read proves that the data is stored. */
+  readonly uncached?: boolean;
+}
+
 export class PointReader {
   private readonly context: EngineContext;
   private readonly points: Points;
@@ -28,12 +33,15 @@ export class PointReader {
     this.random = random;
   }
 
-  async open(head: VolumeHead, at: PointName): Promise<OpenPoint> {
+  async open(head: VolumeHead, at: PointName, options?: ReadOptions): Promise<OpenPoint> {
     const { pin, release } = await this.hold(head, at);
     try {
       const { sizeBytes } = pin;
       const point = { volumeId: head.id, sizeBytes, manifest: pin, encryption: head.encryption };
-      const volume = await ReadOnlyVolume.open(this.context, point);
+      const context = options?.uncached
+        ? { ...this.context, cacheIds: this.context.cacheIds.unshared() }
+        : this.context;
+      const volume = await ReadOnlyVolume.open(context, point);
       const close = async () => {
         volume.close();
         await release();

@@ -30,7 +30,7 @@ import { usageOf } from './holder/usage.ts';
 import { findByName, type IndexPage, pageIndex, settleIndex } from './index-rows.ts';
 import { checkVolumeRequest, type NewContent, sectorAlignedSize } from './new-volume.ts';
 import type { OpenVolumes } from './open-volumes.ts';
-import { type PointName, PointReader } from './point-reader.ts';
+import { type PointName, PointReader, type ReadOptions } from './point-reader.ts';
 import { checkReady, Points, requireHead } from './points.ts';
 import type {
   Attachment,
@@ -375,17 +375,21 @@ export class VolumesOfGateway implements Volumes {
     return this.threads?.adopt(volume, () => this.held.clientsOf(id)) ?? volume;
   }
 
-  async openReadOnly(id: string, at?: PointName): Promise<OpenPoint> {
-    return await this.openPoint(await this.head(id), at);
+  async openReadOnly(id: string, at?: PointName, options?: ReadOptions): Promise<OpenPoint> {
+    return await this.openPoint(await this.head(id), at, options);
   }
 
-  private async openPoint(head: VolumeHead, at: PointName): Promise<OpenPoint> {
+  private async openPoint(
+    head: VolumeHead,
+    at: PointName,
+    options?: ReadOptions,
+  ): Promise<OpenPoint> {
     checkReady(head);
     if (at !== undefined && 'snapshot' in at) {
       const pin = await this.points.findSnapshot(head.id, at.snapshot);
       if (pin === undefined) throw missingSnapshot(volumeIdOf(head), at.snapshot);
     }
-    return await this.reader.open(head, at);
+    return await this.reader.open(head, at, options);
   }
 
   async attach(request: AttachRequest): Promise<AttachmentCredentials> {

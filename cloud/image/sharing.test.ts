@@ -3,6 +3,7 @@
 import { hash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { Failure } from '#common';
 import { until } from '#common/testing/until';
 import { newImage, patch } from './testing/client.ts';
 import {
@@ -102,12 +103,26 @@ it("an upload never depends on the clone of a volume, which may need that volume
   expect((await download(bob, upload)).equals(disk)).toBe(true);
 });
 
-it('an upload is kept if the data of an identical image is gone', async () => {
+const unreadable = Object.assign(Buffer.alloc(4_096), {
+  subarray: () => {
+    throw new Failure('corrupt', 'segment-missing', 'A blob is lost');
+  },
+});
+
+it.each([
+  { damage: 'gone', left: undefined },
+  { damage: 'unreadable', left: unreadable },
+  { damage: 'truncated', left: Buffer.alloc(512, 'disk') },
+  { damage: 'changed', left: Buffer.alloc(4_096) },
+])('an upload is kept if the data of an identical image is $damage', async ({ left }) => {
   const disk = Buffer.alloc(4_096, 'disk');
   await newImage(world, ann, {}, disk);
   await world.settled();
-  remains.volumes.clear();
+  for (const id of remains.volumes.keys())
+    if (left === undefined) remains.volumes.delete(id);
+    else remains.volumes.set(id, left);
   const upload = await newImage(world, bob, {}, disk);
   await world.settled();
+  expect([...remains.volumes.values()].some((stored) => stored.equals(disk))).toBe(true);
   expect((await download(bob, upload)).equals(disk)).toBe(true);
 });

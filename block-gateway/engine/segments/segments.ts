@@ -47,7 +47,14 @@ export interface Segment extends SegmentName {
  */
 export class CacheIds {
   private readonly known = new Map<string, { readonly id: number; holders: number }>();
-  private next = 0;
+  private counter = { next: 0 };
+
+  /** IDs for the same cache, under which nothing is cached yet. */
+  unshared(): CacheIds {
+    const ids = new CacheIds();
+    ids.counter = this.counter;
+    return ids;
+  }
 
   acquire(blobId: string): number {
     const entry = this.known.get(blobId);
@@ -55,7 +62,7 @@ export class CacheIds {
       entry.holders++;
       return entry.id;
     }
-    const id = this.next++;
+    const id = this.counter.next++;
     this.known.set(blobId, { id, holders: 1 });
     return id;
   }

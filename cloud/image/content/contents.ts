@@ -58,26 +58,6 @@ export async function releaseContent(tx: Tx, contentId: string): Promise<void> {
 /** A container image must not share content with an identical raw image: their volumes differ. */
 export const containerMark = 'container:';
 
-/**
- * Keeps an upload from being replaced by an identical content whose data is gone, or needs a
- * volume's key. Up to release 0.5.0, the clone of an encrypted volume had a hash.
- */
-export async function excludeUnfitDuplicates(core: ImageCore, sha512: string): Promise<void> {
-  const duplicates = await core.db
-    .selectFrom('image_content')
-    .select('id')
-    .where('sha512', 'in', [sha512, containerMark + sha512])
-    .where('state', '=', 'stored')
-    // The operation that creates the volume verifies it by this hash.
-    .where('volume_state', '<>', 'wanted')
-    .execute();
-  for (const { id } of duplicates) {
-    const stored = await unlessMissing(openContent(core, id));
-    if (stored === undefined || stored.needsKey === true)
-      await updateRows(core.db, 'image_content', { id }, { sha512: null });
-  }
-}
-
 /** Deduplicates: if an identical content exists, the one that was stored first is used. */
 export async function storeOrDeduplicate(
   tx: Tx,

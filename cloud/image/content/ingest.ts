@@ -6,8 +6,8 @@ import { findFormatMismatch } from '../formats/declared.ts';
 import type { Inspection } from '../formats/inspection.ts';
 import { ImageInspector } from '../formats/inspector.ts';
 import { growingClaim, quotaLeft, type SizeQuota } from '../images/quotas.ts';
-import { excludeUnfitDuplicates } from './contents.ts';
 import { decompressed } from './decompress.ts';
+import { excludeUnfitDuplicates } from './duplicates.ts';
 
 export interface DeclaredFormats {
   readonly diskFormat: string;
@@ -72,7 +72,7 @@ export async function ingestImageData(
   if (inspection === undefined)
     throw invalid('The image upload ended before its format was checked. Upload the data again.');
   const digest = sha512.digest('hex');
-  await excludeUnfitDuplicates(core, digest);
+  await excludeUnfitDuplicates(core, digest, () => intake.onProgress?.(size));
   return { size, md5, sha512: digest, inspection };
 }
 
@@ -97,7 +97,7 @@ export async function inspectStoredData(
   }
   const inspection = inspector.finish();
   checkDeclared(core, intake.declared, inspection);
-  await excludeUnfitDuplicates(core, hashes.sha512);
+  await excludeUnfitDuplicates(core, hashes.sha512, () => intake.onProgress?.(size));
   return { size, ...hashes, inspection };
 }
 

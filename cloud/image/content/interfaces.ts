@@ -42,7 +42,7 @@ export interface ImageVolumes {
   ensure(volume: NewImageVolume): Promise<string>;
   /** Creates a read-only clone of a snapshot unless it exists, and returns the volume's ID. */
   clone(id: string, source: VolumeSnapshot): Promise<string>;
-  open(id: string): Promise<VolumeContent>;
+  open(id: string, options?: { readonly uncached: boolean }): Promise<VolumeContent>;
   /** The bytes that the volume stores. 0 if there is no such volume. */
   dataBytes(id: string): Promise<number>;
   /** Deletes the volume that `ensure` or `clone` created for this ID. Idempotent. */

@@ -88,7 +88,7 @@ function imageVolumes({ volumes }: GatewayCalls, project: string): ImageVolumes 
       const volume = await volumes.create({ id, name: id, project, sealed: true, from: source });
       return volume.id;
     },
-    open: async (id) => {
+    open: async (id, options) => {
       const present = await find(id);
       if (present === undefined)
         throw new Failure(
@@ -96,7 +96,8 @@ function imageVolumes({ volumes }: GatewayCalls, project: string): ImageVolumes 
           'no-image-volume',
           'The image has no backing volume. Use an active image in a disk format',
         );
-      const read = (offset: number, length: number) => volumes.read(present.id, { offset, length });
+      const read = (offset: number, length: number) =>
+        volumes.read(present.id, { ...options, offset, length });
       return {
         sizeBytes: present.sizeBytes,
         needsKey: present.encryption !== undefined,
