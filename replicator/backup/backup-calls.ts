@@ -3,7 +3,7 @@ import type { HandlersOf } from '#wire/operator/call-table';
 import type { BackupJob } from './backup-job.ts';
 import { readBackupStatus } from './backup-status.ts';
 import type { BackupActivity, backupCallTable } from './call-table.ts';
-import { type CloudParts, openForChecking, openRepository } from './cloud-parts.ts';
+import { type CloudParts, openRepository } from './cloud-parts.ts';
 import { notProtected, protect, releaseVolumes } from './protect.ts';
 import { type BackupChoice, getManifest, listBackups } from './repository/manifests.ts';
 import { restoreNamedBucket, restoreNamedVolume } from './restoring/restore-by-name.ts';
@@ -22,13 +22,13 @@ export function backupCalls(
   const { records } = parts;
   const { context } = parts.objects.internals;
   const status = () => activityOf(parts, job);
-  const open = async (given?: Access, opener = openForChecking) => {
+  const open = async (given?: Access) => {
     const access = given ?? (await records.protection.find())?.access;
     if (access === undefined) throw notProtected();
-    return { access, signal, repository: opener(parts, access, signal) };
+    return { access, signal, repository: openRepository(parts, access, signal) };
   };
   const choose = async (choice: BackupChoice & { readonly repository?: Access }) => {
-    const opened = await open(choice.repository, openRepository);
+    const opened = await open(choice.repository);
     return { ...opened, manifest: await getManifest(opened.repository, choice) };
   };
   return {

@@ -1,7 +1,7 @@
 /** Runs the backup, verification or pruning that is due, one step at a time. */
 import { type Failure, messageOf, type RoundProgress, type StepOutcome } from '#common';
 import { needsRepair, type Protection, type Task } from './backup-records.ts';
-import { type CloudParts, openForChecking } from './cloud-parts.ts';
+import { type CloudParts, openRepository } from './cloud-parts.ts';
 import { ensureKeyFiles } from './repository/key-file.ts';
 import { manifestPath } from './repository/manifests.ts';
 import { prune } from './repository/prune.ts';
@@ -103,7 +103,7 @@ export class BackupJob {
     if (task === undefined) return undefined;
     const stopping = new AbortController();
     const signal = AbortSignal.any([closing, stopping.signal]);
-    const repository = openForChecking(parts, protection.access, signal);
+    const repository = openRepository(parts, protection.access, signal);
     const steps = runTask(parts, task, {
       ...protection,
       repository,

@@ -65,6 +65,8 @@ const Restore = Type.Object({
   cursor: Type.String(),
   /** The keys up to the cursor that the next attempt tries again. */
   deferred: Type.Optional(Type.Array(Type.String())),
+  /** When a volume last failed, other than by staying unreadable. */
+  deferredUs: Type.Optional(Type.Number()),
   volumesLeft: Type.Number(),
   failures: Findings,
   /** Why the last attempt to restore the volumes has ended. */

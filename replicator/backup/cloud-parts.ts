@@ -5,7 +5,6 @@ import type { BackupRecords } from './backup-records.ts';
 import type { CloudVolumes } from './cloud-volumes.ts';
 import type { OpenStore } from './repository/file-store.ts';
 import { Repository } from './repository/repository.ts';
-import { unreadableAsDamaged } from './repository/unreadable-files.ts';
 import type { Access } from './schemas.ts';
 
 export interface CloudParts {
@@ -33,14 +32,4 @@ export function openRepository(
   signal?: AbortSignal,
 ): Repository {
   return new Repository(openStore(target, signal), key, objects.internals.context.random);
-}
-
-/** For all that judges whether a backup is sound. */
-export function openForChecking(
-  parts: CloudParts,
-  access: Access,
-  signal: AbortSignal,
-): Repository {
-  const store = unreadableAsDamaged(parts.openStore(access.target, signal));
-  return new Repository(store, access.key, parts.objects.internals.context.random);
 }

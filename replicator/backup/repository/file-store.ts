@@ -17,6 +17,9 @@ export interface FileStore {
   list(folder: string): Promise<readonly { readonly name: string; readonly bytes?: number }[]>;
 }
 
+/** Every repository has these two files. */
+export const keyNames = ['key', 'key.copy'] as const;
+
 const optionalText = Type.Optional(Type.String());
 
 export const BackupTarget = Type.Object({

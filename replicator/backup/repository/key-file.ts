@@ -6,8 +6,8 @@ import { Value } from 'typebox/value';
 import { Failure, isFailure, type Random, randomHex, tryParseJson } from '#common';
 import { decrypt, encrypt } from '#common/crypto/encrypted-stream';
 import { type Access, repositorySecrets } from '../schemas.ts';
-import { type BackupTarget, type FileStore, placeOf } from './file-store.ts';
-import { newerBackup } from './repository.ts';
+import { type BackupTarget, type FileStore, keyNames, placeOf } from './file-store.ts';
+import { newerBackup, unlessDamaged } from './repository.ts';
 
 const KeyFile = Type.Object({ version: Type.Literal(1), ...repositorySecrets });
 
@@ -15,8 +15,6 @@ interface Place {
   readonly target: BackupTarget;
   readonly store: FileStore;
 }
-
-const keyNames = ['key', 'key.copy'];
 
 export async function hasRepository(store: FileStore): Promise<boolean> {
   for (const name of keyNames) if (await store.has(name)) return true;
@@ -33,9 +31,9 @@ export async function unlock(
     `${placeOf(target)} holds no backups of a cloud. Give the place of \`backup protect\``,
   );
   for (const name of keyNames) {
-    const file = await findFile(store, name);
-    if (file === undefined) continue;
     try {
+      const file = await findFile(store, name);
+      if (file === undefined) continue;
       const plain = await buffer(decrypt(Readable.from([file]), ...passphrases));
       const content = tryParseJson(plain.toString());
       if (!Value.Check(KeyFile, content)) throw newerBackup();
@@ -74,7 +72,8 @@ export async function createRepository(
 export async function ensureKeyFiles(store: FileStore, { keyFile }: Access): Promise<void> {
   const file = Buffer.from(keyFile, 'base64');
   for (const name of keyNames)
-    if ((await findFile(store, name))?.equals(file) !== true) await store.put(name, [file]);
+    if ((await unlessDamaged(findFile(store, name)))?.equals(file) !== true)
+      await store.put(name, [file]);
 }
 
 async function findFile(store: FileStore, name: string): Promise<Buffer | undefined> {

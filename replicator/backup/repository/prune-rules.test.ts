@@ -82,3 +82,10 @@ test('it keeps the files of every backup whose parent it deletes', async () => {
   expect(await idsOf(site)).not.toContain(first.summary.id);
   expect(site.files.has(pack)).toBe(true);
 });
+
+test('it keeps the files of such a backup while its manifest cannot be read', async () => {
+  const { site, pack, run } = await start();
+  site.files.set(manifestPath('00000002-ffffffff'), Buffer.alloc(99));
+  await run();
+  expect(site.files.has(pack)).toBe(true);
+});

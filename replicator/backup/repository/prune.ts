@@ -35,8 +35,11 @@ export async function* prune(
 ): AsyncGenerator<Proof | undefined, string | undefined> {
   const { store } = repository;
   const all = await listBackups(repository);
+  // A former controller's backup of the same generation has an earlier parent, and must be marked.
+  const unknown = new Set(all.flatMap(({ id, manifest }) => (manifest ? [] : generationOf(id))));
   const isBase = ({ id, manifest }: ListedBackup) =>
     manifest?.summary.failures.count === 0 &&
+    !unknown.has(generationOf(id)) &&
     (manifest.summary.epoch === epoch.id || id === epoch.verified) &&
     manifest.summary.finishedUs < keptSinceUs;
   const base = all.findLast(isBase);

@@ -12,6 +12,7 @@ import {
   randomHex,
 } from '#common';
 import { type ByteRange, below, type FileStore } from './file-store.ts';
+import { unreadableAsDamaged } from './unreadable-files.ts';
 
 export interface Validator<T> {
   Check(value: unknown): value is T;
@@ -19,7 +20,7 @@ export interface Validator<T> {
 
 export const overheadBytes = gcmNonceBytes + gcmTagBytes;
 export const dataFolder = 'data';
-export const volumesFolder = 'volumes/';
+const volumesFolder = 'volumes/';
 const generationDigits = 8;
 
 export const generationOf = (id: string): string => id.slice(0, generationDigits);
@@ -62,7 +63,7 @@ export class Repository {
   private readonly key: Buffer;
 
   constructor(store: FileStore, key: string, random: Random) {
-    this.store = store;
+    this.store = unreadableAsDamaged(store);
     this.key = Buffer.from(key, 'hex');
     this.random = random;
   }

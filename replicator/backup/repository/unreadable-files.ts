@@ -3,14 +3,16 @@
  * connection, as in an outage. Only another file tells the two apart.
  */
 import { LRUCache } from 'lru-cache';
-import { type Failure, isFailure } from '#common';
-import { below, type FileStore } from './file-store.ts';
-import { damaged, dataFolder, volumesFolder } from './repository.ts';
-import { writerFile } from './writer.ts';
+import { Failure, isFailure } from '#common';
+import { below, type FileStore, keyNames } from './file-store.ts';
 
 const rememberedMax = 100;
 
-/** Not for restores, which must wait rather than leave something out. */
+/** Unlike other damage, it may be a partial outage, so a restore waits before it gives up. */
+export const isUnreadable = (error: unknown): boolean =>
+  isFailure(error, 'corrupt') &&
+  (isFailure(error.cause, 'unreachable') || isUnreadable(error.cause));
+
 export function unreadableAsDamaged(store: FileStore): FileStore {
   // The retries for one file take minutes, and a pack holds many objects.
   const unreadable = new LRUCache<string, Failure>({ max: rememberedMax });
@@ -20,17 +22,21 @@ export function unreadableAsDamaged(store: FileStore): FileStore {
     try {
       return await store.get(name, range);
     } catch (error) {
-      // A prune would pass over a manifest that is taken for damaged.
-      const isData = name.startsWith(dataFolder) || name.startsWith(volumesFolder);
-      if (!isData || !isFailure(error, 'unreachable')) throw error;
-      await store.get(writerFile).catch(() => Promise.reject(error));
-    }
-    return await store.get(name, range).catch((error: unknown) => {
       if (!isFailure(error, 'unreachable')) throw error;
-      const damage = damaged(name, 'cannot be read, although the target serves other files');
+      const [key, copy] = keyNames;
+      await store.get(name === key ? copy : key).catch(() => Promise.reject(error));
+    }
+    return await store.get(name, range).catch((cause: unknown) => {
+      if (!isFailure(cause, 'unreachable')) throw cause;
+      const message = `The backup's file ${name} cannot be read, although the target serves other files. ${cause.message}. If it lasts, use a backup of another time`;
+      const damage = new Failure('corrupt', 'backup-damaged', message, { cause });
       unreadable.set(name, damage);
       throw damage;
     });
   };
-  return { ...below(store, ''), get };
+  const put: FileStore['put'] = async (name, chunks) => {
+    await store.put(name, chunks);
+    unreadable.delete(name);
+  };
+  return { ...below(store, ''), get, put };
 }

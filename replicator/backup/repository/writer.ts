@@ -2,7 +2,7 @@
 import { Failure, randomHex } from '#common';
 import { type Repository, unlessDamaged } from './repository.ts';
 
-export const writerFile = 'writer';
+const writerFile = 'writer';
 
 /** Returns the writer's ID. A cloud that still holds the target writes nothing: it may be full. */
 export async function claimRepository(repository: Repository, known?: string): Promise<string> {

@@ -1,5 +1,5 @@
 /** Fills the empty devices of a restored data folder. Both parts continue after an interruption. */
-import { compareUtf8, Failure, isFailure, messageOf } from '#common';
+import { compareUtf8, Failure, isFailure, isRecent, messageOf } from '#common';
 import { holdLifecycle, regionsOf } from '#objects';
 import type { Restore } from '../backup-records.ts';
 import { type CloudParts, openRepository } from '../cloud-parts.ts';
@@ -7,6 +7,7 @@ import type { BackedUpVolume, VolumeWork } from '../cloud-volumes.ts';
 import { bucketId } from '../repository/entries.ts';
 import { IndexReader } from '../repository/index-reader.ts';
 import { readManifest } from '../repository/manifests.ts';
+import { isUnreadable } from '../repository/unreadable-files.ts';
 import { addFinding, type RestoreOrder } from '../schemas.ts';
 import { bucketsOf, volumesOf } from './contents.ts';
 import { restoreBucket } from './restore-bucket.ts';
@@ -14,6 +15,7 @@ import { sourceName } from './source-name.ts';
 
 /** When so many volumes fail, the cause is common to all, and the attempt ends. */
 const deferredMax = 16;
+const unreadableWaitUs = 3_600_000_000;
 
 /** Must end before clients connect. It copies no object. */
 export async function restoreBuckets(parts: CloudParts, { access, id }: RestoreOrder) {
@@ -70,13 +72,14 @@ async function copyVolumes(parts: CloudParts, order: RestoreOrder, signal: Abort
   const deferred = new Set(restore.deferred);
   const damage: Failure[] = [];
   let obstacle: Failure | undefined;
-  for await (const volume of volumesOf(index, (failure) => damage.push(failure))) {
-    if (compareUtf8(volume.key, restore.cursor) > 0) {
+  for await (const volume of volumesOf(index, (failure) => damage.push(certain(failure)))) {
+    const isFirst = compareUtf8(volume.key, restore.cursor) > 0;
+    if (isFirst) {
       if (deferred.size >= deferredMax && obstacle !== undefined) break;
       restore.cursor = volume.key;
     } else if (!deferred.delete(volume.key)) continue;
     const failure = await tryVolume(parts, { store: repository.volumeStore(), signal }, volume);
-    if (failure === undefined || ['corrupt', 'missing', 'invalid'].includes(failure.kind)) {
+    if (failure === undefined || !defer(parts, restore, { failure, isFirst })) {
       if (failure !== undefined) addFinding(restore.failures, failure.message);
       restore.volumesLeft -= 1;
     } else {
@@ -89,6 +92,26 @@ async function copyVolumes(parts: CloudParts, order: RestoreOrder, signal: Abort
   if (obstacle !== undefined) throw obstacle;
   damage.forEach(noteDamage(restore, 'volumes'));
   await records.restore.update(() => ({ ...restore, volumesLeft: 0 }));
+}
+
+/** Returns false if the volume is to be left out. */
+function defer(
+  { objects }: CloudParts,
+  restore: Restore,
+  { failure, isFirst }: { readonly failure: Failure; readonly isFirst: boolean },
+): boolean {
+  const { clock } = objects.internals.context;
+  if (isUnreadable(failure)) {
+    if (!isFirst) return isRecent(clock, restore.deferredUs ?? 0, unreadableWaitUs);
+  } else if (['corrupt', 'missing', 'invalid'].includes(failure.kind)) return false;
+  restore.deferredUs = clock.latestUs();
+  return true;
+}
+
+/** If both copies of a part of the index are unreadable, an outage is the likelier cause. */
+function certain(damage: Failure): Failure {
+  if (isUnreadable(damage)) throw damage;
+  return damage;
 }
 
 /** Returns its failure, with the volume's name. */
@@ -107,4 +130,4 @@ async function tryVolume({ volumes }: CloudParts, work: VolumeWork, volume: Back
 const noteDamage =
   ({ failures }: Restore, what: string) =>
   (damage: Failure) =>
-    addFinding(failures, `the ${what} in a part of the index: ${damage.message}`);
+    addFinding(failures, `the ${what} in a part of the index: ${certain(damage).message}`);
