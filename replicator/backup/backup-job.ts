@@ -1,5 +1,5 @@
 /** Runs the backup, verification or pruning that is due, one step at a time. */
-import { type Failure, messageOf, type RoundProgress, type StepOutcome } from '#common';
+import { messageOf, type RoundProgress, type StepOutcome } from '#common';
 import { needsRepair, type Protection, type Task } from './backup-records.ts';
 import { type CloudParts, openRepository } from './cloud-parts.ts';
 import { ensureKeyFiles } from './repository/key-file.ts';
@@ -118,7 +118,7 @@ const termsOf = (protection: Protection | undefined): string =>
   JSON.stringify([protection?.access, protection?.plan, protection?.writer]);
 
 async function* runTask(parts: CloudParts, task: Task, run: TaskRun): Steps {
-  const { repository, signal } = run;
+  const { repository } = run;
   const { context } = parts.objects.internals;
   await checkWriter(repository, run.writer);
   if (task === 'backup') {
@@ -126,17 +126,12 @@ async function* runTask(parts: CloudParts, task: Task, run: TaskRun): Steps {
     const isGone = run.newest && !(await repository.store.has(manifestPath(run.newest.id)));
     // The backup stays due, and starts again in the new epoch.
     if (isGone && !needsRepair(run)) return (present) => withLoss(present, context);
-    let metDamage = false;
-    const onDamage = (err?: Failure) => {
-      metDamage = true;
-      context.log.warn({ err }, 'a damaged part of a backup is sent again');
-    };
-    const newest = yield* writeBackup(parts, { ...run, onDamage });
-    return (present) => withBackup(present, { before: run, newest, metDamage }, context);
+    const newest = yield* writeBackup(parts, run);
+    return (present) => withBackup(present, run, newest);
   }
   if (task === 'verify') {
     const id = run.newest?.id ?? '';
-    const proof = yield* verifyBackup(parts, { repository, signal, id, isFull: false });
+    const proof = yield* verifyBackup(parts, { ...run, id, isFull: false });
     return (present) => withProof(present, proof, context);
   }
   return yield* pruneAll(parts, run);
@@ -147,7 +142,7 @@ async function* pruneAll(parts: CloudParts, run: TaskRun): Steps {
   const { clock, log, random } = parts.objects.internals.context;
   let damage: Proof | undefined;
   async function* isSound(id: string) {
-    const proof = yield* verifyBackup(parts, { repository, signal, id, isFull: false });
+    const proof = yield* verifyBackup(parts, { ...run, id, isFull: false });
     // Marking and verifying can take hours, in which the writer or the epoch may change.
     await checkWriter(repository, run.writer);
     if (proof.damage.count === 0)

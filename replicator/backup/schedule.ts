@@ -34,20 +34,25 @@ export function withLoss(present: Protection, { clock, random }: Context): Prote
   return { ...present, epoch: newEpoch(random), lossUs };
 }
 
+/** The first backup of an epoch reads all that it shares, so only older ones are in doubt. */
+export function withOlderLoss(present: Protection, startedUs: number): Protection {
+  const { lossUs = 0, epoch, newest } = present;
+  return {
+    ...present,
+    epoch: { id: epoch.id },
+    lossUs: Math.max(lossUs, startedUs - 1, newest?.startedUs ?? 0),
+  };
+}
+
 export function withBackup(
   { prunedUs: _, ...present }: Protection,
-  { before, newest, metDamage }: { before: Protection; newest: BackupSummary; metDamage: boolean },
-  context: Context,
+  before: Protection,
+  newest: BackupSummary,
 ): Protection {
-  const next = { ...present, newest };
   const { lossUs = 0, epoch } = present;
   // Damage that was found meanwhile may be dated before the backup's start.
-  if (newest.epoch !== epoch.id && lossUs !== (before.lossUs ?? 0))
-    return { ...next, lossUs: Math.max(lossUs, newest.startedUs) };
-  if (!metDamage) return next;
-  if (before.newest?.epoch === newest.epoch) return withLoss(next, context);
-  // The first backup of an epoch has read all that it shares, so only older ones are in doubt.
-  return { ...next, epoch: { id: epoch.id }, lossUs: Math.max(lossUs, newest.startedUs - 1) };
+  const isInDoubt = newest.epoch !== epoch.id && lossUs !== (before.lossUs ?? 0);
+  return { ...present, newest, ...(isInDoubt && { lossUs: Math.max(lossUs, newest.startedUs) }) };
 }
 
 export function withProof(present: Protection, proof: Proof, context: Context): Protection {

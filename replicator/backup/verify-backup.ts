@@ -5,6 +5,7 @@
 import { type Failure, inParallel, isFailure } from '#common';
 import { type NameVersions, readContainer } from '#objects/for-replicator';
 import type { CloudParts } from './cloud-parts.ts';
+import { damageRecorder } from './damage-recorder.ts';
 import { chunksOf, filesOf, readChunk } from './repository/bodies.ts';
 import { FileSet, listDataFiles } from './repository/data-files.ts';
 import { describeVersion, type Keyed, parseObjectKey } from './repository/entries.ts';
@@ -12,10 +13,12 @@ import type { ByteRange } from './repository/file-store.ts';
 import { IndexReader, orNone } from './repository/index-reader.ts';
 import { readManifest } from './repository/manifests.ts';
 import { damaged, pathOf, type Repository, unlessDamaged } from './repository/repository.ts';
-import { addFinding, noFindings, type Proof } from './schemas.ts';
+import { withLoss } from './schedule.ts';
+import { type Access, addFinding, noFindings, type Proof } from './schemas.ts';
 import { contentOf, withVersion } from './stored-versions.ts';
 
 interface VerifyRequest {
+  readonly access: Access;
   readonly repository: Repository;
   readonly signal: AbortSignal;
   readonly id: string;
@@ -34,28 +37,34 @@ export async function* verifyBackup(
   request: VerifyRequest,
 ): AsyncGenerator<Proof, Proof> {
   const { id, isFull, signal } = request;
-  const atUs = parts.objects.internals.context.clock.latestUs();
+  const { context } = parts.objects.internals;
+  const damage = damageRecorder(parts.records, request.access, (one) => withLoss(one, context));
+  const atUs = context.clock.latestUs();
   const counts = { objects: 0, compared: 0, volumes: 0, readBytes: 0 };
   const proof: Proof = { id, atUs, isFull, ...counts, damage: noFindings() };
   try {
-    return yield* readBackup(parts, request, proof);
+    return yield* readBackup(parts, { ...request, onDamage: damage.note }, proof);
   } catch (error) {
-    // The next attempt takes another sample, and would forget the damage.
+    // The next attempt takes another sample, and may not name the damage.
     if (proof.damage.count === 0 || !isFailure(error) || signal.aborted) throw error;
     addFinding(proof.damage, `possibly the rest, which was not read: ${error.message}`);
     return { ...proof, isFull: false };
+  } finally {
+    await damage.flush();
   }
 }
 
 async function* readBackup(
   parts: CloudParts,
-  request: VerifyRequest,
+  request: VerifyRequest & { readonly onDamage: () => void },
   proof: Proof,
 ): AsyncGenerator<Proof, Proof> {
   const { repository, id, isFull, signal } = request;
   const reading = { ...parts, ...request };
-  const note = (what: string) => (damage: Failure) =>
+  const note = (what: string) => (damage: Failure) => {
     addFinding(proof.damage, `${what}: ${damage.message}`);
+    request.onDamage();
+  };
   const manifest = await unlessDamaged(readManifest(repository, id), note('the manifest'));
   if (manifest === undefined) return proof;
   const { control, branches, summary } = manifest;

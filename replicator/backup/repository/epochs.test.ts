@@ -323,3 +323,39 @@ test('a verification that fails after it has found damage records that damage', 
   await site.call('backup-verify', {});
   expect((await site.work()).protection?.needsRepair).toBe(true);
 });
+
+test.each([
+  ['backup', 'fails'],
+  ['backup', 'is killed'],
+  ['verification', 'is killed'],
+])('damage counts if the %s that found it %s', async (task, how) => {
+  const site = await protectedSite();
+  await site.work();
+  const [[first], { volumes }] = [await idsOf(site), site.parts];
+  const sound = {
+    backUp: async () => ({ name: 'v', sizeBytes: 1, record: '' }),
+    verify: async () => 1,
+  };
+  volumes.findNext = async (_, after) => (after === '' ? { id: 'v', name: 'v' } : undefined);
+  Object.assign(volumes, sound);
+  await site.backUp();
+  const found = Promise.withResolvers<void>();
+  if (task === 'backup')
+    volumes.backUp = async (_, { onDamage }) => {
+      onDamage?.();
+      found.resolve();
+      if (how === 'fails') throw new Failure('unreachable', 'backup-target-away', 'Down');
+      return await new Promise<never>(() => undefined);
+    };
+  else volumes.verify = () => Promise.reject(new Failure('corrupt', 'backup-damaged', 'Bad'));
+  await site.call('backup-run', {});
+  do await Promise.race([site.job.step(site.signal), found.promise]);
+  while (task === 'verification' && site.job.activity?.task !== 'verify');
+  await site.clock.advance(keepMs - 1);
+  site.job.interrupt();
+  Object.assign(volumes, sound);
+  const { notes } = await site.backUp();
+  await site.clock.advance(2);
+  await site.backUp();
+  expect([notes, (await idsOf(site))[0]]).toEqual([[expect.stringContaining('damaged')], first]);
+});

@@ -11,12 +11,14 @@ import { Compile } from 'typebox/compile';
 import { assert, compareUtf8, Failure, randomHex } from '#common';
 import type { Protection } from '../backup-records.ts';
 import type { CloudParts } from '../cloud-parts.ts';
+import { damageRecorder } from '../damage-recorder.ts';
 import type { Keyed } from '../repository/entries.ts';
 import { writeIndexFile } from '../repository/index-files.ts';
 import { IndexNode, IndexReader } from '../repository/index-reader.ts';
 import { listBackupIds, Manifest, manifestPath, readManifest } from '../repository/manifests.ts';
 import { generationAfter, type Repository, unlessDamaged } from '../repository/repository.ts';
 import { checkWriter } from '../repository/writer.ts';
+import { withLoss, withOlderLoss } from '../schedule.ts';
 import { addFinding, type BackupSummary, noFindings } from '../schemas.ts';
 import { type Batch, batchBytesMax, batchesOf } from './batches.ts';
 import { BodyWriter } from './body-writer.ts';
@@ -27,7 +29,6 @@ import { writeLeaf } from './write-leaf.ts';
 export interface BackupRun extends Protection {
   readonly repository: Repository;
   readonly signal: AbortSignal;
-  readonly onDamage: Writing['onDamage'];
 }
 
 const Draft = Type.Object({
@@ -50,7 +51,7 @@ export async function* writeBackup(
   parts: CloudParts,
   run: BackupRun,
 ): AsyncGenerator<BackupSummary, BackupSummary> {
-  const { repository, plan, epoch, writer, onDamage } = run;
+  const { repository, plan, epoch, writer } = run;
   const { clock } = parts.objects.internals.context;
   const newest = (await listBackupIds(repository)).at(-1);
   // The generation of a vanished backup is not used again.
@@ -63,11 +64,9 @@ export async function* writeBackup(
       : await startDraft(parts, run, { premises, generation, parent: newest ?? '' });
   const { manifest, position } = draft;
   const { summary } = manifest;
-  const parent = newest
-    ? await unlessDamaged(readManifest(repository, newest), onDamage)
-    : undefined;
-  const isTrusted = parent?.summary.epoch === epoch.id;
-  const writing = { ...parts, ...run, generation, isTrusted, failures: summary.failures };
+  const { failures } = summary;
+  const { parent, isTrusted, onDamage, flush } = await openParent(parts, run, manifest);
+  const writing = { ...parts, ...run, generation, isTrusted, onDamage, failures };
   const items = cloudItems(parts, position, new Set(plan.excluded.map(({ id }) => id)));
   const batches = batchesOf(items, {
     index: new IndexReader(repository, parent?.branches ?? [], { needsBoth: true }),
@@ -78,7 +77,7 @@ export async function* writeBackup(
   const sentBefore = summary.sentBytes;
   let [savedMs, savedBytes] = [clock.monotonicMs(), 0];
   for await (const batch of batches) {
-    await addLeaf(writing, draft, batch);
+    await addLeaf(writing, draft, batch).finally(flush);
     if (draft.leaves.length >= branchLeavesMax) await closeBranch(writing, draft);
     summary.sentBytes = sentBefore + repository.sentBytes;
     const unsavedBytes = repository.sentBytes - savedBytes;
@@ -98,6 +97,24 @@ export async function* writeBackup(
   summary.sentBytes = sentBefore + repository.sentBytes;
   await repository.writeJson(manifestPath(summary.id), { ...manifest, plan });
   return summary;
+}
+
+async function openParent(parts: CloudParts, run: BackupRun, { parent: id, summary }: Manifest) {
+  const { context } = parts.objects.internals;
+  let isTrusted = false;
+  const { note, flush } = damageRecorder(parts.records, run.access, (present) =>
+    isTrusted || present.newest?.epoch === present.epoch.id
+      ? withLoss(present, context)
+      : withOlderLoss(present, summary.startedUs),
+  );
+  const onDamage = (err?: Failure) => {
+    context.log.warn({ err }, 'a damaged part of a backup is sent again');
+    note();
+  };
+  const parent = id ? await unlessDamaged(readManifest(run.repository, id), onDamage) : undefined;
+  await flush();
+  isTrusted = parent?.summary.epoch === run.epoch.id;
+  return { parent, isTrusted, onDamage, flush };
 }
 
 async function startDraft(
