@@ -5,7 +5,7 @@ import { type CloudParts, openRepository } from './cloud-parts.ts';
 import { ensureKeyFiles } from './repository/key-file.ts';
 import { manifestPath } from './repository/manifests.ts';
 import { prune } from './repository/prune.ts';
-import type { Repository } from './repository/repository.ts';
+import { type Repository, unlessDamaged } from './repository/repository.ts';
 import { checkWriter } from './repository/writer.ts';
 import { listRestoringBuckets } from './restoring/source-name.ts';
 import { dueTask, withBackup, withLoss, withOutcome, withProof } from './schedule.ts';
@@ -123,7 +123,8 @@ async function* runTask(parts: CloudParts, task: Task, run: TaskRun): Steps {
   await checkWriter(repository, run.writer);
   if (task === 'backup') {
     await ensureKeyFiles(repository.store, run.access);
-    const isGone = run.newest && !(await repository.store.has(manifestPath(run.newest.id)));
+    const isGone =
+      run.newest && !(await unlessDamaged(repository.store.has(manifestPath(run.newest.id))));
     // The backup stays due, and starts again in the new epoch.
     if (isGone && !needsRepair(run)) return (present) => withLoss(present, context);
     const newest = yield* writeBackup(parts, run);

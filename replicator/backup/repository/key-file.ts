@@ -8,6 +8,7 @@ import { decrypt, encrypt } from '#common/crypto/encrypted-stream';
 import { type Access, repositorySecrets } from '../schemas.ts';
 import { type BackupTarget, type FileStore, keyNames, placeOf } from './file-store.ts';
 import { newerBackup, unlessDamaged } from './repository.ts';
+import { unreadableAsDamaged } from './unreadable-files.ts';
 
 const KeyFile = Type.Object({ version: Type.Literal(1), ...repositorySecrets });
 
@@ -17,7 +18,8 @@ interface Place {
 }
 
 export async function hasRepository(store: FileStore): Promise<boolean> {
-  for (const name of keyNames) if (await store.has(name)) return true;
+  const { has } = unreadableAsDamaged(store);
+  for (const name of keyNames) if ((await unlessDamaged(has(name))) !== false) return true;
   return false;
 }
 

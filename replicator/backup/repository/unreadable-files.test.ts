@@ -6,14 +6,15 @@ import { restoreBuckets, restoreVolumes } from '../restoring/restore-cloud.ts';
 import { memoryFiles, testAccess } from '../testing/memory-files.ts';
 import { dataOf, idsOf, openSite, protectedSite, type Site } from '../testing/site.ts';
 import type { FileStore } from './file-store.ts';
-import { createRepository, unlock } from './key-file.ts';
+import { createRepository, hasRepository, unlock } from './key-file.ts';
 import { manifestPath } from './manifests.ts';
 
 /** The files fail until they are written again, or removed from the result. */
 function refuse(store: FileStore, ...names: string[]) {
-  const [{ get, put }, refused] = [store, new Set(names)];
+  const [{ get, has, put }, refused] = [store, new Set(names)];
   const failure = new Failure('unreachable', 'backup-target-refused', 'HTTP 503');
   store.get = (name, range) => (refused.has(name) ? Promise.reject(failure) : get(name, range));
+  store.has = (name) => (refused.has(name) ? Promise.reject(failure) : has(name));
   store.put = (name, chunks) => put(name, chunks).then(() => void refused.delete(name));
   return refused;
 }
@@ -66,9 +67,10 @@ test('the copy of the key opens the backups', async () => {
   const options = { passphrase: 'a long passphrase', cloudId: '', random: seededRandom(1) };
   const access = await createRepository(place, options);
   const refused = refuse(place.store, 'key');
+  expect(await hasRepository(place.store)).toBe(true);
   expect(await unlock(place, [options.passphrase])).toEqual(access);
   refused.add('key.copy');
-  await expect(unlock(place, [options.passphrase])).rejects.toThrow('503');
+  await expect(unlock(place, [options.passphrase])).rejects.toThrow('HTTP 503');
 });
 
 test('a restore waits for one copy of the index, and needs no more', async () => {
@@ -77,7 +79,7 @@ test('a restore waits for one copy of the index, and needs no more', async () =>
   const refused = refuse(heir.store, ...copies, ...copies.map((name) => name.slice(0, -2)));
   for (const part of [restoreBuckets, restoreVolumes]) {
     for (const name of copies) refused.add(name);
-    await expect(part(heir.parts, order, heir.signal)).rejects.toThrow('503');
+    await expect(part(heir.parts, order, heir.signal)).rejects.toThrow('HTTP 503');
     for (const name of copies) refused.delete(name);
     await part(heir.parts, order, heir.signal);
   }

@@ -16,17 +16,15 @@ export const isUnreadable = (error: unknown): boolean =>
 export function unreadableAsDamaged(store: FileStore): FileStore {
   // The retries for one file take minutes, and a pack holds many objects.
   const unreadable = new LRUCache<string, Failure>({ max: rememberedMax });
-  const get: FileStore['get'] = async (name, range) => {
-    const known = unreadable.get(name);
-    if (known !== undefined) throw known;
+  const ask = async <T>(name: string, request: () => Promise<T>): Promise<T> => {
     try {
-      return await store.get(name, range);
+      return await request();
     } catch (error) {
       if (!isFailure(error, 'unreachable')) throw error;
       const [key, copy] = keyNames;
       await store.get(name === key ? copy : key).catch(() => Promise.reject(error));
     }
-    return await store.get(name, range).catch((cause: unknown) => {
+    return await request().catch((cause: unknown) => {
       if (!isFailure(cause, 'unreachable')) throw cause;
       const message = `The backup's file ${name} cannot be read, although the target serves other files. ${cause.message}. If it lasts, use a backup of another time`;
       const damage = new Failure('corrupt', 'backup-damaged', message, { cause });
@@ -34,9 +32,14 @@ export function unreadableAsDamaged(store: FileStore): FileStore {
       throw damage;
     });
   };
+  const get: FileStore['get'] = async (name, range) => {
+    const known = unreadable.get(name);
+    if (known !== undefined) throw known;
+    return await ask(name, () => store.get(name, range));
+  };
   const put: FileStore['put'] = async (name, chunks) => {
     await store.put(name, chunks);
     unreadable.delete(name);
   };
-  return { ...below(store, ''), get, put };
+  return { ...below(store, ''), get, put, has: (name) => ask(name, () => store.has(name)) };
 }

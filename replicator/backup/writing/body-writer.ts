@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import { Gate, inParallel } from '#common';
 import { type Body, chunkBytes, chunkFile, chunksOf } from '../repository/bodies.ts';
 import type { ByteRange } from '../repository/file-store.ts';
-import { pathOf, type Repository } from '../repository/repository.ts';
+import { pathOf, type Repository, unlessDamaged } from '../repository/repository.ts';
 
 interface Bytes {
   /** Chunks that the target has under the same identity are not sent again. */
@@ -36,7 +36,8 @@ export class BodyWriter {
     await inParallel(chunksOf(size), inFlightMax, (range) =>
       this.slots.within(async () => {
         const path = pathOf(chunkFile(file, range.offset));
-        if (size > chunkBytes && (await this.atTarget(repository.store.has(path)))) return;
+        if (size > chunkBytes && (await this.atTarget(unlessDamaged(repository.store.has(path)))))
+          return;
         await this.atTarget(repository.write(path, await read(range)));
       }),
     );
