@@ -1,6 +1,7 @@
 /** A target answers 503 for one file, and serves the others. */
 import { expect, test } from 'vitest';
 import { Failure, messageOf, seededRandom } from '#common';
+import { withCode } from '#common/testing/failures';
 import type { CloudVolumes } from '../cloud-volumes.ts';
 import { restoreBuckets, restoreVolumes } from '../restoring/restore-cloud.ts';
 import { memoryFiles, testAccess } from '../testing/memory-files.ts';
@@ -70,7 +71,9 @@ test('the copy of the key opens the backups', async () => {
   expect(await hasRepository(place.store)).toBe(true);
   expect(await unlock(place, [options.passphrase])).toEqual(access);
   refused.add('key.copy');
-  await expect(unlock(place, [options.passphrase])).rejects.toThrow('HTTP 503');
+  await expect(unlock(place, [options.passphrase])).rejects.toThrow(
+    withCode('backup-target-refused'),
+  );
 });
 
 test('a restore waits for one copy of the index, and needs no more', async () => {
@@ -79,7 +82,7 @@ test('a restore waits for one copy of the index, and needs no more', async () =>
   const refused = refuse(heir.store, ...copies, ...copies.map((name) => name.slice(0, -2)));
   for (const part of [restoreBuckets, restoreVolumes]) {
     for (const name of copies) refused.add(name);
-    await expect(part(heir.parts, order, heir.signal)).rejects.toThrow('HTTP 503');
+    await expect(part(heir.parts, order, heir.signal)).rejects.toThrow(withCode('backup-damaged'));
     for (const name of copies) refused.delete(name);
     await part(heir.parts, order, heir.signal);
   }
