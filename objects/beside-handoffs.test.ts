@@ -69,6 +69,14 @@ const readers: Record<string, (service: ObjectService, ref: ObjectRef) => Promis
     await internals.context.tables.put(row, encodeUpload({ upload, state: 'completing' }));
     await uploads.abort({ ...ref, uploadId: upload.uploadId }).catch(unlessConflict);
   },
+  'replication from another bucket': async (service, ref) => {
+    const system = withVersioning({}, 'enabled');
+    const { container } = await service.containers.create({ account: 'a', name: 'from', system });
+    const { info } = await service.objects.put({ ...ref, container, body: Buffer.alloc(1) });
+    const source = { ...ref, container, versionId: info.versionId ?? '' };
+    const target = await service.containers.update(ref.container, () => ({ system }));
+    await service.versions.copy({ source, target, system: () => ({}) }).catch(unlessConflict);
+  },
   conversion: async (service, { container }) => {
     await service.conversions.start(container, { k: 2, m: 1 });
     const work = service.conversions.work;

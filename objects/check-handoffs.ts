@@ -9,6 +9,8 @@ import type { ObjectRef } from './object-service.ts';
 import type { ObjectRow } from './rows/object-row.ts';
 import { rewriteRow } from './rows/rewrite-row.ts';
 import { objectRef } from './rows/tables.ts';
+import { NameVersions } from './versions/name-versions.ts';
+import { versioningOf } from './versions/versioning.ts';
 import type { ContainerName } from './work-index.ts';
 
 /** False if no write that replaces this row can have been handed off. */
@@ -24,6 +26,16 @@ export async function mayBeHandedOff(
 /** Precedes a change that no client has asked for. Fails unless the primaries are up to date. */
 export async function checkHandoffs({ tables }: ObjectContext, ref: ObjectRef): Promise<void> {
   await tables.get(objectRef(ref.container, ref.name), { checksHandoffs: true });
+}
+
+/** Checks unless no write of the name can have been handed off. It may have no row yet. */
+export async function checkHandoffsIfNeeded(context: ObjectContext, ref: ObjectRef): Promise<void> {
+  if (ref.container.strictOnly === true) return;
+  if (versioningOf(ref.container) !== 'off') {
+    const top = await (await NameVersions.read(context, ref, false)).top();
+    if (top !== undefined && top.version.legacy !== true) return;
+  }
+  await checkHandoffs(context, ref);
 }
 
 /** Rewrites an object's row, so that no failed completion of an upload can still take effect. */

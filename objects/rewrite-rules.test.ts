@@ -4,7 +4,7 @@ import { withCode } from '#common/testing/failures';
 import { ruleNoLongerApplies } from './conditions.ts';
 import { findRow, moveObject, replaceBlobs } from './move-object.ts';
 import type { ObjectRow } from './rows/object-row.ts';
-import { failWithoutQuorum, hookedService } from './testing/hooked-service.ts';
+import { hookedService } from './testing/hooked-service.ts';
 import { updateObject } from './update-object.ts';
 
 async function start(system = {}) {
@@ -20,14 +20,7 @@ async function start(system = {}) {
   );
   const replace = (more: Partial<ObjectRow> = {}) =>
     replaceBlobs(context, { ref, row: { ...row, ...more }, code: undefined }, update);
-  /** Handoff devices have a newer write whenever `isBehind` holds. */
-  const handOff = (isBehind: () => boolean) => {
-    const get = context.tables.get.bind(context.tables);
-    vi.spyOn(context.tables, 'get').mockImplementation((at, options) =>
-      options?.checksHandoffs && isBehind() ? failWithoutQuorum() : get(at, options),
-    );
-  };
-  return { ...world, ref, row, update, replace, handOff };
+  return { ...world, ref, row, update, replace };
 }
 
 test('a noncurrent version is rewritten without asking handoff devices', async () => {

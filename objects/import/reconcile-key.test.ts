@@ -15,7 +15,10 @@ import { type History, historyOf } from './source-keys.ts';
 const name = 'k';
 const verifies = { verifies: true };
 
-async function start(versioning: 'off' | 'enabled', { id = 'i', here = versioning } = {}) {
+async function start(
+  versioning: 'off' | 'enabled',
+  { id = 'i', here = versioning, bySwift = false } = {},
+) {
   const world = hookedService();
   const { context, service } = world;
   const source = new MemorySource(versioning);
@@ -32,7 +35,8 @@ async function start(versioning: 'off' | 'enabled', { id = 'i', here = versionin
     [importingField]: id,
     [importField]: JSON.stringify({ ...config, hasVersions: versioning === 'enabled' }),
   };
-  const { container } = await service.containers.create({ account: 'a', name: 'c', system });
+  const mode = bySwift ? 'available' : 'strict';
+  const { container } = await service.containers.create({ account: 'a', name: 'c', system, mode });
   const scheduleExpiry = vi.fn(async () => undefined);
   const host = { open: () => source, defaultEncryption: () => undefined, scheduleExpiry };
   const active = new ActiveImport({ context, host }, container);
@@ -208,3 +212,18 @@ test("a change of tags reports an outage, and spares a client's write", async ()
   await pass(verifies);
   expect((await newest()).info.system).toEqual(system);
 });
+
+test.each(['off', 'enabled'] as const)(
+  'a copy waits for a handed-off write from before the import: versioning %s',
+  async (versioning) => {
+    const { source, handOff, pass, ids } = await start(versioning, { bySwift: true });
+    const { versionId } = source.put(name, 'old');
+    let isBehind = true;
+    handOff(() => isBehind);
+    await expect(pass()).rejects.toThrow(withCode('no-quorum'));
+    expect(await ids()).toEqual([]);
+    isBehind = false;
+    await pass();
+    expect(await ids()).toEqual([versionId]);
+  },
+);

@@ -6,6 +6,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { isFailure } from '#common';
+import { checkHandoffsIfNeeded } from '../check-handoffs.ts';
 import { ruleNoLongerApplies } from '../conditions.ts';
 import { checkName } from '../live-rows.ts';
 import type { ObjectInfo } from '../object-service.ts';
@@ -184,6 +185,9 @@ async function reconcileVersion(
   const before = old && originOf(old.info);
   const isListedAlike = before?.listed === listedDigest(version);
   if (isListedAlike && (version.isDeleteMarker || !options.verifies)) return false;
+  // A write from before the import may have been handed off.
+  if (old === undefined)
+    await checkHandoffsIfNeeded(active.context, { container: active.container, name });
   if (version.isDeleteMarker) {
     const marker = entryWithoutBody(name, rowVersionOf(pair), version.markerFields);
     const info = withOrigin(

@@ -1,7 +1,7 @@
 /** Version operations for S3 replication: list, record a status, and copy under the same ID. */
 
 import { borrowedField } from '../blobs/blob-shares.ts';
-import { checkHandoffs, mayBeHandedOff } from '../check-handoffs.ts';
+import { checkHandoffsIfNeeded } from '../check-handoffs.ts';
 import type { Container } from '../containers/container-service.ts';
 import { withCurrentContainer } from '../containers/current-container.ts';
 import type { ObjectContext } from '../context.ts';
@@ -50,12 +50,9 @@ export class VersionCopies {
     return found && { info: found.info, isDeleteMarker: found.version.kind === 'marker' };
   }
 
-  /** Fails while handoff devices may have a newer write from before versioning. */
-  async checkHandoffs(ref: ObjectRef): Promise<void> {
-    const { context } = this;
-    if (ref.container.strictOnly === true) return;
-    const { head } = await readVersions(context, ref, false);
-    if (head && (await mayBeHandedOff(context, ref, head))) await checkHandoffs(context, ref);
+  /** Fails while handoff devices may have a newer write that was made without versioning. */
+  checkHandoffs(ref: ObjectRef): Promise<void> {
+    return checkHandoffsIfNeeded(this.context, ref);
   }
 
   /** Adds system fields to a version or a delete marker, if it still exists. */
@@ -75,6 +72,7 @@ export class VersionCopies {
     const original = await (await readVersions(context, source, true)).find(source.versionId);
     if (original === undefined) throw versionMissing(source);
     const ref = { container: target, name: source.name };
+    await this.checkHandoffs(ref);
     const copied = await (await readVersions(context, ref, false)).at(original.version.order);
     const systemOf = (present?: ObjectInfo): Fields => {
       const { [borrowedField]: _, ...own } = system(present);

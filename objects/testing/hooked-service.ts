@@ -1,5 +1,5 @@
 /** An object service over a memory cluster, in which a test can act before an update of a row. */
-import { onTestFinished } from 'vitest';
+import { onTestFinished, vi } from 'vitest';
 import { defaultsOf, Failure, seededRandom, silentLogger, VirtualClock } from '#common';
 import type { Tables } from '#quorum';
 import { createObjectService } from '../create-service.ts';
@@ -37,6 +37,14 @@ export function hookedService({ soleCoordinator = false } = {}) {
     context: service.internals.context,
     /** Runs `hook` once, before the next update in this table. */
     before: (table: string, hook: () => unknown) => void hooks.set(table, hook),
+    /** Handoff devices have a newer write whenever `isBehind` holds. */
+    handOff: (isBehind: () => boolean) => {
+      const { tables } = service.internals.context;
+      const get = tables.get.bind(tables);
+      vi.spyOn(tables, 'get').mockImplementation((at, options) =>
+        options?.checksHandoffs && isBehind() ? failWithoutQuorum() : get(at, options),
+      );
+    },
     /** The number of blobs after the deletion queue has drained. */
     blobsLeft: () => clock.advance(120_000).then(() => cluster.stored.size),
   };

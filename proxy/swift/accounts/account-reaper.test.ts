@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
 import { createObjectService, objectSettings, withVersioning } from '#objects';
+import { hookedService } from '../../../objects/testing/hooked-service.ts';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
 import { deletedField, queueAccountForReaping, reaperWork } from './account-reaper.ts';
 
@@ -26,4 +27,20 @@ test('a deleted account keeps its locked versions, and shows them again', async 
   expect(entries.map(({ name }) => name)).toEqual(['held']);
   expect((await objects.accounts.get('a')).system[deletedField]).toBeUndefined();
   await objects.close();
+});
+
+test.each([
+  [true, 1],
+  [false, 0],
+])('an object stays while a handoff may have a later write: %s', async (isBehind, left) => {
+  const { service: objects, clock, handOff, blobsLeft } = hookedService();
+  const entry = { account: 'a', name: 'c', mode: 'available' } as const;
+  const { container } = await objects.containers.create(entry);
+  await objects.objects.put({ container, name: 'k', body: Buffer.alloc(2) });
+  const system = { [deletedField]: String(clock.latestUs()) };
+  await queueAccountForReaping({ objects }, await objects.accounts.update('a', () => ({ system })));
+  handOff(() => isBehind);
+  const reaper = reaperWork({ objects, clock, log: silentLogger });
+  await Promise.all([reaper.step(new AbortController().signal), clock.advance(60_000)]);
+  expect(await blobsLeft()).toBe(left);
 });

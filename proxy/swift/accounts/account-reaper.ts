@@ -145,7 +145,7 @@ type Entry = ObjectSummary | VersionSummary;
 
 /** False if a version stays, because it is locked or was written after the deletion. */
 async function deleteAll(
-  { objects: { objects }, clock }: Reaping,
+  { objects: { objects, versions }, clock }: Reaping,
   { container, isOver }: Turn,
   { entries, mark }: { readonly entries: readonly Entry[]; readonly mark: string },
 ): Promise<boolean> {
@@ -158,7 +158,9 @@ async function deleteAll(
     const conditions = { ifUnmodifiedSinceUs: isMarker ? entry.modifiedUs : deletedUs };
     const version = 'position' in entry ? { versionId: entry.versionId } : {};
     try {
-      await objects.delete({ container, name: entry.name }, { conditions, ...version });
+      const ref = { container, name: entry.name };
+      await versions.checkHandoffs(ref);
+      await objects.delete(ref, { conditions, ...version });
     } catch (error) {
       if (isFailure(error) && keepingCodes.includes(error.code)) isEmpty = false;
       else if (!isFailure(error, 'missing')) throw error;
