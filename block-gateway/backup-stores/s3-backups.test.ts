@@ -100,5 +100,7 @@ it.each([
 ])('names the remedy for a full target: %i %s', (status, code) => {
   const request = { method: 'PUT', path: '/a' } as const;
   const body = Buffer.from(`<Error><Code>${code}</Code></Error>`);
-  expect(() => expectStatus({ request, status, headers: {}, body }, [200])).toThrow('Enlarge');
+  expect(() => expectStatus({ request, status, headers: {}, body }, [200])).toThrow(
+    withCode('backup-target-refused', 'Enlarge'),
+  );
 });

@@ -343,5 +343,5 @@ test('an undo is refused if a device is given up while it is being judged', asyn
   const undoing = calls['ring-undo']({}, () => {});
   const devices = ring.devices.map((one) => (one?.id === 7 ? { ...one, meta: removedMark } : one));
   map.ring = new Ring({ ...ring, devices });
-  await expect(undoing).rejects.toThrow('cannot be undone');
+  await expect(undoing).rejects.toThrow(withCode('ring-change-running', 'cannot be undone'));
 });

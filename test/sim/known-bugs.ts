@@ -320,13 +320,13 @@ export const bugs: readonly Bug[] = [
     name: 'a number of the read cache is given twice',
     only: 'volumes',
     file: 'block-gateway/engine/segments/segments.ts',
-    from: '    const id = this.next++;',
-    to: '    const id = this.free.pop() ?? this.next++;',
+    from: '    const id = this.counter.next++;',
+    to: '    const id = this.free.pop() ?? this.counter.next++;',
     also: [
       {
         file: 'block-gateway/engine/segments/segments.ts',
-        from: '  private next = 0;',
-        to: '  private next = 0;\n  private readonly free: number[] = [];',
+        from: '  private counter = { next: 0 };',
+        to: '  private counter = { next: 0 };\n  private readonly free: number[] = [];',
       },
       {
         file: 'block-gateway/engine/segments/segments.ts',
