@@ -1,4 +1,5 @@
 /** A failed or repeated operation never deletes the only copy of an image's data. */
+import { hash } from 'node:crypto';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, expect, it } from 'vitest';
@@ -69,5 +70,32 @@ it.each([
     if (cancelAsked === 0)
       expect((await second.call(owner, 'GET', `${path}/file`)).bytes).toEqual(data);
     await second.close();
+  },
+);
+
+it.each([false, true])(
+  'a staged image has its hash after a read-back (failed: %s)',
+  async (fails) => {
+    let isDown = false;
+    const world = await startImageTestService(remains, {
+      hook: async (what) => {
+        if (what === 'open' && isDown) throw new Failure('unreachable', 'no-quorum', 'No quorum');
+      },
+    });
+    const stage = async () => {
+      const path = `/v2/images/${await newImage(world, owner)}`;
+      await world.call(owner, 'PUT', `${path}/stage`, { raw: data });
+      return path;
+    };
+    const path = await stage();
+    isDown = fails;
+    await stage();
+    isDown = false;
+    const body = { method: { name: 'glance-direct' } };
+    await world.call(owner, 'POST', `${path}/import`, { body });
+    await world.settled();
+    const { json } = await world.call(owner, 'GET', path);
+    await world.close();
+    expect(json).toMatchObject({ status: 'active', os_hash_value: hash('sha512', data) });
   },
 );

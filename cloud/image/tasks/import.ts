@@ -119,21 +119,21 @@ async function fromStaged(
   const stagedId = image.staged_id;
   if (stagedId === null)
     throw conflict('The image has no staged data to import. Stage the data first.');
-  // Staged data was inspected as a disk.
-  const isContainer = image.container_format === 'docker';
-  if (isContainer || shouldDecompress(core, image)) {
+  const content = await core.db
+    .selectFrom('image_content')
+    .select(['format', 'virtual_size', 'sha512'])
+    .where('id', '=', stagedId)
+    .executeTakeFirstOrThrow();
+  // Staged data was inspected as a disk, and loses its hash if a read-back fails or is too slow.
+  const needsIngest = image.container_format === 'docker' || content.sha512 === null;
+  if (needsIngest || shouldDecompress(core, image)) {
     const stored = await openContent(core, stagedId);
-    if (isContainer || (await isCompressed(stored))) {
+    if (needsIngest || (await isCompressed(stored))) {
       const body = stored.read(0, stored.sizeBytes);
       await receive(core, image, { body, lengthBytes: undefined }, progress);
       return;
     }
   }
-  const content = await core.db
-    .selectFrom('image_content')
-    .select(['format', 'virtual_size'])
-    .where('id', '=', stagedId)
-    .executeTakeFirstOrThrow();
   checkDeclared(core, declaredFormatsOf(image), {
     // The inspector wrote this column, so the cast is safe.
     format: (content.format ?? 'raw') as ContentFormat,
