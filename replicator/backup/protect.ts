@@ -47,7 +47,13 @@ async function claim(parts: CloudParts, access: Access, request: Request): Promi
   const running = present?.access.id === access.id ? present : undefined;
   const known = running ?? (former?.id === access.id ? former : undefined);
   // The default retention must not prune what an earlier plan was keeping.
-  const last = (await listBackups(repository)).findLast(({ manifest }) => manifest)?.manifest;
+  const backups = await listBackups(repository);
+  const last = backups.findLast(({ manifest }) => manifest)?.manifest;
+  const newest = backups.at(-1);
+  if (newest && !newest.manifest && known === undefined && request.keepMs === undefined) {
+    const message = `The newest backup, ${newest.id}, cannot be read, so its retention is unknown. Try again, or give the retention with --keep`;
+    throw new Failure('corrupt', 'backup-damaged', message);
+  }
   const plan = known?.plan ?? last?.plan ?? present?.plan ?? defaultPlan;
   const writer = await claimRepository(repository, known?.writer);
   const found = {

@@ -61,11 +61,19 @@ export async function getManifest(
   { id, atMs }: BackupChoice,
 ): Promise<Manifest> {
   const ids = await listBackupIds(repository);
+  let undated: string | undefined;
   for (const one of ids.filter((listed) => listed === (id ?? listed)).reverse()) {
     const reading = readManifest(repository, one);
     if (atMs === undefined) return await reading;
     const manifest = await unlessDamaged(reading);
-    if (manifest !== undefined && manifest.summary.finishedUs <= atMs * 1000) return manifest;
+    if (manifest === undefined) undated = one;
+    else if (manifest.summary.finishedUs > atMs * 1000) undated = undefined;
+    else if (undated === undefined) return manifest;
+    else break;
+  }
+  if (undated !== undefined) {
+    const message = `Backup ${undated} cannot be read, and may be the last one before that time. Try again, or choose one of \`pileus backup list\` with --backup`;
+    throw new Failure('corrupt', 'backup-damaged', message);
   }
   const which = id ?? (atMs === undefined ? 'that has finished' : 'that had finished by that time');
   const message = `The target has no backup ${which}. See \`pileus backup list\``;

@@ -2,13 +2,16 @@
 import { expect, test } from 'vitest';
 import { Failure, messageOf, seededRandom } from '#common';
 import { withCode } from '#common/testing/failures';
+import { openRepository } from '../cloud-parts.ts';
 import type { CloudVolumes } from '../cloud-volumes.ts';
 import { restoreBuckets, restoreVolumes } from '../restoring/restore-cloud.ts';
 import { memoryFiles, testAccess } from '../testing/memory-files.ts';
 import { dataOf, idsOf, openSite, protectedSite, type Site } from '../testing/site.ts';
 import type { FileStore } from './file-store.ts';
+import { withCopies, writeIndexFile } from './index-files.ts';
 import { createRepository, hasRepository, unlock } from './key-file.ts';
-import { manifestPath } from './manifests.ts';
+import { manifestPath, readManifest } from './manifests.ts';
+import { pathOf } from './repository.ts';
 
 /** The files fail until they are written again, or removed from the result. */
 function refuse(store: FileStore, ...names: string[]) {
@@ -42,6 +45,7 @@ test.each(['list', 'restore', 'backup', 'takeover'])('a manifest stops no %s', a
   const { site, order } = await withBackup();
   const atMs = site.clock.latestUs() / 1000;
   await site.clock.advance(1000);
+  await site.backUp();
   refuse(site.store, manifestPath((await site.backUp()).protection?.newest?.id ?? ''));
   if (what === 'restore')
     for (const choice of [
@@ -53,7 +57,7 @@ test.each(['list', 'restore', 'backup', 'takeover'])('a manifest stops no %s', a
     }
   if (what === 'takeover') await site.protect();
   if (what === 'backup') expect((await site.backUp()).protection?.errors).toEqual([]);
-  expect((await site.call('backup-list', {})).findIndex(({ summary }) => !summary)).toBe(1);
+  expect((await site.call('backup-list', {})).findIndex(({ summary }) => !summary)).toBe(2);
 });
 
 test.each(['draft', 'key', 'key.copy', 'writer'])('the file %s stops no backup', async (name) => {
@@ -104,4 +108,61 @@ test.each([
   if (how === 'comes back') refused.clear();
   await attempt();
   expect(await heir.work()).toMatchObject({ problems, restore: { volumesLeft: 0 } });
+});
+
+test('a restore by time takes no older backup in place of an unreadable one', async () => {
+  const { site } = await withBackup();
+  await site.put('b', 'second');
+  const id = (await site.backUp()).protection?.newest?.id ?? '';
+  const refused = refuse(site.store, manifestPath(id));
+  const request = { name: 'photos', to: 'back', atMs: site.clock.latestUs() / 1000 };
+  const restore = () => site.call('backup-restore-bucket', request);
+  await expect(restore()).rejects.toThrow(withCode('backup-damaged'));
+  refused.clear();
+  await restore();
+  expect(await site.read('back')).toEqual(await site.read());
+});
+
+test.each([{}, { keepMs: 1e9 }])('a takeover with %o revives no older retention', async (plan) => {
+  const { site, heir, order } = await withBackup();
+  await site.protect({ keepMs: 1e9 });
+  const refused = refuse(
+    heir.store,
+    manifestPath((await site.work()).protection?.newest?.id ?? ''),
+  );
+  const refusal = await heir.protect(plan).then(() => '', messageOf);
+  refused.clear();
+  if (refusal) await heir.protect();
+  await heir.work();
+  await heir.clock.advance(60_000);
+  await heir.backUp();
+  expect(await idsOf(heir)).toContain(order.id);
+  expect(refusal.includes('--keep')).toBe(!('keepMs' in plan));
+});
+
+test('a name does not become unique while its namesake is unreadable', async () => {
+  const { site, heir, order } = await withBackup();
+  const repository = openRepository(site.parts, testAccess);
+  const write = async (value: unknown) => [await writeIndexFile(repository, '00000001', value)];
+  const last = 'block\0a\0u';
+  const files = await write([[last, { volume: { name: 'v', sizeBytes: 1, record: '' } }]]);
+  const next = 'block\0b\0w';
+  const others = await write([[next, { volume: { name: 'v', sizeBytes: 1, record: '' } }]]);
+  const branches = [
+    {
+      last: next,
+      files: await write([
+        { last, files },
+        { last: next, files: others },
+      ]),
+    },
+  ];
+  const manifest = await readManifest(repository, order.id);
+  await repository.writeJson(manifestPath(order.id), { ...manifest, branches });
+  const restore = (name: string) =>
+    heir.call('backup-restore-volume', { repository: testAccess, name, project: 'a' });
+  await expect(restore('v')).rejects.toThrow(withCode('name-ambiguous'));
+  refuse(heir.store, ...withCopies(files).map(pathOf));
+  await expect(restore('v')).rejects.toThrow(withCode('backup-damaged'));
+  await restore('w');
 });

@@ -103,6 +103,10 @@ async function getOnly<T extends { readonly id: string; readonly name: string }>
     const message = `${backup} has several ${kind}s named ${name}. Give one of: ${ids.join(', ')}`;
     throw new Failure('conflict', 'name-ambiguous', message);
   }
+  if (only !== undefined && damage.length > 0) {
+    const message = `${backup} cannot be read completely, and may have another ${kind} named ${name}. Try again, or give ${only.id} if you mean that one`;
+    throw new Failure('corrupt', 'backup-damaged', message, { cause: damage[0] });
+  }
   if (only !== undefined) return only;
   const message = `${backup} has no ${kind} ${name}. If it was deleted before, choose an earlier backup with --at`;
   throw damage[0] ?? new Failure('missing', 'backup-missing', message);
