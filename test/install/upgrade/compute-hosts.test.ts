@@ -49,8 +49,10 @@ test.each(releases)(
     await program.up(data, '--port-base', `${await freePortBase()}`);
     expect(await program.run(['host', 'add', 'second', '--data', data])).toMatchObject({ code: 0 });
     const hostLog = () => fs.readFileSync(join(host, 'data', 'log', 'pileus.log'), 'utf8');
-    // The greeting of 0.3 is that of 0.4.
-    await expectOutcome([launcher], hostLog, [previousRelease, '88e80482'].includes(release));
+    const oldStatus = async () => (await program.run(['status', '--data', data])).stdout;
+    // From 0.4 on the controller refuses. The greeting of 0.3 is that of later releases.
+    const report = release === '8df1d06c' ? oldStatus : hostLog;
+    await expectOutcome([launcher], report, [previousRelease, '88e80482'].includes(release));
 
     await runOk(launcher, ['down', '--data', data]);
     await runOk(launcher, ['up', '--data', data]);

@@ -64,7 +64,11 @@ describe.each(releases.slice(0, releases.indexOf(previousRelease)))('from %s', (
     const { code, stderr } = await run('ip', words);
     expect(stderr).toMatch(refusalOf(release, 'The controller'));
     expect(code).not.toBe(0);
-    expect((await nodes())[0]?.refused).toContain('does not work with this controller');
+    expect((await nodes())[0]?.refused).toMatch(
+      release === '8df1d06c'
+        ? refusalOf(release, 'Node z1n1')
+        : 'does not work with this controller',
+    );
   });
 
   test('an upgraded API node exits beside the old controller, before it serves', async () => {
