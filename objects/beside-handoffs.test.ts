@@ -1,5 +1,5 @@
 /** Nothing that reads an object may undo a Swift write that only handoff devices have so far. */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { defaultsOf, isFailure, seededRandom, silentLogger } from '#common';
 import { withCode } from '#common/testing/failures';
 import { TestReplicas } from '../quorum/testing/world.ts';
@@ -14,8 +14,8 @@ import { withVersioning } from './versions/versioning.ts';
 const mode = 'available';
 const colder = (info: ObjectInfo) => ({ ...info, system: { [storageClassField]: 'GLACIER_IR' } });
 
-async function start() {
-  const world = new TestReplicas({ devices: 6, fragments: 3, isSpread: true });
+async function start(devices = 6) {
+  const world = new TestReplicas({ devices, fragments: 3, isSpread: true });
   const { tables, blobs } = world.cluster();
   const service = createObjectService({
     tables,
@@ -24,7 +24,7 @@ async function start() {
     log: silentLogger,
     random: seededRandom(1),
     settings: defaultsOf(objectSettings),
-    deviceCount: () => 6,
+    deviceCount: () => devices,
   });
   const creating = service.containers.create({ account: 'a', name: 'c', mode });
   const ref = { container: (await world.run(creating)).container, name: 'source' };
@@ -47,6 +47,15 @@ async function abortWithPart({ uploads }: ObjectService, ref: ObjectRef): Promis
   await uploads.abort({ ...ref, uploadId });
 }
 
+const enable = ({ containers }: ObjectService, { container }: ObjectRef) =>
+  containers.update(container, () => ({ system: withVersioning({}, 'enabled') }));
+
+/** As a member of release 0.5 does it. */
+function enableUnchecked(service: ObjectService, ref: ObjectRef) {
+  vi.spyOn(service.internals.context.tables, 'checkHandoffs').mockResolvedValueOnce();
+  return enable(service, ref);
+}
+
 const readers: Record<string, (service: ObjectService, ref: ObjectRef) => Promise<unknown>> = {
   copy: async ({ objects }, ref) =>
     objects.copy({ source: await objects.get(ref), target: { ...ref, name: 'copy' } }),
@@ -54,10 +63,11 @@ const readers: Record<string, (service: ObjectService, ref: ObjectRef) => Promis
     objects.move(ref, colder, { keepModified: true }).catch(unlessConflict),
   'expiry by a rule': ({ objects }, ref) =>
     objects.delete(ref, { onlyIf: ({ info }) => info.size === 300_000 }).catch(unlessConflict),
-  'delete marker by a rule': async ({ objects, containers }, ref) => {
-    const system = withVersioning({}, 'enabled');
-    const container = await containers.update(ref.container, () => ({ system }));
-    await objects.delete({ ...ref, container }, { onlyIf: () => true }).catch(unlessConflict);
+  'delete marker by a rule': async (service, ref) => {
+    const container = await enableUnchecked(service, ref);
+    await service.objects
+      .delete({ ...ref, container }, { onlyIf: () => true })
+      .catch(unlessConflict);
   },
   "deletion of an upload's blobs": async (service, ref) => {
     await abortWithPart(service, ref);
@@ -74,7 +84,7 @@ const readers: Record<string, (service: ObjectService, ref: ObjectRef) => Promis
     const { container } = await service.containers.create({ account: 'a', name: 'from', system });
     const { info } = await service.objects.put({ ...ref, container, body: Buffer.alloc(1) });
     const source = { ...ref, container, versionId: info.versionId ?? '' };
-    const target = await service.containers.update(ref.container, () => ({ system }));
+    const target = await enableUnchecked(service, ref);
     await service.versions.copy({ source, target, system: () => ({}) }).catch(unlessConflict);
   },
   conversion: async (service, { container }) => {
@@ -136,4 +146,65 @@ test("a bucket that only S3 writes to frees an upload's blobs while a handoff is
   await world.run(abortWithPart(service, { container, name: 'k' }));
   await world.run(world.clock.sleep(150_000));
   expect(world.device(0).calls.get('deleteBlob')).toBe(1);
+});
+
+const remove = ({ containers }: ObjectService) => containers.delete('a', 'c');
+
+describe.for([
+  ['enabling versioning', enable],
+  ['deleting a container', remove],
+] as const)('%s', ([, change]) => {
+  test.for([[2], [3], [2, 3]])('spares a handed-off write: %j down', async (down) => {
+    const { world, service, ref, put, setDown } = await start(4);
+    await world.run(service.objects.delete(ref));
+    const accept = vi.spyOn(world.device(3).memory, 'acceptRow');
+    setDown(0, 1);
+    await world.run(put(7));
+    setDown(...down);
+    await world.run(world.clock.sleep(50));
+    await expect(world.run<unknown>(change(service, ref))).rejects.toThrow(withCode('no-quorum'));
+    setDown(2);
+    for (const [write] of accept.mock.calls)
+      await world.device(0).memory.acceptRow({ ...write, key: { ...write.key, fence: undefined } });
+    await expect(world.run(remove(service))).rejects.toThrow(withCode('container-not-empty'));
+    const versioned = { ...ref, container: await world.run(enable(service, ref)) };
+    await world.run(service.objects.put({ ...versioned, body: Buffer.alloc(1) }));
+    expect((await world.run(service.objects.head(versioned, { versionId: 'null' }))).size).toBe(7);
+  });
+
+  test.for([
+    [0, 'down'],
+    [3, 'down'],
+    [0, 'hanging'],
+    [3, 'hanging'],
+  ] as const)('works after writes while device %i is %s', async ([id, fault]) => {
+    const { world, service, ref, put } = await start();
+    world.device(id).faults[fault] = true;
+    await world.run(put(7));
+    await world.run(service.objects.delete(ref));
+    const startMs = world.clock.monotonicMs();
+    await world.run<unknown>(change(service, ref));
+    expect(world.clock.monotonicMs() - startMs).toBeLessThan(4_000);
+  });
+});
+
+test('a handed-off deletion is found behind a page of settled copies', async () => {
+  const { world, service, ref, setDown } = await start(4);
+  const put = (_: unknown, at: number) =>
+    service.objects.put({ ...ref, name: `${at}`, mode, body: Buffer.alloc(1) });
+  setDown(0);
+  await world.run(Promise.all(Array.from({ length: 1_001 }, put)));
+  await world.run(service.internals.context.tables.checkHandoffs('object', ref.container.id));
+  setDown(0, 1);
+  await world.run(service.objects.delete(ref, { mode }));
+  setDown(2);
+  await expect(world.run(enable(service, ref))).rejects.toThrow(/awaits repair \(d4\)/);
+});
+
+test('a bucket that only S3 writes to is changed without asking handoffs', async () => {
+  const { world, service } = await start();
+  const { container } = await world.run(service.containers.create({ account: 'a', name: 's3' }));
+  await world.run(enable(service, { container, name: 'k' }));
+  await world.run(service.containers.delete('a', 's3'));
+  expect(world.device(3).calls.get('aggregate')).toBeUndefined();
 });

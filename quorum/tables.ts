@@ -246,6 +246,8 @@ export interface Tables {
   list(request: ListRequest): Promise<ListPage>;
   /** Totals of one partition key. They are exact, except for a large key under write load. */
   totals(table: string, partition: string, fence?: Fence): Promise<PartitionTotals>;
+  /** Fails `unreachable` while reads of the partition key may miss a handed-off write. */
+  checkHandoffs(table: string, partition: string, fence?: Fence): Promise<void>;
   /** Afterwards no operation of an older epoch reaches a majority for these partition keys. */
   raiseFence(
     fence: Fence,

@@ -62,6 +62,7 @@ export class MemoryStore {
         return { rows: rows.length, bytes: rows.reduce((sum, row) => sum + row.bytes, 0) };
       }),
     putAt: () => Promise.reject(new Failure('bug', 'not-here', 'Volumes choose no row versions')),
+    checkHandoffs: async () => undefined,
     carry: () => Promise.reject(new Failure('bug', 'not-here', 'Volumes have no rows that move')),
     raiseFence: () => Promise.reject(new Failure('bug', 'not-here', 'Volumes fence no rows')),
   };

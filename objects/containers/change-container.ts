@@ -16,7 +16,7 @@ import { nextEpoch } from '../epochs/row-epoch.ts';
 import { objectFailure } from '../failures.ts';
 import { type Fields, noFields } from '../fields.ts';
 import { decodeContainer, encodeContainer, isDeleting } from '../rows/container-row.ts';
-import { containerRef } from '../rows/tables.ts';
+import { containerRef, objectTable } from '../rows/tables.ts';
 import { versioningOf } from '../versions/versioning.ts';
 import { checkBucketChange } from './check-bucket-change.ts';
 import { containerLeaseMs } from './container-cache.ts';
@@ -38,12 +38,19 @@ interface Step {
   readonly wasVersioned: boolean;
 }
 
+/** Versioning starts, and a first version would replace a write that reads do not see yet. */
+class HandoffsUnchecked extends Error {}
+
 export async function changeContainer(
   context: ObjectContext,
   ...update: Update
 ): Promise<Container> {
   const isSole = context.sole.isActive;
-  const step = await writeRow(context, update, isSole);
+  const step = await writeRow(context, update, isSole).catch(async (error: unknown) => {
+    if (!(error instanceof HandoffsUnchecked)) throw error;
+    await context.tables.checkHandoffs(objectTable, update[0].id);
+    return await writeRow(context, update, isSole, true);
+  });
   context.cache.forget(step.next.account, step.next.name);
   if (step.mustSettle && !isSole) await fenceWriters(context, step);
   else await announceChange(context, step.next);
@@ -66,6 +73,7 @@ async function writeRow(
   context: ObjectContext,
   [{ account, name, id }, change, { frees = false, isOwner } = {}]: Update,
   isSole: boolean,
+  isChecked = false,
 ): Promise<Step> {
   let step: Step | undefined;
   await context.tables.update(
@@ -81,6 +89,8 @@ async function writeRow(
       const changed = { ...container, ...fields, modifiedUs: context.clock.latestUs() };
       if (!isAdopted) checkBucketChange(name, container.system, changed.system);
       const [before, after] = [versioningOf(container), versioningOf(changed)];
+      if (before === 'off' && after !== 'off' && container.strictOnly !== true && !isChecked)
+        throw new HandoffsUnchecked();
       const mustSettle = after !== 'off' && (before !== after || setsVersioning);
       const isRepeat = before === after && container.epoch !== undefined;
       step = {

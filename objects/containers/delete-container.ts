@@ -15,7 +15,7 @@ import type { ObjectContext } from '../context.ts';
 import { objectFailure } from '../failures.ts';
 import { hasImport, isImporting } from '../import/import-service.ts';
 import { decodeContainer } from '../rows/container-row.ts';
-import { containerRef } from '../rows/tables.ts';
+import { containerRef, objectTable } from '../rows/tables.ts';
 import { shardMapRef } from '../shards/shard-map.ts';
 import { abortUploadsOf } from '../uploads/abort-uploads.ts';
 import type { NameRegistry } from './bucket-names.ts';
@@ -81,6 +81,8 @@ async function checkEmpty(context: ObjectContext, container: Container): Promise
     const message = 'The container is being imported. Ask the operator to cancel the import';
     throw objectFailure('container-not-empty', message, { facts: { container: container.name } });
   }
+  // Before the count, which then includes a write that repair has just delivered.
+  if (container.strictOnly !== true) await context.tables.checkHandoffs(objectTable, container.id);
   const usage = await countContainer(context, container);
   const { objects } = usage;
   if (!(await isEmpty(context, container, usage))) {

@@ -130,6 +130,14 @@ export class ShardedTables implements Tables {
     return this.within(partition, true, (known) => sumOf(this.tables, table, partition, known));
   }
 
+  checkHandoffs(table: string, id: string): Promise<void> {
+    return this.within(id, true, async ({ map, fence }) => {
+      const { partitions, leaving } = partitionsToList(id, map, table);
+      const all = [...(leaving?.partitions ?? []), ...partitions];
+      await Promise.all(all.map((each) => this.tables.checkHandoffs(table, each, fence)));
+    });
+  }
+
   readonly raiseFence: Tables['raiseFence'] = (fence, over) => this.tables.raiseFence(fence, over);
 
   carry(request: MoveRowsRequest): Promise<MovedRowsPage> {

@@ -225,6 +225,7 @@ function createTables(
       fences.set(scope, Math.max(epoch, fences.get(scope) ?? 0));
       return { isComplete: Promise.resolve(true) };
     },
+    checkHandoffs: async () => undefined,
     totals: async (table, partition, fence) => {
       checkFence(fence);
       fault('totals', `${table}/${partition}`);

@@ -1,7 +1,7 @@
 /** Versions on the real cluster client: round trips, and rows that only some devices have. */
 
 import { Buffer } from 'node:buffer';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { defaultsOf, Failure, isFailure, silentLogger } from '#common';
 import { withCode } from '#common/testing/failures';
 import type { Tables } from '#quorum';
@@ -26,7 +26,7 @@ async function open(versioning?: 'enabled' | 'suspended', devices = 3) {
       soleCoordinator: true,
       ...more,
     });
-  const { objects, containers } = start();
+  const { objects, containers, internals } = start();
   const system = versioning === undefined ? {} : { versioning };
   let { container } = await containers.create({ account: 'a', name: 'box', system });
   const step = async <T>(work: () => Promise<T>) => {
@@ -37,6 +37,7 @@ async function open(versioning?: 'enabled' | 'suspended', devices = 3) {
   return {
     world,
     start,
+    internals,
     containers,
     objects,
     ref,
@@ -144,12 +145,15 @@ describe('a failed write that one device holds', () => {
   });
 
   test('is not confused with one that handoff devices acknowledged', async () => {
-    const { put, read, set, only, world, containers } = await open(undefined, 5);
+    const { put, read, set, only, world, containers, internals } = await open(undefined, 5);
     await put('old', { mode: 'available' });
     await containers.open('a', 'box');
     only(0, 3, 4);
     await put('acknowledged', { mode: 'available' });
     only(1, 2, 3, 4);
+    await expect(set('enabled')).rejects.toThrow(withCode('no-quorum'));
+    // A member of release 0.5 does not check.
+    vi.spyOn(internals.context.tables, 'checkHandoffs').mockResolvedValueOnce();
     await set('enabled');
     expect(await read()).toBe('old');
     only(0, 1);

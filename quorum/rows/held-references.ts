@@ -53,6 +53,7 @@ export class ReferenceClock {
       putAt: (ref, value, options) => tables.putAt(ref, value, options),
       update: (ref, change, options) => tables.update(ref, change, options).catch(this.observe),
       list: (request) => tables.list(request),
+      checkHandoffs: (...key) => tables.checkHandoffs(...key),
       totals: (table, partition, fence) => tables.totals(table, partition, fence),
       raiseFence: (fence, over) => tables.raiseFence(fence, over),
       carry: (request) => tables.carry(request),

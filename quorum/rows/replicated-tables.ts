@@ -28,7 +28,7 @@ import type {
   WriteOutcome,
 } from '../tables.ts';
 import { Disputes } from './disputes.ts';
-import { readUnlessHandedOff } from './handed-off-rows.ts';
+import { checkPartition, readUnlessHandedOff } from './handed-off-rows.ts';
 import { listRows } from './listing.ts';
 import { QuorumScan } from './quorum-scan.ts';
 import { raiseRowFence } from './row-fences.ts';
@@ -191,6 +191,13 @@ export class ReplicatedTables implements Tables {
   async totals(table: string, partition: string, fence?: Fence): Promise<PartitionTotals> {
     const hash = this.core.hasher.ofPartition(table, partition);
     return this.core.epochs.within(() => this.counts.of({ table, partition, hash, fence }));
+  }
+
+  checkHandoffs(table: string, partition: string, fence?: Fence): Promise<void> {
+    const { core, scan } = this;
+    const hash = core.hasher.ofPartition(table, partition);
+    const key = { table, partition, hash, fence, limit: 1_000 };
+    return checkPartition(core, key, (one) => core.epochs.within(() => scan.page(one)));
   }
 
   raiseFence(

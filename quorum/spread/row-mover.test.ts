@@ -40,6 +40,7 @@ class Follower {
     const moving: Tables = {
       list: tables.list,
       totals: tables.totals,
+      checkHandoffs: tables.checkHandoffs,
       carry: tables.carry,
       raiseFence: tables.raiseFence,
       putAt: tables.putAt,

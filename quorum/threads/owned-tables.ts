@@ -101,6 +101,7 @@ export function ownedTables(
     putAt: local.putAt.bind(local),
     list: local.list.bind(local),
     totals: local.totals.bind(local),
+    checkHandoffs: local.checkHandoffs.bind(local),
     raiseFence: local.raiseFence.bind(local),
     carry: local.carry.bind(local),
   };

@@ -183,7 +183,7 @@ export class Stores {
         return tables.raiseFence(...fence);
       },
     };
-    const reads = ['get', 'lookUp', 'list', 'totals'];
+    const reads = ['get', 'lookUp', 'list', 'totals', 'checkHandoffs'];
     const writes = Object.keys(tables).filter((name) => !reads.includes(name));
     return { ...this.wrap(noting, 'cluster', reads, writes) };
   }
