@@ -99,3 +99,18 @@ it.each([false, true])(
     expect(json).toMatchObject({ status: 'active', os_hash_value: hash('sha512', data) });
   },
 );
+
+it('staged data that reads back wrong is not activated with a new hash', async () => {
+  const world = await startImageTestService(remains);
+  const path = `/v2/images/${await newImage(world, owner)}`;
+  await world.call(owner, 'PUT', `${path}/stage`, { raw: data });
+  for (const name of remains.files.keys()) remains.files.set(name, Buffer.alloc(data.length, 'x'));
+  await world.call(owner, 'PUT', `/v2/images/${await newImage(world, owner)}/stage`, { raw: data });
+  const body = { method: { name: 'glance-direct' } };
+  await world.call(owner, 'POST', `${path}/import`, { body });
+  await world.settled();
+  const { json } = await world.call(owner, 'GET', path);
+  await world.close();
+  expect(json).toMatchObject({ status: 'uploading', checksum: null });
+  expect(remains.files.size).toBe(2);
+});
