@@ -208,3 +208,23 @@ test('a bucket that only S3 writes to is changed without asking handoffs', async
   await world.run(service.containers.delete('a', 's3'));
   expect(world.device(3).calls.get('aggregate')).toBeUndefined();
 });
+
+test('a container with objects is refused as not empty, without a scan of handoffs', async () => {
+  const { world, service, put, setDown } = await start(4);
+  setDown(0, 1);
+  await world.run(put(7));
+  setDown(2);
+  await expect(world.run(remove(service))).rejects.toThrow(withCode('container-not-empty'));
+  expect(world.device(3).calls.get('scanRows')).toBeUndefined();
+});
+
+test.for([500, 1_500])('versioning starts while two handoffs take %i ms', async (delayMs) => {
+  const { world, service, ref } = await start(5);
+  for (const { memory } of world.devices.slice(3)) {
+    const aggregate = memory.aggregate.bind(memory);
+    vi.spyOn(memory, 'aggregate').mockImplementation((...key) =>
+      world.clock.sleep(delayMs).then(() => aggregate(...key)),
+    );
+  }
+  expect((await world.run(enable(service, ref))).system).toEqual(withVersioning({}, 'enabled'));
+});

@@ -81,8 +81,14 @@ async function checkEmpty(context: ObjectContext, container: Container): Promise
     const message = 'The container is being imported. Ask the operator to cancel the import';
     throw objectFailure('container-not-empty', message, { facts: { container: container.name } });
   }
-  // Before the count, which then includes a write that repair has just delivered.
-  if (container.strictOnly !== true) await context.tables.checkHandoffs(objectTable, container.id);
+  await checkCount(context, container);
+  if (container.strictOnly === true) return;
+  await context.tables.checkHandoffs(objectTable, container.id);
+  // Repair may have just delivered a write.
+  await checkCount(context, container);
+}
+
+async function checkCount(context: ObjectContext, container: Container): Promise<void> {
   const usage = await countContainer(context, container);
   const { objects } = usage;
   if (!(await isEmpty(context, container, usage))) {

@@ -46,13 +46,16 @@ export async function checkPartition(core: Core, key: ScanRequest, scan: ScanPag
   const send = (one: Replica) =>
     one.call('row', 0, (device) => device.aggregate(key.table, key.partition, key.hash));
   const patienceMs = Math.max(...all.map(({ graceMs }) => graceMs));
-  const round = { wheel: core.wheel, candidates: all, needed: all.length, patienceMs, send };
-  const { answers } = await sendHedged({ ...round, kind: 'row' });
+  const round = { wheel: core.wheel, candidates: all, needed: all.length, send };
+  let { answers } = await sendHedged({ ...round, kind: 'row', patienceMs });
   const digestOf = ({ device }: Replica) => answers.find((a) => a.device === device)?.value.digest;
-  const absent = all.filter((one) => digestOf(one) === undefined);
+  const absent = () => all.filter((one) => digestOf(one) === undefined);
   const domainOf = core.domains.ofReplicas(old)?.domainOf;
-  if (new Set(absent.map(({ device }) => domainOf?.(device))).size > 1 && !handoffs.every(digestOf))
-    throw unsettled(absent, 'may be on devices that do not answer');
+  const isUnknown = () =>
+    new Set(absent().map(({ device }) => domainOf?.(device))).size > 1 && !handoffs.every(digestOf);
+  // Devices that are only slow, such as disks that spin up, get their whole timeout.
+  if (isUnknown()) ({ answers } = await sendHedged({ ...round, kind: 'row' }));
+  if (isUnknown()) throw unsettled(absent(), 'may be on devices that do not answer');
   // If a handoff is absent, the only other copy may be on a primary that the others outvote.
   for (const one of handoffs.every(digestOf) ? handoffs : all.filter(digestOf)) {
     const alike = primaries.filter((primary) => digestOf(primary) === digestOf(one));
