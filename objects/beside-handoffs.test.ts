@@ -198,7 +198,9 @@ test('a handed-off deletion is found behind a page of settled copies', async () 
   setDown(0, 1);
   await world.run(service.objects.delete(ref, { mode }));
   setDown(2);
-  await expect(world.run(enable(service, ref))).rejects.toThrow(/awaits repair \(d4\)/);
+  await expect(world.run(enable(service, ref))).rejects.toThrow(
+    withCode('no-quorum', 'awaits repair (d4)'),
+  );
 });
 
 test('a bucket that only S3 writes to is changed without asking handoffs', async () => {
