@@ -136,7 +136,7 @@ describe('an image of another project', () => {
     expect([marker.status, none.status]).toEqual([400, 400]);
   });
 
-  it('cannot be detected by uploading identical data', async () => {
+  it('is not revealed by the response to an identical upload', async () => {
     const same = await newImage(world, mallory, {}, Buffer.from('secret bytes of alpha'));
     const other = await newImage(world, mallory, {}, Buffer.from('other bytes of beta'));
     const shown = await Promise.all(
