@@ -56,6 +56,7 @@ test('with a member off, the others are upgraded, and it follows when it has ret
   // One of three members cannot serve alone.
   await load.stop();
   await m3.powerOff();
+  await until(async () => (await m2.status()).machines.some(({ state }) => state === 'down'));
   await expect(m2.pileus(upgrade)).rejects.toThrow('add --allow-downtime');
   const printed = await m2.pileus([...upgrade, '--allow-downtime'], patience);
   expect(printed).toContain('Left out, because they were down: m3');
