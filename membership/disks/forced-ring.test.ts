@@ -47,9 +47,12 @@ test.each([
   [5, 1, 3],
   [1, 4, 3],
   [4, 1, 2],
+  [2, 3, 4],
   [5, 1, 5],
+  [2, 3, 5],
+  [3, 2, 6],
 ])(
-  'with %i machines of %i disks and %i replicas, every quorum includes a survivor after any damage',
+  'with %i machines of %i disks and %i replicas, every quorum has each write that survives any damage',
   (machines, disks, replicas) => {
     const map = mapOf(machines, disks, replicas);
     const wrong: unknown[] = [];
@@ -62,8 +65,9 @@ test.each([
         const owners = ownersOf(ring, partition);
         const voters = owners.filter(isIntact);
         const empty = voters.filter((id) => !survivors.includes(id));
-        const hasQuorum = 2 * voters.length > owners.length;
-        if (!hasQuorum || (survivors.length > 0 && 2 * empty.length > owners.length))
+        const quorum = Math.floor(owners.length / 2) + 1;
+        const mayHaveMissed = Math.min(survivors.length, Math.ceil(replicas / 2)) - 1;
+        if (voters.length < quorum || empty.length + mayHaveMissed >= quorum)
           wrong.push({ damage, partition });
       }
     }
@@ -123,6 +127,14 @@ test('three survivors of five replicas keep their votes while some are being dra
     const survivors = ownersOf(draining, partition).filter((id) => id > 2);
     expect(ownersOf(ring, partition)).toEqual(expect.arrayContaining(survivors));
   }
+});
+
+test('each quorum has all three devices that are left for seven replicas', () => {
+  const [map, damage] = [mapOf(9, 1, 7), damageOf([0, 1, 2, 3, 4, 5])];
+  const { ring } = forceRing(map, damage);
+  for (const partition of partitions)
+    expect(ownersOf(ring, partition).sort()).toEqual([expect.any(Number), 6, 7, 8]);
+  expect(outcomeOf(map, damage).losses.at(-1)).toContain('only 3 replicas');
 });
 
 test('a wave that alone lacks a quorum is abandoned without loss', () => {

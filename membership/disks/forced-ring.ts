@@ -52,9 +52,11 @@ export function forceRing(
   const isLastMachine =
     machinesOf(weighted) > 1 && machinesOf(weighted.filter(({ id }) => !away.has(id))) === 1;
   const isTooFew = usable.length < majorityOf(ring.rows.length);
-  const savesSpace = isLastMachine && mayShrink;
-  const needsShrinking = (savesSpace || isTooFew) && !hasAllQuorums(survivors);
-  const rows = needsShrinking ? shrunkRows(survivors) : substitutedRows(survivors);
+  const isBlocked = !hasAllQuorums(survivors);
+  const rows =
+    isBlocked && mayShrink && (isLastMachine || isTooFew)
+      ? shrunkRows(survivors)
+      : substitutedRows(isBlocked && isTooFew ? withSmallerQuorum(survivors) : survivors);
   // The weights stay, because they determine where fragments are.
   const devices = view.devices.map((inView, id) => {
     const device = inView && { ...inView, weight: ring.devices[id]?.weight ?? 0 };
@@ -83,6 +85,20 @@ function areTwoEnough({ ring, isIntact }: Pick<Survivors, 'ring' | 'isIntact'>):
     if (owners.length > 4 && owners.filter(isIntact).length > 2) return false;
   }
   return true;
+}
+
+/** Drops damaged owners until the usable devices, of which there are three or more, are a quorum. */
+function withSmallerQuorum(survivors: Survivors): Survivors {
+  const { ring, usable, isIntact } = survivors;
+  const rows = ring.rows.slice(0, 2 * usable.length - 2).map((row) => Uint16Array.from(row));
+  for (let partition = 0; partition < ring.partitionCount; partition++) {
+    const owners = ring
+      .primaries(partition)
+      .toSorted((one, other) => Number(isIntact(other)) - Number(isIntact(one)));
+    for (const [replica, row] of rows.entries())
+      row[partition] = owners[replica % owners.length]?.id ?? 0;
+  }
+  return { ...survivors, ring: new Ring({ ...ring, rows }) };
 }
 
 function substitutedRows(survivors: Survivors): Uint16Array[] {

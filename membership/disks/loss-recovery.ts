@@ -114,8 +114,9 @@ export function outcomeOf(map: ClusterMap, damage: Damage): StorageOutcome {
   const forced = forceRing(map, withoutLastResorts(map, damage)).ring;
   // A second replica on a device that is being drained does not last.
   const staying = viewOf(map).devices.filter((one) => one?.weight && !damage.away.has(one.id));
-  const replicas = staying.length === 1 ? 1 : forced.replicaCount;
-  const redundancy = `redundancy: the ring has only ${replicas === 1 ? 'one replica' : 'two replicas'} until enough machines or disks are in service`;
+  const replicas = Math.min(forced.replicaCount, staying.length || forced.replicaCount);
+  const count = ['one replica', 'two replicas'][replicas - 1] ?? `${replicas} replicas`;
+  const redundancy = `redundancy: the ring has only ${count} until enough machines or disks are in service`;
   return {
     removedDevices: namesOf([...damage.away].filter((id) => !removed.has(id))),
     losses: [
