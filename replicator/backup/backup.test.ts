@@ -74,6 +74,31 @@ describe('a restored bucket', () => {
     ]);
   });
 
+  test('has a policy for its new name, or is refused', async () => {
+    const site = await protectedSite();
+    const policyOf = (paths: readonly string[]) => {
+      const arns = paths.map((path) => `arn:aws:s3:::${path}`);
+      return JSON.stringify({ Statement: [{ Resource: arns }, { NotResource: arns[0] }] });
+    };
+    const restore = async (to: string, paths: readonly string[]) => {
+      const system = { 's3-policy': policyOf(paths) };
+      await site.objects.containers.update(await site.open(), () => ({ system }));
+      await site.backUp();
+      await site.call('backup-restore-bucket', { name: 'photos', to });
+      return (await site.open(to)).system['s3-policy'];
+    };
+    expect(await restore('old', ['photos', 'photos/photos/*', 'pho*/a:b', '*'])).toBe(
+      policyOf(['old', 'old/photos/*', 'old*/a:b', 'old*']),
+    );
+    for (const [to, paths] of [
+      ['new', ['p?otos/*']],
+      ['new', ['ne*/*']],
+      ['n*w', ['photos']],
+      ['n'.repeat(60), Array.from({ length: 300 }, () => 'photos')],
+    ] as const)
+      await expect(restore(to, paths)).rejects.toThrow(withCode('import-refused'));
+  });
+
   test('has expired objects again, as writes that no import replaces and no rule sends', async () => {
     const site = await protectedSite();
     await site.put('a', 'body', { deleteAtS: site.clock.nowUs() / 1e6 + 5 });

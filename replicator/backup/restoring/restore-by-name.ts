@@ -12,6 +12,7 @@ import { withLoss } from '../schedule.ts';
 import type { Access } from '../schemas.ts';
 import { decodeVersion } from '../stored-versions.ts';
 import { bucketsOf, volumesOf } from './contents.ts';
+import { withRenamedPolicy } from './rename-policy.ts';
 import { restoreBucket } from './restore-bucket.ts';
 import { parseSourceName, sourceName } from './source-name.ts';
 
@@ -45,7 +46,7 @@ export async function restoreNamedBucket(parts: CloudParts, request: NamedRestor
       (await hasOtherBuckets(parts, account, { ...bucket, repositoryId: access.id })));
   if (isBesideOthers) await refuseManifests(request, bucket);
   const kept = Object.entries(bucket.system).filter(([field]) => !ruleField.test(field));
-  const system = Object.fromEntries(kept);
+  const system = withRenamedPolicy(Object.fromEntries(kept), bucket.name, to.name);
   await parts.records.source(access.id).update(() => access);
   const source = sourceName(access.id, manifest.summary.id, 'bucket');
   await restoreBucket(parts, { ...bucket, system }, { source, to });
