@@ -241,7 +241,7 @@ export interface DeletionCandidate {
   readonly isDeleteMarker: boolean;
   /** A delete marker that is the only version of its name. */
   readonly isExpiredMarker: boolean;
-  /** For a noncurrent version, when its successor was written. */
+  /** For a noncurrent version, when its successor was written, or a rollback to it ended. */
   readonly noncurrentSinceUs: number | undefined;
   /** How many noncurrent versions are newer, counted up to `newerCountedMax`. */
   readonly newerNoncurrent: number;

@@ -22,6 +22,8 @@ export async function checkDeletionRule(
       if (newerNoncurrent === newerCountedMax) break;
       if (version.order !== top?.version.order) newerNoncurrent += 1;
     }
+  if (noncurrentSinceUs !== undefined)
+    noncurrentSinceUs = Math.max(noncurrentSinceUs, await rollbackEndUs(versions, order, top));
   const isExpiredMarker =
     isLatest &&
     isDeleteMarker &&
@@ -29,4 +31,20 @@ export async function checkDeletionRule(
   const { container } = versions.ref;
   const facts = { container, info: found.info, isLatest, isDeleteMarker, isExpiredMarker };
   if (!onlyIf({ ...facts, noncurrentSinceUs, newerNoncurrent })) throw ruleNoLongerApplies();
+}
+
+/** Until when a version was current again, which may be long after its successor. 0 if never. */
+async function rollbackEndUs(
+  versions: NameVersions,
+  order: string,
+  top: Entry | undefined,
+): Promise<number> {
+  const past = top?.past ?? [];
+  const at = past.findLastIndex(([, , named]) => named === order);
+  const fromUs = past[at]?.[0];
+  if (fromUs === undefined) return 0;
+  const untilUs = past[at + 1]?.[0] ?? versions.context.clock.latestUs();
+  for await (const { info } of versions.all(order))
+    if (info.modifiedUs > fromUs) return Math.min(info.modifiedUs, untilUs);
+  return untilUs;
 }

@@ -142,6 +142,7 @@ replicator/devices/reclaim/pass.ts:
 objects/versions/deletion-rule.ts:
   'checkDeletionRule: !isLatest -> true': Shortcut. No version is newer than the latest.
   'checkDeletionRule: isLatest -> true': Shortcut. The search would find the latest version.
+  'rollbackEndUs: info.modifiedUs > fromUs -> >=': The history also dates a write of the same microsecond, one microsecond later.
 objects/versions/delete-version.ts:
   'withoutVersions: top !== undefined -> true': Type. A name that has a version has a top.
 proxy/s3/lifecycle/rule-match.ts:

@@ -245,3 +245,32 @@ test('the condition of a deletion sees the version as it is then', async () => {
     ).rejects.toThrow(withCode('condition-failed'));
   expect(seen).toEqual(['1100', '00001', '00011', '00021', '00021', '1110', '1000']);
 });
+
+// Each step takes a day: `w` writes, `d` deletes, and a digit rolls back to that version.
+test.each([
+  ['ww0ww', 3],
+  ['ww0dw', 3],
+  ['ww01w', 3],
+  ['ww0w1', 3],
+  ['ww0w0w', 5],
+  ['www1w', 1],
+])("with Swift's rollbacks %s, the first version is noncurrent from day %i", async (steps, day) => {
+  const { service, container, clock } = await bucketOf('b');
+  const { objects } = service;
+  const ref = { container, name: 'a' };
+  const ids: string[] = [];
+  for (const step of steps) {
+    if (step === 'w')
+      ids.push((await objects.put({ ...ref, body: Buffer.from('x') })).info.versionId ?? '');
+    else if (step === 'd') await objects.delete(ref);
+    else await objects.restore(ref, { versionId: ids[Number(step)] ?? '' });
+    await clock.advance(dayMs);
+  }
+  const days: number[] = [];
+  const onlyIf = ({ noncurrentSinceUs = 0, info }: DeletionCandidate) => {
+    days.push(Math.round((noncurrentSinceUs - info.modifiedUs) / 1000 / dayMs));
+    return true;
+  };
+  await objects.delete(ref, { versionId: ids[0] ?? '', onlyIf });
+  expect(days).toEqual([day]);
+});
