@@ -39,7 +39,7 @@ const Activity = lazy(async () => (await import('./activity/activity.tsx')).Acti
 const cluster = () => import('./cluster/pages.ts');
 const Overview = lazy(async () => (await cluster()).Overview);
 const Largest = lazy(async () => (await cluster()).LargestPage);
-const Machines = lazy(async () => (await cluster()).Machines);
+const Machines = lazy(async () => (await import('./cluster/machines.tsx')).Machines);
 const Load = lazy(async () => (await import('./cluster/load.tsx')).LoadPage);
 const Log = lazy(async () => (await import('./cluster/log.tsx')).LogPage);
 export const Outage = lazy(async () => (await cluster()).Outage);

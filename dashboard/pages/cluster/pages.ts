@@ -1,5 +1,4 @@
-/** The cluster's pages, which are loaded together. */
+/** The pages that are loaded with the overview. */
 export { LargestPage } from './largest.tsx';
-export { Machines } from './machines.tsx';
 export { Outage } from './outage.tsx';
 export { Overview } from './overview.tsx';
