@@ -96,6 +96,23 @@ test('a restore recreates the folder, leaves the devices alone and keeps the rep
   again.close();
 });
 
+test.each(['secrets', 'secrets/salt', 'settings.yaml'])(
+  'a backup has the content of a linked %s, or fails',
+  async (name) => {
+    const folder = madeFolder(`outside-${name.length}`, 'cluster-1');
+    const fresh = () => fs.mkdtempSync(join(scratch, 'outside-'));
+    const [target, restored] = [join(fresh(), 'target'), fresh()];
+    const pack = () => all(packFolder(folder, fresh()));
+    fs.renameSync(folder.path(name), target);
+    for (const link of [name, 'unrelated']) fs.symlinkSync(target, folder.path(link));
+    await unpackInto(restored, of(await pack()));
+    expect(fs.readdirSync(restored)).toEqual(['pileus.json', 'secrets', 'settings.yaml']);
+    expect(fs.readFileSync(join(restored, 'secrets/salt'), 'utf8')).toBe(`outside-${name.length}`);
+    fs.rmSync(target, { recursive: true });
+    await expect(pack()).rejects.toThrow(withCode('bad-link'));
+  },
+);
+
 test('a restore survives a power loss, and an incomplete one is not a valid data folder', () => {
   const folder = madeFolder('late', 'cluster-1');
   const done: string[] = [];

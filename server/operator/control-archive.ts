@@ -6,7 +6,7 @@ import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { type Pack, pack } from 'tar-stream';
-import { isFailure } from '#common';
+import { Failure, isFailure } from '#common';
 import { snapshotSqlite } from '#failover/database/sqlite-file';
 import { loadMap, viewOf } from '#membership/cluster-map';
 import type { DataFolder } from '#membership/folder/data-folder';
@@ -20,6 +20,8 @@ export const excludedFromBackup =
   /^(devices|mounted|gateway|run|log|kept|guests(-\d+)?|replicator|positions(\.new)?|openrc|clouds\.yaml|lost\+found|before-restore-\d+)$/;
 /** Exists only in the archive. */
 export const deviceLinksFile = 'ring/device-links.json';
+/** The keys, the ring and the settings. Other symbolic links may lead to anything, of any size. */
+const followedLinks = /^((secrets|ring)(\/.+)?|[^/]+\.(yaml|json))$/;
 const database = 'state/pileus.sqlite';
 
 export const snapshotIn = (scratch: string): string => join(scratch, 'pileus.sqlite');
@@ -92,13 +94,29 @@ async function writeEntries(tar: Pack, files: readonly PackedFile[]): Promise<vo
 }
 
 function filesBelow(folder: DataFolder, path: string): PackedFile[] {
-  const stats = fs.lstatSync(path);
+  const entry = fs.lstatSync(path);
+  const isFollowed = entry.isSymbolicLink() && followedLinks.test(relative(folder.root, path));
+  const stats = isFollowed ? followLink(path, entry) : entry;
   if (stats.isDirectory())
     return fs.readdirSync(path).flatMap((name) => filesBelow(folder, join(path, name)));
   // A temporary file is about to be renamed or removed.
   return stats.isFile() && !path.endsWith('.new')
     ? [{ name: relative(folder.root, path), path }]
     : [];
+}
+
+function followLink(path: string, link: fs.Stats): fs.Stats {
+  const target = fs.statSync(path, { throwIfNoEntry: false });
+  if (target === undefined) {
+    const message = `${path} links to a path that does not exist. Mount its file system, or remove the link`;
+    throw new Failure('invalid', 'bad-link', message);
+  }
+  // A restore would give the folder's owner a file that only root may read.
+  if (process.getuid?.() === 0 && link.uid !== 0 && link.uid !== target.uid) {
+    const message = `${path} links to a path of another user. Back up as the link's owner, or give the link to root with chown -h`;
+    throw new Failure('invalid', 'bad-link', message);
+  }
+  return target;
 }
 
 /** The target of each link, by device. */
