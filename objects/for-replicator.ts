@@ -121,6 +121,7 @@ export { updateObject } from './update-object.ts';
 export { changeVersions, type Decision, type VersionChange } from './versions/change-versions.ts';
 export { checkLock, findLockViolation, overrideOf } from './versions/check-locks.ts';
 export { type VersionedRef, versionMissing } from './versions/find-version.ts';
+export { createdUs } from './versions/history.ts';
 export { insertVersion, reviseVersion } from './versions/insert-version.ts';
 export { isLeftover } from './versions/legacy-versions.ts';
 export { listVersionRows, listVersions } from './versions/list-versions.ts';

@@ -35,6 +35,8 @@ export const isChangedAtSource = (error: unknown): boolean =>
 export interface SourceVersion extends Omit<VersionSummary, 'position'> {
   /** The system fields of a delete marker that a Pileus cloud stored. */
   readonly markerFields?: Fields;
+  /** When it was written, if the source knows. An update of metadata moves `modifiedUs`. */
+  readonly createdUs?: number;
 }
 
 export type SourceEntry = SourceVersion | PrefixEntry;

@@ -116,7 +116,7 @@ function toHistory(listed: readonly SourceVersion[]): History {
     });
   let timeUs = 0;
   const ordered = versions.reverse().map((version) => {
-    timeUs = Math.max(timeUs + 1, version.modifiedUs);
+    timeUs = Math.max(timeUs + 1, version.createdUs ?? version.modifiedUs);
     return {
       ...version,
       order: orderOf(importedOrderUs, orderOf(timeUs, listedDigest(version).slice(0, 6))),

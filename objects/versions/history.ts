@@ -39,7 +39,7 @@ export const isImported = (order: string): boolean =>
   isOrder(order) && orderTimeUs(order) === importedOrderUs;
 
 /** A write's time is taken just before its order, and an update of metadata moves it later. */
-function createdUs({ version: { order }, info }: Entry): number {
+export function createdUs({ version: { order }, info }: Entry): number {
   // In an asynchronous bucket, the order of a rule's marker has the time of the version it hides.
   if (byRuleField in info.system) return info.modifiedUs;
   return Math.min(versionTimeUs(order), isImported(order) ? Infinity : info.modifiedUs);

@@ -57,6 +57,24 @@ describe('a restored bucket', () => {
     expect(await other.read('photos', keys)).toEqual(await site.read('photos', keys));
   });
 
+  test('dates a version by its write, and not by a later change of its metadata', async () => {
+    const site = await protectedSite({ isVersioned: true });
+    await site.put('early', 'body');
+    const atMs = site.clock.nowUs() / 1000 + 500;
+    await site.clock.advance(1_000);
+    await site.put('late', 'body');
+    const ref = { container: await site.open(), name: 'early' };
+    await site.objects.objects.update(ref, (info) => ({ ...info, metadata: { color: 'red' } }));
+    await site.work();
+    const other = await restored(site);
+    await other.clock.advance(10_000);
+    const scope = { mode: 'revert', prefix: '', atMs } as const;
+    for (const { objects, open } of [site, other]) {
+      const { value } = await objects.restores.preview(await open(), scope, '').next();
+      expect(value).toMatchObject({ changes: [{ name: 'late', action: 'delete' }] });
+    }
+  });
+
   test('replaces no bucket, and lacks the rules that delete objects', async () => {
     const site = await protectedSite();
     const system = { 's3-lifecycle': 'rules', 'versions-location': 'live', 'read-acl': 'somebody' };

@@ -12,7 +12,13 @@ import {
   versioningOf,
   withoutEncryption,
 } from '#objects';
-import { decodeSummary, historyMax, holdsObject } from '#objects/for-replicator';
+import {
+  createdUs,
+  decodeSummary,
+  historyMax,
+  holdsObject,
+  toVersionRow,
+} from '#objects/for-replicator';
 import { type Body, readBody } from '../repository/bodies.ts';
 import { bucketKey, type Entry, parseObjectKey } from '../repository/entries.ts';
 import type { ByteRange } from '../repository/file-store.ts';
@@ -155,7 +161,8 @@ function summariesOf(name: string, history: History, hasVersions: boolean): Sour
     const isDeleteMarker = !holdsObject(stored);
     if (isDeleteMarker && !hasVersions) return [];
     const marker = isDeleteMarker && { markerFields: decodeVersion(name, row).info.system };
-    return { ...decodeSummary(stored), versionId, isLatest, isDeleteMarker, ...marker };
+    const time = hasVersions && { createdUs: createdUs(toVersionRow(stored)) };
+    return { ...decodeSummary(stored), versionId, isLatest, isDeleteMarker, ...marker, ...time };
   });
 }
 
