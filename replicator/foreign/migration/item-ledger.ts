@@ -59,14 +59,17 @@ export class ItemLedger {
 
   /**
    * Offers the outdated items of a kind, after `take` has seen all of it. `turnOff` says whether it
-   * ended the item's access. That happens only once, so the operator can grant it again.
+   * turned something off. That happens only once for each note, so the operator can undo it.
    */
-  async revoke(kind: Item['kind'], turnOff: (name: string) => Promise<boolean>): Promise<void> {
+  async revoke(
+    kind: Item['kind'],
+    turnOff: (name: string) => Promise<boolean>,
+    note = revokedNote,
+  ): Promise<void> {
     for (const item of this.items.values()) {
-      if (item.kind !== kind || item.state !== 'taken' || item.notes.includes(revokedNote))
-        continue;
+      if (item.kind !== kind || item.state !== 'taken' || item.notes.includes(note)) continue;
       if (this.isOutdated(kind, item.name) && (await turnOff(item.name)))
-        await this.note(item, revokedNote);
+        await this.note(item, note);
     }
   }
 

@@ -218,6 +218,21 @@ test('a bucket that is made private at the source does not stay public', async (
   expect(stored.get('/large?policy=')).toContain('Allow');
 });
 
+test('a lifecycle rule that is changed or removed at the source is disabled', async () => {
+  const { minio, stored, run } = await migrating();
+  const rule = (id: string, days: number, status = 'Enabled') =>
+    `<Rule><ID>${id}</ID><Status>${status}</Status><Expiration><Days>${days}</Days></Expiration></Rule>`;
+  minio.documents = async () => ({ lifecycle: rule('a', 30) + rule('b', 1) });
+  await run(1);
+  minio.documents = async (name) =>
+    name === 'small' ? {} : { lifecycle: rule('a', 365) + rule('b', 1) };
+  const { state, items } = await run();
+  expect(state).toBe('completed');
+  expect(stored.get('/large?lifecycle=')).toContain(rule('a', 30, 'Disabled') + rule('b', 1));
+  expect(stored.get('/small?lifecycle=')).not.toContain('Enabled');
+  expect(items[0]?.notes.join()).toContain('were disabled');
+});
+
 test('an import whose start was interrupted is not taken for a cancelled one', async () => {
   const { clock, minio, objects, migrations, run, has } = await migrating();
   minio.buckets = async () => ['small'];

@@ -35,7 +35,14 @@ import { addressOf, type MigrationSource, migrationSource } from './migration-so
 import type { IamExport, MinioConfiguration } from './minio-configuration.ts';
 import { OwnApi, type OwnRequest, type OwnResponse } from './own-api.ts';
 import { ServerConfiguration } from './server-configuration.ts';
-import { comparable, readDocuments, revokePublicAccess, takeBucket } from './take-bucket.ts';
+import {
+  comparable,
+  disabledRulesNote,
+  disableOutdatedRules,
+  readDocuments,
+  revokePublicAccess,
+  takeBucket,
+} from './take-bucket.ts';
 import { takeIam } from './take-iam.ts';
 
 export interface Administrator {
@@ -274,10 +281,12 @@ export class Migrations {
         apply: () => takeBucket({ api, hasTrustedProxies, startImport }, name, documents),
       });
     });
-    await ledger.revoke('bucket', async (name) => {
+    const withDocuments = (turnOff: typeof revokePublicAccess) => async (name: string) => {
       const documents = buckets.includes(name) ? await readDocuments(minio, name) : {};
-      return typeof documents !== 'string' && (await revokePublicAccess(api, name, documents));
-    });
+      return typeof documents !== 'string' && (await turnOff(api, name, documents));
+    };
+    await ledger.revoke('bucket', withDocuments(revokePublicAccess));
+    await ledger.revoke('bucket', withDocuments(disableOutdatedRules), disabledRulesNote);
     const iam = await minio.iam();
     const rootKey = 'folder' in source ? admin.accessKey : source.accessKey;
     if (iam === undefined)

@@ -107,16 +107,8 @@ function quotaOf(text: string): string | undefined {
 
 /** A rule that Pileus refuses, such as a transition to a tier, does not keep out the others. */
 async function takeLifecycle(api: OwnApi, bucket: string, document: string): Promise<string[]> {
-  const put = (rules: readonly string[]) => {
-    const body = `<LifecycleConfiguration>${rules.join('')}</LifecycleConfiguration>`;
-    return api.change({ method: 'PUT', path: `/${bucket}?lifecycle=`, body });
-  };
-  const rules = document
-    // The name in older releases.
-    .replace(/(<\/?)Max(NoncurrentVersions>)/g, '$1Newer$2')
-    .split('<Rule>')
-    .slice(1)
-    .map((rest) => `<Rule>${rest.split('</Rule>')[0]}</Rule>`);
+  const put = (rules: readonly string[]) => putRules(api, bucket, rules);
+  const rules = rulesOf(document);
   if (rules.length === 0 || (await put(rules)) === undefined) return [];
   const [kept, notes]: [string[], string[]] = [[], []];
   for (const rule of rules) {
@@ -125,6 +117,40 @@ async function takeLifecycle(api: OwnApi, bucket: string, document: string): Pro
     else notes.push(`Its lifecycle rule ${/<ID>([^<]*)/.exec(rule)?.[1]} was left. ${refusal}`);
   }
   return notes;
+}
+
+export const disabledRulesNote =
+  'Its lifecycle rules that differ from those of the source were disabled. Correct and enable them.';
+
+/** Rules apply once the import ends, and must not delete what MinIO keeps. True if any differed. */
+export async function disableOutdatedRules(
+  api: OwnApi,
+  bucket: string,
+  { lifecycle = '' }: BucketDocuments,
+) {
+  const current = new Set(rulesOf(lifecycle).map(termsOf));
+  const present = rulesOf((await api.find(`/${bucket}?lifecycle=`)) ?? '');
+  const next = present.map((rule) =>
+    current.has(termsOf(rule)) ? rule : rule.replace('<Status>Enabled<', '<Status>Disabled<'),
+  );
+  return next.join() !== present.join() && (await putRules(api, bucket, next)) === undefined;
+}
+
+/** The two servers differ in the order of elements, in empty ones, and in the form of a date. */
+const termsOf = (rule: string): string =>
+  [...rule.replaceAll('.000Z</Date>', 'Z</Date>').matchAll(/<\w+>[^<]+/g)].flat().sort().join('');
+
+const rulesOf = (document: string): string[] =>
+  document
+    // The name in older releases.
+    .replace(/(<\/?)Max(NoncurrentVersions>)/g, '$1Newer$2')
+    .split('<Rule>')
+    .slice(1)
+    .map((rest) => `<Rule>${rest.split('</Rule>')[0]}</Rule>`);
+
+function putRules(api: OwnApi, bucket: string, rules: readonly string[]) {
+  const body = `<LifecycleConfiguration>${rules.join('')}</LifecycleConfiguration>`;
+  return api.change({ method: 'PUT', path: `/${bucket}?lifecycle=`, body });
 }
 
 /** The documents without the orders that MinIO varies. */
