@@ -55,7 +55,7 @@ export function planStart(
     );
   if (last && !running && !request.again)
     throw importRefused(
-      `An import into container ${name} was already ${last.state}. Another one restores objects that were deleted since; add --again to accept that`,
+      `An import into container ${name} was already ${last.state}. Another one restores objects that were deleted since, and overwrites earlier copies whose keys its source has; add --again to accept that`,
     );
   const config: ImportConfig = {
     id: running?.id ?? randomHex(random, 6),
