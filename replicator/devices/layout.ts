@@ -97,7 +97,7 @@ export class Layout {
       return new DeviceClient({ device, service, clock, timeoutMs });
     });
     this.byDevice = new Map(this.peers.map((peer) => [peer.device, peer]));
-    this.fragmentsMove = weightsOf(ring.before) !== weightsOf(ring.after);
+    this.fragmentsMove = placesOf(ring.before) !== placesOf(ring.after);
     before.abort(new Failure('closed', 'ring-changed', 'The ring has changed'));
   }
 
@@ -232,9 +232,11 @@ function movesOf({ before, after, partitionCount }: ReplicatorRing): Map<number,
   return moves;
 }
 
-function weightsOf(ring: ReplicatorRing | undefined): string {
+/** All that the placement of fragments depends on. */
+function placesOf(ring: ReplicatorRing | undefined): string {
   return (ring?.devices ?? [])
-    .flatMap((device) => (device && device.weight > 0 ? `${device.id} ${device.weight}` : []))
+    .flatMap((device) => (device && device.weight > 0 ? device : []))
+    .map(({ id, weight, region, zone, ip, port }) => [id, weight, region, zone, ip, port])
     .join();
 }
 

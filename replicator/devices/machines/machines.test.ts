@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { Failure, isFailure } from '#common';
 import { seedsOf } from '#common/testing/cases';
 import { withMessage } from '#common/testing/failures';
-import { buildClusterRing, JointRing, nextWave, parseRingSpec, type Ring } from '#ring';
+import { buildClusterRing, JointRing, nextWave, parseRingSpec, Ring } from '#ring';
 import { Fleet, type FleetOptions } from '../testing/fleet.ts';
 
 const code = { k: 2, m: 2 };
@@ -245,6 +245,22 @@ describe('a wave of a ring change', () => {
     await fleet.drive(fleet.coordinator.rebuildOnce());
     expect(fleet.coordinator.status().fragments.settled).toBe(settled);
   });
+
+  test.each([{ zone: 1 }, { region: 2 }, { ip: '10.0.0.1' }])(
+    'waits for the fragments when a device moves to %j',
+    async (place) => {
+      const fleet = new Fleet({ machines: 6, devicesPerMachine: 1, partPower: 3 });
+      await fleet.fill(1, code);
+      const { ring } = fleet;
+      const devices = ring.devices.with(0, { ...ring.device(0), ...place });
+      fleet.ring = new Ring({ ...ring, devices });
+      await fleet.follow(new JointRing(ring, fleet.ring), 2);
+      expect(fleet.coordinator.status().fragments.settled).toBe(false);
+      await fleet.drive(fleet.coordinator.rebuildOnce());
+      expect(fleet.coordinator.status().fragments.settled).toBe(true);
+      expect(await fleet.countMissing()).toBe(0);
+    },
+  );
 
   test('empties a drained device of a blob with too few fragments', async () => {
     const fleet = new Fleet({ machines: 6, devicesPerMachine: 1, partPower: 3 });
