@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { assert } from '#common';
 import { buildRing, nextWave, parseRingSpec, type Ring } from '#ring';
+import { targetOf } from '../ring/ring-plan.ts';
 import type { MemberEntry } from './cluster-record.ts';
 import { formRing } from './form-ring.ts';
 
@@ -89,4 +90,19 @@ test('a removal waits if it leaves too few devices for a stored erasure code', (
   };
   expect(formRing({ ...removal, isTooNarrow: (devices) => devices < 6 })).toBeUndefined();
   expect(formRing({ ...removal, isTooNarrow: (devices) => devices < 4 })).toBeDefined();
+});
+
+test.each(['is being', 'was'])('the first join does not take back a disk that %s removed', (is) => {
+  const { ring } = grow([10, 10, 10, 10]);
+  const goal = targetOf(ring, { weights: {}, remove: ['d4'] });
+  // The disk d5 waits for its weight.
+  const { members } = grow([10, 10, 10, 10, 10], [10]);
+  const formed = formRing({
+    ring: is === 'was' ? goal : ring,
+    goal,
+    members: members.map((one) => ({ ...one, isPlaced: false })),
+    leaving: new Set(),
+    portOf: () => 8090,
+  });
+  expect(formed?.devices.flatMap((one) => one?.device ?? []).join()).toBe('d1,d2,d3,d5,d6');
 });

@@ -53,11 +53,25 @@ const owns = (member: MemberEntry | undefined, id: number) =>
   member?.devices.some((one) => one.id === id) === true;
 
 /**
+ * Without those that have left the ring. The first member has devices in the ring before it is
+ * placed, and the ring has no slot yet for those that wait for their weight.
+ */
+export function keptDevices(
+  { devices, isPlaced }: MemberEntry,
+  ring: Ring,
+): MemberEntry['devices'] {
+  const inRing = devices.filter(({ id }) => ring.devices[id] !== undefined);
+  if (isPlaced) return inRing;
+  if (inRing.length === 0) return devices;
+  return [...inRing, ...devices.filter(({ id }) => id >= ring.devices.length)];
+}
+
+/**
  * A weight is a size in GiB. Where an operator has chosen other weights, new devices get the same
  * weight per byte.
  */
 function weighted(
-  { members, portOf }: FormOptions,
+  { goal, members, portOf }: FormOptions,
   remaining: readonly RingDevice[],
 ): RingDevice[] {
   const devices = new Map(remaining.map((device) => [device.id, device]));
@@ -72,7 +86,7 @@ function weighted(
     const { host: ip, region, zone } = member;
     const port = portOf(member);
     const location = { region, zone, ip, port, replicationIp: ip, replicationPort: port };
-    for (const { id, sizeBytes } of member.devices) {
+    for (const { id, sizeBytes } of keptDevices(member, goal)) {
       const known = devices.get(id);
       if (member.isPlaced) {
         // Its disk may have moved here from another member.

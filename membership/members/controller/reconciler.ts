@@ -21,7 +21,7 @@ import {
   withMember,
   withoutMembers,
 } from '../../record/cluster-record.ts';
-import { formRing } from '../../record/form-ring.ts';
+import { formRing, keptDevices } from '../../record/form-ring.ts';
 import { removedDevices, removedNodeName } from '../../removed-devices.ts';
 import { bucketCodes, codesInUse, widthProblems } from '../../ring/code-width.ts';
 import type { ApprovedRing } from '../../ring/failure-domains.ts';
@@ -307,13 +307,13 @@ export class Reconciler {
     if (this.data.change.isRunning) return;
     const { ring } = core.membership.map;
     for (const member of activeMembers(core.record.value)) {
-      const devices = member.devices.filter(({ id }) => ring.devices[id] !== undefined);
+      const devices = keptDevices(member, ring);
       if (member.state === 'leaving') {
-        if (devices.length > 0 || member.id === core.mesh.self.id) continue;
+        if (hasAny(ring, idsOf([member])) || member.id === core.mesh.self.id) continue;
         // It may have got a server or a local volume during the drain.
         await this.checkRemoval(member);
         await core.commit((record) => withoutMembers(record, [member.name]));
-      } else if (member.isPlaced && devices.length < member.devices.length)
+      } else if (devices.length < member.devices.length)
         await core.commit((record) => withMember(record, member.id, { devices }));
     }
     const removed = core.record.value.removed.filter((one) => this.isInRing(one));
