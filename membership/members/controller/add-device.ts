@@ -78,7 +78,8 @@ async function addToRing(
   const isPlaced = member.isPlaced && !reconciler.isBlocked;
   await core.commit((record) => withMember(record, member.id, { devices, isPlaced }));
   await reconciler.updateMap(closing.signal);
-  if (!isPlaced) return id;
+  // A failed first join leaves an only member, which the reconciler does not place.
+  if (!isPlaced && (reconciler.isBlocked || core.mesh.list().length > 1)) return id;
   const { host: ip, port } = addressOf(member, 'storage');
   const { zone, region } = member;
   const added = newDevice({ id, region, zone, ip, port, device: deviceName(id) });

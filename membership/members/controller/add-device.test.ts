@@ -1,0 +1,31 @@
+import { expect, test } from 'vitest';
+import { buildRing, parseRingSpec } from '#ring';
+import { isNewDevice } from '../../ring/new-devices.ts';
+import { addDeviceCalls } from './add-device.ts';
+
+type Calls = { add(name: string, request: object, open: () => Promise<[]>): Promise<number> };
+
+test.each([
+  ['enters the ring if the member is alone', 1, false, true],
+  ['is left to the reconciler during a join', 2, false, false],
+  ['is left to the reconciler if the ring lacks devices', 1, true, false],
+])("an unplaced member's new disk %s", async (_, length, isBlocked, isInRing) => {
+  const place = { zone: 1, region: 1 };
+  const devices = [{ ...place, id: 0, ip: 'm1', port: 1, device: 'd1', weight: 1 }];
+  const map = { ring: buildRing(parseRingSpec({ part_power: 2, replicas: 1, devices })).ring };
+  const member = { ...place, name: 'm1', host: 'm1', portBase: 8080, state: 'active' };
+  const offered = Promise.withResolvers<Calls>();
+  const core = {
+    record: { value: { members: [{ ...member, devices, isPlaced: false }] } },
+    membership: { map, change: (edit: (old: object) => object) => Object.assign(map, edit(map)) },
+    mesh: { offer: (_: string, calls: Calls) => offered.resolve(calls), list: () => ({ length }) },
+    commit: async () => {},
+    closing: new AbortController(),
+  };
+  const turns = { within: (work: () => unknown) => work() };
+  const reconciler = { isBlocked, turns, updateMap: async () => {} };
+  const data = { change: { isRunning: false }, deviceIds: { allocate: () => [1] } };
+  addDeviceCalls({ core, reconciler, data } as never);
+  await (await offered.promise).add('m1', {}, async () => []);
+  expect(isNewDevice(map.ring.devices[1])).toBe(isInRing);
+});
