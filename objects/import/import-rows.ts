@@ -17,6 +17,8 @@ const Config = Type.Object({
   bytesPerSecond: Type.Number(),
   /** Keeps comparing with the source instead of completing. */
   follows: Type.Boolean(),
+  /** When the restore of a backup began. Every local write is later. */
+  restoredUs: Type.Optional(Type.Number()),
 });
 export type ImportConfig = Static<typeof Config>;
 

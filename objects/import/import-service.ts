@@ -37,6 +37,8 @@ export interface SourceVersion extends Omit<VersionSummary, 'position'> {
   readonly markerFields?: Fields;
   /** When it was written, if the source knows. An update of metadata moves `modifiedUs`. */
   readonly createdUs?: number;
+  /** The order that it had in the cloud that was backed up. */
+  readonly order?: string;
 }
 
 export type SourceEntry = SourceVersion | PrefixEntry;

@@ -1,7 +1,7 @@
 /** Groups a source's listing into keys with their version histories. */
 import type { PrefixEntry } from '../containers/container-service.ts';
 import type { Page } from '../fields.ts';
-import { orderOf } from '../rows/version-block.ts';
+import { orderOf, orderTimeUs } from '../rows/version-block.ts';
 import type { ActiveImport } from './active-import.ts';
 import {
   type SourceObject,
@@ -57,7 +57,7 @@ export async function* sourceKeys(
   const close = (): SourceKey[] => {
     const versions = open;
     open = [];
-    return versions[0] ? [{ name: versions[0].name, history: toHistory(versions) }] : [];
+    return versions[0] ? [{ name: versions[0].name, history: toHistory(active, versions) }] : [];
   };
   for await (const page of list(active.source, { ...range, versions: active.config.hasVersions })) {
     const keys: (SourceKey | PrefixEntry)[] = [];
@@ -74,12 +74,13 @@ export async function* sourceKeys(
 export async function historyOf(active: ActiveImport, name: string): Promise<History> {
   const listed = await listKey(active, name);
   // A server or proxy that normalizes such a path would answer for another key or bucket.
-  if (listed.length > 0 || /(^|\/)\.\.?(\/|$)|^\/|\/\//.test(name)) return toHistory(listed);
+  if (listed.length > 0 || /(^|\/)\.\.?(\/|$)|^\/|\/\//.test(name))
+    return toHistory(active, listed);
   // Swift's listings lag behind its objects.
   const info = (await active.source.find(name))?.info;
   if (info === undefined) return [];
   const versionId = (active.config.hasVersions && info.versionId) || 'null';
-  return toHistory([{ ...info, versionId, isLatest: true, isDeleteMarker: false }]);
+  return toHistory(active, [{ ...info, versionId, isLatest: true, isDeleteMarker: false }]);
 }
 
 async function listKey(active: ActiveImport, name: string): Promise<SourceVersion[]> {
@@ -103,7 +104,7 @@ function addVersion(versions: SourceVersion[], version: SourceVersion): void {
 }
 
 /** Orders follow the source's sequence even for equal times, and precede all local writes. */
-function toHistory(listed: readonly SourceVersion[]): History {
+function toHistory({ config }: ActiveImport, listed: readonly SourceVersion[]): History {
   const versions = listed.toSorted((a, b) => Number(b.isLatest) - Number(a.isLatest));
   const [first] = versions;
   // In Swift a key can have versions of which none is current.
@@ -114,6 +115,7 @@ function toHistory(listed: readonly SourceVersion[]): History {
       size: 0,
       isDeleteMarker: true,
     });
+  if (keepsOrders(versions, config.restoredUs)) return versions;
   let timeUs = 0;
   const ordered = versions.reverse().map((version) => {
     timeUs = Math.max(timeUs + 1, version.createdUs ?? version.modifiedUs);
@@ -123,6 +125,19 @@ function toHistory(listed: readonly SourceVersion[]): History {
     };
   });
   return ordered.reverse();
+}
+
+/**
+ * Replication identifies and ranks versions by their orders, so a restore keeps them. It cannot if
+ * the newest version is not current, or if the clock is behind and local writes would rank lower.
+ */
+function keepsOrders(versions: readonly SourceVersion[], restoredUs = 0): versions is History {
+  return versions.every(
+    ({ order }, at) =>
+      order !== undefined &&
+      order > (versions[at - 1]?.order ?? '') &&
+      orderTimeUs(order) < restoredUs,
+  );
 }
 
 /** Undefined if the version was deleted after it was listed. */

@@ -8,8 +8,9 @@ import type { ObjectContext } from '../context.ts';
 import { objectFailure } from '../failures.ts';
 import type { DeleteOutcome, PutOutcome } from '../object-service.ts';
 import type { ObjectRow } from '../rows/object-row.ts';
-import { isOrder, orderTimeUs } from '../rows/version-block.ts';
+import { isOrder, orderTimeUs, publicVersionId } from '../rows/version-block.ts';
 import { changeVersions, discardVersion } from './change-versions.ts';
+import { isImported } from './history.ts';
 import { insertVersion } from './insert-version.ts';
 import type { NewVersion } from './put-version.ts';
 import { type Entry, entryWithoutBody } from './version-rows.ts';
@@ -47,7 +48,7 @@ export async function putReplicaMarker(
       { [replicaField]: order },
     ),
   );
-  return { existed: replaced, versionId: entry.version.order, deleteMarker: true };
+  return { existed: replaced, versionId: publicVersionId(entry.version), deleteMarker: true };
 }
 
 interface Inserted {
@@ -70,7 +71,11 @@ async function insert(
   const inserted = await changeVersions<Inserted>(context, request, async (versions, top) => {
     order ??= await versions.nextOrder();
     const add = entryAt(order);
-    const present = await versions.at(order);
+    // An imported version has the ID under another order. A replica that is newer than a local top
+    // entry must become current, which no imported version can.
+    const searches = top && (isImported(top.version.order) || top.version.order < order);
+    const present =
+      (await versions.at(order)) ?? (searches ? await versions.find(order) : undefined);
     if (present !== undefined) {
       if (present.version.kind !== add.version.kind || present.info.etag !== add.info.etag)
         throw versionTaken(request.name, order);

@@ -161,7 +161,8 @@ function summariesOf(name: string, history: History, hasVersions: boolean): Sour
     const isDeleteMarker = !holdsObject(stored);
     if (isDeleteMarker && !hasVersions) return [];
     const marker = isDeleteMarker && { markerFields: decodeVersion(name, row).info.system };
-    const time = hasVersions && { createdUs: createdUs(toVersionRow(stored)) };
+    const original = hasVersions && toVersionRow(stored);
+    const time = original && { createdUs: createdUs(original), order: original.version.order };
     return { ...decodeSummary(stored), versionId, isLatest, isDeleteMarker, ...marker, ...time };
   });
 }

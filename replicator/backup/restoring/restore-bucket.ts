@@ -22,6 +22,7 @@ export async function restoreBucket(
     hasVersions: versioningOf(bucket) !== 'off',
     bytesPerSecond: 0,
     follows: false,
+    restoredUs: context.clock.earliestUs(),
   } as const;
   const { account, name } = to;
   const running = await imports();
