@@ -3,6 +3,7 @@ import { ruleNoLongerApplies } from '../conditions.ts';
 import type { DeleteOptions } from '../object-service.ts';
 import type { NameVersions } from './name-versions.ts';
 import type { Entry } from './version-rows.ts';
+import { currentUntilField } from './versioning.ts';
 
 export async function checkDeletionRule(
   versions: NameVersions,
@@ -23,7 +24,11 @@ export async function checkDeletionRule(
       if (version.order !== top?.version.order) newerNoncurrent += 1;
     }
   if (noncurrentSinceUs !== undefined)
-    noncurrentSinceUs = Math.max(noncurrentSinceUs, await rollbackEndUs(versions, order, top));
+    noncurrentSinceUs = Math.max(
+      noncurrentSinceUs,
+      await rollbackEndUs(versions, order, top),
+      Number(found.info.system[currentUntilField] ?? 0),
+    );
   const isExpiredMarker =
     isLatest &&
     isDeleteMarker &&

@@ -9,6 +9,8 @@ export const exclusionsField = 'versioning-exclusions';
 export const versionsLocationField = 'versions-location';
 /** The system field of a delete marker that a lifecycle rule, or an expiry, created. */
 export const byRuleField = 'by-rule';
+/** On a version from a backup: until when it may have been current, in microseconds. */
+export const currentUntilField = 'current-until';
 
 /**
  * Earlier releases write this state while they enable versioning, and a crash can leave it behind.

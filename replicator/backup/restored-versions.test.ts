@@ -1,7 +1,7 @@
 /** Replication and lifecycle rules treat a restored version as they treated its original. */
 // @slow
 import { expect, test } from 'vitest';
-import { replicaOfField, withVersioning } from '#objects';
+import { type DeletionCandidate, replicaOfField, withVersioning } from '#objects';
 import { testAccess } from './testing/memory-files.ts';
 import { account, openSite, protectedSite, remove, type Site } from './testing/site.ts';
 
@@ -92,4 +92,24 @@ test.each([60_000, 0])('a write during a restore at %i ms stays current', async 
   const { site } = await backedUp('ww');
   const other = await restore(site, atMs, (one) => one.put('k', 'new'));
   expect((await other.read()).map((line) => line.split(' ').at(-1))).toEqual(['new', 'v1', 'v0']);
+});
+
+// The backup follows the last step.
+test.each([
+  ['wwww', 0, 1],
+  ['wwh', 1, 2],
+  ['ww0', 1, 2],
+  ['ww0w', 0, 4],
+  ['ww0d', 0, 4],
+  ['www1w', 0, 1],
+])('after %s, version %i is noncurrent from %i steps after its write', async (steps, at, age) => {
+  const { site, ids } = await backedUp(steps);
+  const other = await restore(site);
+  const ages: number[] = [];
+  const onlyIf = ({ noncurrentSinceUs = 0, info }: DeletionCandidate) => {
+    ages.push(Math.round((noncurrentSinceUs - info.modifiedUs) / 1000 / stepMs));
+    return true;
+  };
+  await other.objects.objects.delete(await refOf(other), { versionId: ids[at] ?? '', onlyIf });
+  expect(ages).toEqual([age]);
 });

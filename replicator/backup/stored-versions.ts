@@ -39,7 +39,8 @@ export async function encodeVersion({ encryption }: ObjectContext, row: VersionR
   const system = await encryption.unwrap(Object.fromEntries(fields));
   const { order, isNull, kind, foreignId } = row.version;
   const version = { order, isNull, kind, foreignId };
-  return encodeObjectRow({ info: { ...info, system }, blobs: [], version }).toString('base64');
+  const kept = { info: { ...info, system }, blobs: [], version, past: row.past };
+  return encodeObjectRow(kept).toString('base64');
 }
 
 export const storedRowOf = (name: string, row: string) => ({

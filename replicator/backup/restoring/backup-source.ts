@@ -3,6 +3,7 @@ import { LRUCache } from 'lru-cache';
 import { afterPrefix, compareUtf8, isFailure, messageOf } from '#common';
 import {
   type ContainerName,
+  currentUntilField,
   type ImportSource,
   type SourceBucket,
   type SourceEntry,
@@ -28,8 +29,9 @@ import { isDamage, type Repository } from '../repository/repository.ts';
 import { decodeVersion, storedRowOf } from '../stored-versions.ts';
 import type { RestoreScope } from './source-name.ts';
 
+type Version = Entry & { readonly currentUntilUs?: number };
 /** By version ID, the newest first. */
-type History = ReadonlyMap<string, Entry>;
+type History = ReadonlyMap<string, Version>;
 
 const cachedLeavesMax = 32;
 const pageMax = 1_000;
@@ -38,6 +40,7 @@ const pageMax = 1_000;
 export class OpenBackup {
   readonly index: IndexReader;
   private readonly repository: Repository;
+  private readonly finishedUs: number;
   private readonly onDamage: (body: Body) => Promise<void>;
   /** An import looks up each version of a key by itself. */
   private readonly histories = new LRUCache<string, History>({
@@ -48,11 +51,12 @@ export class OpenBackup {
 
   constructor(
     repository: Repository,
-    { branches }: Manifest,
+    { branches, summary }: Manifest,
     onDamage: (body: Body) => Promise<void>,
   ) {
     this.onDamage = onDamage;
     this.repository = repository;
+    this.finishedUs = summary.finishedUs;
     this.index = new IndexReader(repository, branches, { cachedMax: cachedLeavesMax });
   }
 
@@ -70,7 +74,7 @@ export class OpenBackup {
     const prefix = `${bucketKey(bucket)}${name}\0`;
     const known = this.histories.get(prefix);
     if (known !== undefined) return known;
-    const history = new Map<string, Entry>();
+    const history = new Map<string, Version>();
     let hasLatest = false;
     for await (const [, entry] of this.index.scan(prefix)) {
       const { versionId = 'null' } = decodeSummary(storedRowOf(name, entry.row ?? ''));
@@ -79,6 +83,8 @@ export class OpenBackup {
       hasLatest ||= entry.isLatest === true;
       if (history.size === historyMax) break;
     }
+    for (const [versionId, entry] of undatedIn(name, history))
+      history.set(versionId, { ...entry, currentUntilUs: this.finishedUs });
     this.histories.set(prefix, history);
     return history;
   }
@@ -114,7 +120,8 @@ export class BackupSource implements ImportSource {
   async find(name: string, versionId?: string): Promise<SourceObject | undefined> {
     const backup = await this.open().catch(asSourceFailure);
     const history = await backup.historyOf(this.bucket, name).catch(asSourceFailure);
-    const { row, body } = (versionId ? history.get(versionId) : latestOf(history)) ?? {};
+    const entry: Version = (versionId ? history.get(versionId) : latestOf(history)) ?? {};
+    const { row, body, currentUntilUs } = entry;
     if (row === undefined) return undefined;
     const { info, version } = decodeVersion(name, row);
     if (version?.kind !== 'object') return undefined;
@@ -125,7 +132,10 @@ export class BackupSource implements ImportSource {
         ...(this.scope === 'cloud' ? info : lasting),
         system: withoutEncryption(info.system),
       },
-      storedFields: info.system,
+      storedFields:
+        currentUntilUs === undefined
+          ? info.system
+          : { ...info.system, [currentUntilField]: String(currentUntilUs) },
       isEncrypted: false,
       hasMd5Etag: false,
       read: (offset, length) => fromSource(body ? backup.read(body, { offset, length }) : []),
@@ -152,6 +162,20 @@ export class BackupSource implements ImportSource {
 }
 
 const latestOf = (history: History) => [...history.values()].find(({ isLatest }) => isLatest);
+
+/** The versions whose successors do not tell since when they are noncurrent, as after a rollback. */
+function undatedIn(name: string, history: History): [string, Version][] {
+  const versions = [...history];
+  const latestAt = versions.findIndex(([, { isLatest }]) => isLatest);
+  const latestRow = versions[latestAt]?.[1].row;
+  if (latestRow === undefined) return versions;
+  const { past = [] } = decodeVersion(name, latestRow);
+  const isNamed = ({ row = '' }: Version) =>
+    past.some(
+      ([, what, order]) => what === 'current' && order === decodeVersion(name, row).version?.order,
+    );
+  return versions.filter(([, entry], at) => at < latestAt || (at > latestAt && isNamed(entry)));
+}
 
 function summariesOf(name: string, history: History, hasVersions: boolean): SourceEntry[] {
   const latest = latestOf(history);
