@@ -118,8 +118,9 @@ export async function protectedSite({ isVersioned = false } = {}) {
 }
 
 /** Another cloud, with another secret, that may only read. */
-export async function restored({ files }: Site, id?: string) {
+export async function restored({ files, clock }: Site, id?: string) {
   const other = openSite({ files, seed: 2 });
+  await other.clock.advance((clock.nowUs() - other.clock.nowUs()) / 1000 + 1);
   other.store.put = other.store.delete = () => Promise.reject(new Error('It wrote to the target'));
   const request = { repository: testAccess, name: 'photos', ...(id && { id }) };
   await other.call('backup-restore-bucket', request);
