@@ -163,7 +163,7 @@ export class BackupSource implements ImportSource {
 
 const latestOf = (history: History) => [...history.values()].find(({ isLatest }) => isLatest);
 
-/** The versions whose successors do not tell since when they are noncurrent, as after a rollback. */
+/** The versions whose successors do not show when they became noncurrent, as after a rollback. */
 function undatedIn(name: string, history: History): [string, Version][] {
   const versions = [...history];
   const latestAt = versions.findIndex(([, { isLatest }]) => isLatest);
