@@ -59,15 +59,16 @@ export class ItemLedger {
 
   /**
    * Offers the outdated items of a kind, after `take` has seen all of it. `turnOff` says whether it
-   * turned something off. That happens only once for each note, so the operator can undo it.
+   * turned something off. Access is ended only once, so the operator can grant it again.
    */
   async revoke(
     kind: Item['kind'],
     turnOff: (name: string) => Promise<boolean>,
-    note = revokedNote,
+    { note = revokedNote, repeats = false } = {},
   ): Promise<void> {
     for (const item of this.items.values()) {
-      if (item.kind !== kind || item.state !== 'taken' || item.notes.includes(note)) continue;
+      if (item.kind !== kind || item.state !== 'taken') continue;
+      if (!repeats && item.notes.includes(note)) continue;
       if (this.isOutdated(kind, item.name) && (await turnOff(item.name)))
         await this.note(item, note);
     }

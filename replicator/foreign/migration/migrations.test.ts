@@ -183,6 +183,23 @@ test('counts that the operator accepts are reported as left', async () => {
   expect(report).toMatch(/Keep http:\/\/old[\s\S]*bucket small: The source has not counted/);
 });
 
+test('lifecycle rules are checked again if a new bucket delays the end', async () => {
+  const { minio, stored, run, old } = await migrating();
+  const rule = (id: string) => `<Rule><ID>${id}</ID><Status>Enabled</Status></Rule>`;
+  minio.buckets = async () => ['small'];
+  minio.documents = async () => ({ lifecycle: rule('a') + rule('b') });
+  await run(1);
+  const copying = Promise.withResolvers<void>();
+  old.large.before = (request) => request === 'read' && copying.promise;
+  minio.buckets = async () => ['small', 'large'];
+  minio.documents = async () => ({ lifecycle: rule('b') });
+  await run();
+  minio.documents = async () => ({});
+  copying.resolve();
+  expect((await run()).state).toBe('completed');
+  expect(stored.get('/small?lifecycle=')).not.toContain('Enabled');
+});
+
 test('a bucket that release 0.5.0 completed early is reported as left', async () => {
   const { old, imports, run } = await migrating();
   const held = Promise.withResolvers<void>();

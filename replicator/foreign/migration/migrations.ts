@@ -286,7 +286,8 @@ export class Migrations {
       return typeof documents !== 'string' && (await turnOff(api, name, documents));
     };
     await ledger.revoke('bucket', withDocuments(revokePublicAccess));
-    await ledger.revoke('bucket', withDocuments(disableOutdatedRules), disabledRulesNote);
+    const eachTime = { note: disabledRulesNote, repeats: true };
+    await ledger.revoke('bucket', withDocuments(disableOutdatedRules), eachTime);
     const iam = await minio.iam();
     const rootKey = 'folder' in source ? admin.accessKey : source.accessKey;
     if (iam === undefined)
