@@ -19,6 +19,8 @@ const Config = Type.Object({
   follows: Type.Boolean(),
   /** When the restore of a backup began. Every local write is later. */
   restoredUs: Type.Optional(Type.Number()),
+  /** When `finish` was last run. No pass that began earlier completes the import. */
+  finishedUs: Type.Optional(Type.Number()),
 });
 export type ImportConfig = Static<typeof Config>;
 
@@ -48,7 +50,7 @@ const Progress = Type.Object({
   cursor: Type.String(),
   pass: PassCounts,
   lastPass: PassCounts,
-  /** In a migration: since when both sides are verified and have not differed. */
+  /** Since when both sides are verified and have not differed. */
   verifiedUs: Type.Optional(Type.Number()),
   /** Consecutive passes in which a key failed. */
   failedPasses: Type.Number(),

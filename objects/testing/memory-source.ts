@@ -17,7 +17,7 @@ interface Held extends SourceVersion {
 }
 
 export class MemorySource implements ImportSource {
-  readonly companions = [];
+  readonly companions: string[] = [];
   /** Newest first. All have the same time. */
   readonly keys = new Map<string, Held[]>();
   before: (request: 'inspect' | 'list' | 'find' | 'read') => unknown = () => undefined;

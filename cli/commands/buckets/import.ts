@@ -3,6 +3,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { renderBytes } from '#common/amounts';
 import type { ImportStatus } from '#objects';
+import { areCompanions } from '#replicator/foreign/migration/completion';
 import { call } from '#server/operator/client';
 import { giveSecretFiles } from '../../drop-root.ts';
 import { runnable } from '../../hints.ts';
@@ -149,14 +150,23 @@ async function report(statuses: readonly ImportStatus[], options: ReportOptions)
 function follow(first: ImportStatus, options: ReportOptions): Promise<ImportStatus> {
   const { account, container } = first;
   let [polls, shown] = [0, ''];
+  const failedAtFirst = new Map<string, number>();
+  const keepsFailing = ({ id, failedPasses }: ImportStatus) => {
+    if (!failedAtFirst.has(id)) failedAtFirst.set(id, failedPasses);
+    return failedPasses >= 2 && failedPasses !== failedAtFirst.get(id);
+  };
   return waitFor(pollMs, async () => {
     const status =
       polls === 0
         ? first
         : await pollController(folderOf(options), 'import-show', { account, container });
-    const keepsFailing = status.failedPasses >= 2 && status.failedPasses !== first.failedPasses;
-    if (status.state !== 'active' || keepsFailing) return status;
-    const text = renderImport(status);
+    if (status.state !== 'active') return status;
+    const others =
+      status.verifiedUs === undefined ? [] : await pollController(folderOf(options), 'import-list');
+    const companions = others.filter((one) => one.state === 'active' && areCompanions(one, status));
+    const awaited = [status, ...companions];
+    if (awaited.some(keepsFailing)) return status;
+    const text = awaited.map(renderImport).join('\n');
     if (polls++ % 5 === 0 && text !== shown) {
       process.stderr.write(`${text}\n`);
       shown = text;
@@ -184,6 +194,8 @@ function renderImport(status: ImportStatus): string {
     );
     if (status.phase === 'comparing')
       lines.push(`the last pass corrected ${lastPass.differences} differences`);
+    if (status.verifiedUs !== undefined)
+      lines.push('equal so far; waiting for a last pass, with any imports that end together');
     if (status.follows) lines.push('following the source until `bucket import finish`');
     if (status.error !== '') lines.push(`stalled: ${status.error}`);
     const { failed, failures } = pass.failed > 0 ? pass : lastPass;

@@ -58,6 +58,7 @@ export function planStart(
       `An import into container ${name} was already ${last.state}. Another one restores objects that were deleted since, and overwrites earlier copies whose keys its source has; add --again to accept that`,
     );
   const config: ImportConfig = {
+    ...running,
     id: running?.id ?? randomHex(random, 6),
     source,
     bucket,

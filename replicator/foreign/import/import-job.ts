@@ -7,8 +7,9 @@
  *    difference.
  * 4. `verifying` lists folder by folder, and also compares each object's fields. A difference leads
  *    back to step 3; without one the import is completed.
- * 5. The import of a migration is not, and goes on `verifying` until the migration completes it. It
- *    rests between passes while another is not verified, which would otherwise lack the slots.
+ * 5. An import with peers goes on `verifying` until all have had a common last pass. Peers are the
+ *    imports of a migration, which completes them itself, or of a Swift container and its segments.
+ *    It rests between passes while a peer is not verified, which would otherwise lack the slots.
  *
  * The progress row is also the lease that selects one process for the job.
  */
@@ -41,6 +42,7 @@ import {
   readContainer,
 } from '#objects/for-replicator';
 import { leaseInRow, RowLease, whileLeased } from '../../lease/row-lease.ts';
+import { dueUsOf, lastPassUsOf } from '../migration/completion.ts';
 import { migrationSource } from '../migration/migration-source.ts';
 import { changeConfig } from './import-config.ts';
 import { pauseMsMax, runPass } from './run-pass.ts';
@@ -52,8 +54,8 @@ const retryMs = 5_000;
 interface JobParts extends ImportParts {
   readonly containers: ContainerService;
   readonly slots: Gate;
-  /** The active imports of the migration, as they were up to a few seconds ago. */
-  migrationImports(): Promise<readonly ImportStatus[]>;
+  /** The other active imports that end with this one. `recent` is up to a few seconds old. */
+  peersOf(own: ImportStatus, age: 'current' | 'recent'): Promise<readonly ImportStatus[]>;
 }
 
 export const workOf = ({ account, name }: ContainerName) => ({
@@ -172,15 +174,14 @@ export class ImportJob {
       const { startedUs } = pass;
       const isEqual = pass.differences + pass.failed === 0 && !follows && startedUs !== undefined;
       if (!isEqual) delete progress.verifiedUs;
-      else if (phase === 'verifying' && source === migrationSource)
-        progress.verifiedUs ??= startedUs;
-      const isHeld = progress.verifiedUs !== undefined;
+      else if (phase === 'verifying') progress.verifiedUs ??= startedUs;
+      const isVerified = progress.verifiedUs !== undefined;
       progress.phase = nextPhase(progress, follows);
       progress.failedPasses = pass.failed > 0 ? progress.failedPasses + 1 : 0;
       Object.assign(progress, { cursor: '', lastPass: pass, pass: emptyPassCounts() });
-      if (phase === 'verifying' && isEqual && !isHeld) return await this.complete();
+      if (isVerified && source !== migrationSource && (await this.complete())) return;
       const passMs = clock.monotonicMs() - startedMs;
-      if (isHeld) await this.rest(passMs, signal);
+      if (isVerified) await this.rest(passMs, signal);
       else if (!isEqual && phase !== 'counting' && phase !== 'copying')
         await this.pause(passMs, signal);
     }
@@ -192,14 +193,13 @@ export class ImportJob {
     const startedMs = clock.monotonicMs();
     for (;;) {
       await clock.sleep(retryMs, signal);
-      const all = await this.parts.migrationImports();
-      const lastVerifiedUs = all.reduce((us, one) => Math.max(us, one.verifiedUs ?? Infinity), 0);
+      const all = [...(await this.parts.peersOf(this.status(), 'recent')), this.status()];
+      const dueUs = dueUsOf(all);
       const restMs =
-        lastVerifiedUs === Infinity
+        dueUs === Infinity
           ? Math.max(passMs * all.length, pauseMsMax)
           : Math.min(passMs, pauseMsMax);
-      const isDue =
-        lastVerifiedUs < Infinity && (this.progress.lastPass.startedUs ?? 0) < lastVerifiedUs;
+      const isDue = dueUs < Infinity && (this.progress.lastPass.startedUs ?? 0) < dueUs;
       if (isDue || clock.monotonicMs() - startedMs >= restMs) return;
     }
   }
@@ -211,13 +211,25 @@ export class ImportJob {
     );
   }
 
-  private async complete(): Promise<void> {
-    if (!(await this.save())) return;
-    await changeConfig(this.parts.containers, this.container, (config) =>
-      config.id === this.progress.id && !config.follows
-        ? { ...config, state: 'completed' }
-        : config,
-    );
+  private status(): ImportStatus {
+    return { ...configOf(this.container), ...this.progress };
+  }
+
+  /** Completes this import and its peers. False if they have had no common last pass yet. */
+  private async complete(): Promise<boolean> {
+    if (!(await this.save())) return true;
+    const all = [...(await this.parts.peersOf(this.status(), 'current')), this.status()];
+    if (lastPassUsOf(all, Infinity) === undefined) return false;
+    for (const { account, container: name, id, finishedUs } of all)
+      await changeConfig(this.parts.containers, { account, name }, (config) =>
+        config.id === id && !config.follows && config.finishedUs === finishedUs
+          ? { ...config, state: 'completed' }
+          : config,
+      ).catch((error: unknown) => {
+        // A peer has come to the same decision, or the operator has cancelled it.
+        if (!isFailure(error) || error.code !== 'import-refused') throw error;
+      });
+    return true;
   }
 }
 

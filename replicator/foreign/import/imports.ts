@@ -29,6 +29,7 @@ import {
   recordImportDeletion,
   versionTable,
 } from '#objects/for-replicator';
+import { areCompanions } from '../migration/completion.ts';
 import { migrationSource } from '../migration/migration-source.ts';
 import { changeConfig, planStart } from './import-config.ts';
 import { ImportJob, workOf } from './import-job.ts';
@@ -127,8 +128,10 @@ export class Imports {
     target: ContainerName,
     options: ImportOptions & { readonly state?: 'cancelled' | 'completed' },
   ): Promise<ImportStatus> {
+    const finishedUs = this.parts.context.clock.nowUs();
+    const change = { ...options, ...(options.follows === false && { finishedUs }) };
     return await this.statusOf(
-      await changeConfig(this.containers, target, (config) => ({ ...config, ...options })),
+      await changeConfig(this.containers, target, (config) => ({ ...config, ...change })),
     );
   }
 
@@ -158,13 +161,23 @@ export class Imports {
     return all.sort((a, b) => a.container.localeCompare(b.container));
   }
 
+  private async peersOf(own: ImportStatus, age: 'current' | 'recent'): Promise<ImportStatus[]> {
+    const { id, source, bucket } = own;
+    const isMigrated = source === migrationSource;
+    const request = { source, bucket, isImported: async () => false };
+    if (!isMigrated && this.parts.host.open(request).companions.length === 0) return [];
+    const isPeer = (one: ImportStatus) =>
+      isMigrated ? one.source === source && one.id !== id : areCompanions(one, own);
+    const all = await (age === 'current' ? this.list() : this.recentList());
+    return all.filter((one) => one.state === 'active' && isPeer(one));
+  }
+
   /** Every resting job asks, so they share one reading. */
-  private async migrationImports(): Promise<ImportStatus[]> {
+  private recentList(): Promise<ImportStatus[]> {
     const atMs = this.parts.context.clock.monotonicMs();
     if (this.sharedList === undefined || atMs - this.sharedList.atMs >= sharedListMs)
       this.sharedList = { atMs, all: this.list() };
-    const all = await this.sharedList.all;
-    return all.filter(({ source, state }) => source === migrationSource && state === 'active');
+    return this.sharedList.all;
   }
 
   private async statusOf(container: Container): Promise<ImportStatus> {
@@ -195,7 +208,7 @@ export class Imports {
 
   private async run(target: ContainerName): Promise<void> {
     const { parts, containers, slots } = this;
-    const shared = { containers, slots, migrationImports: () => this.migrationImports() };
+    const shared = { containers, slots, peersOf: this.peersOf.bind(this) };
     const container = await readContainer(parts.context, target);
     if (container !== undefined && isImporting(container))
       return await new ImportJob({ ...parts, ...shared }, container).run(this.closing.signal);

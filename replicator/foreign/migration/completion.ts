@@ -1,24 +1,39 @@
-/** Decides whether a migration has proven that it is complete (../DESIGN.md). */
+/** Decides whether imports have proven that they are complete (../DESIGN.md). */
 import type { ImportStatus } from '#objects';
 import type { Comparison } from './migration-records.ts';
 import type { Census } from './minio-configuration.ts';
 
 const differencesMax = 20;
 
+type Origin = Pick<ImportStatus, 'account' | 'source' | 'bucket'>;
+
+const stemOf = ({ bucket }: Origin): string => bucket.replace(/[_+]segments$/, '');
+
+/** Whether two Swift containers are named like those of the same large objects. */
+export const areCompanions = (a: Origin, b: Origin): boolean =>
+  a.account === b.account &&
+  a.source === b.source &&
+  a.bucket !== b.bucket &&
+  stemOf(a) === stemOf(b);
+
+/** The earliest start of a common last pass. Infinite while an import is not verified. */
+export const dueUsOf = (imports: readonly ImportStatus[]): number =>
+  imports.reduce((us, one) => Math.max(us, one.verifiedUs ?? Infinity, one.finishedUs ?? 0), 0);
+
 /**
  * When the common last pass began. Undefined unless every active import has ended a verifying pass
- * without a difference, which began no earlier than that of the last one to be verified.
+ * without a difference, which began no earlier than `finish` and the pass of the last one to be
+ * verified.
  */
 export function lastPassUsOf(imports: readonly ImportStatus[], nowUs: number): number | undefined {
-  let [verifiedUs, startedUs] = [0, nowUs];
-  for (const one of imports) {
-    if (one.state !== 'active') continue;
+  const active = imports.filter(({ state }) => state === 'active');
+  let startedUs = nowUs;
+  for (const one of active) {
     if (one.follows || one.error !== '' || one.pass.differences + one.pass.failed > 0)
       return undefined;
-    verifiedUs = Math.max(verifiedUs, one.verifiedUs ?? Infinity);
     startedUs = Math.min(startedUs, one.lastPass.startedUs ?? 0);
   }
-  return startedUs >= verifiedUs ? startedUs : undefined;
+  return startedUs >= dueUsOf(active) ? startedUs : undefined;
 }
 
 /** Compares what the active imports listed with the source's own counts. */

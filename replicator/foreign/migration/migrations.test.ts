@@ -178,9 +178,21 @@ test('counts that the operator accepts are reported as left', async () => {
   scanner.hasCounted = false;
   expect((await run()).state).toBe('importing');
   await migrations.change({ follows: false, acceptsCounts: true });
-  const { state, report } = await run(2);
+  const { state, report } = await run(5);
   expect([state, allDone.test(report)]).toEqual(['completed', false]);
   expect(report).toMatch(/Keep http:\/\/old[\s\S]*bucket small: The source has not counted/);
+});
+
+test('an overwrite just before finish arrives, although the counts do not show it', async () => {
+  const { old, scanner, migrations, run, infoOf } = await migrating();
+  scanner.hasCounted = false;
+  await run();
+  const { etag } = old.small.put('a', 'overwritten');
+  scanner.hasCounted = true;
+  await migrations.change({ follows: false });
+  await migrations.advance();
+  expect((await run()).report).toContain('no differences');
+  expect((await infoOf('small', 'a')).etag).toBe(etag);
 });
 
 test('lifecycle rules are checked again if a new bucket delays the end', async () => {
