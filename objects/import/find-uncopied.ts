@@ -40,10 +40,12 @@ export async function findUncopied(
     const onlyId = versionId ?? (active.config.hasVersions ? undefined : 'null');
     if (onlyId !== undefined && deleted.has(onlyId)) return undefined;
     const history = await historyOf(active, name);
+    // A deletion may leave a record without removing the marker, which then still hides the rest.
+    const markerId = localVersion?.info.versionId;
     const version = history.find(
-      ({ versionId: id }) => !deleted.has(id) && id === (versionId ?? id),
+      ({ versionId: id }) => id === markerId || (!deleted.has(id) && id === (versionId ?? id)),
     );
-    return version && { name, history, version };
+    return version && !deleted.has(version.versionId) ? { name, history, version } : undefined;
   });
 }
 
