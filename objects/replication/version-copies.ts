@@ -10,10 +10,14 @@ import { rewriteBlobs } from '../move-object.ts';
 import type { ObjectInfo, ObjectRef } from '../object-service.ts';
 import { stampRevision } from '../regions/stamps/local-writes.ts';
 import type { BodyBlob } from '../rows/object-row.ts';
+import { isOrder } from '../rows/version-block.ts';
 import { changeVersions } from '../versions/change-versions.ts';
 import { readVersions, type VersionedRef, versionMissing } from '../versions/find-version.ts';
 import { insertVersion, reviseVersion } from '../versions/insert-version.ts';
+import type { NameVersions } from '../versions/name-versions.ts';
+import { findReplica } from '../versions/put-replica.ts';
 import { lockModeField } from '../versions/version-lock.ts';
+import type { VersionRow } from '../versions/version-rows.ts';
 
 export interface ListedVersion {
   /** As stored: encrypted metadata is not decrypted. */
@@ -73,7 +77,7 @@ export class VersionCopies {
     if (original === undefined) throw versionMissing(source);
     const ref = { container: target, name: source.name };
     await this.checkHandoffs(ref);
-    const copied = await (await readVersions(context, ref, false)).at(original.version.order);
+    const copied = await findCopy(await readVersions(context, ref, false), original);
     const systemOf = (present?: ObjectInfo): Fields => {
       const { [borrowedField]: _, ...own } = system(present);
       const claim = present?.system[borrowedField];
@@ -83,7 +87,7 @@ export class VersionCopies {
     const version = { order: original.version.order, isNull: false, kind: original.version.kind };
     const write = (blobs?: readonly BodyBlob[]) =>
       this.change(ref, async (versions, top) => {
-        const present = await versions.at(version.order);
+        const present = await findCopy(versions, original);
         if (present !== undefined) {
           const after = { ...present.info, system: systemOf(present.info) };
           const info = stampRevision(context, versions.ref.container, {
@@ -122,4 +126,15 @@ export class VersionCopies {
       ),
     );
   }
+}
+
+/** A restore from a backup keeps the ID, but may give either side another order. */
+async function findCopy(
+  versions: NameVersions,
+  { version: { order, foreignId = order }, info }: VersionRow,
+): Promise<VersionRow | undefined> {
+  const copy = await findReplica(versions, order);
+  if (copy !== undefined || foreignId === order || !isOrder(foreignId)) return copy;
+  const found = await findReplica(versions, foreignId);
+  return found?.info.etag === info.etag ? found : undefined;
 }

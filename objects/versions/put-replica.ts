@@ -12,8 +12,9 @@ import { isOrder, orderTimeUs, publicVersionId } from '../rows/version-block.ts'
 import { changeVersions, discardVersion } from './change-versions.ts';
 import { isImported } from './history.ts';
 import { insertVersion } from './insert-version.ts';
+import type { NameVersions } from './name-versions.ts';
 import type { NewVersion } from './put-version.ts';
-import { type Entry, entryWithoutBody } from './version-rows.ts';
+import { type Entry, entryWithoutBody, type VersionRow } from './version-rows.ts';
 
 /** A replica's own version ID, so that the field has no effect on a copy. */
 export const replicaField = 'replica';
@@ -71,11 +72,7 @@ async function insert(
   const inserted = await changeVersions<Inserted>(context, request, async (versions, top) => {
     order ??= await versions.nextOrder();
     const add = entryAt(order);
-    // An imported version has the ID under another order. A replica that is newer than a local top
-    // entry must become current, which no imported version can.
-    const searches = top && (isImported(top.version.order) || top.version.order < order);
-    const present =
-      (await versions.at(order)) ?? (searches ? await versions.find(order) : undefined);
+    const present = await findReplica(versions, order);
     if (present !== undefined) {
       if (present.version.kind !== add.version.kind || present.info.etag !== add.info.etag)
         throw versionTaken(request.name, order);
@@ -88,6 +85,18 @@ async function insert(
   });
   if (inserted.repeated !== undefined) discardVersion(context, request, inserted.repeated);
   return inserted;
+}
+
+/** The entry at this order, or an imported version that has it as its ID. */
+export async function findReplica(
+  versions: NameVersions,
+  order: string,
+): Promise<VersionRow | undefined> {
+  const top = await versions.top();
+  // A replica that is newer than a local top entry must become current, which no imported version
+  // can.
+  const searches = top && (isImported(top.version.order) || top.version.order < order);
+  return (await versions.at(order)) ?? (searches ? await versions.find(order) : undefined);
 }
 
 const versionTaken = (name: string, order: string) =>

@@ -1,6 +1,7 @@
 /** Replication and lifecycle rules treat a restored version as they treated its original. */
 // @slow
 import { expect, test } from 'vitest';
+import { withCode } from '#common/testing/failures';
 import { type DeletionCandidate, replicaOfField, withVersioning } from '#objects';
 import { testAccess } from './testing/memory-files.ts';
 import { account, openSite, protectedSite, remove, type Site } from './testing/site.ts';
@@ -85,6 +86,52 @@ test('a replica in the same cloud has the ID of the restored version', async () 
     const source = { ...(await refOf(one)), versionId: ids[0] ?? '' };
     await one.objects.versions.copy({ source, target: await one.open('copy'), system: () => ({}) });
     expect(await one.read('copy')).toEqual(await one.read());
+  }
+});
+
+// The versions of a hidden key get new orders, and those in the other bucket may keep theirs.
+test.each([
+  ['photos', 60_000],
+  ['copy', 60_000],
+  ['photos', 0],
+  ['copy', 0],
+])('a change reaches its replica, if hidden in %s and restored at %i ms', async (hidden, atMs) => {
+  const { site, ids } = await backedUp('ww');
+  const system = withVersioning({}, 'enabled');
+  await site.objects.containers.create({ account, name: 'copy', system });
+  const replicate = async (one: Site, versionId: string, note: string) => {
+    const [source, target] = [{ ...(await refOf(one)), versionId }, await one.open('copy')];
+    await one.objects.versions.copy({ source, target, system: () => ({ note }) });
+    return await one.objects.versions.find({ ...source, container: target });
+  };
+  for (const id of ids) await replicate(site, id, 'old');
+  const ref = { container: await site.open(hidden), name: 'k' };
+  await site.objects.objects.delete(ref, { leaves: 'nothing' });
+  await site.backUp();
+  const other = openSite({ files: site.files, seed: 2 });
+  await other.clock.advance(atMs);
+  for (const name of ['photos', 'copy'])
+    await other.call('backup-restore-bucket', { repository: testAccess, name });
+  await other.clock.advance(10_000);
+  const before = await other.read('copy');
+  const replica = await replicate(other, ids[0] ?? '', 'new');
+  expect([replica?.info.system.note, await other.read('copy')]).toEqual(['new', before]);
+});
+
+test.each([60_000, 0])('a key that is deleted again at %i ms stays deleted', async (atMs) => {
+  const { site } = await backedUp('w');
+  await site.objects.containers.update(await site.open(), ({ system }) => ({
+    system: withVersioning(system, 'suspended'),
+  }));
+  await remove(site, 'k');
+  await site.backUp();
+  const other = openSite({ files: site.files, seed: 2 });
+  await other.clock.advance(atMs);
+  await other.call('backup-restore-bucket', { repository: testAccess, name: 'photos' });
+  for (const one of [site, other]) {
+    const [{ objects }, ref] = [one.objects, await refOf(one)];
+    await objects.delete(ref, { leaves: 'nothing' });
+    await expect(objects.head(ref)).rejects.toThrow(withCode('object-missing'));
   }
 });
 
