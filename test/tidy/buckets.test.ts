@@ -32,6 +32,8 @@ test('no job of the object service or its APIs has a walk of its own', () => {
 
 test('only the history reads the time of a version from its order', () => {
   expect(matching(/\borderTimeUs\b/).toSorted()).toEqual([
+    // It checks that local writes will rank above a restored order.
+    'objects/import/source-keys.ts',
     'objects/rows/version-block.ts',
     // It compares the order with the start of a completion in this cloud.
     'objects/uploads/complete-upload.ts',

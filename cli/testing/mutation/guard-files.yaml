@@ -148,6 +148,7 @@
   tests:
     - proxy/s3/lifecycle/expiry
     - proxy/s3/lifecycle/stale-listing
+    - replicator/backup/restored-versions
 - subject: deletion
   files:
     - objects/blobs/container-rows.ts
