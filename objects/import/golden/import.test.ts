@@ -16,6 +16,11 @@ test('reads the configuration and progress of an import', () => {
   expect(progressRow.encode(progress).meta).toEqual(meta);
 });
 
+test('reads the time of finish, which release 0.5 did not store', () => {
+  expect(configOf(golden).finishedUs).toBeUndefined();
+  expect(configOf(golden.finished).finishedUs).toBe(1_700_000_000_123_450);
+});
+
 test('reads an imported version with its foreign ID and its origin mark', () => {
   const meta = Buffer.from(golden.version, 'hex');
   const stored = {
