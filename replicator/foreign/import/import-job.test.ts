@@ -1,4 +1,4 @@
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
 import { createObjectService } from '#objects';
 import { objectSettings } from '#objects/settings';
@@ -70,3 +70,21 @@ test('a pass that began before finish does not complete an import', async () => 
   await clock.advance(30_000);
   expect(await outcome('films')).toEqual(['completed', 'added', 'first', 'kept']);
 });
+
+test.each(['s3', 'swift'] as const)(
+  'an import from %s ends after a clock that was ahead is corrected',
+  async (kind) => {
+    const { clock, old, imports, outcome } = await importing(kind);
+    const copying = Promise.withResolvers<void>();
+    old.films.before = (request) => request === 'read' && copying.promise;
+    const ahead = vi.spyOn(clock, 'nowUs').mockReturnValue(clock.nowUs() + 86_400_000_000);
+    await clock.advance(20_000);
+    // Without `finish`, only the verification of the segments has the wrong date.
+    if (kind === 's3') await imports.change(place, { follows: false });
+    ahead.mockRestore();
+    await clock.advance(2_000);
+    copying.resolve();
+    await clock.advance(40_000);
+    expect(await outcome('films')).toEqual(['completed', 'first', 'kept']);
+  },
+);

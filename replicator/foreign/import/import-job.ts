@@ -16,6 +16,7 @@
 import {
   type Gate,
   isFailure,
+  isInFuture,
   type JobTracker,
   messageOf,
   reportFailure,
@@ -174,17 +175,29 @@ export class ImportJob {
       const { startedUs } = pass;
       const isEqual = pass.differences + pass.failed === 0 && !follows && startedUs !== undefined;
       if (!isEqual) delete progress.verifiedUs;
-      else if (phase === 'verifying') progress.verifiedUs ??= startedUs;
+      else if (phase === 'verifying')
+        progress.verifiedUs = Math.min(progress.verifiedUs ?? Infinity, startedUs);
       const isVerified = progress.verifiedUs !== undefined;
       progress.phase = nextPhase(progress, follows);
       progress.failedPasses = pass.failed > 0 ? progress.failedPasses + 1 : 0;
       Object.assign(progress, { cursor: '', lastPass: pass, pass: emptyPassCounts() });
       if (isVerified && source !== migrationSource && (await this.complete())) return;
+      await this.repairFinishTime();
       const passMs = clock.monotonicMs() - startedMs;
       if (isVerified) await this.rest(passMs, signal);
       else if (!isEqual && phase !== 'counting' && phase !== 'copying')
         await this.pause(passMs, signal);
     }
+  }
+
+  /** After `finish` on a clock that was ahead, no pass would count until that date. */
+  private async repairFinishTime(): Promise<void> {
+    const { containers, context } = this.parts;
+    if (!isInFuture(context.clock, configOf(this.container).finishedUs ?? 0)) return;
+    await changeConfig(containers, this.container, (config) => ({
+      ...config,
+      finishedUs: context.clock.nowUs(),
+    }));
   }
 
   /** Until the common last pass is due, the verified imports together work as much as one. */
