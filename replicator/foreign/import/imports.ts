@@ -168,8 +168,9 @@ export class Imports {
     if (!isMigrated && this.parts.host.open(request).companions.length === 0) return [];
     const isPeer = (one: ImportStatus) =>
       isMigrated ? one.source === source && one.id !== id : areCompanions(one, own);
-    const all = await (age === 'current' ? this.list() : this.recentList());
-    return all.filter((one) => one.state === 'active' && isPeer(one));
+    // A reading of its own for each import would take quadratic time.
+    if (age === 'current') await this.parts.context.clock.sleep(sharedListMs, this.closing.signal);
+    return (await this.recentList()).filter((one) => one.state === 'active' && isPeer(one));
   }
 
   /** Every resting job asks, so they share one reading. */
