@@ -106,3 +106,11 @@ test.each(['is being', 'was'])('the first join does not take back a disk that %s
   });
   expect(formed?.devices.flatMap((one) => one?.device ?? []).join()).toBe('d1,d2,d3,d5,d6');
 });
+
+test('a new disk does not bring back a lost one of the same member', () => {
+  const { ring } = grow([10], [10], [10]);
+  const { members } = grow([10], [10], [10, 10]);
+  const waiting = members.map((one) => ({ ...one, isPlaced: one.name !== 'm3' }));
+  const names = form(ring, waiting, [2])?.devices.flatMap((one) => one?.device ?? []);
+  expect(names).toEqual(['d1', 'd2', 'd4']);
+});

@@ -71,7 +71,7 @@ export function keptDevices(
  * weight per byte.
  */
 function weighted(
-  { goal, members, portOf }: FormOptions,
+  { goal, members, leaving, portOf }: FormOptions,
   remaining: readonly RingDevice[],
 ): RingDevice[] {
   const devices = new Map(remaining.map((device) => [device.id, device]));
@@ -87,6 +87,7 @@ function weighted(
     const port = portOf(member);
     const location = { region, zone, ip, port, replicationIp: ip, replicationPort: port };
     for (const { id, sizeBytes } of keptDevices(member, goal)) {
+      if (leaving.has(id)) continue;
       const known = devices.get(id);
       if (member.isPlaced) {
         // Its disk may have moved here from another member.

@@ -256,7 +256,7 @@ function fourMachines(): Cluster {
     return { ...cluster.newMember(), region: 1, zone: at, devices };
   };
   const members = [0, 1, 2, 3].map(member);
-  const leaving = new Set(cluster.ring.devices.keys());
+  const leaving = new Set([...cluster.ring.devices.keys()].slice(8));
   cluster.adopt(members, cluster.form(members, { leaving }) ?? cluster.ring);
   return cluster;
 }
