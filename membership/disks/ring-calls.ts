@@ -112,6 +112,14 @@ function reachableOrigin({ change, membership }: RingCallsParts): Ring {
       'This ring change rebuilds the replicas of removed devices, and cannot be undone. Wait until it has finished';
     throw new Failure('conflict', 'ring-change-running', message);
   }
+  // An undo ends only when the devices without weight are empty.
+  const draining = origin.devices.find(
+    (one) => one?.weight === 0 && origin.rows.some((row) => row.includes(one.id)),
+  );
+  if (draining !== undefined) {
+    const message = `This ring change began while ${draining.device} was partly drained, and cannot be undone. Let it finish, then change the ring again`;
+    throw new Failure('conflict', 'ring-change-running', message);
+  }
   return origin;
 }
 

@@ -358,7 +358,7 @@ function controllerOf({ parts }: Pick<Cluster, 'parts'>) {
   const calls = ringCalls({ ...parts, membership, change } as never);
   const remove = (name: string) => calls['ring-apply']({ weights: {}, remove: [name] }, () => {});
   const staying = () => change.finalRing().devices.flatMap((one) => (one?.weight ? one.id : []));
-  return { map, change, remove, staying };
+  return { map, change, remove, staying, calls };
 }
 
 test.each([false, true])('of two removals at once, one is refused (dead: %s)', async (areDead) => {
@@ -397,4 +397,16 @@ test('the removal of a dead device continues an undo', async () => {
   cluster.silent.add(0);
   await remove('d1');
   expect(staying()).toEqual([1, 2, 3, 4, 5, 6, 7]);
+});
+
+test('an undo that would lead back to a partly drained device is refused', async () => {
+  const cluster = fourMachines();
+  const { map, change, remove, calls } = controllerOf(cluster);
+  await remove('d8');
+  map.ring = nextWave(map.ring, change.finalRing(), { partitionsMax: 1 }) ?? map.ring;
+  cluster.silent.add(0);
+  await remove('d1');
+  await expect(calls['ring-undo']({ force: true }, () => {})).rejects.toThrow(
+    withCode('ring-change-running', 'd8 was partly drained'),
+  );
 });
