@@ -49,3 +49,11 @@ test.each<[DeviceCondition[], string[]]>([
 ])('devices that are %j get the remedies %j', (conditions, commands) => {
   expect(advisedFor(...conditions)).toEqual(commands);
 });
+
+test('a single machine is not healthy while a device catches up', () => {
+  const device = { name: 'd1', node: 'm1', condition: 'catching-up', state: 'ok' };
+  const around = { machines: [{ name: 'm1' }], suspended: new Set() };
+  expect(deviceProblems([device as RingDeviceStatus], around as never)).toMatchObject([
+    { text: expect.stringContaining('d1 is catching up'), isTolerated: true },
+  ]);
+});

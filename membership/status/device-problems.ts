@@ -87,6 +87,9 @@ function problemsOf(device: RingDeviceStatus, setting: Setting): DeviceProblem[]
       ),
     );
   if (refilled !== undefined) problems.push(refillProblem(name, refilled, setting));
+  // In a cluster, the line about its machine says so.
+  if (device.condition === 'catching-up' && setting.machines.length === 1)
+    problems.push(tolerated('is catching up', 'wait before stopping or replacing another disk'));
   if (quarantined > 0)
     problems.push(
       severe(

@@ -6,6 +6,7 @@ import { checkMayReplace, checkMayStopDevice, findLostDevices, planLoss } from '
 
 const lines = {
   ok: { state: 'ok' },
+  behind: { state: 'ok', catchingUp: true },
   failed: { state: 'failed' },
   refilling: { state: 'ok', refilled: { done: 0, partitions: 16 } },
 } as const;
@@ -77,8 +78,8 @@ test('a disk is replaced only while the others are certain to hold its writes', 
   );
 });
 
-test('a disk is not replaced while an erasure code needs its fragments', () => {
-  const ring = ringOf(['ok', 'failed', 'ok', 'ok', 'ok'], 5);
+test.each(['failed', 'behind'] as const)('fragments are needed beside a disk that is %s', (is) => {
+  const ring = ringOf(['ok', is, 'ok', 'ok', 'ok'], 5);
   expect(() => checkMayReplace(ring, 'd1', [{ k: 3, m: 2 }])).not.toThrow();
   expect(() => checkMayReplace(ring, 'd1', [{ k: 4, m: 1 }])).toThrow(
     withCode('device-needed', /4\+1 .* Bring back d2/),

@@ -100,10 +100,12 @@ export function checkMayReplace(state: RingState, name: string, codes: readonly 
   const exposure = exposureOf(state.view);
   const missing = new Set([...others, id]);
   const atRisk = exposure.withMajorityOn(missing, id);
-  const [code] = judgeLoss(state.view, withAway(damage, [id])).erasureCodes;
+  // A refilled device catches up until its fragments have been rebuilt.
+  const behind = [...state.devices].flatMap(([other, { catchingUp }]) => (catchingUp ? other : []));
+  const [code] = judgeLoss(state.view, withAway(damage, [id, ...behind])).erasureCodes;
   if (atRisk === 0 && code === undefined) return;
   const sharing = exposure.sharingWith(new Set([id]));
-  const needed = [...others].filter(
+  const needed = [...new Set([...others, ...(atRisk === 0 ? behind : [])])].filter(
     (other) => other !== id && (atRisk === 0 || sharing.has(other)),
   );
   const remedy =

@@ -17,6 +17,7 @@ export class CatchUp {
   private readonly layout: Pick<Layout, 'peers'>;
   private readonly confirmed = new WeakMap<DeviceClient, number>();
   private readonly failed = new WeakMap<DeviceClient, { returns: number; passes: number }>();
+  private readonly added = new Set<number>();
 
   constructor(layout: Pick<Layout, 'peers'>) {
     this.layout = layout;
@@ -31,6 +32,13 @@ export class CatchUp {
     return this.pending().some((peer) => this.failedPasses(peer, peer.returns) < urgentPassesMax);
   }
 
+  /** The device lacks data although it was not away. This also holds on a single machine. */
+  add(peer: DeviceClient): void {
+    this.added.add(peer.device);
+    this.confirmed.delete(peer);
+    this.failed.delete(peer);
+  }
+
   begin(): ReconnectCounts {
     return new Map(this.pending().map((peer) => [peer, peer.returns]));
   }
@@ -43,8 +51,9 @@ export class CatchUp {
 
   private pending(): DeviceClient[] {
     const { peers } = this.layout;
-    if (!peers.some(({ isRemote }) => isRemote)) return [];
-    return peers.filter((peer) => !peer.isSilent && this.confirmed.get(peer) !== peer.returns);
+    const isCluster = peers.some(({ isRemote }) => isRemote);
+    const tracked = isCluster ? peers : peers.filter(({ device }) => this.added.has(device));
+    return tracked.filter((peer) => !peer.isSilent && this.confirmed.get(peer) !== peer.returns);
   }
 
   private failedPasses(peer: DeviceClient, returns: number): number {

@@ -57,6 +57,20 @@ describe('fragments of erasure-coded blobs', () => {
     await expectAll(blobs, bodies);
   });
 
+  it('keep a refilled device catching up until they are rebuilt', async () => {
+    const world = new ReplicatorFixture({ devices: 6 });
+    await write(world.cluster().blobs, 1);
+    const replicator = world.replicator();
+    await replicator.rebuildOnce();
+    world.replace(2);
+    await replicator.repairOnce();
+    expect(await fragmentsOn(world, 2)).toEqual([]);
+    expect(replicator.status()).toMatchObject({ refilling: [], fragments: { catchingUp: [2] } });
+    await replicator.rebuildOnce();
+    expect(await fragmentsOn(world, 2)).toHaveLength(1);
+    expect(replicator.status().fragments.catchingUp).toEqual([]);
+  });
+
   it('move from handoffs to their primaries, and leave the handoffs empty', async () => {
     const world = new ReplicatorFixture({ devices: 8 });
     const { blobs } = world.cluster();

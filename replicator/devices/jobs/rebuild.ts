@@ -20,7 +20,7 @@ export interface RebuildProgress {
   readonly lacking: number;
   /** The last pass missed devices, so more fragments than `lacking` may be missing. */
   readonly isPartial: boolean;
-  /** Returned devices whose fragments have not been checked yet. */
+  /** Returned or refilled devices whose fragments have not been checked yet. */
   readonly catchingUp: readonly number[];
   readonly passes: number;
   /** All acknowledged fragments are on their current primaries. Valid only while fragments move. */

@@ -11,6 +11,7 @@
  */
 import { type Difference, differencesIn, emptyDigest } from '../compare/ring-digests.ts';
 import { copyFences } from '../copy/fence-copy.ts';
+import type { DeviceClient } from '../device-client.ts';
 import type { DeviceScan, PartitionRange } from '../machines/protocol.ts';
 import type { Job } from '../machines/scheduler.ts';
 import type { Moves } from './moves.ts';
@@ -20,6 +21,8 @@ export interface RepairParts extends PassesParts {
   readonly moves: Moves;
   /** Called when a replaced device is detected. */
   readonly onRefill: () => void;
+  /** Called before its refill ends. It has all replicas then, but may still lack fragments. */
+  readonly onRefilled: (peer: DeviceClient) => void;
 }
 
 export interface RepairProgress {
@@ -171,6 +174,7 @@ export class Repair implements PassStrategy {
       );
       await copyFences(responded, peer);
       if (peer.returns !== returns) continue;
+      this.parts.onRefilled(peer);
       await layout.commit(signal, () => peer.survey({ what: 'refilled' }));
       this.refills.delete(peer.device);
     }
