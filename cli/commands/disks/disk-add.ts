@@ -87,7 +87,8 @@ export function removeCommand(): Command {
       if (options.force !== true && retire.length > 0) await checkRetirement(folder, retire);
       const plan = await call(folder, 'ring-apply', request);
       print(options.json === true ? plan : renderRingPlan(plan));
-      if (options.wait === true) await waitForRingChange(options, { isQuiet: options.json });
+      if (options.wait === true)
+        await waitForRingChange(options, { isQuiet: options.json, remove: names });
       if (options.json === true) return;
       print(options.wait === true ? `${names.join(', ')} can be unmounted.` : following());
     });

@@ -59,7 +59,8 @@ export function ringChangeCommands(): Command[] {
       if (options.json !== true && plan.replicas_moved === 0 && plan.lowers === undefined)
         print('No replica has to move.');
       else show(options, plan);
-      if (options.wait === true) await waitForRingChange(options);
+      if (options.wait === true)
+        await waitForRingChange(options, { remove: options.remove, drain: options.drain });
     });
   const addDevice = new Command('add-device')
     .description(
@@ -148,9 +149,13 @@ function show(options: ChangeOptions, plan: RingPlan): void {
   print(options.json === true ? plan : renderRingPlan(plan));
 }
 
+interface AwaitedChange extends Partial<Pick<ChangeOptions, 'remove' | 'drain'>> {
+  readonly isQuiet?: boolean | undefined;
+}
+
 export async function waitForRingChange(
   options: OutputOptions,
-  { isQuiet = false }: { readonly isQuiet?: boolean | undefined } = {},
+  { isQuiet = false, remove = [], drain = [] }: AwaitedChange,
 ): Promise<void> {
   const final = await waitFor(500, async (line) => {
     const status = await pollController(folderOf(options), 'ring-status');
@@ -164,6 +169,17 @@ export async function waitForRingChange(
     });
     return status.state !== 'running' && status;
   });
+  // The change that is done may be another one, after an undo or under a new controller.
+  if (final.state === 'done' && remove.length + drain.length > 0) {
+    const { devices } = await pollController(folderOf(options), 'status');
+    const kept = devices.flatMap(({ name, weight }) =>
+      remove.includes(name) || (drain.includes(name) && weight > 0) ? name : [],
+    );
+    if (kept.length > 0) {
+      const message = `The ring still uses ${kept.join(', ')}, because the change was undone or interrupted. Keep the disks mounted, and repeat the command`;
+      throw new Failure('conflict', 'ring-change-stopped', message);
+    }
+  }
   if (!isQuiet) print(options.json === true ? final : renderRingProgress(final));
   if (final.state === 'done') return;
   const message =

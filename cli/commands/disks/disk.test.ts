@@ -1,0 +1,29 @@
+/** `--wait` succeeds only when the old disk is no longer needed. */
+import { expect, test } from 'vitest';
+import { withCode } from '#common/testing/failures';
+import { folderThatAnswers, line } from '../../testing/answering-folder.ts';
+import { diskCommand } from './disk.ts';
+
+async function run(verb: string, ...results: object[]): Promise<void> {
+  const { root } = await folderThatAnswers(...results.map((result) => line({ result })));
+  const words = [verb, 'd1', '--wait', '--force', '--json', '--data', root];
+  await diskCommand().parseAsync(words, { from: 'user' });
+}
+
+const statusOf = (device: object) => ({
+  devices: [{ name: 'd1', state: 'ok', ...device }],
+  lostDevices: [],
+});
+
+test('a removal fails if a change is done but the disk is still in the ring', async () => {
+  const answers = [statusOf({}), {}, { state: 'done', waits_for: [] }];
+  await run('remove', ...answers, statusOf({ name: 'd2' }));
+  await expect(run('remove', ...answers, statusOf({}))).rejects.toThrow(
+    withCode('ring-change-stopped', 'still uses d1'),
+  );
+});
+
+test('a replacement fails if the disk does so before it has caught up', async () => {
+  const statuses = [statusOf({ catchingUp: true }), statusOf({ condition: 'failed' })];
+  await expect(run('replace', {}, ...statuses)).rejects.toThrow(withCode('refill-blocked'));
+});
