@@ -44,12 +44,14 @@ export class ActiveImport {
       if (config.source !== source || config.bucket !== name) return false;
       if (config.state !== 'completed') return config.state === 'active';
       for await (const { name: key, etag } of objects) {
-        const { live } = await NameVersions.read(
+        const { live, stamp } = await NameVersions.read(
           this.context,
           { container: other, name: key },
           false,
         );
-        if (live === undefined) return false;
+        if (stamp === undefined) return false;
+        // What was deleted here must not return as the content of a reference.
+        if (live === undefined) continue;
         // A client's write has no origin, and wins over the source.
         if (etag && originOf(live) && etag !== live.etag && etag !== publicEtag(live)) return false;
       }

@@ -49,6 +49,7 @@ test.each([
   ['unchanged', 'completed', {}, kinds],
   ['no longer listed', 'completed', { isListed: false }, kinds],
   ['written here', 'completed', {}, kinds],
+  ['deleted here', 'completed', {}, kinds],
   ['new', 'active', { name: '2' }, kinds],
   ['new', 'completed', { name: '2' }, ['one', 'one', 'one']],
   ['replaced', 'completed', { body: 'two' }, ['two', 'two', 'two']],
@@ -92,6 +93,8 @@ test.each([
       ...config,
       state: 'completed',
     }));
+  if (how === 'deleted here')
+    await objects.delete({ ...segment, container: await containers.open(account, 'parts') }, {});
   Object.assign(part, change);
   const container = await copy('films');
   const found: string[] = [];
