@@ -1,18 +1,9 @@
 /** One container's import, opened for a request or for the background copy. */
-import { publicEtag } from '../conditions.ts';
 import type { Container } from '../containers/container-service.ts';
 import { readContainer } from '../containers/read-container-row.ts';
 import type { ObjectContext } from '../context.ts';
-import { NameVersions } from '../versions/name-versions.ts';
 import { configOf, type ImportConfig } from './import-rows.ts';
-import {
-  hasImport,
-  type ImportHost,
-  type ImportSource,
-  importingField,
-  type OpenSourceRequest,
-} from './import-service.ts';
-import { originOf } from './origin.ts';
+import { hasImport, type ImportHost, type ImportSource, importingField } from './import-service.ts';
 
 export interface ImportParts {
   readonly context: ObjectContext;
@@ -37,25 +28,10 @@ export class ActiveImport {
   /** Opened at each use, so that local objects need no source and new credentials apply at once. */
   get source(): ImportSource {
     const { source, bucket } = this.config;
-    const isImported: OpenSourceRequest['isImported'] = async (name, objects) => {
+    const isImported = async (name: string) => {
       const other = await readContainer(this.context, { account: this.container.account, name });
-      if (other === undefined || !hasImport(other)) return false;
-      const config = configOf(other);
-      if (config.source !== source || config.bucket !== name) return false;
-      if (config.state !== 'completed') return config.state === 'active';
-      for await (const { name: key, etag } of objects) {
-        const { live, stamp } = await NameVersions.read(
-          this.context,
-          { container: other, name: key },
-          false,
-        );
-        if (stamp === undefined) return false;
-        // What was deleted here must not return as the content of a reference.
-        if (live === undefined) continue;
-        // A client's write has no origin, and wins over the source.
-        if (etag && originOf(live) && etag !== live.etag && etag !== publicEtag(live)) return false;
-      }
-      return true;
+      const config = other !== undefined && hasImport(other) ? configOf(other) : undefined;
+      return config?.source === source && config.bucket === name && config.state !== 'cancelled';
     };
     return this.host.open({ source, bucket, isImported, signal: this.signal });
   }

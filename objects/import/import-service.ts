@@ -90,15 +90,11 @@ export interface ImportSource {
   find(name: string, versionId?: string): Promise<SourceObject | undefined>;
 }
 
-/** An object that a manifest or symlink refers to. Without an ETag, any content will do. */
-export type ReferredObject = { readonly name: string; readonly etag: string | undefined };
-type ReferredObjects = Iterable<ReferredObject> | AsyncIterable<ReferredObject>;
-
 export interface OpenSourceRequest {
   readonly source: string;
   readonly bucket: string;
-  /** Whether these objects of a container of the source are here, or are still to be copied. */
-  readonly isImported: (container: string, objects: ReferredObjects) => Promise<boolean>;
+  /** Whether manifests and symlinks can refer to this container of the source. */
+  readonly isImported: (container: string) => Promise<boolean>;
   readonly signal?: AbortSignal | undefined;
 }
 

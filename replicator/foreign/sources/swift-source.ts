@@ -1,7 +1,7 @@
 /**
  * A Swift container as an import source.
  *
- * A large object or a symlink stays one if the objects that it refers to are imported too.
+ * A large object or a symlink stays one if the containers that it refers to are imported too.
  * Otherwise it would be unreadable here, so it becomes a plain object with the same content and
  * ETag.
  */
@@ -19,7 +19,6 @@ import {
   linkEtagField,
   linkTargetField,
   type OpenSourceRequest,
-  type ReferredObject,
   type SourceBucket,
   type SourceEntry,
   type SourceObject,
@@ -51,14 +50,13 @@ const Listed = Type.Object({
   is_latest: Type.Optional(Type.Boolean()),
 });
 const Listing = Type.Array(Type.Union([Listed, Type.Object({ subdir: text })]));
-const Manifest = Type.Array(Type.Object({ name: Type.Optional(text), hash: Type.Optional(text) }));
+const Manifest = Type.Array(Type.Object({ name: Type.Optional(text) }));
 
 const containerBytesMax = 256;
 /** Without it, Swift answers from the first replica, which may be stale. */
 const newest = { 'x-newest': 'true' };
 const isTrue = (value: string | undefined) => value?.toLowerCase() === 'true';
 const containerOf = (path: string) => path.replace(/^\/+/, '').split('/', 1)[0] ?? '';
-const nameOf = (path: string) => path.replace(/^\/*[^/]*\/?/, '');
 
 type SwiftObject = SourceObject & { readonly headers: Fields };
 
@@ -128,27 +126,12 @@ export class SwiftSource implements ImportSource {
     if (isTrue(object.headers['x-static-large-object']))
       return await this.staticManifest(object, query);
     const prefix = textOfHeader(object.headers['x-object-manifest'] ?? '');
-    const path = decodePercent(prefix);
-    if (path === '' || !(await this.opened.isImported(containerOf(path), this.objectsUnder(path))))
+    if (prefix === '' || !(await this.opened.isImported(containerOf(decodePercent(prefix)))))
       return object;
     const own = await this.head(name, { ...query, 'multipart-manifest': 'get' });
     return (
       own && { ...own, info: { ...own.info, kind: 'dlo', system: { 'x-object-manifest': prefix } } }
     );
-  }
-
-  private async *objectsUnder(path: string): AsyncIterable<ReferredObject> {
-    const opened = { ...this.opened, bucket: containerOf(path) };
-    const all = {
-      prefix: nameOf(path),
-      delimiter: '',
-      marker: '',
-      versions: false,
-      limit: pageMax,
-    };
-    for await (const page of new SwiftSource(this.http, this.session, opened).list(all))
-      for (const one of page)
-        if (one.prefix === undefined) yield { name: one.name, etag: one.sloEtag ?? one.etag };
   }
 
   /** A link into another account is never followed with the operator's credentials. */
@@ -160,8 +143,7 @@ export class SwiftSource implements ImportSource {
     const isOwn = (name = '') =>
       name === '' || decodePercent(storage.pathname).split('/').includes(name);
     const isForeign = !isOwn(account);
-    const referred = { name: nameOf(target), etag: headers['x-symlink-target-etag'] };
-    if (!isForeign && !(await this.opened.isImported(containerOf(target), [referred]))) {
+    if (!isForeign && !(await this.opened.isImported(containerOf(target)))) {
       const content = await this.head(info.name, query);
       // The target may be another link. Swift names the end of the chain.
       const end = /\/v1(?:\.0)?\/([^/]+)/.exec(content?.headers['content-location'] ?? '')?.[1];
@@ -183,11 +165,10 @@ export class SwiftSource implements ImportSource {
       response,
       (body) => [body, Value.Parse(Manifest, JSON.parse(body.toString()))] as const,
     );
-    const referred = segments.flatMap(({ name, hash: etag }) =>
-      name ? { container: containerOf(name), name: nameOf(name), etag } : [],
-    );
-    for (const [container, objects] of Map.groupBy(referred, (one) => one.container))
-      if (!(await this.opened.isImported(container, objects))) return whole;
+    for (const container of new Set(
+      segments.flatMap(({ name }) => (name ? containerOf(name) : [])),
+    ))
+      if (!(await this.opened.isImported(container))) return whole;
     const system = { 'slo-etag': info.etag, 'slo-size': String(info.size) };
     return {
       ...whole,
