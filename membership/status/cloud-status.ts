@@ -84,6 +84,8 @@ export interface RingDeviceStatus {
   readonly offline?: true;
   /** It may lack writes from the time when its machine was down. */
   readonly catchingUp?: true;
+  /** It catches up after a refill, and its erasure-coded fragments are not all rebuilt. */
+  readonly lacksFragments?: true;
   /** Its disk was replaced by another and has come back. */
   readonly outdated?: true;
   /** Stopped by `pileus disk stop`. */

@@ -24,6 +24,8 @@ export interface Damage {
   readonly refilling: Devices;
   /** Those of `refilling` that have an earlier state of their data. */
   readonly rolledBack: Devices;
+  /** Refilled with their replicas, but not yet with their fragments. */
+  readonly rebuilding?: Devices;
   readonly codes: readonly Code[];
   /** All replicas had every write that was acknowledged before this time. */
   readonly comparedUs?: number | undefined;
@@ -63,6 +65,7 @@ export function damageOf(
     away: those(isAway),
     refilling: those((one) => !isAway(one) && one.refilled !== undefined),
     rolledBack: those((one) => !isAway(one) && one.refilled?.rolledBack === true),
+    rebuilding: those((one) => one.lacksFragments === true),
     codes,
   };
 }
@@ -88,7 +91,7 @@ export function withoutMachines(damage: Damage, map: ClusterMap, names: readonly
 }
 
 export function judgeLoss(view: RingView, damage: Damage): LossVerdict {
-  const { away, refilling, rolledBack } = damage;
+  const { away, refilling, rolledBack, rebuilding = [] } = damage;
   // During a wave the arriving devices may be empty, and the former owners have every write.
   const ring = ringBeforeWave(view);
   const exposure = exposureOf(ring);
@@ -96,7 +99,7 @@ export function judgeLoss(view: RingView, damage: Damage): LossVerdict {
   const blockedRefills = exposure.withoutSources(refilling, damaged);
   const absent = new Set([...away, ...blockedRefills]);
   const blocked = Math.max(exposure.withoutQuorum(absent), exposureOf(view).withoutQuorum(absent));
-  const erasureCodes = codesAtRisk(ring, damaged, damage.codes);
+  const erasureCodes = codesAtRisk(ring, new Set([...damaged, ...rebuilding]), damage.codes);
   const isAnyExpected = [...away].some((id) => ring.devices[id]?.meta !== removedMark);
   return {
     partitions: view.partitionCount,

@@ -195,7 +195,7 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
     ...passParts,
     moves,
     onRefill: () => rebuild.passes.hurry(),
-    onRefilled: (peer) => rebuild.passes.catchUp.add(peer),
+    onRefilled: (peer, signal) => rebuild.noteRefill(peer, signal),
   });
   const jobs = new JobReports({ log, layout, repair, rebuild, moves });
   const heal = new Heal({

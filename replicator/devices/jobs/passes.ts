@@ -124,10 +124,10 @@ export class Passes {
   private agreedMarks: string | undefined;
   private running: Promise<unknown> = Promise.resolve();
 
-  constructor(parts: PassesParts, strategy: PassStrategy) {
+  constructor(parts: PassesParts, strategy: PassStrategy, catchUp = new CatchUp(parts.layout)) {
     this.parts = parts;
     this.strategy = strategy;
-    this.catchUp = new CatchUp(parts.layout);
+    this.catchUp = catchUp;
   }
 
   /** A machine has returned, and no pass is running at full speed. */

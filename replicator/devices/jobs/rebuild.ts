@@ -4,7 +4,9 @@
  */
 import type { Code } from '#quorum';
 import { digestsMax } from '#wire';
+import { CatchUp } from '../catch-up.ts';
 import { type StripeGroup, stripeGroupsIn } from '../compare/fragment-digests.ts';
+import type { DeviceClient } from '../device-client.ts';
 import type { DeviceScan, PartitionRange } from '../machines/protocol.ts';
 import type { Job } from '../machines/scheduler.ts';
 import { type Pass, Passes, type PassesParts, type PassStrategy } from './passes.ts';
@@ -22,6 +24,8 @@ export interface RebuildProgress {
   readonly isPartial: boolean;
   /** Returned or refilled devices whose fragments have not been checked yet. */
   readonly catchingUp: readonly number[];
+  /** Refilled devices whose fragments have not been rebuilt yet. */
+  readonly rebuilding: readonly number[];
   readonly passes: number;
   /** All acknowledged fragments are on their current primaries. Valid only while fragments move. */
   readonly settled: boolean;
@@ -57,7 +61,7 @@ export class Rebuild implements PassStrategy {
 
   constructor(parts: PassesParts) {
     this.parts = parts;
-    this.passes = new Passes(parts, this);
+    this.passes = new Passes(parts, this, new CatchUp(parts.layout, () => this.hasCodes));
   }
 
   progress(): RebuildProgress {
@@ -72,10 +76,11 @@ export class Rebuild implements PassStrategy {
       passes: passes.count,
       settled: this.isSettled,
       catchingUp: passes.catchUp.devices,
+      rebuilding: [...passes.catchUp.added],
     };
   }
 
-  /** Covers only the devices that respond. */
+  /** Covers only the devices that respond. `progress` reports these codes from then on. */
   async storedCodes(signal: AbortSignal): Promise<readonly Code[]> {
     const { layout } = this.parts;
     const codes = new Map<string, Code>();
@@ -85,7 +90,14 @@ export class Rebuild implements PassStrategy {
       for (const { k, m } of (await this.digests(scan, signal)).entries)
         codes.set(nameOf({ k, m }), { k, m });
     }
+    for (const [name, code] of codes) this.now.codes.set(name, code);
     return [...codes.values()];
+  }
+
+  async noteRefill(peer: DeviceClient, signal: AbortSignal): Promise<void> {
+    // No pass may have reached the erasure-coded blobs yet.
+    if (!this.hasCodes) await this.storedCodes(signal);
+    if (this.hasCodes) this.passes.catchUp.add(peer);
   }
 
   isBehind(): boolean {
@@ -125,6 +137,10 @@ export class Rebuild implements PassStrategy {
     return now.lacking > 0 || !this.isSettled;
   }
 
+  private get hasCodes(): boolean {
+    return this.last.codes.size + this.now.codes.size > 0;
+  }
+
   private get isSettled(): boolean {
     const { fragmentsMove, generation } = this.parts.layout;
     return !fragmentsMove || this.settledGeneration === generation;
@@ -132,6 +148,14 @@ export class Rebuild implements PassStrategy {
 
   private digests(scan: DeviceScan, signal: AbortSignal) {
     return this.parts.machines.survey(scan, (one, part) => one.fragmentDigests(part), signal);
+  }
+
+  /** Blobs that need a device that is away would otherwise be taken for unfinished writes. */
+  private judgeSources(pass: Pass, { code, owners, targets }: StripeGroup): void {
+    const { added } = this.passes.catchUp;
+    const emptied = targets.filter((device) => added.has(device) || pass.refilling.has(device));
+    if (owners.length - emptied.length < code.k)
+      for (const device of emptied) pass.behind.add(device);
   }
 
   private jobOf(pass: Pass, { partition, groups, away }: Surveyed): Job[] {
@@ -142,6 +166,7 @@ export class Rebuild implements PassStrategy {
       now.codes.set(nameOf(code), code);
       now.stripes += stripes;
     }
+    if (away.length > 0) for (const group of groups) this.judgeSources(pass, group);
     const owners = all((group) => group.owners);
     const targets = all((group) => group.targets);
     const holders = all((group) => group.holders);

@@ -22,7 +22,7 @@ export interface RepairParts extends PassesParts {
   /** Called when a replaced device is detected. */
   readonly onRefill: () => void;
   /** Called before its refill ends. It has all replicas then, but may still lack fragments. */
-  readonly onRefilled: (peer: DeviceClient) => void;
+  readonly onRefilled: (peer: DeviceClient, signal: AbortSignal) => Promise<void>;
 }
 
 export interface RepairProgress {
@@ -172,9 +172,9 @@ export class Repair implements PassStrategy {
       const responded = others.filter(
         ({ device }) => pass.reachable.has(device) || partners.has(device),
       );
+      await this.parts.onRefilled(peer, signal);
       await copyFences(responded, peer);
       if (peer.returns !== returns) continue;
-      this.parts.onRefilled(peer);
       await layout.commit(signal, () => peer.survey({ what: 'refilled' }));
       this.refills.delete(peer.device);
     }

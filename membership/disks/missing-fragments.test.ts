@@ -1,0 +1,119 @@
+/** Status and the guards between the refill of a disk and the rebuild of its fragments. */
+import { expect, onTestFinished, test } from 'vitest';
+import { createMetrics, defaultsOf, silentLogger, systemClock } from '#common';
+import { withCode } from '#common/testing/failures';
+import { createReplicator, memoryCursors, replicatorSettings } from '#replicator';
+import { buildRing, parseRingSpec } from '#ring';
+import { ReplicatorFixture } from '../../replicator/devices/testing/world.ts';
+import { deviceStatuses } from '../status/device-status.ts';
+import { diskCalls } from './disk-calls.ts';
+import { checkMayRemove } from './loss-recovery.ts';
+
+const devices = [0, 1, 2, 3, 4].map((id) => {
+  return { id, zone: id, ip: '127.0.0.1', port: 1, device: `d${id + 1}`, weight: 1 };
+});
+const { ring } = buildRing(parseRingSpec({ part_power: 2, replicas: 3, devices }));
+
+function start(world: ReplicatorFixture) {
+  const settings = { ...defaultsOf(replicatorSettings), enabled: false, settleMs: 0, restRatio: 0 };
+  const replicator = createReplicator({
+    ring,
+    settings,
+    devices: world.devices,
+    cursors: memoryCursors(),
+    clock: systemClock,
+    log: silentLogger,
+    metrics: createMetrics(),
+  });
+  // Enabled only now, so that no pass starts by itself.
+  settings.enabled = true;
+  onTestFinished(() => replicator.close());
+  const membership = {
+    clock: systemClock,
+    map: { ring, nodes: [] },
+    view: ring,
+    devices: world.devices,
+    nodeOf: () => undefined,
+    mustLead: () => {},
+  };
+  const codes = () => replicator.status().fragments.codes;
+  const parts = { membership, replicator, codes, policies: [] } as never;
+  const request = { device: 'd2', action: 'replace', force: false } as const;
+  return {
+    replicator,
+    isBehind: async () => (await deviceStatuses(parts)).get(0)?.catchingUp === true,
+    replaceNext: () => diskCalls(parts)['disk-check'](request, () => {}),
+    removeNext: () => checkMayRemove(parts, [1]),
+  };
+}
+
+async function replaced({ isScanned = true, isCoded = true } = {}) {
+  const world = new ReplicatorFixture({ ring, devices: devices.length });
+  const options = isCoded ? { code: { k: 4, m: 1 } } : {};
+  await world.cluster().blobs.put([Buffer.alloc(100_000)], options);
+  const cloud = start(world);
+  if (isScanned) await cloud.replicator.rebuildOnce();
+  world.replace(0);
+  return { world, ...cloud };
+}
+
+test.each([true, false])('a refill ends before the first scan (coded: %s)', async (isCoded) => {
+  const { replicator, isBehind } = await replaced({ isScanned: false, isCoded });
+  await replicator.repairOnce();
+  expect(await isBehind()).toBe(isCoded);
+  await replicator.rebuildOnce();
+  expect(await isBehind()).toBe(false);
+});
+
+test('a restart of a single machine does not allow the next replacement', async () => {
+  const before = await replaced();
+  await before.replicator.repairOnce();
+  const { replicator, replaceNext, isBehind } = start(before.world);
+  await expect(replaceNext()).rejects.toThrow(withCode('device-needed', '4+1'));
+  expect(await isBehind()).toBe(true);
+  await replicator.rebuildOnce();
+  expect(await replaceNext()).toEqual({});
+});
+
+test('a new disk that is full does not allow the next replacement', async () => {
+  const { world, replicator, replaceNext, isBehind } = await replaced();
+  await replicator.repairOnce();
+  const status = await world.memory(0).status();
+  world.memory(0).status = async () => ({ ...status, state: 'full' });
+  await expect(replaceNext()).rejects.toThrow(withCode('device-needed', '4+1'));
+  expect(await isBehind()).toBe(true);
+});
+
+test('a disk that is down is not given up while the rebuild needs it', async () => {
+  const { world, replicator, removeNext } = await replaced();
+  await replicator.repairOnce();
+  world.away.add(1);
+  await expect(removeNext()).rejects.toThrow(withCode('device-needed', '4+1'));
+  await replicator.rebuildOnce();
+  await expect(removeNext()).rejects.toThrow(withCode('device-needed', '4+1'));
+  world.away.clear();
+  await replicator.rebuildOnce();
+  world.away.add(1);
+  await removeNext();
+});
+
+test('a refill that ends while the status is collected is not taken for complete', async () => {
+  const { world, replicator, isBehind } = await replaced();
+  const memory = world.memory(0);
+  const status = memory.status.bind(memory);
+  memory.status = async () => {
+    memory.status = status;
+    await replicator.repairOnce();
+    return status();
+  };
+  expect(await isBehind()).toBe(true);
+});
+
+test('an object that cannot be rebuilt does not keep the disk behind', async () => {
+  const { world, replicator, isBehind } = await replaced();
+  for (const blob of await world.memory(1).listBlobs({ limit: 10 }))
+    await world.memory(1).deleteBlob(blob);
+  await replicator.repairOnce();
+  await replicator.rebuildOnce();
+  expect(await isBehind()).toBe(false);
+});
