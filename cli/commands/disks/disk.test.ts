@@ -27,3 +27,11 @@ test('a replacement fails if the disk does so before it has caught up', async ()
   const statuses = [statusOf({ catchingUp: true }), statusOf({ condition: 'failed' })];
   await expect(run('replace', {}, ...statuses)).rejects.toThrow(withCode('refill-blocked'));
 });
+
+test('a replacement is complete only if it still is once a controller answers', async () => {
+  const answers = [{}, statusOf({}), { state: 'none' }];
+  await run('replace', ...answers, statusOf({}));
+  await expect(run('replace', ...answers, statusOf({ condition: 'failed' }))).rejects.toThrow(
+    withCode('refill-blocked'),
+  );
+});

@@ -97,6 +97,9 @@ function replaceCommand(): Command {
       print(json === true ? replaced : printableLine(runnable(text.join(' '))));
       if (wait !== true) return;
       await waitUntilRefilled(folderOf(options), device);
+      // A member without a controller reports a status too, but knows nothing of the rebuild.
+      await pollController(folderOf(options), 'ring-status');
+      await waitUntilRefilled(folderOf(options), device);
       if (json !== true) print(`${device} is refilled.`);
     });
 }
