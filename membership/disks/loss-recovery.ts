@@ -108,6 +108,17 @@ export async function checkMayRemove(parts: SurveyParts, ids: readonly number[])
   throw new Failure('conflict', 'device-needed', message);
 }
 
+/**
+ * A new controller does not know which devices were refilled, only that fragments are missing.
+ * Those may also be of unfinished writes, so this is a doubt and not a verdict.
+ */
+export function findRebuildRisk(parts: SurveyParts, damage: Damage): string | undefined {
+  const { lacking, catchingUp } = parts.replicator.status().fragments;
+  return lacking > 0
+    ? findRemovalRisk(parts.membership.view, { ...damage, rebuilding: new Set(catchingUp) })
+    : undefined;
+}
+
 /** What forcing the ring of `map` gives up. */
 export function outcomeOf(map: ClusterMap, damage: Damage): StorageOutcome {
   const removed = new Set(removedDevices(map));

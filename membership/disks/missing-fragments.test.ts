@@ -7,12 +7,12 @@ import { buildRing, parseRingSpec } from '#ring';
 import { ReplicatorFixture } from '../../replicator/devices/testing/world.ts';
 import { deviceStatuses } from '../status/device-status.ts';
 import { diskCalls } from './disk-calls.ts';
-import { checkMayRemove } from './loss-recovery.ts';
+import { checkMayRemove, findRebuildRisk, surveyDamage } from './loss-recovery.ts';
 
 const devices = [0, 1, 2, 3, 4].map((id) => {
   return { id, zone: id, ip: '127.0.0.1', port: 1, device: `d${id + 1}`, weight: 1 };
 });
-const { ring } = buildRing(parseRingSpec({ part_power: 2, replicas: 3, devices }));
+const { ring } = buildRing(parseRingSpec({ part_power: 2, replicas: 5, devices }));
 
 function start(world: ReplicatorFixture) {
   const settings = { ...defaultsOf(replicatorSettings), enabled: false, settleMs: 0, restRatio: 0 };
@@ -43,13 +43,14 @@ function start(world: ReplicatorFixture) {
     replicator,
     isBehind: async () => (await deviceStatuses(parts)).get(0)?.catchingUp === true,
     replaceNext: () => diskCalls(parts)['disk-check'](request, () => {}),
+    doubt: async () => findRebuildRisk(parts, await surveyDamage(parts)),
     removeNext: () => checkMayRemove(parts, [1]),
   };
 }
 
-async function replaced({ isScanned = true, isCoded = true } = {}) {
+async function replaced({ isScanned = true, isCoded = true, code = { k: 4, m: 1 } } = {}) {
   const world = new ReplicatorFixture({ ring, devices: devices.length });
-  const options = isCoded ? { code: { k: 4, m: 1 } } : {};
+  const options = isCoded ? { code } : {};
   await world.cluster().blobs.put([Buffer.alloc(100_000)], options);
   const cloud = start(world);
   if (isScanned) await cloud.replicator.rebuildOnce();
@@ -116,4 +117,14 @@ test('an object that cannot be rebuilt does not keep the disk behind', async () 
   await replicator.repairOnce();
   await replicator.rebuildOnce();
   expect(await isBehind()).toBe(false);
+});
+
+test.each([false, true])('a new controller doubts a removal (rebuilt: %s)', async (isRebuilt) => {
+  const before = await replaced({ code: { k: 3, m: 2 } });
+  await before.replicator.repairOnce();
+  if (isRebuilt) await before.replicator.rebuildOnce();
+  const { replicator, doubt } = start(before.world);
+  before.world.away.add(1).add(2);
+  await replicator.rebuildOnce();
+  expect(await doubt()).toEqual(isRebuilt ? undefined : expect.stringContaining('3+2'));
 });

@@ -130,7 +130,9 @@ export class Remedies {
       case 'node remove':
         return (
           this.named(subject)?.isLost === true &&
-          done(operator.attempt('node-remove', { name: subject }))
+          ((await done(operator.attempt('node-remove', { name: subject }))) ||
+            (operator.refusal.includes(`node remove ${subject} --force`) &&
+              done(operator.attempt('node-remove', { name: subject, force: true }))))
         );
       case 'invite':
         return world.present.length < (this.acceptsLoss ? 7 : 3) && done(this.addMember());
