@@ -28,8 +28,8 @@ const idle = {
 };
 
 export async function describeVolume(db: Db | Tx, id: string): Promise<VolumeDescription> {
-  // Release 0.3 stores every column that it receives, so newer ones must stay in this region.
-  const { needs_adoption: _, ...row } = await requireVolumeRow({ db }, id);
+  // A region stores every column that it receives, so those that release 0.3 lacks stay here.
+  const { needs_adoption: _, kept_gib: __, ...row } = await requireVolumeRow({ db }, id);
   const type = await requireType(db, row.type_id);
   const qos =
     type.qos_id === null ? undefined : await findRow(db, 'volume_qos', { id: type.qos_id });
