@@ -13,7 +13,7 @@ import type { CodingPolicy } from '#objects';
 import type { Replicator } from '#replicator';
 import type { Verifier } from '#replicator/verify/index';
 import type { Ring } from '#ring';
-import type { RecoverReport } from '../call-types.ts';
+import type { RecoverReport, RingChangeRequest } from '../call-types.ts';
 import { type ClusterMap, viewOf } from '../cluster-map.ts';
 import type { Membership } from '../membership.ts';
 import { removedDevices } from '../removed-devices.ts';
@@ -98,13 +98,24 @@ export async function trustLastResorts(
 }
 
 /** Refuses a ring change that removes or drains devices without which it could never finish. */
-export async function checkMayRemove(parts: SurveyParts, ids: readonly number[]): Promise<void> {
+export async function checkMayRemove(
+  parts: SurveyParts,
+  ids: readonly number[],
+  request: Pick<RingChangeRequest, 'remove' | 'force'>,
+): Promise<void> {
   const { map, view } = parts.membership;
   const damage = await surveyDamage(parts);
   const dead = ids.filter((id) => damage.away.has(id));
   const risk = dead.length === 0 ? undefined : findRemovalRisk(view, withAway(damage, dead));
-  if (risk === undefined) return;
-  const message = `Without ${namesOf(dead).join(', ')}, ${risk}. Remedy: ${recoveryRemedy(namesOfAway(map, damage))}`;
+  if (risk !== undefined) {
+    const message = `Without ${namesOf(dead).join(', ')}, ${risk}. Remedy: ${recoveryRemedy(namesOfAway(map, damage))}`;
+    throw new Failure('conflict', 'device-needed', message);
+  }
+  const names = namesOf(dead).filter((name) => request.remove.includes(name));
+  if (request.force === true || names.length === 0) return;
+  const doubt = findRebuildRisk(parts, damage);
+  if (doubt === undefined) return;
+  const message = `Other devices are catching up, and ${doubt} without ${names.join(', ')}. Bring back what is down, or wait. If it is lost for good, add --force`;
   throw new Failure('conflict', 'device-needed', message);
 }
 

@@ -44,7 +44,7 @@ function start(world: ReplicatorFixture) {
     isBehind: async () => (await deviceStatuses(parts)).get(0)?.catchingUp === true,
     replaceNext: () => diskCalls(parts)['disk-check'](request, () => {}),
     doubt: async () => findRebuildRisk(parts, await surveyDamage(parts)),
-    removeNext: () => checkMayRemove(parts, [1]),
+    removeNext: (change: object = {}) => checkMayRemove(parts, [1], { remove: ['d2'], ...change }),
   };
 }
 
@@ -127,4 +127,19 @@ test.each([false, true])('a new controller doubts a removal (rebuilt: %s)', asyn
   before.world.away.add(1).add(2);
   await replicator.rebuildOnce();
   expect(await doubt()).toEqual(isRebuilt ? undefined : expect.stringContaining('3+2'));
+});
+
+test('after a restart, removing a disk that the rebuild may need takes --force', async () => {
+  const { world, ...before } = await replaced({ code: { k: 3, m: 2 } });
+  await before.replicator.repairOnce();
+  const { replicator, removeNext } = start(world);
+  world.away.add(1).add(2);
+  await replicator.rebuildOnce();
+  await expect(removeNext()).rejects.toThrow(withCode('device-needed', /3\+2.* --force/));
+  await removeNext({ force: true });
+  // A drained disk stays in the ring, so its fragments can return.
+  await removeNext({ remove: [] });
+  world.away.delete(2);
+  await replicator.rebuildOnce();
+  await removeNext();
 });
