@@ -35,3 +35,11 @@ test('a replacement is complete only if it still is once a controller answers', 
     withCode('refill-blocked'),
   );
 });
+
+test('a replacement fails if the new disk has no room for its fragments', async () => {
+  const full = statusOf({ state: 'full' });
+  const rest = [full, { state: 'none' }, full];
+  await run('replace', {}, ...rest);
+  const lacking = statusOf({ state: 'full', catchingUp: true, lacksFragments: true });
+  await expect(run('replace', {}, lacking, ...rest)).rejects.toThrow(withCode('refill-blocked'));
+});

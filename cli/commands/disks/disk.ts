@@ -109,7 +109,7 @@ async function waitUntilRefilled(folder: DataFolder, name: string): Promise<void
   await waitFor(pollMs, async (line) => {
     const { devices, lostDevices, blockedRefills = [] } = await pollController(folder, 'status');
     const device = devices.find((one) => one.name === name);
-    if (device === undefined || lostDevices.includes(name) || hasFailed(device)) {
+    if (device === undefined || lostDevices.includes(name) || isStuck(device)) {
       const message = `The refill of ${name} cannot finish. See \`${commandName} status\``;
       throw new Failure('unreachable', 'refill-blocked', message);
     }
@@ -124,8 +124,9 @@ async function waitUntilRefilled(folder: DataFolder, name: string): Promise<void
 }
 
 /** A device in any other condition may still recover by itself. */
-const hasFailed = ({ condition }: RingDeviceStatus): boolean =>
-  ['stopped', 'failed', 'failing', 'read-only'].includes(condition);
+const isStuck = ({ condition, state, lacksFragments }: RingDeviceStatus): boolean =>
+  ['stopped', 'failed', 'failing', 'read-only'].includes(condition) ||
+  (state === 'full' && lacksFragments === true);
 
 function acceptLossCommand(): Command {
   return cloudCommand(
