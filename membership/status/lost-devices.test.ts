@@ -82,7 +82,7 @@ test.each(['failed', 'behind'] as const)('fragments are needed beside a disk tha
   const ring = ringOf(['ok', is, 'ok', 'ok', 'ok'], 5);
   expect(() => checkMayReplace(ring, 'd1', [{ k: 3, m: 2 }])).not.toThrow();
   expect(() => checkMayReplace(ring, 'd1', [{ k: 4, m: 1 }])).toThrow(
-    withCode('device-needed', /4\+1 .* Bring back d2/),
+    withCode('device-needed', is === 'failed' ? /4\+1 .* Bring back d2/ : /4\+1 .* Wait for d2/),
   );
 });
 

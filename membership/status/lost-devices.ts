@@ -105,13 +105,14 @@ export function checkMayReplace(state: RingState, name: string, codes: readonly 
   const [code] = judgeLoss(state.view, withAway(damage, [id, ...behind])).erasureCodes;
   if (atRisk === 0 && code === undefined) return;
   const sharing = exposure.sharingWith(new Set([id]));
-  const needed = [...new Set([...others, ...(atRisk === 0 ? behind : [])])].filter(
+  const needed = [...others].filter(
     (other) => other !== id && (atRisk === 0 || sharing.has(other)),
   );
-  const remedy =
-    needed.length === 0
-      ? `First ${advice('drain-disk', { device: name })}`
-      : `Bring back ${namesOf(needed).join(', ')} first, or wait for the refill`;
+  const awaited = atRisk === 0 ? behind.filter((other) => other !== id) : [];
+  let remedy = `First ${advice('drain-disk', { device: name })}`;
+  if (needed.length > 0)
+    remedy = `Bring back ${namesOf(needed).join(', ')} first, or wait for the refill`;
+  else if (awaited.length > 0) remedy = `Wait for ${namesOf(awaited).join(', ')} to catch up`;
   const what =
     atRisk > 0
       ? `the last replica of data in ${atRisk} partitions`
