@@ -53,7 +53,7 @@ const whole = () =>
   until(
     () => cloudStatus(cloud),
     ({ devices, copies: { fragments } }) =>
-      devices.every(({ refilled }) => refilled === undefined) &&
+      devices.every(({ refilled, catchingUp }) => refilled === undefined && catchingUp !== true) &&
       fragments.lacking === 0 &&
       fragments.rebuilt > 0,
   );
