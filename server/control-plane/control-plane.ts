@@ -11,6 +11,7 @@ import { restoreMarkerPath } from '#membership/folder/restore-marker';
 import { addressOf, type BaseAddress } from '#membership/ports';
 import { joinStatus } from '#membership/status/status-parts';
 import { clientCa } from '#membership/tls/public-tls';
+import { version } from '#membership/version';
 import { accountOf } from '#proxy/authenticator';
 import {
   catalogAt,
@@ -173,6 +174,7 @@ export async function openServices(
   };
   const calls: ControlCalls = {
     info: () => access.info(),
+    'release-show': async () => version,
     ...withIamUsers({ identity, admin, objects }, userCalls(identity, access, admin)),
     ...bucketCalls(
       { identity, admin, objects, storedAccounts: () => data.storedAccounts() },

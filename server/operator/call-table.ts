@@ -124,6 +124,8 @@ export const callTable = {
   ...storageCallTable,
   info: takes({}).returns<CloudInfo>(),
   status: takes({}).returns<CloudStatus>(),
+  /** The control plane's version. Releases up to 0.5.0 lack the call. */
+  'release-show': takes({}).returns<string>(),
   'cloud-check-settings': takes(SettingsProposal.properties).returns<SettingsVerdict>(),
   'cloud-restart': takes({}).returns<void>(),
   'doubtful-documents': takes({}).returns<readonly answers.InvalidDocumentReport[]>(),

@@ -2,7 +2,7 @@
 
 import type { IncomingMessage } from 'node:http';
 import { createInterface } from 'node:readline';
-import { Failure, type FailureKind, systemCodeOf } from '#common/failure';
+import { Failure, type FailureKind, isFailure, systemCodeOf } from '#common/failure';
 import { commandName, shellWord } from '#common/system/environment';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { Progress } from '#wire/operator/protocol';
@@ -12,6 +12,16 @@ export interface CallOptions {
   readonly onProgress?: (progress: Progress) => void;
 }
 
+/** The arguments that a control plane of release 0.5.0 would ignore, with their options. */
+const newArguments: { readonly [Name in CallName]?: CommandArguments<Name> } = {
+  'bucket-list': { deletedProjects: '--deleted-projects' },
+  'volume-backup': { name: '--name', passphrase: '--passphrase-file', s3: 's3://' },
+  'volume-create': { raw: '--raw', snapshots: '--snapshots' },
+  'volume-export': { snapshot: '--snapshot' },
+  'volume-restore': { passphrase: '--passphrase-file', s3: 's3://' },
+  'volume-set': { snapshots: '--snapshots' },
+};
+
 /** Calls the cloud that runs on `folder`, or fails with `not-running` or `starting`. */
 export async function call<Name extends CallName>(
   folder: DataFolder,
@@ -19,6 +29,7 @@ export async function call<Name extends CallName>(
   args: CommandArguments<Name> = {},
   options: CallOptions = {},
 ): Promise<CallResult<Name>> {
+  await checkSupported(folder, name, args);
   const response = await post(folder, name, JSON.stringify(args));
   for await (const text of createInterface({
     input: response,
@@ -31,6 +42,19 @@ export async function call<Name extends CallName>(
     else if ('failure' in line) throw asFailure(line.failure);
   }
   throw wentAway();
+}
+
+async function checkSupported(folder: DataFolder, name: CallName, args: object): Promise<void> {
+  const known: object = newArguments[name] ?? {};
+  const used = Object.entries(known).find(([key]) => Reflect.get(args, key) !== undefined);
+  if (used === undefined) return;
+  try {
+    await call(folder, 'release-show');
+  } catch (error) {
+    if (!isFailure(error) || error.code !== 'no-such-call') throw error;
+    const message = `The controller runs a release without ${used[1]}. Finish the upgrade`;
+    throw new Failure('conflict', 'old-controller', message);
+  }
 }
 
 const wentAway = () =>

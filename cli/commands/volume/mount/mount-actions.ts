@@ -153,11 +153,6 @@ async function exportOf(name: string, { data, snapshot, point, undo }: ExportPar
   const address = parseAddress(exported.uri);
   const own = { data: cloud.root, volume: volumeIdOf(address), attachment };
   if (!attachments.some(({ id }) => id === attachment)) undo.push(() => revoke(own));
-  if (snapshot !== undefined && exported.snapshot === undefined) {
-    const message =
-      'The controller runs a release that cannot export snapshots. Finish the upgrade';
-    throw new Failure('conflict', 'old-controller', message);
-  }
   return { ...address, own };
 }
 
