@@ -87,7 +87,7 @@ function areTwoEnough({ ring, isIntact }: Pick<Survivors, 'ring' | 'isIntact'>):
   return true;
 }
 
-/** Drops damaged owners until the usable devices, of which there are three or more, are a quorum. */
+/** Drops damaged owners until the usable devices, three or more, are a quorum. */
 function withSmallerQuorum(survivors: Survivors): Survivors {
   const { ring, usable, isIntact } = survivors;
   const rows = ring.rows.slice(0, 2 * usable.length - 2).map((row) => Uint16Array.from(row));
