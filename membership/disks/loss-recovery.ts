@@ -115,7 +115,7 @@ export async function checkMayRemove(
   if (request.force === true || names.length === 0) return;
   const doubt = findRebuildRisk(parts, damage);
   if (doubt === undefined) return;
-  const message = `Other devices are catching up, and ${doubt} without ${names.join(', ')}. Bring back what is down, or wait. If it is lost for good, add --force`;
+  const message = `Other devices are catching up, and ${doubt} without ${names.join(', ')}. Bring back what is down, or wait. If it is lost for good, run \`pileus disk remove ${names.join(' ')} --force\``;
   throw new Failure('conflict', 'device-needed', message);
 }
 

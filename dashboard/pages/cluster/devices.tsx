@@ -109,7 +109,9 @@ export function Devices({ cloud }: { readonly cloud: Health }) {
             isInline: true,
             disabled,
             run: () =>
-              showPlan(weight === 0 || state === 'failed' ? { remove: [id] } : { retire: [id] }),
+              state === 'failed'
+                ? showPlan({ remove: [id], force: false })
+                : showPlan(weight === 0 ? { remove: [id] } : { retire: [id] }),
           },
         ]}
       />
