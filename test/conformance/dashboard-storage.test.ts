@@ -7,7 +7,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import type { Locator } from 'playwright-core';
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { versionText } from '#membership/version';
@@ -107,8 +107,11 @@ test('has only the storage pages, which are accessible and call no other service
 
 test('the first load is at most 200 KB, with its API calls', async () => {
   const browser = await person.page.context().newCDPSession(person.page);
+  // Clearing the cache would leave the font in the browser's memory.
+  await browser.send('Network.enable');
+  await browser.send('Network.setCacheDisabled', { cacheDisabled: true });
+  onTestFinished(() => browser.detach());
   for (const path of ['overview', '']) {
-    await browser.send('Network.clearBrowserCache');
     await person.page.goto(person.home + path, { waitUntil: 'networkidle' });
     await sees(/Request latency|Quota usage/);
     const bytes = await person.page.evaluate<number>(

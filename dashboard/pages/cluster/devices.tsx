@@ -13,18 +13,8 @@ import { integer, size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { diskColumns } from './disks.tsx';
 import { showLoss } from './loss.tsx';
+import { deviceStateOf } from './machine-summary.tsx';
 import { showPlan, showStartedPlan } from './plan.tsx';
-
-const diskConditions = ['slow', 'hung', 'failing', 'stopped', 'opening', 'rebuilding-index'];
-
-export function deviceStateOf(device: Device): string {
-  const { state, offline, refilled, catchingUp, weight, condition = '' } = device;
-  if (offline) return 'offline';
-  if (diskConditions.includes(condition)) return condition;
-  if (state !== 'ok') return state;
-  if (refilled || catchingUp) return 'repairing';
-  return weight === 0 ? 'inactive' : 'ok';
-}
 
 const DeviceState = ({ of }: { readonly of: Device }) => (
   <KnownState

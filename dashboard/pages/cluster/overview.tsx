@@ -12,10 +12,10 @@ import { useLoaded } from '../../live/use-loaded.ts';
 import { usePolled, usePolling } from '../../live/use-polled.ts';
 import { Figures, Incident, Sentences } from './incident.tsx';
 import { Largest, useProjectName } from './largest.tsx';
+import { MachineStrip } from './machine-summary.tsx';
 import { JoinedRegions } from './regions.tsx';
 import { Repair, RingChange } from './ring-change.tsx';
 import { Space } from './space.tsx';
-import { MachineStrip } from './topology.tsx';
 import { chosenSpan, Traffic } from './traffic.tsx';
 
 const horizonS = 5 * 365 * 86_400;

@@ -1,26 +1,15 @@
 /** The picture of regions, zones and machines. */
-import type { Device, Health } from '../../api/cloud.ts';
 import { lossOf, type Machine, machineLoads } from '../../api/cluster/machines.ts';
 import { ActionButtons } from '../../components/actions.tsx';
 import { Button } from '../../components/button.tsx';
-import { Icon } from '../../components/icon.tsx';
-import { Meter } from '../../components/layout.tsx';
-import { Name, ResourceName } from '../../components/name.tsx';
-import { KnownState, State } from '../../components/state.tsx';
-import { formatDateTime, integer, size, w } from '../../i18n/index.ts';
+import { ResourceName } from '../../components/name.tsx';
+import { formatDateTime } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useLoaded } from '../../live/use-loaded.ts';
-import { deviceStateOf } from './devices.tsx';
 import { Sentences } from './incident.tsx';
 import { Consequences, LossBadge, showLoss } from './loss.tsx';
 import { machineActions } from './machine-actions.tsx';
-
-interface CloudProps {
-  readonly cloud: Health;
-}
-
-const devicesOf = ({ devices }: Health, { name }: Machine): readonly Device[] =>
-  devices.filter(({ node }) => node === name);
+import { type CloudProps, DeviceSum, devicesOf, MachineState, roleOf } from './machine-summary.tsx';
 
 export function Topology({ cloud }: CloudProps) {
   const machinesIn = (region: number | null) =>
@@ -85,18 +74,6 @@ function Zones({ cloud, machines }: CloudProps & { readonly machines: readonly M
   );
 }
 
-const MachineState = ({ of: { state, maintenance } }: { readonly of: Machine }) => (
-  <span class="actions">
-    {maintenance && (
-      <State word={p.cluster.maintenanceStates[maintenance.state]} icon="maintenance" />
-    )}
-    <KnownState of={state} words={p.cluster.machineStates} />
-  </span>
-);
-
-const roleOf = ({ controller, kind }: Machine): string =>
-  p.cluster.kinds[controller ? 'controller' : kind];
-
 /** A machine that was never in a cluster is named `controller`, but by this name under Hosts. */
 function HostName() {
   const [machines] = useLoaded('hostname', machineLoads, 60_000);
@@ -142,37 +119,4 @@ function MachineCard({ cloud, machine }: CloudProps & { readonly machine: Machin
       </div>
     </article>
   );
-}
-
-/** One line for each machine, on the overview. */
-export function MachineStrip({ cloud }: CloudProps) {
-  if (cloud.machines.length < 2) return null;
-  return (
-    <div class="machine-strip">
-      {cloud.machines.map((machine) => (
-        <a key={machine.name} class={`card machine ${machine.state}`} href="/machines">
-          <span class="title">
-            <Icon name="server" />
-            <strong>
-              <Name of={machine.name} />
-            </strong>
-            <small>{roleOf(machine)}</small>
-            <MachineState of={machine} />
-          </span>
-          <DeviceSum devices={devicesOf(cloud, machine)} />
-        </a>
-      ))}
-    </div>
-  );
-}
-
-function DeviceSum({ devices }: { readonly devices: readonly Device[] }) {
-  if (devices.length === 0) return null;
-  const living = devices.filter(({ state }) => state !== 'failed');
-  const sum = (field: 'usedBytes' | 'sizeBytes') =>
-    living.reduce((total, device) => total + device[field], 0);
-  const healthy = devices.filter((device) => deviceStateOf(device) === 'ok').length;
-  const label = `${p.cloud.healthyDevices}: ${w.home.of(integer(healthy), integer(devices.length))}`;
-  if (living.length === 0) return <small>{label}</small>;
-  return <Meter label={label} used={sum('usedBytes')} max={sum('sizeBytes')} format={size} />;
 }
