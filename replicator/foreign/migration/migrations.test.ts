@@ -1,5 +1,5 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
+import { defaultsOf, Failure, seededRandom, silentLogger, VirtualClock } from '#common';
 import { withCode } from '#common/testing/failures';
 import { createObjectService, legalHoldField, lockModeField, lockUntilField } from '#objects';
 import { objectSettings } from '#objects/settings';
@@ -51,7 +51,10 @@ async function migrating(versioning: 'off' | 'enabled' = 'off') {
   };
   const [secret, imports] = [Buffer.alloc(32), await jobs.load()];
   const stored = new Map<string, string | undefined>();
+  const denied = new Set<string>();
   const send = async ({ method, path, body }: OwnRequest) => {
+    if (denied.has(`${method} ${path}`))
+      return { status: 403, body: '', code: 'AccessDenied', message: 'Access Denied' };
     if (method !== 'GET') stored.set(path, body);
     const status = method === 'GET' && stored.get(path) === undefined ? 404 : 200;
     return { status, body: stored.get(path) ?? '', code: '', message: '' };
@@ -82,7 +85,20 @@ async function migrating(versioning: 'off' | 'enabled' = 'off') {
     return (await objects.objects.get({ container, name }, {})).info;
   };
   const has = async (bucket: string, name: string) => (await infoOf(bucket, name)).size > 0;
-  return { old, clock, minio, stored, scanner, migrations, imports, objects, run, has, infoOf };
+  return {
+    old,
+    clock,
+    minio,
+    stored,
+    denied,
+    scanner,
+    migrations,
+    imports,
+    objects,
+    run,
+    has,
+    infoOf,
+  };
 }
 
 test('a small bucket follows its source until the large one is copied', async () => {
@@ -260,6 +276,33 @@ test('a lifecycle rule that is changed or removed at the source is disabled', as
   expect(stored.get('/large?lifecycle=')).toContain(rule('a', 30, 'Disabled') + rule('b', 1));
   expect(stored.get('/small?lifecycle=')).not.toContain('Enabled');
   expect(items[0]?.notes.join()).toContain('were disabled');
+});
+
+const enabledRule = { lifecycle: '<Rule><ID>a</ID><Status>Enabled</Status></Rule>' };
+
+test.each(['GET', 'PUT'])('a refused %s of outdated rules delays the end', async (method) => {
+  const { minio, stored, denied, migrations, run } = await migrating();
+  minio.documents = async () => enabledRule;
+  await run(1);
+  minio.documents = async () => ({});
+  denied.add(`${method} /small?lifecycle=`);
+  await expect(run()).rejects.toThrow(withCode('migration-stalled'));
+  const error = expect.stringMatching(/small.*Access Denied/);
+  expect(await migrations.status()).toMatchObject({ state: 'importing', error });
+  denied.clear();
+  expect((await run()).state).toBe('completed');
+  expect(stored.get('/small?lifecycle=')).toContain('Disabled');
+});
+
+test('lifecycle rules are disabled if those of the source have become unreadable', async () => {
+  const { minio, stored, run } = await migrating();
+  minio.documents = async () => enabledRule;
+  await run(1);
+  minio.documents = async () => {
+    throw new Failure('corrupt', 'import-refused', 'Damaged', { facts: { isDamaged: true } });
+  };
+  expect((await run()).state).toBe('completed');
+  expect(stored.get('/small?lifecycle=')).toContain('Disabled');
 });
 
 test('an import whose start was interrupted is not taken for a cancelled one', async () => {

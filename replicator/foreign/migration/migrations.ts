@@ -283,7 +283,8 @@ export class Migrations {
     });
     const withDocuments = (turnOff: typeof revokePublicAccess) => async (name: string) => {
       const documents = buckets.includes(name) ? await readDocuments(minio, name) : {};
-      return typeof documents !== 'string' && (await turnOff(api, name, documents));
+      // Rules that cannot be read may have been removed.
+      return await turnOff(api, name, typeof documents === 'string' ? {} : documents);
     };
     await ledger.revoke('bucket', withDocuments(revokePublicAccess));
     const eachTime = { note: disabledRulesNote, repeats: true };

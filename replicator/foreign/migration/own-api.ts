@@ -41,6 +41,15 @@ export class OwnApi {
     return status < 300 ? body : undefined;
   }
 
+  /** A bucket's configuration, or '' if it has none. A refusal does not show that. */
+  async readConfiguration(path: string): Promise<string> {
+    const request = { method: 'GET', path } as const;
+    const response = await this.send(request);
+    if (response.status === 404) return '';
+    if (response.status >= 300) throw stalled(request, response);
+    return response.body;
+  }
+
   /** A JSON document that must exist. */
   async read(request: Pick<OwnRequest, 'path' | 'decrypts'>): Promise<unknown> {
     const whole = { ...request, method: 'GET' } as const;

@@ -1,5 +1,5 @@
 /** Creates a bucket of MinIO with its rules, and starts the import of its objects. */
-import { isFailure } from '#common';
+import { Failure, isFailure } from '#common';
 import {
   type BucketDocuments,
   isServedBucket,
@@ -84,8 +84,11 @@ export async function takeBucket(
 export async function revokePublicAccess(api: OwnApi, bucket: string, { policy }: BucketDocuments) {
   if (policy && policyForAnonymous(policy, [])) return false;
   const path = `/${bucket}?policy=`;
-  if (parseJson((await api.find(path)) ?? '').Id !== anonymousOnly) return false;
-  return (await api.change({ method: 'DELETE', path })) === undefined;
+  if (parseJson(await api.readConfiguration(path)).Id !== anonymousOnly) return false;
+  return mustSucceed(
+    `the policy of bucket ${bucket}`,
+    await api.change({ method: 'DELETE', path }),
+  );
 }
 
 /** MinIO applies a bucket policy only to anonymous requests, and with this `Id` so does Pileus. */
@@ -129,11 +132,18 @@ export async function disableOutdatedRules(
   { lifecycle = '' }: BucketDocuments,
 ) {
   const current = new Set(rulesOf(lifecycle).map(termsOf));
-  const present = rulesOf((await api.find(`/${bucket}?lifecycle=`)) ?? '');
+  const present = rulesOf(await api.readConfiguration(`/${bucket}?lifecycle=`));
   const next = present.map((rule) =>
     current.has(termsOf(rule)) ? rule : rule.replace('<Status>Enabled<', '<Status>Disabled<'),
   );
-  return next.join() !== present.join() && (await putRules(api, bucket, next)) === undefined;
+  if (next.join() === present.join()) return false;
+  return mustSucceed(`lifecycle rules of bucket ${bucket}`, await putRules(api, bucket, next));
+}
+
+function mustSucceed(what: string, refusal: string | undefined): true {
+  if (refusal === undefined) return true;
+  const message = `Could not turn off ${what}, which the source no longer has. ${refusal} Do that in Pileus, and the migration continues`;
+  throw new Failure('busy', 'migration-stalled', message);
 }
 
 /** The two servers differ in the order of elements, in empty ones, and in the form of a date. */
