@@ -136,7 +136,7 @@ function branchCommand(): Command {
 function revertCommand(): Command {
   return commandOnVolume(
     'revert',
-    'revert a volume that is not in use to a snapshot or an earlier time; it can be undone for a day',
+    'revert a volume that is not in use to a snapshot or an earlier time; it can be undone for a day, unless a machine still runs 0.5',
   )
     .option('--snapshot <snapshot>', 'id or name')
     .option('--at <time>', 'a time within the retention period', instantArgument)
