@@ -62,7 +62,7 @@ export * from './uploads/upload-service.ts';
 export * from './verify/bucket-contents.ts';
 export * from './verify/item-opener.ts';
 export * from './versions/exclusions.ts';
-export { versionTimeUs } from './versions/history.ts';
+export { forgottenRollbackEndUs, versionTimeUs } from './versions/history.ts';
 export { replicaField, replicaOfField } from './versions/put-replica.ts';
 export * from './versions/version-lock.ts';
 export * from './versions/versioning.ts';

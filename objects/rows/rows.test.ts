@@ -147,6 +147,15 @@ const heads: Readonly<Record<string, ObjectRow>> = {
       [1_700_000_004_000_000, 'current', order],
     ],
   },
+  rollbacks: {
+    info: { ...plain.info, name: 'rollbacks', versionId: order },
+    blobs: [],
+    version: { order, isNull: false, kind: 'object', restored: true },
+    past: [
+      [1_700_000_000_000_000, 'unknown', 1_700_000_002_000_000, 1_700_000_001_000_000],
+      [1_700_000_002_000_000, 'current', order, true],
+    ],
+  },
   emptied: {
     info: { ...plain.info, name: 'emptied', size: 0, versionId: order },
     blobs: [],

@@ -29,15 +29,17 @@ export interface RowVersion {
 /**
  * A change of what is current that the times of a name's versions do not show. From `atUs` on:
  *
- * - `current`: the object with that order was current.
+ * - `current`: the object with that order was current. After a rollback, newer ones may exist.
  * - `none`: no object was. The order is that of a delete marker or an absence.
  * - `expired`: none was, since the object with that order had expired.
  * - `gone`: an object was current that has been deleted for good.
- * - `unknown`: the changes are not known, until the given time.
+ * - `unknown`: the changes are not known, until the given time. The rollbacks among them had ended
+ *   by `rollbackEndUs`.
  */
 export type PastChange =
   | readonly [atUs: number, what: 'current' | 'none' | 'expired' | 'gone', order?: string]
-  | readonly [atUs: number, what: 'unknown', untilUs: number];
+  | readonly [atUs: number, what: 'current', order: string, isRollback: true]
+  | readonly [atUs: number, what: 'unknown', untilUs: number, rollbackEndUs?: number];
 
 export const versionBlockBytes = 1 + 16 + 12 + 16;
 

@@ -1,6 +1,7 @@
 /** Checks a lifecycle deletion against the state that the compare-and-set confirms. */
 import { ruleNoLongerApplies } from '../conditions.ts';
 import type { DeleteOptions } from '../object-service.ts';
+import { forgottenRollbackEndUs } from './history.ts';
 import type { NameVersions } from './name-versions.ts';
 import type { Entry } from './version-rows.ts';
 import { currentUntilField } from './versioning.ts';
@@ -47,7 +48,8 @@ async function rollbackEndUs(
   const past = top?.past ?? [];
   const at = past.findLastIndex(([, , named]) => named === order);
   const fromUs = past[at]?.[0];
-  if (fromUs === undefined) return 0;
+  // A forgotten rollback may have been to any version.
+  if (fromUs === undefined) return forgottenRollbackEndUs(past);
   const untilUs = past[at + 1]?.[0] ?? versions.context.clock.latestUs();
   for await (const { info } of versions.all(order))
     if (info.modifiedUs > fromUs) return Math.min(info.modifiedUs, untilUs);

@@ -47,11 +47,11 @@ export function createdUs({ version: { order }, info }: Entry): number {
 
 const msOf = (us: number) => Math.floor(us / 1000);
 const isObject = ({ version }: Entry) => version.kind === 'object';
-const becoming = (atUs: number, entry: Entry): PastChange => [
-  atUs,
-  isObject(entry) ? 'current' : 'none',
-  entry.version.order,
-];
+const becoming = (atUs: number, entry: Entry): PastChange => {
+  const { order, restored } = entry.version;
+  if (!isObject(entry)) return [atUs, 'none', order];
+  return restored ? [atUs, 'current', order, true] : [atUs, 'current', order];
+};
 
 /** With `skipsDeletions`, the last object that was current until then, of those that are left. */
 export async function currentAt(
@@ -157,14 +157,23 @@ const mayBeOutranked = (entry: Entry, top: Entry): boolean =>
   entry.version.order !== top.version.order &&
   createdUs(entry) > versionTimeUs(entry.version.order);
 
+/** By when the rollbacks in the unknown period had ended. 0 if it had none. */
+export const forgottenRollbackEndUs = (past: readonly PastChange[]): number =>
+  Math.max(0, ...past.map((change) => (change[1] === 'unknown' ? (change[3] ?? 0) : 0)));
+
 /** Replaces the oldest changes by the period on which they had a bearing. */
 function bounded(changes: PastChange[]): PastChange[] {
   if (changes.length <= pastMax) return changes;
   const kept = changes.slice(1 - pastMax);
   let [fromUs, untilUs] = [Number.POSITIVE_INFINITY, kept[0]?.[0] ?? 0];
-  for (const [atUs, what, detail] of changes.slice(0, 1 - pastMax)) {
+  let rollbackEndUs = 0;
+  for (const [at, change] of changes.slice(0, 1 - pastMax).entries()) {
+    const [atUs, what, detail, rollback] = change;
     fromUs = Math.min(fromUs, what === 'expired' ? versionTimeUs(detail ?? '') : atUs);
     if (what === 'unknown') untilUs = Math.max(untilUs, detail);
+    const endUs = rollback === true ? changes[at + 1]?.[0] : rollback;
+    rollbackEndUs = Math.max(rollbackEndUs, endUs ?? 0);
   }
-  return [[fromUs, 'unknown', untilUs], ...kept];
+  const period = [fromUs, 'unknown', untilUs] as const;
+  return [rollbackEndUs === 0 ? period : [...period, rollbackEndUs], ...kept];
 }

@@ -149,6 +149,7 @@ test.each([
   ['ww0w', 0, 4],
   ['ww0d', 0, 4],
   ['www1w', 0, 1],
+  ['www012121212', 0, 12],
 ])('after %s, version %i is noncurrent from %i steps after its write', async (steps, at, age) => {
   const { site, ids } = await backedUp(steps);
   const other = await restore(site);

@@ -246,14 +246,18 @@ test('the condition of a deletion sees the version as it is then', async () => {
   expect(seen).toEqual(['1100', '00001', '00011', '00021', '00021', '1110', '1000']);
 });
 
-// Each step takes a day: `w` writes, `d` deletes, and a digit rolls back to that version.
+// Each step takes a day: `w` writes, `d` deletes, `x` writes a version and deletes it by its ID,
+// and a digit rolls back to that version.
 test.each([
   ['ww0ww', 3],
   ['ww0dw', 3],
   ['ww01w', 3],
   ['ww0w1', 3],
   ['ww0w0w', 5],
+  ['ww0w1xxxxxxxx', 5],
   ['www1w', 1],
+  ['wwxxxxxxxx', 1],
+  ['www012121212', 5],
 ])("with Swift's rollbacks %s, the first version is noncurrent from day %i", async (steps, day) => {
   const { service, container, clock } = await bucketOf('b');
   const { objects } = service;
@@ -263,7 +267,10 @@ test.each([
     if (step === 'w')
       ids.push((await objects.put({ ...ref, body: Buffer.from('x') })).info.versionId ?? '');
     else if (step === 'd') await objects.delete(ref);
-    else await objects.restore(ref, { versionId: ids[Number(step)] ?? '' });
+    else if (step === 'x') {
+      const { versionId = '' } = (await objects.put({ ...ref, body: Buffer.from('x') })).info;
+      await objects.delete(ref, { versionId });
+    } else await objects.restore(ref, { versionId: ids[Number(step)] ?? '' });
     await clock.advance(dayMs);
   }
   const days: number[] = [];

@@ -4,6 +4,7 @@ import { afterPrefix, compareUtf8, isFailure, messageOf } from '#common';
 import {
   type ContainerName,
   currentUntilField,
+  forgottenRollbackEndUs,
   type ImportSource,
   type SourceBucket,
   type SourceEntry,
@@ -170,6 +171,8 @@ function undatedIn(name: string, history: History): [string, Version][] {
   const latestRow = versions[latestAt]?.[1].row;
   if (latestRow === undefined) return versions;
   const { past = [] } = decodeVersion(name, latestRow);
+  // A forgotten rollback may have been to any version.
+  if (forgottenRollbackEndUs(past) > 0) return versions.filter((_, at) => at !== latestAt);
   const isNamed = ({ row = '' }: Version) =>
     past.some(
       ([, what, order]) => what === 'current' && order === decodeVersion(name, row).version?.order,
