@@ -78,7 +78,8 @@ export function checkDeviceScan(request: DeviceScanRequest): void {
     if (request.within !== undefined) checkName(request.within);
     return;
   }
-  if (request.what === 'refilled' || request.what === 'feed-stop') return;
+  if (request.what === 'refilled' || request.what === 'rebuilt' || request.what === 'feed-stop')
+    return;
   if (request.what === 'feed' && !/^[0-9a-f]{1,32}$/.test(request.newId))
     throw badRequest('The feed ID must be 1 to 32 hex digits', { name: 'newId' });
   if (request.what === 'forget') {

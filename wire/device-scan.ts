@@ -63,6 +63,8 @@ export type DeviceScanRequest =
   | { readonly what: 'forget'; readonly rows: readonly PurgedRow[] }
   /** Ends the refill of a replaced device, which then serves reads. */
   | { readonly what: 'refilled' }
+  /** Clears `lacksFragments`. Only a device that reports it is sure to know this request. */
+  | { readonly what: 'rebuilt' }
   /** Reads the change feed, and enables it if it is off. Fails during a refill. */
   | ({ readonly what: 'feed' } & FeedRequest)
   | { readonly what: 'feed-stop' };

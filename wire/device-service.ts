@@ -212,6 +212,8 @@ export interface DeviceStatus {
   readonly refilling?: boolean;
   /** With `refilling`: it went back to an earlier state, and still has the data of that state. */
   readonly rolledBack?: boolean;
+  /** It has been refilled, and no rebuild of its erasure-coded fragments has finished since. */
+  readonly lacksFragments?: boolean;
   /** A message for the operator, such as damage that the device has detected and repaired. */
   readonly notice?: string;
   /** Absent for in-memory devices, and from nodes of older releases. */

@@ -15,7 +15,7 @@ export interface DiskCallsParts {
   readonly folder: DataFolder;
   readonly membership: Membership;
   readonly verifier: Pick<Verifier, 'forecast' | 'noteAcceptedLoss'>;
-  readonly replicator: Pick<Replicator, 'status' | 'acceptLoss' | 'storedCodes'>;
+  readonly replicator: Pick<Replicator, 'status' | 'acceptLoss' | 'learnCodes'>;
   readonly isRepairEnabled: boolean;
   /** Absent in an API node. */
   readonly ownDevices?: OwnDevices;

@@ -64,10 +64,7 @@ export function diskCalls(parts: DiskCallsParts): MembershipHandlers<'disk-'> {
     'disk-check': async ({ device, action, force }) => {
       parts.membership.mustLead();
       if (force === true) return {};
-      // Just after a start, the replicator does not know yet whether fragments are stored.
-      const { passes, codes } = parts.replicator.status().fragments;
-      if (action === 'replace' && passes === 0 && codes.length === 0)
-        await parts.replicator.storedCodes();
+      if (action === 'replace') await parts.replicator.learnCodes();
       const state = await ringState(parts);
       if (action === 'stop') checkMayStopDevice(state, device);
       else checkMayReplace(state, device, parts.codes());

@@ -13,7 +13,7 @@ import type { CodingPolicy } from '#objects';
 import type { Replicator } from '#replicator';
 import type { Verifier } from '#replicator/verify/index';
 import type { Ring } from '#ring';
-import type { RecoverReport, RingChangeRequest } from '../call-types.ts';
+import type { RecoverReport } from '../call-types.ts';
 import { type ClusterMap, viewOf } from '../cluster-map.ts';
 import type { Membership } from '../membership.ts';
 import { removedDevices } from '../removed-devices.ts';
@@ -37,7 +37,7 @@ import { forceRing } from './forced-ring.ts';
 
 export interface SurveyParts {
   readonly membership: Membership;
-  readonly replicator: Pick<Replicator, 'status'>;
+  readonly replicator: Pick<Replicator, 'status' | 'learnCodes'>;
   readonly policies: readonly CodingPolicy[];
 }
 
@@ -55,7 +55,16 @@ const confirmMs = 8_000;
 const surveyEveryMs = 1_000;
 
 export async function surveyDamage(parts: SurveyParts): Promise<Damage> {
-  return (await survey(parts)).damage;
+  return (await firstSurvey(parts)).damage;
+}
+
+async function firstSurvey(parts: SurveyParts) {
+  const found = await survey(parts);
+  if (found.damage.away.size === 0 || parts.membership.isFollower) return found;
+  // Just after a start, no pass may have reached the erasure-coded blobs.
+  await parts.replicator.learnCodes();
+  const { codes } = parts.replicator.status().fragments;
+  return { ...found, damage: { ...found.damage, codes } };
 }
 
 async function survey(parts: SurveyParts) {
@@ -71,7 +80,7 @@ async function survey(parts: SurveyParts) {
 /** The damage that lasts, before it is accepted. Fails while a device is still opening. */
 export async function confirmDamage(parts: SurveyParts): Promise<Damage> {
   const { membership } = parts;
-  let { lines, damage } = await survey(parts);
+  let { lines, damage } = await firstSurvey(parts);
   const polling = { clock: membership.clock, everyMs: surveyEveryMs, limitMs: confirmMs };
   await pollUntil(polling, async () => {
     if (damage.away.size === 0) return true;
@@ -98,36 +107,14 @@ export async function trustLastResorts(
 }
 
 /** Refuses a ring change that removes or drains devices without which it could never finish. */
-export async function checkMayRemove(
-  parts: SurveyParts,
-  ids: readonly number[],
-  request: Pick<RingChangeRequest, 'remove' | 'force'>,
-): Promise<void> {
+export async function checkMayRemove(parts: SurveyParts, ids: readonly number[]): Promise<void> {
   const { map, view } = parts.membership;
   const damage = await surveyDamage(parts);
   const dead = ids.filter((id) => damage.away.has(id));
   const risk = dead.length === 0 ? undefined : findRemovalRisk(view, withAway(damage, dead));
-  if (risk !== undefined) {
-    const message = `Without ${namesOf(dead).join(', ')}, ${risk}. Remedy: ${recoveryRemedy(namesOfAway(map, damage))}`;
-    throw new Failure('conflict', 'device-needed', message);
-  }
-  const names = namesOf(dead).filter((name) => request.remove.includes(name));
-  if (request.force === true || names.length === 0) return;
-  const doubt = findRebuildRisk(parts, damage);
-  if (doubt === undefined) return;
-  const message = `Other devices are catching up, and ${doubt} without ${names.join(', ')}. Bring back what is down, or wait. If it is lost for good, run \`pileus disk remove ${names.join(' ')} --force\``;
+  if (risk === undefined) return;
+  const message = `Without ${namesOf(dead).join(', ')}, ${risk}. Remedy: ${recoveryRemedy(namesOfAway(map, damage))}`;
   throw new Failure('conflict', 'device-needed', message);
-}
-
-/**
- * A new controller does not know which devices were refilled, only that fragments are missing.
- * Those may also be of unfinished writes, so this is a doubt and not a verdict.
- */
-export function findRebuildRisk(parts: SurveyParts, damage: Damage): string | undefined {
-  const { lacking, catchingUp } = parts.replicator.status().fragments;
-  return lacking > 0
-    ? findRemovalRisk(parts.membership.view, { ...damage, rebuilding: new Set(catchingUp) })
-    : undefined;
 }
 
 /** What forcing the ring of `map` gives up. */

@@ -7,7 +7,7 @@ import { buildRing, parseRingSpec } from '#ring';
 import { ReplicatorFixture } from '../../replicator/devices/testing/world.ts';
 import { deviceStatuses } from '../status/device-status.ts';
 import { diskCalls } from './disk-calls.ts';
-import { checkMayRemove, findRebuildRisk, surveyDamage } from './loss-recovery.ts';
+import { checkMayRemove } from './loss-recovery.ts';
 
 const devices = [0, 1, 2, 3, 4].map((id) => {
   return { id, zone: id, ip: '127.0.0.1', port: 1, device: `d${id + 1}`, weight: 1 };
@@ -43,8 +43,7 @@ function start(world: ReplicatorFixture) {
     replicator,
     isBehind: async () => (await deviceStatuses(parts)).get(0)?.catchingUp === true,
     replaceNext: () => diskCalls(parts)['disk-check'](request, () => {}),
-    doubt: async () => findRebuildRisk(parts, await surveyDamage(parts)),
-    removeNext: (change: object = {}) => checkMayRemove(parts, [1], { remove: ['d2'], ...change }),
+    removeNext: () => checkMayRemove(parts, [1]),
   };
 }
 
@@ -61,7 +60,7 @@ async function replaced({ isScanned = true, isCoded = true, code = { k: 4, m: 1 
 test.each([true, false])('a refill ends before the first scan (coded: %s)', async (isCoded) => {
   const { replicator, isBehind } = await replaced({ isScanned: false, isCoded });
   await replicator.repairOnce();
-  expect(await isBehind()).toBe(isCoded);
+  expect(await isBehind()).toBe(true);
   await replicator.rebuildOnce();
   expect(await isBehind()).toBe(false);
 });
@@ -119,27 +118,47 @@ test('an object that cannot be rebuilt does not keep the disk behind', async () 
   expect(await isBehind()).toBe(false);
 });
 
-test.each([false, true])('a new controller doubts a removal (rebuilt: %s)', async (isRebuilt) => {
-  const before = await replaced({ code: { k: 3, m: 2 } });
+test.each([
+  { code: { k: 4, m: 1 }, down: [1] },
+  { code: { k: 3, m: 2 }, down: [1, 2] },
+])('after a restart, a disk that the rebuild needs is not given up ($code)', async (one) => {
+  const { world, ...before } = await replaced(one);
   await before.replicator.repairOnce();
-  if (isRebuilt) await before.replicator.rebuildOnce();
-  const { replicator, doubt } = start(before.world);
-  before.world.away.add(1).add(2);
+  for (const device of one.down) world.away.add(device);
+  const { replicator, removeNext, replaceNext } = start(world);
+  const refusal = withCode('device-needed', `${one.code.k}+${one.code.m}`);
+  await expect(removeNext()).rejects.toThrow(refusal);
   await replicator.rebuildOnce();
-  expect(await doubt()).toEqual(isRebuilt ? undefined : expect.stringContaining('3+2'));
+  await expect(removeNext()).rejects.toThrow(refusal);
+  await expect(replaceNext()).rejects.toThrow(withCode('device-needed'));
+  world.away.clear();
+  await replicator.rebuildOnce();
+  for (const device of one.down) world.away.add(device);
+  await start(world).removeNext();
 });
 
-test('after a restart, removing a disk that the rebuild may need takes --force', async () => {
-  const { world, ...before } = await replaced({ code: { k: 3, m: 2 } });
-  await before.replicator.repairOnce();
-  const { replicator, removeNext } = start(world);
-  world.away.add(1).add(2);
+test('a restart leaves a rebuilt disk healthy', async () => {
+  const { world, ...before } = await replaced();
+  await before.replicator.runOnce();
+  await before.replicator.rebuildOnce();
+  const { replaceNext, isBehind } = start(world);
+  expect(await replaceNext()).toEqual({});
+  expect(await isBehind()).toBe(false);
+});
+
+test('a pass does not vouch for a disk that was refilled again meanwhile', async () => {
+  const { world, replicator, isBehind } = await replaced();
+  await replicator.repairOnce();
+  const memory = world.memory(1);
+  const readBlob = memory.readBlob.bind(memory);
+  memory.readBlob = async (...request) => {
+    memory.readBlob = readBlob;
+    world.memory(0).beginRefill();
+    await replicator.repairOnce();
+    return readBlob(...request);
+  };
   await replicator.rebuildOnce();
-  await expect(removeNext()).rejects.toThrow(withCode('device-needed', /3\+2.* --force/));
-  await removeNext({ force: true });
-  // A drained disk stays in the ring, so its fragments can return.
-  await removeNext({ remove: [] });
-  world.away.delete(2);
+  expect(await isBehind()).toBe(true);
   await replicator.rebuildOnce();
-  await removeNext();
+  expect(await isBehind()).toBe(false);
 });

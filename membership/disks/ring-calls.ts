@@ -54,7 +54,7 @@ export function ringCalls(parts: RingCallsParts): MembershipHandlers<'ring-'> {
       const leaving = parts.membership.view.devices.flatMap((one) =>
         one !== undefined && (target.devices[one.id]?.weight ?? 0) === 0 ? one.id : [],
       );
-      await checkMayRemove(parts, leaving, args);
+      await checkMayRemove(parts, leaving);
       checkUnchanged(goal, change.finalRing());
       if (change.isRunning && args.remove.length > 0)
         await change.redirect(async () => {

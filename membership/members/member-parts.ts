@@ -24,7 +24,7 @@ export interface ControlPlaneProcess {
 export interface RingParts {
   readonly change: RingChange;
   readonly deviceIds: Pick<DeviceIds, 'allocate'>;
-  readonly replicator: Pick<Replicator, 'status' | 'measure'>;
+  readonly replicator: Pick<Replicator, 'status' | 'measure' | 'learnCodes'>;
   readonly objects: Pick<ObjectService, 'codingPolicies'>;
   readonly census?: Pick<Census, 'latest' | 'listCodes'>;
 }

@@ -2,7 +2,7 @@
 
 import { type Clock, isFailure, messageOf, printable, unlessLate } from '#common';
 import type { Replicator } from '#replicator';
-import { removedMark } from '#ring';
+import { type RingDevice, removedMark } from '#ring';
 import type { DeviceService, DeviceStatus, DiskStatus } from '#wire';
 import { type Membership, nodeName } from '../membership.ts';
 import { isRemovedNode } from '../removed-devices.ts';
@@ -15,6 +15,7 @@ export interface DeviceParts {
   readonly replicator: Pick<Replicator, 'status'>;
 }
 
+type Repair = Pick<ReturnType<Replicator['status']>, 'done' | 'partitions' | 'catchingUp'>;
 type Observation = Omit<
   RingDeviceStatus,
   'name' | 'node' | 'region' | 'zone' | 'weight' | 'condition'
@@ -43,18 +44,11 @@ export async function deviceStatuses(
 ): Promise<ReadonlyMap<number, RingDeviceStatus>> {
   const known = lastDisks.get(membership) ?? new Map<number, DiskStatus>();
   lastDisks.set(membership, known);
-  const devices = membership.view.devices.flatMap((one) => (one && isIncluded(one.id) ? one : []));
-  const replies = devices.map((device) => ({
-    device,
-    reply: fetchStatus(membership.devices.get(device.id), membership.clock),
-  }));
-  await Promise.allSettled(replies.map(({ reply }) => reply));
-  // Read last, because a device begins to catch up just before its refill ends.
   const repair = replicator.status();
-  const lineOf = async ({ device, reply }: (typeof replies)[number]) => {
+  const lineOf = async (device: RingDevice) => {
     const { id, device: name, weight, meta } = device;
     const { region, zone } = locate(device, membership.nodeOf(id));
-    const observed = await examine(id, { device: membership.devices.get(id), reply }, repair);
+    const observed = await examine(id, membership, repair);
     if (observed.disk !== undefined) known.set(id, observed.disk);
     const lastDisk = observed.disk === undefined ? known.get(id) : undefined;
     const location = { name, node: nodeName(membership, id), region, zone, weight };
@@ -67,16 +61,18 @@ export async function deviceStatuses(
     };
     return [id, lastDisk === undefined ? line : { ...line, lastDisk }] as const;
   };
-  return new Map(await Promise.all(replies.map(lineOf)));
+  const devices = membership.view.devices.filter((device) => device !== undefined);
+  return new Map(await Promise.all(devices.filter(({ id }) => isIncluded(id)).map(lineOf)));
 }
 
 async function examine(
   id: number,
-  { device, reply }: { device?: DeviceService | undefined; reply: ReturnType<typeof fetchStatus> },
-  { done, partitions, catchingUp, fragments }: ReturnType<Replicator['status']>,
+  { devices, clock }: DeviceParts['membership'],
+  { done, partitions, catchingUp }: Repair,
 ): Promise<Observation> {
+  const device = devices.get(id);
   try {
-    const status = await reply;
+    const status = await fetchStatus(device, clock);
     if (status === undefined)
       return device !== undefined && device.contact === undefined
         ? { ...failed, error: `it has not answered for ${localWaitMs / 1000} s` }
@@ -84,7 +80,6 @@ async function examine(
     if (status.state === 'closed') return { ...failed, stopped: true };
     const { state, usedBytes, freeBytes, rows, blobs, quarantined, healed = 0, notice } = status;
     const { deadBytes, indexBytes = 0, ballastBytes = 0 } = status;
-    const lacksFragments = catchingUp.includes(id) && fragments.rebuilding.includes(id);
     return {
       state,
       usedBytes,
@@ -101,7 +96,7 @@ async function examine(
           }
         : {}),
       ...(state === 'ok' && catchingUp.includes(id) ? { catchingUp: true } : {}),
-      ...(lacksFragments ? { catchingUp: true, lacksFragments } : {}),
+      ...(status.lacksFragments === true ? { catchingUp: true, lacksFragments: true } : {}),
       ...(notice === undefined ? {} : { notice }),
       ...(status.disk === undefined ? {} : { disk: printableDisk(status.disk) }),
     };

@@ -144,6 +144,8 @@ export interface Replicator {
   holds(device: number): Promise<boolean>;
   /** The erasure codes in use on the reachable devices. This lists every blob. */
   storedCodes(): Promise<readonly Code[]>;
+  /** Completes `fragments.codes` of the status, unless a pass has scanned the ring since the start. */
+  learnCodes(): Promise<void>;
   /** Copies all fences to the new primaries. Call before the old ones are released. */
   bringFences(): Promise<void>;
   /** The bytes of rows and blobs in each of these partitions, measured on its primaries. */
@@ -195,7 +197,7 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
     ...passParts,
     moves,
     onRefill: () => rebuild.passes.hurry(),
-    onRefilled: (peer, signal) => rebuild.noteRefill(peer, signal),
+    onRefilled: () => rebuild.noteRefill(),
   });
   const jobs = new JobReports({ log, layout, repair, rebuild, moves });
   const heal = new Heal({
@@ -359,6 +361,7 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
     },
     holds: (device) => holdsAnything(layout, device),
     storedCodes: () => rebuild.storedCodes(closing.signal),
+    learnCodes: () => rebuild.learnCodes(closing.signal),
     bringFences: () => moves.bringFences(),
     measure: (partitions, signal = new AbortController().signal) =>
       measureMoves(layout, partitions, signal),

@@ -77,6 +77,7 @@ class Device implements MemoryDevice {
   private readonly blobs = new MemoryBlobs();
   private state: DeviceState = 'ok';
   private refilling: boolean;
+  private lacksFragments = false;
   /** Used only while the device is full. */
   private space = { leftBytes: 0, reserveBytes: 0 };
 
@@ -281,13 +282,18 @@ class Device implements MemoryDevice {
       quarantined: this.rows.quarantined + this.blobs.quarantined,
       ...(healed > 0 ? { healed } : {}),
       ...(this.refilling ? { refilling: true } : {}),
+      ...(this.lacksFragments ? { lacksFragments: true } : {}),
     };
   }
 
   async survey(request: DeviceScanRequest): Promise<DeviceScanReply> {
     checkDeviceScan(request);
     this.checkReadable();
-    if (request.what === 'refilled') this.refilling = false;
+    if (request.what === 'refilled') {
+      this.lacksFragments ||= this.refilling;
+      this.refilling = false;
+    }
+    if (request.what === 'rebuilt') this.lacksFragments = false;
     if (request.what === 'feed') this.checkNotRefilling();
     return scanMemoryDevice(this.rows, this.blobs, request);
   }

@@ -38,6 +38,7 @@ export function scanMemoryDevice(
     // Simulated corruption is known immediately, and the caller clears the refill flag.
     case 'scrub':
     case 'refilled':
+    case 'rebuilt':
       return emptyDeviceScan;
     case 'feed':
       return { ...emptyDeviceScan, feed: rows.feed.read(request) };

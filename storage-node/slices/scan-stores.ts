@@ -57,6 +57,7 @@ export async function scanStores(
       };
     }
     case 'refilled':
+    case 'rebuilt':
     case 'feed-stop':
       await all();
       return emptyDeviceScan;

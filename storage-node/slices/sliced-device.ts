@@ -131,5 +131,6 @@ function addStatus(a: DeviceStatus, b: DeviceStatus): DeviceStatus {
     quarantined: a.quarantined + b.quarantined,
     ...(healed > 0 && { healed }),
     ...((a.refilling === true || b.refilling === true) && { refilling: true }),
+    ...((a.lacksFragments === true || b.lacksFragments === true) && { lacksFragments: true }),
   };
 }

@@ -26,6 +26,7 @@ import {
   rowKeyOf,
 } from '../index/keys.ts';
 import { isLostText } from './blobs/blob-state.ts';
+import type { RefillMark } from './refill-mark.ts';
 import type { RowPurger } from './row-purger.ts';
 import type { ListedRow, RowContents } from './rows/row-contents.ts';
 import { RowEntries, sumOfKey } from './rows/row-entry.ts';
@@ -42,7 +43,7 @@ export interface DeviceScanParts {
   readonly feed: DeviceFeed;
   readonly purger: RowPurger;
   readonly onIndexDamage: () => void;
-  readonly refilled: () => Promise<void>;
+  readonly refill: RefillMark;
 }
 
 interface Range {
@@ -94,7 +95,10 @@ export class DeviceScans {
         await this.parts.feed.stop();
         return emptyDeviceScan;
       case 'refilled':
-        await this.parts.refilled();
+        await this.parts.refill.end();
+        return emptyDeviceScan;
+      case 'rebuilt':
+        await this.parts.refill.endRebuild();
         return emptyDeviceScan;
       case 'forget':
         return { ...emptyDeviceScan, records: await this.parts.purger.purge(request.rows) };

@@ -321,6 +321,7 @@ export class DiskDevice implements DeviceStore {
       quarantined,
       ...(ledger.healed > 0 ? { healed: ledger.healed } : {}),
       ...(refill.active ? { refilling: true } : {}),
+      ...(refill.lacksFragments ? { lacksFragments: true } : {}),
       ...(refill.active && refill.isRolledBack ? { rolledBack: true } : {}),
     };
   }

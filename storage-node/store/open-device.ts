@@ -378,7 +378,6 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     onIndexDamage,
     onDeadDamage: (file) => compaction.renew(file),
   });
-  const refilled = () => refill.end();
   const contents = new RowContents(log, gate);
   const deviceScans = new DeviceScans({
     index,
@@ -390,7 +389,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     scrub,
     purger,
     onIndexDamage,
-    refilled,
+    refill,
   });
   const stores = { index, log, ledger, committer, slots, strays, space, scans };
   const parts: DeviceParts = {

@@ -11,5 +11,6 @@ test('a deleted refill marker does not reappear after a power loss', async () =>
   for (let seed = 1; seed <= 20; seed++) {
     const after = disk.crash(seededRandom(seed));
     expect(await after.exists('/device/refilling'), `seed ${seed}`).toBe(false);
+    expect((await RefillMark.open(after, '/device', false)).lacksFragments).toBe(true);
   }
 });

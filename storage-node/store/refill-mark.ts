@@ -1,9 +1,13 @@
-/** The marker of a replaced device: written before `device.json`, deleted after the refill. */
+/**
+ * The marker of a replaced device. It is written before `device.json`, renamed after the refill,
+ * and deleted when the device's erasure-coded fragments have been rebuilt.
+ */
 import { type Clock, type Disk, joinPath, readWhole, replaceWhole } from '#common';
 import type { RowWrite } from '#wire';
 import { refilling } from '../failures.ts';
 
 const fileName = 'refilling';
+const rebuildFileName = 'rebuilding';
 const text = 'This device has lost data. It serves no reads until it is refilled.\n';
 const rolledBackText =
   'This device went back to an earlier state. It serves no reads until it is refilled.\n';
@@ -15,7 +19,9 @@ export class RefillMark {
   private readonly disk: Disk;
   private readonly folder: string;
   private readonly path: string;
+  private readonly rebuildPath: string;
   active: boolean;
+  lacksFragments = false;
   /** While active: the device still has the data of an earlier state. */
   isRolledBack = false;
 
@@ -23,6 +29,7 @@ export class RefillMark {
     this.disk = disk;
     this.folder = folder;
     this.path = joinPath(folder, fileName);
+    this.rebuildPath = joinPath(folder, rebuildFileName);
     this.active = active;
   }
 
@@ -35,6 +42,7 @@ export class RefillMark {
     }
     const mark = new RefillMark(disk, folder, await disk.exists(path));
     if (mark.active) mark.isRolledBack = (await readText(disk, path)) === rolledBackText;
+    mark.lacksFragments = await disk.exists(mark.rebuildPath);
     return mark;
   }
 
@@ -67,10 +75,19 @@ export class RefillMark {
 
   async end(): Promise<void> {
     if (!this.active) return;
-    await this.disk.remove(this.path);
+    // An earlier attempt may have failed after the rename.
+    if (await this.disk.exists(this.path)) await this.disk.rename(this.path, this.rebuildPath);
     // A marker that reappeared after a power loss would take another replica out of read quorums.
     await this.disk.syncDirectory(this.folder);
+    this.lacksFragments = true;
     this.active = false;
+  }
+
+  /** A marker that reappears after a power loss only causes another rebuild pass. */
+  async endRebuild(): Promise<void> {
+    if (this.active || !this.lacksFragments) return;
+    await this.disk.remove(this.rebuildPath);
+    this.lacksFragments = false;
   }
 }
 

@@ -71,6 +71,18 @@ test('during a refill, a write delayed by hours is rejected, and copies of any a
   await device.close();
 });
 
+test('a refilled device lacks fragments across restarts, until it is told otherwise', async () => {
+  const [disk, index] = [new MemoryDisk(), new MemoryIndex()];
+  const seen = [];
+  for (const what of ['rebuilt', 'refilled', 'refilled', 'rebuilt', 'refilled'] as const) {
+    const device = await open(disk, index, true);
+    await device.survey({ what });
+    seen.push((await device.status()).lacksFragments === true);
+    await device.close();
+  }
+  expect(seen).toEqual([false, true, true, false, false]);
+});
+
 test('a new device that replaces none needs no refill', async () => {
   const device = await open(new MemoryDisk(), new MemoryIndex(), false);
   expect(await device.readRow(key, { body: false })).toBeUndefined();

@@ -52,6 +52,7 @@ const whats = [
   'forget',
   'feed',
   'feed-stop',
+  'rebuilt',
 ] as const;
 
 function writeName(to: Encoder, field: number, name: PartitionName): void {
@@ -99,7 +100,7 @@ export function writeDeviceScan(to: Encoder, kind: number, request: DeviceScanRe
     for (const row of request.rows) writeKeyAndVersion(to, 12, row);
   } else if (request.what === 'feed') {
     writeFeedRequest(to, 13, request);
-  } else if (request.what !== 'refilled' && request.what !== 'feed-stop') {
+  } else if ('limit' in request || request.what === 'scrub') {
     if (request.after !== undefined) to.string(8, request.after);
     if (request.what === 'scrub') to.uint(11, request.bytesMax);
     else to.uint(9, request.limit);
@@ -194,6 +195,7 @@ function requestOf(what: DeviceScanRequest['what'] | undefined, fields: Fields):
       return { what, ...fields.feed };
     case 'feed-stop':
     case 'refilled':
+    case 'rebuilt':
       return { what };
     case 'forget':
       return { what, rows: fields.forgotten };

@@ -384,6 +384,7 @@ export function writeStatus(to: Encoder, field: number, status: DeviceStatus): v
   to.uint(14, status.indexBytes ?? 0);
   to.uint(15, status.ballastBytes ?? 0);
   to.uint(16, status.changeMark ?? 0);
+  to.bool(17, status.lacksFragments === true);
   to.end(start);
 }
 
@@ -402,6 +403,7 @@ export function readStatus(from: Decoder): DeviceStatus {
   const numbers = [0, 0, 0, 0, 0, 0, 0];
   let refilling = false;
   let rolledBack = false;
+  let lacksFragments = false;
   let notice: string | undefined;
   let [healed, indexBytes, ballastBytes, changeMark] = [0, 0, 0, 0];
   let disk: DeviceStatus['disk'];
@@ -417,6 +419,7 @@ export function readStatus(from: Decoder): DeviceStatus {
     else if (field === 14) indexBytes = from.uint();
     else if (field === 15) ballastBytes = from.uint();
     else if (field === 16) changeMark = from.uint();
+    else if (field === 17) lacksFragments = from.bool();
     else if (field - 2 < numbers.length) numbers[field - 2] = from.uint();
     else from.skip();
   }
@@ -428,6 +431,7 @@ export function readStatus(from: Decoder): DeviceStatus {
     ...status,
     ...(refilling ? { refilling } : {}),
     ...(rolledBack ? { rolledBack } : {}),
+    ...(lacksFragments ? { lacksFragments } : {}),
     ...(notice === undefined ? {} : { notice }),
     ...(healed === 0 ? {} : { healed }),
     ...(indexBytes === 0 ? {} : { indexBytes }),

@@ -43,3 +43,7 @@ test('the requests and a page of the change feed', () => {
     hasGap: true,
   });
 });
+
+test('the end of a rebuild', () => {
+  expect(readDeviceScan(contentOf(golden.rebuilt, frameKind.survey))).toEqual({ what: 'rebuilt' });
+});

@@ -99,9 +99,7 @@ export function Devices({ cloud }: { readonly cloud: Health }) {
             isInline: true,
             disabled,
             run: () =>
-              state === 'failed'
-                ? showPlan({ remove: [id], force: false })
-                : showPlan(weight === 0 ? { remove: [id] } : { retire: [id] }),
+              showPlan(weight === 0 || state === 'failed' ? { remove: [id] } : { retire: [id] }),
           },
         ]}
       />

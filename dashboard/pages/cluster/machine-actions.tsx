@@ -97,12 +97,11 @@ function StartMaintenance({ machine: { name, kind, controller, ifLost } }: Machi
   );
 }
 
-function RemoveMachine({ machine: { name, devices, state } }: MachineProps) {
+function RemoveMachine({ machine: { name, devices } }: MachineProps) {
   const plan = useDebouncedRequest(devices.length > 0 ? name : undefined, () =>
     planOf({ remove: devices }),
   );
-  // For a machine that is down, force would give up fragments that a rebuild may need.
-  const force = state !== 'down' && plan.found?.lowers !== undefined;
+  const force = plan.found?.lowers !== undefined;
   const submit = () => removeMachine(name, force);
   return (
     <FormDialog

@@ -26,7 +26,7 @@ function RingPlan({ request }: { readonly request: RingRequest }) {
       kind="side broad"
       button={w.begin}
       disabled={plan.found === undefined || plan.found.kept_because !== undefined}
-      submit={() => applyRingChange(plan.found?.lowers ? { force: true, ...request } : request)}
+      submit={() => applyRingChange(plan.found?.lowers ? { ...request, force: true } : request)}
     >
       <PlanAnswer of={plan} />
     </FormDialog>

@@ -3,7 +3,7 @@
 import { Failure, pollUntil } from '#common';
 import { advice } from '../../advice/advice.ts';
 import type { MembershipHandlers, MembershipResult, NodeListEntry } from '../../call-table.ts';
-import { findRebuildRisk, surveyDamage } from '../../disks/loss-recovery.ts';
+import { surveyDamage } from '../../disks/loss-recovery.ts';
 import { deviceName } from '../../folder/device-name.ts';
 import { addressOf } from '../../ports.ts';
 import { type MemberEntry, withMember, withoutMembers } from '../../record/cluster-record.ts';
@@ -128,18 +128,12 @@ export async function removeMember(
   checkAccepted(lowers, force || !isDrained);
   if (!isDrained && state !== 'joining') {
     const { membership } = core;
-    const parts = { membership, replicator: data.replicator, policies: [] };
-    const surveyed = await surveyDamage(parts);
+    const surveyed = await surveyDamage({ membership, replicator: data.replicator, policies: [] });
     const damage = withoutMachines(surveyed, membership.map, [name]);
     const risk = findRemovalRisk(membership.view, damage);
     if (risk !== undefined)
       throw refuse(
         `is down, and ${risk} without it. Remedy: ${recoveryRemedy(namesOfAway(membership.map, damage))}`,
-      );
-    const doubt = force ? undefined : findRebuildRisk(parts, damage);
-    if (doubt !== undefined)
-      throw refuse(
-        `is down while other devices are catching up, and ${doubt} without it. Bring it back or wait. If it is lost for good, run \`pileus node remove ${name} --force\``,
       );
   }
   if (state !== 'joining') await reconciler.checkRemoval(member);

@@ -44,7 +44,7 @@ export interface PassStrategy {
   /** The name of its cursor. */
   readonly name: string;
   /** Whether this kind of pass needs a filling pass for a reason of its own. */
-  isBehind(): boolean;
+  isBehind(rebuilding: Pass['rebuilding']): boolean;
   /** The result of the last pass still held at this time. */
   confirm(atMs: number): void;
   begin(pass: Pass): void;
@@ -63,6 +63,8 @@ export interface Pass {
   readonly whole: boolean;
   /** Devices that were refilling at the start of the pass. */
   readonly refilling: ReadonlySet<number>;
+  /** Devices that were refilled by then, except for their fragments. */
+  readonly rebuilding: ReadonlySet<number>;
   readonly returns: ReconnectCounts;
   /** A device lacks more than the writes in flight, so the usual waits and pauses are skipped. */
   readonly isFilling: boolean;
@@ -108,6 +110,8 @@ export class Passes {
   readonly catchUp: CatchUp;
   count = 0;
   current: Pass | undefined;
+  /** A device has changed since the last pass began, so a new one starts at once. */
+  isOutdated = false;
   /** Why the last pass left data unrepaired. */
   lastError: unknown;
   /** Devices that the last pass could not repair because they are full. */
@@ -119,15 +123,14 @@ export class Passes {
   private steppedMs = 0;
   private statesPolledMs = 0;
   private restarts = 0;
-  private isOutdated = false;
   /** The change marks with which all replicas were last found equal. */
   private agreedMarks: string | undefined;
   private running: Promise<unknown> = Promise.resolve();
 
-  constructor(parts: PassesParts, strategy: PassStrategy, catchUp = new CatchUp(parts.layout)) {
+  constructor(parts: PassesParts, strategy: PassStrategy) {
     this.parts = parts;
     this.strategy = strategy;
-    this.catchUp = catchUp;
+    this.catchUp = new CatchUp(parts.layout);
   }
 
   /** A machine has returned, and no pass is running at full speed. */
@@ -192,6 +195,7 @@ export class Passes {
     const isStale =
       this.current?.generation !== layout.generation || nowMs - this.steppedMs > gapMsMax;
     if (isStale || this.isOvertaken || this.isOutdated) this.current = undefined;
+    if (this.isOutdated) this.hurry();
     if (this.current === undefined && nowMs < this.nextPassMs && !this.catchUp.isUrgent)
       return 'idle';
     const interrupted = new AbortController();
@@ -270,12 +274,14 @@ export class Passes {
     const startedMs = clock.monotonicMs();
     const { isUrgent } = this.catchUp;
     const returns = this.catchUp.begin();
+    this.isOutdated = false;
     await unlessAborted(machines.pollAfresh(), [signal]);
     const statuses = await unlessAborted(fetchStatuses(layout), [signal]);
     const those = (test: (status: DeviceStatus) => boolean) =>
       new Set([...statuses].flatMap(([device, status]) => (test(status) ? [device] : [])));
     const refilling = those((status) => status.refilling === true);
-    const isFilling = refilling.size > 0 || isUrgent || this.strategy.isBehind();
+    const rebuilding = those((one) => one.lacksFragments === true && one.refilling !== true);
+    const isFilling = refilling.size > 0 || isUrgent || this.strategy.isBehind(rebuilding);
     const cursor = isFilling ? 0 : Number((await cursors.load(this.strategy.name)) ?? 0);
     const next = Number.isSafeInteger(cursor) ? Math.max(0, cursor) % layout.partitionCount : 0;
     signal.throwIfAborted();
@@ -284,6 +290,7 @@ export class Passes {
       startedMs,
       whole: next === 0,
       refilling,
+      rebuilding,
       returns,
       isFilling,
       reachable: new Set(statuses.keys()),
@@ -302,7 +309,6 @@ export class Passes {
       error: undefined,
     };
     this.current = pass;
-    this.isOutdated = false;
     this.agreedMarks = undefined;
     this.statesPolledMs = startedMs;
     this.strategy.begin(pass);

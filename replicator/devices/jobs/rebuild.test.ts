@@ -65,9 +65,11 @@ describe('fragments of erasure-coded blobs', () => {
     world.replace(2);
     await replicator.repairOnce();
     expect(await fragmentsOn(world, 2)).toEqual([]);
-    expect(replicator.status()).toMatchObject({ refilling: [], fragments: { catchingUp: [2] } });
+    expect(replicator.status().refilling).toEqual([]);
+    expect((await world.memory(2).status()).lacksFragments).toBe(true);
     await replicator.rebuildOnce();
     expect(await fragmentsOn(world, 2)).toHaveLength(1);
+    expect(await world.memory(2).status()).not.toHaveProperty('lacksFragments');
     expect(replicator.status().fragments.catchingUp).toEqual([]);
   });
 

@@ -4,7 +4,6 @@
  */
 import type { Code } from '#quorum';
 import { digestsMax } from '#wire';
-import { CatchUp } from '../catch-up.ts';
 import { type StripeGroup, stripeGroupsIn } from '../compare/fragment-digests.ts';
 import type { DeviceClient } from '../device-client.ts';
 import type { DeviceScan, PartitionRange } from '../machines/protocol.ts';
@@ -24,8 +23,6 @@ export interface RebuildProgress {
   readonly isPartial: boolean;
   /** Returned or refilled devices whose fragments have not been checked yet. */
   readonly catchingUp: readonly number[];
-  /** Refilled devices whose fragments have not been rebuilt yet. */
-  readonly rebuilding: readonly number[];
   readonly passes: number;
   /** All acknowledged fragments are on their current primaries. Valid only while fragments move. */
   readonly settled: boolean;
@@ -53,15 +50,18 @@ export class Rebuild implements PassStrategy {
   private readonly parts: PassesParts;
   private wholeSinceMs: number | undefined;
   private isPartial = true;
+  private knowsCodes = false;
   private last = noCounts();
   private now = noCounts();
   private unconfirmed: ReadonlySet<number> = new Set();
+  /** The devices that lack fragments, with their reconnections at the start of the pass. */
+  private marked = new Map<DeviceClient, number>();
   /** The last layout generation under which all fragments were on their primaries. */
   private settledGeneration = -1;
 
   constructor(parts: PassesParts) {
     this.parts = parts;
-    this.passes = new Passes(parts, this, new CatchUp(parts.layout, () => this.hasCodes));
+    this.passes = new Passes(parts, this);
   }
 
   progress(): RebuildProgress {
@@ -75,8 +75,7 @@ export class Rebuild implements PassStrategy {
       isPartial: this.isPartial,
       passes: passes.count,
       settled: this.isSettled,
-      catchingUp: passes.catchUp.devices,
-      rebuilding: [...passes.catchUp.added],
+      catchingUp: [...passes.catchUp.devices, ...[...this.marked.keys()].map((one) => one.device)],
     };
   }
 
@@ -94,21 +93,25 @@ export class Rebuild implements PassStrategy {
     return [...codes.values()];
   }
 
-  async noteRefill(peer: DeviceClient, signal: AbortSignal): Promise<void> {
-    // No pass may have reached the erasure-coded blobs yet.
-    if (!this.hasCodes) await this.storedCodes(signal);
-    if (this.hasCodes) this.passes.catchUp.add(peer);
+  async learnCodes(signal: AbortSignal): Promise<void> {
+    if (!this.knowsCodes) await this.storedCodes(signal);
   }
 
-  isBehind(): boolean {
-    return this.last.lacking > 0 || !this.isSettled;
+  noteRefill(): void {
+    this.passes.isOutdated = true;
+  }
+
+  isBehind(rebuilding: Pass['rebuilding']): boolean {
+    return rebuilding.size > 0 || this.last.lacking > 0 || !this.isSettled;
   }
 
   confirm(atMs: number): void {
     this.wholeSinceMs = atMs;
   }
 
-  begin(): void {
+  begin(pass: Pass): void {
+    const marked = this.parts.layout.peersOf([...pass.rebuilding]);
+    this.marked = new Map(marked.map((peer) => [peer, peer.returns]));
     this.unconfirmed = this.parts.machines.unconfirmed;
     for (const [name, code] of this.now.codes) this.last.codes.set(name, code);
     this.now = noCounts();
@@ -119,6 +122,8 @@ export class Rebuild implements PassStrategy {
     const surveyed = await this.digests(scan, signal);
     signal.throwIfAborted();
     this.passes.noteAnswers(pass, scan, surveyed.answered);
+    if (pass.whole && chunk.first + chunk.count === this.parts.layout.partitionCount)
+      this.knowsCodes = true;
     const partitions = [...stripeGroupsIn(this.parts.layout, surveyed)];
     const away = [...pass.away].filter((device) => !this.parts.layout.isRemoved(device));
     const jobs = partitions.flatMap(([partition, groups]) =>
@@ -128,17 +133,30 @@ export class Rebuild implements PassStrategy {
     return jobs;
   }
 
-  async end(pass: Pass): Promise<boolean> {
+  async end(pass: Pass, signal: AbortSignal): Promise<boolean> {
     const { now } = this;
     if (pass.whole) this.last = now;
     if (pass.whole) this.isPartial = pass.away.size > 0;
     if (pass.whole && now.unsettled === 0) this.settledGeneration = pass.generation;
     if (pass.whole && pass.away.size === 0) this.wholeSinceMs = pass.startedMs;
+    if (pass.whole) await this.clearMarks(pass, signal);
     return now.lacking > 0 || !this.isSettled;
   }
 
-  private get hasCodes(): boolean {
-    return this.last.codes.size + this.now.codes.size > 0;
+  private async clearMarks(pass: Pass, signal: AbortSignal): Promise<void> {
+    const { layout } = this.parts;
+    // A device that was refilled again, or has reconnected, may have lost what this pass saw.
+    if (this.passes.isOutdated) return;
+    const rebuilt = [...this.marked].filter(
+      ([{ device, returns }, atStart]) =>
+        returns === atStart && !pass.away.has(device) && !pass.behind.has(device),
+    );
+    await Promise.all(
+      rebuilt.map(async ([peer]) => {
+        await layout.commit(signal, () => peer.survey({ what: 'rebuilt' }));
+        this.marked.delete(peer);
+      }),
+    );
   }
 
   private get isSettled(): boolean {
@@ -152,8 +170,7 @@ export class Rebuild implements PassStrategy {
 
   /** Blobs that need a device that is away would otherwise be taken for unfinished writes. */
   private judgeSources(pass: Pass, { code, owners, targets }: StripeGroup): void {
-    const { added } = this.passes.catchUp;
-    const emptied = targets.filter((device) => added.has(device) || pass.refilling.has(device));
+    const emptied = targets.filter((one) => pass.rebuilding.has(one) || pass.refilling.has(one));
     if (owners.length - emptied.length < code.k)
       for (const device of emptied) pass.behind.add(device);
   }

@@ -11,7 +11,6 @@
  */
 import { type Difference, differencesIn, emptyDigest } from '../compare/ring-digests.ts';
 import { copyFences } from '../copy/fence-copy.ts';
-import type { DeviceClient } from '../device-client.ts';
 import type { DeviceScan, PartitionRange } from '../machines/protocol.ts';
 import type { Job } from '../machines/scheduler.ts';
 import type { Moves } from './moves.ts';
@@ -21,8 +20,8 @@ export interface RepairParts extends PassesParts {
   readonly moves: Moves;
   /** Called when a replaced device is detected. */
   readonly onRefill: () => void;
-  /** Called before its refill ends. It has all replicas then, but may still lack fragments. */
-  readonly onRefilled: (peer: DeviceClient, signal: AbortSignal) => Promise<void>;
+  /** A refill may have ended. The device has all replicas then, but may still lack fragments. */
+  readonly onRefilled: () => void;
 }
 
 export interface RepairProgress {
@@ -172,10 +171,11 @@ export class Repair implements PassStrategy {
       const responded = others.filter(
         ({ device }) => pass.reachable.has(device) || partners.has(device),
       );
-      await this.parts.onRefilled(peer, signal);
       await copyFences(responded, peer);
       if (peer.returns !== returns) continue;
-      await layout.commit(signal, () => peer.survey({ what: 'refilled' }));
+      await layout
+        .commit(signal, () => peer.survey({ what: 'refilled' }))
+        .finally(this.parts.onRefilled);
       this.refills.delete(peer.device);
     }
     // Other API nodes may have resumed writing to a returned machine a moment later than this one.

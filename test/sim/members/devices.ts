@@ -47,6 +47,7 @@ export class Copies {
       measure: async (partitions) => new Map([...partitions].map((one) => [one, partitionBytes])),
       holds: async (device) => this.holders.some((ids) => ids.includes(device)),
       follow: async () => {},
+      learnCodes: async () => {},
       bringFences: async () => {},
     };
   }
@@ -64,7 +65,10 @@ export class Copies {
   }
 }
 
-type SimReplicator = Pick<Replicator, 'status' | 'measure' | 'holds' | 'follow' | 'bringFences'>;
+type SimReplicator = Pick<
+  Replicator,
+  'status' | 'measure' | 'holds' | 'follow' | 'bringFences' | 'learnCodes'
+>;
 
 /** The fields that membership reads. */
 type ModelledStatus = Pick<

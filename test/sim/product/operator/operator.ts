@@ -14,7 +14,7 @@ export class Operator {
   readonly random: Random;
   private readonly world: World;
   /** Why the last call failed. */
-  refusal = '';
+  private refusal = '';
 
   constructor(world: World) {
     this.world = world;

@@ -130,9 +130,7 @@ export class Remedies {
       case 'node remove':
         return (
           this.named(subject)?.isLost === true &&
-          ((await done(operator.attempt('node-remove', { name: subject }))) ||
-            (operator.refusal.includes(`node remove ${subject} --force`) &&
-              done(operator.attempt('node-remove', { name: subject, force: true }))))
+          done(operator.attempt('node-remove', { name: subject }))
         );
       case 'invite':
         return world.present.length < (this.acceptsLoss ? 7 : 3) && done(this.addMember());
