@@ -4,6 +4,8 @@ import type { Item, Migration, MigrationRecords } from './migration-records.ts';
 export interface Taking extends Pick<Item, 'kind' | 'name'> {
   /** What the source has. */
   readonly content: unknown;
+  /** The form of `content` whose digest release 0.5 stored. */
+  readonly formerContent?: unknown;
   /** Why Pileus's own item of that name must stay as it is, if there is one. */
   findConflict(): Promise<string | undefined>;
   /** Can be repeated. A text is the reason why all was left, and a list names the parts left. */
@@ -37,12 +39,13 @@ export class ItemLedger {
     return this.unseen.has(key) || this.items.get(key)?.notes.includes(changedNote) === true;
   }
 
-  async take({ kind, name, content, findConflict, apply }: Taking): Promise<void> {
+  async take({ kind, name, content, formerContent, findConflict, apply }: Taking): Promise<void> {
     const item = { kind, name, digest: this.records.digestOf(content), notes: [] };
     const known = this.items.get(keyOf(item));
     this.unseen.delete(keyOf(item));
     if (known !== undefined && known.state !== 'started') {
-      if (known.digest !== item.digest) await this.note(known, changedNote);
+      const digests = [item.digest, this.records.digestOf(formerContent ?? content)];
+      if (!digests.includes(known.digest)) await this.note(known, changedNote);
       return;
     }
     const conflict = known === undefined ? await findConflict() : undefined;

@@ -278,6 +278,50 @@ test('a lifecycle rule that is changed or removed at the source is disabled', as
   expect(items[0]?.notes.join()).toContain('were disabled');
 });
 
+const expiry = (filter: string, days: number) =>
+  `<Rule><Status>Enabled</Status><Filter>${filter}</Filter><Expiration><Days>${days}</Days></Expiration></Rule>`;
+const tag = (key: string, value: number) => `<Tag><Key>${key}</Key><Value>${value}</Value></Tag>`;
+
+test.each<[string, (a: number, b: number) => string]>([
+  ['two rules', (a, b) => expiry('<Prefix>data/</Prefix>', a) + expiry('<Prefix>tmp/</Prefix>', b)],
+  ['two tags', (a, b) => expiry(`<And>${tag('x', a)}${tag('y', b)}</And>`, 1)],
+])('rules are disabled if %s exchange their values at the source', async (_, rules) => {
+  const { minio, stored, run } = await migrating();
+  minio.documents = async () => ({ lifecycle: rules(1, 365) });
+  await run(1);
+  minio.documents = async (name) => ({
+    lifecycle: name === 'small' ? rules(365, 1) : rules(1, 365),
+  });
+  expect((await run()).state).toBe('completed');
+  expect(stored.get('/large?lifecycle=')).not.toContain('Disabled');
+  expect(stored.get('/small?lifecycle=')).not.toContain('Enabled');
+});
+
+test('resources that statements exchange are reported, and a new order is not', async () => {
+  const { minio, run } = await migrating();
+  const statement = (Effect: string, Resource: string[]) => ({ Effect, Principal: '*', Resource });
+  const documents = (allowed: string[], denied: string[]) => ({
+    policy: JSON.stringify({ Statement: [statement('Allow', allowed), statement('Deny', denied)] }),
+  });
+  minio.documents = async () => documents(['a', 'b'], ['c']);
+  await run(1);
+  minio.documents = async (name) =>
+    name === 'small' ? documents(['a'], ['b', 'c']) : documents(['b', 'a'], ['c']);
+  const { items } = await run();
+  expect(items.filter(({ notes }) => notes.length > 0)).toMatchObject([{ name: 'small' }]);
+});
+
+test('a bucket with the digest of release 0.5 is not reported as changed', async () => {
+  const { minio, objects, migrations, run } = await migrating();
+  minio.documents = async () => ({ lifecycle: '<Rule></Rule>' });
+  const { items } = await run(1);
+  const records = new MigrationRecords(objects.records, Buffer.alloc(32));
+  const digest = records.digestOf([['lifecycle', ['', '', '', '/Rule', 'Rule']]]);
+  const migration = { ...(await migrations.status()), version: 1 } as const;
+  for (const item of items) await records.putItem(migration, { ...item, digest });
+  expect(await run()).toMatchObject({ state: 'completed', items: [{ notes: [] }, { notes: [] }] });
+});
+
 const enabledRule = { lifecycle: '<Rule><ID>a</ID><Status>Enabled</Status></Rule>' };
 
 test.each(['GET', 'PUT'])('a refused %s of outdated rules delays the end', async (method) => {

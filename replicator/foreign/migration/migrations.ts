@@ -276,7 +276,7 @@ export class Migrations {
         await this.parts.imports.start({ ...request, follows, bytesPerSecond });
       };
       await ledger.take({
-        ...{ kind: 'bucket', name, content: comparable(documents) },
+        ...{ kind: 'bucket', name, ...comparable(documents) },
         findConflict: () => findBucketConflict(objects.internals.context, request),
         apply: () => takeBucket({ api, hasTrustedProxies, startImport }, name, documents),
       });

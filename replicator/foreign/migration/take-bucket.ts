@@ -147,8 +147,11 @@ function mustSucceed(what: string, refusal: string | undefined): true {
 }
 
 /** The two servers differ in the order of elements, in empty ones, and in the form of a date. */
-const termsOf = (rule: string): string =>
-  [...rule.replaceAll('.000Z</Date>', 'Z</Date>').matchAll(/<\w+>[^<]+/g)].flat().sort().join('');
+function termsOf(rule: string): string {
+  // A tag is one term, so that its value stays with its key.
+  const term = /<\w+>[^<]+(?:<\/Key><Value>[^<]+)?/g;
+  return [...rule.replaceAll('.000Z</Date>', 'Z</Date>').matchAll(term)].flat().sort().join('');
+}
 
 const rulesOf = (document: string): string[] =>
   document
@@ -163,6 +166,16 @@ function putRules(api: OwnApi, bucket: string, rules: readonly string[]) {
   return api.change({ method: 'PUT', path: `/${bucket}?lifecycle=`, body });
 }
 
-/** The documents without the orders that MinIO varies. */
-export const comparable = (documents: BucketDocuments): unknown =>
-  Object.entries(documents).map(([name, text]) => [name, text.split(/[<>,[\]"]/).sort()]);
+const wordsOf = (text: string): string[] => text.split(/[<>,[\]"]/).sort();
+
+/** The documents without the orders that MinIO varies. Values stay with their rule or statement. */
+export function comparable(documents: BucketDocuments) {
+  const { lifecycle = '', policy = '' } = documents;
+  const formerContent = Object.entries(documents).map(([name, text]) => [name, wordsOf(text)]);
+  const statements = [parseJson(policy).Statement ?? []].flat();
+  const parts = [
+    ...rulesOf(lifecycle).map(termsOf),
+    ...statements.map((one) => wordsOf(JSON.stringify(one)).join()),
+  ];
+  return { content: [...formerContent, ...parts.sort()], formerContent };
+}

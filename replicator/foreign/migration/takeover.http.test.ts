@@ -11,7 +11,12 @@ import { ItemLedger } from './item-ledger.ts';
 import { type Migration, MigrationRecords } from './migration-records.ts';
 import { type BucketDocuments, type IamExport, parseIamExport } from './minio-configuration.ts';
 import { adminPath, OwnApi } from './own-api.ts';
-import { readDocuments, revokePublicAccess, takeBucket } from './take-bucket.ts';
+import {
+  disableOutdatedRules,
+  readDocuments,
+  revokePublicAccess,
+  takeBucket,
+} from './take-bucket.ts';
 import { type IamParts, takeIam } from './take-iam.ts';
 
 const account = 'AUTH_blue';
@@ -294,6 +299,20 @@ test('a rule without days is stored with the day that earlier releases need', as
   await takeOpen({ lifecycle: lifecycleOf(noncurrent(keepFive)) });
   const { system } = await world.objects.containers.open(account, 'open');
   expect(system['s3-lifecycle']).toContain('<NoncurrentDays>1</NoncurrentDays><WithoutDays>');
+});
+
+test('a rule with tags is disabled only if they differ, and a missing bucket has none', async () => {
+  const documents = (x: string, y: string) => ({
+    lifecycle: lifecycleOf('<Expiration><Days>3</Days></Expiration>').replace(
+      '<Prefix></Prefix>',
+      `<And><Tag><Key>x</Key><Value>${x}</Value></Tag><Tag><Key>y</Key><Value>${y}</Value></Tag></And>`,
+    ),
+  });
+  await takeOpen(documents('yes', 'no'));
+  expect(await disableOutdatedRules(api, 'open', documents('yes', 'no'))).toBe(false);
+  expect(await disableOutdatedRules(api, 'open', documents('no', 'yes'))).toBe(true);
+  expect(await api.find('/open?lifecycle=')).toContain('Disabled');
+  expect(await disableOutdatedRules(api, 'missing', {})).toBe(false);
 });
 
 test('a stray folder, and a bucket whose rules are damaged, are only left', async () => {
