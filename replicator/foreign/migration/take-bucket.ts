@@ -82,9 +82,12 @@ export async function takeBucket(
 
 /** Removes the policy that was taken, if the bucket is private in MinIO now. True if it did. */
 export async function revokePublicAccess(api: OwnApi, bucket: string, { policy }: BucketDocuments) {
-  if (policy && policyForAnonymous(policy, [])) return false;
+  const allows = (text = '') => /"Effect":\s*"Allow"/i.test(text);
+  const current = policy && policyForAnonymous(policy, []);
+  if (allows(current)) return false;
   const path = `/${bucket}?policy=`;
-  if (parseJson(await api.readConfiguration(path)).Id !== anonymousOnly) return false;
+  const present = await api.readConfiguration(path);
+  if (parseJson(present).Id !== anonymousOnly || (current && !allows(present))) return false;
   return mustSucceed(
     `the policy of bucket ${bucket}`,
     await api.change({ method: 'DELETE', path }),

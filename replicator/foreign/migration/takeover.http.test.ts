@@ -263,6 +263,14 @@ test("a bucket that is made private loses MinIO's policy, but not the operator's
   expect(await after({})).toBe(200);
 });
 
+test('a bucket whose policy in MinIO keeps only a Deny becomes private', async () => {
+  const denying = { policy: publicPolicy('open', 'Deny') };
+  await takeOpen({ policy: publicPolicy('open') });
+  expect(await revokePublicAccess(api, 'open', denying).then(strangerGets)).toBe(403);
+  await takeOpen(denying);
+  expect(await revokePublicAccess(api, 'open', denying)).toBe(false);
+});
+
 test('a bucket for the intranet is not opened to the clients of a proxy', async () => {
   const policy = publicPolicy('open', 'Allow', { Condition: { IpAddress: intranet } });
   expect(await takeOpen({ policy })).toEqual([expect.stringContaining('api.trustedProxies')]);
