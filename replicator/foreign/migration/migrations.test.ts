@@ -311,6 +311,23 @@ test('resources that statements exchange are reported, and a new order is not', 
   expect(items.filter(({ notes }) => notes.length > 0)).toMatchObject([{ name: 'small' }]);
 });
 
+function conditions(a: number, b: number): string {
+  const Condition = { StringLike: { 'aws:Referer': [a] }, StringNotLike: { 'aws:Referer': [b] } };
+  return JSON.stringify({ Statement: [{ Effect: 'Allow', Principal: '*', Condition }] });
+}
+
+test.each<[string, (a: number, b: number) => string]>([
+  ['policy', conditions],
+  ['tagging', (a, b) => tag('x', a) + tag('y', b)],
+])('values that are exchanged within the %s are reported', async (kind, text) => {
+  const { minio, run } = await migrating();
+  minio.documents = async () => ({ [kind]: text(1, 2) });
+  await run(1);
+  minio.documents = async (name) => ({ [kind]: name === 'small' ? text(2, 1) : text(1, 2) });
+  const { items } = await run();
+  expect(items.filter(({ notes }) => notes.length > 0)).toMatchObject([{ name: 'small' }]);
+});
+
 test('a bucket with the digest of release 0.5 is not reported as changed', async () => {
   const { minio, objects, migrations, run } = await migrating();
   minio.documents = async () => ({ lifecycle: '<Rule></Rule>' });

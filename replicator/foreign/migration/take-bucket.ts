@@ -171,14 +171,24 @@ function putRules(api: OwnApi, bucket: string, rules: readonly string[]) {
 
 const wordsOf = (text: string): string[] => text.split(/[<>,[\]"]/).sort();
 
+/** Each value with the names above it. */
+function pathsOf(json: unknown): string[] {
+  if (Array.isArray(json)) return json.flatMap(pathsOf);
+  if (typeof json !== 'object' || json === null) return [JSON.stringify(json)];
+  return Object.entries(json).flatMap(([name, value]) =>
+    pathsOf(value).map((path) => `${name} ${path}`),
+  );
+}
+
 /** The documents without the orders that MinIO varies. Values stay with their rule or statement. */
 export function comparable(documents: BucketDocuments) {
-  const { lifecycle = '', policy = '' } = documents;
+  const { lifecycle = '', policy = '', tagging = '' } = documents;
   const formerContent = Object.entries(documents).map(([name, text]) => [name, wordsOf(text)]);
   const statements = [parseJson(policy).Statement ?? []].flat();
   const parts = [
     ...rulesOf(lifecycle).map(termsOf),
-    ...statements.map((one) => wordsOf(JSON.stringify(one)).join()),
+    ...statements.map((one) => pathsOf(one).sort().join()),
+    termsOf(tagging),
   ];
   return { content: [...formerContent, ...parts.sort()], formerContent };
 }
