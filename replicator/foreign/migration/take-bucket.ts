@@ -149,11 +149,16 @@ function mustSucceed(what: string, refusal: string | undefined): true {
   throw new Failure('busy', 'migration-stalled', message);
 }
 
-/** The two servers differ in the order of elements, in empty ones, and in the form of a date. */
+/** The two servers differ in the order of elements, in empty ones, and in the forms of values. */
 function termsOf(rule: string): string {
   // A tag is one term, so that its value stays with its key.
   const term = /<\w+>[^<]+(?:<\/Key><Value>[^<]+)?/g;
-  return [...rule.replaceAll('.000Z</Date>', 'Z</Date>').matchAll(term)].flat().sort().join('');
+  const text = rule
+    .replaceAll('.000Z</Date>', 'Z</Date>')
+    .replaceAll('&apos;', '&#39;')
+    .replaceAll('&quot;', '&#34;')
+    .replace('<ExpiredObjectDeleteMarker>false<', '<');
+  return [...text.matchAll(term)].flat().sort().join('');
 }
 
 const rulesOf = (document: string): string[] =>

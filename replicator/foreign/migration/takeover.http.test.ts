@@ -323,6 +323,14 @@ test('a rule with tags is disabled only if they differ, and a missing bucket has
   expect(await disableOutdatedRules(api, 'missing', {})).toBe(false);
 });
 
+test('a rule that MinIO only writes in another form stays enabled', async () => {
+  const lifecycle = lifecycleOf(
+    '<Expiration><ExpiredObjectDeleteMarker>false</ExpiredObjectDeleteMarker></Expiration><NoncurrentVersionExpiration><NoncurrentDays>3</NoncurrentDays></NoncurrentVersionExpiration>',
+  ).replace('<Prefix>', '<Prefix>Bob&#39;s &#34;logs&#34;');
+  expect(await takeOpen({ lifecycle })).toEqual([]);
+  expect(await disableOutdatedRules(api, 'open', { lifecycle })).toBe(false);
+});
+
 test('a stray folder, and a bucket whose rules are damaged, are only left', async () => {
   const damage = sourceFailure('Its checksum is wrong', { facts: { isDamaged: true } });
   const minio = { documents: () => Promise.reject(damage) };
