@@ -144,7 +144,7 @@ export interface Replicator {
   holds(device: number): Promise<boolean>;
   /** The erasure codes in use on the reachable devices. This lists every blob. */
   storedCodes(): Promise<readonly Code[]>;
-  /** Completes `fragments.codes` of the status, unless a pass has scanned the ring since the start. */
+  /** Completes `fragments.codes` of the status, unless a pass has already scanned the ring. */
   learnCodes(): Promise<void>;
   /** Copies all fences to the new primaries. Call before the old ones are released. */
   bringFences(): Promise<void>;
