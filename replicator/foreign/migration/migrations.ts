@@ -26,6 +26,7 @@ import type { Imports } from '../import/imports.ts';
 import { checkFolder, lastRunOf } from '../minio-folder/check-folder.ts';
 import { Drive } from '../minio-folder/drive.ts';
 import { folderConfiguration } from '../minio-folder/folder-configuration.ts';
+import { comparable } from './canonical-form.ts';
 import { findBucketConflict, refuseCollisions } from './collisions.ts';
 import { compareCounts, lastPassUsOf } from './completion.ts';
 import { ItemLedger } from './item-ledger.ts';
@@ -36,7 +37,6 @@ import type { IamExport, MinioConfiguration } from './minio-configuration.ts';
 import { OwnApi, type OwnRequest, type OwnResponse } from './own-api.ts';
 import { ServerConfiguration } from './server-configuration.ts';
 import {
-  comparable,
   disabledRulesNote,
   disableOutdatedRules,
   readDocuments,

@@ -1,5 +1,6 @@
 /** Creates a bucket of MinIO with its rules, and starts the import of its objects. */
 import { Failure, isFailure } from '#common';
+import { canonicalForm } from './canonical-form.ts';
 import {
   type BucketDocuments,
   isServedBucket,
@@ -134,10 +135,10 @@ export async function disableOutdatedRules(
   bucket: string,
   { lifecycle = '' }: BucketDocuments,
 ) {
-  const current = new Set(rulesOf(lifecycle).map(termsOf));
+  const current = new Set(rulesOf(lifecycle).map(canonicalForm));
   const present = rulesOf(await api.readConfiguration(`/${bucket}?lifecycle=`));
   const next = present.map((rule) =>
-    current.has(termsOf(rule)) ? rule : rule.replace('<Status>Enabled<', '<Status>Disabled<'),
+    current.has(canonicalForm(rule)) ? rule : rule.replace('<Status>Enabled<', '<Status>Disabled<'),
   );
   if (next.join() === present.join()) return false;
   return mustSucceed(`lifecycle rules of bucket ${bucket}`, await putRules(api, bucket, next));
@@ -147,18 +148,6 @@ function mustSucceed(what: string, refusal: string | undefined): true {
   if (refusal === undefined) return true;
   const message = `Could not turn off ${what}, which the source no longer has. ${refusal} Do that in Pileus, and the migration continues`;
   throw new Failure('busy', 'migration-stalled', message);
-}
-
-/** The two servers differ in the order of elements, in empty ones, and in the forms of values. */
-function termsOf(rule: string): string {
-  // A tag is one term, so that its value stays with its key.
-  const term = /<\w+>[^<]+(?:<\/Key><Value>[^<]+)?/g;
-  const text = rule
-    .replaceAll('.000Z</Date>', 'Z</Date>')
-    .replaceAll('&apos;', '&#39;')
-    .replaceAll('&quot;', '&#34;')
-    .replace('<ExpiredObjectDeleteMarker>false<', '<');
-  return [...text.matchAll(term)].flat().sort().join('');
 }
 
 const rulesOf = (document: string): string[] =>
@@ -172,28 +161,4 @@ const rulesOf = (document: string): string[] =>
 function putRules(api: OwnApi, bucket: string, rules: readonly string[]) {
   const body = `<LifecycleConfiguration>${rules.join('')}</LifecycleConfiguration>`;
   return api.change({ method: 'PUT', path: `/${bucket}?lifecycle=`, body });
-}
-
-const wordsOf = (text: string): string[] => text.split(/[<>,[\]"]/).sort();
-
-/** Each value with the names above it. */
-function pathsOf(json: unknown): string[] {
-  if (Array.isArray(json)) return json.flatMap(pathsOf);
-  if (typeof json !== 'object' || json === null) return [JSON.stringify(json)];
-  return Object.entries(json).flatMap(([name, value]) =>
-    pathsOf(value).map((path) => `${name} ${path}`),
-  );
-}
-
-/** The documents without the orders that MinIO varies. Values stay with their rule or statement. */
-export function comparable(documents: BucketDocuments) {
-  const { lifecycle = '', policy = '', tagging = '' } = documents;
-  const formerContent = Object.entries(documents).map(([name, text]) => [name, wordsOf(text)]);
-  const statements = [parseJson(policy).Statement ?? []].flat();
-  const parts = [
-    ...rulesOf(lifecycle).map(termsOf),
-    ...statements.map((one) => pathsOf(one).sort().join()),
-    termsOf(tagging),
-  ];
-  return { content: [...formerContent, ...parts.sort()], formerContent };
 }

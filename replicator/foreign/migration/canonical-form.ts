@@ -1,0 +1,40 @@
+/** Compares a bucket's configuration documents by their structure, whichever server wrote them. */
+import { XMLParser, XMLValidator } from 'fast-xml-parser';
+import { type BucketDocuments, parseJson } from './minio-configuration.ts';
+
+const parser = new XMLParser({
+  ignoreDeclaration: true,
+  parseTagValue: false,
+  trimValues: false,
+  htmlEntities: true,
+});
+
+/** The arguments by which `ItemLedger.take` notices a change. */
+export function comparable(documents: BucketDocuments) {
+  const each = (form: (text: string) => unknown) =>
+    Object.entries(documents).map(([name, text]) => [name, form(text)]);
+  return {
+    content: each(canonicalForm),
+    formerContent: each((text) => text.split(/[<>,[\]"]/).sort()),
+  };
+}
+
+/** Equal for XML or JSON documents that differ only in order, escapes and empty elements. */
+export function canonicalForm(text: string): string {
+  if (XMLValidator.validate(text) !== true) return formOf(parseJson(text), JSON.stringify) || text;
+  const normal = text
+    .replaceAll('.000Z</Date>', 'Z</Date>')
+    .replaceAll('<ExpiredObjectDeleteMarker>false<', '<ExpiredObjectDeleteMarker><');
+  return formOf(parser.parse(normal), (value) => (value === '' ? '' : JSON.stringify(value)));
+}
+
+function formOf(node: unknown, leaf: (value: unknown) => string): string {
+  if (typeof node !== 'object' || node === null) return leaf(node);
+  const parts = Object.entries(node).flatMap(([name, children]) =>
+    // Text beside elements is indentation.
+    (name === '#text' ? [] : [children].flat())
+      .map((child) => formOf(child, leaf))
+      .flatMap((form) => (form === '' ? [] : `${JSON.stringify(name)}(${form})`)),
+  );
+  return parts.sort().join('');
+}
