@@ -56,6 +56,7 @@ export class Layout {
   private ring: ReplicatorRing;
   private placeFragments: FragmentPlacementOf = fragmentPlacementOfRing({});
   private readonly fragmentRings = new Map<number, ReturnType<FragmentPlacementOf>>();
+  private readonly formerFragmentRings = new Map<number, ReturnType<FragmentPlacementOf>>();
   private byDevice: ReadonlyMap<number, DeviceClient> = new Map();
   private formerRing: ReplicatorRing | undefined;
   /** Only the coordinator needs them, and finding them reads the whole ring. */
@@ -84,6 +85,7 @@ export class Layout {
     const before = this.following;
     this.following = new AbortController();
     this.known.clear();
+    this.formerFragmentRings.clear();
     const fragmentDevices = JSON.stringify(ring.devices ?? []);
     // All waves of a ring change have the same devices, and so the same fragment placement.
     if (fragmentDevices !== this.fragmentDevices) {
@@ -189,6 +191,16 @@ export class Layout {
     return ownersOf(ring.primariesOf(hash), width).map((device) => this.byDevice.get(device));
   }
 
+  /** The primary of each fragment before the running wave. */
+  formerFragmentOwners({ k, m }: Code, hash: number): readonly number[] {
+    const width = k + m;
+    const ring =
+      this.formerFragmentRings.get(width) ??
+      fragmentPlacementOfRing(this.ring.before ?? this.ring)(width);
+    this.formerFragmentRings.set(width, ring);
+    return ownersOf(ring.primariesOf(hash), width);
+  }
+
   /** How many fragments of a blob these devices can hold: one each, and m in one failure domain. */
   fragmentsOnMax(
     devices: readonly number[],
@@ -196,8 +208,7 @@ export class Layout {
   ): number {
     if (devices.length <= code.m) return devices.length;
     const ring = this.ring.before ?? this.ring;
-    const width = code.k + code.m;
-    const owners = ownersOf(fragmentPlacementOfRing(ring)(width).primariesOf(hash), width);
+    const owners = this.formerFragmentOwners(code, hash);
     const dispersion = new FailureDomains(ring.devices).ofFragments(code, owners);
     const isOneDomain = dispersion && new Set(devices.map(dispersion.domainOf)).size === 1;
     return isOneDomain ? code.m : devices.length;

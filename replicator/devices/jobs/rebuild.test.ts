@@ -73,6 +73,51 @@ describe('fragments of erasure-coded blobs', () => {
     expect(replicator.status().fragments.catchingUp).toEqual([]);
   });
 
+  it.each(['before', 'during'])('stay missing if a source fails %s a drain', async (when) => {
+    const world = new ReplicatorFixture({ devices: 4 });
+    await world.cluster().blobs.put([Buffer.alloc(100_000)], { code: { k: 2, m: 1 } });
+    const held = await Promise.all(world.memories.map((_, at) => fragmentsOn(world, at)));
+    const [drained = 0, source = 0] = held.flatMap(({ length }, at) => (length > 0 ? at : []));
+    const replicator = world.replicator();
+    world.replace(drained);
+    await replicator.repairOnce();
+    const before = world.ring;
+    const devices = (before.devices ?? []).map(
+      (one) => one && { ...one, weight: Number(one.id !== drained) },
+    );
+    const after = { ...before, devices };
+    await replicator.follow({ ...after, before, after }, world.devices);
+    const memory = world.memory(source);
+    const readBlob = memory.readBlob.bind(memory);
+    if (when === 'before') world.away.add(source);
+    memory.readBlob = (...request) => {
+      world.away.add(source);
+      return readBlob(...request);
+    };
+    await replicator.rebuildOnce();
+    expect((await world.memory(drained).status()).lacksFragments).toBe(true);
+    expect(replicator.status().fragments.settled).toBe(false);
+    memory.readBlob = readBlob;
+    world.away.clear();
+    await replicator.rebuildOnce();
+    expect(await world.memory(drained).status()).not.toHaveProperty('lacksFragments');
+    expect(replicator.status().fragments.settled).toBe(true);
+  });
+
+  it('stay missing while all devices that have the others are down', async () => {
+    const world = new ReplicatorFixture({ devices: 3 });
+    await world.cluster().blobs.put([Buffer.alloc(100_000)], { code: { k: 2, m: 1 } });
+    const replicator = world.replicator();
+    world.replace(0);
+    await replicator.repairOnce();
+    for (const device of [1, 2]) world.away.add(device);
+    await replicator.rebuildOnce();
+    expect((await world.memory(0).status()).lacksFragments).toBe(true);
+    world.away.clear();
+    await replicator.rebuildOnce();
+    expect(await world.memory(0).status()).not.toHaveProperty('lacksFragments');
+  });
+
   it('move from handoffs to their primaries, and leave the handoffs empty', async () => {
     const world = new ReplicatorFixture({ devices: 8 });
     const { blobs } = world.cluster();

@@ -147,9 +147,12 @@ export class Rebuild implements PassStrategy {
     const { layout } = this.parts;
     // A device that was refilled again, or has reconnected, may have lost what this pass saw.
     if (this.passes.isOutdated) return;
+    // The fragments that a device has lost may now be missing from another one.
+    if (layout.fragmentsMove && pass.behind.size > 0) return;
+    const cutOff = this.findCutOff(pass);
     const rebuilt = [...this.marked].filter(
       ([{ device, returns }, atStart]) =>
-        returns === atStart && !pass.away.has(device) && !pass.behind.has(device),
+        returns === atStart && ![pass.away, pass.behind, cutOff].some((one) => one.has(device)),
     );
     await Promise.all(
       rebuilt.map(async ([peer]) => {
@@ -157,6 +160,19 @@ export class Rebuild implements PassStrategy {
         this.marked.delete(peer);
       }),
     );
+  }
+
+  /** The owners of partitions whose majority is away, which may hide all fragments of a blob. */
+  private findCutOff({ away }: Pass): ReadonlySet<number> {
+    const { layout } = this.parts;
+    const cutOff = new Set<number>();
+    if (away.size === 0 || this.marked.size === 0) return cutOff;
+    for (let partition = 0; partition < layout.partitionCount; partition++) {
+      const owners = layout.primariesOf(partition);
+      const expected = owners.filter((one) => away.has(one) && !layout.isRemoved(one));
+      if (expected.length > owners.length / 2) for (const one of owners) cutOff.add(one);
+    }
+    return cutOff;
   }
 
   private get isSettled(): boolean {
@@ -175,6 +191,20 @@ export class Rebuild implements PassStrategy {
       for (const device of emptied) pass.behind.add(device);
   }
 
+  /** The wave waits too, because nothing tells afterwards where the fragments were. */
+  private judgeFormerSources(pass: Pass, { partition, groups, away }: Surveyed): void {
+    const { layout } = this.parts;
+    if (away.length === 0 || pass.rebuilding.size + pass.refilling.size === 0) return;
+    for (const { code } of groups) {
+      const owners = layout.formerFragmentOwners(code, layout.hashesOf(partition)[0]);
+      const emptied = owners.filter((one) => pass.rebuilding.has(one) || pass.refilling.has(one));
+      const missing = owners.filter((one) => pass.away.has(one) || emptied.includes(one));
+      if (missing.length <= code.m || !owners.some((one) => away.includes(one))) continue;
+      for (const device of emptied) pass.behind.add(device);
+      this.now.unsettled += emptied.length;
+    }
+  }
+
   private jobOf(pass: Pass, { partition, groups, away }: Surveyed): Job[] {
     const { layout, settings } = this.parts;
     const { now } = this;
@@ -184,6 +214,7 @@ export class Rebuild implements PassStrategy {
       now.stripes += stripes;
     }
     if (away.length > 0) for (const group of groups) this.judgeSources(pass, group);
+    if (layout.fragmentsMove) this.judgeFormerSources(pass, { partition, groups, away });
     const owners = all((group) => group.owners);
     const targets = all((group) => group.targets);
     const holders = all((group) => group.holders);
