@@ -9,6 +9,7 @@ const lines = {
   behind: { state: 'ok', catchingUp: true },
   failed: { state: 'failed' },
   refilling: { state: 'ok', refilled: { done: 0, partitions: 16 } },
+  rolledBack: { state: 'ok', refilled: { done: 0, partitions: 16, rolledBack: true } },
 } as const;
 
 function ringOf(states: readonly (keyof typeof lines)[], replicas = 3) {
@@ -75,6 +76,13 @@ test('a disk is replaced only while the others are certain to hold its writes', 
   );
   expect(() => checkMayReplace(ringOf(['ok', 'ok'], 1), 'd1')).toThrow(
     withCode('device-needed', '--drain d1'),
+  );
+});
+
+test('a rolled-back disk is not replaced while it has the last replica', () => {
+  expect(() => checkMayReplace(ringOf(['rolledBack', 'ok', 'ok']), 'd1')).not.toThrow();
+  expect(() => checkMayReplace(ringOf(['rolledBack', 'failed', 'failed']), 'd1')).toThrow(
+    withCode('device-needed', 'Bring back d2, d3'),
   );
 });
 

@@ -94,7 +94,7 @@ export function checkMayStopDevice(state: RingState, name: string): void {
 export function checkMayReplace(state: RingState, name: string, codes: readonly Code[] = []): void {
   const [id, device] = getDevice(state, name);
   // The device's disk has already been replaced.
-  if (device.refilled !== undefined) return;
+  if (device.refilled !== undefined && device.refilled.rolledBack !== true) return;
   const damage = damageOf(state.devices, codes);
   const others = new Set([...damage.away, ...damage.refilling]);
   const exposure = exposureOf(state.view);
