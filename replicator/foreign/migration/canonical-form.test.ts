@@ -4,6 +4,7 @@ import { canonicalForm } from './canonical-form.ts';
 test.each([
   ['<a><b>1</b><c>2</c></a>', '<?xml version="1.0"?><a xmlns="x">\n <c>2</c>\n <b>1</b></a>'],
   ['<a><b>1</b></a>', '<a><b>1</b><c><d/></c></a>'],
+  ['<a><b>1</b></a>', '<a><b>1</b><ExpiredObjectAllVersions>false</ExpiredObjectAllVersions></a>'],
   ['<a>&quot;&apos;\t</a>', '<a>&#34;&#39;&#x9;</a>'],
   ['{"a":["1","2"],"b":"3"}', '{"b": ["3"], "a": ["2", "1"]}'],
 ])('%j has the form of %j', (one, other) => {
@@ -18,6 +19,7 @@ test.each([
   ['<a><b><d>1</d></b></a>', '<a><c><d>1</d></c></a>'],
   ['<a><b>x </b></a>', '<a><b>x</b></a>'],
   ['<a><b> </b></a>', '<a><b></b></a>'],
+  ['<a><b>1</b></a>', '<a><b>1</b><ExpiredObjectAllVersions>true</ExpiredObjectAllVersions></a>'],
   ['<a>01</a>', '<a>1</a>'],
   ['<a>&amp;lt;</a>', '<a>&lt;</a>'],
   ['{"a":["","x"]}', '{"a":["x"]}'],

@@ -24,7 +24,7 @@ export function canonicalForm(text: string): string {
   if (XMLValidator.validate(text) !== true) return formOf(parseJson(text), JSON.stringify) || text;
   const normal = text
     .replaceAll('.000Z</Date>', 'Z</Date>')
-    .replaceAll('<ExpiredObjectDeleteMarker>false<', '<ExpiredObjectDeleteMarker><');
+    .replaceAll(/(<ExpiredObject(?:DeleteMarker|AllVersions)>)false</g, '$1<');
   return formOf(parser.parse(normal), (value) => (value === '' ? '' : JSON.stringify(value)));
 }
 
