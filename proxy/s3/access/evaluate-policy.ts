@@ -51,6 +51,23 @@ export function evaluatePolicy(
     evaluatePolicy(statements, withoutSuffix(question, principal), effort) === 'deny'
   )
     return 'deny';
+  const verdict = verdictOf(statements, question, effort);
+  if (principal !== undefined || verdict === 'deny' || !statements[0]?.isForAnonymous)
+    return verdict;
+  // A migrated bucket policy grants only what MinIO's rules grant too.
+  const asInMinio = statements.map((one): Statement => ({ ...one, isMinio: true }));
+  const context = (key: string) => (key === 'aws:username' ? [''] : question.context(key));
+  // Callers ask about one statement at a time, and another may allow the read or the upload.
+  const alone = { ...question, context, reveals: undefined, isNew: false };
+  const inMinio = verdictOf(asInMinio, alone, effort);
+  return inMinio === 'allow' ? verdict : inMinio;
+}
+
+function verdictOf(
+  statements: readonly Statement[],
+  question: PolicyRequest,
+  effort: MatchBudget,
+): Verdict {
   let verdict: Verdict = 'silent';
   const evaluation = { ...question, action: question.action.toLowerCase(), effort };
   for (const statement of statements) {

@@ -39,6 +39,23 @@ test.for([
   expect(verdictOf(policyOf(one), action, arn(path))).toBe(iam);
 });
 
+test.for([
+  [deny('s3:GetObject', 'b/*'), 's3:GetObjectVersion', 'deny'],
+  [deny('s3:DeleteObject', 'b/*'), 's3:DeleteObjectVersion', 'deny'],
+  [{ ...readOnly, Condition: { StringEquals: { 'aws:username': '' } } }, 's3:PutObject', 'deny'],
+  [allow('s3:*', 'b/k'), 's3:PutObjectAcl', 'silent'],
+  [allow('s3:GetObject', 'b/*'), 's3:GetObjectVersion', 'silent'],
+  [allow('s3:GetObject', 'b/*'), 's3:GetObject', 'allow'],
+  [allow('s3:ListBucket', 'b'), 's3:ListBucket', 'allow'],
+] as const)('%j of a migrated bucket and %s: %s', ([one, action, verdict]) => {
+  const document = { Id: 'MinIO:anonymous-only', Statement: { ...one, Principal: '*' } };
+  const statements = parsePolicy(JSON.stringify(document), { bucket: 'b' });
+  const request = { principal: undefined, action, resource: arn('b/k'), context: () => undefined };
+  const missing = { resource: arn('b'), reveals: { action: 's3:GetObject', key: 'k' } };
+  const question = { ...request, ...(action === 's3:ListBucket' && missing) };
+  expect(evaluatePolicy(statements, question)).toBe(verdict);
+});
+
 test('a MinIO policy grants nothing in IAM by leaving it out', () => {
   const text = policyOf({ Effect: 'Allow', NotAction: 's3:PutObject', NotResource: arn('b/*') });
   expect(verdictOf(asMinioPolicy(text), 'iam:CreateUser', 'arn:aws:iam::p:user/u')).toBe('silent');
