@@ -79,6 +79,12 @@ test('a disk is replaced only while the others are certain to hold its writes', 
   );
 });
 
+test('a refilling disk is not replaced while no other replica is in service', () => {
+  expect(() => checkMayReplace(ringOf(['refilling', 'failed', 'failed']), 'd1')).toThrow(
+    withCode('device-needed', 'Bring back d2, d3'),
+  );
+});
+
 test('a rolled-back disk is not replaced while it has the last replica', () => {
   expect(() => checkMayReplace(ringOf(['rolledBack', 'ok', 'ok']), 'd1')).not.toThrow();
   expect(() => checkMayReplace(ringOf(['rolledBack', 'failed', 'failed']), 'd1')).toThrow(

@@ -93,12 +93,15 @@ export function checkMayStopDevice(state: RingState, name: string): void {
 /** Fails unless the other replicas certainly have every write that this device acknowledged. */
 export function checkMayReplace(state: RingState, name: string, codes: readonly Code[] = []): void {
   const [id, device] = getDevice(state, name);
-  // The device's disk has already been replaced.
-  if (device.refilled !== undefined && device.refilled.rolledBack !== true) return;
   const damage = damageOf(state.devices, codes);
   const others = new Set([...damage.away, ...damage.refilling]);
   const exposure = exposureOf(state.view);
   const missing = new Set([...others, id]);
+  if (device.refilled !== undefined && device.refilled.rolledBack !== true) {
+    // It may have lost only one file, so it is needed where no other replica is left.
+    const rest = new Set([...others].filter((other) => other !== id));
+    if (exposure.withAllOn(missing) === exposure.withAllOn(rest)) return;
+  }
   const atRisk = exposure.withMajorityOn(missing, id);
   // A refilled device catches up until its fragments have been rebuilt.
   const behind = [...state.devices].flatMap(([other, { catchingUp }]) => (catchingUp ? other : []));
