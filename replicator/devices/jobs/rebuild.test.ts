@@ -100,8 +100,36 @@ describe('fragments of erasure-coded blobs', () => {
     memory.readBlob = readBlob;
     world.away.clear();
     await replicator.rebuildOnce();
-    expect(await world.memory(drained).status()).not.toHaveProperty('lacksFragments');
     expect(replicator.status().fragments.settled).toBe(true);
+    await replicator.follow(after, world.devices);
+    await replicator.rebuildOnce();
+    expect(await world.memory(drained).status()).not.toHaveProperty('lacksFragments');
+  });
+
+  it('stay missing until the wave that moves them has ended', async () => {
+    const world = new ReplicatorFixture({ devices: 7 });
+    await write(world.cluster().blobs, 1);
+    const held = await Promise.all(world.memories.map((_, at) => fragmentsOn(world, at)));
+    const drained = held.findIndex(({ length }) => length > 0);
+    const replicator = world.replicator();
+    world.replace(drained);
+    await replicator.repairOnce();
+    const before = world.ring;
+    const devices = (before.devices ?? []).map(
+      (one) => one && { ...one, weight: Number(one.id !== drained) },
+    );
+    const after = { ...before, devices };
+    await replicator.follow({ ...after, before, after }, world.devices);
+    world.away.add(held.findIndex(({ length }) => length === 0));
+    await replicator.rebuildOnce();
+    expect((await census(world)).size).toBe(5);
+    expect((await world.memory(drained).status()).lacksFragments).toBe(true);
+    world.away.clear();
+    await replicator.rebuildOnce();
+    expect((await world.memory(drained).status()).lacksFragments).toBe(true);
+    await replicator.follow(after, world.devices);
+    await replicator.rebuildOnce();
+    expect(await world.memory(drained).status()).not.toHaveProperty('lacksFragments');
   });
 
   it('stay missing while all devices that have the others are down', async () => {

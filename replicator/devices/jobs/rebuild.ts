@@ -147,8 +147,8 @@ export class Rebuild implements PassStrategy {
     const { layout } = this.parts;
     // A device that was refilled again, or has reconnected, may have lost what this pass saw.
     if (this.passes.isOutdated) return;
-    // The fragments that a device has lost may now be missing from another one.
-    if (layout.fragmentsMove && pass.behind.size > 0) return;
+    // A wave rebuilds fragments on their next primaries, but verdicts rely on the former ones.
+    if (layout.fragmentsMove && this.now.codes.size > 0) return;
     const cutOff = this.findCutOff(pass);
     const rebuilt = [...this.marked].filter(
       ([{ device, returns }, atStart]) =>
