@@ -162,7 +162,7 @@ export class Rebuild implements PassStrategy {
     );
   }
 
-  /** The owners of partitions whose majority is away, which may hide all fragments of a blob. */
+  /** The owners of partitions without a quorum, where all fragments of a blob may be hidden. */
   private findCutOff({ away }: Pass): ReadonlySet<number> {
     const { layout } = this.parts;
     const cutOff = new Set<number>();
@@ -170,7 +170,7 @@ export class Rebuild implements PassStrategy {
     for (let partition = 0; partition < layout.partitionCount; partition++) {
       const owners = layout.primariesOf(partition);
       const expected = owners.filter((one) => away.has(one) && !layout.isRemoved(one));
-      if (expected.length > owners.length / 2) for (const one of owners) cutOff.add(one);
+      if (expected.length >= owners.length / 2) for (const one of owners) cutOff.add(one);
     }
     return cutOff;
   }
