@@ -54,6 +54,8 @@ export function evaluatePolicy(
   const verdict = verdictOf(statements, question, effort);
   if (principal !== undefined || verdict === 'deny' || !statements[0]?.isForAnonymous)
     return verdict;
+  // MinIO accepts an upload whatever its ACL.
+  if (question.isNew && question.action === 's3:PutObjectAcl') return verdict;
   // A migrated bucket policy grants only what MinIO's rules grant too.
   const asInMinio = statements.map((one): Statement => ({ ...one, isMinio: true }));
   const context = (key: string) => (key === 'aws:username' ? [''] : question.context(key));

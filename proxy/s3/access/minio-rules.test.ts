@@ -56,6 +56,18 @@ test.for([
   expect(evaluatePolicy(statements, question)).toBe(verdict);
 });
 
+test.for([
+  [deny('s3:*', 'b/*'), 's3:ListBucket', 'b', false, 'silent'],
+  [deny('s3:ListBucket', 'b'), 's3:ListBucketVersions', 'b', false, 'deny'],
+  [allow('s3:*', 'b/*'), 's3:PutObjectAcl', 'b/k', false, 'silent'],
+  [allow('s3:*', 'b/k'), 's3:PutObjectAcl', 'b/k', true, 'allow'],
+] as const)('migrated %j and %s on %s, new %s: %s', ([one, action, path, isNew, verdict]) => {
+  const document = { Id: 'MinIO:anonymous-only', Statement: { ...one, Principal: '*' } };
+  const statements = parsePolicy(JSON.stringify(document), { bucket: 'b' });
+  const request = { principal: undefined, action, resource: arn(path), context: () => undefined };
+  expect(evaluatePolicy(statements, { ...request, isNew })).toBe(verdict);
+});
+
 test('a MinIO policy grants nothing in IAM by leaving it out', () => {
   const text = policyOf({ Effect: 'Allow', NotAction: 's3:PutObject', NotResource: arn('b/*') });
   expect(verdictOf(asMinioPolicy(text), 'iam:CreateUser', 'arn:aws:iam::p:user/u')).toBe('silent');

@@ -52,12 +52,17 @@ export function minioTargets(statement: Statement, request: PolicyRequest): read
   // MinIO has no IAM, so only a statement that names its actions and resources can allow them.
   if (!action.startsWith('s3:'))
     return allows && (notActions || notResources) ? [] : [{ action, resource }];
-  const own = targetOf(action, resource, request);
+  // A bucket policy, unlike a user's, matches the bucket without a slash.
+  const target = (action: string, resource: string): Target =>
+    statement.isForAnonymous && !resource.includes('/')
+      ? { action, resource, exactResource: resource }
+      : targetOf(action, resource, request);
+  const own = target(action, resource);
   const bucketAction = onBucket.get(action);
   const theirs =
     bucketAction === undefined
-      ? targetOf(minioActionOf(action, request), resource, request)
-      : targetOf(bucketAction, resource.replace(/\/.*/s, ''), request);
+      ? target(minioActionOf(action, request), resource)
+      : target(bucketAction, resource.replace(/\/.*/s, ''));
   const targets = [theirs];
   if (action === 's3:listbucketversions') targets.push({ ...own, action: 's3:listbucket' });
   if (allows) {
