@@ -79,6 +79,8 @@ export interface ReplicatorParts {
   readonly failedReads?: () => number;
   /** The controller scrubs and heals for a storage node that cannot reach every device. */
   readonly isStorageNode?: boolean;
+  /** Includes the devices of removed members, which have no mark in the ring. */
+  readonly removedDevices?: () => readonly number[];
   /** While true, another process is the coordinator. */
   readonly isPaused?: (() => boolean) | undefined;
 }
@@ -192,7 +194,7 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
   const moves = new Moves(layout);
   const scheduler = new Scheduler({ machines, layout, clock });
   const passParts = { ...common, machines, scheduler, isPaused, onProgress: () => jobs.update() };
-  const rebuild: Rebuild = new Rebuild(passParts);
+  const rebuild: Rebuild = new Rebuild(passParts, parts.removedDevices);
   const repair: Repair = new Repair({
     ...passParts,
     moves,

@@ -8,6 +8,7 @@ import { computeReferrers } from '#compute-hooks/availability/referrers';
 import { openCursors } from '#membership/folder/cursor-files';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { Membership } from '#membership/membership';
+import { removedDevices } from '#membership/removed-devices';
 import { ContainerRows, OrphanUploads, objectReferrers, sharedBlobCheck } from '#objects';
 import { type Cluster, joinReferrers } from '#quorum';
 import { controlReferrers } from '#quorum/control-records';
@@ -44,6 +45,7 @@ export async function openReplicator(
     isPaused,
     healEveryMs: () => (membership.isMember ? 10_000 : 0),
     hasFragments: true,
+    removedDevices: () => removedDevices(membership.map),
     referrers: joinReferrers(
       objectReferrers,
       volumeReferrers(cluster),

@@ -132,6 +132,27 @@ describe('fragments of erasure-coded blobs', () => {
     expect(await world.memory(drained).status()).not.toHaveProperty('lacksFragments');
   });
 
+  it('that a deletion has left do not block the removal of a dead member', async () => {
+    const world = new ReplicatorFixture({ devices: 6 });
+    await world.cluster().blobs.put([Buffer.alloc(100_000)], { code: { k: 2, m: 2 } });
+    const held = await Promise.all(world.memories.map((_, at) => fragmentsOn(world, at)));
+    const [deleted = 0, , ...dead] = held.flatMap(({ length }, at) => (length > 0 ? at : []));
+    for (const fragment of held[deleted] ?? []) await world.memory(deleted).deleteBlob(fragment);
+    for (const device of dead) world.away.add(device);
+    const before = world.ring;
+    const devices = (before.devices ?? []).map(
+      (one) => one && { ...one, weight: Number(!dead.includes(one.id)) },
+    );
+    const after = { ...before, devices };
+    const replicator = world.replicator();
+    await replicator.follow({ ...after, before, after }, world.devices);
+    await replicator.rebuildOnce();
+    expect(replicator.status().fragments.settled).toBe(false);
+    world.removed.push(...dead);
+    await replicator.rebuildOnce();
+    expect(replicator.status().fragments.settled).toBe(true);
+  });
+
   it('stay missing while all devices that have the others are down', async () => {
     const world = new ReplicatorFixture({ devices: 3 });
     await world.cluster().blobs.put([Buffer.alloc(100_000)], { code: { k: 2, m: 1 } });

@@ -48,6 +48,7 @@ export class Rebuild implements PassStrategy {
   readonly name = 'rebuild';
   readonly passes: Passes;
   private readonly parts: PassesParts;
+  private readonly removedDevices: () => readonly number[];
   private wholeSinceMs: number | undefined;
   private isPartial = true;
   private knowsCodes = false;
@@ -59,8 +60,9 @@ export class Rebuild implements PassStrategy {
   /** The last layout generation under which all fragments were on their primaries. */
   private settledGeneration = -1;
 
-  constructor(parts: PassesParts) {
+  constructor(parts: PassesParts, removedDevices: () => readonly number[] = () => []) {
     this.parts = parts;
+    this.removedDevices = removedDevices;
     this.passes = new Passes(parts, this);
   }
 
@@ -233,13 +235,15 @@ export class Rebuild implements PassStrategy {
       (strangers.length > 0 && !isIncomplete);
     const isUrgent = (pass.isFilling || isLarge) && !isFull;
     const intact = holders.filter((device) => !targets.includes(device));
+    // Otherwise the leftover of a write or deletion would wait for a removed member for ever.
+    const removed = away.length > 0 ? this.removedDevices() : [];
     return [
       {
         task: {
           kind: 'fragments',
           partition,
           devices: [...new Set([...owners, ...holders])],
-          away,
+          away: away.filter((device) => !removed.includes(device)),
         },
         spare: Math.min(...groups.map(({ spare }) => spare)),
         sources: strangers.length > 0 ? strangers : intact,

@@ -46,6 +46,8 @@ export class ReplicatorFixture {
   readonly random: Random;
   readonly memories: MemoryDevice[];
   readonly away = new Set<number>();
+  /** The devices of removed members. */
+  readonly removed: number[] = [];
   /** Makes devices look remote. */
   readonly remotes = new Map<number, Pick<DeviceService, 'contact' | 'connections'>>();
   readonly warnings: string[] = [];
@@ -151,6 +153,7 @@ export class ReplicatorFixture {
       devices: this.devices,
       cursors: memoryCursors(),
       hasFragments: true,
+      removedDevices: () => this.removed,
       clock: this.clock,
       settings: { ...defaultsOf(replicatorSettings), ...quick, ...settings },
       log: pino({ level: 'warn' }, { write: (line) => this.warnings.push(JSON.parse(line).msg) }),
