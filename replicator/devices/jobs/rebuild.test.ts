@@ -153,6 +153,27 @@ describe('fragments of erasure-coded blobs', () => {
     expect(replicator.status().fragments.settled).toBe(true);
   });
 
+  it('on a device that is down hold up a wave if a removed member had the others', async () => {
+    const world = new ReplicatorFixture({ devices: 6 });
+    await world.cluster().blobs.put([Buffer.alloc(100_000)], { code: { k: 2, m: 1 } });
+    const held = await Promise.all(world.memories.map((_, at) => fragmentsOn(world, at)));
+    const [removed = 0, down = 0] = held.flatMap(({ length }, at) => (length > 0 ? at : []));
+    world.away.add(removed).add(down);
+    world.removed.push(removed);
+    const before = world.ring;
+    const devices = (before.devices ?? []).map(
+      (one) => one && { ...one, weight: Number(!world.away.has(one.id)) },
+    );
+    const after = { ...before, devices };
+    const replicator = world.replicator();
+    await replicator.follow({ ...after, before, after }, world.devices);
+    await replicator.rebuildOnce();
+    expect(replicator.status().fragments.settled).toBe(false);
+    world.away.delete(down);
+    await replicator.rebuildOnce();
+    expect(replicator.status().fragments.settled).toBe(true);
+  });
+
   it('stay missing while all devices that have the others are down', async () => {
     const world = new ReplicatorFixture({ devices: 3 });
     await world.cluster().blobs.put([Buffer.alloc(100_000)], { code: { k: 2, m: 1 } });

@@ -243,7 +243,8 @@ export class Rebuild implements PassStrategy {
           kind: 'fragments',
           partition,
           devices: [...new Set([...owners, ...holders])],
-          away: away.filter((device) => !removed.includes(device)),
+          // While a device may return, removed ones count too: they may have acknowledged writes.
+          away: away.every((device) => removed.includes(device)) ? [] : [...pass.away],
         },
         spare: Math.min(...groups.map(({ spare }) => spare)),
         sources: strangers.length > 0 ? strangers : intact,
