@@ -199,6 +199,9 @@ function substitute(text: string, question: Evaluation, quote: (text: string) =>
     if (name === '*' || name === '?' || name === '$') return quote(name);
     const [key = '', otherwise] = name.split(',').map((word) => word.trim());
     const value = question.context(key.toLowerCase())?.[0] ?? otherwise?.replace(/^'|'$/g, '');
+    // MinIO does not expand the empty name of an anonymous caller.
+    if (value === '' && otherwise === undefined && /^aws:user(name|id)$/i.test(key))
+      return quote(whole);
     const filled = value ?? whole;
     return question.effort.spend(filled.length) ? quote(filled) : '';
   });

@@ -58,6 +58,7 @@ test.for([
 
 test.for([
   [deny('s3:*', 'b/*'), 's3:ListBucket', 'b', false, 'silent'],
+  [deny('s3:GetObject', `b/\${aws:username}*`), 's3:GetObject', 'b/k', false, 'silent'],
   [deny('s3:ListBucket', 'b'), 's3:ListBucketVersions', 'b', false, 'deny'],
   [allow('s3:*', 'b/*'), 's3:PutObjectAcl', 'b/k', false, 'silent'],
   [allow('s3:*', 'b/k'), 's3:PutObjectAcl', 'b/k', true, 'allow'],
