@@ -43,6 +43,7 @@ export class Admission {
     else await this.admit(need);
     try {
       for (let attempt = 1; ; attempt++) {
+        const { releases } = space.account;
         try {
           return await write();
         } catch (error) {
@@ -50,7 +51,9 @@ export class Admission {
           if (!isDiskFull(error) || attempt === attemptsMax) throw known;
           const writeClass = await need.classOf();
           if (writeClass !== 'deletion' && writeClass !== 'freeing-row') throw known;
-          if (!(await space.releaseBallast())) throw known;
+          // Another write may just have released the last piece.
+          await space.releaseBallast();
+          if (space.account.releases === releases) throw known;
         }
       }
     } finally {

@@ -135,3 +135,14 @@ it('holds nothing after a write has failed', async () => {
   await first.refreshAnew();
   expect(first.freeBytes).toBe(10 * mib);
 });
+
+it.each([true, false])('repeats a deletion if another released ballast: %s', async (isReleased) => {
+  const { first, clock } = await storesOn(1, 0);
+  const write = vi.fn(async () => {});
+  write.mockImplementationOnce(async () => {
+    if (isReleased) first.account.countRelease();
+    throw new Failure('busy', 'disk-full', 'The disk is full');
+  });
+  const [result] = await Promise.allSettled([writerOf(first, clock)(1, 'deletion', write)]);
+  expect(result.status).toBe(isReleased ? 'fulfilled' : 'rejected');
+});
