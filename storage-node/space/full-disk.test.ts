@@ -108,6 +108,44 @@ test('a device deletes and opens on a disk that another program keeps full', asy
   await second.close();
 });
 
+test('a compaction whose space another program took leaves the ballast to deletions', async () => {
+  const machine = new Machine();
+  const large = { logFileBytes: 24 * 1024 * kib };
+  const earlier = await machine.open('/a', { ...large, compactBelowFraction: -1 });
+  for (const i of upTo(1250)) await earlier.putBlob(blobOf(i), [contentOf(i)], {});
+  for (const i of upTo(1250)) if (i % 4 > 0) await earlier.deleteBlob(blobOf(i));
+  await earlier.close();
+  const other = await machine.open('/b', { hasBallast: true });
+  for (const i of upTo(60)) await other.putBlob(blobOf(i), [contentOf(i)], {});
+  await machine.clock.advance(2000);
+  const compacting = await machine.open('/a', large);
+  const [paused, resumed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  let isPaused = false;
+  machine.disk.faults.syncing = async () => {
+    if (isPaused) return;
+    isPaused = true;
+    paused.resolve();
+    await resumed.promise;
+  };
+  await machine.clock.advance(2000);
+  await paused.promise;
+  await machine.fill();
+  for (const i of upTo(3)) await other.deleteBlob(blobOf(i));
+  let leastBytes = await machine.freeBytes();
+  machine.disk.faults.syncing = async () => {
+    leastBytes = Math.min(leastBytes, await machine.freeBytes());
+  };
+  resumed.resolve();
+  await machine.clock.advance(20_000);
+  expect(leastBytes).toBeGreaterThan(1024 * kib);
+  expect(await machine.freeBytes()).toBeGreaterThan(16 * 1024 * kib);
+  await expectBlobs(
+    compacting,
+    upTo(1250).filter((i) => i % 4 === 0),
+  );
+  await Promise.all([compacting.close(), other.close()]);
+});
+
 test('a device without ballast gets from 0 bytes to writable, and its index can be rebuilt', async () => {
   const machine = new Machine();
   const earlier = await machine.open('/a', { compactBelowFraction: -1 });

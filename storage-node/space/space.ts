@@ -24,6 +24,8 @@ export interface SpaceOptions {
 export interface CompactionSpace {
   /** Reports bytes that were written. */
   spend(bytes: number): void;
+  /** Whether another program has taken the space, so that copies would only use up ballast. */
+  isLost(): Promise<boolean>;
   end(): void;
 }
 
@@ -173,7 +175,13 @@ export class Space {
       return undefined;
     }
     let heldBytes = bytes;
+    const { releases } = account;
     return {
+      isLost: async () => {
+        if (heldBytes === 0 || account.releases === releases) return false;
+        await this.refreshAnew();
+        return this.leftBytes < 0;
+      },
       spend: (spentBytes) => {
         const restBytes = Math.max(0, heldBytes - spentBytes);
         account.add('charged', spentBytes);

@@ -135,6 +135,7 @@ export class Compaction {
     const { walk } = this;
     let isOver = true;
     try {
+      if (await walk.claim?.isLost()) return 'busy';
       isOver = await this.advance(walk, msMax);
       if (isOver) await walk.finish();
     } finally {
