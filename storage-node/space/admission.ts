@@ -1,7 +1,7 @@
 /** Decides which writes a store accepts, and holds their space while they run. */
 import { type Clock, Failure, isFailure, type StepOutcome } from '#common';
 import { refusalOf } from '../failures.ts';
-import { growthShare, isAdmitted, type WriteClass } from './reserve.ts';
+import { growthShare, isAdmitted, regainedShare, type WriteClass } from './reserve.ts';
 import { asDeviceFailure, freshMs, isDiskFull, type Space } from './space.ts';
 
 export interface AdmissionParts {
@@ -31,6 +31,8 @@ export class Admission {
   private reclaiming: Promise<StepOutcome> | undefined;
   /** The live bytes when the first write marked `frees` found its part of the reserve gone. */
   private liveAtFloor: number | undefined;
+  /** The least usable space since new data last fitted. */
+  private leastBytes = Number.POSITIVE_INFINITY;
 
   constructor(parts: AdmissionParts) {
     this.parts = parts;
@@ -39,8 +41,10 @@ export class Admission {
   /** A deletion or a row marked `frees` that the disk refuses is repeated on released ballast. */
   async run<T>(need: Need, write: () => Promise<T>): Promise<T> {
     const { space } = this.parts;
-    if (space.tryHold(need.bytes)) this.liveAtFloor = undefined;
-    else await this.admit(need);
+    if (space.tryHold(need.bytes)) {
+      this.liveAtFloor = undefined;
+      this.leastBytes = Number.POSITIVE_INFINITY;
+    } else await this.admit(need);
     try {
       for (let attempt = 1; ; attempt++) {
         const { releases } = space.account;
@@ -98,6 +102,7 @@ export class Admission {
     // After `freshMs`, a write is admitted to probe whether the disk has recovered.
     if (trouble && trouble.state !== 'full' && clock.monotonicMs() - trouble.atMs < freshMs)
       throw refusalOf(trouble.state);
+    this.leastBytes = Math.max(0, Math.min(this.leastBytes, space.usableBytes));
     const isPressing = writeClass === 'deletion' || this.freesInFact(bytes, writeClass);
     if (isPressing) await space.makeRoom(bytes);
     const fits = (moreBytes = 0) =>
@@ -114,7 +119,8 @@ export class Admission {
 
   /**
    * Deleting a version or trimming a volume starts with writes marked `frees`. When their part of
-   * the reserve is gone, they count as deletions while the store's live data does not grow.
+   * the reserve is gone, they count as deletions while the store's live data does not grow. They
+   * may also use space that other stores have regained since.
    */
   private freesInFact(bytes: number, writeClass: WriteClass): boolean {
     const { space, liveBytes } = this.parts;
@@ -122,6 +128,7 @@ export class Admission {
     const { usableBytes, reserveBytes } = space;
     if (isAdmitted(writeClass, { leftBytes: usableBytes - bytes, reserveBytes })) return false;
     this.liveAtFloor ??= liveBytes();
+    if (usableBytes - bytes > this.leastBytes + reserveBytes * regainedShare) return true;
     return liveBytes() + bytes - this.liveAtFloor < reserveBytes * growthShare[writeClass];
   }
 

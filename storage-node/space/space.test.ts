@@ -91,6 +91,20 @@ it('accepts rows marked `frees` without a reserve, until the live data grows', a
   await write(1000, 'deletion');
 });
 
+it.each([
+  { leastMib: 4, nowMib: 120, isAccepted: true },
+  { leastMib: 4, nowMib: 70, isAccepted: false },
+  { leastMib: 150, nowMib: 190, isAccepted: false },
+])('lets a trim use space that other stores have regained: %j', async (one) => {
+  const { clock, fileSystem, first } = await storesOn(1, one.leastMib * mib);
+  const write = writerOf(first, clock);
+  await expect(write(8 * mib, 'freeing-blob')).rejects.toMatchObject(full);
+  fileSystem.freeBytes = one.nowMib * mib;
+  const [result] = await Promise.allSettled([write(8 * mib, 'freeing-blob')]);
+  expect(result.status === 'fulfilled').toBe(one.isAccepted);
+  await expect(write(1000, 'data')).rejects.toMatchObject(full);
+});
+
 it('is no longer full once space is back, without another write', async () => {
   const { clock, fileSystem, first } = await storesOn(1, reserveBytes);
   await expect(writerOf(first, clock)(5000, 'data')).rejects.toMatchObject(full);
