@@ -33,6 +33,10 @@ export class Admission {
   private liveAtFloor: number | undefined;
   /** The least usable space since new data last fitted. */
   private leastBytes = Number.POSITIVE_INFINITY;
+  /** The writes that were admitted into regained space. */
+  private readonly inRegained = new WeakSet<Need>();
+  /** One of them has ended. Its growth must not use up what `growthShare` allows. */
+  private hasUsedRegained = false;
 
   constructor(parts: AdmissionParts) {
     this.parts = parts;
@@ -62,6 +66,7 @@ export class Admission {
       }
     } finally {
       space.release(need.bytes);
+      if (this.inRegained.delete(need)) this.hasUsedRegained = true;
     }
   }
 
@@ -80,11 +85,12 @@ export class Admission {
     return known;
   }
 
-  private async admit({ bytes, classOf, waitMsMax }: Need): Promise<void> {
+  private async admit(need: Need): Promise<void> {
+    const { classOf, waitMsMax } = need;
     const { space, clock } = this.parts;
     const writeClass = await classOf();
     const untilMs = clock.monotonicMs() + waitMsMax;
-    while (!(await this.tryToAdmit(bytes, writeClass))) {
+    while (!(await this.tryToAdmit(need, writeClass))) {
       if (clock.monotonicMs() >= untilMs) throw stillReclaiming();
       // The background worker reports compaction failures, so this write fails only as full.
       if ((await this.reclaim().catch(() => 'idle')) === 'busy') continue;
@@ -94,7 +100,8 @@ export class Admission {
   }
 
   /** Polls the disk. False if the write does not fit, and throws if the disk has just failed. */
-  private async tryToAdmit(bytes: number, writeClass: WriteClass): Promise<boolean> {
+  private async tryToAdmit(need: Need, writeClass: WriteClass): Promise<boolean> {
+    const { bytes } = need;
     const { space, clock } = this.parts;
     if (space.closed) throw refusalOf('closed');
     await (writeClass === 'deletion' ? space.refresh() : space.check(freshMs));
@@ -105,22 +112,24 @@ export class Admission {
     this.leastBytes = Math.max(0, Math.min(this.leastBytes, space.usableBytes));
     const isPressing = writeClass === 'deletion' || this.freesInFact(bytes, writeClass);
     if (isPressing) await space.makeRoom(bytes);
+    const isRegained = !isPressing && this.fitsRegained(bytes, writeClass);
     const fits = (moreBytes = 0) =>
       isPressing ||
+      this.fitsRegained(moreBytes, writeClass) ||
       isAdmitted(writeClass, { leftBytes: space.usableBytes - moreBytes, reserveBytes });
     // The first check keeps a write that cannot fit from briefly hiding space from other threads.
     if (!fits(bytes) || !space.holdIf(bytes, fits)) {
       space.trouble = { state: 'full', atMs: clock.monotonicMs() };
       return false;
     }
+    if (isRegained) this.inRegained.add(need);
     if (space.trouble?.state === 'full' && space.freeBytes > 0) space.trouble = undefined;
     return true;
   }
 
   /**
    * Deleting a version or trimming a volume starts with writes marked `frees`. When their part of
-   * the reserve is gone, they count as deletions while the store's live data does not grow. They
-   * may also use space that other stores have regained since.
+   * the reserve is gone, they count as deletions while the store's live data does not grow.
    */
   private freesInFact(bytes: number, writeClass: WriteClass): boolean {
     const { space, liveBytes } = this.parts;
@@ -128,8 +137,17 @@ export class Admission {
     const { usableBytes, reserveBytes } = space;
     if (isAdmitted(writeClass, { leftBytes: usableBytes - bytes, reserveBytes })) return false;
     this.liveAtFloor ??= liveBytes();
-    if (usableBytes - bytes > this.leastBytes + reserveBytes * regainedShare) return true;
+    if (this.hasUsedRegained) this.liveAtFloor = Math.max(this.liveAtFloor, liveBytes());
+    this.hasUsedRegained = false;
+    if (this.fitsRegained(bytes, writeClass)) return false;
     return liveBytes() + bytes - this.liveAtFloor < reserveBytes * growthShare[writeClass];
+  }
+
+  /** Writes marked `frees` may also use space that other stores have regained. */
+  private fitsRegained(bytes: number, writeClass: WriteClass): boolean {
+    if (writeClass !== 'freeing-row' && writeClass !== 'freeing-blob') return false;
+    const { usableBytes, reserveBytes } = this.parts.space;
+    return usableBytes - bytes > this.leastBytes + reserveBytes * regainedShare;
   }
 
   /** All waiting writes share one step. */

@@ -105,6 +105,33 @@ it.each([
   await expect(write(1000, 'data')).rejects.toMatchObject(full);
 });
 
+async function storeThatRegained(liveBytes?: () => number) {
+  const { clock, fileSystem, first } = await storesOn(1, 4 * mib);
+  const write = writerOf(first, clock, liveBytes);
+  await write(1000, 'freeing-row');
+  fileSystem.freeBytes = 120 * mib;
+  return { fileSystem, write };
+}
+
+it('keeps concurrent segments from using up the regained space', async () => {
+  const { write } = await storeThatRegained();
+  const store = vi.fn(async () => {});
+  await Promise.allSettled(Array.from({ length: 16 }, () => write(8 * mib, 'freeing-blob', store)));
+  expect(store.mock.calls.length).toBeLessThanOrEqual(6);
+});
+
+it.each([67, 20])('accepts rows marked `frees` after such a segment, at %i MiB', async (nowMib) => {
+  let liveBytes = 0;
+  const { fileSystem, write } = await storeThatRegained(() => liveBytes);
+  const store = async () => {
+    liveBytes += 8 * mib;
+  };
+  await Promise.allSettled(Array.from({ length: 16 }, () => write(8 * mib, 'freeing-blob', store)));
+  fileSystem.freeBytes = nowMib * mib;
+  await write(1000, 'freeing-row');
+  await expect(write(8 * mib, 'freeing-blob')).rejects.toMatchObject(full);
+});
+
 it('is no longer full once space is back, without another write', async () => {
   const { clock, fileSystem, first } = await storesOn(1, reserveBytes);
   await expect(writerOf(first, clock)(5000, 'data')).rejects.toMatchObject(full);
