@@ -112,7 +112,8 @@ export class Admission {
     this.leastBytes = Math.max(0, Math.min(this.leastBytes, space.usableBytes));
     const isPressing = writeClass === 'deletion' || this.freesInFact(bytes, writeClass);
     if (isPressing) await space.makeRoom(bytes);
-    const isRegained = !isPressing && this.fitsRegained(bytes, writeClass);
+    const isRegained =
+      !isPressing && (writeClass === 'freeing-blob' || this.fitsRegained(bytes, writeClass));
     const fits = (moreBytes = 0) =>
       isPressing ||
       this.fitsRegained(moreBytes, writeClass) ||

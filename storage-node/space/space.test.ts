@@ -132,6 +132,20 @@ it.each([67, 20])('accepts rows marked `frees` after such a segment, at %i MiB',
   await expect(write(8 * mib, 'freeing-blob')).rejects.toMatchObject(full);
 });
 
+it('accepts rows marked `frees` after segments in this store and in another', async () => {
+  const { clock, fileSystem, first } = await storesOn(1, 180 * mib);
+  let liveBytes = 0;
+  const write = writerOf(first, clock, () => liveBytes);
+  await expect(write(8 * mib, 'freeing-blob')).rejects.toMatchObject(full);
+  fileSystem.freeBytes = 205 * mib;
+  await write(8 * mib, 'freeing-blob');
+  liveBytes += 8 * mib;
+  // A store that has found less space admits segments below the floor of rows.
+  fileSystem.freeBytes = 117 * mib;
+  await write(1000, 'freeing-row');
+  await expect(write(8 * mib, 'freeing-blob')).rejects.toMatchObject(full);
+});
+
 it('is no longer full once space is back, without another write', async () => {
   const { clock, fileSystem, first } = await storesOn(1, reserveBytes);
   await expect(writerOf(first, clock)(5000, 'data')).rejects.toMatchObject(full);
