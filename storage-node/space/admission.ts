@@ -1,7 +1,7 @@
 /** Decides which writes a store accepts, and holds their space while they run. */
 import { type Clock, Failure, isFailure, type StepOutcome } from '#common';
 import { refusalOf } from '../failures.ts';
-import { growthShare, isAdmitted, regainedShare, type WriteClass } from './reserve.ts';
+import { growthShare, isAdmitted, type WriteClass } from './reserve.ts';
 import { asDeviceFailure, freshMs, isDiskFull, type Space } from './space.ts';
 
 export interface AdmissionParts {
@@ -31,12 +31,6 @@ export class Admission {
   private reclaiming: Promise<StepOutcome> | undefined;
   /** The live bytes when the first write marked `frees` found its part of the reserve gone. */
   private liveAtFloor: number | undefined;
-  /** The least usable space since new data last fitted. */
-  private leastBytes = Number.POSITIVE_INFINITY;
-  /** The writes that were admitted into regained space. */
-  private readonly inRegained = new WeakSet<Need>();
-  /** One of them has ended. Its growth must not use up what `growthShare` allows. */
-  private hasUsedRegained = false;
 
   constructor(parts: AdmissionParts) {
     this.parts = parts;
@@ -45,10 +39,8 @@ export class Admission {
   /** A deletion or a row marked `frees` that the disk refuses is repeated on released ballast. */
   async run<T>(need: Need, write: () => Promise<T>): Promise<T> {
     const { space } = this.parts;
-    if (space.tryHold(need.bytes)) {
-      this.liveAtFloor = undefined;
-      this.leastBytes = Number.POSITIVE_INFINITY;
-    } else await this.admit(need);
+    if (space.tryHold(need.bytes)) this.liveAtFloor = undefined;
+    else await this.admit(need);
     try {
       for (let attempt = 1; ; attempt++) {
         const { releases } = space.account;
@@ -66,7 +58,6 @@ export class Admission {
       }
     } finally {
       space.release(need.bytes);
-      if (this.inRegained.delete(need)) this.hasUsedRegained = true;
     }
   }
 
@@ -85,12 +76,11 @@ export class Admission {
     return known;
   }
 
-  private async admit(need: Need): Promise<void> {
-    const { classOf, waitMsMax } = need;
+  private async admit({ bytes, classOf, waitMsMax }: Need): Promise<void> {
     const { space, clock } = this.parts;
     const writeClass = await classOf();
     const untilMs = clock.monotonicMs() + waitMsMax;
-    while (!(await this.tryToAdmit(need, writeClass))) {
+    while (!(await this.tryToAdmit(bytes, writeClass))) {
       if (clock.monotonicMs() >= untilMs) throw stillReclaiming();
       // The background worker reports compaction failures, so this write fails only as full.
       if ((await this.reclaim().catch(() => 'idle')) === 'busy') continue;
@@ -100,8 +90,7 @@ export class Admission {
   }
 
   /** Polls the disk. False if the write does not fit, and throws if the disk has just failed. */
-  private async tryToAdmit(need: Need, writeClass: WriteClass): Promise<boolean> {
-    const { bytes } = need;
+  private async tryToAdmit(bytes: number, writeClass: WriteClass): Promise<boolean> {
     const { space, clock } = this.parts;
     if (space.closed) throw refusalOf('closed');
     await (writeClass === 'deletion' ? space.refresh() : space.check(freshMs));
@@ -109,21 +98,16 @@ export class Admission {
     // After `freshMs`, a write is admitted to probe whether the disk has recovered.
     if (trouble && trouble.state !== 'full' && clock.monotonicMs() - trouble.atMs < freshMs)
       throw refusalOf(trouble.state);
-    this.leastBytes = Math.max(0, Math.min(this.leastBytes, space.usableBytes));
     const isPressing = writeClass === 'deletion' || this.freesInFact(bytes, writeClass);
     if (isPressing) await space.makeRoom(bytes);
-    const isRegained =
-      !isPressing && (writeClass === 'freeing-blob' || this.fitsRegained(bytes, writeClass));
     const fits = (moreBytes = 0) =>
       isPressing ||
-      this.fitsRegained(moreBytes, writeClass) ||
       isAdmitted(writeClass, { leftBytes: space.usableBytes - moreBytes, reserveBytes });
     // The first check keeps a write that cannot fit from briefly hiding space from other threads.
     if (!fits(bytes) || !space.holdIf(bytes, fits)) {
       space.trouble = { state: 'full', atMs: clock.monotonicMs() };
       return false;
     }
-    if (isRegained) this.inRegained.add(need);
     if (space.trouble?.state === 'full' && space.freeBytes > 0) space.trouble = undefined;
     return true;
   }
@@ -138,17 +122,7 @@ export class Admission {
     const { usableBytes, reserveBytes } = space;
     if (isAdmitted(writeClass, { leftBytes: usableBytes - bytes, reserveBytes })) return false;
     this.liveAtFloor ??= liveBytes();
-    if (this.hasUsedRegained) this.liveAtFloor = Math.max(this.liveAtFloor, liveBytes());
-    this.hasUsedRegained = false;
-    if (this.fitsRegained(bytes, writeClass)) return false;
     return liveBytes() + bytes - this.liveAtFloor < reserveBytes * growthShare[writeClass];
-  }
-
-  /** Writes marked `frees` may also use space that other stores have regained. */
-  private fitsRegained(bytes: number, writeClass: WriteClass): boolean {
-    if (writeClass !== 'freeing-row' && writeClass !== 'freeing-blob') return false;
-    const { usableBytes, reserveBytes } = this.parts.space;
-    return usableBytes - bytes > this.leastBytes + reserveBytes * regainedShare;
   }
 
   /** All waiting writes share one step. */

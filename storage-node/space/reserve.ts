@@ -49,6 +49,3 @@ export function isAdmitted(
 ): boolean {
   return writeClass === 'deletion' || leftBytes > reserveBytes * floors[writeClass];
 }
-
-/** What writes marked `frees` leave of the space that was regained after the reserve was lost. */
-export const regainedShare = 1 / 8;

@@ -91,61 +91,6 @@ it('accepts rows marked `frees` without a reserve, until the live data grows', a
   await write(1000, 'deletion');
 });
 
-it.each([
-  { leastMib: 4, nowMib: 120, isAccepted: true },
-  { leastMib: 4, nowMib: 70, isAccepted: false },
-  { leastMib: 150, nowMib: 190, isAccepted: false },
-])('lets a trim use space that other stores have regained: %j', async (one) => {
-  const { clock, fileSystem, first } = await storesOn(1, one.leastMib * mib);
-  const write = writerOf(first, clock);
-  await expect(write(8 * mib, 'freeing-blob')).rejects.toMatchObject(full);
-  fileSystem.freeBytes = one.nowMib * mib;
-  const [result] = await Promise.allSettled([write(8 * mib, 'freeing-blob')]);
-  expect(result.status === 'fulfilled').toBe(one.isAccepted);
-  await expect(write(1000, 'data')).rejects.toMatchObject(full);
-});
-
-async function storeThatRegained(liveBytes?: () => number) {
-  const { clock, fileSystem, first } = await storesOn(1, 4 * mib);
-  const write = writerOf(first, clock, liveBytes);
-  await write(1000, 'freeing-row');
-  fileSystem.freeBytes = 120 * mib;
-  return { fileSystem, write };
-}
-
-it('keeps concurrent segments from using up the regained space', async () => {
-  const { write } = await storeThatRegained();
-  const store = vi.fn(async () => {});
-  await Promise.allSettled(Array.from({ length: 16 }, () => write(8 * mib, 'freeing-blob', store)));
-  expect(store.mock.calls.length).toBeLessThanOrEqual(6);
-});
-
-it.each([67, 20])('accepts rows marked `frees` after such a segment, at %i MiB', async (nowMib) => {
-  let liveBytes = 0;
-  const { fileSystem, write } = await storeThatRegained(() => liveBytes);
-  const store = async () => {
-    liveBytes += 8 * mib;
-  };
-  await Promise.allSettled(Array.from({ length: 16 }, () => write(8 * mib, 'freeing-blob', store)));
-  fileSystem.freeBytes = nowMib * mib;
-  await write(1000, 'freeing-row');
-  await expect(write(8 * mib, 'freeing-blob')).rejects.toMatchObject(full);
-});
-
-it('accepts rows marked `frees` after segments in this store and in another', async () => {
-  const { clock, fileSystem, first } = await storesOn(1, 180 * mib);
-  let liveBytes = 0;
-  const write = writerOf(first, clock, () => liveBytes);
-  await expect(write(8 * mib, 'freeing-blob')).rejects.toMatchObject(full);
-  fileSystem.freeBytes = 205 * mib;
-  await write(8 * mib, 'freeing-blob');
-  liveBytes += 8 * mib;
-  // A store that has found less space admits segments below the floor of rows.
-  fileSystem.freeBytes = 117 * mib;
-  await write(1000, 'freeing-row');
-  await expect(write(8 * mib, 'freeing-blob')).rejects.toMatchObject(full);
-});
-
 it('is no longer full once space is back, without another write', async () => {
   const { clock, fileSystem, first } = await storesOn(1, reserveBytes);
   await expect(writerOf(first, clock)(5000, 'data')).rejects.toMatchObject(full);
