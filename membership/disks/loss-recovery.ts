@@ -62,9 +62,7 @@ async function firstSurvey(parts: SurveyParts) {
   const found = await survey(parts);
   if (found.damage.away.size === 0 || parts.membership.isFollower) return found;
   // Just after a start, no pass may have reached the erasure-coded blobs.
-  await parts.replicator.learnCodes();
-  const { codes } = parts.replicator.status().fragments;
-  return { ...found, damage: { ...found.damage, codes } };
+  return (await parts.replicator.learnCodes()) ? survey(parts) : found;
 }
 
 async function survey(parts: SurveyParts) {

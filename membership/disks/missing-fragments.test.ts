@@ -162,3 +162,17 @@ test('a pass does not vouch for a disk that was refilled again meanwhile', async
   await replicator.rebuildOnce();
   expect(await isBehind()).toBe(false);
 });
+
+test('a removal counts a disk that was emptied while the codes were listed', async () => {
+  const world = new ReplicatorFixture({ ring, devices: devices.length });
+  await world.cluster().blobs.put([Buffer.alloc(100_000)], { code: { k: 4, m: 1 } });
+  const { removeNext } = start(world);
+  world.away.add(1);
+  const memory = world.memory(2);
+  const listBlobs = memory.listBlobs.bind(memory);
+  memory.listBlobs = (...request) => {
+    world.memory(0).beginRefill();
+    return listBlobs(...request);
+  };
+  await expect(removeNext()).rejects.toThrow(withCode('device-needed', '4+1'));
+});

@@ -146,8 +146,11 @@ export interface Replicator {
   holds(device: number): Promise<boolean>;
   /** The erasure codes in use on the reachable devices. This lists every blob. */
   storedCodes(): Promise<readonly Code[]>;
-  /** Completes `fragments.codes` of the status, unless a pass has already scanned the ring. */
-  learnCodes(): Promise<void>;
+  /**
+   * Completes `fragments.codes` of the status, unless a pass has already scanned the ring. True if
+   * it listed the blobs, which can take so long that an earlier survey is outdated.
+   */
+  learnCodes(): Promise<boolean>;
   /** Copies all fences to the new primaries. Call before the old ones are released. */
   bringFences(): Promise<void>;
   /** The bytes of rows and blobs in each of these partitions, measured on its primaries. */

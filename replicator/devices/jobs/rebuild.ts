@@ -95,8 +95,10 @@ export class Rebuild implements PassStrategy {
     return [...codes.values()];
   }
 
-  async learnCodes(signal: AbortSignal): Promise<void> {
-    if (!this.knowsCodes) await this.storedCodes(signal);
+  async learnCodes(signal: AbortSignal): Promise<boolean> {
+    if (this.knowsCodes) return false;
+    await this.storedCodes(signal);
+    return true;
   }
 
   noteRefill(): void {
