@@ -33,6 +33,7 @@ import { checkRelink, examineFolder, relink } from './device-folder.ts';
 import type { DiskCallsParts } from './disk-calls-parts.ts';
 import { deleteMountRecord } from './expected-mounts.ts';
 import type { OwnDevices } from './own-devices.ts';
+import { surveyDevices } from './survey-devices.ts';
 
 interface Own {
   readonly id: number;
@@ -64,10 +65,8 @@ export function diskCalls(parts: DiskCallsParts): MembershipHandlers<'disk-'> {
     'disk-check': async ({ device, action, force }) => {
       parts.membership.mustLead();
       if (force === true) return {};
-      if (action === 'replace') await parts.replicator.learnCodes();
-      const state = await ringState(parts);
-      if (action === 'stop') checkMayStopDevice(state, device);
-      else checkMayReplace(state, device, parts.codes());
+      if (action === 'stop') checkMayStopDevice(await ringState(parts), device);
+      else checkMayReplace(await ringStateWithCodes(parts), device, parts.codes());
       return {};
     },
     'disk-changed': async () => {
@@ -183,7 +182,7 @@ async function acceptLoss(
   report: (progress: Progress) => void,
 ): Promise<MembershipResult<'disk-accept-loss'>> {
   const { replicator, verifier, clock, log, closing } = parts;
-  let state = await ringState(parts);
+  let state = await ringStateWithCodes(parts);
   const plan = planLoss(state, names, parts.codes());
   if (confirmed !== true)
     return { ...plan, losses: await verifier.forecast(new Set()), accepted: false };
@@ -214,6 +213,12 @@ async function acceptLoss(
   } finally {
     replicator.acceptLoss([]);
   }
+}
+
+async function ringStateWithCodes(parts: DiskCallsParts): Promise<RingState> {
+  const readStates = () => deviceStatuses(parts);
+  const devices = await surveyDevices(parts.replicator, { readStates });
+  return { view: parts.membership.view, devices };
 }
 
 async function ringState(parts: DiskCallsParts): Promise<RingState> {

@@ -26,6 +26,7 @@ import {
   damageOf,
   describeLoss,
   findRemovalRisk,
+  isAway,
   judgeLoss,
   namesOf,
   namesOfAway,
@@ -34,6 +35,7 @@ import {
 } from '../status/loss-verdict.ts';
 import { withoutAsking } from '../status/survival.ts';
 import { forceRing } from './forced-ring.ts';
+import { surveyDevices } from './survey-devices.ts';
 
 export interface SurveyParts {
   readonly membership: Membership;
@@ -55,19 +57,16 @@ const confirmMs = 8_000;
 const surveyEveryMs = 1_000;
 
 export async function surveyDamage(parts: SurveyParts): Promise<Damage> {
-  return (await firstSurvey(parts)).damage;
+  return (await survey(parts)).damage;
 }
 
-async function firstSurvey(parts: SurveyParts) {
-  const found = await survey(parts);
-  if (found.damage.away.size === 0 || parts.membership.isFollower) return found;
-  // Just after a start, no pass may have reached the erasure-coded blobs.
-  return (await parts.replicator.learnCodes()) ? survey(parts) : found;
-}
-
-async function survey(parts: SurveyParts) {
+async function survey(parts: SurveyParts, listed?: Set<number>) {
   const { membership, replicator } = parts;
-  const lines = await deviceStatuses(parts, (id) => membership.devices.has(id));
+  const lines = await surveyDevices(replicator, {
+    readStates: () => deviceStatuses(parts, (id) => membership.devices.has(id)),
+    needsCodes: (states) => !membership.isFollower && [...states.values()].some(isAway),
+    listed,
+  });
   const { lagMs, fragments } = replicator.status();
   // Only the controller's repair passes have seen which codes are stored.
   const codes = membership.isFollower ? codesInUse(parts) : fragments.codes;
@@ -78,11 +77,12 @@ async function survey(parts: SurveyParts) {
 /** The damage that lasts, before it is accepted. Fails while a device is still opening. */
 export async function confirmDamage(parts: SurveyParts): Promise<Damage> {
   const { membership } = parts;
-  let { lines, damage } = await firstSurvey(parts);
+  const listed = new Set<number>();
+  let { lines, damage } = await survey(parts, listed);
   const polling = { clock: membership.clock, everyMs: surveyEveryMs, limitMs: confirmMs };
   await pollUntil(polling, async () => {
     if (damage.away.size === 0) return true;
-    const now = await survey(parts);
+    const now = await survey(parts, listed);
     const answered = [...lines].filter(([id]) => !damage.away.has(id) && now.damage.away.has(id));
     lines = new Map([...now.lines, ...answered]);
     damage = { ...now.damage, ...damageOf(lines, now.damage.codes) };
@@ -106,8 +106,8 @@ export async function trustLastResorts(
 
 /** Refuses a ring change that removes or drains devices without which it could never finish. */
 export async function checkMayRemove(parts: SurveyParts, ids: readonly number[]): Promise<void> {
-  const { map, view } = parts.membership;
   const damage = await surveyDamage(parts);
+  const { map, view } = parts.membership;
   const dead = ids.filter((id) => damage.away.has(id));
   const risk = dead.length === 0 ? undefined : findRemovalRisk(view, withAway(damage, dead));
   if (risk === undefined) return;

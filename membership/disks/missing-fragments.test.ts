@@ -176,3 +176,30 @@ test('a removal counts a disk that was emptied while the codes were listed', asy
   };
   await expect(removeNext()).rejects.toThrow(withCode('device-needed', '4+1'));
 });
+
+test('a removal counts the codes on disks that the listing missed', async () => {
+  const { world, ...before } = await replaced();
+  await before.replicator.repairOnce();
+  for (const device of [1, 2, 3, 4]) world.away.add(device);
+  const { replicator, removeNext } = start(world);
+  const { learnCodes } = replicator;
+  replicator.learnCodes = async (devices) => {
+    const hasListed = await learnCodes(devices);
+    for (const device of [2, 3, 4]) world.away.delete(device);
+    return hasListed;
+  };
+  await expect(removeNext()).rejects.toThrow(withCode('device-needed'));
+});
+
+test.each(['removeNext', 'replaceNext'] as const)(
+  'a pass without a quorum does not vouch for the codes (%s)',
+  async (action) => {
+    const { world, ...before } = await replaced();
+    await before.replicator.repairOnce();
+    for (const device of [1, 2, 3, 4]) world.away.add(device);
+    const cloud = start(world);
+    await cloud.replicator.rebuildOnce();
+    for (const device of [2, 3, 4]) world.away.delete(device);
+    await expect(cloud[action]()).rejects.toThrow(withCode('device-needed', '4+1'));
+  },
+);

@@ -146,11 +146,8 @@ export interface Replicator {
   holds(device: number): Promise<boolean>;
   /** The erasure codes in use on the reachable devices. This lists every blob. */
   storedCodes(): Promise<readonly Code[]>;
-  /**
-   * Completes `fragments.codes` of the status, unless a pass has already scanned the ring. True if
-   * it listed the blobs, which can take so long that an earlier survey is outdated.
-   */
-  learnCodes(): Promise<boolean>;
+  /** Adds to `fragments.codes` of the status. False if the last pass has listed all these devices. */
+  learnCodes(devices: readonly number[]): Promise<boolean>;
   /** Copies all fences to the new primaries. Call before the old ones are released. */
   bringFences(): Promise<void>;
   /** The bytes of rows and blobs in each of these partitions, measured on its primaries. */
@@ -366,7 +363,7 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
     },
     holds: (device) => holdsAnything(layout, device),
     storedCodes: () => rebuild.storedCodes(closing.signal),
-    learnCodes: () => rebuild.learnCodes(closing.signal),
+    learnCodes: (devices) => rebuild.learnCodes(devices, closing.signal),
     bringFences: () => moves.bringFences(),
     measure: (partitions, signal = new AbortController().signal) =>
       measureMoves(layout, partitions, signal),

@@ -51,7 +51,8 @@ export class Rebuild implements PassStrategy {
   private readonly removedDevices: () => readonly number[];
   private wholeSinceMs: number | undefined;
   private isPartial = true;
-  private knowsCodes = false;
+  /** The devices of which the last pass listed every partition. */
+  private scanned: ReadonlySet<number> = new Set();
   private last = noCounts();
   private now = noCounts();
   private unconfirmed: ReadonlySet<number> = new Set();
@@ -82,12 +83,15 @@ export class Rebuild implements PassStrategy {
   }
 
   /** Covers only the devices that respond. `progress` reports these codes from then on. */
-  async storedCodes(signal: AbortSignal): Promise<readonly Code[]> {
+  async storedCodes(
+    signal: AbortSignal,
+    peers = this.parts.layout.peers,
+  ): Promise<readonly Code[]> {
     const { layout } = this.parts;
     const codes = new Map<string, Code>();
     for (let first = 0; first < layout.partitionCount; first += digestsMax) {
       const chunks = [{ first, count: Math.min(digestsMax, layout.partitionCount - first) }];
-      const scan = layout.peers.map(({ device }) => ({ device, chunks }));
+      const scan = peers.map(({ device }) => ({ device, chunks }));
       for (const { k, m } of (await this.digests(scan, signal)).entries)
         codes.set(nameOf({ k, m }), { k, m });
     }
@@ -95,9 +99,10 @@ export class Rebuild implements PassStrategy {
     return [...codes.values()];
   }
 
-  async learnCodes(signal: AbortSignal): Promise<boolean> {
-    if (this.knowsCodes) return false;
-    await this.storedCodes(signal);
+  async learnCodes(devices: readonly number[], signal: AbortSignal): Promise<boolean> {
+    const unscanned = this.parts.layout.peersOf(devices.filter((one) => !this.scanned.has(one)));
+    if (unscanned.length === 0) return false;
+    await this.storedCodes(signal, unscanned);
     return true;
   }
 
@@ -127,7 +132,7 @@ export class Rebuild implements PassStrategy {
     signal.throwIfAborted();
     this.passes.noteAnswers(pass, scan, surveyed.answered);
     if (pass.whole && chunk.first + chunk.count === this.parts.layout.partitionCount)
-      this.knowsCodes = true;
+      this.scanned = new Set(pass.reachable);
     const partitions = [...stripeGroupsIn(this.parts.layout, surveyed)];
     const away = [...pass.away].filter((device) => !this.parts.layout.isRemoved(device));
     const jobs = partitions.flatMap(([partition, groups]) =>
