@@ -20,6 +20,7 @@ import { removedDevices } from '../removed-devices.ts';
 import { codesInUse, weightedDevices, widthProblems } from '../ring/code-width.ts';
 import type { RingChange } from '../ring/ring-change.ts';
 import { targetOf } from '../ring/ring-plan.ts';
+import type { RingDeviceStatus } from '../status/cloud-status.ts';
 import { deviceStatuses } from '../status/device-status.ts';
 import {
   type Damage,
@@ -62,8 +63,13 @@ export async function surveyDamage(parts: SurveyParts): Promise<Damage> {
 
 async function survey(parts: SurveyParts, listed?: Set<number>) {
   const { membership, replicator } = parts;
+  const answers = new Map<number, RingDeviceStatus>();
   const lines = await surveyDevices(replicator, {
-    readStates: () => deviceStatuses(parts, (id) => membership.devices.has(id)),
+    readStates: async () => {
+      const states = await deviceStatuses(parts, (id) => membership.devices.has(id));
+      for (const [id, one] of states) if (!isAway(one)) answers.set(id, one);
+      return states;
+    },
     needsCodes: (states) => !membership.isFollower && [...states.values()].some(isAway),
     listed,
   });
@@ -71,7 +77,7 @@ async function survey(parts: SurveyParts, listed?: Set<number>) {
   // Only the controller's repair passes have seen which codes are stored.
   const codes = membership.isFollower ? codesInUse(parts) : fragments.codes;
   const comparedUs = lagMs === undefined ? undefined : membership.clock.nowUs() - lagMs * 1000;
-  return { lines, damage: { ...damageOf(lines, codes), comparedUs } };
+  return { lines, answers, damage: { ...damageOf(lines, codes), comparedUs } };
 }
 
 /** The damage that lasts, before it is accepted. Fails while a device is still opening. */
@@ -84,7 +90,8 @@ export async function confirmDamage(parts: SurveyParts): Promise<Damage> {
     if (damage.away.size === 0) return true;
     const now = await survey(parts, listed);
     const answered = [...lines].filter(([id]) => !damage.away.has(id) && now.damage.away.has(id));
-    lines = new Map([...now.lines, ...answered]);
+    // An answer before a listing counts too, since the listing may keep the device busy.
+    lines = new Map([...now.lines, ...answered, ...now.answers]);
     damage = { ...now.damage, ...damageOf(lines, now.damage.codes) };
     return false;
   });

@@ -7,7 +7,7 @@ import { buildRing, parseRingSpec } from '#ring';
 import { ReplicatorFixture } from '../../replicator/devices/testing/world.ts';
 import { deviceStatuses } from '../status/device-status.ts';
 import { diskCalls } from './disk-calls.ts';
-import { checkMayRemove } from './loss-recovery.ts';
+import { checkMayRemove, confirmDamage } from './loss-recovery.ts';
 
 const devices = [0, 1, 2, 3, 4].map((id) => {
   return { id, zone: id, ip: '127.0.0.1', port: 1, device: `d${id + 1}`, weight: 1 };
@@ -43,6 +43,7 @@ function start(world: ReplicatorFixture) {
     replicator,
     isBehind: async () => (await deviceStatuses(parts)).get(0)?.catchingUp === true,
     replaceNext: () => diskCalls(parts)['disk-check'](request, () => {}),
+    confirm: () => confirmDamage(parts),
     removeNext: () => checkMayRemove(parts, [1]),
   };
 }
@@ -203,3 +204,17 @@ test.each(['removeNext', 'replaceNext'] as const)(
     await expect(cloud[action]()).rejects.toThrow(withCode('device-needed', '4+1'));
   },
 );
+
+test('a recovery keeps a disk that answered only before its listing', async () => {
+  const world = new ReplicatorFixture({ ring, devices: devices.length });
+  const { replicator, confirm } = start(world);
+  for (const device of [0, 1]) world.away.add(device);
+  const { learnCodes } = replicator;
+  let hasReturned = false;
+  replicator.learnCodes = async (unlisted) => {
+    if (unlisted.length === 0 && !hasReturned) hasReturned = world.away.delete(1);
+    if (unlisted.includes(1)) world.away.add(1);
+    return learnCodes(unlisted);
+  };
+  expect([...(await confirm()).away]).toEqual([0]);
+}, 20_000);
