@@ -66,7 +66,10 @@ export function diskCalls(parts: DiskCallsParts): MembershipHandlers<'disk-'> {
       parts.membership.mustLead();
       if (force === true) return {};
       if (action === 'stop') checkMayStopDevice(await ringState(parts), device);
-      else checkMayReplace(await ringStateWithCodes(parts), device, parts.codes());
+      else {
+        const state = await ringStateWithCodes(parts, { promisesNoLoss: true });
+        checkMayReplace(state, device, parts.codes());
+      }
       return {};
     },
     'disk-changed': async () => {
@@ -215,9 +218,12 @@ async function acceptLoss(
   }
 }
 
-async function ringStateWithCodes(parts: DiskCallsParts): Promise<RingState> {
+async function ringStateWithCodes(
+  parts: DiskCallsParts,
+  { promisesNoLoss = false } = {},
+): Promise<RingState> {
   const readStates = () => deviceStatuses(parts);
-  const devices = await surveyDevices(parts.replicator, { readStates });
+  const devices = await surveyDevices(parts.replicator, { readStates, promisesNoLoss });
   return { view: parts.membership.view, devices };
 }
 

@@ -36,7 +36,7 @@ import {
 } from '../status/loss-verdict.ts';
 import { withoutAsking } from '../status/survival.ts';
 import { forceRing } from './forced-ring.ts';
-import { surveyDevices } from './survey-devices.ts';
+import { type DeviceSurvey, surveyDevices } from './survey-devices.ts';
 
 export interface SurveyParts {
   readonly membership: Membership;
@@ -61,7 +61,14 @@ export async function surveyDamage(parts: SurveyParts): Promise<Damage> {
   return (await survey(parts)).damage;
 }
 
-async function survey(parts: SurveyParts, listed?: Set<number>) {
+export async function surveyForRemoval(parts: SurveyParts): Promise<Damage> {
+  return (await survey(parts, { promisesNoLoss: true })).damage;
+}
+
+async function survey(
+  parts: SurveyParts,
+  options?: Pick<DeviceSurvey, 'listed' | 'promisesNoLoss'>,
+) {
   const { membership, replicator } = parts;
   const answers = new Map<number, RingDeviceStatus>();
   const lines = await surveyDevices(replicator, {
@@ -71,7 +78,7 @@ async function survey(parts: SurveyParts, listed?: Set<number>) {
       return states;
     },
     needsCodes: (states) => !membership.isFollower && [...states.values()].some(isAway),
-    listed,
+    ...options,
   });
   const { lagMs, fragments } = replicator.status();
   // Only the controller's repair passes have seen which codes are stored.
@@ -84,11 +91,11 @@ async function survey(parts: SurveyParts, listed?: Set<number>) {
 export async function confirmDamage(parts: SurveyParts): Promise<Damage> {
   const { membership } = parts;
   const listed = new Set<number>();
-  let { lines, damage } = await survey(parts, listed);
+  let { lines, damage } = await survey(parts, { listed });
   const polling = { clock: membership.clock, everyMs: surveyEveryMs, limitMs: confirmMs };
   await pollUntil(polling, async () => {
     if (damage.away.size === 0) return true;
-    const now = await survey(parts, listed);
+    const now = await survey(parts, { listed });
     const answered = [...lines].filter(([id]) => !damage.away.has(id) && now.damage.away.has(id));
     // An answer before a listing counts too, since the listing may keep the device busy.
     lines = new Map([...now.lines, ...answered, ...now.answers]);
@@ -113,7 +120,7 @@ export async function trustLastResorts(
 
 /** Refuses a ring change that removes or drains devices without which it could never finish. */
 export async function checkMayRemove(parts: SurveyParts, ids: readonly number[]): Promise<void> {
-  const damage = await surveyDamage(parts);
+  const damage = await surveyForRemoval(parts);
   const { map, view } = parts.membership;
   const dead = ids.filter((id) => damage.away.has(id));
   const risk = dead.length === 0 ? undefined : findRemovalRisk(view, withAway(damage, dead));

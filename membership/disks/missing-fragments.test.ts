@@ -185,9 +185,9 @@ test('a removal counts the codes on disks that the listing missed', async () => 
   const { replicator, removeNext } = start(world);
   const { learnCodes } = replicator;
   replicator.learnCodes = async (devices) => {
-    const hasListed = await learnCodes(devices);
+    const missed = await learnCodes(devices);
     for (const device of [2, 3, 4]) world.away.delete(device);
-    return hasListed;
+    return missed;
   };
   await expect(removeNext()).rejects.toThrow(withCode('device-needed'));
 });
@@ -218,3 +218,22 @@ test('a recovery keeps a disk that answered only before its listing', async () =
   };
   expect([...(await confirm()).away]).toEqual([0]);
 }, 20_000);
+
+test.each([
+  ['removeNext', [2, 3, 4], 'devices-not-listed'],
+  ['replaceNext', [2, 3, 4], 'devices-not-listed'],
+  ['replaceNext', [2], 'device-needed'],
+] as const)('%s is refused when disks %j miss only the listing', async (action, silent, code) => {
+  const { world, ...before } = await replaced();
+  await before.replicator.repairOnce();
+  world.away.add(1);
+  const cloud = start(world);
+  const { learnCodes } = cloud.replicator;
+  cloud.replicator.learnCodes = async (unlisted) => {
+    for (const device of silent) world.away.add(device);
+    const missed = await learnCodes(unlisted);
+    for (const device of silent) world.away.delete(device);
+    return missed;
+  };
+  await expect(cloud[action]()).rejects.toThrow(withCode(code));
+});

@@ -1,4 +1,5 @@
 /** The states of the devices, for a verdict that also needs the erasure codes that they store. */
+import { Failure } from '#common';
 import type { Replicator } from '#replicator';
 import { isAway } from '../status/loss-verdict.ts';
 import type { RingState } from '../status/lost-devices.ts';
@@ -9,7 +10,9 @@ export interface DeviceSurvey {
   readStates(): Promise<States>;
   needsCodes?(states: States): boolean;
   /** Shared by the surveys of one command, so that it lists no device twice. */
-  readonly listed?: Set<number> | undefined;
+  readonly listed?: Set<number>;
+  /** Fails if codes may have been missed. A command that accepts a loss must not be held up. */
+  readonly promisesNoLoss?: boolean;
 }
 
 /**
@@ -18,12 +21,28 @@ export interface DeviceSurvey {
  */
 export async function surveyDevices(
   replicator: Pick<Replicator, 'learnCodes'>,
-  { readStates, needsCodes = () => true, listed = new Set() }: DeviceSurvey,
+  { readStates, needsCodes = () => true, listed = new Set(), promisesNoLoss }: DeviceSurvey,
 ): Promise<States> {
+  const missed: number[] = [];
   for (;;) {
     const states = await readStates();
     const unlisted = [...states].flatMap(([id, one]) => (isAway(one) || listed.has(id) ? [] : id));
-    if (!needsCodes(states) || !(await replicator.learnCodes(unlisted))) return states;
+    const failed = needsCodes(states) ? await replicator.learnCodes(unlisted) : undefined;
+    if (failed === undefined) {
+      if (promisesNoLoss) checkListed(states, missed);
+      return states;
+    }
+    missed.push(...failed);
     for (const id of unlisted) listed.add(id);
   }
+}
+
+/** One is allowed, or a sick disk would block its own replacement. Others hold its codes too. */
+function checkListed(states: States, missed: readonly number[]): void {
+  const names = [...states].flatMap(([id, one]) =>
+    missed.includes(id) && !isAway(one) && one.refilled === undefined ? one.name : [],
+  );
+  if (names.length < 2) return;
+  const message = `Devices ${names.join(', ')} did not list their blobs, so it is unknown what erasure-coded objects need. Nothing was changed. Check them with \`pileus disk list\`, and retry`;
+  throw new Failure('busy', 'devices-not-listed', message);
 }

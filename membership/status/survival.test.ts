@@ -92,7 +92,7 @@ class Cluster {
     const replicator = {
       status: () => ({ catchingUp: [], movesWaitFor: [], fragments: { codes } }),
       storedCodes: async () => codes,
-      learnCodes: async () => false,
+      learnCodes: async () => undefined,
       measure: async () => new Map(),
     };
     const change = { finalRing: () => ring, begin: (target: Ring) => (this.ring = target) };

@@ -146,8 +146,11 @@ export interface Replicator {
   holds(device: number): Promise<boolean>;
   /** The erasure codes in use on the reachable devices. This lists every blob. */
   storedCodes(): Promise<readonly Code[]>;
-  /** Adds to `fragments.codes` of the status. False if the last pass has listed all these devices. */
-  learnCodes(devices: readonly number[]): Promise<boolean>;
+  /**
+   * Adds to `fragments.codes` of the status, and returns the devices that could not be listed.
+   * Undefined if the last pass has listed them all.
+   */
+  learnCodes(devices: readonly number[]): Promise<readonly number[] | undefined>;
   /** Copies all fences to the new primaries. Call before the old ones are released. */
   bringFences(): Promise<void>;
   /** The bytes of rows and blobs in each of these partitions, measured on its primaries. */

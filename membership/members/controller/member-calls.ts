@@ -3,7 +3,7 @@
 import { Failure, pollUntil } from '#common';
 import { advice } from '../../advice/advice.ts';
 import type { MembershipHandlers, MembershipResult, NodeListEntry } from '../../call-table.ts';
-import { surveyDamage } from '../../disks/loss-recovery.ts';
+import { surveyForRemoval } from '../../disks/loss-recovery.ts';
 import { deviceName } from '../../folder/device-name.ts';
 import { addressOf } from '../../ports.ts';
 import { type MemberEntry, withMember, withoutMembers } from '../../record/cluster-record.ts';
@@ -128,7 +128,11 @@ export async function removeMember(
   checkAccepted(lowers, force || !isDrained);
   if (!isDrained && state !== 'joining') {
     const { membership } = core;
-    const surveyed = await surveyDamage({ membership, replicator: data.replicator, policies: [] });
+    const surveyed = await surveyForRemoval({
+      membership,
+      replicator: data.replicator,
+      policies: [],
+    });
     const damage = withoutMachines(surveyed, membership.map, [name]);
     const risk = findRemovalRisk(membership.view, damage);
     if (risk !== undefined)

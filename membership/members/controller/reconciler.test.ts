@@ -47,7 +47,7 @@ function undoing({ from = 3, to = 3, perMachine = 1, lost = [0, 1] }) {
     force: issue,
   };
   const replicator = {
-    learnCodes: async () => false,
+    learnCodes: async () => undefined,
     status: () => ({ catchingUp: [], movesWaitFor: [], fragments: { codes: [] } }),
     measure: async () => new Map(),
   };

@@ -83,27 +83,28 @@ export class Rebuild implements PassStrategy {
   }
 
   /** Covers only the devices that respond. `progress` reports these codes from then on. */
-  async storedCodes(
-    signal: AbortSignal,
-    peers = this.parts.layout.peers,
-  ): Promise<readonly Code[]> {
+  async storedCodes(signal: AbortSignal): Promise<readonly Code[]> {
+    return (await this.listCodes(this.parts.layout.peers, signal)).codes;
+  }
+
+  async learnCodes(devices: readonly number[], signal: AbortSignal): Promise<number[] | undefined> {
+    const unscanned = this.parts.layout.peersOf(devices.filter((one) => !this.scanned.has(one)));
+    return unscanned.length === 0 ? undefined : (await this.listCodes(unscanned, signal)).missed;
+  }
+
+  private async listCodes(peers: readonly DeviceClient[], signal: AbortSignal) {
     const { layout } = this.parts;
     const codes = new Map<string, Code>();
+    const missed = new Set<number>();
     for (let first = 0; first < layout.partitionCount; first += digestsMax) {
       const chunks = [{ first, count: Math.min(digestsMax, layout.partitionCount - first) }];
       const scan = peers.map(({ device }) => ({ device, chunks }));
-      for (const { k, m } of (await this.digests(scan, signal)).entries)
-        codes.set(nameOf({ k, m }), { k, m });
+      const { entries, answered } = await this.digests(scan, signal);
+      for (const { k, m } of entries) codes.set(nameOf({ k, m }), { k, m });
+      for (const { device } of peers) if (!answered.includes(device)) missed.add(device);
     }
     for (const [name, code] of codes) this.now.codes.set(name, code);
-    return [...codes.values()];
-  }
-
-  async learnCodes(devices: readonly number[], signal: AbortSignal): Promise<boolean> {
-    const unscanned = this.parts.layout.peersOf(devices.filter((one) => !this.scanned.has(one)));
-    if (unscanned.length === 0) return false;
-    await this.storedCodes(signal, unscanned);
-    return true;
+    return { codes: [...codes.values()], missed: [...missed] };
   }
 
   noteRefill(): void {

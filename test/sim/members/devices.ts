@@ -47,7 +47,7 @@ export class Copies {
       measure: async (partitions) => new Map([...partitions].map((one) => [one, partitionBytes])),
       holds: async (device) => this.holders.some((ids) => ids.includes(device)),
       follow: async () => {},
-      learnCodes: async () => false,
+      learnCodes: async () => undefined,
       bringFences: async () => {},
     };
   }
