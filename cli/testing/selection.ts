@@ -2,6 +2,7 @@
 import { isAbsolute, normalize, relative } from 'node:path';
 import { Failure } from '#common/failure';
 import type { Kind } from './kinds.ts';
+import type { Entry } from './record.ts';
 import { withoutPass } from './record-expiry.ts';
 import { root, type TestFile } from './test-files.ts';
 
@@ -30,6 +31,7 @@ export function select(
   files: readonly TestFile[],
   request: Request,
   canRun: (file: TestFile) => boolean,
+  record?: ReadonlyMap<string, Entry>,
 ): Selection {
   const { filters, kind, all, rest, release } = request;
   const ofKind = files.filter((file) =>
@@ -41,7 +43,7 @@ export function select(
   const matching = candidates.filter(
     ({ path }) => filters.length === 0 || filters.some((filter) => matches(path, filter)),
   );
-  if (release === true) return { selected: withoutPass(matching), leftOut: [] };
+  if (release === true) return { selected: withoutPass(matching, record), leftOut: [] };
   if (all === true || rest === true) return { selected: matching, leftOut: [] };
   const isNarrowed = kind !== undefined || filters.length > 0;
   const runs = (file: TestFile) => file.tier !== 'second' || (isNarrowed && canRun(file));

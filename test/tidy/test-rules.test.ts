@@ -110,7 +110,8 @@ test('every `pileus test` command in a page or a comment selects a file', () => 
       const filters = operands.filter((word) => !/^[A-Z]+$/.test(word));
       try {
         expect(unknown).toEqual([]);
-        select(files, { ...parser.opts(), filters }, () => true);
+        // The real record takes seconds to judge for each commit that it names.
+        select(files, { ...parser.opts(), filters }, () => true, new Map());
       } catch (error) {
         wrong.push(`${path}: ${command}: ${error}`);
       }
