@@ -67,7 +67,7 @@ export async function surveyForRemoval(parts: SurveyParts): Promise<Damage> {
 
 async function survey(
   parts: SurveyParts,
-  options?: Pick<DeviceSurvey, 'listed' | 'promisesNoLoss'>,
+  options?: Pick<DeviceSurvey, 'listed' | 'needsCodes' | 'promisesNoLoss'>,
 ) {
   const { membership, replicator } = parts;
   const answers = new Map<number, RingDeviceStatus>();
@@ -120,7 +120,10 @@ export async function trustLastResorts(
 
 /** Refuses a ring change that removes or drains devices without which it could never finish. */
 export async function checkMayRemove(parts: SurveyParts, ids: readonly number[]): Promise<void> {
-  const damage = await surveyForRemoval(parts);
+  const { damage } = await survey(parts, {
+    needsCodes: (states) => [...states].some(([id, one]) => ids.includes(id) && isAway(one)),
+    promisesNoLoss: true,
+  });
   const { map, view } = parts.membership;
   const dead = ids.filter((id) => damage.away.has(id));
   const risk = dead.length === 0 ? undefined : findRemovalRisk(view, withAway(damage, dead));

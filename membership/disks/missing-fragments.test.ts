@@ -1,6 +1,6 @@
 /** Status and the guards between the refill of a disk and the rebuild of its fragments. */
 import { expect, onTestFinished, test } from 'vitest';
-import { createMetrics, defaultsOf, silentLogger, systemClock } from '#common';
+import { createMetrics, defaultsOf, Failure, silentLogger, systemClock } from '#common';
 import { withCode } from '#common/testing/failures';
 import { createReplicator, memoryCursors, replicatorSettings } from '#replicator';
 import { buildRing, parseRingSpec } from '#ring';
@@ -45,6 +45,7 @@ function start(world: ReplicatorFixture) {
     replaceNext: () => diskCalls(parts)['disk-check'](request, () => {}),
     confirm: () => confirmDamage(parts),
     removeNext: () => checkMayRemove(parts, [1]),
+    drainThird: () => checkMayRemove(parts, [2]),
   };
 }
 
@@ -236,4 +237,14 @@ test.each([
     return missed;
   };
   await expect(cloud[action]()).rejects.toThrow(withCode(code));
+});
+
+test('disks that cannot be listed do not block a drain', async () => {
+  const world = new ReplicatorFixture({ ring, devices: devices.length });
+  world.away.add(1);
+  for (const device of [2, 3])
+    world.memory(device).listBlobs = async () => {
+      throw new Failure('unreachable', 'node-unreachable', 'The listing failed');
+    };
+  await expect(start(world).drainThird()).resolves.toBeUndefined();
 });
