@@ -1,7 +1,7 @@
 /** Decides which writes a store accepts, and holds their space while they run. */
 import { type Clock, Failure, isFailure, type StepOutcome } from '#common';
 import { refusalOf } from '../failures.ts';
-import { growthShare, isAdmitted, type WriteClass } from './reserve.ts';
+import { growthShare, isAdmitted, isFreeing, reducedShare, type WriteClass } from './reserve.ts';
 import { asDeviceFailure, freshMs, isDiskFull, type Space } from './space.ts';
 
 export interface AdmissionParts {
@@ -19,6 +19,9 @@ export interface Need {
   /** How long the write may wait for compaction. It must end before the caller's deadline. */
   readonly waitMsMax: number;
 }
+
+/** `regained`: on space that has come back after the reserve was lost. */
+export type Admitted = 'regained' | 'ordinary';
 
 const othersPollMs = 50;
 /** An announced length may be more than the account can count. */
@@ -39,8 +42,9 @@ export class Admission {
   /** A deletion or a row marked `frees` that the disk refuses is repeated on released ballast. */
   async run<T>(need: Need, write: () => Promise<T>): Promise<T> {
     const { space } = this.parts;
+    let admitted: Admitted = 'ordinary';
     if (space.tryHold(need.bytes)) this.liveAtFloor = undefined;
-    else await this.admit(need);
+    else admitted = await this.admit(need);
     try {
       for (let attempt = 1; ; attempt++) {
         const { releases } = space.account;
@@ -58,15 +62,23 @@ export class Admission {
       }
     } finally {
       space.release(need.bytes);
+      this.noteWritten(admitted);
     }
   }
 
   /** Throws if the write would be refused now. It reserves nothing. */
-  async check(need: Need): Promise<void> {
+  async check(need: Need): Promise<Admitted> {
     const { space } = this.parts;
     const bytes = Math.min(need.bytes, checkedBytesMax);
-    if (!space.tryHold(bytes)) await this.admit({ ...need, bytes });
+    const admitted = space.tryHold(bytes) ? 'ordinary' : await this.admit({ ...need, bytes });
     space.cancel(bytes);
+    return admitted;
+  }
+
+  /** Growth into regained space must not keep deletions from starting if that is taken again. */
+  noteWritten(admitted: Admitted): void {
+    if (admitted === 'regained' && this.liveAtFloor !== undefined)
+      this.liveAtFloor = Math.max(this.liveAtFloor, this.parts.liveBytes());
   }
 
   /** A full or read-only disk affects the whole store, even if only a blob file hit it. */
@@ -76,11 +88,13 @@ export class Admission {
     return known;
   }
 
-  private async admit({ bytes, classOf, waitMsMax }: Need): Promise<void> {
+  private async admit({ bytes, classOf, waitMsMax }: Need): Promise<Admitted> {
     const { space, clock } = this.parts;
     const writeClass = await classOf();
     const untilMs = clock.monotonicMs() + waitMsMax;
-    while (!(await this.tryToAdmit(bytes, writeClass))) {
+    for (;;) {
+      const admitted = await this.tryToAdmit(bytes, writeClass);
+      if (admitted !== undefined) return admitted;
       if (clock.monotonicMs() >= untilMs) throw stillReclaiming();
       // The background worker reports compaction failures, so this write fails only as full.
       if ((await this.reclaim().catch(() => 'idle')) === 'busy') continue;
@@ -89,8 +103,8 @@ export class Admission {
     }
   }
 
-  /** Polls the disk. False if the write does not fit, and throws if the disk has just failed. */
-  private async tryToAdmit(bytes: number, writeClass: WriteClass): Promise<boolean> {
+  /** Polls the disk. Undefined if the write does not fit. Throws if the disk has just failed. */
+  private async tryToAdmit(bytes: number, writeClass: WriteClass): Promise<Admitted | undefined> {
     const { space, clock } = this.parts;
     if (space.closed) throw refusalOf('closed');
     await (writeClass === 'deletion' ? space.refresh() : space.check(freshMs));
@@ -100,16 +114,26 @@ export class Admission {
       throw refusalOf(trouble.state);
     const isPressing = writeClass === 'deletion' || this.freesInFact(bytes, writeClass);
     if (isPressing) await space.makeRoom(bytes);
+    const isRegained = (moreBytes = 0) => this.isRegained(moreBytes, writeClass);
+    const admitted = isRegained(bytes) ? 'regained' : 'ordinary';
     const fits = (moreBytes = 0) =>
       isPressing ||
+      isRegained(moreBytes) ||
       isAdmitted(writeClass, { leftBytes: space.usableBytes - moreBytes, reserveBytes });
     // The first check keeps a write that cannot fit from briefly hiding space from other threads.
     if (!fits(bytes) || !space.holdIf(bytes, fits)) {
       space.trouble = { state: 'full', atMs: clock.monotonicMs() };
-      return false;
+      return undefined;
     }
     if (space.trouble?.state === 'full' && space.freeBytes > 0) space.trouble = undefined;
-    return true;
+    return admitted;
+  }
+
+  /** Both floors are lowered together, so that blobs still leave space to rows. */
+  private isRegained(bytes: number, writeClass: WriteClass): boolean {
+    const { account, usableBytes, reserveBytes } = this.parts.space;
+    const space = { leftBytes: usableBytes - bytes, reserveBytes: reserveBytes * reducedShare };
+    return account.isReserveLost && isFreeing(writeClass) && isAdmitted(writeClass, space);
   }
 
   /**
@@ -118,7 +142,7 @@ export class Admission {
    */
   private freesInFact(bytes: number, writeClass: WriteClass): boolean {
     const { space, liveBytes } = this.parts;
-    if (writeClass !== 'freeing-row' && writeClass !== 'freeing-blob') return false;
+    if (!isFreeing(writeClass)) return false;
     const { usableBytes, reserveBytes } = space;
     if (isAdmitted(writeClass, { leftBytes: usableBytes - bytes, reserveBytes })) return false;
     this.liveAtFloor ??= liveBytes();

@@ -9,7 +9,7 @@ import type { DeviceState } from '#wire';
 import { refusalOf } from '../failures.ts';
 import type { SpaceAccount } from './account.ts';
 import { type Ballast, pieceBytes, piecesFor } from './ballast.ts';
-import { claimFloor, claimShare } from './reserve.ts';
+import { claimFloor, claimShare, lostShare } from './reserve.ts';
 
 export interface SpaceOptions {
   readonly disk: Disk;
@@ -340,6 +340,9 @@ export class Space {
     this.known = await disk.space(folder);
     this.knownMark = mark;
     this.deniedBytes = Math.min(this.deniedBytes, this.known.freeBytes);
+    const polledBytes = this.known.freeBytes - this.deniedBytes;
+    if (polledBytes < this.reserveBytes * lostShare) this.account.isReserveLost = true;
+    else if (polledBytes >= this.reserveBytes) this.account.isReserveLost = false;
   }
 
   /** Resolves when nothing writes to the ballast any more. */

@@ -226,7 +226,7 @@ export class DiskDevice implements DeviceStore {
     checkBlobWrite(key, options);
     if (options.fence !== undefined) this.parts.refill.check();
     const bytes = options.lengthHint ?? 0;
-    await this.admission.check(needOfBlob(bytes, options));
+    const admitted = await this.admission.check(needOfBlob(bytes, options));
     this.turns.served();
     const bounded = bytes > blobBytesMax ? { ...options, lengthHint: blobBytesMax } : options;
     const writer = await this.parts.blobs.open(key, bounded);
@@ -247,6 +247,7 @@ export class DiskDevice implements DeviceStore {
         await writer.commit().catch((error: unknown) => {
           throw this.admission.noted(error);
         });
+        this.admission.noteWritten(admitted);
       },
       abort: () => writer.abort(),
     };
