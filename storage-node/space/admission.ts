@@ -18,9 +18,14 @@ export interface Need {
   readonly classOf: () => WriteClass | Promise<WriteClass>;
   /** How long the write may wait for compaction. It must end before the caller's deadline. */
   readonly waitMsMax: number;
+  /**
+   * For a part of a blob, how the whole was admitted. Parts are not live data yet, so the allowance
+   * for growth would admit any number of them.
+   */
+  readonly opened?: Admitted;
 }
 
-/** `regained`: on space that has come back after the reserve was lost. */
+/** `regained`: only thanks to the floors that are lowered after the reserve was lost. */
 export type Admitted = 'regained' | 'ordinary';
 
 const othersPollMs = 50;
@@ -88,12 +93,12 @@ export class Admission {
     return known;
   }
 
-  private async admit({ bytes, classOf, waitMsMax }: Need): Promise<Admitted> {
+  private async admit(need: Need): Promise<Admitted> {
     const { space, clock } = this.parts;
-    const writeClass = await classOf();
-    const untilMs = clock.monotonicMs() + waitMsMax;
+    const writeClass = await need.classOf();
+    const untilMs = clock.monotonicMs() + need.waitMsMax;
     for (;;) {
-      const admitted = await this.tryToAdmit(bytes, writeClass);
+      const admitted = await this.tryToAdmit(need, writeClass);
       if (admitted !== undefined) return admitted;
       if (clock.monotonicMs() >= untilMs) throw stillReclaiming();
       // The background worker reports compaction failures, so this write fails only as full.
@@ -104,7 +109,10 @@ export class Admission {
   }
 
   /** Polls the disk. Undefined if the write does not fit. Throws if the disk has just failed. */
-  private async tryToAdmit(bytes: number, writeClass: WriteClass): Promise<Admitted | undefined> {
+  private async tryToAdmit(
+    { bytes, opened }: Need,
+    writeClass: WriteClass,
+  ): Promise<Admitted | undefined> {
     const { space, clock } = this.parts;
     if (space.closed) throw refusalOf('closed');
     await (writeClass === 'deletion' ? space.refresh() : space.check(freshMs));
@@ -112,14 +120,15 @@ export class Admission {
     // After `freshMs`, a write is admitted to probe whether the disk has recovered.
     if (trouble && trouble.state !== 'full' && clock.monotonicMs() - trouble.atMs < freshMs)
       throw refusalOf(trouble.state);
-    const isPressing = writeClass === 'deletion' || this.freesInFact(bytes, writeClass);
+    const isPressing =
+      writeClass === 'deletion' || (opened !== 'regained' && this.freesInFact(bytes, writeClass));
     if (isPressing) await space.makeRoom(bytes);
-    const isRegained = (moreBytes = 0) => this.isRegained(moreBytes, writeClass);
-    const admitted = isRegained(bytes) ? 'regained' : 'ordinary';
-    const fits = (moreBytes = 0) =>
+    const isOrdinary = (moreBytes: number) =>
       isPressing ||
-      isRegained(moreBytes) ||
       isAdmitted(writeClass, { leftBytes: space.usableBytes - moreBytes, reserveBytes });
+    const admitted = isOrdinary(bytes) ? 'ordinary' : 'regained';
+    const fits = (moreBytes = 0) =>
+      admitted === 'ordinary' ? isOrdinary(moreBytes) : this.fitsRegained(moreBytes, writeClass);
     // The first check keeps a write that cannot fit from briefly hiding space from other threads.
     if (!fits(bytes) || !space.holdIf(bytes, fits)) {
       space.trouble = { state: 'full', atMs: clock.monotonicMs() };
@@ -129,10 +138,10 @@ export class Admission {
     return admitted;
   }
 
-  /** Both floors are lowered together, so that blobs still leave space to rows. */
-  private isRegained(bytes: number, writeClass: WriteClass): boolean {
-    const { account, usableBytes, reserveBytes } = this.parts.space;
-    const space = { leftBytes: usableBytes - bytes, reserveBytes: reserveBytes * reducedShare };
+  /** These floors are lower than what compactions may claim, so claims do not count as free. */
+  private fitsRegained(bytes: number, writeClass: WriteClass): boolean {
+    const { account, leftBytes, reserveBytes } = this.parts.space;
+    const space = { leftBytes: leftBytes - bytes, reserveBytes: reserveBytes * reducedShare };
     return account.isReserveLost && isFreeing(writeClass) && isAdmitted(writeClass, space);
   }
 

@@ -130,6 +130,17 @@ it('leaves room to delete versions, also if the regained space is taken again', 
   for (const store of [first, second]) await store.add(3 * mib, 'freeing-row');
 });
 
+it('keeps a trim out of the space that a compaction has claimed', async () => {
+  const { clock, fileSystem, first } = await storesOn(1, 0);
+  fileSystem.freeBytes = 120 * mib;
+  await first.refresh();
+  const claim = await first.claim(70 * mib);
+  const write = writerOf(first, clock);
+  await expect(write(8 * mib, 'freeing-blob')).rejects.toMatchObject(full);
+  claim?.end();
+  await write(8 * mib, 'freeing-blob');
+});
+
 it('raises the floors again once the reserve has been whole', async () => {
   const { fileSystem, first, second } = await storesWithoutReserve();
   await second.remove(600 * mib);
