@@ -18,11 +18,9 @@ const wordIndex = {
   reclaimers: 3,
   /** Counts the releases of ballast. */
   releases: 4,
-  /** 1 from a poll that found the reserve taken, until one finds it whole. */
-  isReserveLost: 5,
 } as const;
 
-export const accountWords = 6;
+export const accountWords = 5;
 
 export type Amount = 'held' | 'charged' | 'claimed';
 
@@ -75,14 +73,6 @@ export class SpaceAccount {
 
   countRelease(): void {
     Atomics.add(this.words, wordIndex.releases, 1);
-  }
-
-  get isReserveLost(): boolean {
-    return Atomics.load(this.words, wordIndex.isReserveLost) === 1;
-  }
-
-  set isReserveLost(isLost: boolean) {
-    Atomics.store(this.words, wordIndex.isReserveLost, Number(isLost));
   }
 }
 

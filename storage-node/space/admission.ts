@@ -1,7 +1,7 @@
 /** Decides which writes a store accepts, and holds their space while they run. */
 import { type Clock, Failure, isFailure, type StepOutcome } from '#common';
 import { refusalOf } from '../failures.ts';
-import { growthShare, isAdmitted, isFreeing, reducedShare, type WriteClass } from './reserve.ts';
+import { growthShare, isAdmitted, type WriteClass } from './reserve.ts';
 import { asDeviceFailure, freshMs, isDiskFull, type Space } from './space.ts';
 
 export interface AdmissionParts {
@@ -18,15 +18,7 @@ export interface Need {
   readonly classOf: () => WriteClass | Promise<WriteClass>;
   /** How long the write may wait for compaction. It must end before the caller's deadline. */
   readonly waitMsMax: number;
-  /**
-   * For a part of a blob, how the whole was admitted. Parts are not live data yet, so the allowance
-   * for growth would admit any number of them.
-   */
-  readonly opened?: Admitted;
 }
-
-/** `regained`: only thanks to the floors that are lowered after the reserve was lost. */
-export type Admitted = 'regained' | 'ordinary';
 
 const othersPollMs = 50;
 /** An announced length may be more than the account can count. */
@@ -47,9 +39,8 @@ export class Admission {
   /** A deletion or a row marked `frees` that the disk refuses is repeated on released ballast. */
   async run<T>(need: Need, write: () => Promise<T>): Promise<T> {
     const { space } = this.parts;
-    let admitted: Admitted = 'ordinary';
     if (space.tryHold(need.bytes)) this.liveAtFloor = undefined;
-    else admitted = await this.admit(need);
+    else await this.admit(need);
     try {
       for (let attempt = 1; ; attempt++) {
         const { releases } = space.account;
@@ -67,23 +58,15 @@ export class Admission {
       }
     } finally {
       space.release(need.bytes);
-      this.noteWritten(admitted);
     }
   }
 
   /** Throws if the write would be refused now. It reserves nothing. */
-  async check(need: Need): Promise<Admitted> {
+  async check(need: Need): Promise<void> {
     const { space } = this.parts;
     const bytes = Math.min(need.bytes, checkedBytesMax);
-    const admitted = space.tryHold(bytes) ? 'ordinary' : await this.admit({ ...need, bytes });
+    if (!space.tryHold(bytes)) await this.admit({ ...need, bytes });
     space.cancel(bytes);
-    return admitted;
-  }
-
-  /** Growth into regained space must not keep deletions from starting if that is taken again. */
-  noteWritten(admitted: Admitted): void {
-    if (admitted === 'regained' && this.liveAtFloor !== undefined)
-      this.liveAtFloor = Math.max(this.liveAtFloor, this.parts.liveBytes());
   }
 
   /** A full or read-only disk affects the whole store, even if only a blob file hit it. */
@@ -93,13 +76,11 @@ export class Admission {
     return known;
   }
 
-  private async admit(need: Need): Promise<Admitted> {
+  private async admit({ bytes, classOf, waitMsMax }: Need): Promise<void> {
     const { space, clock } = this.parts;
-    const writeClass = await need.classOf();
-    const untilMs = clock.monotonicMs() + need.waitMsMax;
-    for (;;) {
-      const admitted = await this.tryToAdmit(need, writeClass);
-      if (admitted !== undefined) return admitted;
+    const writeClass = await classOf();
+    const untilMs = clock.monotonicMs() + waitMsMax;
+    while (!(await this.tryToAdmit(bytes, writeClass))) {
       if (clock.monotonicMs() >= untilMs) throw stillReclaiming();
       // The background worker reports compaction failures, so this write fails only as full.
       if ((await this.reclaim().catch(() => 'idle')) === 'busy') continue;
@@ -108,11 +89,8 @@ export class Admission {
     }
   }
 
-  /** Polls the disk. Undefined if the write does not fit. Throws if the disk has just failed. */
-  private async tryToAdmit(
-    { bytes, opened }: Need,
-    writeClass: WriteClass,
-  ): Promise<Admitted | undefined> {
+  /** Polls the disk. False if the write does not fit, and throws if the disk has just failed. */
+  private async tryToAdmit(bytes: number, writeClass: WriteClass): Promise<boolean> {
     const { space, clock } = this.parts;
     if (space.closed) throw refusalOf('closed');
     await (writeClass === 'deletion' ? space.refresh() : space.check(freshMs));
@@ -120,29 +98,18 @@ export class Admission {
     // After `freshMs`, a write is admitted to probe whether the disk has recovered.
     if (trouble && trouble.state !== 'full' && clock.monotonicMs() - trouble.atMs < freshMs)
       throw refusalOf(trouble.state);
-    const isPressing =
-      writeClass === 'deletion' || (opened !== 'regained' && this.freesInFact(bytes, writeClass));
+    const isPressing = writeClass === 'deletion' || this.freesInFact(bytes, writeClass);
     if (isPressing) await space.makeRoom(bytes);
-    const isOrdinary = (moreBytes: number) =>
+    const fits = (moreBytes = 0) =>
       isPressing ||
       isAdmitted(writeClass, { leftBytes: space.usableBytes - moreBytes, reserveBytes });
-    const admitted = isOrdinary(bytes) ? 'ordinary' : 'regained';
-    const fits = (moreBytes = 0) =>
-      admitted === 'ordinary' ? isOrdinary(moreBytes) : this.fitsRegained(moreBytes, writeClass);
     // The first check keeps a write that cannot fit from briefly hiding space from other threads.
     if (!fits(bytes) || !space.holdIf(bytes, fits)) {
       space.trouble = { state: 'full', atMs: clock.monotonicMs() };
-      return undefined;
+      return false;
     }
     if (space.trouble?.state === 'full' && space.freeBytes > 0) space.trouble = undefined;
-    return admitted;
-  }
-
-  /** These floors are lower than what compactions may claim, so claims do not count as free. */
-  private fitsRegained(bytes: number, writeClass: WriteClass): boolean {
-    const { account, leftBytes, reserveBytes } = this.parts.space;
-    const space = { leftBytes: leftBytes - bytes, reserveBytes: reserveBytes * reducedShare };
-    return account.isReserveLost && isFreeing(writeClass) && isAdmitted(writeClass, space);
+    return true;
   }
 
   /**
@@ -151,7 +118,7 @@ export class Admission {
    */
   private freesInFact(bytes: number, writeClass: WriteClass): boolean {
     const { space, liveBytes } = this.parts;
-    if (!isFreeing(writeClass)) return false;
+    if (writeClass !== 'freeing-row' && writeClass !== 'freeing-blob') return false;
     const { usableBytes, reserveBytes } = space;
     if (isAdmitted(writeClass, { leftBytes: usableBytes - bytes, reserveBytes })) return false;
     this.liveAtFloor ??= liveBytes();

@@ -181,21 +181,3 @@ test('a body is not punched for a successor in the last group, which may be torn
   expect(isFailure(refusal) && refusal.code).toBe('device-full');
   await device.close();
 });
-
-test('blobs that are written in parts together stay above their lowered floor', async () => {
-  const machine = new Machine();
-  const device = await machine.open('/d1', defaultsOf(storageNodeSettings));
-  await machine.fill();
-  await device.status();
-  machine.disk.faults.capacityBytes += 60 * 1024 * kib;
-  const [part, parts] = [Buffer.alloc(1024 * kib), 8];
-  const options = { frees: true, lengthHint: parts * part.length };
-  const writers = [];
-  for (const i of upTo(8)) writers.push(await device.openBlob(blobOf(i), options));
-  for (const _ of upTo(parts)) await Promise.allSettled(writers.map((one) => one.append([part])));
-  const commits = await Promise.allSettled(writers.map((one) => one.commit()));
-  expect(commits.at(-1)).toMatchObject({ reason: { code: 'device-full' } });
-  expect(await machine.freeBytes()).toBeGreaterThan(32 * 1024 * kib);
-  await Promise.all(writers.map((one) => one.abort()));
-  await device.close();
-});

@@ -23,16 +23,8 @@ export const writeLogFloor = 7 / 8;
 /** Below their floors, writes marked `frees` may add this part of the reserve to a store's data. */
 export const growthShare = { 'freeing-blob': 1 / 256, 'freeing-row': 1 / 128 } as const;
 
-/** With less than this part left, the reserve counts as lost to another program. */
-export const lostShare = 1 / 8;
-/** Until it is whole again, the floors of writes marked `frees` refer to this part of it. */
-export const reducedShare = 1 / 4;
-
 /** `deletion` (tombstones, blob deletions, promises, fences) is tried even without free space. */
 export type WriteClass = keyof typeof floors | 'deletion';
-
-export const isFreeing = (writeClass: WriteClass): writeClass is keyof typeof growthShare =>
-  writeClass in growthShare;
 
 /** Enough for a changed state and a timestamp. */
 const growthBytesMax = 64;

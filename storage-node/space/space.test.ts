@@ -1,4 +1,4 @@
-import { assert, expect, it, vi } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { Failure, MemoryDisk, seededRandom, VirtualClock } from '#common';
 import { withCode } from '#common/testing/failures';
 import { accountWords, SpaceAccount } from './account.ts';
@@ -89,64 +89,6 @@ it('accepts rows marked `frees` without a reserve, until the live data grows', a
   liveBytes += 4 * mib;
   await expect(write(1000, 'freeing-row')).rejects.toMatchObject(full);
   await write(1000, 'deletion');
-});
-
-/** Stores whose reserve another program has taken. Their writes change the live and free bytes. */
-async function storesWithoutReserve() {
-  const { clock, fileSystem, stores } = await storesOn(3, 2 * mib);
-  const [first, second, third] = stores.map((space) => {
-    let liveBytes = 1000 * mib;
-    const write = writerOf(space, clock, () => liveBytes);
-    const change = async (bytes: number) => {
-      liveBytes += bytes;
-      fileSystem.freeBytes -= bytes;
-    };
-    return {
-      add: (bytes: number, writeClass: WriteClass) => write(bytes, writeClass, () => change(bytes)),
-      remove: (bytes: number) => write(1, 'deletion', () => change(-bytes)),
-    };
-  });
-  assert(first && second && third);
-  return { fileSystem, first, second, third };
-}
-
-it('lets a trim use the space that other stores have regained', async () => {
-  const { first, second, third } = await storesWithoutReserve();
-  await second.remove(30 * mib);
-  await expect(first.add(8 * mib, 'freeing-blob')).rejects.toMatchObject(full);
-  await third.remove(30 * mib);
-  await first.add(8 * mib, 'freeing-blob');
-  await expect(first.add(1000, 'data')).rejects.toMatchObject(full);
-  await expect(first.add(1000, 'replacement')).rejects.toMatchObject(full);
-});
-
-it('leaves room to delete versions, also if the regained space is taken again', async () => {
-  const { fileSystem, first, second, third } = await storesWithoutReserve();
-  await third.remove(100 * mib);
-  const stores = Array.from({ length: 12 }, (_, at) => (at % 2 === 0 ? first : second));
-  await Promise.allSettled(stores.map((one) => one.add(8 * mib, 'freeing-blob')));
-  expect(fileSystem.freeBytes).toBe(54 * mib);
-  fileSystem.freeBytes = 0;
-  for (const store of [first, second]) await store.add(3 * mib, 'freeing-row');
-});
-
-it('keeps a trim out of the space that a compaction has claimed', async () => {
-  const { clock, fileSystem, first } = await storesOn(1, 0);
-  fileSystem.freeBytes = 120 * mib;
-  await first.refresh();
-  const claim = await first.claim(70 * mib);
-  const write = writerOf(first, clock);
-  await expect(write(8 * mib, 'freeing-blob')).rejects.toMatchObject(full);
-  claim?.end();
-  await write(8 * mib, 'freeing-blob');
-});
-
-it('raises the floors again once the reserve has been whole', async () => {
-  const { fileSystem, first, second } = await storesWithoutReserve();
-  await second.remove(600 * mib);
-  await second.remove(1);
-  fileSystem.freeBytes = 150 * mib;
-  await expect(first.add(8 * mib, 'freeing-blob')).rejects.toMatchObject(full);
 });
 
 it('is no longer full once space is back, without another write', async () => {

@@ -9,7 +9,7 @@ import type { DeviceState } from '#wire';
 import { refusalOf } from '../failures.ts';
 import type { SpaceAccount } from './account.ts';
 import { type Ballast, pieceBytes, piecesFor } from './ballast.ts';
-import { claimFloor, claimShare, lostShare } from './reserve.ts';
+import { claimFloor, claimShare } from './reserve.ts';
 
 export interface SpaceOptions {
   readonly disk: Disk;
@@ -86,7 +86,7 @@ export class Space {
   }
 
   /** The space that nobody holds. */
-  get leftBytes(): number {
+  private get leftBytes(): number {
     const { account, known } = this;
     const polledBytes = Math.max(0, known.freeBytes - this.deniedBytes);
     return polledBytes - account.chargedSince(this.knownMark) - account.heldBytes;
@@ -340,9 +340,6 @@ export class Space {
     this.known = await disk.space(folder);
     this.knownMark = mark;
     this.deniedBytes = Math.min(this.deniedBytes, this.known.freeBytes);
-    const polledBytes = this.known.freeBytes - this.deniedBytes;
-    if (polledBytes < this.reserveBytes * lostShare) this.account.isReserveLost = true;
-    else if (polledBytes >= this.reserveBytes) this.account.isReserveLost = false;
   }
 
   /** Resolves when nothing writes to the ballast any more. */

@@ -199,16 +199,20 @@ export class DiskDevice implements DeviceStore {
     const bytes = totalLength(chunks);
     checkBlobLength(bytes);
     if (options.fence !== undefined) this.parts.refill.check();
-    await this.writeBlobBytes(needOfBlob(bytes, options), () => {
+    await this.writeBlobBytes(bytes, options, () => {
       this.parts.committer.checkSpace();
       this.turns.served();
       return this.parts.blobs.put(key, chunks, options);
     });
   }
 
-  private writeBlobBytes(need: Need, write: () => Promise<void>): Promise<void> {
+  private writeBlobBytes(
+    bytes: number,
+    options: BlobWriteOptions,
+    write: () => Promise<void>,
+  ): Promise<void> {
     const { pacer } = this.parts;
-    return this.admission.run(need, async () => {
+    return this.admission.run(needOfBlob(bytes, options), async () => {
       pacer.beginWrite();
       try {
         await write();
@@ -222,7 +226,7 @@ export class DiskDevice implements DeviceStore {
     checkBlobWrite(key, options);
     if (options.fence !== undefined) this.parts.refill.check();
     const bytes = options.lengthHint ?? 0;
-    const opened = await this.admission.check(needOfBlob(bytes, options));
+    await this.admission.check(needOfBlob(bytes, options));
     this.turns.served();
     const bounded = bytes > blobBytesMax ? { ...options, lengthHint: blobBytesMax } : options;
     const writer = await this.parts.blobs.open(key, bounded);
@@ -232,8 +236,7 @@ export class DiskDevice implements DeviceStore {
         if (refusal !== undefined) throw refusal;
         const append = () => writer.append(chunks, onReleased);
         // The announced length reserves no space, and may be absent.
-        const need = { ...needOfBlob(totalLength(chunks), options), opened };
-        await this.writeBlobBytes(need, append).catch((error: unknown) => {
+        await this.writeBlobBytes(totalLength(chunks), options, append).catch((error: unknown) => {
           // A blob that lacks a part must never be committed.
           refusal = error;
           throw error;
@@ -244,7 +247,6 @@ export class DiskDevice implements DeviceStore {
         await writer.commit().catch((error: unknown) => {
           throw this.admission.noted(error);
         });
-        this.admission.noteWritten(opened);
       },
       abort: () => writer.abort(),
     };
