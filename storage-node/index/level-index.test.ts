@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import * as os from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { ifThere, isFailure, randomHex, seededRandom, systemDisk } from '#common';
+import { ifThere, randomHex, seededRandom, systemDisk } from '#common';
 import { IndexCompaction } from '../store/index-compaction.ts';
 import { Ledger } from '../store/ledger.ts';
 import type { IndexStore } from './index-store.ts';
@@ -71,23 +71,40 @@ test('a flush fails if the memtable could not be written', () =>
     expect(await index.lookUp(['b'])).toEqual(['2']);
   }));
 
-test('calls fail as disk errors while the index is closed or being reopened', () =>
+test('calls wait while the index is reopened, and keep their order', () =>
   withIndex(async (index) => {
     await index.apply(new Map([['a', '1']]));
-    const reopening = index.reopen();
-    const range = { from: 'a', until: 'b', limit: 1 };
-    const asked = [
+    const range = { from: 'a', until: 'z', limit: 9 };
+    const [, found, page] = await Promise.all([
+      index.reopen().then(() => index.apply(new Map([['c', '3']]))),
       index.lookUp(['a']),
-      index.scan(range),
-      index.scan(range, 'a'),
+      index.scan(range, 'b'),
       index.apply(new Map([['b', '2']])),
-    ];
-    for (const result of await Promise.allSettled(asked)) {
-      const isTold = result.status === 'fulfilled' || isFailure(result.reason, 'unreachable');
-      expect(isTold, String(result.status === 'rejected' && result.reason)).toBe(true);
-    }
-    await reopening;
-    expect((await index.scan(range)).entries).toEqual([['a', '1']]);
+    ]);
+    expect(found).toEqual(['1']);
+    expect(page).toEqual({ entries: [['a', '1']], beside: undefined, cut: false });
+    expect(await index.lookUp(['b', 'c'])).toEqual(['2', '3']);
+  }));
+
+test('a scan in flight ends before the index is reopened', () =>
+  withIndex(async (index) => {
+    await index.apply(new Map(Array.from({ length: 3000 }, (_, at) => [`r${at}`, '1'])));
+    const range = { from: 'a', until: 'z', limit: 9000 };
+    const [page] = await Promise.all([index.scan(range), index.reopen()]);
+    expect(page.entries).toHaveLength(3000);
+  }));
+
+test('calls fail while the index cannot be reopened, and the first one after that succeeds', () =>
+  withIndex(async (index, folder) => {
+    await index.apply(new Map([['a', '1']]));
+    const [current, away] = [join(folder, 'CURRENT'), join(folder, 'away')];
+    fs.renameSync(current, away);
+    const failed = { status: 'rejected', reason: { code: 'disk-error' } };
+    const results = await Promise.allSettled([index.reopen(), index.lookUp(['a'])]);
+    expect(results).toMatchObject([failed, failed]);
+    await expect(index.lookUp(['a'])).rejects.toMatchObject(failed.reason);
+    fs.renameSync(away, current);
+    expect(await index.lookUp(['a'])).toEqual(['1']);
   }));
 
 test('tables are not mapped into memory, and few keep a descriptor', () =>

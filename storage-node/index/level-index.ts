@@ -127,13 +127,19 @@ interface LevelParts {
   readonly freeSpace: LevelOptions['freeSpace'];
 }
 
+type EngineCall<T> = (engine: LevelEngine) => Promise<T>;
+
 class LevelIndex implements IndexStore {
   readonly filterBytes: number;
   sizeBytes = 0;
   private readonly parts: LevelParts;
-  /** The failure that all calls get until the engine has been reopened. */
+  /** Why the engine is unusable. The next call tries to reopen it. */
   private outage: unknown;
   private reopening: Promise<void> | undefined;
+  /** The calls that wait for `reopening`, oldest first. Callers bound their number. */
+  private readonly waiting: (() => void)[] = [];
+  private running = 0;
+  private onIdle: (() => void) | undefined;
   private isClosed = false;
   private lastLink: string | undefined;
 
@@ -220,17 +226,36 @@ class LevelIndex implements IndexStore {
     this.sizeBytes = bytesOfTables(await this.call((engine) => engine.compact(from, until)));
   }
 
-  private async call<T>(run: (engine: LevelEngine) => Promise<T>): Promise<T> {
-    const { engine, site } = this.parts;
+  private async call<T>(run: EngineCall<T>): Promise<T> {
     try {
-      if (this.outage !== undefined) throw this.outage;
-      return await site.watch(run(engine));
+      const isOpen = this.outage === undefined && this.reopening === undefined;
+      return await (isOpen ? this.start(run) : this.startWhenReopened(run));
     } catch (error) {
-      if (codeOf(error) === processEnded) this.outage = error;
-      // Its failure becomes the outage, which the next call reports.
-      if (this.outage !== undefined) this.reopen().catch(() => {});
       throw this.failed(error);
     }
+  }
+
+  private async start<T>(run: EngineCall<T>): Promise<T> {
+    if (this.outage !== undefined) throw this.outage;
+    this.running += 1;
+    try {
+      return await this.parts.site.watch(run(this.parts.engine));
+    } catch (error) {
+      if (codeOf(error) === processEnded) this.beginReopening();
+      throw error;
+    } finally {
+      if (--this.running === 0) this.onIdle?.();
+    }
+  }
+
+  private startWhenReopened<T>(run: EngineCall<T>): Promise<T> {
+    this.beginReopening();
+    return new Promise((resolve) => this.waiting.push(() => resolve(this.start(run))));
+  }
+
+  private beginReopening(): void {
+    // Its failure becomes the outage, which the waiting calls report.
+    void this.parts.site.watch(Promise.allSettled([this.reopen()]));
   }
 
   private failed(error: unknown): Failure {
@@ -244,6 +269,8 @@ class LevelIndex implements IndexStore {
   reopen(): Promise<void> {
     this.reopening ??= this.restartEngine().finally(() => {
       this.reopening = undefined;
+      // In one step, since a scan must take its snapshot before any later batch is applied.
+      for (const start of this.waiting.splice(0)) start();
     });
     return this.reopening;
   }
@@ -251,7 +278,11 @@ class LevelIndex implements IndexStore {
   private async restartEngine(): Promise<void> {
     if (this.isClosed) return;
     const { engine, options } = this.parts;
-    this.outage ??= ioFailure('LevelDB is being opened again', options.path);
+    // Closing the engine would abort the scans in flight.
+    if (this.running > 0)
+      await new Promise<void>((resolve) => {
+        this.onIdle = resolve;
+      });
     try {
       await engine.close();
       await this.openEngine({ ...options, createIfMissing: false });
