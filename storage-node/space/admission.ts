@@ -1,7 +1,8 @@
 /** Decides which writes a store accepts, and holds their space while they run. */
 import { type Clock, Failure, isFailure, type StepOutcome } from '#common';
 import { refusalOf } from '../failures.ts';
-import { growthShare, isAdmitted, type WriteClass } from './reserve.ts';
+import { Allowance, type LiveBytes } from './allowance.ts';
+import { isAdmitted, type WriteClass } from './reserve.ts';
 import { asDeviceFailure, freshMs, isDiskFull, type Space } from './space.ts';
 
 export interface AdmissionParts {
@@ -9,11 +10,13 @@ export interface AdmissionParts {
   readonly clock: Clock;
   /** Takes one step to free space in this store. */
   readonly reclaim: () => Promise<StepOutcome>;
-  readonly liveBytes: () => number;
+  readonly liveBytes: () => LiveBytes;
 }
 
 export interface Need {
   readonly bytes: number;
+  /** For a part of a blob, the length of the whole as far as it is known. */
+  readonly wholeBytes?: number;
   /** Called only when space is short. */
   readonly classOf: () => WriteClass | Promise<WriteClass>;
   /** How long the write may wait for compaction. It must end before the caller's deadline. */
@@ -29,17 +32,17 @@ const attemptsMax = 4;
 export class Admission {
   private readonly parts: AdmissionParts;
   private reclaiming: Promise<StepOutcome> | undefined;
-  /** The live bytes when the first write marked `frees` found its part of the reserve gone. */
-  private liveAtFloor: number | undefined;
+  private readonly allowance: Allowance;
 
   constructor(parts: AdmissionParts) {
     this.parts = parts;
+    this.allowance = new Allowance(parts.space.reserveBytes, parts.liveBytes);
   }
 
   /** A deletion or a row marked `frees` that the disk refuses is repeated on released ballast. */
   async run<T>(need: Need, write: () => Promise<T>): Promise<T> {
     const { space } = this.parts;
-    if (space.tryHold(need.bytes)) this.liveAtFloor = undefined;
+    if (space.tryHold(need.bytes)) this.allowance.renew();
     else await this.admit(need);
     try {
       for (let attempt = 1; ; attempt++) {
@@ -76,11 +79,11 @@ export class Admission {
     return known;
   }
 
-  private async admit({ bytes, classOf, waitMsMax }: Need): Promise<void> {
+  private async admit(need: Need): Promise<void> {
     const { space, clock } = this.parts;
-    const writeClass = await classOf();
-    const untilMs = clock.monotonicMs() + waitMsMax;
-    while (!(await this.tryToAdmit(bytes, writeClass))) {
+    const writeClass = await need.classOf();
+    const untilMs = clock.monotonicMs() + need.waitMsMax;
+    while (!(await this.tryToAdmit(need, writeClass))) {
       if (clock.monotonicMs() >= untilMs) throw stillReclaiming();
       // The background worker reports compaction failures, so this write fails only as full.
       if ((await this.reclaim().catch(() => 'idle')) === 'busy') continue;
@@ -90,39 +93,40 @@ export class Admission {
   }
 
   /** Polls the disk. False if the write does not fit, and throws if the disk has just failed. */
-  private async tryToAdmit(bytes: number, writeClass: WriteClass): Promise<boolean> {
+  private async tryToAdmit(need: Need, writeClass: WriteClass): Promise<boolean> {
     const { space, clock } = this.parts;
     if (space.closed) throw refusalOf('closed');
     await (writeClass === 'deletion' ? space.refresh() : space.check(freshMs));
-    const { trouble, reserveBytes } = space;
+    const { trouble } = space;
     // After `freshMs`, a write is admitted to probe whether the disk has recovered.
     if (trouble && trouble.state !== 'full' && clock.monotonicMs() - trouble.atMs < freshMs)
       throw refusalOf(trouble.state);
-    const isPressing = writeClass === 'deletion' || this.freesInFact(bytes, writeClass);
+    const { bytes } = need;
+    const isPressing = writeClass === 'deletion' || this.isAllowed(need, writeClass);
     if (isPressing) await space.makeRoom(bytes);
-    const fits = (moreBytes = 0) =>
-      isPressing ||
-      isAdmitted(writeClass, { leftBytes: space.usableBytes - moreBytes, reserveBytes });
+    const fits = (moreBytes = 0) => isPressing || this.isAboveFloor(moreBytes, writeClass);
     // The first check keeps a write that cannot fit from briefly hiding space from other threads.
     if (!fits(bytes) || !space.holdIf(bytes, fits)) {
       space.trouble = { state: 'full', atMs: clock.monotonicMs() };
       return false;
     }
+    if (writeClass === 'freeing-blob' && !isPressing) this.allowance.renewBlobs();
     if (space.trouble?.state === 'full' && space.freeBytes > 0) space.trouble = undefined;
     return true;
   }
 
-  /**
-   * Deleting a version or trimming a volume starts with writes marked `frees`. When their part of
-   * the reserve is gone, they count as deletions while the store's live data does not grow.
-   */
-  private freesInFact(bytes: number, writeClass: WriteClass): boolean {
-    const { space, liveBytes } = this.parts;
-    if (writeClass !== 'freeing-row' && writeClass !== 'freeing-blob') return false;
-    const { usableBytes, reserveBytes } = space;
-    if (isAdmitted(writeClass, { leftBytes: usableBytes - bytes, reserveBytes })) return false;
-    this.liveAtFloor ??= liveBytes();
-    return liveBytes() + bytes - this.liveAtFloor < reserveBytes * growthShare[writeClass];
+  private isAboveFloor(bytes: number, writeClass: WriteClass): boolean {
+    const { leftBytes, usableBytes, reserveBytes } = this.parts.space;
+    // Compactions may claim more than the floor of blobs, so claims do not count as free for those.
+    const freeBytes = writeClass === 'freeing-blob' ? leftBytes : usableBytes;
+    return isAdmitted(writeClass, { leftBytes: freeBytes - bytes, reserveBytes });
+  }
+
+  /** Whether a write marked `frees` counts as a deletion, since its part of the reserve is gone. */
+  private isAllowed({ bytes, wholeBytes = bytes }: Need, writeClass: WriteClass): boolean {
+    if (this.isAboveFloor(bytes, writeClass)) return false;
+    if (writeClass === 'freeing-row') return this.allowance.coversRow(bytes);
+    return writeClass === 'freeing-blob' && this.allowance.coversBlob(wholeBytes);
   }
 
   /** All waiting writes share one step. */

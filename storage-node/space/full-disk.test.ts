@@ -1,5 +1,5 @@
 /** Devices that share a full disk. */
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import {
   createMetrics,
   defaultsOf,
@@ -9,6 +9,7 @@ import {
   silentLogger,
   VirtualClock,
 } from '#common';
+import { withCode } from '#common/testing/failures';
 import type { BlobKey } from '#wire';
 import { MemoryIndex } from '../index/memory-index.ts';
 import { type StorageNodeSettings, storageNodeSettings } from '../settings.ts';
@@ -180,4 +181,85 @@ test('a body is not punched for a successor in the last group, which may be torn
   const refusal = await device.putBlob(blobOf(2), [contentOf(2)], {}).catch((error) => error);
   expect(isFailure(refusal) && refusal.code).toBe('device-full');
   await device.close();
+});
+
+/** Two stores whose reserve another program has taken. The first holds a quarter of it in files. */
+async function storesWithoutReserve() {
+  const machine = new Machine();
+  const more = { reserveBytes: 32 * 1024 * kib };
+  const [first, second] = [await machine.open('/a', more), await machine.open('/b', more)];
+  for (const i of upTo(4)) await first.putBlob(blobOf(i), [Buffer.alloc(2048 * kib)], {});
+  await machine.fill();
+  machine.disk.faults.capacityBytes += 1024 * kib;
+  await Promise.all([first.status(), second.status()]);
+  onTestFinished(async () => void (await Promise.all([first.close(), second.close()])));
+  let count = 10;
+  const putBlob = (store: DeviceStore, bytes: number) =>
+    store.putBlob(blobOf(count++), [Buffer.alloc(bytes)], { frees: true });
+  const putRow = (store: DeviceStore, bytes: number) =>
+    store.acceptRow({
+      key: { table: 't', partition: 'p', sort: `${count++}`, hash: 1 },
+      version: { timeUs: 1, coordinator: 1 },
+      deleted: false,
+      meta: Buffer.alloc(0),
+      body: Buffer.alloc(bytes),
+      bytes,
+      frees: true,
+    });
+  const deleteFiles = async () => {
+    for (const i of upTo(4)) await first.deleteBlob(blobOf(i));
+    await machine.clock.advance(2000);
+  };
+  return { machine, first, second, putBlob, putRow, deleteFiles };
+}
+
+/** The number of writes before the first refusal. */
+async function countAccepted(write: () => Promise<unknown>): Promise<number> {
+  for (let count = 0; ; count++) {
+    const [result] = await Promise.allSettled([write()]);
+    if (result.status === 'fulfilled') continue;
+    expect(result.reason).toMatchObject({ code: 'device-full' });
+    return count;
+  }
+}
+
+test('segments use the space that another store has freed, which is then not spent again', async () => {
+  const { first, second, putBlob, deleteFiles } = await storesWithoutReserve();
+  await putBlob(first, kib);
+  await expect(putBlob(second, 900 * kib)).rejects.toThrow(withCode('device-full'));
+  await deleteFiles();
+  expect(await countAccepted(() => putBlob(second, 900 * kib))).toBe(5);
+  await expect(putBlob(first, 900 * kib)).rejects.toThrow(withCode('device-full'));
+  // Twelve fit above the floor, and two into the allowance.
+  expect(await countAccepted(() => putBlob(first, 50 * kib))).toBe(14);
+});
+
+test.for([500, 2000])('segments of %i KiB leave both allowances whole', async (sizeKib) => {
+  const { machine, second, putBlob, putRow, deleteFiles } = await storesWithoutReserve();
+  await Promise.all([putRow(second, 1), putBlob(second, 1)]);
+  await deleteFiles();
+  expect(await countAccepted(() => putBlob(second, sizeKib * kib))).toBeGreaterThan(1);
+  machine.disk.faults.capacityBytes -= 3072 * kib;
+  expect(await countAccepted(() => putBlob(second, 50 * kib))).toBe(2);
+  expect(await countAccepted(() => putRow(second, 50 * kib))).toBe(5);
+});
+
+test('rows that have used up their allowance block no trim, and go on after a deletion', async () => {
+  const { first, putBlob, putRow } = await storesWithoutReserve();
+  expect(await countAccepted(() => putRow(first, 50 * kib))).toBe(5);
+  await putBlob(first, 50 * kib);
+  await first.deleteBlob(blobOf(0));
+  await putRow(first, 50 * kib);
+});
+
+test('a blob gets no larger allowance by arriving in parts', async () => {
+  const { machine, first, deleteFiles } = await storesWithoutReserve();
+  const part = [Buffer.alloc(50 * kib)];
+  const unannounced = await first.openBlob(blobOf(5), { frees: true });
+  expect(await countAccepted(() => unannounced.append(part))).toBe(2);
+  await deleteFiles();
+  const announced = await first.openBlob(blobOf(6), { frees: true, lengthHint: 500 * kib });
+  machine.disk.faults.capacityBytes -= 6144 * kib;
+  expect(await countAccepted(() => announced.append(part))).toBe(0);
+  await Promise.all([unannounced.abort(), announced.abort()]);
 });

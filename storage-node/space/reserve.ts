@@ -6,10 +6,10 @@ const floors = {
   data: 1,
   /** A row that replaces one of similar size. Compaction reclaims the old record. */
   replacement: 1 / 2,
-  /** A blob marked `frees`, such as the checkpoint after a trim. */
-  'freeing-blob': 3 / 8,
   /** A row marked `frees`. */
   'freeing-row': 1 / 4,
+  /** A blob marked `frees`, such as the checkpoint after a trim. Rows keep their `Allowance`. */
+  'freeing-blob': 1 / 8,
 } as const;
 
 /** Compactions share this part of the reserve, and half of the space beyond it. */
@@ -19,9 +19,6 @@ export const claimFloor = 1 / 4;
 
 /** The write log of volumes leaves this part, if it is on the same file system. */
 export const writeLogFloor = 7 / 8;
-
-/** Below their floors, writes marked `frees` may add this part of the reserve to a store's data. */
-export const growthShare = { 'freeing-blob': 1 / 256, 'freeing-row': 1 / 128 } as const;
 
 /** `deletion` (tombstones, blob deletions, promises, fences) is tried even without free space. */
 export type WriteClass = keyof typeof floors | 'deletion';

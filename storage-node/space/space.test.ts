@@ -27,7 +27,7 @@ async function storesOn(count: number, freeBytes: number) {
   return { clock, fileSystem, first, stores };
 }
 
-function writerOf(space: Space, clock: VirtualClock, liveBytes = () => 0) {
+function writerOf(space: Space, clock: VirtualClock, liveBytes = () => ({ rows: 0, blobs: 0 })) {
   const admission = new Admission({ space, clock, liveBytes, reclaim: async () => 'idle' });
   return (bytes: number, writeClass: WriteClass, write = async () => {}) =>
     admission.run({ bytes, classOf: () => writeClass, waitMsMax: 3000 }, write);
@@ -83,12 +83,21 @@ it('makes a write wait for the space that another store is freeing', async () =>
 it('accepts rows marked `frees` without a reserve, until the live data grows', async () => {
   const { clock, first } = await storesOn(1, 8 * mib);
   let liveBytes = 100 * mib;
-  const write = writerOf(first, clock, () => liveBytes);
+  const write = writerOf(first, clock, () => ({ rows: liveBytes, blobs: 0 }));
   await write(1000, 'freeing-row');
   await expect(write(1000, 'replacement')).rejects.toMatchObject(full);
   liveBytes += 4 * mib;
   await expect(write(1000, 'freeing-row')).rejects.toMatchObject(full);
   await write(1000, 'deletion');
+});
+
+it('keeps a trim out of the space that a compaction has claimed', async () => {
+  const { clock, first } = await storesOn(1, 120 * mib);
+  const claim = await first.claim(70 * mib);
+  const write = writerOf(first, clock);
+  await expect(write(8 * mib, 'freeing-blob')).rejects.toMatchObject(full);
+  claim?.end();
+  await write(8 * mib, 'freeing-blob');
 });
 
 it('is no longer full once space is back, without another write', async () => {

@@ -86,7 +86,7 @@ export class Space {
   }
 
   /** The space that nobody holds. */
-  private get leftBytes(): number {
+  get leftBytes(): number {
     const { account, known } = this;
     const polledBytes = Math.max(0, known.freeBytes - this.deniedBytes);
     return polledBytes - account.chargedSince(this.knownMark) - account.heldBytes;

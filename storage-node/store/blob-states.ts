@@ -138,6 +138,8 @@ export class BlobChange implements Effect {
 
   publish(): void {
     const { before, after } = this.step;
+    const { ledger } = this.blobStates.parts;
+    ledger.blobRecordGrowthBytes += (after?.recordLength ?? 0) - (before?.recordLength ?? 0);
     this.blobStates.remember(this.name, after);
     this.settled = true;
     if (this.blobStates.pending.get(this.name) === this) this.blobStates.pending.delete(this.name);

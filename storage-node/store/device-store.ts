@@ -69,8 +69,9 @@ const [rowWaitMsMax, blobWaitMsMax] = [3000, 8000];
 /** A promise may use the reserve too, because a conditional delete starts with one. */
 const deletion: Need = { bytes: 1, classOf: () => 'deletion', waitMsMax: 0 };
 
-const needOfBlob = (bytes: number, options: BlobWriteOptions): Need => ({
+const needOfBlob = (bytes: number, options: BlobWriteOptions, wholeBytes = bytes): Need => ({
   bytes,
+  wholeBytes,
   classOf: () => classOfBlob(options),
   waitMsMax: blobWaitMsMax,
 });
@@ -99,7 +100,10 @@ export class DiskDevice implements DeviceStore {
     this.firstMark = 1 + (around.clock.latestUs() % 2 ** 44);
     const { clock, logger: log, folder: subject } = around;
     const { space, ledger, strays } = parts;
-    const liveBytes = () => ledger.liveBytes + ledger.counters.blobFileBytes;
+    const liveBytes = () => ({
+      rows: ledger.liveBytes - ledger.blobRecordGrowthBytes,
+      blobs: ledger.counters.blobFileBytes + ledger.blobRecordGrowthBytes,
+    });
     const reclaim = () => this.upkeep.reclaim();
     this.admission = new Admission({ space, clock, liveBytes, reclaim });
     this.turns = around.turns ?? turnsOf(around.metrics);
@@ -199,20 +203,16 @@ export class DiskDevice implements DeviceStore {
     const bytes = totalLength(chunks);
     checkBlobLength(bytes);
     if (options.fence !== undefined) this.parts.refill.check();
-    await this.writeBlobBytes(bytes, options, () => {
+    await this.writeBlobBytes(needOfBlob(bytes, options), () => {
       this.parts.committer.checkSpace();
       this.turns.served();
       return this.parts.blobs.put(key, chunks, options);
     });
   }
 
-  private writeBlobBytes(
-    bytes: number,
-    options: BlobWriteOptions,
-    write: () => Promise<void>,
-  ): Promise<void> {
+  private writeBlobBytes(need: Need, write: () => Promise<void>): Promise<void> {
     const { pacer } = this.parts;
-    return this.admission.run(needOfBlob(bytes, options), async () => {
+    return this.admission.run(need, async () => {
       pacer.beginWrite();
       try {
         await write();
@@ -231,12 +231,16 @@ export class DiskDevice implements DeviceStore {
     const bounded = bytes > blobBytesMax ? { ...options, lengthHint: blobBytesMax } : options;
     const writer = await this.parts.blobs.open(key, bounded);
     let refusal: unknown;
+    let appendedBytes = 0;
     return {
       append: async (chunks, onReleased) => {
         if (refusal !== undefined) throw refusal;
         const append = () => writer.append(chunks, onReleased);
+        const partBytes = totalLength(chunks);
+        appendedBytes += partBytes;
         // The announced length reserves no space, and may be absent.
-        await this.writeBlobBytes(totalLength(chunks), options, append).catch((error: unknown) => {
+        const need = needOfBlob(partBytes, options, Math.max(bytes, appendedBytes));
+        await this.writeBlobBytes(need, append).catch((error: unknown) => {
           // A blob that lacks a part must never be committed.
           refusal = error;
           throw error;

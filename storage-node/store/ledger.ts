@@ -27,6 +27,8 @@ export class Ledger {
   healed = 0;
   /** The records that were replaced, deleted or moved since startup. */
   readonly dropped = { records: 0, bytes: 0 };
+  /** How much the live records of blobs have grown since startup. */
+  blobRecordGrowthBytes = 0;
   /** As of the last `write`. */
   readonly files = new FileUsage();
   readonly dead = new DeadRecords();
