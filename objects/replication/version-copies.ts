@@ -1,7 +1,7 @@
 /** Version operations for S3 replication: list, record a status, and copy under the same ID. */
 
 import { borrowedField } from '../blobs/blob-shares.ts';
-import { checkHandoffsIfNeeded } from '../check-handoffs.ts';
+import { checkHandoffsIfNeeded, supersedeCompletions } from '../check-handoffs.ts';
 import type { Container } from '../containers/container-service.ts';
 import { withCurrentContainer } from '../containers/current-container.ts';
 import type { ObjectContext } from '../context.ts';
@@ -10,6 +10,7 @@ import { rewriteBlobs } from '../move-object.ts';
 import type { ObjectInfo, ObjectRef } from '../object-service.ts';
 import { stampRevision } from '../regions/stamps/local-writes.ts';
 import type { BodyBlob } from '../rows/object-row.ts';
+import { objectRef } from '../rows/tables.ts';
 import { isOrder } from '../rows/version-block.ts';
 import { changeVersions } from '../versions/change-versions.ts';
 import { readVersions, type VersionedRef, versionMissing } from '../versions/find-version.ts';
@@ -57,6 +58,11 @@ export class VersionCopies {
   /** Fails while handoff devices may have a newer write that was made without versioning. */
   checkHandoffs(ref: ObjectRef): Promise<void> {
     return checkHandoffsIfNeeded(this.context, ref);
+  }
+
+  /** Adopts or supersedes the unacknowledged writes of the name, so that none appears later. */
+  settle({ container, name }: ObjectRef): Promise<void> {
+    return supersedeCompletions(this.context, objectRef(container, name), container);
   }
 
   /** Adds system fields to a version or a delete marker, if it still exists. */

@@ -11,7 +11,7 @@ import { recoverOutcomes } from './recover-outcomes.ts';
 import { type Targets, unknownTarget } from './targets.ts';
 
 export interface CourierOptions {
-  readonly objects: Pick<ObjectService, 'records' | 'containers' | 'objects'>;
+  readonly objects: Pick<ObjectService, 'records' | 'containers' | 'objects' | 'versions'>;
   readonly targets: Targets;
   readonly settings: Pick<S3Settings, 'notificationsMax' | 'region'>;
   readonly clock: Clock;
@@ -66,7 +66,7 @@ export class Courier implements QueueParts {
     // Taken first, so that a change that follows the lookup has a later sequencer.
     const timeUs = this.clock.nowUs();
     const change = { ...entry, ...intent, account: queue.account };
-    const outcomes = await recoverOutcomes(this.options.objects, change);
+    const outcomes = await recoverOutcomes(this.options.objects, change, this.clock);
     const events = this.eventsOf(outcomes, intent.names, queue.target, timeUs);
     return { ...entry, intent: undefined, events };
   }

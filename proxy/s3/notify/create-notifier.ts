@@ -6,7 +6,7 @@
  * 3. Replace the intent by the event. Only then is the request acknowledged.
  * 4. Send the event in the background, and delete it.
  *
- * An intent that a crash leaves behind is resolved by looking at the object.
+ * An intent that a crash leaves behind is resolved by settling the object's row and reading it.
  */
 import { isFailure, randomHex, repeat, Undo } from '#common';
 import { type DeleteOutcome, isRefusal } from '#objects';
