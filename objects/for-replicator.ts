@@ -105,6 +105,7 @@ export {
   type ObjectRow,
 } from './rows/object-row.ts';
 export { held, objectValue } from './rows/object-value.ts';
+export { retryUnknownOutcome } from './rows/retry-unknown-outcome.ts';
 export {
   conflictPrefix,
   conflictRows,

@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Value } from 'typebox/value';
 import { type Clock, type Logger, type Random, randomHex } from '#common';
+import { retryUnknownOutcome } from '#objects/for-replicator';
 import type { Rows } from '#quorum';
 import { ControlRecords } from '#quorum/control-records';
 import { regionUnreachable } from '../link/connection.ts';
@@ -144,15 +145,19 @@ export class Witness {
 
   private async write(changes: readonly Change[]): Promise<void> {
     const { store, log } = this.parts;
-    let [before, after] = [emptyRecord, emptyRecord];
-    await this.records.update(recordId, (present = emptyRecord) => {
+    let after = emptyRecord;
+    let isRolledBack = false;
+    const apply = (present = emptyRecord) => {
       const next = this.withoutRemoved(changes.reduce((record, change) => change(record), present));
-      before = present;
+      // A retry may find the new epoch already stored.
+      isRolledBack ||= next.epoch !== present.epoch;
       after = isDeepStrictEqual(next, present) ? present : { ...next, revision: next.revision + 1 };
       return after === present ? undefined : after;
-    });
+    };
+    // All members write this row. A change that is applied twice only skips a position.
+    await retryUnknownOutcome(() => this.records.update(recordId, apply));
     this.adopt(after);
-    if (after.epoch === before.epoch) return;
+    if (!isRolledBack) return;
     log.warn('this region was rolled back to an earlier state; its peers will refill it');
     // The rollback may have undone the use of a token.
     await store.update(() => ({ invitations: [] }));
