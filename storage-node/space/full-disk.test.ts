@@ -49,10 +49,10 @@ class Machine {
     });
   }
 
-  /** Another program takes all free space. */
-  async fill(): Promise<void> {
+  /** Another program takes all free space but `leftBytes`. */
+  async fill(leftBytes = 0): Promise<void> {
     const { totalBytes, freeBytes } = await this.disk.space();
-    this.disk.faults.capacityBytes = totalBytes - freeBytes;
+    this.disk.faults.capacityBytes = totalBytes - freeBytes + leftBytes;
   }
 
   async freeBytes(): Promise<number> {
@@ -189,8 +189,7 @@ async function storesWithoutReserve() {
   const more = { reserveBytes: 32 * 1024 * kib };
   const [first, second] = [await machine.open('/a', more), await machine.open('/b', more)];
   for (const i of upTo(4)) await first.putBlob(blobOf(i), [Buffer.alloc(2048 * kib)], {});
-  await machine.fill();
-  machine.disk.faults.capacityBytes += 1024 * kib;
+  await machine.fill(1024 * kib);
   await Promise.all([first.status(), second.status()]);
   onTestFinished(async () => void (await Promise.all([first.close(), second.close()])));
   let count = 10;
@@ -239,7 +238,7 @@ test.for([500, 2000])('segments of %i KiB leave both allowances whole', async (s
   await Promise.all([putRow(second, 1), putBlob(second, 1)]);
   await deleteFiles();
   expect(await countAccepted(() => putBlob(second, sizeKib * kib))).toBeGreaterThan(1);
-  machine.disk.faults.capacityBytes -= 3072 * kib;
+  await machine.fill(1024 * kib);
   expect(await countAccepted(() => putBlob(second, 50 * kib))).toBe(2);
   expect(await countAccepted(() => putRow(second, 50 * kib))).toBe(5);
 });
@@ -259,7 +258,7 @@ test('a blob gets no larger allowance by arriving in parts', async () => {
   expect(await countAccepted(() => unannounced.append(part))).toBe(2);
   await deleteFiles();
   const announced = await first.openBlob(blobOf(6), { frees: true, lengthHint: 500 * kib });
-  machine.disk.faults.capacityBytes -= 6144 * kib;
+  await machine.fill(1024 * kib);
   expect(await countAccepted(() => announced.append(part))).toBe(0);
   await Promise.all([unannounced.abort(), announced.abort()]);
 });
