@@ -130,6 +130,112 @@ test('with a full disk the entries in memory are still handled', async () => {
   expect(cluster.stored.size).toBe(0);
 });
 
+function refuse(refused: string): void {
+  disk.faults.before = (operation) => {
+    if (operation === refused) throw new Failure('busy', 'disk-full', 'The disk is full');
+  };
+}
+
+function fillDevices(): void {
+  cluster.fault = (operation) => {
+    if (operation === 'delete-blob') throw new Failure('busy', 'device-full', 'The device is full');
+  };
+}
+
+async function expectFreedAfterRestart(next: MemoryDisk): Promise<void> {
+  restartWith(next);
+  cluster.fault = () => {};
+  const queue = queueOf();
+  await clock.advance(61_000);
+  await queue.close();
+  expect([cluster.stored.size, await disk.list(path)]).toEqual([0, []]);
+}
+
+test.each(
+  ['makeDirectory', 'open', 'write'].flatMap((operation) =>
+    ['the next entry', 'a timer', 'a stop'].map((trigger) => [operation, trigger]),
+  ),
+)('entries that met a full disk at %s are written with %s', async (operation, trigger) => {
+  refuse(operation);
+  const queue = queueOf(2);
+  await addBlobs(queue, trigger === 'the next entry' ? 1 : 4);
+  refuse('nothing');
+  if (trigger === 'the next entry') await addBlobs(queue, 1);
+  else if (trigger === 'a timer') await clock.advance(100);
+  else await queue.close();
+  await expectFreedAfterRestart(disk.survivors());
+});
+
+test.each([3, 12, 40, 150])('a write that was cut off at byte %i is completed', async (bytes) => {
+  disk.faults.capacityBytes = bytes;
+  await addBlobs(queueOf(), 5);
+  disk.faults.capacityBytes = Infinity;
+  await clock.advance(100);
+  await expectFreedAfterRestart(disk.survivors());
+});
+
+test.each(['open', 'write', 'sync', 'syncDirectory'])(
+  'a sealed file that failed at %s becomes durable',
+  async (operation) => {
+    refuse(operation);
+    await addBlobs(queueOf(10), 20);
+    await clock.advance(20_000);
+    refuse('nothing');
+    await clock.advance(500);
+    for (const next of Array.from({ length: 8 }, () => disk.crash(random)))
+      expect((await next.space()).freeBytes).toBe((await disk.space()).freeBytes);
+    await expectFreedAfterRestart(disk.crash(random));
+  },
+);
+
+test.each(['memory', 'backlog', 'recovered'])(
+  'a %s file stays until the entries that it queued again are written',
+  async (kind) => {
+    await addBlobs(queueOf(kind === 'backlog' ? 0 : 10), 3);
+    if (kind === 'recovered') restartWith(disk.survivors());
+    const old = await disk.list(path);
+    if (kind === 'recovered') queueOf();
+    refuse('write');
+    fillDevices();
+    await clock.advance(200_000);
+    const killed = disk.survivors();
+    refuse('nothing');
+    await clock.advance(500);
+    expect(await disk.list(path)).not.toContainEqual(old.at(-1));
+    await expectFreedAfterRestart(killed);
+  },
+);
+
+test('a deletion that a full device refused is retried after one delay, on a full disk', async () => {
+  disk.faults.capacityBytes = 0;
+  fillDevices();
+  const queue = queueOf();
+  await addBlobs(queue, 3);
+  await clock.advance(61_000);
+  cluster.fault = () => {};
+  await clock.advance(60_000);
+  await queue.close();
+  expect([cluster.stored.size, await disk.list(path)]).toEqual([0, []]);
+});
+
+test('unwritten entries are limited, and their retries end with a stop', async () => {
+  refuse('open');
+  const options = { folder: { disk, path }, clock, log: silentLogger, worker: 0 };
+  const idle = { recoveryDelayMs: () => 0, handle: async () => {}, onBacklog: () => {} };
+  const journal = new DeletionJournal({ ...options, ...idle, startId: 'a'.repeat(16) });
+  const line = 'x'.repeat(1024 ** 2);
+  for (let n = 0; n < 64; n++) journal.defer(line, 100);
+  await clock.advance(0);
+  expect(journal.defer('x', 100)).toBe(false);
+  await clock.advance(100);
+  expect(journal.defer('x', 100)).toBe(true);
+  await journal.stop();
+  await journal.close();
+  refuse('nothing');
+  await clock.advance(10_000);
+  expect(await disk.list(path)).toEqual([]);
+});
+
 test('a stale queue keeps blobs that an object, a noncurrent version or a part refers to', async () => {
   const { service, ref, uploadId, putPart } = await withObjects();
   const queue = queueOf();

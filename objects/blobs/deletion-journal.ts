@@ -7,6 +7,8 @@
  *    entry is due.
  * 3. At a start, the files of earlier processes become backlog. An entry may therefore be handled
  *    twice.
+ * 4. A file that fails keeps its lines in memory and retries. Meanwhile no file is removed, since
+ *    it may have the only stored copy of an entry that was queued again.
  *
  * Entries are written at once, so they survive `kill -9`, and are synced within `sealMs`.
  */
@@ -58,7 +60,7 @@ const fileSizeMax = 1024 ** 2;
 /** The limit for all files of this process: about five million entries. */
 const sizeMax = 1024 ** 3;
 const filesMax = 50_000;
-/** Reached only if the disk hangs. */
+/** Reached only if the disk hangs, fails or stays full. */
 const unwrittenSizeMax = 64 * 1024 ** 2;
 /** Higher than for entries in memory, because a backlog means that those fall behind. */
 const atOnceMax = 64;
@@ -68,6 +70,11 @@ export class DeletionJournal {
   private readonly parts: JournalParts;
   private readonly open = new Map<Kind, Open>();
   private readonly files = new Set<DeletionFile>();
+  /** The files that still keep their lines in memory. */
+  private readonly unsynced = new Set<DeletionFile>();
+  /** Files that wait for their removal: paths for those of earlier processes. */
+  private readonly handled: (DeletionFile | string)[] = [];
+  private removing: Promise<unknown> = Promise.resolve();
   private readonly closing = new AbortController();
   private readonly startedMs: number;
   private backlog: Backlog[] = [];
@@ -114,6 +121,9 @@ export class DeletionJournal {
   async close(): Promise<void> {
     this.isClosed = true;
     for (const kind of [...this.open.keys()]) this.seal(kind);
+    for (const file of this.unsynced) file.flush();
+    await this.writesSettled();
+    await this.removing;
     await Promise.all([...this.files].map((file) => file.settled));
   }
 
@@ -127,7 +137,6 @@ export class DeletionJournal {
     const open = this.open.get(kind) ?? this.openFile(kind);
     const { file } = open;
     open.timer ??= clock.after(sealMs, () => this.seal(kind));
-    if (file.hasFailed) return undefined;
     open.dueMs = Math.max(open.dueMs, clock.monotonicMs() + delayMs);
     file.append(line);
     if (file.lines >= fileLinesMax || file.size >= fileSizeMax) this.seal(kind);
@@ -135,15 +144,19 @@ export class DeletionJournal {
   }
 
   private openFile(kind: Kind): Open {
-    const { folder, worker, startId } = this.parts;
+    const { folder, worker, startId, clock } = this.parts;
     this.serial += 1;
-    const file = new DeletionFile({
+    const file: DeletionFile = new DeletionFile({
       disk: folder.disk,
       path: join(folder.path, `${worker}-${startId}-${this.serial}`),
-      onError: (error) => this.report(error, 'queued deletions were not stored'),
+      clock,
+      signal: this.closing.signal,
+      onError: (error) => this.report(error, 'queued deletions were not stored yet'),
+      onWritten: () => this.onWritten(file),
     });
     const open = { file, dueMs: 0 };
     this.files.add(file);
+    this.unsynced.add(file);
     this.open.set(kind, open);
     return open;
   }
@@ -157,10 +170,6 @@ export class DeletionJournal {
     file.seal();
     this.sealedSize += file.size;
     this.unwrittenSize += file.size;
-    void file.settled.then(() => {
-      this.unwrittenSize -= file.size;
-      if (!file.hasFailed) reportSuccess(this.parts.log, work);
-    });
     if (file.pending === 0) this.remove(file);
     else if (kind === 'backlog') {
       this.backlog.push({ path: file.path, written: { file, dueMs } });
@@ -169,10 +178,49 @@ export class DeletionJournal {
     if (kind === 'memory' && !this.isClosed) this.openFile(kind);
   }
 
-  private remove(file: DeletionFile): void {
-    file.remove();
-    this.sealedSize -= file.size;
-    void file.settled.then(() => this.files.delete(file));
+  private get isFailing(): boolean {
+    return [...this.unsynced].some((file) => file.hasFailed && file.lines > 0);
+  }
+
+  private writesSettled(): Promise<unknown> {
+    return Promise.all([...this.unsynced].map((file) => file.settled));
+  }
+
+  private onWritten(file: DeletionFile): void {
+    if (file.kept === undefined) {
+      this.release(file);
+      if (!this.isFailing) reportSuccess(this.parts.log, work);
+    }
+    if (this.handled.length > 0) this.removing = this.removing.then(() => this.removeHandled());
+  }
+
+  private release(file: DeletionFile): void {
+    file.discard();
+    if (this.unsynced.delete(file)) this.unwrittenSize -= file.size;
+  }
+
+  /** Entries that were queued again are written first. */
+  private remove(file: DeletionFile | string): void {
+    this.removing = Promise.all([this.removing, this.writesSettled()]).then(() => {
+      if (typeof file !== 'string') this.release(file);
+      this.handled.push(file);
+      return this.removeHandled();
+    });
+  }
+
+  private async removeHandled(): Promise<void> {
+    if (this.isFailing) return;
+    for (const file of this.handled.splice(0)) {
+      if (typeof file === 'string')
+        await this.parts.folder.disk
+          .remove(file)
+          .catch((error: unknown) => this.report(error, 'handled deletions were not removed'));
+      else {
+        file.remove();
+        this.sealedSize -= file.size;
+        void file.settled.then(() => this.files.delete(file));
+      }
+    }
   }
 
   /** The main thread takes over the files of all workers, since no other may ever start. */
@@ -208,23 +256,17 @@ export class DeletionJournal {
   }
 
   private async handleFile({ path, written }: Backlog): Promise<void> {
-    const { folder, handle } = this.parts;
+    const { handle } = this.parts;
     const { signal } = this.closing;
     await written?.file.settled;
-    const lines = await this.readLines(path);
+    const lines = written?.file.kept ?? (await this.readLines(path));
     for (let at = 0; at < lines.length && !signal.aborted; at += atOnceMax)
       await Promise.all(lines.slice(at, at + atOnceMax).map((line) => handle(line, !written)));
     if (signal.aborted) return;
     this.backlog.shift();
     this.backlogLength -= written?.file.lines ?? 1;
     this.parts.onBacklog();
-    // Entries that were queued again are written first.
-    await Promise.all([...this.open.values()].map(({ file }) => file.settled));
-    if (written !== undefined) this.remove(written.file);
-    else
-      await folder.disk
-        .remove(path)
-        .catch((error: unknown) => this.report(error, 'handled deletions were not removed'));
+    this.remove(written?.file ?? path);
   }
 
   /** A crash may tear the end of a file. What cannot be read is left to garbage collection. */
