@@ -68,13 +68,16 @@ test('a pass on a commit that the clone lacks does not count', () => {
   expect(withoutPass(files, parseRecord(recordOf()), () => undefined)).toEqual(files);
 });
 
-test('an entry counts the failed attempts before it', () => {
+test('an entry counts all failed runs before it, and no pass', () => {
   const attempts = (record: Map<string, Entry>) =>
     [...record.values()].map((entry) => entry.attempts);
   const failed = parseRecord(recordOf({ failedOutside: 1 }));
   const third = withEntries(withEntries(failed, failed), parseRecord(recordOf()));
   expect(attempts(parseRecord(renderRecord(third, files)))).toEqual([3, 3, 3]);
-  expect(attempts(withEntries(third, failed))).toEqual([1, 4, 4]);
+  expect(attempts(withEntries(third, failed))).toEqual([3, 4, 4]);
+  const passed = parseRecord(recordOf());
+  expect(attempts(withEntries(third, passed))[0]).toBe(3);
+  expect(attempts(withEntries(withEntries(third, failed), passed))[0]).toBe(4);
 });
 
 test('the size names the variables of the run, and no path', () => {

@@ -10,7 +10,7 @@ export interface Entry {
   readonly seconds: number;
   /** The options and variables that set its size, or `default`. */
   readonly size: string;
-  /** This run and the failed ones directly before it. */
+  /** This run and all earlier failed runs of this version. */
   readonly attempts: number;
 }
 
@@ -57,7 +57,7 @@ export function withEntries(
   const entries = new Map(record);
   for (const [key, entry] of added) {
     const last = record.get(key);
-    const failures = last?.result === 'failed' ? last.attempts : 0;
+    const failures = last?.result === 'failed' ? last.attempts : (last?.attempts ?? 1) - 1;
     entries.set(key, { ...entry, attempts: entry.attempts + failures });
   }
   return entries;
