@@ -66,7 +66,7 @@ export class Courier implements QueueParts {
     // Taken first, so that a change that follows the lookup has a later sequencer.
     const timeUs = this.clock.nowUs();
     const change = { ...entry, ...intent, account: queue.account };
-    const outcomes = await recoverOutcomes(this.options.objects, change, this.clock);
+    const outcomes = await recoverOutcomes(this.options.objects, change);
     const events = this.eventsOf(outcomes, intent.names, queue.target, timeUs);
     return { ...entry, intent: undefined, events };
   }

@@ -92,19 +92,21 @@ describe.each([false, true])('with versioning %s', (isVersioned) => {
   });
 });
 
-test('an intent waits an hour for a handoff that is down, and delays no new event', async () => {
+test.each([
+  ['a handoff that is down', ['key']],
+  ['device-full', ['key']],
+  ['update-contended', ['key']],
+  ['no-quorum', []],
+] as const)('if %s prevents the rewrite, the events so far are %j', async (cause, events) => {
   const { world, heard, service, notifier, hasBacklog, put, subject } = await start(false);
   await world.run(allowHandoffs(service.internals.context, subject.container));
-  world.device(3).faults.down = true;
+  if (cause === 'a handoff that is down') world.device(3).faults.down = true;
+  else service.versions.settle = () => Promise.reject(new Failure('busy', cause, 'staged'));
   const failing = notifier.creating(subject, 'ObjectCreated:Put', async () => {
     await put();
     throw new Failure('unreachable', 'no-quorum', 'staged');
   });
   await expect(world.run(failing)).rejects.toThrow(withCode('no-quorum'));
-  const other = { ...subject, key: 'other' };
-  await world.run(notifier.creating(other, 'ObjectCreated:Put', () => put('other')));
   await world.clock.advance(5_000);
-  expect([heard, await hasBacklog()]).toEqual([['other'], true]);
-  await world.clock.advance(3_620_000);
-  expect([heard, await hasBacklog()]).toEqual([['other', 'key'], false]);
+  expect([heard, await hasBacklog()]).toEqual([events, events.length === 0]);
 });

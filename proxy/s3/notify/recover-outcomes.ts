@@ -2,7 +2,7 @@
  * Finds out from the storage what an interrupted change did. Its client got no answer, or an error.
  * In doubt an event is sent, because receivers must tolerate duplicates anyway.
  */
-import { type Clock, isFailure } from '#common';
+import { isFailure } from '#common';
 import type { Container, ObjectInfo, ObjectService, VersionSummary } from '#objects';
 import type { EventName } from './event-names.ts';
 import { type Intent, type Outcome, outcomeOf } from './queue-entry.ts';
@@ -18,20 +18,17 @@ export interface InterruptedChange extends Intent {
 
 /** The newest versions of the key that are examined. */
 const versionsMax = 100;
-/** How long an intent waits for a row that can be read but not rewritten. */
-const unsettledUsMax = 3_600_000_000;
 
 export async function recoverOutcomes(
   objects: Objects,
   change: InterruptedChange,
-  clock: Clock,
 ): Promise<readonly Outcome[]> {
   const container = await unlessMissing(objects.containers.open(change.account, change.bucket));
   // A read can miss a row on one replica, which repair spreads later. An update is reported anyway.
   if (container !== undefined && change.kind !== 'update')
     await objects.versions.settle({ container, name: change.key }).catch((error: unknown) => {
-      const isOverdue = clock.earliestUs() - change.startedUs > unsettledUsMax;
-      if (!isOverdue || !blocksOnlyRewrite(error)) throw error;
+      // Waiting would hold up the queue, and lose the event of an object that is deleted meanwhile.
+      if (!blocksOnlyRewrite(error)) throw error;
     });
   const outcomes: Outcome[] = [];
   // The keys of `names` are event names.
@@ -41,7 +38,8 @@ export async function recoverOutcomes(
 }
 
 function blocksOnlyRewrite(error: unknown): boolean {
-  return isFailure(error) && (error.code === 'device-full' || error.facts.handoff === true);
+  if (!isFailure(error)) return false;
+  return ['device-full', 'update-contended'].includes(error.code) || error.facts.handoff === true;
 }
 
 async function outcomesOf(
