@@ -2,7 +2,7 @@
 import { type Clock, Failure, isFailure, type StepOutcome } from '#common';
 import { refusalOf } from '../failures.ts';
 import { Allowance, type LiveBytes } from './allowance.ts';
-import { isAdmitted, type WriteClass } from './reserve.ts';
+import { isAdmitted, isFreeingBlob, type WriteClass } from './reserve.ts';
 import { asDeviceFailure, freshMs, isDiskFull, type Space } from './space.ts';
 
 export interface AdmissionParts {
@@ -93,15 +93,18 @@ export class Admission {
   }
 
   /** Polls the disk. False if the write does not fit, and throws if the disk has just failed. */
-  private async tryToAdmit(need: Need, writeClass: WriteClass): Promise<boolean> {
+  private async tryToAdmit(need: Need, requested: WriteClass): Promise<boolean> {
     const { space, clock } = this.parts;
     if (space.closed) throw refusalOf('closed');
-    await (writeClass === 'deletion' ? space.refresh() : space.check(freshMs));
+    await (requested === 'deletion' ? space.refresh() : space.check(freshMs));
     const { trouble } = space;
     // After `freshMs`, a write is admitted to probe whether the disk has recovered.
     if (trouble && trouble.state !== 'full' && clock.monotonicMs() - trouble.atMs < freshMs)
       throw refusalOf(trouble.state);
-    const { bytes } = need;
+    const { bytes, wholeBytes = bytes } = need;
+    // Measured for every write, so that it sees the store before its deletions.
+    const isPrepaid = this.allowance.measureShrinkage() >= wholeBytes;
+    const writeClass = requested === 'freeing-blob' && isPrepaid ? 'prepaid-blob' : requested;
     const isPressing = writeClass === 'deletion' || this.isAllowed(need, writeClass);
     if (isPressing) await space.makeRoom(bytes);
     const fits = (moreBytes = 0) => isPressing || this.isAboveFloor(moreBytes, writeClass);
@@ -110,7 +113,7 @@ export class Admission {
       space.trouble = { state: 'full', atMs: clock.monotonicMs() };
       return false;
     }
-    if (writeClass === 'freeing-blob' && !isPressing) this.allowance.renewBlobs();
+    if (isFreeingBlob(writeClass) && !isPressing) this.allowance.renewBlobs();
     if (space.trouble?.state === 'full' && space.freeBytes > 0) space.trouble = undefined;
     return true;
   }
@@ -118,7 +121,7 @@ export class Admission {
   private isAboveFloor(bytes: number, writeClass: WriteClass): boolean {
     const { leftBytes, usableBytes, reserveBytes } = this.parts.space;
     // Compactions may claim more than the floor of blobs, so claims do not count as free for those.
-    const freeBytes = writeClass === 'freeing-blob' ? leftBytes : usableBytes;
+    const freeBytes = isFreeingBlob(writeClass) ? leftBytes : usableBytes;
     return isAdmitted(writeClass, { leftBytes: freeBytes - bytes, reserveBytes });
   }
 
@@ -126,7 +129,7 @@ export class Admission {
   private isAllowed({ bytes, wholeBytes = bytes }: Need, writeClass: WriteClass): boolean {
     if (this.isAboveFloor(bytes, writeClass)) return false;
     if (writeClass === 'freeing-row') return this.allowance.coversRow(bytes);
-    return writeClass === 'freeing-blob' && this.allowance.coversBlob(wholeBytes);
+    return isFreeingBlob(writeClass) && this.allowance.coversBlob(wholeBytes);
   }
 
   /** All waiting writes share one step. */

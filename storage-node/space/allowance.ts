@@ -4,7 +4,7 @@
  * can block the other.
  */
 
-/** The live bytes of a store. Only differences are meaningful. */
+/** The live bytes of a store. Only their sum and their changes are meaningful. */
 export interface LiveBytes {
   readonly rows: number;
   readonly blobs: number;
@@ -17,12 +17,20 @@ export class Allowance {
   private readonly reserveBytes: number;
   private readonly liveBytes: () => LiveBytes;
   private atFirstRow: LiveBytes | undefined;
-  /** Deletions earn blobs no credit: their space may be uncompacted, or used by another store. */
+  /** Deletions do not raise this allowance: their space may be uncompacted, or used again. */
   private leastOfBlobs = Number.POSITIVE_INFINITY;
+  private mostBytes = 0;
 
   constructor(reserveBytes: number, liveBytes: () => LiveBytes) {
     this.reserveBytes = reserveBytes;
     this.liveBytes = liveBytes;
+  }
+
+  /** How far the store is below the largest size that a call has seen during this shortage. */
+  measureShrinkage(): number {
+    const { rows, blobs } = this.liveBytes();
+    this.mostBytes = Math.max(this.mostBytes, rows + blobs);
+    return this.mostBytes - rows - blobs;
   }
 
   coversRow(bytes: number): boolean {
@@ -49,6 +57,7 @@ export class Allowance {
   /** New data has fitted. */
   renew(): void {
     this.atFirstRow = undefined;
+    this.mostBytes = 0;
     this.renewBlobs();
   }
 }

@@ -222,15 +222,23 @@ async function countAccepted(write: () => Promise<unknown>): Promise<number> {
   }
 }
 
-test('segments use the space that another store has freed, which is then not spent again', async () => {
-  const { first, second, putBlob, deleteFiles } = await storesWithoutReserve();
+test('segments use the space that another store has freed, and none takes the last of it', async () => {
+  const { machine, first, second, putBlob, deleteFiles } = await storesWithoutReserve();
   await putBlob(first, kib);
   await expect(putBlob(second, 900 * kib)).rejects.toThrow(withCode('device-full'));
   await deleteFiles();
   expect(await countAccepted(() => putBlob(second, 900 * kib))).toBe(5);
-  await expect(putBlob(first, 900 * kib)).rejects.toThrow(withCode('device-full'));
-  // Twelve fit above the floor, and two into the allowance.
-  expect(await countAccepted(() => putBlob(first, 50 * kib))).toBe(14);
+  expect(await countAccepted(() => putBlob(first, 900 * kib))).toBe(4);
+  await countAccepted(() => putBlob(first, 50 * kib));
+  // The lowest floor, less the allowance.
+  expect(await machine.freeBytes()).toBeGreaterThan((512 - 128) * kib);
+});
+
+test('below their floor, segments use as much as their own store has freed', async () => {
+  const { machine, first, putBlob } = await storesWithoutReserve();
+  await first.deleteBlob(blobOf(0));
+  await machine.clock.advance(2000);
+  expect(await countAccepted(() => putBlob(first, 400 * kib))).toBe(5);
 });
 
 test.for([500, 2000])('segments of %i KiB leave both allowances whole', async (sizeKib) => {
@@ -252,12 +260,12 @@ test('rows that have used up their allowance block no trim, and go on after a de
 });
 
 test('a blob gets no larger allowance by arriving in parts', async () => {
-  const { machine, first, deleteFiles } = await storesWithoutReserve();
+  const { machine, second, deleteFiles } = await storesWithoutReserve();
   const part = [Buffer.alloc(50 * kib)];
-  const unannounced = await first.openBlob(blobOf(5), { frees: true });
+  const unannounced = await second.openBlob(blobOf(5), { frees: true });
   expect(await countAccepted(() => unannounced.append(part))).toBe(2);
   await deleteFiles();
-  const announced = await first.openBlob(blobOf(6), { frees: true, lengthHint: 500 * kib });
+  const announced = await second.openBlob(blobOf(6), { frees: true, lengthHint: 500 * kib });
   await machine.fill(1024 * kib);
   expect(await countAccepted(() => announced.append(part))).toBe(0);
   await Promise.all([unannounced.abort(), announced.abort()]);

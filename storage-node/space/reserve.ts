@@ -10,6 +10,8 @@ const floors = {
   'freeing-row': 1 / 4,
   /** A blob marked `frees`, such as the checkpoint after a trim. Rows keep their `Allowance`. */
   'freeing-blob': 1 / 8,
+  /** Such a blob in a store that has shrunk by its size, so that one trim can enable the next. */
+  'prepaid-blob': 1 / 64,
 } as const;
 
 /** Compactions share this part of the reserve, and half of the space beyond it. */
@@ -38,6 +40,9 @@ export function classOfRow(write: RowWrite, presentBytes: number | undefined): W
 export function classOfBlob(options: BlobWriteOptions): WriteClass {
   return options.frees === true ? 'freeing-blob' : 'data';
 }
+
+export const isFreeingBlob = (writeClass: WriteClass): boolean =>
+  writeClass === 'freeing-blob' || writeClass === 'prepaid-blob';
 
 /** `leftBytes` is the disk's free space after the write, including the reserve. */
 export function isAdmitted(
