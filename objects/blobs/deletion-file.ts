@@ -2,6 +2,7 @@
  * Writes one file of the deletion queue, in order and without delaying requests. After a failure
  * it writes the same bytes to the same place again, which also completes a partial write.
  */
+import { Buffer } from 'node:buffer';
 import { dirname } from 'node:path';
 import { backoffMs, type Clock, type Disk, type DiskFile, isFailure, type Timer } from '#common';
 import { LineEncoder } from '#common/work/line-file';
@@ -14,11 +15,13 @@ export interface DeletionFileParts {
   readonly signal: AbortSignal;
   /** Called for the first failure only. */
   readonly onError: (error: unknown) => void;
-  /** Called when the lines so far are written. */
-  readonly onWritten: () => void;
+  readonly onSynced: () => void;
 }
 
 const backoff = { firstMs: 50, maxMs: 500 };
+
+/** A small buffer that is kept would retain a whole slab of Node's pool. */
+const unpooled = (bytes: Buffer): Buffer => Buffer.from(new Uint8Array(bytes).buffer);
 
 export class DeletionFile {
   readonly path: string;
@@ -82,7 +85,7 @@ export class DeletionFile {
         throw error;
       }
       this.hasFailed = false;
-      this.parts.onWritten();
+      if (this.kept === undefined) this.parts.onSynced();
     });
   }
 
@@ -102,7 +105,7 @@ export class DeletionFile {
     const { file, blocks, encoder, written, isSealed } = this;
     if (this.kept === undefined) return await this.closeFile();
     if (lines.length > this.encodedLines)
-      blocks.push(encoder.block(lines.slice(this.encodedLines)));
+      blocks.push(unpooled(encoder.block(lines.slice(this.encodedLines))));
     this.encodedLines = lines.length;
     if (blocks.length > written.blocks)
       await file.write(blocks.slice(written.blocks), written.bytes);

@@ -189,7 +189,7 @@ test.each(['open', 'write', 'sync', 'syncDirectory'])(
 );
 
 test.each(['memory', 'backlog', 'recovered'])(
-  'a %s file stays until the entries that it queued again are written',
+  'a handled %s file leaves a full disk, and the entries that it queued again are kept',
   async (kind) => {
     await addBlobs(queueOf(kind === 'backlog' ? 0 : 10), 3);
     if (kind === 'recovered') restartWith(disk.survivors());
@@ -198,11 +198,10 @@ test.each(['memory', 'backlog', 'recovered'])(
     refuse('write');
     fillDevices();
     await clock.advance(200_000);
-    const killed = disk.survivors();
+    expect(await disk.list(path)).not.toContainEqual(old.at(-1));
     refuse('nothing');
     await clock.advance(500);
-    expect(await disk.list(path)).not.toContainEqual(old.at(-1));
-    await expectFreedAfterRestart(killed);
+    await expectFreedAfterRestart(disk.survivors());
   },
 );
 

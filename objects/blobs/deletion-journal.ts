@@ -7,8 +7,8 @@
  *    entry is due.
  * 3. At a start, the files of earlier processes become backlog. An entry may therefore be handled
  *    twice.
- * 4. A file that fails keeps its lines in memory and retries. Meanwhile no file is removed, since
- *    it may have the only stored copy of an entry that was queued again.
+ * 4. A file that fails keeps its lines in memory and retries. Handled files are removed
+ *    meanwhile, since it may need their space.
  *
  * Entries are written at once, so they survive `kill -9`, and are synced within `sealMs`.
  */
@@ -72,8 +72,6 @@ export class DeletionJournal {
   private readonly files = new Set<DeletionFile>();
   /** The files that still keep their lines in memory. */
   private readonly unsynced = new Set<DeletionFile>();
-  /** Files that wait for their removal: paths for those of earlier processes. */
-  private readonly handled: (DeletionFile | string)[] = [];
   private removing: Promise<unknown> = Promise.resolve();
   private readonly closing = new AbortController();
   private readonly startedMs: number;
@@ -152,7 +150,7 @@ export class DeletionJournal {
       clock,
       signal: this.closing.signal,
       onError: (error) => this.report(error, 'queued deletions were not stored yet'),
-      onWritten: () => this.onWritten(file),
+      onSynced: () => this.onSynced(file),
     });
     const open = { file, dueMs: 0 };
     this.files.add(file);
@@ -186,12 +184,9 @@ export class DeletionJournal {
     return Promise.all([...this.unsynced].map((file) => file.settled));
   }
 
-  private onWritten(file: DeletionFile): void {
-    if (file.kept === undefined) {
-      this.release(file);
-      if (!this.isFailing) reportSuccess(this.parts.log, work);
-    }
-    if (this.handled.length > 0) this.removing = this.removing.then(() => this.removeHandled());
+  private onSynced(file: DeletionFile): void {
+    this.release(file);
+    if (!this.isFailing) reportSuccess(this.parts.log, work);
   }
 
   private release(file: DeletionFile): void {
@@ -200,27 +195,13 @@ export class DeletionJournal {
   }
 
   /** Entries that were queued again are written first. */
-  private remove(file: DeletionFile | string): void {
+  private remove(file: DeletionFile): void {
     this.removing = Promise.all([this.removing, this.writesSettled()]).then(() => {
-      if (typeof file !== 'string') this.release(file);
-      this.handled.push(file);
-      return this.removeHandled();
+      this.release(file);
+      file.remove();
+      this.sealedSize -= file.size;
+      void file.settled.then(() => this.files.delete(file));
     });
-  }
-
-  private async removeHandled(): Promise<void> {
-    if (this.isFailing) return;
-    for (const file of this.handled.splice(0)) {
-      if (typeof file === 'string')
-        await this.parts.folder.disk
-          .remove(file)
-          .catch((error: unknown) => this.report(error, 'handled deletions were not removed'));
-      else {
-        file.remove();
-        this.sealedSize -= file.size;
-        void file.settled.then(() => this.files.delete(file));
-      }
-    }
   }
 
   /** The main thread takes over the files of all workers, since no other may ever start. */
@@ -256,7 +237,7 @@ export class DeletionJournal {
   }
 
   private async handleFile({ path, written }: Backlog): Promise<void> {
-    const { handle } = this.parts;
+    const { folder, handle } = this.parts;
     const { signal } = this.closing;
     await written?.file.settled;
     const lines = written?.file.kept ?? (await this.readLines(path));
@@ -266,7 +247,11 @@ export class DeletionJournal {
     this.backlog.shift();
     this.backlogLength -= written?.file.lines ?? 1;
     this.parts.onBacklog();
-    this.remove(written?.file ?? path);
+    if (written !== undefined) return this.remove(written.file);
+    await this.writesSettled();
+    await folder.disk
+      .remove(path)
+      .catch((error: unknown) => this.report(error, 'handled deletions were not removed'));
   }
 
   /** A crash may tear the end of a file. What cannot be read is left to garbage collection. */
