@@ -1,7 +1,7 @@
 /**
  * Deleting a version or trimming a volume starts with writes marked `frees`. Below their floors, a
  * store still takes them while it hardly grows. Rows and blobs are counted apart, so that neither
- * can block the other.
+ * can use up the other's allowance.
  */
 
 /** The live bytes of a store. Only their sum and their changes are meaningful. */
@@ -17,6 +17,8 @@ export class Allowance {
   private readonly reserveBytes: number;
   private readonly liveBytes: () => LiveBytes;
   private atFirstRow: LiveBytes | undefined;
+  /** The most that blobs have shrunk since then. A later segment does not take it back. */
+  private rowCreditBytes = 0;
   /** Deletions do not raise this allowance: their space may be uncompacted, or used again. */
   private leastOfBlobs = Number.POSITIVE_INFINITY;
   private mostBytes = 0;
@@ -37,8 +39,8 @@ export class Allowance {
     const now = this.liveBytes();
     this.atFirstRow ??= now;
     const { rows, blobs } = this.atFirstRow;
-    const grownBytes = now.rows - rows + Math.min(0, now.blobs - blobs);
-    return grownBytes + bytes < this.reserveBytes * growthShare.rows;
+    this.rowCreditBytes = Math.max(this.rowCreditBytes, blobs - now.blobs);
+    return now.rows - rows + bytes < this.reserveBytes * growthShare.rows + this.rowCreditBytes;
   }
 
   coversBlob(bytes: number): boolean {
@@ -57,6 +59,7 @@ export class Allowance {
   /** New data has fitted. */
   renew(): void {
     this.atFirstRow = undefined;
+    this.rowCreditBytes = 0;
     this.mostBytes = 0;
     this.renewBlobs();
   }

@@ -259,6 +259,17 @@ test('rows that have used up their allowance block no trim, and go on after a de
   await putRow(first, 50 * kib);
 });
 
+test('a segment does not take back the credit that rows have spent', async () => {
+  const { machine, first, putBlob, putRow } = await storesWithoutReserve();
+  await putRow(first, 1);
+  await first.deleteBlob(blobOf(0));
+  await machine.clock.advance(2000);
+  for (const _ of upTo(10)) await putRow(first, 50 * kib);
+  await machine.fill(7168 * kib);
+  await putBlob(first, 2048 * kib);
+  expect(await putRow(first, 100)).toMatchObject({ outcome: 'ok' });
+});
+
 test('a blob gets no larger allowance by arriving in parts', async () => {
   const { machine, second, deleteFiles } = await storesWithoutReserve();
   const part = [Buffer.alloc(50 * kib)];
