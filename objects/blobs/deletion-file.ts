@@ -13,8 +13,7 @@ export interface DeletionFileParts {
   readonly clock: Clock;
   /** Ends the retries by timer. */
   readonly signal: AbortSignal;
-  /** Called for the first failure only. */
-  readonly onError: (error: unknown) => void;
+  readonly onError: (error: unknown, isRepeated: boolean) => void;
   readonly onSynced: () => void;
 }
 
@@ -148,7 +147,7 @@ export class DeletionFile {
   private enqueue(operation: () => Promise<void>): void {
     this.settled = this.settled.then(operation).catch((error: unknown) => {
       if (!isFailure(error)) throw error;
-      if (!this.isReported) this.parts.onError(error);
+      this.parts.onError(error, this.isReported);
       this.isReported = true;
     });
   }

@@ -149,8 +149,9 @@ export class DeletionJournal {
       path: join(folder.path, `${worker}-${startId}-${this.serial}`),
       clock,
       signal: this.closing.signal,
-      onError: (error) => this.report(error, 'queued deletions were not stored yet'),
-      onSynced: () => this.onSynced(file),
+      onError: (error, isRepeated) =>
+        this.report(error, 'queued deletions were not stored yet', isRepeated),
+      onSynced: () => this.release(file),
     });
     const open = { file, dueMs: 0 };
     this.files.add(file);
@@ -184,14 +185,12 @@ export class DeletionJournal {
     return Promise.all([...this.unsynced].map((file) => file.settled));
   }
 
-  private onSynced(file: DeletionFile): void {
-    this.release(file);
-    if (!this.isFailing) reportSuccess(this.parts.log, work);
-  }
-
+  /** The file is synced, or its entries are done. */
   private release(file: DeletionFile): void {
     file.discard();
-    if (this.unsynced.delete(file)) this.unwrittenSize -= file.size;
+    if (!this.unsynced.delete(file)) return;
+    this.unwrittenSize -= file.size;
+    if (!this.isFailing) reportSuccess(this.parts.log, work);
   }
 
   /** Entries that were queued again are written first. */
@@ -266,9 +265,9 @@ export class DeletionJournal {
     return lines;
   }
 
-  private report(err: unknown, message: string): void {
+  private report(err: unknown, message: string, isRepeated = false): void {
     if (!isFailure(err)) throw err;
-    this.parts.log.warn({ err }, message);
+    if (!isRepeated) this.parts.log.warn({ err }, message);
     reportFailure(this.parts.log, work, err);
   }
 }
