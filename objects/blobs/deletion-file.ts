@@ -13,7 +13,8 @@ export interface DeletionFileParts {
   readonly clock: Clock;
   /** Ends the retries by timer. */
   readonly signal: AbortSignal;
-  readonly onError: (error: unknown, isRepeated: boolean) => void;
+  /** Called for the first failure only. */
+  readonly onError: (error: unknown) => void;
   readonly onSynced: () => void;
 }
 
@@ -147,7 +148,7 @@ export class DeletionFile {
   private enqueue(operation: () => Promise<void>): void {
     this.settled = this.settled.then(operation).catch((error: unknown) => {
       if (!isFailure(error)) throw error;
-      this.parts.onError(error, this.isReported);
+      if (!this.isReported) this.parts.onError(error);
       this.isReported = true;
     });
   }

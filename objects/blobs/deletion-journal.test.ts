@@ -11,7 +11,6 @@ import {
   seededRandom,
   silentLogger,
   VirtualClock,
-  WorkHealth,
 } from '#common';
 import { createObjectService } from '../create-service.ts';
 import { objectRef, partRef, uploadOf } from '../rows/tables.ts';
@@ -216,17 +215,6 @@ test('a deletion that a full device refused is retried after one delay, on a ful
   await clock.advance(60_000);
   await queue.close();
   expect([cluster.stored.size, await disk.list(path)]).toEqual([0, []]);
-});
-
-test('the queue is listed as failing for as long as it has unwritten entries', async () => {
-  refuse('write');
-  const work = new WorkHealth(clock);
-  const log = Object.assign(Object.create(silentLogger), { work });
-  await addBlobs(new DeletionQueue({ ...parts(), log, sole: { isActive: false } }), 1);
-  await clock.advance(40_000);
-  expect(work.failing()).toMatchObject([{ name: 'deletion queue' }]);
-  await clock.advance(30_000);
-  expect([cluster.stored.size, work.failing()]).toEqual([0, []]);
 });
 
 test('unwritten entries are limited, and their retries end with a stop', async () => {

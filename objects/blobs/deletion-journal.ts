@@ -149,9 +149,8 @@ export class DeletionJournal {
       path: join(folder.path, `${worker}-${startId}-${this.serial}`),
       clock,
       signal: this.closing.signal,
-      onError: (error, isRepeated) =>
-        this.report(error, 'queued deletions were not stored yet', isRepeated),
-      onSynced: () => this.release(file),
+      onError: (error) => this.report(error, 'queued deletions were not stored yet'),
+      onSynced: () => this.onSynced(file),
     });
     const open = { file, dueMs: 0 };
     this.files.add(file);
@@ -185,12 +184,14 @@ export class DeletionJournal {
     return Promise.all([...this.unsynced].map((file) => file.settled));
   }
 
-  /** The file is synced, or its entries are done. */
+  private onSynced(file: DeletionFile): void {
+    this.release(file);
+    if (!this.isFailing) reportSuccess(this.parts.log, work);
+  }
+
   private release(file: DeletionFile): void {
     file.discard();
-    if (!this.unsynced.delete(file)) return;
-    this.unwrittenSize -= file.size;
-    if (!this.isFailing) reportSuccess(this.parts.log, work);
+    if (this.unsynced.delete(file)) this.unwrittenSize -= file.size;
   }
 
   /** Entries that were queued again are written first. */
@@ -265,9 +266,9 @@ export class DeletionJournal {
     return lines;
   }
 
-  private report(err: unknown, message: string, isRepeated = false): void {
+  private report(err: unknown, message: string): void {
     if (!isFailure(err)) throw err;
-    if (!isRepeated) this.parts.log.warn({ err }, message);
+    this.parts.log.warn({ err }, message);
     reportFailure(this.parts.log, work, err);
   }
 }
