@@ -2,7 +2,7 @@
 import { type Clock, Failure, isFailure, type StepOutcome } from '#common';
 import { refusalOf } from '../failures.ts';
 import { Allowance, type LiveBytes } from './allowance.ts';
-import { isAdmitted, isFreeingBlob, type WriteClass } from './reserve.ts';
+import { isAdmitted, isFreeing, shrunkFloor, type WriteClass } from './reserve.ts';
 import { asDeviceFailure, freshMs, isDiskFull, type Space } from './space.ts';
 
 export interface AdmissionParts {
@@ -32,17 +32,16 @@ const attemptsMax = 4;
 export class Admission {
   private readonly parts: AdmissionParts;
   private reclaiming: Promise<StepOutcome> | undefined;
-  private readonly allowance: Allowance;
+  private allowance: Allowance | undefined;
 
   constructor(parts: AdmissionParts) {
     this.parts = parts;
-    this.allowance = new Allowance(parts.space.reserveBytes, parts.liveBytes);
   }
 
   /** A deletion or a row marked `frees` that the disk refuses is repeated on released ballast. */
   async run<T>(need: Need, write: () => Promise<T>): Promise<T> {
     const { space } = this.parts;
-    if (space.tryHold(need.bytes)) this.allowance.renew();
+    if (space.tryHold(need.bytes)) this.allowance = undefined;
     else await this.admit(need);
     try {
       for (let attempt = 1; ; attempt++) {
@@ -93,43 +92,41 @@ export class Admission {
   }
 
   /** Polls the disk. False if the write does not fit, and throws if the disk has just failed. */
-  private async tryToAdmit(need: Need, requested: WriteClass): Promise<boolean> {
+  private async tryToAdmit(need: Need, writeClass: WriteClass): Promise<boolean> {
     const { space, clock } = this.parts;
     if (space.closed) throw refusalOf('closed');
-    await (requested === 'deletion' ? space.refresh() : space.check(freshMs));
+    await (writeClass === 'deletion' ? space.refresh() : space.check(freshMs));
     const { trouble } = space;
     // After `freshMs`, a write is admitted to probe whether the disk has recovered.
     if (trouble && trouble.state !== 'full' && clock.monotonicMs() - trouble.atMs < freshMs)
       throw refusalOf(trouble.state);
     const { bytes, wholeBytes = bytes } = need;
-    // Measured for every write, so that it sees the store before its deletions.
-    const isPrepaid = this.allowance.measureShrinkage() >= wholeBytes;
-    const writeClass = requested === 'freeing-blob' && isPrepaid ? 'prepaid-blob' : requested;
-    const isPressing = writeClass === 'deletion' || this.isAllowed(need, writeClass);
+    this.allowance ??= new Allowance(space.reserveBytes, this.parts.liveBytes);
+    const { allowance } = this;
+    const frees = isFreeing(writeClass);
+    const hasShrunk = frees && allowance.shrunkBytes >= wholeBytes;
+    const hasRoom = (moreBytes: number) => this.isAboveFloor(moreBytes, writeClass, hasShrunk);
+    const isPressing =
+      writeClass === 'deletion' ||
+      (frees && !hasRoom(bytes) && allowance.covers(writeClass, wholeBytes));
     if (isPressing) await space.makeRoom(bytes);
-    const fits = (moreBytes = 0) => isPressing || this.isAboveFloor(moreBytes, writeClass);
+    const fits = (moreBytes = 0) => isPressing || hasRoom(moreBytes);
     // The first check keeps a write that cannot fit from briefly hiding space from other threads.
     if (!fits(bytes) || !space.holdIf(bytes, fits)) {
       space.trouble = { state: 'full', atMs: clock.monotonicMs() };
       return false;
     }
-    if (isFreeingBlob(writeClass) && !isPressing) this.allowance.renewBlobs();
+    if (frees && !isPressing) allowance.renew(writeClass);
     if (space.trouble?.state === 'full' && space.freeBytes > 0) space.trouble = undefined;
     return true;
   }
 
-  private isAboveFloor(bytes: number, writeClass: WriteClass): boolean {
+  /** Compactions may claim more than the lowest floors, so claims do not count as free there. */
+  private isAboveFloor(bytes: number, writeClass: WriteClass, hasShrunk: boolean): boolean {
     const { leftBytes, usableBytes, reserveBytes } = this.parts.space;
-    // Compactions may claim more than the floor of blobs, so claims do not count as free for those.
-    const freeBytes = isFreeingBlob(writeClass) ? leftBytes : usableBytes;
+    if (hasShrunk && leftBytes - bytes > reserveBytes * shrunkFloor) return true;
+    const freeBytes = writeClass === 'freeing-blob' ? leftBytes : usableBytes;
     return isAdmitted(writeClass, { leftBytes: freeBytes - bytes, reserveBytes });
-  }
-
-  /** Whether a write marked `frees` counts as a deletion, since its part of the reserve is gone. */
-  private isAllowed({ bytes, wholeBytes = bytes }: Need, writeClass: WriteClass): boolean {
-    if (this.isAboveFloor(bytes, writeClass)) return false;
-    if (writeClass === 'freeing-row') return this.allowance.coversRow(bytes);
-    return isFreeingBlob(writeClass) && this.allowance.coversBlob(wholeBytes);
   }
 
   /** All waiting writes share one step. */

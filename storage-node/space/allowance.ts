@@ -3,64 +3,44 @@
  * store still takes them while it hardly grows. Rows and blobs are counted apart, so that neither
  * can use up the other's allowance.
  */
+import type { FreeingClass } from './reserve.ts';
 
-/** The live bytes of a store. Only their sum and their changes are meaningful. */
-export interface LiveBytes {
-  readonly rows: number;
-  readonly blobs: number;
-}
+/** The live bytes of a store's rows and blobs. Only their changes are meaningful. */
+export type LiveBytes = Readonly<Record<FreeingClass, number>>;
 
 /** The part of the reserve by which each may grow. */
-const growthShare = { rows: 1 / 128, blobs: 1 / 256 } as const;
+const growthShare = { 'freeing-row': 1 / 128, 'freeing-blob': 1 / 256 };
 
+/** Lasts for one shortage, from the first write that finds no space for new data. */
 export class Allowance {
   private readonly reserveBytes: number;
   private readonly liveBytes: () => LiveBytes;
-  private atFirstRow: LiveBytes | undefined;
-  /** The most that blobs have shrunk since then. A later segment does not take it back. */
-  private rowCreditBytes = 0;
-  /** Deletions do not raise this allowance: their space may be uncompacted, or used again. */
-  private leastOfBlobs = Number.POSITIVE_INFINITY;
-  private mostBytes = 0;
+  private readonly firstBytes: number;
+  /** Deletions do not raise an allowance: their space may be uncompacted, or used again. */
+  private readonly leastBytes = new Map<FreeingClass, number>();
 
   constructor(reserveBytes: number, liveBytes: () => LiveBytes) {
     this.reserveBytes = reserveBytes;
     this.liveBytes = liveBytes;
+    this.firstBytes = totalOf(liveBytes());
   }
 
-  /** How far the store is below the largest size that a call has seen during this shortage. */
-  measureShrinkage(): number {
-    const { rows, blobs } = this.liveBytes();
-    this.mostBytes = Math.max(this.mostBytes, rows + blobs);
-    return this.mostBytes - rows - blobs;
+  get shrunkBytes(): number {
+    return this.firstBytes - totalOf(this.liveBytes());
   }
 
-  coversRow(bytes: number): boolean {
-    const now = this.liveBytes();
-    this.atFirstRow ??= now;
-    const { rows, blobs } = this.atFirstRow;
-    this.rowCreditBytes = Math.max(this.rowCreditBytes, blobs - now.blobs);
-    return now.rows - rows + bytes < this.reserveBytes * growthShare.rows + this.rowCreditBytes;
-  }
-
-  coversBlob(bytes: number): boolean {
-    const { blobs } = this.liveBytes();
-    const least = Math.min(this.leastOfBlobs, blobs);
-    if (blobs - least + bytes >= this.reserveBytes * growthShare.blobs) return false;
-    this.leastOfBlobs = least;
+  covers(writeClass: FreeingClass, bytes: number): boolean {
+    const live = this.liveBytes()[writeClass];
+    const least = Math.min(this.leastBytes.get(writeClass) ?? live, live);
+    if (live - least + bytes >= this.reserveBytes * growthShare[writeClass]) return false;
+    this.leastBytes.set(writeClass, least);
     return true;
   }
 
-  /** A blob has fitted above its floor. */
-  renewBlobs(): void {
-    this.leastOfBlobs = Number.POSITIVE_INFINITY;
-  }
-
-  /** New data has fitted. */
-  renew(): void {
-    this.atFirstRow = undefined;
-    this.rowCreditBytes = 0;
-    this.mostBytes = 0;
-    this.renewBlobs();
+  /** For a write that fits above its floor. */
+  renew(writeClass: FreeingClass): void {
+    this.leastBytes.delete(writeClass);
   }
 }
+
+const totalOf = (live: LiveBytes): number => live['freeing-row'] + live['freeing-blob'];

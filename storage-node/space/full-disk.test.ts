@@ -259,7 +259,7 @@ test('rows that have used up their allowance block no trim, and go on after a de
   await putRow(first, 50 * kib);
 });
 
-test('a segment does not take back the credit that rows have spent', async () => {
+test('rows in freed space do not count against their allowance', async () => {
   const { machine, first, putBlob, putRow } = await storesWithoutReserve();
   await putRow(first, 1);
   await first.deleteBlob(blobOf(0));
@@ -268,6 +268,25 @@ test('a segment does not take back the credit that rows have spent', async () =>
   await machine.fill(7168 * kib);
   await putBlob(first, 2048 * kib);
   expect(await putRow(first, 100)).toMatchObject({ outcome: 'ok' });
+});
+
+test('rows get no larger allowance from freed space that was taken again', async () => {
+  const { machine, first, putRow, deleteFiles } = await storesWithoutReserve();
+  await putRow(first, 1);
+  await deleteFiles();
+  await putRow(first, 1);
+  await machine.fill(500 * kib);
+  expect(await countAccepted(() => putRow(first, 50 * kib))).toBe(5);
+});
+
+test('writing and deleting in turn does not renew the allowance of rows', async () => {
+  const { second, putRow } = await storesWithoutReserve();
+  const churn = async () => {
+    await second.putBlob(blobOf(5), [Buffer.alloc(60 * kib)], { frees: true });
+    await second.deleteBlob(blobOf(5));
+    await putRow(second, 50 * kib);
+  };
+  expect(await countAccepted(churn)).toBe(5);
 });
 
 test('a blob gets no larger allowance by arriving in parts', async () => {

@@ -10,9 +10,10 @@ const floors = {
   'freeing-row': 1 / 4,
   /** A blob marked `frees`, such as the checkpoint after a trim. Rows keep their `Allowance`. */
   'freeing-blob': 1 / 8,
-  /** Such a blob in a store that has shrunk by its size, so that one trim can enable the next. */
-  'prepaid-blob': 1 / 64,
 } as const;
+
+/** The floor of a write marked `frees` in a store that has shrunk by its size. */
+export const shrunkFloor = 1 / 64;
 
 /** Compactions share this part of the reserve, and half of the space beyond it. */
 export const claimShare = 1 / 4;
@@ -24,6 +25,7 @@ export const writeLogFloor = 7 / 8;
 
 /** `deletion` (tombstones, blob deletions, promises, fences) is tried even without free space. */
 export type WriteClass = keyof typeof floors | 'deletion';
+export type FreeingClass = 'freeing-row' | 'freeing-blob';
 
 /** Enough for a changed state and a timestamp. */
 const growthBytesMax = 64;
@@ -41,8 +43,8 @@ export function classOfBlob(options: BlobWriteOptions): WriteClass {
   return options.frees === true ? 'freeing-blob' : 'data';
 }
 
-export const isFreeingBlob = (writeClass: WriteClass): boolean =>
-  writeClass === 'freeing-blob' || writeClass === 'prepaid-blob';
+export const isFreeing = (writeClass: WriteClass): writeClass is FreeingClass =>
+  writeClass === 'freeing-row' || writeClass === 'freeing-blob';
 
 /** `leftBytes` is the disk's free space after the write, including the reserve. */
 export function isAdmitted(

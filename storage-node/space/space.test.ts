@@ -27,7 +27,8 @@ async function storesOn(count: number, freeBytes: number) {
   return { clock, fileSystem, first, stores };
 }
 
-function writerOf(space: Space, clock: VirtualClock, liveBytes = () => ({ rows: 0, blobs: 0 })) {
+function writerOf(space: Space, clock: VirtualClock, rowBytes = () => 0) {
+  const liveBytes = () => ({ 'freeing-row': rowBytes(), 'freeing-blob': 0 });
   const admission = new Admission({ space, clock, liveBytes, reclaim: async () => 'idle' });
   return (bytes: number, writeClass: WriteClass, write = async () => {}) =>
     admission.run({ bytes, classOf: () => writeClass, waitMsMax: 3000 }, write);
@@ -83,7 +84,7 @@ it('makes a write wait for the space that another store is freeing', async () =>
 it('accepts rows marked `frees` without a reserve, until the live data grows', async () => {
   const { clock, first } = await storesOn(1, 8 * mib);
   let liveBytes = 100 * mib;
-  const write = writerOf(first, clock, () => ({ rows: liveBytes, blobs: 0 }));
+  const write = writerOf(first, clock, () => liveBytes);
   await write(1000, 'freeing-row');
   await expect(write(1000, 'replacement')).rejects.toMatchObject(full);
   liveBytes += 4 * mib;

@@ -101,8 +101,8 @@ export class DiskDevice implements DeviceStore {
     const { clock, logger: log, folder: subject } = around;
     const { space, ledger, strays } = parts;
     const liveBytes = () => ({
-      rows: ledger.liveBytes - ledger.blobRecordGrowthBytes,
-      blobs: ledger.counters.blobFileBytes + ledger.blobRecordGrowthBytes,
+      'freeing-row': ledger.liveBytes - ledger.blobRecordGrowthBytes,
+      'freeing-blob': ledger.counters.blobFileBytes + ledger.blobRecordGrowthBytes,
     });
     const reclaim = () => this.upkeep.reclaim();
     this.admission = new Admission({ space, clock, liveBytes, reclaim });
