@@ -104,7 +104,8 @@ export class Admission {
     this.allowance ??= new Allowance(space.reserveBytes, this.parts.liveBytes);
     const { allowance } = this;
     const frees = isFreeing(writeClass);
-    const hasShrunk = frees && allowance.shrunkBytes >= wholeBytes;
+    const isUsual = frees && this.isAboveFloor(bytes, writeClass, false);
+    const hasShrunk = allowance.measureShrinkage(isUsual) >= wholeBytes && frees;
     const hasRoom = (moreBytes: number) => this.isAboveFloor(moreBytes, writeClass, hasShrunk);
     const isPressing =
       writeClass === 'deletion' ||

@@ -5,7 +5,7 @@
  */
 import type { FreeingClass } from './reserve.ts';
 
-/** The live bytes of a store's rows and blobs. Only their changes are meaningful. */
+/** The live bytes of a store's rows and blobs. Only their sum and their changes are meaningful. */
 export type LiveBytes = Readonly<Record<FreeingClass, number>>;
 
 /** The part of the reserve by which each may grow. */
@@ -15,18 +15,27 @@ const growthShare = { 'freeing-row': 1 / 128, 'freeing-blob': 1 / 256 };
 export class Allowance {
   private readonly reserveBytes: number;
   private readonly liveBytes: () => LiveBytes;
-  private readonly firstBytes: number;
+  /** The largest size that the store has reached above the usual floors. */
+  private peakBytes = 0;
+  private wasAboveFloor = true;
   /** Deletions do not raise an allowance: their space may be uncompacted, or used again. */
   private readonly leastBytes = new Map<FreeingClass, number>();
 
   constructor(reserveBytes: number, liveBytes: () => LiveBytes) {
     this.reserveBytes = reserveBytes;
     this.liveBytes = liveBytes;
-    this.firstBytes = totalOf(liveBytes());
   }
 
-  get shrunkBytes(): number {
-    return this.firstBytes - totalOf(this.liveBytes());
+  /**
+   * Called before each write. Growth below the usual floors does not raise the peak, or writing and
+   * deleting in turn would renew the allowances without end.
+   */
+  measureShrinkage(isAboveFloor: boolean): number {
+    const live = this.liveBytes();
+    const bytes = live['freeing-row'] + live['freeing-blob'];
+    if (this.wasAboveFloor) this.peakBytes = Math.max(this.peakBytes, bytes);
+    this.wasAboveFloor = isAboveFloor;
+    return this.peakBytes - bytes;
   }
 
   covers(writeClass: FreeingClass, bytes: number): boolean {
@@ -42,5 +51,3 @@ export class Allowance {
     this.leastBytes.delete(writeClass);
   }
 }
-
-const totalOf = (live: LiveBytes): number => live['freeing-row'] + live['freeing-blob'];

@@ -289,6 +289,25 @@ test('writing and deleting in turn does not renew the allowance of rows', async 
   expect(await countAccepted(churn)).toBe(5);
 });
 
+test('deleting what was stored earlier in the shortage lowers the floors too', async () => {
+  const { machine, second, putBlob, deleteFiles } = await storesWithoutReserve();
+  await deleteFiles();
+  await second.putBlob(blobOf(5), [Buffer.alloc(2048 * kib)], { frees: true });
+  await machine.fill(1024 * kib);
+  await second.deleteBlob(blobOf(5));
+  await machine.clock.advance(2000);
+  expect(await countAccepted(() => putBlob(second, 400 * kib))).toBe(5);
+});
+
+test('the tombstones of blobs do not count against the allowance of rows', async () => {
+  const { machine, second, putRow } = await storesWithoutReserve();
+  for (const i of upTo(200)) await second.putBlob(blobOf(i), [Buffer.alloc(1)], { frees: true });
+  await putRow(second, 1);
+  for (const i of upTo(200)) await second.deleteBlob(blobOf(i));
+  await machine.fill(500 * kib);
+  expect(await countAccepted(() => putRow(second, 51 * kib))).toBe(5);
+});
+
 test('a blob gets no larger allowance by arriving in parts', async () => {
   const { machine, second, deleteFiles } = await storesWithoutReserve();
   const part = [Buffer.alloc(50 * kib)];

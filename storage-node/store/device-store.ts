@@ -101,7 +101,7 @@ export class DiskDevice implements DeviceStore {
     const { clock, logger: log, folder: subject } = around;
     const { space, ledger, strays } = parts;
     const liveBytes = () => ({
-      'freeing-row': ledger.liveBytes - ledger.blobRecordGrowthBytes,
+      'freeing-row': ledger.liveBytes - ledger.files.tombstoneBytes - ledger.blobRecordGrowthBytes,
       'freeing-blob': ledger.counters.blobFileBytes + ledger.blobRecordGrowthBytes,
     });
     const reclaim = () => this.upkeep.reclaim();
