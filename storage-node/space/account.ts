@@ -18,9 +18,11 @@ const wordIndex = {
   reclaimers: 3,
   /** Counts the releases of ballast. */
   releases: 4,
+  /** How far the live data of all stores is below its peak in this shortage. May be negative. */
+  shrunk: 5,
 } as const;
 
-export const accountWords = 5;
+export const accountWords = 6;
 
 export type Amount = 'held' | 'charged' | 'claimed';
 
@@ -57,6 +59,20 @@ export class SpaceAccount {
   /** Reverts an `add` of the same bytes exactly. */
   subtract(amount: Amount, bytes: number): void {
     Atomics.sub(this.words, wordIndex[amount], Math.ceil(bytes / unitBytes));
+  }
+
+  get shrunkBytes(): number {
+    return Atomics.load(this.words, wordIndex.shrunk) * unitBytes;
+  }
+
+  noteLiveBytes({ before, after }: { readonly before: number; readonly after: number }): void {
+    const units = Math.ceil(before / unitBytes) - Math.ceil(after / unitBytes);
+    Atomics.add(this.words, wordIndex.shrunk, units);
+  }
+
+  /** Takes the present live data as the peak. */
+  markPeak(): void {
+    Atomics.store(this.words, wordIndex.shrunk, 0);
   }
 
   get reclaimers(): number {

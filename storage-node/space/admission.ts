@@ -2,7 +2,7 @@
 import { type Clock, Failure, isFailure, type StepOutcome } from '#common';
 import { refusalOf } from '../failures.ts';
 import { Allowance, type LiveBytes } from './allowance.ts';
-import { isAdmitted, isFreeing, shrunkFloor, type WriteClass } from './reserve.ts';
+import { isAdmitted, isFreeing, type WriteClass } from './reserve.ts';
 import { asDeviceFailure, freshMs, isDiskFull, type Space } from './space.ts';
 
 export interface AdmissionParts {
@@ -60,7 +60,13 @@ export class Admission {
       }
     } finally {
       space.release(need.bytes);
+      this.noteWritten();
     }
+  }
+
+  /** The store's live data may have changed. */
+  noteWritten(): void {
+    this.allowance?.report();
   }
 
   /** Throws if the write would be refused now. It reserves nothing. */
@@ -96,17 +102,18 @@ export class Admission {
     const { space, clock } = this.parts;
     if (space.closed) throw refusalOf('closed');
     await (writeClass === 'deletion' ? space.refresh() : space.check(freshMs));
-    const { trouble } = space;
+    const { trouble, reserveBytes } = space;
     // After `freshMs`, a write is admitted to probe whether the disk has recovered.
     if (trouble && trouble.state !== 'full' && clock.monotonicMs() - trouble.atMs < freshMs)
       throw refusalOf(trouble.state);
     const { bytes, wholeBytes = bytes } = need;
-    this.allowance ??= new Allowance(space.reserveBytes, this.parts.liveBytes);
+    this.allowance ??= new Allowance(space, this.parts.liveBytes);
     const { allowance } = this;
     const frees = isFreeing(writeClass);
-    const isUsual = frees && this.isAboveFloor(bytes, writeClass, false);
-    const hasShrunk = allowance.measureShrinkage(isUsual) >= wholeBytes && frees;
-    const hasRoom = (moreBytes: number) => this.isAboveFloor(moreBytes, writeClass, hasShrunk);
+    const hasShrunk = frees && space.account.shrunkBytes >= wholeBytes;
+    const hasRoom = (moreBytes: number) =>
+      (hasShrunk && space.regainedBytes > moreBytes) ||
+      isAdmitted(writeClass, { leftBytes: space.usableBytes - moreBytes, reserveBytes });
     const isPressing =
       writeClass === 'deletion' ||
       (frees && !hasRoom(bytes) && allowance.covers(writeClass, wholeBytes));
@@ -120,14 +127,6 @@ export class Admission {
     if (frees && !isPressing) allowance.renew(writeClass);
     if (space.trouble?.state === 'full' && space.freeBytes > 0) space.trouble = undefined;
     return true;
-  }
-
-  /** Compactions may claim more than the lowest floors, so claims do not count as free there. */
-  private isAboveFloor(bytes: number, writeClass: WriteClass, hasShrunk: boolean): boolean {
-    const { leftBytes, usableBytes, reserveBytes } = this.parts.space;
-    if (hasShrunk && leftBytes - bytes > reserveBytes * shrunkFloor) return true;
-    const freeBytes = writeClass === 'freeing-blob' ? leftBytes : usableBytes;
-    return isAdmitted(writeClass, { leftBytes: freeBytes - bytes, reserveBytes });
   }
 
   /** All waiting writes share one step. */

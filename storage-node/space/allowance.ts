@@ -4,8 +4,9 @@
  * can use up the other's allowance.
  */
 import type { FreeingClass } from './reserve.ts';
+import type { Space } from './space.ts';
 
-/** The live bytes of a store's rows and blobs. Only their sum and their changes are meaningful. */
+/** The live bytes of a store's rows and blobs. Only their changes are meaningful. */
 export type LiveBytes = Readonly<Record<FreeingClass, number>>;
 
 /** The part of the reserve by which each may grow. */
@@ -13,35 +14,29 @@ const growthShare = { 'freeing-row': 1 / 128, 'freeing-blob': 1 / 256 };
 
 /** Lasts for one shortage, from the first write that finds no space for new data. */
 export class Allowance {
-  private readonly reserveBytes: number;
+  private readonly space: Space;
   private readonly liveBytes: () => LiveBytes;
-  /** The largest size that the store has reached above the usual floors. */
-  private peakBytes = 0;
-  private wasAboveFloor = true;
+  private reportedBytes: number;
   /** Deletions do not raise an allowance: their space may be uncompacted, or used again. */
   private readonly leastBytes = new Map<FreeingClass, number>();
 
-  constructor(reserveBytes: number, liveBytes: () => LiveBytes) {
-    this.reserveBytes = reserveBytes;
+  constructor(space: Space, liveBytes: () => LiveBytes) {
+    this.space = space;
     this.liveBytes = liveBytes;
+    this.reportedBytes = totalOf(liveBytes());
   }
 
-  /**
-   * Called before each write. Growth below the usual floors does not raise the peak, or writing and
-   * deleting in turn would renew the allowances without end.
-   */
-  measureShrinkage(isAboveFloor: boolean): number {
-    const live = this.liveBytes();
-    const bytes = live['freeing-row'] + live['freeing-blob'];
-    if (this.wasAboveFloor) this.peakBytes = Math.max(this.peakBytes, bytes);
-    this.wasAboveFloor = isAboveFloor;
-    return this.peakBytes - bytes;
+  /** Tells the file system's account how much the store has grown or shrunk. */
+  report(): void {
+    const after = totalOf(this.liveBytes());
+    this.space.account.noteLiveBytes({ before: this.reportedBytes, after });
+    this.reportedBytes = after;
   }
 
   covers(writeClass: FreeingClass, bytes: number): boolean {
     const live = this.liveBytes()[writeClass];
     const least = Math.min(this.leastBytes.get(writeClass) ?? live, live);
-    if (live - least + bytes >= this.reserveBytes * growthShare[writeClass]) return false;
+    if (live - least + bytes >= this.space.reserveBytes * growthShare[writeClass]) return false;
     this.leastBytes.set(writeClass, least);
     return true;
   }
@@ -51,3 +46,5 @@ export class Allowance {
     this.leastBytes.delete(writeClass);
   }
 }
+
+const totalOf = (live: LiveBytes): number => live['freeing-row'] + live['freeing-blob'];

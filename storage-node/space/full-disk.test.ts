@@ -222,16 +222,23 @@ async function countAccepted(write: () => Promise<unknown>): Promise<number> {
   }
 }
 
-test('segments use the space that another store has freed, and none takes the last of it', async () => {
-  const { machine, first, second, putBlob, deleteFiles } = await storesWithoutReserve();
+test('segments use the space that another store has freed, which is then not spent again', async () => {
+  const { first, second, putBlob, deleteFiles } = await storesWithoutReserve();
   await putBlob(first, kib);
   await expect(putBlob(second, 900 * kib)).rejects.toThrow(withCode('device-full'));
   await deleteFiles();
-  expect(await countAccepted(() => putBlob(second, 900 * kib))).toBe(5);
-  expect(await countAccepted(() => putBlob(first, 900 * kib))).toBe(4);
-  await countAccepted(() => putBlob(first, 50 * kib));
-  // The lowest floor, less the allowance.
-  expect(await machine.freeBytes()).toBeGreaterThan((512 - 128) * kib);
+  expect(await countAccepted(() => putBlob(second, 900 * kib))).toBe(9);
+  await expect(putBlob(first, 200 * kib)).rejects.toThrow(withCode('device-full'));
+});
+
+test('a blob that arrived in parts has spent the freed space too', async () => {
+  const { machine, first, second, putBlob } = await storesWithoutReserve();
+  await first.deleteBlob(blobOf(0));
+  await machine.fill(6144 * kib);
+  const writer = await second.openBlob(blobOf(5), { frees: true });
+  await writer.append([Buffer.alloc(2000 * kib)]);
+  await writer.commit();
+  await expect(putBlob(first, 200 * kib)).rejects.toThrow(withCode('device-full'));
 });
 
 test('below their floor, segments use as much as their own store has freed', async () => {
@@ -246,7 +253,7 @@ test.for([500, 2000])('segments of %i KiB leave both allowances whole', async (s
   await Promise.all([putRow(second, 1), putBlob(second, 1)]);
   await deleteFiles();
   expect(await countAccepted(() => putBlob(second, sizeKib * kib))).toBeGreaterThan(1);
-  await machine.fill(1024 * kib);
+  await machine.fill(500 * kib);
   expect(await countAccepted(() => putBlob(second, 50 * kib))).toBe(2);
   expect(await countAccepted(() => putRow(second, 50 * kib))).toBe(5);
 });
@@ -265,8 +272,8 @@ test('rows in freed space do not count against their allowance', async () => {
   await first.deleteBlob(blobOf(0));
   await machine.clock.advance(2000);
   for (const _ of upTo(10)) await putRow(first, 50 * kib);
-  await machine.fill(7168 * kib);
-  await putBlob(first, 2048 * kib);
+  await putBlob(first, 1024 * kib);
+  await machine.fill(500 * kib);
   expect(await putRow(first, 100)).toMatchObject({ outcome: 'ok' });
 });
 
@@ -290,9 +297,10 @@ test('writing and deleting in turn does not renew the allowance of rows', async 
 });
 
 test('deleting what was stored earlier in the shortage lowers the floors too', async () => {
-  const { machine, second, putBlob, deleteFiles } = await storesWithoutReserve();
-  await deleteFiles();
+  const { machine, second, putBlob } = await storesWithoutReserve();
+  await machine.fill(16_384 * kib);
   await second.putBlob(blobOf(5), [Buffer.alloc(2048 * kib)], { frees: true });
+  await second.status();
   await machine.fill(1024 * kib);
   await second.deleteBlob(blobOf(5));
   await machine.clock.advance(2000);
@@ -315,7 +323,7 @@ test('a blob gets no larger allowance by arriving in parts', async () => {
   expect(await countAccepted(() => unannounced.append(part))).toBe(2);
   await deleteFiles();
   const announced = await second.openBlob(blobOf(6), { frees: true, lengthHint: 500 * kib });
-  await machine.fill(1024 * kib);
+  await machine.fill(500 * kib);
   expect(await countAccepted(() => announced.append(part))).toBe(0);
   await Promise.all([unannounced.abort(), announced.abort()]);
 });

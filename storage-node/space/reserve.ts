@@ -6,14 +6,11 @@ const floors = {
   data: 1,
   /** A row that replaces one of similar size. Compaction reclaims the old record. */
   replacement: 1 / 2,
+  /** A blob marked `frees`, such as the checkpoint after a trim. */
+  'freeing-blob': 3 / 8,
   /** A row marked `frees`. */
   'freeing-row': 1 / 4,
-  /** A blob marked `frees`, such as the checkpoint after a trim. Rows keep their `Allowance`. */
-  'freeing-blob': 1 / 8,
 } as const;
-
-/** The floor of a write marked `frees` in a store that has shrunk by its size. */
-export const shrunkFloor = 1 / 64;
 
 /** Compactions share this part of the reserve, and half of the space beyond it. */
 export const claimShare = 1 / 4;
@@ -22,6 +19,9 @@ export const claimFloor = 1 / 4;
 
 /** The write log of volumes leaves this part, if it is on the same file system. */
 export const writeLogFloor = 7 / 8;
+
+/** The floor of a write marked `frees` if the file system's stores have shrunk by its size. */
+export const shrunkFloor = 1 / 64;
 
 /** `deletion` (tombstones, blob deletions, promises, fences) is tried even without free space. */
 export type WriteClass = keyof typeof floors | 'deletion';

@@ -94,11 +94,24 @@ it('accepts rows marked `frees` without a reserve, until the live data grows', a
 
 it('keeps a trim out of the space that a compaction has claimed', async () => {
   const { clock, first } = await storesOn(1, 120 * mib);
-  const claim = await first.claim(70 * mib);
+  first.account.noteLiveBytes({ before: 120 * mib, after: 0 });
+  const claim = await first.claim(110 * mib);
   const write = writerOf(first, clock);
   await expect(write(8 * mib, 'freeing-blob')).rejects.toMatchObject(full);
   claim?.end();
   await write(8 * mib, 'freeing-blob');
+});
+
+it.each([
+  { freeMib: 100, shrunkMib: -9, keptMib: -9 },
+  { freeMib: 150, shrunkMib: -9, keptMib: 0 },
+  { freeMib: 500, shrunkMib: 9, keptMib: 9 },
+  { freeMib: 520, shrunkMib: 9, keptMib: 0 },
+])('raises the peak only above the floors, and forgets it after the shortage: %j', async (one) => {
+  const { first } = await storesOn(1, one.freeMib * mib);
+  first.account.noteLiveBytes({ before: (50 + one.shrunkMib) * mib, after: 50 * mib });
+  await first.refresh();
+  expect(first.account.shrunkBytes).toBe(one.keptMib * mib);
 });
 
 it('is no longer full once space is back, without another write', async () => {

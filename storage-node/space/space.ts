@@ -9,7 +9,7 @@ import type { DeviceState } from '#wire';
 import { refusalOf } from '../failures.ts';
 import type { SpaceAccount } from './account.ts';
 import { type Ballast, pieceBytes, piecesFor } from './ballast.ts';
-import { claimFloor, claimShare } from './reserve.ts';
+import { claimFloor, claimShare, isAdmitted, shrunkFloor } from './reserve.ts';
 
 export interface SpaceOptions {
   readonly disk: Disk;
@@ -85,8 +85,13 @@ export class Space {
     return this.leftBytes + Math.min(this.account.claimedBytes, this.reserveBytes * claimShare);
   }
 
+  /** What writes may take of the space that deletions have freed. Claims do not count as free. */
+  get regainedBytes(): number {
+    return this.leftBytes - this.reserveBytes * shrunkFloor;
+  }
+
   /** The space that nobody holds. */
-  get leftBytes(): number {
+  private get leftBytes(): number {
     const { account, known } = this;
     const polledBytes = Math.max(0, known.freeBytes - this.deniedBytes);
     return polledBytes - account.chargedSince(this.knownMark) - account.heldBytes;
@@ -340,6 +345,10 @@ export class Space {
     this.known = await disk.space(folder);
     this.knownMark = mark;
     this.deniedBytes = Math.min(this.deniedBytes, this.known.freeBytes);
+    const { account, reserveBytes } = this;
+    const space = { leftBytes: this.known.freeBytes - this.deniedBytes, reserveBytes };
+    // The peak rises only above the floor of rows, so growing back to it leaves that much free.
+    if (isAdmitted(account.shrunkBytes < 0 ? 'freeing-row' : 'data', space)) account.markPeak();
   }
 
   /** Resolves when nothing writes to the ballast any more. */

@@ -283,15 +283,13 @@ test('a full device grants its reserve by class of write, and keeps the last par
   await leave(49_000);
   await expect(device.acceptRow(again(3, 0))).rejects.toMatchObject(full);
   await device.putBlob(blobOf(900), blob, frees);
-  const tooLarge = device.putBlob(blobOf(901), [Buffer.alloc(37_000)], frees);
+  const tooLarge = device.putBlob(blobOf(901), [Buffer.alloc(20_000)], frees);
   await expect(tooLarge).rejects.toMatchObject(full);
   await leave(37_000);
+  await expect(device.putBlob(blobOf(901), blob, frees)).rejects.toMatchObject(full);
   expect((await device.acceptRow({ ...writeOf(2000), ...frees })).outcome).toBe('ok');
   await leave(24_000);
   await expect(device.acceptRow({ ...writeOf(2001), ...frees })).rejects.toMatchObject(full);
-  await device.putBlob(blobOf(901), blob, frees);
-  await leave(13_000);
-  await expect(device.putBlob(blobOf(902), blob, frees)).rejects.toMatchObject(full);
   const nothing = Buffer.alloc(0);
   const tombstone = { ...again(4, 0), deleted: true, meta: nothing, body: nothing, bytes: 0 };
   expect((await device.acceptRow(tombstone)).outcome).toBe('ok');

@@ -251,6 +251,7 @@ export class DiskDevice implements DeviceStore {
         await writer.commit().catch((error: unknown) => {
           throw this.admission.noted(error);
         });
+        this.admission.noteWritten();
       },
       abort: () => writer.abort(),
     };
