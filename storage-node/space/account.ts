@@ -20,11 +20,13 @@ const wordIndex = {
   releases: 4,
   /** How far the live data of all stores is below its peak in this shortage. May be negative. */
   shrunk: 5,
+  /** The part of `held` that is marked `frees`, while space is short. */
+  freeing: 6,
 } as const;
 
-export const accountWords = 6;
+export const accountWords = 7;
 
-export type Amount = 'held' | 'charged' | 'claimed';
+export type Amount = 'held' | 'charged' | 'claimed' | 'freeing';
 
 export class SpaceAccount {
   /** Wakes the stores of this thread that have stopped polling the free space. */
@@ -73,6 +75,10 @@ export class SpaceAccount {
   /** Takes the present live data as the peak. */
   markPeak(): void {
     Atomics.store(this.words, wordIndex.shrunk, 0);
+  }
+
+  get freeingBytes(): number {
+    return Atomics.load(this.words, wordIndex.freeing) * unitBytes;
   }
 
   get reclaimers(): number {

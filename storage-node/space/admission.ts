@@ -41,8 +41,9 @@ export class Admission {
   /** A deletion or a row marked `frees` that the disk refuses is repeated on released ballast. */
   async run<T>(need: Need, write: () => Promise<T>): Promise<T> {
     const { space } = this.parts;
+    let frees = false;
     if (space.tryHold(need.bytes)) this.allowance = undefined;
-    else await this.admit(need);
+    else frees = isFreeing(await this.admit(need));
     try {
       for (let attempt = 1; ; attempt++) {
         const { releases } = space.account;
@@ -61,6 +62,7 @@ export class Admission {
     } finally {
       space.release(need.bytes);
       this.noteWritten();
+      if (frees) space.account.subtract('freeing', need.bytes);
     }
   }
 
@@ -73,7 +75,8 @@ export class Admission {
   async check(need: Need): Promise<void> {
     const { space } = this.parts;
     const bytes = Math.min(need.bytes, checkedBytesMax);
-    if (!space.tryHold(bytes)) await this.admit({ ...need, bytes });
+    if (!space.tryHold(bytes) && isFreeing(await this.admit({ ...need, bytes })))
+      space.account.subtract('freeing', bytes);
     space.cancel(bytes);
   }
 
@@ -84,7 +87,7 @@ export class Admission {
     return known;
   }
 
-  private async admit(need: Need): Promise<void> {
+  private async admit(need: Need): Promise<WriteClass> {
     const { space, clock } = this.parts;
     const writeClass = await need.classOf();
     const untilMs = clock.monotonicMs() + need.waitMsMax;
@@ -95,6 +98,7 @@ export class Admission {
       if (!space.canOthersReclaim) throw refusalOf('full');
       await clock.sleep(othersPollMs);
     }
+    return writeClass;
   }
 
   /** Polls the disk. False if the write does not fit, and throws if the disk has just failed. */
@@ -102,7 +106,7 @@ export class Admission {
     const { space, clock } = this.parts;
     if (space.closed) throw refusalOf('closed');
     await (writeClass === 'deletion' ? space.refresh() : space.check(freshMs));
-    const { trouble, reserveBytes } = space;
+    const { trouble, reserveBytes, account } = space;
     // After `freshMs`, a write is admitted to probe whether the disk has recovered.
     if (trouble && trouble.state !== 'full' && clock.monotonicMs() - trouble.atMs < freshMs)
       throw refusalOf(trouble.state);
@@ -110,7 +114,7 @@ export class Admission {
     this.allowance ??= new Allowance(space, this.parts.liveBytes);
     const { allowance } = this;
     const frees = isFreeing(writeClass);
-    const hasShrunk = frees && space.account.shrunkBytes >= wholeBytes;
+    const hasShrunk = frees && account.shrunkBytes - account.freeingBytes >= wholeBytes;
     const hasRoom = (moreBytes: number) =>
       (hasShrunk && space.regainedBytes > moreBytes) ||
       isAdmitted(writeClass, { leftBytes: space.usableBytes - moreBytes, reserveBytes });
@@ -124,6 +128,7 @@ export class Admission {
       space.trouble = { state: 'full', atMs: clock.monotonicMs() };
       return false;
     }
+    if (frees) account.add('freeing', bytes);
     if (frees && !isPressing) allowance.renew(writeClass);
     if (space.trouble?.state === 'full' && space.freeBytes > 0) space.trouble = undefined;
     return true;

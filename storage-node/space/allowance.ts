@@ -1,7 +1,7 @@
 /**
  * Deleting a version or trimming a volume starts with writes marked `frees`. Below their floors, a
- * store still takes them while it hardly grows. Rows and blobs are counted apart, so that neither
- * can use up the other's allowance.
+ * store still takes them while it hardly grows. Rows and blobs are counted apart, so that blobs
+ * can never use more than half of the allowance.
  */
 import type { FreeingClass } from './reserve.ts';
 import type { Space } from './space.ts';
@@ -9,8 +9,8 @@ import type { Space } from './space.ts';
 /** The live bytes of a store's rows and blobs. Only their changes are meaningful. */
 export type LiveBytes = Readonly<Record<FreeingClass, number>>;
 
-/** The part of the reserve by which each may grow. */
-const growthShare = { 'freeing-row': 1 / 128, 'freeing-blob': 1 / 256 };
+/** The part of the reserve by which a store may grow. */
+const growthShare = 1 / 128;
 
 /** Lasts for one shortage, from the first write that finds no space for new data. */
 export class Allowance {
@@ -34,10 +34,15 @@ export class Allowance {
   }
 
   covers(writeClass: FreeingClass, bytes: number): boolean {
-    const live = this.liveBytes()[writeClass];
-    const least = Math.min(this.leastBytes.get(writeClass) ?? live, live);
-    if (live - least + bytes >= this.space.reserveBytes * growthShare[writeClass]) return false;
-    this.leastBytes.set(writeClass, least);
+    const live = this.liveBytes();
+    const leastOf = (kind: FreeingClass) =>
+      Math.min(this.leastBytes.get(kind) ?? live[kind], live[kind]);
+    const growthOf = (kind: FreeingClass) => live[kind] - leastOf(kind);
+    const bytesMax = this.space.reserveBytes * growthShare;
+    const ofBlobs = Math.min(growthOf('freeing-blob'), bytesMax / 2);
+    if (writeClass === 'freeing-blob' && ofBlobs + bytes >= bytesMax / 2) return false;
+    if (growthOf('freeing-row') + ofBlobs + bytes >= bytesMax) return false;
+    this.leastBytes.set(writeClass, leastOf(writeClass));
     return true;
   }
 

@@ -231,6 +231,16 @@ test('segments use the space that another store has freed, which is then not spe
   await expect(putBlob(first, 200 * kib)).rejects.toThrow(withCode('device-full'));
 });
 
+test('concurrent segments spend the freed space once', async () => {
+  const { machine, first, second, putBlob } = await storesWithoutReserve();
+  await first.deleteBlob(blobOf(0));
+  await machine.fill(6144 * kib);
+  await (await second.openBlob(blobOf(5), { frees: true, lengthHint: 900 * kib })).abort();
+  const puts = Promise.allSettled(upTo(6).map((i) => putBlob(i % 2 ? first : second, 900 * kib)));
+  await machine.clock.advance(10_000);
+  expect((await puts).filter(({ status }) => status === 'fulfilled')).toHaveLength(2);
+});
+
 test('a blob that arrived in parts has spent the freed space too', async () => {
   const { machine, first, second, putBlob } = await storesWithoutReserve();
   await first.deleteBlob(blobOf(0));
@@ -248,20 +258,20 @@ test('below their floor, segments use as much as their own store has freed', asy
   expect(await countAccepted(() => putBlob(first, 400 * kib))).toBe(5);
 });
 
-test.for([500, 2000])('segments of %i KiB leave both allowances whole', async (sizeKib) => {
+test.for([500, 2000])('segments of %i KiB leave the allowance whole', async (sizeKib) => {
   const { machine, second, putBlob, putRow, deleteFiles } = await storesWithoutReserve();
   await Promise.all([putRow(second, 1), putBlob(second, 1)]);
   await deleteFiles();
   expect(await countAccepted(() => putBlob(second, sizeKib * kib))).toBeGreaterThan(1);
   await machine.fill(500 * kib);
   expect(await countAccepted(() => putBlob(second, 50 * kib))).toBe(2);
-  expect(await countAccepted(() => putRow(second, 50 * kib))).toBe(5);
+  expect(await countAccepted(() => putRow(second, 50 * kib))).toBe(3);
 });
 
-test('rows that have used up their allowance block no trim, and go on after a deletion', async () => {
+test('rows that have used up the allowance go on after a deletion', async () => {
   const { first, putBlob, putRow } = await storesWithoutReserve();
   expect(await countAccepted(() => putRow(first, 50 * kib))).toBe(5);
-  await putBlob(first, 50 * kib);
+  await expect(putBlob(first, 50 * kib)).rejects.toThrow(withCode('device-full'));
   await first.deleteBlob(blobOf(0));
   await putRow(first, 50 * kib);
 });
@@ -286,14 +296,14 @@ test('rows get no larger allowance from freed space that was taken again', async
   expect(await countAccepted(() => putRow(first, 50 * kib))).toBe(5);
 });
 
-test('writing and deleting in turn does not renew the allowance of rows', async () => {
+test('writing and deleting in turn does not renew the allowance', async () => {
   const { second, putRow } = await storesWithoutReserve();
   const churn = async () => {
     await second.putBlob(blobOf(5), [Buffer.alloc(60 * kib)], { frees: true });
     await second.deleteBlob(blobOf(5));
     await putRow(second, 50 * kib);
   };
-  expect(await countAccepted(churn)).toBe(5);
+  expect(await countAccepted(churn)).toBe(4);
 });
 
 test('deleting what was stored earlier in the shortage lowers the floors too', async () => {
