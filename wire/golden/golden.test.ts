@@ -1,8 +1,8 @@
-/** Frames with the fields that 88e80482 added to version 1 of the protocol, as it encodes them. */
+/** Frames with the fields that 88e80482 and later releases added to version 1 of the protocol. */
 import { expect, test } from 'vitest';
 import { readDeviceScan, readDeviceScanReply } from '../codec/device-scan-messages.ts';
 import { type Frame, frameKind, readFrames } from '../codec/frames.ts';
-import { readRowWrite } from '../codec/messages.ts';
+import { readRowWrite, readStatus } from '../codec/messages.ts';
 import { readGreeting } from '../codec/replies.ts';
 import golden from './frame-extensions-1.json' with { type: 'json' };
 
@@ -42,6 +42,11 @@ test('the requests and a page of the change feed', () => {
     more: true,
     hasGap: true,
   });
+});
+
+test('the status of a device that lacks fragments', () => {
+  const status = readStatus(contentOf(golden.rebuildingStatus, frameKind.status));
+  expect(status).toMatchObject({ state: 'ok', rows: 2, lacksFragments: true });
 });
 
 test('the end of a rebuild', () => {

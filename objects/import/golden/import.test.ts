@@ -4,7 +4,7 @@ import { noVersion } from '#wire';
 import { decodeObjectRow, decodeSummary, encodeObjectRow } from '../../rows/object-row.ts';
 import { currentUntilField } from '../../versions/versioning.ts';
 import { configOf, progressRow } from '../import-rows.ts';
-import { originOf } from '../origin.ts';
+import { importedTimeUs, originOf } from '../origin.ts';
 
 const golden = JSON.parse(fs.readFileSync(`${import.meta.dirname}/import-v1.json`, 'utf8'));
 
@@ -35,6 +35,14 @@ test('reads an imported version with its foreign ID and its origin mark', () => 
   expect(decodeSummary(stored).versionId).toBe('1700000000.12345');
   expect(originOf(row.info)?.importId).toBe('0123456789ab');
   expect(encodeObjectRow(row)).toEqual(meta);
+});
+
+test('reads the time of a copy, which release 0.5 did not store', () => {
+  const stored = { sort: 'cat.jpg', version: noVersion, bytes: 0, bodyLength: 0 };
+  const timeOf = (hex: string) =>
+    importedTimeUs(decodeObjectRow({ ...stored, meta: Buffer.from(hex, 'hex') }).info);
+  expect(timeOf(golden.version)).toBeUndefined();
+  expect(timeOf(golden.timedVersion)).toBe(1_800_000_000_000_001);
 });
 
 test('reads the start of a restore, a rollback in its backup, and the restored version', () => {
