@@ -110,3 +110,25 @@ test.each([
   await world.clock.advance(5_000);
   expect([heard, await hasBacklog()]).toEqual([events, events.length === 0]);
 });
+
+test.each([
+  ['device-full', 'down'],
+  ['device-read-only', 'down'],
+  ['device-read-only', 'device-read-only'],
+])('no intent waits while one replica is %s and one %s', async (...states) => {
+  const { world, heard, notifier, hasBacklog, put, subject } = await start(false);
+  for (const [index, state] of states.entries()) {
+    const { memory } = world.device(index + 1);
+    const failure = new Failure(state === 'down' ? 'unreachable' : 'busy', state, 'staged');
+    // The queue's rows are on other devices.
+    for (const call of ['acceptRow', 'prepareRow', ...(state === 'down' ? ['readRow'] : [])]) {
+      const original = memory[call].bind(memory);
+      memory[call] = (row, ...rest) =>
+        (row.key ?? row).table === 'object' ? Promise.reject(failure) : original(row, ...rest);
+    }
+  }
+  const failing = notifier.creating(subject, 'ObjectCreated:Put', put);
+  await expect(world.run(failing)).rejects.toThrow(Failure);
+  await world.clock.advance(5_000);
+  expect([heard, await hasBacklog()]).toEqual([[], false]);
+});

@@ -37,9 +37,14 @@ export async function recoverOutcomes(
   return outcomes;
 }
 
+const takesNoWrites = (error: unknown): boolean =>
+  isFailure(error) && ['device-full', 'device-read-only'].includes(error.code);
+
 function blocksOnlyRewrite(error: unknown): boolean {
   if (!isFailure(error)) return false;
-  return ['device-full', 'update-contended'].includes(error.code) || error.facts.handoff === true;
+  // One such replica suffices while another is down.
+  if (error.cause instanceof AggregateError && error.cause.errors.some(takesNoWrites)) return true;
+  return takesNoWrites(error) || error.code === 'update-contended' || error.facts.handoff === true;
 }
 
 async function outcomesOf(
