@@ -136,6 +136,7 @@ export class ProcessDisks {
     this.fileSystems.set(key, system);
     this.slotOfDevice.set(id, system.slot);
     const calls = this.callsAt(system.slot);
+    calls.shared.account.devices = system.devices;
     const facts = () => system.inventory.facts;
     const disk = {
       shared: calls.shared,
@@ -147,7 +148,8 @@ export class ProcessDisks {
     await unlessLate(this.context.clock, identifyMsMax, system.inventory.identified);
     return () => {
       remove();
-      if (--system.devices > 0) return;
+      calls.shared.account.devices = --system.devices;
+      if (system.devices > 0) return;
       system.inventory.close();
       this.fileSystems.delete(key);
     };

@@ -22,9 +22,10 @@ const wordIndex = {
   shrunk: 5,
   /** The part of `held` that is marked `frees`, while space is short. */
   freeing: 6,
+  devices: 7,
 } as const;
 
-export const accountWords = 7;
+export const accountWords = 8;
 
 export type Amount = 'held' | 'charged' | 'claimed' | 'freeing';
 
@@ -79,6 +80,15 @@ export class SpaceAccount {
 
   get freeingBytes(): number {
     return Atomics.load(this.words, wordIndex.freeing) * unitBytes;
+  }
+
+  /** The devices on the file system, each of which may get a replica of a blob. */
+  get devices(): number {
+    return Math.max(1, Atomics.load(this.words, wordIndex.devices));
+  }
+
+  set devices(count: number) {
+    Atomics.store(this.words, wordIndex.devices, count);
   }
 
   get reclaimers(): number {

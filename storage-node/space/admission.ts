@@ -17,6 +17,8 @@ export interface Need {
   readonly bytes: number;
   /** For a part of a blob, the length of the whole as far as it is known. */
   readonly wholeBytes?: number;
+  /** What the blob's other replicas may take on this file system. */
+  readonly replicaBytes?: number;
   /** Called only when space is short. */
   readonly classOf: () => WriteClass | Promise<WriteClass>;
   /** How long the write may wait for compaction. It must end before the caller's deadline. */
@@ -75,7 +77,9 @@ export class Admission {
   async check(need: Need): Promise<void> {
     const { space } = this.parts;
     const bytes = Math.min(need.bytes, checkedBytesMax);
-    if (!space.tryHold(bytes) && isFreeing(await this.admit({ ...need, bytes })))
+    // A trim that got only part of its segments stored would keep the freed space from other trims.
+    const replicaBytes = (space.account.devices - 1) * need.bytes;
+    if (!space.tryHold(bytes) && isFreeing(await this.admit({ ...need, bytes, replicaBytes })))
       space.account.subtract('freeing', bytes);
     space.cancel(bytes);
   }
@@ -110,13 +114,14 @@ export class Admission {
     // After `freshMs`, a write is admitted to probe whether the disk has recovered.
     if (trouble && trouble.state !== 'full' && clock.monotonicMs() - trouble.atMs < freshMs)
       throw refusalOf(trouble.state);
-    const { bytes, wholeBytes = bytes } = need;
+    const { bytes, wholeBytes = bytes, replicaBytes = 0 } = need;
     this.allowance ??= new Allowance(space, this.parts.liveBytes);
     const { allowance } = this;
     const frees = isFreeing(writeClass);
-    const hasShrunk = frees && account.shrunkBytes - account.freeingBytes >= wholeBytes;
+    const hasShrunk =
+      frees && account.shrunkBytes - account.freeingBytes >= wholeBytes + replicaBytes;
     const hasRoom = (moreBytes: number) =>
-      (hasShrunk && space.regainedBytes > moreBytes) ||
+      (hasShrunk && space.regainedBytes > moreBytes + replicaBytes) ||
       isAdmitted(writeClass, { leftBytes: space.usableBytes - moreBytes, reserveBytes });
     const isPressing =
       writeClass === 'deletion' ||

@@ -15,6 +15,7 @@ import { MemoryIndex } from '../index/memory-index.ts';
 import { type StorageNodeSettings, storageNodeSettings } from '../settings.ts';
 import type { DeviceStore } from '../store/device-store.ts';
 import { openDevice } from '../store/open-device.ts';
+import { accountOf } from './account.ts';
 
 const kib = 1024;
 const reserveBytes = 512 * kib;
@@ -229,6 +230,21 @@ test('segments use the space that another store has freed, which is then not spe
   await deleteFiles();
   expect(await countAccepted(() => putBlob(second, 900 * kib))).toBe(9);
   await expect(putBlob(first, 200 * kib)).rejects.toThrow(withCode('device-full'));
+});
+
+test.for([
+  { lacking: 'were deleted', deleted: 2, leftKib: 9000 },
+  { lacking: 'are free', deleted: 4, leftKib: 4096 },
+])('an announced blob needs a replica for each device in the bytes that $lacking', async (one) => {
+  const { machine, first, second } = await storesWithoutReserve();
+  accountOf(machine.disk).devices = 3;
+  for (const i of upTo(one.deleted)) await first.deleteBlob(blobOf(i));
+  await machine.clock.advance(2000);
+  await machine.fill(one.leftKib * kib);
+  const announce = async (sizeKib: number) =>
+    (await second.openBlob(blobOf(5), { frees: true, lengthHint: sizeKib * kib })).abort();
+  await expect(announce(1500)).rejects.toThrow(withCode('device-full'));
+  await announce(1000);
 });
 
 test('concurrent segments spend the freed space once', async () => {
