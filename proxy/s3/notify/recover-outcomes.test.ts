@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { createMetrics, defaultsOf, Failure, silentLogger } from '#common';
 import { withCode } from '#common/testing/failures';
 import { createObjectService, objectSettings, withVersioning } from '#objects';
+import type { RowKey } from '#wire';
 import { allowHandoffs } from '../../../objects/testing/allow-handoffs.ts';
 import { TestReplicas } from '../../../quorum/testing/world.ts';
 import { notificationDocument } from '../config/notification.ts';
@@ -121,11 +122,13 @@ test.each([
     const { memory } = world.device(index + 1);
     const failure = new Failure(state === 'down' ? 'unreachable' : 'busy', state, 'staged');
     // The queue's rows are on other devices.
-    for (const call of ['acceptRow', 'prepareRow', ...(state === 'down' ? ['readRow'] : [])]) {
-      const original = memory[call].bind(memory);
-      memory[call] = (row, ...rest) =>
-        (row.key ?? row).table === 'object' ? Promise.reject(failure) : original(row, ...rest);
-    }
+    const refusing =
+      <A extends unknown[], R>(call: (...args: A) => Promise<R>, keyOf: (...args: A) => RowKey) =>
+      (...args: A) =>
+        keyOf(...args).table === 'object' ? Promise.reject(failure) : call.apply(memory, args);
+    memory.acceptRow = refusing(memory.acceptRow, (row) => row.key);
+    memory.prepareRow = refusing(memory.prepareRow, (key) => key);
+    if (state === 'down') memory.readRow = refusing(memory.readRow, (key) => key);
   }
   const failing = notifier.creating(subject, 'ObjectCreated:Put', put);
   await expect(world.run(failing)).rejects.toThrow(Failure);
