@@ -115,12 +115,14 @@ test.each([
 test.each([
   ['device-full', 'down'],
   ['device-read-only', 'down'],
+  ['disk-error', 'down'],
   ['device-read-only', 'device-read-only'],
 ])('no intent waits while one replica is %s and one %s', async (...states) => {
   const { world, heard, notifier, hasBacklog, put, subject } = await start(false);
   for (const [index, state] of states.entries()) {
     const { memory } = world.device(index + 1);
-    const failure = new Failure(state === 'down' ? 'unreachable' : 'busy', state, 'staged');
+    const kind = state.startsWith('device-') ? 'busy' : 'unreachable';
+    const failure = new Failure(kind, state, 'staged');
     // The queue's rows are on other devices.
     const refusing =
       <A extends unknown[], R>(call: (...args: A) => Promise<R>, keyOf: (...args: A) => RowKey) =>

@@ -38,7 +38,7 @@ export async function recoverOutcomes(
 }
 
 const takesNoWrites = (error: unknown): boolean =>
-  isFailure(error) && ['device-full', 'device-read-only'].includes(error.code);
+  isFailure(error) && ['device-full', 'device-read-only', 'disk-error'].includes(error.code);
 
 function blocksOnlyRewrite(error: unknown): boolean {
   if (!isFailure(error)) return false;
