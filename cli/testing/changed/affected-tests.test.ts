@@ -63,6 +63,10 @@ test('comments, types and a new re-export select only the checks of the tree', (
   expect(appended('common/index.ts', "export { sum } from './other.ts';")).toEqual(['links']);
 });
 
+test('the script of CI is no part of the product', () => {
+  expect(selected({ '.ci/run': './pileus test' })).toEqual(['links']);
+});
+
 test('a redirected re-export and a syntax error are changes', () => {
   const redirected = tree['common/index.ts']?.replace('./crc.ts', './other.ts');
   expect(selected({ 'common/index.ts': redirected })).toContain('ring');

@@ -22,7 +22,7 @@ export interface AffectedTests {
 const forAllTests =
   /^(package(-lock)?\.json|vitest\.config\.ts|cli\/testing\/set-up(-file)?\.ts|pileus)$/;
 const testCode =
-  /^(test|bench|docs)\/|\.(test|contract)\.ts$|\.md$|\/(testing|bench|conformance|golden)[/.]/;
+  /^(\.ci|test|bench|docs)\/|\.(test|contract)\.ts$|\.md$|\/(testing|bench|conformance|golden)[/.]/;
 
 export const isTestCode = (path: string): boolean => testCode.test(path);
 
