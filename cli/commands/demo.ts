@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Command, Option } from 'commander';
 import { Failure } from '#common/failure';
+import { signalPid } from '#common/system/processes';
 import type { ServiceSet } from '#membership/endpoints';
 import { dataFolder, findRunningPid, guestsFolders } from '#membership/folder/data-folder';
 import { runStorageTour } from '../demo/storage-tour.ts';
@@ -60,9 +61,9 @@ async function endAll(data: string): Promise<void> {
   if (!fs.existsSync(data)) return;
   const folder = dataFolder(data);
   const { runningGuests } = await import('#compute-hooks');
-  for (const pid of guestsFolders(folder).flatMap(runningGuests)) process.kill(pid, 'SIGKILL');
+  for (const pid of guestsFolders(folder).flatMap(runningGuests)) signalPid(pid, 'SIGKILL');
   const pid = findRunningPid(folder);
   if (pid === undefined) return;
-  process.kill(pid, 'SIGTERM');
+  signalPid(pid, 'SIGTERM');
   await waitFor(50, () => findRunningPid(folder) === undefined);
 }

@@ -3,6 +3,7 @@ import * as fs from 'node:fs';
 import { Command } from 'commander';
 import { Failure, isFailure } from '#common/failure';
 import { commandName, shellWord } from '#common/system/environment';
+import { signalPid } from '#common/system/processes';
 import {
   type DataFolder,
   findOccupant,
@@ -72,7 +73,7 @@ async function stopCloud(folder: DataFolder): Promise<void> {
   const pid = await findStoppable(folder);
   if (pid === undefined) return print(`No cloud runs on ${folder.root}.`);
   const dataPlane = findPlane(folder, 'data-plane');
-  process.kill(pid, 'SIGTERM');
+  signalPid(pid, 'SIGTERM');
   const hasExited = () => findRunningPid(folder) === undefined;
   if (!(await waitWithin({ everyMs: 50, limitMs: waitMsMax }, hasExited))) {
     const facts = { pid, log: folder.path('log', 'pileus.log') };

@@ -5,6 +5,7 @@ import { Failure } from '#common';
 import { readYamlFile } from '#common/documents/yaml-file';
 import { commandName, shellWord } from '#common/system/environment';
 import { ensurePackages, packagesFor } from '#common/system/packages';
+import { signalPid } from '#common/system/processes';
 import { installMemberPrograms } from '#failover/managed/install';
 import { dataFolder, findRunningPid } from '#membership/folder/data-folder';
 import { print } from '../commands/options.ts';
@@ -100,7 +101,7 @@ export async function kill(folder: string, name: string): Promise<void> {
   const cluster = MemberCluster.find(folder);
   if (cluster !== undefined) return cluster.kill(name);
   const pid = findRunningPid(nodes.dataOf(folder, nodes.getMachineByName(folder, name)));
-  if (pid !== undefined) process.kill(pid, 'SIGKILL');
+  if (pid !== undefined) signalPid(pid, 'SIGKILL');
 }
 
 export async function restart(folder: string): Promise<void> {

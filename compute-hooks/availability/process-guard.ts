@@ -7,8 +7,9 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { uptime } from 'node:os';
-import { type Clock, type Logger, messageOf, systemCodeOf, type Timer } from '#common';
+import { type Clock, type Logger, messageOf, type Timer } from '#common';
 import { systemPath } from '#common/system/distribution';
+import { signalPid } from '#common/system/processes';
 import { frozenState, outerGroup, setFrozen } from '../drivers/container/cgroups.ts';
 import { activeContainers } from '../drivers/container/layout.ts';
 import type { Hypervisor } from '../drivers/driver.ts';
@@ -92,7 +93,7 @@ export class ProcessGuard implements GuestGuard {
   disarm(): void {
     this.timer?.cancel();
     fs.rmSync(this.parts.deadlineFile, { force: true });
-    if (this.watchdog?.pid !== undefined) signal(-this.watchdog.pid, 'SIGKILL');
+    if (this.watchdog?.pid !== undefined) signalPid(-this.watchdog.pid, 'SIGKILL');
     this.watchdog = undefined;
   }
 
@@ -122,7 +123,7 @@ export class ProcessGuard implements GuestGuard {
   }
 
   private signalGuests(name: NodeJS.Signals): void {
-    for (const pid of runningGuests(this.parts.folder)) signal(pid, name);
+    for (const pid of runningGuests(this.parts.folder)) signalPid(pid, name);
     for (const container of activeContainers(this.parts.folder))
       setFrozen(outerGroup(container), name === 'SIGSTOP');
   }
@@ -138,7 +139,7 @@ export class ProcessGuard implements GuestGuard {
       fs.writeFileSync(deadlineFile, line, { flag, mode: 0o600 });
     } catch (error) {
       log.error(`the guest watchdog is off, because its file is not writable: ${messageOf(error)}`);
-      if (this.watchdog.pid !== undefined) signal(-this.watchdog.pid, 'SIGKILL');
+      if (this.watchdog.pid !== undefined) signalPid(-this.watchdog.pid, 'SIGKILL');
     }
   }
 
@@ -152,13 +153,5 @@ export class ProcessGuard implements GuestGuard {
     });
     child.unref();
     return child;
-  }
-}
-
-function signal(pid: number, name: NodeJS.Signals): void {
-  try {
-    process.kill(pid, name);
-  } catch (error) {
-    if (systemCodeOf(error) !== 'ESRCH') throw error;
   }
 }

@@ -4,7 +4,7 @@ import { lookup } from 'node:dns/promises';
 import * as fs from 'node:fs';
 import { assert, ifReachable, ifThere } from '#common';
 import { ChildDaemon } from '#common/system/child-daemon';
-import { signalPid, startTimeOf } from '#common/system/processes';
+import { signalPid, startTimeOf, unlessExited } from '#common/system/processes';
 import { findLeader, stateIn } from '#membership/members/liveness/verdict';
 import { issueCertificate } from '#wire';
 import type { FailoverMember } from '../election/failover-member.ts';
@@ -290,7 +290,8 @@ export class DatabaseEngines {
       10,
     );
     if (!fs.existsSync(`/proc/${pid}/cwd`)) return undefined;
-    const [its, ours] = [`/proc/${pid}/cwd`, data].map((path) => ifThere(() => fs.statSync(path)));
+    const its = unlessExited(() => fs.statSync(`/proc/${pid}/cwd`));
+    const ours = ifThere(() => fs.statSync(data));
     return its?.ino === ours?.ino && its?.dev === ours?.dev ? pid : undefined;
   }
 }

@@ -1,7 +1,6 @@
 /** The PID files of the two planes. They hold only the PID, so that `kill $(cat FILE)` works. */
 import * as fs from 'node:fs';
 import { systemClock as clock } from '#common/clock';
-import { ifThere } from '#common/if-there';
 import {
   commandLineOf,
   findProcess,
@@ -9,6 +8,7 @@ import {
   recordPid,
   startTimeOf,
   statFieldsOf,
+  unlessExited,
 } from '#common/system/processes';
 import { pollUntil } from '#common/time/poll';
 import { type DataFolder, findRunningPid } from '#membership/folder/data-folder';
@@ -52,7 +52,7 @@ export async function waitForKilledPlanes(folder: DataFolder): Promise<void> {
 /** Whether an exiting process still has a thread in uninterruptible sleep after 3 s. */
 export async function waitsForDisk(pid: number): Promise<boolean> {
   const isBlocked = (thread: string) => statFieldsOf(pid, Number(thread))[0] === 'D';
-  const threads = () => ifThere(() => fs.readdirSync(`/proc/${pid}/task`)) ?? [];
+  const threads = () => unlessExited(() => fs.readdirSync(`/proc/${pid}/task`)) ?? [];
   const polling = { clock, everyMs: 50, limitMs: diskWaitMsMax };
   return (await pollUntil(polling, () => !threads().some(isBlocked))) === undefined;
 }

@@ -3,7 +3,8 @@ import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { basename, dirname } from 'node:path';
 import type { Duplex } from 'node:stream';
-import { Failure, ifThere, type Net } from '#common';
+import { Failure, type Net } from '#common';
+import { unlessExited } from '#common/system/processes';
 import type { Diagnostics, GuestPort, GuestPower, GuestSpec } from '../driver.ts';
 import { type Accelerator, files } from '../qemu/arguments.ts';
 import { connectToGuest } from '../qemu/confinement.ts';
@@ -44,7 +45,7 @@ export class QemuLibvirt extends LocalLibvirt<QemuOptions> {
   /** For the lease watchdog. A container's process could imitate the command line. */
   private recordPid(id: string): void {
     if (fs.existsSync(this.path(id, files.pid))) return;
-    const namespaceOf = (pid: string) => ifThere(() => fs.readlinkSync(`/proc/${pid}/ns/pid`));
+    const namespaceOf = (pid: string) => unlessExited(() => fs.readlinkSync(`/proc/${pid}/ns/pid`));
     const pid = fs
       .readdirSync('/proc')
       .find(
