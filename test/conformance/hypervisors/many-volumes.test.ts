@@ -83,9 +83,12 @@ async function fullServer(image: string, flavorRef: string): Promise<string> {
   return id;
 }
 
-/** Reads the serial number and a sector of each disk but the root disk. */
+/**
+ * Reads the serial number and a sector of each disk but the root disk. That need not be `vda`: a
+ * volume that is hot-plugged while the guest loads its disk driver can get the name first.
+ */
 const readSerials =
-  'for d in /sys/block/vd*; do [ $d = /sys/block/vda ] || { dd if=/dev/$(basename $d) of=/dev/null count=1 2>/dev/null && cat $d/serial; echo; }; done';
+  'for d in /sys/block/vd*; do grep -q "^/dev/$(basename $d) / " /proc/mounts || { dd if=/dev/$(basename $d) of=/dev/null count=1 2>/dev/null && cat $d/serial; echo; }; done';
 
 async function expectGuestSees(server: string, count: { volumes: number; nics: number }) {
   const serials = (await attachments(server)).map(({ volumeId }) => volumeId.slice(0, 20));
