@@ -12,6 +12,7 @@ import {
   readPid,
   recordPid,
   recordProcess,
+  sharesNamespace,
   signalPid,
   startTimeOf,
   statFieldsOf,
@@ -74,4 +75,13 @@ test.each([
   const { pid, exited } = await start(script);
   expect(await stopProcess(pid, { clock, graceMs, killMs: 60_000 })).toBe(true);
   expect(await exited).toEqual([null, signal]);
+});
+
+test('a child shares our namespaces until it has exited', async () => {
+  const child = spawn('sleep', ['60']);
+  const pid = child.pid ?? 0;
+  expect([sharesNamespace(pid, 'net'), sharesNamespace(pid, 'pid')]).toEqual([true, true]);
+  child.kill();
+  await once(child, 'exit');
+  expect(sharesNamespace(pid, 'net')).toBeUndefined();
 });

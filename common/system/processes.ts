@@ -55,6 +55,18 @@ export function startTimeOf(pid: number): string | undefined {
   return fields[0] === 'Z' && fields[17] === '1' ? undefined : fields[19];
 }
 
+/** Whether a process is in a namespace of this one. Undefined if it has exited. */
+export function sharesNamespace(pid: number, kind: 'net' | 'pid'): boolean | undefined {
+  const ours = fs.readlinkSync(`/proc/self/ns/${kind}`);
+  try {
+    return unlessExited(() => fs.readlinkSync(`/proc/${pid}/ns/${kind}`) === ours);
+  } catch (error) {
+    // The kernel also answers EACCES if the process is reaped during the call.
+    if (systemCodeOf(error) === 'EACCES' && startTimeOf(pid) === undefined) return undefined;
+    throw error;
+  }
+}
+
 /** Returns false if there is no such process. A negative `pid` names a process group. */
 export const signalPid = (pid: number, signal: string | number): boolean =>
   unlessExited(() => process.kill(pid, signal)) ?? false;

@@ -2,6 +2,7 @@
 
 import * as fs from 'node:fs';
 import { Failure, ifThere } from '#common';
+import { sharesNamespace } from '#common/system/processes';
 import { toolEnvironment, tryTool } from '#common/system/tools';
 
 const timeoutMs = 20_000;
@@ -89,8 +90,7 @@ export async function ensureNamespace(name: string, inhabitant?: number): Promis
   if (hasNamespace(name)) return false;
   // A restart of the enclosing container leaves the names without their namespaces.
   fs.rmSync(`/run/netns/${name}`, { force: true });
-  const inode = (pid: number | 'self'): number => fs.statSync(`/proc/${pid}/ns/net`).ino;
-  if (inhabitant !== undefined && inode(inhabitant) !== inode('self'))
+  if (inhabitant !== undefined && sharesNamespace(inhabitant, 'net') === false)
     await run('ip', ['netns', 'attach', name, String(inhabitant)]);
   else await run('ip', ['netns', 'add', name]);
   return true;

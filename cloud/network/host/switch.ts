@@ -2,6 +2,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { type Clock, Failure } from '#common';
+import { sharesNamespace } from '#common/system/processes';
 import { addNic, deleteBridgeVeths, ensureBridgeVeth } from './bridge-veths.ts';
 import { ensureAll } from './central.ts';
 import { addVethArgs, ensureNamespace, hasDevice, run, succeeds } from './commands.ts';
@@ -324,8 +325,7 @@ export class HostSwitch {
     const [database, vswitchd] = this.daemons.map(({ pid }) => pid);
     if (ownNamespace !== true || namespace === undefined || !database || !vswitchd)
       return undefined;
-    const inode = (pid: number | 'self') => fs.statSync(`/proc/${pid}/ns/net`).ino;
-    if (inode(vswitchd) !== inode('self')) return undefined;
+    if (sharesNamespace(vswitchd, 'net') !== true) return undefined;
     const devices = await this.configure([
       '--bare',
       '--columns=name',

@@ -4,7 +4,7 @@ import * as fs from 'node:fs';
 import { basename, dirname } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { Failure, type Net } from '#common';
-import { unlessExited } from '#common/system/processes';
+import { sharesNamespace } from '#common/system/processes';
 import type { Diagnostics, GuestPort, GuestPower, GuestSpec } from '../driver.ts';
 import { type Accelerator, files } from '../qemu/arguments.ts';
 import { connectToGuest } from '../qemu/confinement.ts';
@@ -45,15 +45,10 @@ export class QemuLibvirt extends LocalLibvirt<QemuOptions> {
   /** For the lease watchdog. A container's process could imitate the command line. */
   private recordPid(id: string): void {
     if (fs.existsSync(this.path(id, files.pid))) return;
-    const namespaceOf = (pid: string) => unlessExited(() => fs.readlinkSync(`/proc/${pid}/ns/pid`));
     const pid = fs
       .readdirSync('/proc')
-      .find(
-        (name) =>
-          /^\d+$/.test(name) &&
-          isRunning(Number(name), id) &&
-          namespaceOf(name) === namespaceOf('self'),
-      );
+      .filter((name) => /^\d+$/.test(name))
+      .find((name) => isRunning(Number(name), id) && sharesNamespace(Number(name), 'pid'));
     if (pid !== undefined) fs.writeFileSync(this.path(id, files.pid), pid);
   }
 
