@@ -146,4 +146,22 @@ describe('guest image', () => {
     expect(dataKiB).toBeGreaterThan(100 * 1024);
     expect(await guest.poweroff()).toBe(0);
   });
+
+  it('mounts its own root, although a copy on a later slot is named vda', {
+    timeout: 2 * BOOT_MS,
+  }, async () => {
+    // Linux probes the devices of the root bus before those behind a port.
+    guest = new Guest([
+      ...['-machine', 'q35', '-nic', 'none', '-device', 'virtio-rng-pci'],
+      ...['-device', 'pcie-root-port,id=slot0,chassis=1,addr=0x10'],
+      ...['-drive', `file=${disk},if=none,id=own,format=qcow2`],
+      ...['-device', 'virtio-blk-pci,drive=own,serial=own,bus=slot0,bootindex=1'],
+      ...['-drive', `file=${file('base.qcow2')},if=none,id=copy,format=qcow2,snapshot=on`],
+      ...['-device', 'virtio-blk-pci,drive=copy,serial=copy,addr=0x11'],
+    ]);
+    await guest.waitForOutput(/login: /, BOOT_MS);
+    await guest.login();
+    expect(await guest.shell('cat /sys/block/vda/serial')).toBe('copy');
+    expect(await guest.shell('grep " / " /proc/mounts')).toMatch(/^\/dev\/vdb /);
+  });
 });
