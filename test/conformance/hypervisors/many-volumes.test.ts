@@ -104,6 +104,16 @@ async function expectGuestSees(server: string, count: { volumes: number; nics: n
   }
 }
 
+/** Holds if nothing was hot-plugged during the boot. */
+async function expectRootIsFirst(server: string) {
+  const shell = await SerialShell.open(world.api, server);
+  try {
+    expect(await shell.run('grep " / " /proc/mounts')).toMatch(/^\/dev\/vda /);
+  } finally {
+    shell.close();
+  }
+}
+
 test.concurrent('OpenTofu attaches 20 volumes, plans no change, and destroys them', async () => {
   const cwd = fs.mkdtempSync(join(dirname(world.cloud.data), 'tofu-'));
   const { program, env } = await installOpenTofu('openstack', cwd);
@@ -131,6 +141,7 @@ test.concurrent.each(['qemu', 'libvirt'])('a %s guest keeps 31 volumes', async (
     interfaceAttachment: { net_id: world.networks.isolated },
   });
   await expectGuestSees(id, { volumes: 31, nics: 4 });
+  await expectRootIsFirst(id);
 
   if (flavor === 'qemu') {
     const { hostId } = await world.reaches(id, 'ACTIVE');
@@ -148,6 +159,7 @@ test.concurrent.each(['qemu', 'libvirt'])('a %s guest keeps 31 volumes', async (
 
   await world.act(id, { reboot: { type: 'HARD' } });
   await expectGuestSees(id, { volumes: 31, nics: 4 });
+  await expectRootIsFirst(id);
   await world.api.call('DELETE', `${serversPath}/${id}`);
 });
 
