@@ -94,9 +94,11 @@ const query = (sql: string) => postgresOk('psql', '-XAtc', sql);
 const commits = async () => Number(await query('SELECT count(*) FROM pgbench_history'));
 
 /** Without a checkpoint, recovery needs every write to the log. */
-function startServer(): Promise<string> {
+async function startServer(): Promise<void> {
   const options = `-k ${work} -c listen_addresses= -c checkpoint_timeout=1d -c autovacuum=off`;
-  return postgresOk('pg_ctl', '-D', data(), '-l', 'log', '-o', options, '-w', '-t', '600', 'start');
+  const start = ['-D', data(), '-l', 'log', '-o', options, '-w', '-t', '600', 'start'];
+  const { code, stderr } = await postgres('pg_ctl', ...start);
+  expect(code, `${stderr}${fs.readFileSync(join(work, 'log'), 'utf8').slice(-2000)}`).toBe(0);
 }
 
 async function awaitCommits(): Promise<void> {
@@ -142,11 +144,14 @@ test(`pgbench sees no I/O error and loses no commit in ${kills} kills of the hol
   );
   const errors = fs.readFileSync(`/sys/fs/ext4/${basename(device)}/errors_count`, 'utf8');
   expect([options?.slice(0, 2), Number(errors)]).toEqual(['rw', 0]);
+  const postmaster = Number.parseInt(fs.readFileSync(join(data(), 'postmaster.pid'), 'utf8'), 10);
   await postgresOk('pg_ctl', '-D', data(), '-m', 'immediate', 'stop');
   await bench;
   await runOk(launcher, ['volume', 'unmount', disk(), '--force'], patiently);
 
   await mount();
+  // The removal of its lock file was cut off too, and a zombie counts as the file's owner.
+  await until(() => expect(fs.existsSync(`/proc/${postmaster}`)).toBe(false));
   await startServer();
   const stored = new Set(
     (await query("SELECT tid || ' ' || bid FROM pgbench_history")).split('\n'),
