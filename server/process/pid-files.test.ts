@@ -13,6 +13,8 @@ test('a process that is reaped while its threads are listed does not wait for a 
 
   // The open folder holds the moment after the kernel has resolved /proc/PID.
   const resolved = `self/fd/${folder}`;
-  expect(() => fs.readdirSync(`/proc/${resolved}/task`)).toThrow('ESRCH');
+  expect(() => fs.readdirSync(`/proc/${resolved}/task`)).toThrow(
+    expect.objectContaining({ code: 'ESRCH' }),
+  );
   expect(await waitsForDisk(resolved as unknown as number)).toBe(false);
 });
