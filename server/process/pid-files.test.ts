@@ -16,5 +16,6 @@ test('a process that is reaped while its threads are listed does not wait for a 
   expect(() => fs.readdirSync(`/proc/${resolved}/task`)).toThrow(
     expect.objectContaining({ code: 'ESRCH' }),
   );
+  // The PID only goes into the path. A real one meets this moment only in a race.
   expect(await waitsForDisk(resolved as unknown as number)).toBe(false);
 });
