@@ -17,6 +17,7 @@ import {
   toXml,
 } from './domain-xml.ts';
 import { Libvirt, type LibvirtOptions } from './libvirt.ts';
+import { addressAfterBootDisk } from './pci-address.ts';
 
 export interface LocalOptions extends LibvirtOptions {
   readonly consoleBytesMax: number;
@@ -75,10 +76,10 @@ export class LocalLibvirt<Options extends LocalOptions = LocalOptions> extends L
     return this.plug(id, disk.id, async (domain) => {
       const disks = this.disksOf(id);
       const letter = letters.find((one) => !domain.includes(`vd${one}'`));
+      const address = addressAfterBootDisk(domain);
       await disks.open(disk);
-      return {
-        disk: diskElement(await this.domainType(), disk, { letter, path: disks.linkOf(disk.id) }),
-      };
+      const location = { letter, path: disks.linkOf(disk.id) };
+      return { disk: { ...diskElement(await this.domainType(), disk, location), address } };
     });
   }
 

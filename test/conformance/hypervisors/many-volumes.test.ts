@@ -163,6 +163,36 @@ test.concurrent.each(['qemu', 'libvirt'])('a %s guest keeps 31 volumes', async (
   await world.api.call('DELETE', `${serversPath}/${id}`);
 });
 
+test.concurrent.each(['qemu', 'libvirt'])(
+  'in a %s guest, a volume does not precede the root disk after a port was detached',
+  async (flavorRef) => {
+    const networks = [{ uuid: world.networks.routed }, { uuid: world.networks.isolated }];
+    const id = await world.server(guestImage, { flavorRef, networks });
+    await expectRootIsFirst(id);
+    const interfacesPath = `${serversPath}/${id}/os-interface`;
+    type Listing = { interfaceAttachments: { port_id: string; net_id: string }[] };
+    const { interfaceAttachments } = await world.api.call<Listing>('GET', interfacesPath);
+    const port = interfaceAttachments.find(({ net_id }) => net_id === world.networks.isolated);
+    await world.api.call('DELETE', `${interfacesPath}/${port?.port_id}`);
+    await until(async () =>
+      expect(
+        (await world.api.call<Listing>('GET', interfacesPath)).interfaceAttachments,
+      ).toHaveLength(1),
+    );
+    await attach(id, await newVolume());
+    await expectGuestSees(id, { volumes: 1, nics: 1 });
+
+    const shell = await SerialShell.open(world.api, id);
+    try {
+      const first = 'for d in /sys/block/vd*; do readlink $d; done | sort | head -n 1';
+      expect(await shell.run(first)).toMatch(/\/vda$/);
+    } finally {
+      shell.close();
+    }
+    await world.api.call('DELETE', `${serversPath}/${id}`);
+  },
+);
+
 test.concurrent('a container has a file for each of 31 volumes', async () => {
   const { system } = await buildContainerImages(dirname(world.cloud.data));
   const id = await fullServer(await world.image(system), 'c2');
