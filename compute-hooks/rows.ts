@@ -41,9 +41,12 @@ export function serverTarget(core: ComputeCore) {
 export async function disksOf(db: Reader, serverId: string): Promise<DiskRow[]> {
   const own = { server_id: serverId };
   const disks = await sortedRows(db, 'compute_disk', own, ['created_at_us', 'device']);
-  // `vdaa` follows `vdz`.
+  // The boot disk is first even if the clock was set back since. `vdaa` follows `vdz`.
   return disks.toSorted(
-    (a, b) => a.created_at_us - b.created_at_us || a.device.length - b.device.length,
+    (a, b) =>
+      Number(b.boot_index === 0) - Number(a.boot_index === 0) ||
+      a.created_at_us - b.created_at_us ||
+      a.device.length - b.device.length,
   );
 }
 

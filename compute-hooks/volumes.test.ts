@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { Failure } from '#common';
 import { until } from '#common/testing/until';
+import type { ComputeTables } from './tables.ts';
 import { type ComputeCloud, imageId, startComputeCloud } from './testing/cloud.ts';
 import { memoryVolumes } from './testing/memory-volumes.ts';
 
@@ -155,4 +156,37 @@ test('a volume-backed server is rebuilt in place, and with another image from 2.
   await cloud.call('member', 'DELETE', path);
   await cloud.settled();
   expect(volumes.holders(root)).toBe('available');
+});
+
+test('a suspended server refuses a volume, and is shut off when one is detached', async () => {
+  const path = `/servers/${id}`;
+  const call = async (method: string, below: string, body?: object) => {
+    const { status } = await cloud.call('member', method, `${path}${below}`, body, '2.93');
+    await cloud.settled();
+    return status;
+  };
+  const status = async () => (await cloud.call('member', 'GET', path)).body.server.status;
+  expect(await call('POST', '/action', { suspend: null })).toBe(202);
+  const volumeAttachment = { volumeId: next };
+  expect(await call('POST', '/os-volume_attachments', { volumeAttachment })).toBe(409);
+  expect([await status(), volumes.holders(next)]).toEqual(['SUSPENDED', 'available']);
+
+  expect(await call('DELETE', `/os-volume_attachments/${old}`)).toBe(202);
+  expect([await status(), volumes.holders(old)]).toEqual(['SHUTOFF', 'available']);
+  expect(await call('POST', '/action', { 'os-start': null })).toBe(202);
+  expect(await status()).toBe('ACTIVE');
+});
+
+test('the boot disk stays first if a volume was attached after the clock was set back', async () => {
+  await cloud.state.db
+    .$extendTables<ComputeTables>()
+    .updateTable('compute_disk')
+    .set({ created_at_us: 1 })
+    .where('server_id', '=', id)
+    .where('volume_id', '=', old)
+    .execute();
+  await cloud.call('member', 'POST', `/servers/${id}/action`, { reboot: { type: 'HARD' } });
+  await cloud.settled();
+  const disks = hypervisor().guests.get(id)?.spec.disks;
+  expect(disks?.map(({ bootIndex }) => bootIndex)).toEqual([0, undefined]);
 });

@@ -33,7 +33,8 @@ const attachBody = fields.object({
     delete_on_termination: Type.Optional(fields.flag),
   }),
 });
-const states = ['active', 'stopped', 'paused', 'suspended', 'resized', 'soft-delete'];
+/** A suspended guest would resume with the devices that it had, and never see a new one. */
+const states = ['active', 'stopped', 'paused', 'resized', 'soft-delete'];
 const attaching: ChangeSpec = {
   action: 'attach_volume',
   kind: 'server.attach-volume',
@@ -44,7 +45,8 @@ const detaching: ChangeSpec = {
   action: 'detach_volume',
   kind: 'server.detach-volume',
   change: 'detach-volume',
-  states: [...states, 'shelved_offloaded', 'error'],
+  // Nova refuses a suspended server, but the deletion of a suspended stack detaches its volumes.
+  states: [...states, 'shelved_offloaded', 'error', 'suspended'],
 };
 
 export function volumeAttachmentRoutes(core: ComputeCore): Route<ComputeCaller>[] {

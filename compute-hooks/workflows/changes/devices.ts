@@ -5,12 +5,16 @@ import type { ComputeCore } from '../../core.ts';
 import { guestDisk, guestPort } from '../../guests/guest-spec.ts';
 import { attachmentOf, disksOf, portsOf } from '../../rows.ts';
 import type { DiskRow, PortRow, ServerRow } from '../../tables.ts';
-import type { Change, ChangeStep } from '../change-server.ts';
+import type { Change, ChangeResult, ChangeStep } from '../change-server.ts';
 import { ignoreMissing } from '../missing.ts';
 import { dropDisk, ensureDisk, ensurePorts } from '../parts.ts';
 
 const isUp = async (core: ComputeCore, server: ServerRow): Promise<boolean> =>
   server.host !== null && (await core.host(server.host).hypervisor.power(server.id)) !== 'off';
+
+/** A guest's saved memory cannot be loaded without one of its devices. */
+const afterDetach = ({ power }: ServerRow): ChangeResult | undefined =>
+  power === 'suspended' ? { row: { power: 'stopped' } } : undefined;
 
 async function theDisk(core: ComputeCore, step: Pick<ChangeStep, 'server' | 'input'>) {
   const disks = await disksOf(core.db, step.server.id);
@@ -80,7 +84,7 @@ export const deviceChanges: Readonly<Record<string, Change>> = {
     run: async (core, step) => {
       const disk = await theDisk(core, step);
       if (disk !== undefined) await unplugDisk(core, step.server, disk, step.signal);
-      return undefined;
+      return afterDetach(step.server);
     },
     failed: async (core, transaction, { serverId, input }) => {
       const disks = await disksOf(transaction, serverId);
@@ -110,7 +114,7 @@ export const deviceChanges: Readonly<Record<string, Change>> = {
     run: async (core, step) => {
       const port = await thePort(core, step);
       if (port !== undefined) await dropPort(core, step.server, port, step.signal);
-      return undefined;
+      return afterDetach(step.server);
     },
   },
 };
