@@ -160,6 +160,20 @@ export function driverContract(name: string, open: () => Promise<DriverFixture>)
       expect(await driver.power(spec.id)).toBe('running');
     });
 
+    test('saved memory is never loaded once the guest has run again', async ({ skip }) => {
+      skip(!can('suspend'));
+      const spec = await world.spec(1);
+      for (const run of ['start', 'wake'] as const) {
+        await driver.start(spec, never);
+        await driver.suspend(spec.id, never);
+        await driver[run](spec, never);
+        await driver.stop(spec.id, { graceMs: 0 });
+        await expect(driver.suspend(spec.id, never)).rejects.toMatchObject({ code: 'guest-off' });
+        await expect(driver.wake(spec, never)).rejects.toThrow('saved memory');
+      }
+      await driver.start(spec, never);
+    });
+
     test('a live migration keeps the device layout and leaves the source paused', async ({
       skip,
     }) => {

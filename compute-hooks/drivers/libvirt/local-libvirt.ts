@@ -8,6 +8,7 @@ import { Failure, pollUntil } from '#common';
 import type { GuestDisk, GuestPower, GuestSpec } from '../driver.ts';
 import { files } from '../qemu/arguments.ts';
 import { readConsole, trimConsole } from '../qemu/console-log.ts';
+import { discardMemory } from '../qemu/memory-stream.ts';
 import {
   type DomainPaths,
   type DomainType,
@@ -37,7 +38,7 @@ export class LocalLibvirt<Options extends LocalOptions = LocalOptions> extends L
   }
 
   protected async boot(spec: GuestSpec): Promise<void> {
-    fs.rmSync(this.path(spec.id, files.memory), { force: true });
+    await discardMemory(this.path(spec.id, files.memory));
     await this.prepare(spec);
     await this.virsh(
       'create',

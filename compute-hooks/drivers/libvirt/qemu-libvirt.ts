@@ -8,6 +8,7 @@ import { sharesNamespace } from '#common/system/processes';
 import type { Diagnostics, GuestPort, GuestPower, GuestSpec } from '../driver.ts';
 import { type Accelerator, files } from '../qemu/arguments.ts';
 import { connectToGuest } from '../qemu/confinement.ts';
+import { discardMemory } from '../qemu/memory-stream.ts';
 import { isRunning } from '../qemu/processes.ts';
 import { type DomainType, portElement } from './domain-xml.ts';
 import { LocalLibvirt, type LocalOptions } from './local-libvirt.ts';
@@ -65,6 +66,8 @@ export class QemuLibvirt extends LocalLibvirt<QemuOptions> {
 
   override async wake(spec: GuestSpec): Promise<void> {
     const memory = this.path(spec.id, files.memory);
+    // An interrupted attempt may have loaded it already.
+    if ((await this.power(spec.id)) !== 'off') await discardMemory(memory);
     await this.launch(spec.id, async () => {
       if (!fs.existsSync(memory))
         throw new Failure(
@@ -73,9 +76,10 @@ export class QemuLibvirt extends LocalLibvirt<QemuOptions> {
           "The server's saved memory is missing. Hard reboot the server",
         );
       await this.prepare(spec);
-      await this.virsh('restore', memory, '--running');
+      await this.virsh('restore', memory, '--paused');
+      await discardMemory(memory);
+      await this.virsh('resume', spec.id);
     });
-    fs.rmSync(memory, { force: true });
   }
 
   override plugPort(id: string, port: GuestPort): Promise<void> {

@@ -79,6 +79,16 @@ async function syncName(path: string): Promise<void> {
   }
 }
 
+/**
+ * Must precede every run of the guest, and outlast a power failure. Memory that is older than the
+ * disks would corrupt their file systems if it were loaded again.
+ */
+export async function discardMemory(path: string): Promise<void> {
+  if (!fs.existsSync(path)) return;
+  fs.rmSync(path, { force: true });
+  await systemDisk.syncDirectory(dirname(path));
+}
+
 export async function serveMemory(
   monitor: Monitor,
   path: string,

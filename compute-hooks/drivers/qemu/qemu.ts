@@ -67,6 +67,7 @@ import { resumeAfterNoSpace } from './full-disks.ts';
 import { QemuHost, type QemuHostOptions } from './host.ts';
 import {
   awaitMemory,
+  discardMemory,
   migrationOf,
   saveMemory,
   sendMemory,
@@ -133,8 +134,9 @@ export class Qemu implements Hypervisor {
   }
 
   async start(spec: GuestSpec, signal: AbortSignal): Promise<void> {
-    if ((await this.power(spec.id)) === 'off') await this.launch(spec, signal);
-    else await this.resume(spec.id);
+    if ((await this.power(spec.id)) !== 'off') return this.resume(spec.id);
+    await discardMemory(this.path(spec.id, files.memory));
+    await this.launch(spec, signal);
   }
 
   private async launch(spec: GuestSpec, signal: AbortSignal, more: readonly string[] = []) {
@@ -295,13 +297,17 @@ export class Qemu implements Hypervisor {
   }
 
   async resume(id: string): Promise<void> {
-    await (await this.get(id)).run('cont');
+    const monitor = await this.get(id);
+    await discardMemory(this.path(id, files.memory));
+    await monitor.run('cont');
   }
 
   async suspend(id: string, signal: AbortSignal): Promise<void> {
     const monitor = await this.find(id);
     const memoryFile = this.path(id, files.memory);
     if (monitor !== undefined) {
+      // Release 0.5 and earlier kept the memory of a suspended server that was hard rebooted.
+      await discardMemory(memoryFile);
       fs.writeFileSync(this.path(id, files.places), JSON.stringify(await this.places(id)));
       await saveMemory(monitor, memoryFile, this.options, signal);
     } else if (!fs.existsSync(memoryFile)) throw guestOff(id);
@@ -313,11 +319,10 @@ export class Qemu implements Hypervisor {
     if ((await this.power(spec.id)) === 'off') {
       if (!fs.existsSync(memoryFile)) throw memoryMissing();
       const places = this.storedLayout(spec.id);
-      await this.launch({ ...spec, places }, signal, ['-incoming', 'defer']);
+      await this.launch({ ...spec, places }, signal, ['-incoming', 'defer', '-S']);
       await serveMemory(await this.get(spec.id), memoryFile, this.options, signal);
     }
     await this.resume(spec.id);
-    fs.rmSync(memoryFile, { force: true });
   }
 
   private storedLayout(id: string): DeviceLayout {
