@@ -26,6 +26,8 @@ export function ServerVolumes({ server }: { readonly server: Server }) {
     gibs: '10',
     existing: available[0]?.id ?? '',
   });
+  // Attaching would be refused, and detaching would shut the server off.
+  const isSuspended = server.status === 'SUSPENDED';
   const name = `${server.name}-${(attached?.length ?? 0) + 1}`;
   return (
     <Card title={w.nav.volumes}>
@@ -48,12 +50,13 @@ export function ServerVolumes({ server }: { readonly server: Server }) {
               <RowActions
                 name={label}
                 of={[
-                  !isRoot && {
-                    label: p.volumes.detach,
-                    icon: 'unlink',
-                    isInline: true,
-                    run: () => detach(server.id, volumeId),
-                  },
+                  !isRoot &&
+                    !isSuspended && {
+                      label: p.volumes.detach,
+                      icon: 'unlink',
+                      isInline: true,
+                      run: () => detach(server.id, volumeId),
+                    },
                 ]}
               />
             </li>
@@ -63,7 +66,7 @@ export function ServerVolumes({ server }: { readonly server: Server }) {
       <Form
         isInline
         button={p.server.addDisk}
-        disabled={server.status === 'BUILD'}
+        disabled={server.status === 'BUILD' || isSuspended}
         submit={async () => attach(server.id, await createVolume(name, Number(gibs)))}
       >
         <Field
@@ -80,6 +83,7 @@ export function ServerVolumes({ server }: { readonly server: Server }) {
         <Form
           isInline
           button={p.server.attachDisk}
+          disabled={isSuspended}
           submit={() => attach(server.id, existing).then(reset)}
         >
           <Select

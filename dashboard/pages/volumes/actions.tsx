@@ -39,6 +39,7 @@ export function volumeActions(volume: Volume, place: 'list' | 'page' = 'list'): 
     ? undefined
     : volume.attachments.find((one) => one.server_id)?.server_id;
   const deleted = deletedServers.items.value?.find((server) => server.id === serverId);
+  const server = servers.items.value?.find((one) => one.id === serverId);
   const copying: typeof namingAction = (label, icon, initial, create) => ({
     ...namingAction(label, icon, initial, create),
     ...(place === 'list' && {
@@ -63,6 +64,8 @@ export function volumeActions(volume: Volume, place: 'list' | 'page' = 'list'): 
     typeof serverId === 'string' && {
       label: p.volumes.detach,
       icon: 'unlink',
+      // It would shut the server off.
+      disabled: server?.status === 'SUSPENDED',
       run: () =>
         deleted
           ? confirmAction(w.deleteForGood(deleted.name), p.volumes.heldByDeleted, () =>
