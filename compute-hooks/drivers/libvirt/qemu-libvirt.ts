@@ -66,8 +66,13 @@ export class QemuLibvirt extends LocalLibvirt<QemuOptions> {
 
   override async wake(spec: GuestSpec): Promise<void> {
     const memory = this.path(spec.id, files.memory);
-    // An interrupted attempt may have loaded it already.
-    if ((await this.power(spec.id)) !== 'off') await discardMemory(memory);
+    await this.locks.within(spec.id, async () => {
+      const power = fs.existsSync(memory) ? await this.power(spec.id) : 'off';
+      // An interrupted attempt may not have loaded all of it.
+      if (power === 'paused') await this.powerOff(spec.id);
+      // Release 0.5 let the guest run first.
+      if (power === 'running') await discardMemory(memory);
+    });
     await this.launch(spec.id, async () => {
       if (!fs.existsSync(memory))
         throw new Failure(

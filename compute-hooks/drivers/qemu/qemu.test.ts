@@ -9,6 +9,9 @@ import { silentLogger, systemClock, systemNet } from '#common';
 import { Disks, idOf, specOf } from '../../testing/nbd-disks.ts';
 import { devicesMax } from '../device-limits.ts';
 import { driverContract } from '../driver.contract.ts';
+import type { GuestSpec } from '../driver.ts';
+import { saveMemory } from './memory-stream.ts';
+import type { Monitor } from './monitor.ts';
 import { Qemu } from './qemu.ts';
 
 const newFolder = () => fs.mkdtempSync(join(tmpdir(), 'pileus-qemu-'));
@@ -79,6 +82,57 @@ test('suspending to a full disk fails, and the guest keeps running', async () =>
     fs.renameSync(`${kept}.whole`, kept);
     await driver.wake(spec, never);
     expect(await driver.power(spec.id)).toBe('running');
+  } finally {
+    await driver.remove(spec.id);
+    await driver.close();
+    fs.rmSync(folder, { recursive: true, force: true });
+  }
+});
+
+test('an interrupted suspension or resumption keeps the saved memory', async () => {
+  const folder = newFolder();
+  const driver = openQemu(folder, 'tcg');
+  const spec = specOf(1, []);
+  const never = new AbortController().signal;
+  const saved = join(folder, spec.id, 'memory.state');
+  const steps = driver as unknown as {
+    get(id: string): Promise<Monitor>;
+    launch(spec: GuestSpec, signal: AbortSignal, more: string[]): Promise<void>;
+  };
+  const beginWaking = () => steps.launch(spec, never, ['-incoming', 'defer', '-S']);
+  try {
+    await driver.start(spec, never);
+    await driver.suspend(spec.id, never);
+    await beginWaking();
+    await driver.stop(spec.id, { graceMs: 1_000 });
+    expect(fs.existsSync(saved)).toBe(true);
+    await beginWaking();
+    await driver.wake(spec, never);
+    expect(await driver.power(spec.id)).toBe('running');
+
+    const parts = { net: systemNet, clock: systemClock };
+    await saveMemory(await steps.get(spec.id), saved, parts, never);
+    await driver.suspend(spec.id, never);
+    await driver.wake(spec, never);
+    expect([await driver.power(spec.id), fs.existsSync(saved)]).toEqual(['running', false]);
+  } finally {
+    await driver.remove(spec.id);
+    await driver.close();
+    fs.rmSync(folder, { recursive: true, force: true });
+  }
+});
+
+test('the memory that release 0.5 left beside a running guest is discarded', async () => {
+  const folder = newFolder();
+  let driver = openQemu(folder, 'tcg');
+  const spec = specOf(1, []);
+  const saved = join(folder, spec.id, 'memory.state');
+  try {
+    await driver.start(spec, new AbortController().signal);
+    await driver.close();
+    fs.writeFileSync(saved, 'outdated');
+    driver = openQemu(folder, 'tcg');
+    expect([await driver.power(spec.id), fs.existsSync(saved)]).toEqual(['running', false]);
   } finally {
     await driver.remove(spec.id);
     await driver.close();

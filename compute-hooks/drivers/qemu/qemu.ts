@@ -89,6 +89,9 @@ const pollMs = 10;
 const trimEveryMs = 30_000;
 const pathBytesMax = 107;
 
+const statusOf = async (monitor: Monitor): Promise<string> =>
+  ((await monitor.run('query-status')) as { status: string }).status;
+
 export class Qemu implements Hypervisor {
   private readonly options: QemuOptions;
   private readonly host: QemuHost;
@@ -129,8 +132,7 @@ export class Qemu implements Hypervisor {
   async power(id: string): Promise<GuestPower> {
     const monitor = await this.find(id);
     if (monitor === undefined) return 'off';
-    const { status } = (await monitor.run('query-status')) as { status: string };
-    return status === 'running' ? 'running' : 'paused';
+    return (await statusOf(monitor)) === 'running' ? 'running' : 'paused';
   }
 
   async start(spec: GuestSpec, signal: AbortSignal): Promise<void> {
@@ -240,6 +242,9 @@ export class Qemu implements Hypervisor {
     if (!fs.existsSync(path)) return undefined;
     try {
       const monitor = await Monitor.connect(path, this.options);
+      // Release 0.5 and earlier kept the file when they started a suspended guest afresh.
+      if (this.isSaved(id) && ['running', 'io-error'].includes(await statusOf(monitor)))
+        await discardMemory(this.path(id, files.memory));
       this.monitors.set(id, monitor);
       resumeAfterNoSpace(monitor, this.options.clock);
       void monitor.ended.then(() => this.lost(id, monitor));
@@ -265,7 +270,7 @@ export class Qemu implements Hypervisor {
 
   async stop(id: string, { graceMs }: { readonly graceMs: number }): Promise<void> {
     const monitor = await this.find(id);
-    if (monitor !== undefined && graceMs > 0) {
+    if (monitor !== undefined && graceMs > 0 && !this.isSaved(id)) {
       // A paused guest cannot shut down.
       await this.resume(id);
       await whileRunning(() => monitor.run('system_powerdown'));
@@ -302,27 +307,34 @@ export class Qemu implements Hypervisor {
     await monitor.run('cont');
   }
 
+  /**
+   * Invariant: the guest has not run since the file was written. Any QEMU beside the file is left
+   * from an interrupted suspension or resumption, and can be ended without loss.
+   */
+  private isSaved(id: string): boolean {
+    return fs.existsSync(this.path(id, files.memory));
+  }
+
   async suspend(id: string, signal: AbortSignal): Promise<void> {
     const monitor = await this.find(id);
-    const memoryFile = this.path(id, files.memory);
-    if (monitor !== undefined) {
-      // Release 0.5 and earlier kept the memory of a suspended server that was hard rebooted.
-      await discardMemory(memoryFile);
+    if (!this.isSaved(id)) {
+      if (monitor === undefined) throw guestOff(id);
       fs.writeFileSync(this.path(id, files.places), JSON.stringify(await this.places(id)));
-      await saveMemory(monitor, memoryFile, this.options, signal);
-    } else if (!fs.existsSync(memoryFile)) throw guestOff(id);
+      await saveMemory(monitor, this.path(id, files.memory), this.options, signal);
+    }
     await this.end(id);
   }
 
   async wake(spec: GuestSpec, signal: AbortSignal): Promise<void> {
-    const memoryFile = this.path(spec.id, files.memory);
-    if ((await this.power(spec.id)) === 'off') {
-      if (!fs.existsSync(memoryFile)) throw memoryMissing();
-      const places = this.storedLayout(spec.id);
+    const { id } = spec;
+    const monitor = await this.find(id);
+    if (this.isSaved(id)) {
+      await this.end(id);
+      const places = this.storedLayout(id);
       await this.launch({ ...spec, places }, signal, ['-incoming', 'defer', '-S']);
-      await serveMemory(await this.get(spec.id), memoryFile, this.options, signal);
-    }
-    await this.resume(spec.id);
+      await serveMemory(await this.get(id), this.path(id, files.memory), this.options, signal);
+    } else if (monitor === undefined) throw memoryMissing();
+    await this.resume(id);
   }
 
   private storedLayout(id: string): DeviceLayout {
