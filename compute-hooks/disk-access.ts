@@ -7,6 +7,8 @@ import type { ComputeTables } from './tables.ts';
 export interface ServerDisks {
   isAt(host: string, disk: Disk): Promise<boolean>;
   hasVolume(volumeId: string): Promise<boolean>;
+  /** The ID of a suspended server that has the volume as a disk. */
+  findSuspended(volumeId: string): Promise<string | undefined>;
 }
 
 interface Disk {
@@ -21,6 +23,16 @@ export function serverDisksOf(state: State): ServerDisks {
     hasVolume: async (volumeId) => {
       const disks = db.selectFrom('compute_disk').select('id').where('volume_id', '=', volumeId);
       return (await disks.unionAll(undoPointOf(db, volumeId)).executeTakeFirst()) !== undefined;
+    },
+    findSuspended: async (volumeId) => {
+      const server = await db
+        .selectFrom('compute_disk')
+        .innerJoin('compute_server', 'compute_server.id', 'compute_disk.server_id')
+        .select('compute_server.id')
+        .where('compute_disk.volume_id', '=', volumeId)
+        .where('compute_server.power', '=', 'suspended')
+        .executeTakeFirst();
+      return server?.id;
     },
   };
 }

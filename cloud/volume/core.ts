@@ -33,6 +33,8 @@ export interface VolumeCoreOptions extends ServiceParts {
   readonly projects: Projects;
   /** Without it, no volume can be replicated. */
   readonly regions?: MirrorLink | undefined;
+  /** The ID of a suspended server that has the volume. Absent where there are no servers. */
+  readonly findSuspendedServer?: (volumeId: string) => Promise<string | undefined>;
   readonly settings: VolumeSettings;
   /** The host that serves volumes, as administrators see it. */
   readonly host: string;
@@ -69,6 +71,7 @@ export class VolumeCore extends ServiceCore<VolumeTables> {
   readonly nbd: VolumeCoreOptions['nbd'];
   readonly exportIscsi: VolumeCoreOptions['exportIscsi'];
   readonly space: VolumeCoreOptions['space'];
+  readonly findSuspendedServer: VolumeCoreOptions['findSuspendedServer'];
   /** Called before an extension completes, so that attached guests see the new size. */
   readonly onGrown: OnGrown[] = [];
   /** Called when a volume of the project has been deleted. */
@@ -100,6 +103,7 @@ export class VolumeCore extends ServiceCore<VolumeTables> {
     this.nbd = options.nbd;
     this.exportIscsi = options.exportIscsi;
     this.space = options.space;
+    this.findSuspendedServer = options.findSuspendedServer;
   }
 
   /** A volume type's quotas are unlimited until an administrator sets them. */

@@ -139,8 +139,18 @@ export async function extendVolume(core: VolumeCore, volumeId: string, toBytes: 
   });
 }
 
+/** A suspended guest is no client, but would resume with the former contents in its cache. */
+export async function refuseSuspended(core: VolumeCore, volumeId: string): Promise<void> {
+  const server = await core.findSuspendedServer?.(volumeId);
+  if (server === undefined) return;
+  throw volumeFailure('refused-conflict', {
+    why: `Volume ${volumeId} cannot be reverted, because server ${server} is suspended. Resume the server, and stop it.`,
+  });
+}
+
 /** Takes any snapshot or time, and allows exports without a client. Returns its undo point. */
 export async function revertVolume(core: VolumeCore, volumeId: string, to: RevertTarget) {
+  await refuseSuspended(core, volumeId);
   let id = core.newId();
   if (await isRecorded(core, volumeId))
     id = await run(core, volumeId, (transaction, volume, by) =>

@@ -36,6 +36,10 @@ export const open: OpenService<'volume'> = async (parts) => {
       status: data.status,
       images: imagesOf(services),
       keys: keysOf(services),
+      findSuspendedServer: async (id) =>
+        services.isEnabled('host-registry')
+          ? services.get('host-registry').disks.findSuspended(id)
+          : undefined,
       backupTargets: readBackupTargets(
         secretFilePath(folder, context.settings, 'backup-targets.yaml'),
       ),

@@ -42,6 +42,7 @@ export interface BlockStorageParts
   readonly backupTargets: BackupTargets;
   readonly backupCatalog: BackupCatalog;
   readonly regions: MirrorLink;
+  readonly findSuspendedServer: (volumeId: string) => Promise<string | undefined>;
   readonly status: () => Promise<CloudStatus>;
 }
 
@@ -69,6 +70,7 @@ export async function openBlockStorage(
     backups: backupStores(parts.objects, parts.backupTargets, context),
     backupCatalog: parts.backupCatalog,
     regions: parts.regions,
+    findSuspendedServer: parts.findSuspendedServer,
     projects: { exists: (id) => identity.hasProject(id) },
     settings: context.settings.volume,
     host: context.name,

@@ -193,6 +193,25 @@ test.concurrent.each(['qemu', 'libvirt'])(
   },
 );
 
+test.concurrent('the volume of a suspended server cannot be reverted', async () => {
+  const networks = [{ uuid: world.networks.routed }];
+  const id = await world.server(guestImage, { flavorRef: 'qemu', networks });
+  const volume = await newVolume();
+  await world.cloud.pileus(['volume', 'snapshot', volume, '--name', 'one']);
+  await attach(id, volume);
+  await world.act(id, { suspend: null }, 'SUSPENDED');
+  const revert = () => world.cloud.pileus(['volume', 'revert', volume, '--snapshot', 'one']);
+  await expect(revert()).rejects.toThrow(`server ${id} is suspended`);
+  const action = { 'pileus-revert': { as_of: new Date().toISOString() } };
+  await expect(world.api.call('POST', `${volumesPath}/${volume}/action`, action)).rejects.toThrow(
+    /409 .*is suspended/,
+  );
+  await world.act(id, { resume: null });
+  await world.act(id, { 'os-stop': null }, 'SHUTOFF');
+  expect(await revert()).toContain('Reverted');
+  await world.api.call('DELETE', `${serversPath}/${id}`);
+});
+
 test.concurrent('a container has a file for each of 31 volumes', async () => {
   const { system } = await buildContainerImages(dirname(world.cloud.data));
   const id = await fullServer(await world.image(system), 'c2');

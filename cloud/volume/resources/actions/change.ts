@@ -6,7 +6,7 @@ import { flagOf, parameter, type Request } from '../../caller.ts';
 import type { VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { beginRevertTo } from '../../operator/changes.ts';
+import { beginRevertTo, refuseSuspended } from '../../operator/changes.ts';
 import { refuseTooLarge, reserveVolumeQuota, volumeAmounts } from '../../quotas.ts';
 import { touchRow, visibleRow } from '../../rows.ts';
 import { beginRowOperation } from '../../status/operations.ts';
@@ -189,6 +189,7 @@ async function beginAnyRevert(
     throw volumeFailure('refused-conflict', {
       why: `Volume ${id} has a connected client, so it cannot be reverted. Disconnect the client or stop its server.`,
     });
+  await refuseSuspended(core, id);
   await core.change(async (transaction) => {
     const volume = await visibleRow(transaction, request, 'volume', id);
     const row = snapshot && (await visibleRow(transaction, request, 'volume_snapshot', snapshot));
