@@ -104,6 +104,7 @@ test('an interrupted suspension or resumption keeps the saved memory', async () 
     await driver.start(spec, never);
     await driver.suspend(spec.id, never);
     await beginWaking();
+    expect(await driver.power(spec.id)).toBe('off');
     await driver.stop(spec.id, { graceMs: 1_000 });
     expect(fs.existsSync(saved)).toBe(true);
     await beginWaking();
@@ -122,23 +123,27 @@ test('an interrupted suspension or resumption keeps the saved memory', async () 
   }
 });
 
-test('the memory that release 0.5 left beside a running guest is discarded', async () => {
-  const folder = newFolder();
-  let driver = openQemu(folder, 'tcg');
-  const spec = specOf(1, []);
-  const saved = join(folder, spec.id, 'memory.state');
-  try {
-    await driver.start(spec, new AbortController().signal);
-    await driver.close();
-    fs.writeFileSync(saved, 'outdated');
-    driver = openQemu(folder, 'tcg');
-    expect([await driver.power(spec.id), fs.existsSync(saved)]).toEqual(['running', false]);
-  } finally {
-    await driver.remove(spec.id);
-    await driver.close();
-    fs.rmSync(folder, { recursive: true, force: true });
-  }
-});
+test.each(['running', 'paused'])(
+  'the memory that 0.5 left beside a %s guest is discarded',
+  async (power) => {
+    const folder = newFolder();
+    let driver = openQemu(folder, 'tcg');
+    const spec = specOf(1, []);
+    const saved = join(folder, spec.id, 'memory.state');
+    try {
+      await driver.start(spec, new AbortController().signal);
+      if (power === 'paused') await driver.pause(spec.id);
+      await driver.close();
+      fs.writeFileSync(saved, 'outdated');
+      driver = openQemu(folder, 'tcg');
+      expect([await driver.power(spec.id), fs.existsSync(saved)]).toEqual([power, false]);
+    } finally {
+      await driver.remove(spec.id);
+      await driver.close();
+      fs.rmSync(folder, { recursive: true, force: true });
+    }
+  },
+);
 
 test('a disk grows while its guest runs', async () => {
   const folder = newFolder();

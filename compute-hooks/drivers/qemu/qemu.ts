@@ -89,6 +89,9 @@ const pollMs = 10;
 const trimEveryMs = 30_000;
 const pathBytesMax = 107;
 
+/** Not `inmigrate` or `postmigrate`, in which the saved memory is the only usable copy. */
+const holdsAllMemory = ['running', 'paused', 'io-error'];
+
 const statusOf = async (monitor: Monitor): Promise<string> =>
   ((await monitor.run('query-status')) as { status: string }).status;
 
@@ -131,12 +134,13 @@ export class Qemu implements Hypervisor {
 
   async power(id: string): Promise<GuestPower> {
     const monitor = await this.find(id);
-    if (monitor === undefined) return 'off';
+    if (monitor === undefined || this.isSaved(id)) return 'off';
     return (await statusOf(monitor)) === 'running' ? 'running' : 'paused';
   }
 
   async start(spec: GuestSpec, signal: AbortSignal): Promise<void> {
     if ((await this.power(spec.id)) !== 'off') return this.resume(spec.id);
+    if (this.isSaved(spec.id)) await this.end(spec.id);
     await discardMemory(this.path(spec.id, files.memory));
     await this.launch(spec, signal);
   }
@@ -243,7 +247,7 @@ export class Qemu implements Hypervisor {
     try {
       const monitor = await Monitor.connect(path, this.options);
       // Release 0.5 and earlier kept the file when they started a suspended guest afresh.
-      if (this.isSaved(id) && ['running', 'io-error'].includes(await statusOf(monitor)))
+      if (this.isSaved(id) && holdsAllMemory.includes(await statusOf(monitor)))
         await discardMemory(this.path(id, files.memory));
       this.monitors.set(id, monitor);
       resumeAfterNoSpace(monitor, this.options.clock);
