@@ -7,7 +7,7 @@ import type { ComputeTables } from './tables.ts';
 export interface ServerDisks {
   isAt(host: string, disk: Disk): Promise<boolean>;
   hasVolume(volumeId: string): Promise<boolean>;
-  /** The ID of a suspended server that has the volume as a disk. */
+  /** The ID of a server that has the volume as a disk, and is suspended or being suspended. */
   findSuspended(volumeId: string): Promise<string | undefined>;
 }
 
@@ -30,7 +30,11 @@ export function serverDisksOf(state: State): ServerDisks {
         .innerJoin('compute_server', 'compute_server.id', 'compute_disk.server_id')
         .select('compute_server.id')
         .where('compute_disk.volume_id', '=', volumeId)
-        .where('compute_server.power', '=', 'suspended')
+        .where((row) =>
+          row('compute_server.power', '=', 'suspended').or(
+            row('operation_kind', '=', 'server.suspend').and('operation_id', 'is not', null),
+          ),
+        )
         .executeTakeFirst();
       return server?.id;
     },

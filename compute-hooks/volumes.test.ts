@@ -1,6 +1,7 @@
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { Failure } from '#common';
 import { until } from '#common/testing/until';
+import { serverDisksOf } from './disk-access.ts';
 import type { ComputeTables } from './tables.ts';
 import { type ComputeCloud, imageId, startComputeCloud } from './testing/cloud.ts';
 import { memoryVolumes } from './testing/memory-volumes.ts';
@@ -189,4 +190,23 @@ test('the boot disk stays first if a volume was attached after the clock was set
   await cloud.settled();
   const disks = hypervisor().guests.get(id)?.spec.disks;
   expect(disks?.map(({ bootIndex }) => bootIndex)).toEqual([0, undefined]);
+});
+
+test("a volume belongs to a suspended server from the suspension's start until it has resumed", async () => {
+  const holder = () => serverDisksOf(cloud.state).findSuspended(old);
+  const act = (action: object) => cloud.call('member', 'POST', `/servers/${id}/action`, action);
+  expect(await holder()).toBeUndefined();
+  const saving = Promise.withResolvers<void>();
+  vi.spyOn(hypervisor(), 'suspend').mockImplementationOnce(async () => {
+    await saving.promise;
+    await hypervisor().suspend(id);
+  });
+  await act({ suspend: null });
+  expect(await holder()).toBe(id);
+  saving.resolve();
+  await cloud.settled();
+  expect(await holder()).toBe(id);
+  await act({ resume: null });
+  await cloud.settled();
+  expect(await holder()).toBeUndefined();
 });
