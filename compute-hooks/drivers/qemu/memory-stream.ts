@@ -40,6 +40,16 @@ interface Parts {
   readonly clock: Clock;
 }
 
+export const statusOf = async (monitor: Monitor): Promise<string> =>
+  ((await monitor.run('query-status')) as { status: string }).status;
+
+/** False while QEMU waits for saved memory, and if it has just written or loaded it. */
+export async function hasRunSinceTransfer(monitor: Monitor): Promise<boolean> {
+  const status = await statusOf(monitor);
+  if (status === 'paused') return (await migrationOf(monitor)).status !== 'completed';
+  return status === 'running' || status === 'io-error';
+}
+
 /** The file gets its name only when it is complete. */
 export async function saveMemory(
   monitor: Monitor,
@@ -48,7 +58,7 @@ export async function saveMemory(
   signal: AbortSignal,
 ): Promise<void> {
   const half = `${path}.half`;
-  const { status } = (await monitor.run('query-status')) as { status: string };
+  const status = await statusOf(monitor);
   await monitor.run('stop');
   const save = (memory: Readable) =>
     pipeline(memory, fs.createWriteStream(half, { mode: 0o600, flush: true }));
@@ -125,7 +135,7 @@ export async function sendMemory(
   parts: Parts & TransferOptions,
 ): Promise<void> {
   const { signal, progress, clock } = parts;
-  const { status } = (await monitor.run('query-status')) as { status: string };
+  const status = await statusOf(monitor);
   try {
     await streamOut(
       folder,

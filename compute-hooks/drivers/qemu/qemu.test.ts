@@ -10,7 +10,7 @@ import { Disks, idOf, specOf } from '../../testing/nbd-disks.ts';
 import { devicesMax } from '../device-limits.ts';
 import { driverContract } from '../driver.contract.ts';
 import type { GuestSpec } from '../driver.ts';
-import { saveMemory } from './memory-stream.ts';
+import { saveMemory, serveMemory } from './memory-stream.ts';
 import type { Monitor } from './monitor.ts';
 import { Qemu } from './qemu.ts';
 
@@ -91,15 +91,17 @@ test('suspending to a full disk fails, and the guest keeps running', async () =>
 
 test('an interrupted suspension or resumption keeps the saved memory', async () => {
   const folder = newFolder();
-  const driver = openQemu(folder, 'tcg');
+  let driver = openQemu(folder, 'tcg');
   const spec = specOf(1, []);
   const never = new AbortController().signal;
   const saved = join(folder, spec.id, 'memory.state');
-  const steps = driver as unknown as {
-    get(id: string): Promise<Monitor>;
-    launch(spec: GuestSpec, signal: AbortSignal, more: string[]): Promise<void>;
-  };
-  const beginWaking = () => steps.launch(spec, never, ['-incoming', 'defer', '-S']);
+  const steps = () =>
+    driver as unknown as {
+      get(id: string): Promise<Monitor>;
+      launch(spec: GuestSpec, signal: AbortSignal, more: string[]): Promise<void>;
+    };
+  const beginWaking = () => steps().launch(spec, never, ['-incoming', 'defer', '-S']);
+  const parts = { net: systemNet, clock: systemClock };
   try {
     await driver.start(spec, never);
     await driver.suspend(spec.id, never);
@@ -108,11 +110,16 @@ test('an interrupted suspension or resumption keeps the saved memory', async () 
     await driver.stop(spec.id, { graceMs: 1_000 });
     expect(fs.existsSync(saved)).toBe(true);
     await beginWaking();
+    await serveMemory(await steps().get(spec.id), saved, parts, never);
+    await driver.close();
+    driver = openQemu(folder, 'tcg');
+    expect([await driver.power(spec.id), fs.existsSync(saved)]).toEqual(['off', true]);
+    await driver.stop(spec.id, { graceMs: 0 });
+    await beginWaking();
     await driver.wake(spec, never);
     expect(await driver.power(spec.id)).toBe('running');
 
-    const parts = { net: systemNet, clock: systemClock };
-    await saveMemory(await steps.get(spec.id), saved, parts, never);
+    await saveMemory(await steps().get(spec.id), saved, parts, never);
     await driver.suspend(spec.id, never);
     await driver.wake(spec, never);
     expect([await driver.power(spec.id), fs.existsSync(saved)]).toEqual(['running', false]);

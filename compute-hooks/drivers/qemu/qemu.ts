@@ -68,10 +68,12 @@ import { QemuHost, type QemuHostOptions } from './host.ts';
 import {
   awaitMemory,
   discardMemory,
+  hasRunSinceTransfer,
   migrationOf,
   saveMemory,
   sendMemory,
   serveMemory,
+  statusOf,
   untilMigrated,
 } from './memory-stream.ts';
 import { currentNode, dropNodes, mirrorDisk, pivotDisk, unmirrorDisk } from './mirror.ts';
@@ -88,12 +90,6 @@ const startMs = 20_000;
 const pollMs = 10;
 const trimEveryMs = 30_000;
 const pathBytesMax = 107;
-
-/** Not `inmigrate` or `postmigrate`, in which the saved memory is the only usable copy. */
-const holdsAllMemory = ['running', 'paused', 'io-error'];
-
-const statusOf = async (monitor: Monitor): Promise<string> =>
-  ((await monitor.run('query-status')) as { status: string }).status;
 
 export class Qemu implements Hypervisor {
   private readonly options: QemuOptions;
@@ -247,7 +243,7 @@ export class Qemu implements Hypervisor {
     try {
       const monitor = await Monitor.connect(path, this.options);
       // Release 0.5 and earlier kept the file when they started a suspended guest afresh.
-      if (this.isSaved(id) && holdsAllMemory.includes(await statusOf(monitor)))
+      if (this.isSaved(id) && (await hasRunSinceTransfer(monitor)))
         await discardMemory(this.path(id, files.memory));
       this.monitors.set(id, monitor);
       resumeAfterNoSpace(monitor, this.options.clock);
