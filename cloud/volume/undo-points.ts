@@ -5,6 +5,7 @@
 import { surplusUndoPoints, undoPeriodS } from '#cloud/api';
 import type { VolumeCore } from './core.ts';
 import type { EngineSnapshot } from './engine.ts';
+import { volumeFailure } from './failures.ts';
 import { ignoreMissingResource } from './workflows/missing.ts';
 
 export type RevertTarget = { readonly snapshot: string } | { readonly atMs: number };
@@ -20,15 +21,26 @@ export const listUndoPoints = async (core: VolumeCore, id: string): Promise<Engi
 /** The IDs of a revert's undo points begin with this. Only a failed attempt leaves several. */
 export const undoPrefixOf = (revertId: string): string => `${prefix}${revertId}-`;
 
+/** A suspended guest is no client, but would resume with the former contents in its cache. */
+export async function refuseSuspended(core: VolumeCore, volumeId: string): Promise<void> {
+  const server = await core.findSuspendedServer?.(volumeId);
+  if (server === undefined) return;
+  throw volumeFailure('refused-conflict', {
+    why: `Volume ${volumeId} cannot be reverted, because server ${server} is suspended. Resume the server, and stop it.`,
+  });
+}
+
 /** Idempotent for the same ID. */
 export async function revertWithUndo(
-  { engine }: VolumeCore,
+  core: VolumeCore,
   volumeId: string,
   to: RevertTarget,
   revertId: string,
 ): Promise<void> {
   const undo = { prefix: undoPrefixOf(revertId), name: 'before-revert', keepS: undoPeriodS };
-  await engine.revert(volumeId, to, revertId, undo);
+  // Checked again, because the operation may have waited since its request.
+  await refuseSuspended(core, volumeId);
+  await core.engine.revert(volumeId, to, revertId, undo);
 }
 
 export const limitUndoPoints = (core: VolumeCore, volumeId: string): Promise<void> =>

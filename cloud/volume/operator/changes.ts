@@ -30,7 +30,13 @@ import { whyConnected } from '../status/connected.ts';
 import { failureMessage } from '../status/operation-failure.ts';
 import { beginRowOperation, type Requester } from '../status/operations.ts';
 import type { VolumeRow } from '../tables.ts';
-import { listUndoPoints, type RevertTarget, revertWithUndo, undoPrefixOf } from '../undo-points.ts';
+import {
+  listUndoPoints,
+  type RevertTarget,
+  refuseSuspended,
+  revertWithUndo,
+  undoPrefixOf,
+} from '../undo-points.ts';
 import { volumeDetailsOf } from '../volume-details.ts';
 import { typeNameOf } from '../workflows/change-volume.ts';
 import { requireVolumeRow } from '../workflows/create-volume.ts';
@@ -136,15 +142,6 @@ export async function extendVolume(core: VolumeCore, volumeId: string, toBytes: 
     const input = { volumeId, fromGib, toGib, toBytes };
     const start = { id: volumeId, kind: 'volume.extend', input, projectId };
     return await beginRowOperation(core, transaction, by, { ...start, table: 'volume' });
-  });
-}
-
-/** A suspended guest is no client, but would resume with the former contents in its cache. */
-export async function refuseSuspended(core: VolumeCore, volumeId: string): Promise<void> {
-  const server = await core.findSuspendedServer?.(volumeId);
-  if (server === undefined) return;
-  throw volumeFailure('refused-conflict', {
-    why: `Volume ${volumeId} cannot be reverted, because server ${server} is suspended. Resume the server, and stop it.`,
   });
 }
 
