@@ -16,6 +16,7 @@ import {
   pollUntil,
   systemDisk,
 } from '#common';
+import { commandLineOf } from '#common/system/processes';
 import type { TransferOptions } from '../driver.ts';
 import { files } from './arguments.ts';
 import { connectToGuest, grantGuestAccess } from './confinement.ts';
@@ -43,11 +44,19 @@ interface Parts {
 export const statusOf = async (monitor: Monitor): Promise<string> =>
   ((await monitor.run('query-status')) as { status: string }).status;
 
-/** False while QEMU waits for saved memory, and if it has just written or loaded it. */
-export async function hasRunSinceTransfer(monitor: Monitor): Promise<boolean> {
-  const status = await statusOf(monitor);
-  if (status === 'paused') return (await migrationOf(monitor)).status !== 'completed';
-  return status === 'running' || status === 'io-error';
+/** With these, QEMU waits for memory and does not run it until it is told to. */
+export const loadingArguments = ['-incoming', 'defer', '-S'];
+
+/**
+ * Whether a file of saved memory beside this QEMU is one that release 0.5 or earlier left behind.
+ * Those releases launched QEMU with `loadingArguments` only in an empty folder.
+ */
+export async function isMemoryOutdated(
+  monitor: Monitor,
+  pid: number | undefined,
+): Promise<boolean> {
+  if (pid !== undefined && commandLineOf(pid).includes(loadingArguments.join('\0'))) return false;
+  return ['running', 'paused', 'io-error'].includes(await statusOf(monitor));
 }
 
 /** The file gets its name only when it is complete. */

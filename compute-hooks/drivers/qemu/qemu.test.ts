@@ -10,7 +10,7 @@ import { Disks, idOf, specOf } from '../../testing/nbd-disks.ts';
 import { devicesMax } from '../device-limits.ts';
 import { driverContract } from '../driver.contract.ts';
 import type { GuestSpec } from '../driver.ts';
-import { saveMemory, serveMemory } from './memory-stream.ts';
+import { loadingArguments, saveMemory, serveMemory } from './memory-stream.ts';
 import type { Monitor } from './monitor.ts';
 import { Qemu } from './qemu.ts';
 
@@ -100,7 +100,7 @@ test('an interrupted suspension or resumption keeps the saved memory', async () 
       get(id: string): Promise<Monitor>;
       launch(spec: GuestSpec, signal: AbortSignal, more: string[]): Promise<void>;
     };
-  const beginWaking = () => steps().launch(spec, never, ['-incoming', 'defer', '-S']);
+  const beginWaking = () => steps().launch(spec, never, loadingArguments);
   const parts = { net: systemNet, clock: systemClock };
   try {
     await driver.start(spec, never);

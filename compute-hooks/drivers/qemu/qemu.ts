@@ -68,7 +68,8 @@ import { QemuHost, type QemuHostOptions } from './host.ts';
 import {
   awaitMemory,
   discardMemory,
-  hasRunSinceTransfer,
+  isMemoryOutdated,
+  loadingArguments,
   migrationOf,
   saveMemory,
   sendMemory,
@@ -243,7 +244,7 @@ export class Qemu implements Hypervisor {
     try {
       const monitor = await Monitor.connect(path, this.options);
       // Release 0.5 and earlier kept the file when they started a suspended guest afresh.
-      if (this.isSaved(id) && (await hasRunSinceTransfer(monitor)))
+      if (this.isSaved(id) && (await isMemoryOutdated(monitor, this.pidOf(id))))
         await discardMemory(this.path(id, files.memory));
       this.monitors.set(id, monitor);
       resumeAfterNoSpace(monitor, this.options.clock);
@@ -331,7 +332,7 @@ export class Qemu implements Hypervisor {
     if (this.isSaved(id)) {
       await this.end(id);
       const places = this.storedLayout(id);
-      await this.launch({ ...spec, places }, signal, ['-incoming', 'defer', '-S']);
+      await this.launch({ ...spec, places }, signal, loadingArguments);
       await serveMemory(await this.get(id), this.path(id, files.memory), this.options, signal);
     } else if (monitor === undefined) throw memoryMissing();
     await this.resume(id);
@@ -351,7 +352,7 @@ export class Qemu implements Hypervisor {
     await this.remove(spec.id);
     fs.mkdirSync(this.path(spec.id), { recursive: true, mode: 0o700 });
     fs.writeFileSync(this.path(spec.id, files.console), console, { mode: 0o600 });
-    await this.launch(spec, new AbortController().signal, ['-incoming', 'defer', '-S']);
+    await this.launch(spec, new AbortController().signal, loadingArguments);
     return awaitMemory(await this.get(spec.id), this.path(spec.id), this.options.net);
   }
 
