@@ -30,7 +30,7 @@ export async function refuseSuspended(core: VolumeCore, volumeId: string): Promi
   });
 }
 
-/** Idempotent for the same ID. */
+/** Reverts at most once for the same ID. */
 export async function revertWithUndo(
   core: VolumeCore,
   volumeId: string,

@@ -80,6 +80,7 @@ export async function startVolumeCloud(
     readonly gateway?: VolumeEngine;
     readonly regions?: MirrorLink;
     readonly clock?: Clock;
+    readonly findSuspendedServer?: () => Promise<string | undefined>;
   } = {},
 ): Promise<VolumeCloud> {
   const { database, engine, keys, images, imageVolumes, objects } =
@@ -101,6 +102,7 @@ export async function startVolumeCloud(
       const { service, ...storage } = await createBlockStorage({
         ...parts,
         regions: life.regions,
+        findSuspendedServer: life.findSuspendedServer ?? (async () => undefined),
         engine: life.gateway ?? engine,
         images: {
           find: async (id) => required(images.get(id), id),
