@@ -23,6 +23,8 @@ export const files = {
   pid: 'pid',
   places: 'places.json',
   memory: 'memory.state',
+  /** Exists once release 0.6 or later has begun to load the guest's saved memory. */
+  loading: 'memory.loading',
   /** Exists while the guest's file systems may be frozen. */
   frozen: 'frozen',
   /** Our own socket, whose path must fit the length limit. */

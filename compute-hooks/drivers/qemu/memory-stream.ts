@@ -16,7 +16,6 @@ import {
   pollUntil,
   systemDisk,
 } from '#common';
-import { commandLineOf } from '#common/system/processes';
 import type { TransferOptions } from '../driver.ts';
 import { files } from './arguments.ts';
 import { connectToGuest, grantGuestAccess } from './confinement.ts';
@@ -48,15 +47,13 @@ export const statusOf = async (monitor: Monitor): Promise<string> =>
 export const loadingArguments = ['-incoming', 'defer', '-S'];
 
 /**
- * Whether a file of saved memory beside this QEMU is one that release 0.5 or earlier left behind.
- * Those releases launched QEMU with `loadingArguments` only in an empty folder.
+ * Whether saved memory beside this QEMU is a leftover of release 0.5 or earlier. Otherwise only
+ * `serveMemory` leaves a guest paused beside the file, and it says so in the folder.
  */
-export async function isMemoryOutdated(
-  monitor: Monitor,
-  pid: number | undefined,
-): Promise<boolean> {
-  if (pid !== undefined && commandLineOf(pid).includes(loadingArguments.join('\0'))) return false;
-  return ['running', 'paused', 'io-error'].includes(await statusOf(monitor));
+export async function isMemoryOutdated(monitor: Monitor, folder: string): Promise<boolean> {
+  const status = await statusOf(monitor);
+  if (status === 'paused') return !fs.existsSync(join(folder, files.loading));
+  return status === 'running' || status === 'io-error';
 }
 
 /** The file gets its name only when it is complete. */
@@ -114,6 +111,7 @@ export async function serveMemory(
   parts: Parts,
   signal: AbortSignal,
 ): Promise<void> {
+  fs.writeFileSync(join(dirname(path), files.loading), '');
   const socket = await awaitMemory(monitor, dirname(path), parts.net);
   try {
     const ends = await Promise.allSettled([

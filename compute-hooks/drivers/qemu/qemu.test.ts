@@ -139,6 +139,13 @@ test.each(['running', 'paused'])(
     const saved = join(folder, spec.id, 'memory.state');
     try {
       await driver.start(spec, new AbortController().signal);
+      // QEMU still reports a completed transfer after the guest has run again.
+      const sink = new Duplex({ read() {}, write: (_chunk, _encoding, done) => done() });
+      await driver.send(spec.id, sink, {
+        signal: new AbortController().signal,
+        progress: () => {},
+      });
+      await driver.resume(spec.id);
       if (power === 'paused') await driver.pause(spec.id);
       await driver.close();
       fs.writeFileSync(saved, 'outdated');

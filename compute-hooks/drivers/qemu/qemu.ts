@@ -244,7 +244,7 @@ export class Qemu implements Hypervisor {
     try {
       const monitor = await Monitor.connect(path, this.options);
       // Release 0.5 and earlier kept the file when they started a suspended guest afresh.
-      if (this.isSaved(id) && (await isMemoryOutdated(monitor, this.pidOf(id))))
+      if (this.isSaved(id) && (await isMemoryOutdated(monitor, this.path(id))))
         await discardMemory(this.path(id, files.memory));
       this.monitors.set(id, monitor);
       resumeAfterNoSpace(monitor, this.options.clock);
