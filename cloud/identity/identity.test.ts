@@ -1,9 +1,10 @@
 import { mkdtemp, readFile, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { isFailure, VirtualClock } from '#common';
 import { withCode } from '#common/testing/failures';
+import { Passwords } from './passwords.ts';
 import { adminToken, call, logIn } from './testing/client.ts';
 import { startTestCloud, type TestCloud } from './testing/cloud.ts';
 import { Keyring } from './tokens/keyring.ts';
@@ -255,13 +256,23 @@ describe('a full password hashing queue', () => {
     const narrow = await startTestCloud({
       settings: { passwordsInFlightMax: 1, passwordsWaitingMax: 0 },
     });
+    onTestFinished(() => narrow.close());
+    // The logins must reach the queue together, or one hash can end before the next is requested.
+    const { verify } = Passwords.prototype;
+    const allArrived = Promise.withResolvers<void>();
+    const held = vi.spyOn(Passwords.prototype, 'verify');
+    onTestFinished(() => held.mockRestore());
+    held.mockImplementation(async function (this: Passwords, ...args) {
+      if (held.mock.calls.length === 4) allArrived.resolve();
+      await allArrived.promise;
+      return verify.apply(this, args);
+    });
     const outcomes = await Promise.allSettled(
       Array.from({ length: 4 }, () => narrow.identity.authenticatePassword('admin:admin', 'x')),
     );
     const busy = outcomes.filter(
       (outcome) => outcome.status === 'rejected' && isFailure(outcome.reason, 'busy'),
     );
-    expect(busy.length).toBeGreaterThan(0);
-    await narrow.close();
+    expect(busy).toHaveLength(3);
   });
 });
