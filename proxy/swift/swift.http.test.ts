@@ -1,6 +1,8 @@
 import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { systemClock } from '#common';
 import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { startSwiftServer, type TestSwiftServer } from '../testing/swift-server.ts';
 
 let door: TestSwiftServer;
@@ -137,6 +139,8 @@ describe('containers', () => {
       (await door.objects.containers.open('AUTH_id-demo', path.slice(1))).modifiedUs;
     for (const method of ['PUT', 'POST']) {
       const before = await changedUs();
+      // The clock advances in milliseconds, and a request can take less than one.
+      await until(() => systemClock.latestUs() > before);
       await ask(method, path);
       expect(await changedUs()).toBeGreaterThan(before);
     }
