@@ -64,7 +64,8 @@ export class DebianRoot {
     const trusted = process.env.NODE_EXTRA_CA_CERTS;
     if (trusted === undefined) return {};
     fs.copyFileSync(trusted, this.path('etc/trusted.pem'));
-    return { NODE_EXTRA_CA_CERTS: '/etc/trusted.pem', SSL_CERT_FILE: '/etc/trusted.pem' };
+    const names = ['NODE_EXTRA_CA_CERTS', 'SSL_CERT_FILE', 'PIP_CERT', 'REQUESTS_CA_BUNDLE'];
+    return Object.fromEntries(names.map((name) => [name, '/etc/trusted.pem']));
   }
 
   path(...parts: string[]): string {
