@@ -23,9 +23,10 @@ import {
 
 type InstalledPrograms = Awaited<ReturnType<typeof findPrograms>>;
 
+/** Where pyOpenSSL is installed, the client uses it, and then cannot connect without `idna`. */
+export const etcdClientPackages = ['python3-etcd', 'python3-idna'];
 const wheelPackages = [
   'pip',
-  'etcd',
   'psycopg2',
   'click',
   'dateutil',
@@ -132,9 +133,9 @@ async function install(
   }
   if (installed.patroni !== undefined) return;
   if ((await candidateOf('patroni')).major >= patroniMajorMin)
-    await installStopped(['patroni', 'python3-etcd'], signal);
+    await installStopped(['patroni', ...etcdClientPackages], signal);
   if ((await findPatroni()) !== undefined) return;
-  await installStopped(wheelPackages, signal);
+  await installStopped([...wheelPackages, ...etcdClientPackages], signal);
   await installWheel(signal);
 }
 

@@ -1,5 +1,6 @@
 /** Prints `Recommends` and `Suggests` of the Debian package: what Pileus installs otherwise. */
 import { packagesFor } from '../../common/system/packages.ts';
+import { etcdClientPackages } from '../../failover/managed/install.ts';
 
 const recommended = new Set(
   (['servers', 'images', 'guest', 'networks', 'checksums'] as const).flatMap(
@@ -8,7 +9,7 @@ const recommended = new Set(
 );
 const { containers, containerImages, libvirt, iscsi, balancers, ipsec, wireguard, suricata } =
   packagesFor;
-const failover = ['postgresql', 'etcd-server', 'patroni', 'python3-etcd'];
+const failover = ['postgresql', 'etcd-server', 'patroni', ...etcdClientPackages];
 const clients = ['python3-openstackclient', 'python3-swiftclient', 'awscli'];
 const suggested = new Set(
   [
