@@ -11,6 +11,7 @@ import { createMemoryCluster, type MemoryCluster } from '../testing/memory-clust
 import { updateNamed } from '../testing/update-named.ts';
 import { versioningOf, withVersioning } from '../versions/versioning.ts';
 import type { Container, VersionListEntry } from './container-service.ts';
+import { withCurrentContainer } from './current-container.ts';
 
 let clock: VirtualClock;
 let cluster: MemoryCluster;
@@ -249,4 +250,20 @@ describe('a container that another process deletes', () => {
   ])('acknowledges no object that is put after %i ms and takes %i ms', async (afterMs, rowMs) => {
     expect(await race(afterMs, rowMs)).toEqual(['container-missing', 'done']);
   });
+});
+
+test('a renewal notices a change that has the same time as the one before it', async () => {
+  const service = start(4);
+  const { container: created } = await service.containers.create({ account: 'a', name: 'box' });
+  const change = (value: string) =>
+    service.containers.update(created, () => ({ metadata: { value } }));
+  const container = await change('first');
+  let second: Container | undefined;
+  const used = await withCurrentContainer(service.internals.context, { container }, async (now) => {
+    second ??= await change('second');
+    await now.renew();
+    return now.container.metadata.value;
+  });
+  expect(second?.modifiedUs).toBe(container.modifiedUs);
+  expect(used).toBe('second');
 });

@@ -26,6 +26,7 @@ import {
   containerUnstableError,
   fetchContainer,
   fetchSuccessor,
+  hasSameSettings,
   isSameState,
   leasedContainer,
 } from './read-container.ts';
@@ -129,8 +130,9 @@ async function renewing<T>(
   }
 }
 
+/** Two changes can have the same time, so the settings are compared too. */
 const isUnchanged = (a: Container, b: Container): boolean =>
-  a.modifiedUs === b.modifiedUs && isSameState(a, b);
+  a.modifiedUs === b.modifiedUs && isSameState(a, b) && hasSameSettings(a, b);
 
 function tooSlow({ name }: Container): Failure {
   const message = `The devices answer too slowly to confirm the container's settings within ${containerLeaseMs} ms. Retry later, and check \`pileus status\``;

@@ -91,6 +91,15 @@ export function isSameState(a: Container, b: Container): boolean {
   );
 }
 
+const settingsOf = ({ policy, metadata, system }: Container) => [
+  policy,
+  { ...metadata },
+  { ...system },
+];
+
+export const hasSameSettings = (a: Container, b: Container): boolean =>
+  isDeepStrictEqual(settingsOf(a), settingsOf(b));
+
 /** The container that now has the opened one's name. Fails if the request cannot use it. */
 export async function fetchSuccessor(
   context: ObjectContext,
@@ -101,12 +110,7 @@ export async function fetchSuccessor(
   if (fetched === undefined || context.sole.isActive || !context.cache.mayHaveBeenStale(opened))
     throw containerDeletedError(opened);
   // The deleted container's settings authorized the request and chose its defaults.
-  const settingsOf = ({ policy, metadata, system }: Container) => [
-    policy,
-    { ...metadata },
-    { ...system },
-  ];
-  if (isDeepStrictEqual(settingsOf(fetched.container), settingsOf(opened))) return fetched;
+  if (hasSameSettings(fetched.container, opened)) return fetched;
   const message =
     'The container was deleted and created again with other settings. Retry the request';
   throw objectFailure('version-contended', message, { facts: { container: opened.name } });
