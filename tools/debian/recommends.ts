@@ -2,11 +2,13 @@
 import { packagesFor } from '../../common/system/packages.ts';
 import { etcdClientPackages } from '../../failover/managed/install.ts';
 
-const recommended = new Set(
-  (['servers', 'images', 'guest', 'networks', 'checksums'] as const).flatMap(
+const recommended = new Set([
+  ...(['servers', 'images', 'guest', 'networks', 'checksums'] as const).flatMap(
     (feature) => packagesFor[feature],
   ),
-);
+  // For container registries. The other installations get it with npm.
+  'ca-certificates',
+]);
 const { containers, containerImages, libvirt, iscsi, balancers, ipsec, wireguard, suricata } =
   packagesFor;
 const failover = ['postgresql', 'etcd-server', 'patroni', ...etcdClientPackages];
