@@ -65,9 +65,7 @@ export async function ensurePrograms(
 
 /** Installs all the programs that a member would otherwise install on first use. */
 export async function installMemberPrograms(): Promise<FailoverPrograms> {
-  // `ensurePrograms` adds nothing to a Patroni that is already there.
-  if (mayInstall())
-    await installStopped([...packagesFor.address, ...etcdClientPackages], undefined);
+  if (mayInstall()) await installStopped(packagesFor.address, undefined);
   return ensurePrograms();
 }
 

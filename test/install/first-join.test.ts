@@ -35,10 +35,6 @@ test('a minimal Debian system with pyOpenSSL gets failover', async () => {
       await pileus('second', `join ${token} --name second --port-base ${await freePortBase()}`);
     });
     expect(await pileus('first', 'failover status')).toContain('PostgreSQL, run by Pileus');
-
-    // As release 0.5 left it.
-    await type('dpkg --remove python3-idna');
-    await type('/opt/pileus/pileus failover install && python3 -c "import idna"');
   } finally {
     for (const name of ['second', 'first']) await pileus(name, 'down');
   }
