@@ -125,7 +125,7 @@ async function outcomeOf(service: ComposeService, isMinio: boolean) {
   const URL = `${service.hasCertificate ? 'https' : 'http'}://minio:9000`;
   // As in a container of its own, with the CA that the project mounts there.
   const client = `mkdir -p /tmp/mc; cd /tmp/mc; URL=${URL} ROOT=${ROOT} PASSWORD=${PASSWORD}
-    export HOME=/tmp/mc SSL_CERT_FILE=/root/.minio/certs/public.crt`;
+    export HOME=/tmp/mc MC_CONFIG_DIR=/tmp/mc/.mc SSL_CERT_FILE=/root/.minio/certs/public.crt`;
   const script = async (text: string) => {
     const { code, stdout, stderr } = await exec(`${client}\n${text}`);
     expect(code, `${stdout}${stderr}\n${log}`).toBe(0);
