@@ -177,7 +177,7 @@ describe('three pods', () => {
       release.updateDns();
       await store(pod((ordinal + 1) % 3), `without-${ordinal}`);
       await start(ordinal);
-      await release.ready();
+      await release.available();
     }
     await expectStored(release.pods);
   });

@@ -7,6 +7,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { parseAllDocuments } from 'yaml';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
@@ -40,6 +41,7 @@ interface Manifest {
   data: Record<string, string>;
   spec: {
     replicas: number;
+    minReadySeconds?: number;
     serviceName: string;
     template: {
       spec: {
@@ -109,6 +111,19 @@ export class Release {
 
   async ready(): Promise<void> {
     for (const pod of this.pods) await pod.ready();
+  }
+
+  /**
+   * What a rolling update awaits before it stops the next pod. A pod is ready once it has a quorum,
+   * and may then need some seconds to reach the remaining member.
+   */
+  async available(): Promise<void> {
+    await this.ready();
+    const endMs = performance.now() + (this.get('StatefulSet').spec.minReadySeconds ?? 0) * 1000;
+    while (performance.now() < endMs) {
+      await sleep(1000);
+      for (const pod of this.pods) await pod.checkReady();
+    }
   }
 
   async remove(): Promise<void> {
@@ -198,10 +213,12 @@ export class Pod {
   }
 
   async ready(): Promise<void> {
-    await until(async () => {
-      const { status, text } = await this.probe('readinessProbe');
-      if (status !== 200) throw new Error(`${this.name} is not ready: ${text}`);
-    });
+    await until(() => this.checkReady());
+  }
+
+  async checkReady(): Promise<void> {
+    const { status, text } = await this.probe('readinessProbe');
+    if (status !== 200) throw new Error(`${this.name} is not ready: ${text}`);
   }
 
   /** Like `kubectl exec POD -- pileus`. */
