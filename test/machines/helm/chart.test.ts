@@ -171,13 +171,13 @@ describe('three pods', () => {
     expect((await fetch(pod(2).urlOf('dashboard'))).status).toBe(200);
   });
 
-  test('serve during a rolling update, which gives each a new address', async () => {
+  test('serve while each in turn is evicted at once, and gets a new address', async () => {
     for (const ordinal of [2, 1, 0]) {
-      expect(await pod(ordinal).stop()).toBe(0);
+      expect(await pod(ordinal).evict()).toBe(0);
       release.updateDns();
       await store(pod((ordinal + 1) % 3), `without-${ordinal}`);
       await start(ordinal);
-      await release.available();
+      await release.ready();
     }
     await expectStored(release.pods);
   });

@@ -7,7 +7,6 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { parseAllDocuments } from 'yaml';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
@@ -30,6 +29,7 @@ type ProbeName = 'startupProbe' | 'livenessProbe' | 'readinessProbe';
 
 type Container = Record<ProbeName, { httpGet: { path: string; port: string } }> & {
   args: string[];
+  lifecycle: { preStop: { exec: { command: [string, ...string[]] } } };
   env: { name: string; value: string }[];
   ports: { name: string; containerPort: number }[];
   volumeMounts: { name: string; mountPath: string }[];
@@ -41,7 +41,6 @@ interface Manifest {
   data: Record<string, string>;
   spec: {
     replicas: number;
-    minReadySeconds?: number;
     serviceName: string;
     template: {
       spec: {
@@ -113,19 +112,6 @@ export class Release {
     for (const pod of this.pods) await pod.ready();
   }
 
-  /**
-   * What a rolling update awaits before it stops the next pod. A pod is ready once it has a quorum,
-   * and may then need some seconds to reach the remaining member.
-   */
-  async available(): Promise<void> {
-    await this.ready();
-    const endMs = performance.now() + (this.get('StatefulSet').spec.minReadySeconds ?? 0) * 1000;
-    while (performance.now() < endMs) {
-      await sleep(1000);
-      for (const pod of this.pods) await pod.checkReady();
-    }
-  }
-
   async remove(): Promise<void> {
     await Promise.all(this.pods.map((pod) => pod.kill()));
   }
@@ -187,7 +173,14 @@ export class Pod {
     this.exited = once(child, 'exit');
   }
 
-  /** Like the deletion of a pod. Returns the exit status. */
+  /** Like an eviction or an update: the chart's hook runs first. Returns the exit status. */
+  async evict(): Promise<unknown> {
+    const [program, ...args] = this.container.lifecycle.preStop.exec.command;
+    await runOk(program, args);
+    return this.stop();
+  }
+
+  /** Like the deletion of a pod, without its hook. Returns the exit status. */
   async stop(): Promise<unknown> {
     process.kill(this.pid, 'SIGTERM');
     const [status] = await this.exited;
@@ -213,12 +206,10 @@ export class Pod {
   }
 
   async ready(): Promise<void> {
-    await until(() => this.checkReady());
-  }
-
-  async checkReady(): Promise<void> {
-    const { status, text } = await this.probe('readinessProbe');
-    if (status !== 200) throw new Error(`${this.name} is not ready: ${text}`);
+    await until(async () => {
+      const { status, text } = await this.probe('readinessProbe');
+      if (status !== 200) throw new Error(`${this.name} is not ready: ${text}`);
+    });
   }
 
   /** Like `kubectl exec POD -- pileus`. */
