@@ -11,10 +11,11 @@ import { until } from '#common/testing/until';
 import { alpn } from '#membership/cluster-port';
 import { dataFolder } from '#membership/folder/data-folder';
 import { addressOf } from '#membership/ports';
+import { loadRecord } from '#membership/record/cluster-record';
 import { findPair } from '#membership/tls/certificates';
 import type { CloudInfo } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
-import { type CertificateAndKey, certificatesIn, replaceCertificate } from '#wire';
+import { type CertificateAndKey, certificatesIn, lastingFingerprint, replaceCertificate } from '#wire';
 import { launcher } from '../../support/cloud.ts';
 import { lightCloud } from '../../support/light-clouds.ts';
 import { shellOf } from '../../support/machines/machine-shell.ts';
@@ -129,6 +130,9 @@ test("the devices' listeners refuse the certificates of a removed member", async
   await Promise.all([2, 3, removed].map((at) => machines.join(m(at), ` join ${token}`)));
   await settled();
   expect(await admits(2, 'storage', pairOf(removed, 'controller'))).toBe(true);
+  // A member lists its certificates in the cluster record up to 5 s after its first start.
+  const own = lastingFingerprint(pairOf(removed, 'member').certificate);
+  await until(() => JSON.stringify(loadRecord(folder(1)).committed.value.values).includes(own));
   await m(removed).powerOff();
   await until(async () => (await call(folder(1), 'node-list')).some(({ joined }) => !joined));
   removal = await m(1).pileus(['node', 'remove', `m${removed}`]);
