@@ -130,7 +130,7 @@ test("the devices' listeners refuse the certificates of a removed member", async
   await Promise.all([2, 3, removed].map((at) => machines.join(m(at), ` join ${token}`)));
   await settled();
   expect(await admits(2, 'storage', pairOf(removed, 'controller'))).toBe(true);
-  // A member lists its certificates in the cluster record up to 5 s after its first start.
+  // Only the certificates that a member has listed in the cluster record are revoked.
   const own = lastingFingerprint(pairOf(removed, 'member').certificate);
   await until(() => JSON.stringify(loadRecord(folder(1)).committed.value.values).includes(own));
   await m(removed).powerOff();
