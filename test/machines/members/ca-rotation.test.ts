@@ -15,7 +15,12 @@ import { loadRecord } from '#membership/record/cluster-record';
 import { findPair } from '#membership/tls/certificates';
 import type { CloudInfo } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
-import { type CertificateAndKey, certificatesIn, lastingFingerprint, replaceCertificate } from '#wire';
+import {
+  type CertificateAndKey,
+  certificatesIn,
+  lastingFingerprint,
+  replaceCertificate,
+} from '#wire';
 import { launcher } from '../../support/cloud.ts';
 import { lightCloud } from '../../support/light-clouds.ts';
 import { shellOf } from '../../support/machines/machine-shell.ts';
