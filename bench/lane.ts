@@ -81,12 +81,15 @@ export interface LaneContext {
   readonly tally: Tally;
 }
 
-/** Runs until `untilMs` (on `performance.now`), or until nothing is left to delete. */
+/**
+ * Runs until `untilMs` (on `performance.now`), or until nothing is left to delete. The first
+ * operation runs however late the lane starts: a row with no operation and no error says nothing.
+ */
 export async function runLane(lane: LaneContext, untilMs: number): Promise<void> {
   const onlyDeletes = operationKinds.every(
     (kind) => kind === 'delete' || lane.workload.mix[kind] === 0,
   );
-  while (performance.now() < untilMs) {
+  do {
     let kind = drawKind(lane);
     const victim = kind === 'delete' ? lane.names.takeForDelete() : undefined;
     if (kind === 'delete' && victim === undefined) {
@@ -94,7 +97,7 @@ export async function runLane(lane: LaneContext, untilMs: number): Promise<void>
       kind = 'write'; // Nothing exists to delete yet.
     }
     await measured(lane, kind, () => perform(lane, kind, victim));
-  }
+  } while (performance.now() < untilMs);
 }
 
 /** Runs one operation on each object, to fill, verify or clean up. */

@@ -149,6 +149,11 @@ describe('object bench', () => {
       expect(operations[kind].count / 500, kind).toBeCloseTo(share, 1);
   });
 
+  it('runs one operation in each lane that starts after its time has passed', async () => {
+    const row = await run(swift(), workload('list=1', { durationS: 0 }));
+    expect(row.total).toMatchObject({ count: 6, errors: 0 });
+  });
+
   it('detects changed and truncated bodies', async () => {
     server.spoil = (body) => {
       const changed = Buffer.from(body);
