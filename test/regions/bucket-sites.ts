@@ -3,7 +3,7 @@ import { dataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
 import type { TestMachine } from '../support/machines/test-machine.ts';
 import type { TestMachines } from '../support/machines/test-machines.ts';
-import { S3Client, type S3ClientResponse } from '../support/s3-client.ts';
+import { S3Client, type S3ClientResponse, type S3Keys } from '../support/s3-client.ts';
 import { joinCloud, regionsAt, startCloud } from './joined-clouds.ts';
 
 type Request = [
@@ -19,12 +19,15 @@ export const texts = ({ body }: S3ClientResponse, name: string): string[] =>
 export class Site {
   readonly name: string;
   readonly machine: TestMachine;
-  private readonly client: S3Client;
+  private readonly connect: () => S3Client;
+  private client: S3Client;
 
-  constructor(name: string, machine: TestMachine, client: S3Client) {
+  constructor(name: string, machine: TestMachine, endpoint: string, keys: S3Keys) {
     this.name = name;
     this.machine = machine;
-    this.client = client;
+    // With a connection for each request, a fast machine runs out of local ports.
+    this.connect = () => new S3Client(endpoint, keys, { pooled: true });
+    this.client = this.connect();
   }
 
   ask(...[method, path, body, headers = {}]: Request): Promise<S3ClientResponse> {
@@ -67,6 +70,7 @@ export class Site {
   async crash(): Promise<void> {
     await this.machine.powerOff();
     this.client.close();
+    this.client = this.connect();
     await this.machine.boot();
   }
 }
@@ -80,6 +84,6 @@ export async function joinSites(machines: TestMachines): Promise<[Site, Site, Si
   await paris.pileus(['policy', 'add', 'all', '--regions', 'paris,oslo,rome']);
   const { s3 } = await paris.info();
   const siteOf = async (name: string, machine: TestMachine) =>
-    new Site(name, machine, new S3Client((await machine.info()).endpoints.s3, s3));
+    new Site(name, machine, (await machine.info()).endpoints.s3, s3);
   return [await siteOf('paris', paris), await siteOf('oslo', oslo), await siteOf('rome', rome)];
 }

@@ -15,7 +15,6 @@ import { until } from '#common/testing/until';
 import { launcher } from '../support/cloud.ts';
 import type { TestMachine } from '../support/machines/test-machine.ts';
 import { TestMachines } from '../support/machines/test-machines.ts';
-import { S3Client } from '../support/s3-client.ts';
 import { Site } from './bucket-sites.ts';
 import { drillScript, expectDrillOutput } from './drill-script.ts';
 import { percentile, report, upTo } from './figures.ts';
@@ -126,7 +125,7 @@ test('the disaster drill works between clusters that have each lost a member', a
   const siteOf = async (name: string, member: TestMachine) => {
     const { port } = new URL((await member.info()).endpoints.s3);
     const endpoint = `http://${member.address}:${port}`;
-    return new Site(name, member, new S3Client(endpoint, s3, { pooled: true }));
+    return new Site(name, member, endpoint, s3);
   };
   const [from, to] = [await siteOf('paris', paris[1]), await siteOf('oslo', oslo[1])];
   await from.ok('PUT', '/ordinary');
