@@ -22,7 +22,8 @@ import { LoopbackMember } from '../support/loopback-member.ts';
 const blockBytes = 64 * 1024;
 const blockCount = 128;
 const readCount = 1000;
-const reads = Buffer.concat(Array(readCount).fill(request({ type: command.read, length: 512 })));
+/** With longer replies, this client saturates before the server does. */
+const reads = Buffer.concat(Array(readCount).fill(request({ type: command.read, length: 1 })));
 const contentOf = (write: number) => Buffer.alloc(blockBytes, `${write}`.padEnd(16));
 const rangeOf = (write: number) => ({
   offset: BigInt((write % blockCount) * blockBytes),
@@ -76,7 +77,7 @@ async function saturate(disk: Disk, signal: AbortSignal): Promise<void> {
     if (reply === 'closed' && signal.aborted) return;
     expect(reply).toEqual(Buffer.alloc(0));
     disk.acknowledged++;
-    await client.send(reads).until(16 + readCount * (16 + 512));
+    await client.send(reads).until(16 + readCount * (16 + 1));
   }
 }
 
