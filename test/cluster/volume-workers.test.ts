@@ -22,7 +22,7 @@ import { LoopbackMember } from '../support/loopback-member.ts';
 const blockBytes = 64 * 1024;
 const blockCount = 128;
 const readCount = 1000;
-/** With longer replies, this client saturates before the server does. */
+/** Partial sectors cost the server more than this client, which whole ones would saturate first. */
 const reads = Buffer.concat(Array(readCount).fill(request({ type: command.read, length: 1 })));
 const contentOf = (write: number) => Buffer.alloc(blockBytes, `${write}`.padEnd(16));
 const rangeOf = (write: number) => ({
