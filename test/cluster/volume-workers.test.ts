@@ -22,8 +22,14 @@ import { LoopbackMember } from '../support/loopback-member.ts';
 const blockBytes = 64 * 1024;
 const blockCount = 128;
 const readCount = 1000;
-/** Partial sectors cost the server more than this client, which whole ones would saturate first. */
-const reads = Buffer.concat(Array(readCount).fill(request({ type: command.read, length: 1 })));
+const readsOf = (length: number) => ({
+  requests: Buffer.concat(Array(readCount).fill(request({ type: command.read, length }))),
+  replyBytes: readCount * (16 + length),
+});
+/** These take the synchronous path, and their replies overfill a socket's buffer. */
+const wholeSectors = readsOf(512);
+/** These cost the server more and this client less, so that the server saturates first. */
+const partialSectors = readsOf(1);
 const contentOf = (write: number) => Buffer.alloc(blockBytes, `${write}`.padEnd(16));
 const rangeOf = (write: number) => ({
   offset: BigInt((write % blockCount) * blockBytes),
@@ -77,7 +83,8 @@ async function saturate(disk: Disk, signal: AbortSignal): Promise<void> {
     if (reply === 'closed' && signal.aborted) return;
     expect(reply).toEqual(Buffer.alloc(0));
     disk.acknowledged++;
-    await client.send(reads).until(16 + readCount * (16 + 1));
+    const { requests, replyBytes } = write % 4 === 0 ? wholeSectors : partialSectors;
+    await client.send(requests).until(16 + replyBytes);
   }
 }
 
