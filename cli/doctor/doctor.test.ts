@@ -12,6 +12,7 @@ import { checkRunningCloud } from '../second-start.ts';
 import { documentFindings, documentWarnings, mayHaveOldDocuments } from './documents.ts';
 import { findings } from './findings.ts';
 import { checksumNotes, hostNameFindings, speedWarnings } from './host.ts';
+import { ownerlessWarnings } from './ownerless-buckets.ts';
 import { redactorOf } from './redactor.ts';
 import { ownRuntime, runtimeWarnings } from './runtime.ts';
 
@@ -86,6 +87,13 @@ test('a document whose meaning has changed is a warning, not a problem', () => {
   expect(documentWarnings(scans)).toEqual([
     'bucket a: it allows less. Check it',
     '2 more warnings about policies are not listed',
+  ]);
+});
+
+test('buckets of deleted projects are named, with the command that lists them', () => {
+  expect(ownerlessWarnings([])).toEqual([]);
+  expect(ownerlessWarnings([...'abcdef'].map((name) => ({ name })))).toEqual([
+    expect.stringMatching(/: a, b, c, d, e and others\. .* bucket list --deleted-projects$/),
   ]);
 });
 

@@ -27,6 +27,7 @@ import {
   speedWarnings,
 } from './host.ts';
 import { singleFailures } from './machines.ts';
+import { ownerlessWarnings } from './ownerless-buckets.ts';
 import { ringAdvice } from './ring-advice.ts';
 import { ownRuntime, runtimeWarnings } from './runtime.ts';
 
@@ -179,9 +180,21 @@ async function runningFindings(folder: DataFolder, warn?: Warn): Promise<Finding
           ? `${commandName} upgrade --data ${shellWord(folder.root)}`
           : `${commandName} down --data ${shellWord(folder.root)} && ${commandName} up --data ${shellWord(folder.root)}`,
     });
+  // The search reads every device, so it waits until they are sound.
+  if (status.problems.length === 0)
+    for (const warning of await findOwnerless(folder)) warn?.(warning);
   const scans = await scanDocuments(folder);
   if (mayHaveOldDocuments(folder)) for (const warning of documentWarnings(scans)) warn?.(warning);
   return [...problems, ...documentFindings(scans)];
+}
+
+async function findOwnerless(folder: DataFolder): Promise<readonly string[]> {
+  try {
+    const { entries } = await call(folder, 'bucket-list', { deletedProjects: true });
+    return ownerlessWarnings(entries);
+  } catch (error) {
+    return [`The buckets of deleted projects were not searched: ${sentenceOf(error)}`];
+  }
 }
 
 async function scanDocuments(folder: DataFolder): Promise<readonly InvalidDocumentReport[]> {

@@ -21,7 +21,6 @@ export interface Grant {
   readonly signer?: Signer;
   /** The secret of a volume export, in place of a signature. */
   readonly isExport?: boolean;
-  readonly isProjectDisabled?: boolean;
 }
 
 export interface Origin {
@@ -43,8 +42,15 @@ export interface Caller {
   readonly rules?: AccessRules | undefined;
   /** The caller's rights from the account ACLs loaded so far. */
   readonly rights?: Map<string, AccountRight | undefined>;
-  /** Loaded accounts outside the default domain. Names in their ACLs never match. */
-  readonly namelessAccounts?: Set<string> | undefined;
+  /** The accounts of other projects that were loaded so far. */
+  readonly accountStates?: Map<string, AccountState> | undefined;
+}
+
+export interface AccountState {
+  /** Its project is disabled or deleted. */
+  readonly isDisabled: boolean;
+  /** Outside the default domain, so names in its ACLs never match. */
+  readonly isNameless: boolean;
 }
 
 export interface AccessRules {
@@ -88,6 +94,9 @@ export function rulesOf(caller: Caller): AccessRules {
   defaultRules ??= accessRules(defaultsOf(swiftSettings));
   return caller.rules ?? defaultRules;
 }
+
+export const isAccountDisabled = ({ accountStates }: Caller, account: string): boolean =>
+  accountStates?.get(account)?.isDisabled === true;
 
 const heldRole = (identity: Identity | undefined, roles: ReadonlySet<string>) =>
   identity?.roles.find((role) => roles.has(role.toLowerCase()));

@@ -24,6 +24,7 @@ const users = new Map<string, readonly [project: string, role: string]>([
   ['rita', ['blue', 'reader']],
   ['ron', ['red', 'member']],
   ['ruth', ['red', 'reader']],
+  ['root', ['admin', 'admin']],
 ]);
 const disabled = new Set<string>();
 const directory = {
@@ -34,7 +35,8 @@ const directory = {
 function identityOf(name: string) {
   const [project, role] = users.get(name) ?? [];
   if (project === undefined || role === undefined) return undefined;
-  return { ...memberOf(project), userId: `id-${name}`, userName: name, roles: [role] };
+  const reseller = project === 'admin';
+  return { ...memberOf(project), userId: `id-${name}`, userName: name, roles: [role], reseller };
 }
 
 let world: S3TestServer;
@@ -201,6 +203,31 @@ test('temporary URLs and volume exports end with their project', async () => {
   const afterwards = await tried();
   disabled.clear();
   expect(afterwards).toEqual([401, 'none']);
+});
+
+test('public access, grants and the website of a bucket end with its project', async () => {
+  await createBucket('closing', allowAll({ AWS: '*' }));
+  await swift('POST', '/closing', 'ann', { 'x-container-read': '.r:*,red:*' });
+  const redirect = '<RedirectAllRequestsTo><HostName>a.example</HostName></RedirectAllRequestsTo>';
+  const body = `<WebsiteConfiguration>${redirect}</WebsiteConfiguration>`;
+  await s3('PUT', '/closing?website', { body });
+  const anonymous = async (method: string, path: string) =>
+    (await fetch(`${world.endpoint}${path}`, { method, redirect: 'manual' })).status;
+  const tried = async () => [
+    await anonymous('HEAD', '/closing/o'),
+    await anonymous('PUT', '/closing/new'),
+    await anonymous('HEAD', '/~closing/'),
+    await s3('GET', '/closing/o', as('ron')),
+    (await swift('HEAD', '/closing/o', '')).status,
+    (await swift('HEAD', '/closing/o', 'ron')).status,
+    await s3('GET', '/closing/o', as('root')),
+    (await swift('HEAD', '/closing/o', 'root')).status,
+  ];
+  disabled.add('blue');
+  const meanwhile = await tried();
+  disabled.clear();
+  expect(meanwhile).toEqual([403, 403, 403, 403, 401, 403, 200, 200]);
+  expect(await tried()).toEqual([200, 200, 301, 200, 200, 200, 200, 200]);
 });
 
 test("a deleted user's session stays invalid when the user is created again", async () => {

@@ -8,13 +8,22 @@
  *    of its users whose own permissions include the action.
  * 5. A derived credential is refused whatever its origin is refused.
  * 6. An internal bucket has the data of all projects, and admits only cloud administrators.
+ * 7. So does the account of a disabled or deleted project.
  */
 import { isInternal } from '#objects';
 import { accountOf, type Identity } from '../authenticator.ts';
 import { rightsOf } from '../s3/access/bucket-rights.ts';
 import { findAclGrant, whyNoAclGrant } from './acl-grants.ts';
 import { type Action, includes } from './action-table.ts';
-import { type Caller, findRole, type Grant, isOwnAccount, isOwner, isReseller } from './caller.ts';
+import {
+  type Caller,
+  findRole,
+  type Grant,
+  isAccountDisabled,
+  isOwnAccount,
+  isOwner,
+  isReseller,
+} from './caller.ts';
 import type { Decision, Principal, Reason, Resource, Rule } from './decision.ts';
 import { type Findings, noFindings, PolicySearch } from './policy-search.ts';
 import { breaksAccessRules } from './token-rules.ts';
@@ -23,6 +32,7 @@ export function decide(principal: Principal, action: Action, resource: Resource)
   const { caller } = principal;
   if (resource.bucket !== undefined && isInternal(resource.bucket) && !isReseller(caller))
     return refuse('internal-bucket');
+  if (isAccountDisabled(caller, resource.account)) return refuse('project-disabled');
   if (caller.grant !== undefined) return decideSigned(principal, caller.grant, action, resource);
   const own = decideAs(caller, { principal, action, resource });
   const parent = caller.identity?.parent;
@@ -144,7 +154,6 @@ function decideSigned(
     const ofSigner = signer && PolicySearch.findSignerDeny(question, signer);
     if (signer && ofSigner) return { effect: 'deny', reason: ofSigner, origin: signer };
   }
-  if (grant.isProjectDisabled === true) return refuse('project-disabled');
   const set = isExport === true ? 'volume export' : 'signing key';
   const isInScope =
     grant.account === resource.account &&

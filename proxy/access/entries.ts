@@ -46,7 +46,7 @@ export function aclName({ identity }: Caller, kind: 'user' | 'project'): string 
 
 /** Names match only if user, project and account are all in the default domain. */
 function namesCount(caller: Caller, account: string): boolean {
-  return namesAreDefault(caller) && caller.namelessAccounts?.has(account) !== true;
+  return namesAreDefault(caller) && caller.accountStates?.get(account)?.isNameless !== true;
 }
 
 const defaultDomain = 'default';

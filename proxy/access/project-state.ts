@@ -1,4 +1,4 @@
-/** The credentials that belong to a project and to none of its users: signing keys and exports. */
+/** Whether a project still admits anybody to its buckets and volume exports. */
 import { type Authenticator, accountOf, isProjectId } from '../authenticator.ts';
 import { decide } from './decide.ts';
 import type { Decision } from './decision.ts';
@@ -14,12 +14,13 @@ export async function isProjectDisabled(directory: ProjectDirectory, id: string)
 /** For a client that has presented the secret of an export of one of the project's volumes. */
 export async function decideExport(directory: ProjectDirectory, id: string): Promise<Decision> {
   const account = accountOf(id);
-  const grant = {
-    account,
-    isExport: true,
-    isProjectDisabled: await isProjectDisabled(directory, id),
+  const state = { isDisabled: await isProjectDisabled(directory, id), isNameless: false };
+  const caller = {
+    identity: undefined,
+    referer: undefined,
+    grant: { account, isExport: true },
+    accountStates: new Map([[account, state]]),
   };
-  const caller = { identity: undefined, referer: undefined, grant };
   const principal = { api: 'volume', caller, conditions: () => () => undefined } as const;
   return decide(principal, 'volume:Connect', { account });
 }

@@ -47,6 +47,7 @@ export interface S3Services {
 
 export interface DispatchServices extends S3Services {
   readonly objects: ObjectService;
+  readonly isProjectOpen: (id: string) => Promise<boolean>;
 }
 
 /** Takes a request that is authenticated, but not yet authorized. */

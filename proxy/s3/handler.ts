@@ -72,7 +72,10 @@ import { refuseUnsupported } from './unsupported.ts';
 
 export interface S3Options {
   readonly objects: ObjectService;
-  readonly authenticator: Pick<Authenticator, 's3Secret' | 'findOwner' | 'hasUser'> &
+  readonly authenticator: Pick<
+    Authenticator,
+    's3Secret' | 'findOwner' | 'hasUser' | 'isProjectOpen'
+  > &
     Partial<Pick<Authenticator, 'validateToken' | 'openId'>>;
   readonly clock: Clock;
   readonly random: Random;
@@ -129,6 +132,7 @@ export function createS3Handler(options: S3Options): Handler {
     version: options.version ?? '',
     startedMs: clock.monotonicMs(),
     directory: directoryOf(authenticator, options.accounts?.store),
+    isProjectOpen: (id) => authenticator.isProjectOpen(id),
     // Without a project directory, every ID is accepted.
     findOwner: async (query) =>
       authenticator.findOwner === undefined
@@ -359,7 +363,7 @@ function requestOf(
     hostId,
     trace: progress.trace,
     rules: services.accessRules,
-    namelessAccounts: new Set(),
+    accountStates: new Map(),
     followsMinio: services.settings.followsMinio,
     dayMs: services.settings.lifecycleDayS * 1000,
     clientIp: exchange.peer?.remoteAddress ?? '',

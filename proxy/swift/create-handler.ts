@@ -124,8 +124,7 @@ function createServe(services: SwiftServices): Handler {
     exchange.addressed = path;
     const caller = await identify(exchange, query, services);
     exchange.admit?.(caller.identity?.projectId);
-    if (caller.identity !== undefined && !isOwner(caller, path.account))
-      await loadAccountRight(caller, path.account, services);
+    if (!isOwner(caller, path.account)) await loadAccountRight(caller, path.account, services);
     return await handle({ exchange, path, query, caller, found: {} });
   };
   return byHostName === undefined ? serve : (exchange) => byHostName(exchange, serve);
@@ -147,6 +146,6 @@ async function identify(
     origin: { exchange, query, nowMs: clock.nowUs() / 1000 },
     rules,
     rights: new Map(),
-    namelessAccounts: new Set(),
+    accountStates: new Map(),
   };
 }

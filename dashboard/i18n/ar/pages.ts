@@ -82,7 +82,7 @@ export const words: PageWords = {
   },
   identity: {
     add: 'إضافة',
-    deleteWhy: 'تبقى موارد المشروع، ويظل العام منها متاحًا للجميع. احذف محتواه قبل ذلك.',
+    deleteWhy: 'تبقى موارد المشروع، ولا يصل إلى حاوياته إلا المسؤولون. احذف محتواه قبل ذلك.',
     limits: 'الحصص',
     limitsOf: (project) => `حصص ${project}`,
     noLimit: '-1 تعني بلا حد.',

@@ -90,7 +90,7 @@ export const words: PageWords = {
   identity: {
     add: 'Hinzufügen',
     deleteWhy:
-      'Seine Ressourcen bleiben bestehen, und öffentliche Buckets bleiben öffentlich. Löschen Sie sie vorher.',
+      'Seine Ressourcen bleiben bestehen, und nur Administratoren erreichen seine Buckets. Löschen Sie sie vorher.',
     limits: 'Kontingente',
     limitsOf: (project) => `Kontingente von ${project}`,
     noLimit: '-1 bedeutet unbegrenzt.',

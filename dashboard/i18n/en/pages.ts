@@ -89,7 +89,8 @@ export const words = {
   },
   identity: {
     add: 'Add',
-    deleteWhy: 'Its resources remain, and public buckets stay public. Delete them first.',
+    deleteWhy:
+      'Its resources remain, and only administrators can reach its buckets. Delete them first.',
     limits: 'Quotas',
     limitsOf: (project: string) => `Quotas of ${project}`,
     noLimit: '-1 means unlimited.',

@@ -10,14 +10,15 @@ import { Accounts } from '../../s3/iam/accounts.ts';
 import { loadAccountRight } from '../../swift/access/account-acl.ts';
 import { withoutEndedKeys } from '../../swift/access/signing-keys.ts';
 import type { SwiftSettings } from '../../swift/settings.ts';
-import { loadAccountDomain } from '../account-domain.ts';
+import { loadAccountState } from '../account-state.ts';
 import type { Action } from '../action-table.ts';
-import { accessRules, type Caller, s3AccessRules } from '../caller.ts';
+import { accessRules, type Caller, isReseller, s3AccessRules } from '../caller.ts';
 import { decide } from '../decide.ts';
 import { arnOf, type Decision } from '../decision.ts';
+import { isProjectDisabled } from '../project-state.ts';
 import { describeCaller, describeDecision } from './describe.ts';
 import { type AccessRow, isOnObjects, listAccess, principalFor } from './list-access.ts';
-import { aclSubjects, roleSubjects, type Subject, subjectOf } from './subjects.ts';
+import { aclSubjects, generalSubjects, roleSubjects, type Subject, subjectOf } from './subjects.ts';
 
 export interface AccessParts {
   readonly objects: ObjectService;
@@ -89,7 +90,11 @@ export function bucketAccess(parts: AccessParts) {
         caller: { ...one.caller, ...ofS3 },
       }));
       const subjects = [...ofRoles, ...iam.subjects, ...ofAcls];
-      const rows = await listAccess(bucket, subjects, clock);
+      const isDisabled = await isProjectDisabled(parts.authenticator, ownerId(bucket.account));
+      const listed = [...generalSubjects, ...subjects].filter(
+        ({ caller }) => !isDisabled || isReseller(caller),
+      );
+      const rows = await listAccess(bucket, listed, clock);
       return { rows, is_complete: iam.isComplete && userIds.length <= subjectsMax };
     },
     check: async (path: BucketPath, question: AccessQuestion) => {
@@ -167,11 +172,11 @@ async function answer(
   const caller: Caller = {
     identity,
     referer: undefined,
-    namelessAccounts: new Set(),
+    accountStates: new Map(),
     ...(api === 'swift' ? ofSwift : { rules: s3AccessRules(parts.settings) }),
   };
   if (api === 'swift') await loadAccountRight(caller, account, parts);
-  else await loadAccountDomain(caller, account, parts.authenticator);
+  else await loadAccountState(caller, account, parts.authenticator);
   const object = isOnObjects(action) ? await objectOf(parts, bucket, key) : undefined;
   const nowMs = parts.clock.nowUs() / 1000;
   const given = { ...question, nowMs, prefix: object === undefined ? key : undefined };

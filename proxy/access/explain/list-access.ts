@@ -72,6 +72,7 @@ interface Answer {
 const prefixesMax = 20;
 const bucketPolicy = 'the bucket policy';
 
+/** `generalSubjects` come first, so that what they may do is not repeated for others. */
 export async function listAccess(
   bucket: Container,
   subjects: readonly Subject[],
@@ -83,7 +84,7 @@ export async function listAccess(
   const deciding = new Set<Statement>();
   // A Deny that applies only sometimes must not hide what is allowed at other times.
   const usual = withStatements(bucket, ({ allows, conditions }) => allows || !conditions.length);
-  for (const subject of [...generalSubjects, ...subjects]) {
+  for (const subject of subjects) {
     const answers = await answersOf(subject, usual, { pacer, nowMs: clock.nowUs() / 1000 });
     for (const { reason } of answers.map(({ decision }) => decision))
       if (reason.by === 'statement') deciding.add(reason.statement);

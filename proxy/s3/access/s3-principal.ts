@@ -16,12 +16,12 @@ import { contextOf } from './request-context.ts';
 const callerOf = ({
   caller,
   rules,
-  namelessAccounts,
-}: Pick<S3Request, 'caller' | 'rules' | 'namelessAccounts'>): AccessCaller => ({
+  accountStates,
+}: Pick<S3Request, 'caller' | 'rules' | 'accountStates'>): AccessCaller => ({
   identity: caller?.identity,
   referer: undefined,
   rules,
-  namelessAccounts,
+  accountStates,
 });
 
 class S3Principal implements Principal {

@@ -8,7 +8,7 @@
  */
 import { isFailure } from '#common';
 import type { Container, ObjectInfo } from '#objects';
-import { loadAccountDomain } from '../../access/account-domain.ts';
+import { loadAccountState } from '../../access/account-state.ts';
 import type { Action } from '../../access/action-table.ts';
 import { DeclaredInputs, DeclaredNames } from '../../declared-inputs.ts';
 import { accountNumber } from '../access/account-number.ts';
@@ -246,7 +246,7 @@ export function findBucket(
   if (cached !== undefined) return addressed(cached, request, expectedOwner);
   return containers.resolve(name, account).then(
     async (container) => {
-      await loadAccountDomain(s3Principal(request).caller, container.account, services);
+      await loadAccountState(s3Principal(request).caller, container.account, services);
       return addressed(container, request, expectedOwner);
     },
     (error: unknown) => {

@@ -12,7 +12,7 @@ import {
   type StoredObject,
   segmentBounds,
 } from '#objects';
-import { loadAccountDomain } from '../../access/account-domain.ts';
+import { loadAccountState } from '../../access/account-state.ts';
 import { findForPolicy } from '../access/bucket-rights.ts';
 import { s3Principal } from '../access/s3-principal.ts';
 import { readDocument } from '../body/read-document.ts';
@@ -204,7 +204,7 @@ async function authorizedContent(
   let last: Pick<Lookup, 'container' | 'key'> = lookup;
   const mayRead = async (container: Container, key: string) => {
     last = { container, key };
-    await loadAccountDomain(s3Principal(permit.request).caller, container.account, services);
+    await loadAccountState(s3Principal(permit.request).caller, container.account, services);
     const info = await findForPolicy(services.objects, container, key);
     if (!permit.may('s3:GetObject', container, { key, info })) throw new S3Failure('AccessDenied');
   };

@@ -5,8 +5,11 @@
 
 import { isFailure } from '#common';
 import type { Container, CreateContainer, ObjectInfo, StoredObject } from '#objects';
+import { loadAccountState } from '../../access/account-state.ts';
 import type { Action } from '../../access/action-table.ts';
+import { isAccountDisabled } from '../../access/caller.ts';
 import type { UsedRight } from '../access/delegation.ts';
+import { s3Principal } from '../access/s3-principal.ts';
 import { readDocument } from '../body/read-document.ts';
 import { documentOf } from '../config/bucket-document.ts';
 import type { Inventory } from '../config/inventory.ts';
@@ -199,6 +202,8 @@ async function tellUploader(
 }
 
 export interface Site {
+  /** Its project is disabled or deleted, which ends its redirects too. */
+  readonly isDisabled: boolean;
   /** Undefined if the bucket has no website configuration. */
   readonly website: Website | undefined;
   open(key: string): Promise<{ readonly container: Container; readonly object: StoredObject }>;
@@ -217,8 +222,11 @@ export const onSite: Target<Site | undefined> = async (authorizer) => {
     throw error;
   }
   authorizer.request.trace.container = container;
+  const { caller } = s3Principal(authorizer.request);
+  await loadAccountState(caller, container.account, authorizer.services);
   const current = { container, versionId: undefined, customerKey: undefined };
   return {
+    isDisabled: isAccountDisabled(caller, container.account),
     website: documentOf(websiteDocument, container),
     open: (key) => {
       const page = authorizer.part({ key });

@@ -19,6 +19,7 @@ export const serveWebsite: Operation<Site | undefined> = async (request, _servic
   if (method !== 'GET' && method !== 'HEAD')
     return await page(request, new S3Failure('MethodNotAllowed'));
   if (bucket === undefined) return await page(request, new S3Failure('NoSuchBucket'));
+  if (bucket.isDisabled) return await page(request, new S3Failure('AccessDenied'));
   const site = bucket.website;
   if (site === undefined) return await page(request, new S3Failure('NoSuchWebsiteConfiguration'));
   if (site.redirectAll !== undefined) {

@@ -18,7 +18,7 @@ export interface Caller {
   readonly session?: Session;
 }
 
-export interface S3Request extends Pick<AccessCaller, 'rules' | 'namelessAccounts'> {
+export interface S3Request extends Pick<AccessCaller, 'rules' | 'accountStates'> {
   readonly head: RequestHead;
   readonly query: ReadonlyMap<string, string>;
   readonly bucket: string;

@@ -1,7 +1,7 @@
 /** Validates and evaluates account ACLs (`X-Account-Access-Control`). */
 
 import type { Account } from '#objects';
-import { loadAccountDomain } from '../../access/account-domain.ts';
+import { loadAccountState } from '../../access/account-state.ts';
 import {
   type AccountRight,
   type Caller,
@@ -71,7 +71,7 @@ function rightOf(caller: Caller, account: string, acl: Acl): AccountRight | unde
   const { identity } = caller;
   if (identity === undefined) return undefined;
   const names = [`${identity.projectId}:${identity.userId}`, `${identity.projectId}:*`];
-  const named = namesAreDefault(caller) && caller.namelessAccounts?.has(account) !== true;
+  const named = namesAreDefault(caller) && caller.accountStates?.get(account)?.isNameless !== true;
   const [project, user] = [aclName(caller, 'project'), aclName(caller, 'user')];
   const { namesInAcls, projectsInAcls } = rulesOf(caller);
   if (namesInAcls && named && project !== undefined) {
@@ -85,17 +85,17 @@ function rightOf(caller: Caller, account: string, acl: Acl): AccountRight | unde
 
 type RightServices = Pick<SwiftServices, 'objects' | 'authenticator'>;
 
-/** Loads a non-owner's right from the account ACL, once per request and account. */
+/** Loads the account's state, and a non-owner's right from its ACL, once per request. */
 export async function loadAccountRight(
   caller: Caller,
   account: string,
   services: RightServices,
 ): Promise<void> {
+  await loadAccountState(caller, account, services.authenticator);
   if (caller.identity === undefined || caller.grant !== undefined) return;
   if (caller.rights === undefined || caller.rights.has(account)) return;
   if (isOwner(caller, account)) return;
   const found = await services.objects.accounts.get(account);
-  await loadAccountDomain(caller, account, services.authenticator);
   caller.rights.set(account, rightOf(caller, account, readAccountAcl(found)));
 }
 

@@ -29,7 +29,7 @@ export async function mayReadObject(
     referer: undefined,
     rules: accessRules(settings),
     rights: new Map(),
-    namelessAccounts: new Set(),
+    accountStates: new Map(),
   };
   try {
     await loadAccountRight(caller, account, { objects, authenticator });

@@ -5,14 +5,7 @@ import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { isFailure } from '#common';
 import type { Container, Fields } from '#objects';
-import {
-  type AccessRules,
-  type Grant,
-  isOwner,
-  projectOf,
-  type Signer,
-} from '../../access/caller.ts';
-import { isProjectDisabled } from '../../access/project-state.ts';
+import { type AccessRules, type Grant, isOwner, type Signer } from '../../access/caller.ts';
 import { type Authenticator, type Identity, memberOf } from '../../authenticator.ts';
 import type { MetadataChange } from '../metadata.ts';
 import type { SwiftServices } from '../swift-request.ts';
@@ -37,7 +30,6 @@ export async function signingKeys(
       throw error;
     }),
   ]);
-  const scope = await accountGrant(services, account);
   const keysIn = (metadata: Fields, grantOf: (name: string) => Grant) =>
     signingKeyNames.flatMap((name) => {
       const key = metadata[name];
@@ -46,21 +38,12 @@ export async function signingKeys(
   const own =
     found &&
     keysIn(await withoutEndedKeys(services, found), (name) => ({
-      ...scope,
+      account,
       container,
       signer: signerOf(found, name),
     }));
   // No bucket policy can withhold an account's key from one of its owners.
-  return [...(own ?? []), ...keysIn(whole.metadata, () => ({ ...scope, signer: 'any user' }))];
-}
-
-export async function accountGrant(
-  { authenticator, rules }: SwiftServices,
-  account: string,
-): Promise<Grant> {
-  const id = projectOf({ identity: undefined, referer: undefined, rules }, account);
-  const isDisabled = id !== undefined && (await isProjectDisabled(authenticator, id));
-  return { account, isProjectDisabled: isDisabled };
+  return [...(own ?? []), ...keysIn(whole.metadata, () => ({ account, signer: 'any user' }))];
 }
 
 /** docs/formats/object-row.md */

@@ -4,7 +4,6 @@ import { isFailure } from '#common';
 import { type Container, syncToField } from '#objects';
 import type { Grant } from '../../access/caller.ts';
 import type { Reply } from '../../exchange.ts';
-import { accountGrant } from '../access/signing-keys.ts';
 import { syncKeyField } from '../containers/container-fields.ts';
 import { findRealmKey, isSameText, syncSignature } from '../containers/sync-realms.ts';
 import { syncedSet, writeDeletionNote, writtenUs } from '../containers/synced-writes.ts';
@@ -66,7 +65,7 @@ function createAdmit(services: SwiftServices) {
     const isGood = [own, (exchange.prefix ?? '') + own].some((path) =>
       isSameText(signature, syncSignature({ ...known, path })),
     );
-    return isGood ? { ...(await accountGrant(services, account)), container } : undefined;
+    return isGood ? { account, container } : undefined;
   };
   return async (request: SwiftRequest, auth: string): Promise<SwiftRequest> => {
     const grant = await check(request, auth);

@@ -10,13 +10,14 @@ const ann = { ...memberOf('p'), userName: 'ann', projectName: 'shop', domainId: 
 const withoutNames = { namesInAcls: false, projectsInAcls: false };
 const withPrefix = { resellerPrefixes: 'AUTH KEY' };
 
-async function start(domainId: string | undefined, swift: object) {
+async function start(domainId: string, swift: object) {
   const world = await startS3TestServer({
     swift,
     authenticator: {
       validateToken: async (token) => (token === 'ann' ? ann : memberOf(owner)),
       s3Secret: () => ({ identity: ann, secret: blueKey.secret }),
-      findOwner: async ({ id }) => (domainId ? { id, displayName: id, domainId } : undefined),
+      findOwner: async ({ id }) => ({ id, displayName: id, domainId }),
+      isProjectOpen: async () => true,
     },
   });
   onTestFinished(() => world.close());
@@ -32,7 +33,6 @@ async function start(domainId: string | undefined, swift: object) {
 test.each([
   { where: 'the default domain', domainId: 'default', swift: {}, byName: 200 },
   { where: 'another domain', domainId: 'abroad', swift: {}, byName: 403 },
-  { where: 'a deleted project', domainId: undefined, swift: {}, byName: 403 },
   { where: 'a cloud without names', domainId: 'default', swift: withoutNames, byName: 403 },
   { where: 'a second account', domainId: 'default', swift: withPrefix, byName: 200 },
   { where: 'a second account abroad', domainId: 'abroad', swift: withPrefix, byName: 403 },
