@@ -15,6 +15,7 @@ export { objectReferrers, sharedBlobCheck } from './blobs/references.ts';
 export * from './conditions.ts';
 export { replicationField, syncToField } from './containers/check-bucket-change.ts';
 export * from './containers/container-service.ts';
+export * from './containers/ended-links.ts';
 export {
   type FolderUsage,
   readFolderUsage,
@@ -22,7 +23,13 @@ export {
 } from './containers/folder-usage.ts';
 export { isInternal } from './containers/internal-container.ts';
 export { partitionKeysOf } from './containers/partition-keys.ts';
-export { isPublicGrant, publicAccessField } from './containers/public-access.ts';
+export {
+  isPublicGrant,
+  newBucketFields,
+  publicAccessField,
+  publicAccessFlags,
+  withStrangersBlocked,
+} from './containers/public-access.ts';
 export type { ObjectContext } from './context.ts';
 export * from './create-service.ts';
 export * from './encryption/key-store.ts';

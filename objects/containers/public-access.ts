@@ -1,10 +1,29 @@
-/** The part of S3's Block Public Access that background work must obey. */
+/** The part of S3's Block Public Access that work outside a request sets and obeys. */
 import type { Fields } from '../fields.ts';
 import { aclField, decodeAcl, encodeAcl, type Grant } from '../rows/s3-acl.ts';
 import type { Container } from './container-service.ts';
+import { type BucketFields, type LinkEnding, withLinksEnded } from './ended-links.ts';
 
 /** The system field that lists a bucket's blocks, such as `BlockPublicAcls`. */
 export const publicAccessField = 's3-public-access-block';
+
+/** `publicAccessField` lists those that are on. */
+export const publicAccessFlags = [
+  'BlockPublicAcls',
+  'IgnorePublicAcls',
+  'BlockPublicPolicy',
+  'RestrictPublicBuckets',
+] as const;
+
+/** Makes a bucket private: no public policy, no public ACL and no existing link admits anyone. */
+export function withStrangersBlocked(bucket: BucketFields, ending: LinkEnding): BucketFields {
+  const { metadata, system } = withLinksEnded(bucket, ending);
+  return { metadata, system: { ...system, [publicAccessField]: publicAccessFlags.join() } };
+}
+
+/** The system fields of a new bucket. MinIO accepts a public ACL, and keeps the object private. */
+export const newBucketFields = ({ followsMinio }: { readonly followsMinio?: boolean }): Fields =>
+  followsMinio === true ? { [publicAccessField]: 'IgnorePublicAcls' } : {};
 
 export const isPublicGrant = ({ grantee: { group } }: Grant): boolean =>
   group === 'AllUsers' || group === 'AuthenticatedUsers';
