@@ -287,7 +287,13 @@ export const blockGatewaySettings = declareSettings({
     choices: ['offered', 'required', 'mutual'],
     default: 'offered',
     about:
-      'TLS for NBD over TCP: optional, required, or required with a client certificate or pre-shared key.',
+      'TLS for NBD over TCP: optional, required, or required with a client certificate or pre-shared key. With `api.tls`, new exports use TLS in any case.',
+  },
+  nbdMultiConn: {
+    type: 'switch',
+    default: false,
+    about:
+      'Offers NBD multi-conn for writable exports, as `nbd-client -C` needs. A write that such a client resends after a timeout can then overwrite newer data.',
   },
   iscsiPort: {
     type: 'integer',

@@ -60,6 +60,7 @@ test('a holder reads the request of version 1, and sends its refusal', async () 
     client: { local: false, tls: false },
     tlsNeeded: false,
     proofNeeded: false,
+    multiConnWrites: false,
     withoutTimeout: (work) => work(),
     cut: () => expect.unreachable(),
   };

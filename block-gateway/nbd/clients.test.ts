@@ -12,7 +12,7 @@ const python = '/usr/bin/python3';
 describe('NBD clients', () => {
   let world: NbdFixture;
   beforeEach(async () => {
-    world = await startNbdFixture(64 * mib, { listExports: true });
+    world = await startNbdFixture(64 * mib, { listExports: true, nbdMultiConn: true });
   });
   afterEach(async () => {
     await world.close();

@@ -89,6 +89,7 @@ export class Connection implements MovableConnection {
         client: { ...client, tls: false },
         tlsNeeded: settings.nbdTls !== 'offered' && !known,
         proofNeeded: settings.nbdTls === 'mutual' && !known,
+        multiConnWrites: settings.nbdMultiConn,
         send: (bytes) => {
           if (!this.closed) this.link.write(bytes);
         },

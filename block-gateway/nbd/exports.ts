@@ -66,11 +66,13 @@ export type NbdOrigin = Pick<NbdClient, 'local' | 'host' | 'remote' | 'address'>
 export interface NbdExportInfo {
   readonly sizeBytes: number;
   readonly readOnly: boolean;
+  /** Its content never changes, so every connection reads the same. */
+  readonly isImmutable?: boolean | undefined;
   /** Meta contexts beside `base:allocation`. */
   readonly contexts: readonly string[];
 }
 
-export interface NbdAttachment {
+export interface NbdAttachment extends Pick<NbdExportInfo, 'isImmutable'> {
   readonly device: NbdDevice;
   readonly readOnly: boolean;
   readonly meter?: IoMeter | undefined;
@@ -113,7 +115,7 @@ export interface MovableConnection {
 }
 
 /** An export that another gateway serves. */
-export interface NbdRelay extends Pick<NbdAttachment, 'readOnly' | 'release'> {
+export interface NbdRelay extends Pick<NbdAttachment, 'readOnly' | 'isImmutable' | 'release'> {
   /** Carries the transmission phase unchanged. */
   readonly stream: Duplex;
   readonly device: Pick<NbdDevice, 'sizeBytes'>;

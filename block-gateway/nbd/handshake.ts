@@ -1,6 +1,13 @@
 /** The fixed newstyle handshake: handles options until the client selects an export. */
 import { Failure, isFailure } from '#common';
-import type { ExportRequest, NbdAttachment, NbdClient, NbdExports, NbdRelay } from './exports.ts';
+import type {
+  ExportRequest,
+  NbdAttachment,
+  NbdClient,
+  NbdExportInfo,
+  NbdExports,
+  NbdRelay,
+} from './exports.ts';
 import type { HandshakeInput } from './input.ts';
 import {
   baseAllocation,
@@ -10,6 +17,7 @@ import {
   handshakeFlag,
   info,
   initMagic,
+  multiConnFlag,
   option,
   optionMagic,
   optionReply,
@@ -34,6 +42,8 @@ export interface HandshakeOptions {
   readonly tlsNeeded: boolean;
   /** TLS clients must present a certificate or a pre-shared key. */
   readonly proofNeeded: boolean;
+  /** Offers multi-conn for writable exports too. */
+  readonly multiConnWrites: boolean;
   /** Upgrades the stream to TLS. Absent if TLS is not offered. */
   readonly secure?: () => Promise<Pick<NbdClient, 'tls' | 'identity' | 'subject'>>;
   /** Runs server-side work with the handshake timeout suspended. */
@@ -162,6 +172,7 @@ async function exportName(
   writeExport(answer, 0, {
     sizeBytes: attachment.device.sizeBytes,
     readOnly: attachment.readOnly,
+    multiConn: offersMultiConn(options, attachment),
     structured: session.structured,
   });
   options.send(answer);
@@ -180,18 +191,24 @@ async function infoOrGo(
     send(reply(code, optionReply.invalid));
     return undefined;
   }
-  const { name, requests } = request;
-  const { structured } = session;
+  const { name } = request;
+  const terms = { ...request, structured: session.structured };
   if (code === option.info) {
     const exported = await exports.find(name, session.client);
     if (exported === undefined) send(reply(code, optionReply.unknown));
-    else sendInfo(send, code, { name, ...exported, structured, requests });
+    else
+      sendInfo(send, code, {
+        ...terms,
+        ...exported,
+        multiConn: offersMultiConn(options, exported),
+      });
     return undefined;
   }
   try {
     const done = await attach(options, session, name);
     const { device, readOnly } = done.attachment;
-    sendInfo(send, code, { name, sizeBytes: device.sizeBytes, readOnly, structured, requests });
+    const multiConn = offersMultiConn(options, done.attachment);
+    sendInfo(send, code, { ...terms, sizeBytes: device.sizeBytes, readOnly, multiConn });
     return done;
   } catch (error) {
     if (!isFailure(error) || error.kind === 'bug') throw error;
@@ -348,12 +365,19 @@ function parseMetaRequest(
 interface ExportDetails {
   readonly sizeBytes: number;
   readonly readOnly: boolean;
+  readonly multiConn: boolean;
   readonly structured: boolean;
 }
 
+/** A client with several connections resends a stalled write on another, which no fence stops. */
+const offersMultiConn = (
+  { multiConnWrites }: HandshakeOptions,
+  { readOnly, isImmutable }: Pick<NbdExportInfo, 'readOnly' | 'isImmutable'>,
+): boolean => (readOnly ? isImmutable === true : multiConnWrites);
+
 function writeExport(target: Buffer, at: number, details: ExportDetails): void {
-  const { sizeBytes, readOnly, structured } = details;
-  const flags = readOnly ? readOnlyFlags : transmissionFlags;
+  const { sizeBytes, readOnly, multiConn, structured } = details;
+  const flags = (readOnly ? readOnlyFlags : transmissionFlags) | (multiConn ? multiConnFlag : 0);
   target.writeBigUInt64BE(BigInt(sizeBytes), at);
   target.writeUInt16BE(structured ? flags | structuredFlags : flags, at + 8);
 }

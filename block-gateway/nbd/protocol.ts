@@ -56,10 +56,11 @@ export const commandFlag = {
   fastZero: 16,
 } as const;
 
-/** HAS_FLAGS, FLUSH, FUA, TRIM, WRITE_ZEROES, MULTI_CONN, CACHE and FAST_ZERO. */
-export const transmissionFlags = 1 | 4 | 8 | 32 | 64 | 256 | 1024 | 2048;
-/** HAS_FLAGS, READ_ONLY, FLUSH, MULTI_CONN and CACHE. */
-export const readOnlyFlags = 1 | 2 | 4 | 256 | 1024;
+/** HAS_FLAGS, FLUSH, FUA, TRIM, WRITE_ZEROES, CACHE and FAST_ZERO. */
+export const transmissionFlags = 1 | 4 | 8 | 32 | 64 | 1024 | 2048;
+/** HAS_FLAGS, READ_ONLY, FLUSH and CACHE. */
+export const readOnlyFlags = 1 | 2 | 4 | 1024;
+export const multiConnFlag = 256;
 /** DF, which requires structured replies. */
 export const structuredFlags = 128;
 

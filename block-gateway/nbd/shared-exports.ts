@@ -18,6 +18,7 @@ export function sharedExports(exports: NbdExports, connectionsMax: number): NbdE
         return {
           device: attachment.device,
           readOnly: attachment.readOnly,
+          isImmutable: attachment.isImmutable,
           meter: attachment.meter,
           place: attachment.place,
           isWriteThrough: () => attachment.isWriteThrough?.() === true,

@@ -72,6 +72,16 @@ except nbd.Error: print("cut")`,
     expect((await size(exportName)).code).not.toBe(0);
   });
 
+  it('are offered multi-conn only for what cannot change', async () => {
+    const { id } = await make('parallel');
+    const snapshot = await world.volumes.snapshot(id, {});
+    const reader = await world.volumes.attach({ volume: id, id: 'reader', mode: 'ro' });
+    const script =
+      'for uri in sys.argv[1:]:\n  h = nbd.NBD(); h.connect_uri(uri); print(h.can_multi_conn())';
+    const uris = [world.unix(id), world.tcp(reader.exportName), world.unix(`${id}@${snapshot.id}`)];
+    expect(await libnbd(script, ...uris)).toBe('False\nFalse\nTrue');
+  });
+
   it('a handover admits both credentials, then only the new ones, and disconnects the old client', async () => {
     const { id } = await make('moved');
     const { exportName } = await world.volumes.attach({ volume: id, id: 'm' });

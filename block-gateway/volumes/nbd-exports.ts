@@ -127,7 +127,8 @@ class VolumeExports implements NbdExports {
         .slice(-contextsMax)
         .map(({ id }) => `${dirtyBitmapPrefix}${id}`)
         .filter(() => !readOnly);
-      return { sizeBytes: one?.sizeBytes ?? info.sizeBytes, readOnly, contexts };
+      const sizeBytes = one?.sizeBytes ?? info.sizeBytes;
+      return { sizeBytes, readOnly, isImmutable: isImmutable(granted, info), contexts };
     } catch (error) {
       if (isFailure(error, 'missing')) return undefined;
       // The time is outside the retention period.
@@ -193,7 +194,7 @@ class VolumeExports implements NbdExports {
       throw error;
     }
     opened.session?.noteReady();
-    return { ...opened, meter, release };
+    return { ...opened, isImmutable: isImmutable(granted, info), meter, release };
   }
 
   /** Any gateway can serve a read-only export by itself. */
@@ -380,6 +381,10 @@ function grantOf(known: AuthenticatedAttachment): Granted {
   const point = snapshot !== undefined && { snapshot };
   return { volume, attachment: id, nonce, multiattach, fenced, ...point, readOnly: mode === 'ro' };
 }
+
+/** Any other read-only export shows each connection the volume as it was when that opened. */
+const isImmutable = ({ snapshot, atMs }: Granted, { sealed }: { readonly sealed: boolean }) =>
+  snapshot !== undefined || (sealed && atMs === undefined);
 
 function isOf(by: Granted, { attachment, butNonce }: ConnectionFilter): boolean {
   if (attachment === undefined) return true;
