@@ -3,11 +3,13 @@
  * of the row, so connecting is idempotent and the connection ends with the row.
  */
 
+import { isIPv6 } from 'node:net';
 import { unlessMissing } from '#cloud/operations';
 import { deleteRows, insertRows, updateRows } from '#cloud/state';
 import type { Tx, VolumeCore } from './core.ts';
 import type { EngineCredentials } from './engine.ts';
 import { engineIdOf, isExport } from './exports/export-rows.ts';
+import { needsTls } from './exports/listeners.ts';
 import { volumeFailure } from './failures.ts';
 import { parseMap } from './fields.ts';
 import { chooseProtocol, iscsiData } from './iscsi/connections.ts';
@@ -140,7 +142,7 @@ export async function connectionInfo(
     .select(['type_id', 'encryption_key_id'])
     .where('id', '=', row.volume_id)
     .executeTakeFirstOrThrow();
-  const credentials = await unlessMissing(credentialsOf(core, row));
+  const credentials = await unlessMissing(nbdAccessOf(core, row));
   if (credentials === undefined) return {};
   const iscsi = await iscsiData(core, row);
   return {
@@ -158,14 +160,20 @@ export async function connectionInfo(
   };
 }
 
-/** A TLS export's plain secret name is withheld, so that it opens only over TLS. */
-export async function credentialsOf(
-  { engine }: VolumeCore,
+type NbdAccess = EngineCredentials & { readonly isTls: boolean; readonly uri: string };
+
+/** With TLS the plain secret name is withheld, so that the attachment opens only over TLS. */
+export async function nbdAccessOf(
+  { engine, nbd: { host, port, listeners } }: VolumeCore,
   row: Pick<AttachmentRow, 'id' | 'volume_id' | 'export_name' | 'export_protocol'>,
-): Promise<EngineCredentials> {
+): Promise<NbdAccess> {
   const credentials = await engine.credentials(row.volume_id, engineIdOf(row));
-  if (row.export_protocol !== 'nbd-tls') return credentials;
-  return { ...credentials, exportName: row.volume_id };
+  const isTls = needsTls(listeners, row.export_protocol);
+  const exportName = isTls ? row.volume_id : credentials.exportName;
+  const start = isTls ? `nbds://${credentials.pskIdentity}@` : 'nbd://';
+  const address = `${isIPv6(host) ? `[${host}]` : host}:${port}`;
+  const uri = `${start}${address}/${exportName}`;
+  return { ...credentials, exportName, isTls, uri };
 }
 
 /** For clients that also throttle on their own host. The gateway enforces them regardless. */
@@ -182,18 +190,14 @@ async function frontEndSpecs(
   return qos === undefined || qos.consumer === 'back-end' ? null : parseMap(qos.specs_json);
 }
 
-export function connectionData(
-  core: VolumeCore,
-  credentials: EngineCredentials,
-): Record<string, unknown> {
+function connectionData(core: VolumeCore, credentials: NbdAccess): Record<string, unknown> {
   const { host, port, socketPath } = core.nbd;
-  const name = encodeURIComponent(credentials.exportName);
   return {
     host,
     port,
     socket: socketPath,
     export: credentials.exportName,
-    uri: `nbd://${host.includes(':') ? `[${host}]` : host}:${port}/${name}`,
+    uri: credentials.uri,
     tls_psk_identity: credentials.pskIdentity,
     tls_psk_key: credentials.pskKey,
   };

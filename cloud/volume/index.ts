@@ -9,11 +9,13 @@ export type {
   VolumeImages,
   VolumeObjects,
 } from './engine.ts';
+export { protocolFor } from './exports/export-rows.ts';
 export type { ExportConnection, VolumeExport } from './exports/export-views.ts';
 export type { ExportListeners } from './exports/listeners.ts';
 export { volumeMigrations } from './migrations/index.ts';
 export type { MirrorLink, MirrorPeer, VolumeMirrors } from './mirrors/mirror-link.ts';
 export { mirrorRecord } from './mirrors/mirror-record.ts';
+export type { ClearExport } from './operator/addresses.ts';
 export type { OperatorVolumes } from './operator/for-operator.ts';
 export type { OperatorAttachment, OperatorSnapshot, OperatorVolume } from './operator/lookups.ts';
 export { type BackupCatalog, cataloguedBackup } from './recovery/backup-catalog.ts';

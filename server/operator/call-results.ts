@@ -14,6 +14,8 @@ import type { PublishedEndpoints, ServiceSet } from '#membership/endpoints';
 import type { ShardState } from '#objects';
 import type { IamUserState } from '#proxy';
 
+export type { ClearExport } from '#cloud/volume';
+
 /** The invalid stored documents of one kind, for `doctor`. */
 export interface InvalidDocumentReport {
   readonly kind: string;
@@ -49,7 +51,11 @@ export interface VolumeSummary {
   readonly deleted_parent_bytes?: number;
   /** Absent in listings. */
   readonly schedule?: ScheduleView;
+  /** The local socket, if the address on the network needs TLS. */
   readonly nbd?: string;
+  readonly nbds?: string;
+  /** `IDENTITY:KEY`, for `nbds`. */
+  readonly psk?: string;
   readonly nbd_unix?: string;
 }
 

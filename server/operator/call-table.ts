@@ -332,6 +332,7 @@ export const callTable = {
     tls: flag,
     snapshot: optional(name),
   }).returns<answers.VolumeExportInfo>(),
+  'volume-clear-export-list': takes({}).returns<readonly answers.ClearExport[]>(),
   'volume-attachments': takes({ volume }).returns<readonly answers.AttachmentSummary[]>(),
   'volume-detach': takes({ volume, attachment: name, force: flag }).returns<void>(),
   'volume-backup': takes({ volume, name: optional(name), full: flag, ...backupAccess }).returns<

@@ -1,5 +1,5 @@
 /** All services share one address and one certificate, which clients verify against the CA. */
-// @needs awscli curl python3-boto3 python3-swiftclient python3-keystoneclient python3-openstackclient python3-gnocchiclient python3-heatclient
+// @needs awscli curl python3-boto3 python3-swiftclient python3-keystoneclient python3-openstackclient python3-gnocchiclient python3-heatclient libnbd-bin
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -34,6 +34,15 @@ describe('one address', () => {
     await client('swift', 'upload', 'first', 'package.json');
     expect(await client('swift', 'list', 'first')).toBe('package.json\n');
     expect(await client('openstack', 'image', 'list', '-f', 'json')).toContain('[');
+  });
+
+  it('exports a volume over TLS, at an address that libnbd opens with the key', async () => {
+    await cloud.pileus(['volume', 'create', 'secured', '--size', '1MiB']);
+    const { uri, psk } = JSON.parse(await cloud.pileus(['volume', 'export', 'secured', '--json']));
+    const keys = join(cloud.data, '../keys.psk');
+    fs.writeFileSync(keys, psk);
+    const seen = JSON.parse(await client('nbdinfo', '--json', `${uri}?tls-psk-file=${keys}`));
+    expect(seen).toMatchObject({ TLS: true, exports: [{ 'export-size': 2 ** 20 }] });
   });
 
   it("serves the operator's API, and finds resources by name", async () => {

@@ -168,7 +168,7 @@ test('a script can still manage a volume of the command line, once', async () =>
 test("a volume's own address puts it in no use, and ends with a transfer", async () => {
   const { id } = await engine.create({ name: 'given', project: projects.one, sizeBytes: mib });
   await operator.record(id, false);
-  const address = await operator.addressOf(id);
+  const address = new URL((await operator.addressOf(id)).nbd ?? '').pathname.slice(1);
   expect(await operator.find(id)).toMatchObject([{ state: 'available' }]);
   const { transfer } = await ask('POST', '/volume-transfers', { transfer: { volume_id: id } });
   const accept = { auth_key: transfer.auth_key };

@@ -293,7 +293,7 @@ test('the recipient of a transfer cannot return to what the donor has overwritte
 
 test('a transfer that the storage interrupts is completed before anyone can use the volume', async () => {
   const { id, time } = await volumeWithHistory();
-  const address = await operator().addressOf(id);
+  const address = new URL((await operator().addressOf(id)).nbd ?? '').pathname.slice(1);
   const { transfer } = await ask(202, 'POST', '/volume-transfers', { transfer: { volume_id: id } });
   const post = (path: string, body: object) => cloud.call('other', 'POST', path, body, '3.70');
   const revert = { 'pileus-revert': { as_of: `${time}Z` } };

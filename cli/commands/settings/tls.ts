@@ -1,11 +1,13 @@
-/** `pileus tls on|off`: TLS for S3, Swift, the APIs and the dashboard. */
+/** `pileus tls on|off`: TLS for S3, Swift, the APIs, the dashboard and new exports. */
 import { resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import { shellWord } from '#common/system/environment';
+import type { ClearExport } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
+import { runnable } from '../../hints.ts';
 import { renderTrust } from '../../welcome.ts';
 import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
-import { renderFields } from '../table.ts';
+import { renderFields, renderTable } from '../table.ts';
 import { changeSettings } from './change-settings.ts';
 
 interface OnOptions extends OutputOptions {
@@ -80,10 +82,33 @@ function settingsFor(options: OnOptions): Record<string, string> {
 async function apply(options: OutputOptions, values: Record<string, string>): Promise<void> {
   const outcome = await changeSettings(options, values);
   const info = outcome.isInForce ? await call(folderOf(options), 'info') : undefined;
-  if (options.json === true) return print({ ...outcome, endpoints: info?.endpoints, ca: info?.ca });
-  if (info === undefined) return;
+  const isOn = values['api.tls'] === 'true';
+  const clear =
+    isOn && info ? await call(folderOf(options), 'volume-clear-export-list') : undefined;
+  if (options.json === true)
+    return print({
+      ...outcome,
+      endpoints: info?.endpoints,
+      ca: info?.ca,
+      exportsWithoutTls: clear,
+    });
+  if (info === undefined) return isOn ? printVolumeAdvice([]) : undefined;
   const { s3: S3, dashboard: Dashboard, swift: Swift, api: APIs } = info.endpoints;
   print(`${renderFields({ S3, Dashboard: Dashboard || undefined, Swift, APIs })}\n`);
   for (const line of renderTrust(info)) print(line);
   print(`Clients need these addresses. In a shell, run: . ${shellWord(`${info.data}/openrc`)}`);
+  if (clear !== undefined) printVolumeAdvice(clear);
+}
+
+/** Existing exports stay as they are, because their hosts would lose their disks. */
+function printVolumeAdvice(clear: readonly ClearExport[]): void {
+  print('\nNew NBD exports and mounts use TLS. iSCSI has none.');
+  print('Earlier exports, mounts and nbd:// addresses keep working, without encryption.');
+  const rows = clear.map(({ volume, name, protocol }) => [volume, name, protocol]);
+  if (rows.length > 0) print(`\n${renderTable(['volume', 'export', 'protocol'], rows)}\n`);
+  const advice = [
+    'To replace one, stop its client, run `pileus volume detach VOLUME EXPORT`, and export it again.',
+    'To refuse all NBD clients without TLS, run `pileus settings set gateway.nbdTls required`.',
+  ];
+  for (const line of advice) print(runnable(line));
 }

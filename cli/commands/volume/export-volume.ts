@@ -16,6 +16,12 @@ const snippets = {
   iscsiadm: { key: 'iscsiadm', only: 'iscsi' },
 } as const;
 
+const setups: Partial<Record<keyof typeof snippets, keyof typeof snippets>> = {
+  libvirt: 'libvirt-setup',
+  'libvirt-commandline': 'libvirt-setup',
+  qemu: 'qemu-setup',
+};
+
 interface ExportOptions extends OutputOptions {
   readonly id?: string;
   readonly readOnly?: boolean;
@@ -32,10 +38,11 @@ export function exportCommand(): Command {
   )
     .argument('<volume>', 'id or name')
     .option('--iscsi', 'create an iSCSI target with CHAP credentials')
-    .option('--tls', 'require TLS, and print the pre-shared key')
+    .option('--tls', 'require TLS, and print the pre-shared key (default after `tls on`)')
+    .option('--no-tls', 'export without TLS, for a client that has none')
     .option(
       '--id <id>',
-      'a name for the attachment (default: nbd, nbd-tls or iscsi, with -ro if read-only, and the end of the id of a snapshot)',
+      'a name for the attachment (default: nbd, or nbd-tls with --tls, or iscsi; then -ro if read-only, and the end of the id of a snapshot)',
     )
     .option('--read-only', 'export read-only')
     .option('--snapshot <snapshot>', 'export this snapshot, read-only, instead of the volume')
@@ -64,5 +71,10 @@ async function exportVolume(volume: string, options: ExportOptions): Promise<voi
   } else if (texts === undefined) {
     const message = 'The controller runs a release without --snippet. Finish the upgrade';
     throw new Failure('conflict', 'old-controller', message);
-  } else print(texts[snippets[snippet].key] ?? '# This export needs no setup.');
+  } else {
+    print(texts[snippets[snippet].key] ?? '# This export needs no setup.');
+    const setup = setups[snippet];
+    if (setup !== undefined && texts[snippets[setup].key] !== undefined)
+      process.stderr.write(`The host first needs the commands of --snippet ${setup}.\n`);
+  }
 }

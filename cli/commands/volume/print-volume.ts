@@ -34,7 +34,9 @@ export function printVolume(volume: VolumeSummary, json: boolean | undefined): v
   }
   if (volume.holder !== undefined) lines.push(`open  on ${volume.holder}`);
   if (volume.nbd !== undefined) lines.push(`nbd   ${volume.nbd}`);
-  if (volume.nbd_unix !== undefined) lines.push(`      ${volume.nbd_unix}`);
+  if (volume.nbd_unix !== undefined && volume.nbd_unix !== volume.nbd)
+    lines.push(`      ${volume.nbd_unix}`);
+  if (volume.nbds !== undefined) lines.push(`nbds  ${volume.nbds}`, `psk   ${volume.psk}`);
   print(lines.map(printableLine).join('\n'));
 }
 

@@ -8,7 +8,8 @@ import type { AttachmentRow, ExportProtocol, VolumeRow } from '../tables.ts';
 export interface ExportSpec {
   /** Unique in the volume. The default is the attachment's ID. */
   readonly name?: string | undefined;
-  readonly protocol: ExportProtocol;
+  /** The default is NBD, with TLS if the cloud has it. An existing export keeps its own. */
+  readonly protocol?: ExportProtocol | undefined;
   readonly mode: 'rw' | 'ro';
   /** The ID of a snapshot to serve in place of the volume. The mode must be `ro`. */
   readonly snapshot?: string | undefined;
@@ -29,6 +30,10 @@ export const ownAddress = { id: 'operator', note: 'address' } as const;
 export const exportNamePattern = '^[0-9a-zA-Z_-]{1,64}$';
 
 const protocols: readonly ExportProtocol[] = ['nbd', 'nbd-tls', 'iscsi'];
+
+/** The protocol that a request's options select. Undefined leaves it to the cloud. */
+export const protocolFor = (isIscsi: boolean, tls: boolean | undefined): ExportSpec['protocol'] =>
+  isIscsi ? 'iscsi' : tls === undefined ? undefined : tls ? 'nbd-tls' : 'nbd';
 
 export const isExport = (row: AttachmentRow): row is ExportRow => row.export_name != null;
 
@@ -56,7 +61,11 @@ export function protocolOf(stored: {
 /** The row of an export whose credentials exist. */
 export function exportRow(
   volume: VolumeRow,
-  spec: ExportSpec & { readonly id: string; readonly createdUs: number },
+  spec: ExportSpec & {
+    readonly id: string;
+    readonly protocol: ExportProtocol;
+    readonly createdUs: number;
+  },
 ): ExportRow {
   const { id, name = id, protocol, mode, createdUs } = spec;
   return {

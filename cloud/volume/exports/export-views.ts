@@ -1,6 +1,6 @@
 /** Exports as the API and `pileus volume export` show them. */
 import { isFailure } from '#common';
-import { credentialsOf } from '../attachments.ts';
+import { nbdAccessOf } from '../attachments.ts';
 import type { VolumeCore } from '../core.ts';
 import { timeOf } from '../fields.ts';
 import type { ExportRow } from './export-rows.ts';
@@ -106,12 +106,13 @@ export async function exportConnection(
     return { protocol: 'iscsi', ...fields, snippets, ...warningOf(listeners, 'iscsi') };
   }
   const { port } = core.nbd;
-  const { exportName, tlsExportName, pskIdentity, pskKey } = await credentialsOf(core, row);
-  const tls =
-    row.export_protocol === 'nbd-tls' || listeners.nbdTls !== 'offered'
-      ? { pskIdentity, pskKey, exportName: tlsExportName, authority: listeners.authority() }
-      : undefined;
-  const start = row.export_protocol === 'nbd-tls' ? `nbds://${pskIdentity}@` : 'nbd://';
+  const { exportName, tlsExportName, pskIdentity, pskKey, isTls, uri } = await nbdAccessOf(
+    core,
+    row,
+  );
+  const tls = isTls
+    ? { pskIdentity, pskKey, exportName: tlsExportName, authority: listeners.authority() }
+    : undefined;
   return {
     protocol: 'nbd',
     host,
@@ -119,8 +120,8 @@ export async function exportConnection(
     export_name: exportName,
     psk_identity: pskIdentity,
     psk_key: pskKey,
-    uri: `${start}${addressOf(port)}/${exportName}`,
+    uri,
     snippets: nbdSnippets({ ...disk, host, port, exportName, tls }),
-    ...warningOf(listeners, 'nbd'),
+    ...warningOf(listeners, isTls ? 'nbd-tls' : 'nbd'),
   };
 }

@@ -1,5 +1,5 @@
 /** The exports API. */
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startVolumeCloud, type VolumeCloud } from '../testing/cloud.ts';
 
 let cloud: VolumeCloud;
@@ -85,6 +85,47 @@ test('no response has the name that would open a TLS export without its key', as
   });
   const { attachment } = await ask(200, 'member', 'GET', `/attachments/${created.id}`);
   expect(attachment.connection_info.export).toBe(id);
+});
+
+function listenWith(changed: Partial<VolumeCloud['listeners']>): void {
+  const before = { ...cloud.listeners };
+  Object.assign(cloud.listeners, changed);
+  onTestFinished(() => void Object.assign(cloud.listeners, before));
+}
+
+test('in a cloud with TLS, every new NBD address has it, and earlier exports stay', async () => {
+  const { id, add } = await newVolume();
+  const unused = () => Promise.reject(new Error('Unused'));
+  const store = { get: unused, listSnapshots: unused, listAttachments: unused, delete: unused };
+  const operator = cloud.forOperator({ store, adminProject: unused, isServerDisk: unused });
+  const spec = { name: 'early', read_only: true };
+  const early = await add(spec);
+  listenWith({ apiTls: true });
+  expect((await add(spec)).connection).toMatchObject({
+    uri: early.connection.uri,
+    warning: expect.stringContaining('unencrypted'),
+  });
+  const secured = { export_name: id, uri: expect.stringMatching(/^nbds:/) };
+  expect(await add({ read_only: true })).toMatchObject({ tls: true, connection: secured });
+  expect((await operator.export(id, { mode: 'ro' })).connection).toMatchObject(secured);
+  expect(await operator.addressOf(id)).toEqual({});
+  expect(await add({ name: 'plain', tls: false, read_only: true })).toMatchObject({ tls: false });
+  const clear = (await operator.clearExports()).filter(({ volume }) => volume === id);
+  expect(clear.map(({ name }) => name).sort()).toEqual(['early', 'plain']);
+
+  const other = await newVolume();
+  const { attachment } = await ask(200, 'member', 'POST', '/attachments', {
+    attachment: { volume_uuid: other.id, connector: { host: 'kvm' } },
+  });
+  expect(attachment.connection_info).toMatchObject({ export: other.id, uri: secured.uri });
+});
+
+test('where TLS is required, no address lacks it', async () => {
+  const { id, add } = await newVolume();
+  await add({ name: 'early' });
+  listenWith({ nbdTls: 'required' });
+  expect((await add({ name: 'early' })).connection.uri).toBe(`nbds://early@127.0.0.1:10809/${id}`);
+  await add({ tls: false, read_only: true }, 400);
 });
 
 test('a volume that a server has is exported only read-only', async () => {

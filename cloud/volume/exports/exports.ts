@@ -24,6 +24,7 @@ import {
   isExport,
   noteOf,
 } from './export-rows.ts';
+import { newProtocol } from './listeners.ts';
 
 /** Step 1. Returns the export of that name if there is one, whatever its protocol. */
 export async function reserveExport(
@@ -46,8 +47,15 @@ export async function reserveExport(
     throw volumeFailure('invalid-snapshot', {
       why: `Snapshot ${snapshot.id} must be available to export it, but it is ${snapshotStatus(snapshot)}.`,
     });
+  const protocol = newProtocol(core.nbd.listeners, spec.protocol);
   const row: ExportRow = {
-    ...exportRow(volume, { ...spec, mode, id: core.newId(), createdUs: core.clock.nowUs() }),
+    ...exportRow(volume, {
+      ...spec,
+      protocol,
+      mode,
+      id: core.newId(),
+      createdUs: core.clock.nowUs(),
+    }),
     stage: 'attaching',
     connected: 0,
   };

@@ -1,4 +1,6 @@
 /** How the gateways listen, and what that means for the user of an export. */
+import { volumeFailure } from '../failures.ts';
+import type { ExportProtocol } from '../tables.ts';
 
 export interface ExportListeners {
   /**
@@ -8,9 +10,42 @@ export interface ExportListeners {
   readonly reach: 'loopback' | 'unnamed' | 'member' | 'public';
   /** The setting `gateway.nbdTls`. */
   readonly nbdTls: 'offered' | 'required' | 'mutual';
+  /** The setting `api.tls`. */
+  readonly apiTls: boolean;
   /** The CAs of the NBD certificates, in PEM format. They change during a rotation. */
   authority(): string;
 }
+
+/** Whether NBD addresses use TLS unless their user asks otherwise. */
+export const prefersTls = ({ apiTls, nbdTls }: ExportListeners): boolean =>
+  apiTls || nbdTls !== 'offered';
+
+/** The protocol of a new export. */
+export function newProtocol(
+  listeners: ExportListeners,
+  wanted: ExportProtocol | undefined,
+): ExportProtocol {
+  if (wanted === 'nbd' && listeners.nbdTls !== 'offered')
+    throw volumeFailure('invalid-input', {
+      why: 'This cloud requires TLS for NBD (gateway.nbdTls). Create the export with TLS.',
+    });
+  return wanted ?? (prefersTls(listeners) ? 'nbd-tls' : 'nbd');
+}
+
+/** Whether the client of an attachment must use TLS. Only an export has a `protocol`. */
+export const needsTls = (
+  listeners: ExportListeners,
+  protocol: ExportProtocol | null | undefined,
+): boolean =>
+  protocol == null
+    ? prefersTls(listeners)
+    : protocol === 'nbd-tls' || listeners.nbdTls !== 'offered';
+
+const clearWarnings: Readonly<Record<ExportProtocol, string | undefined>> = {
+  nbd: 'This export has no TLS, so its secret and its data cross the network unencrypted. To change that, delete it and create it again.',
+  iscsi: 'iSCSI has no TLS, so the data crosses the network unencrypted. NBD exports have TLS.',
+  'nbd-tls': undefined,
+};
 
 const reachWarnings: Readonly<Record<ExportListeners['reach'], string | undefined>> = {
   loopback:
@@ -23,12 +58,16 @@ const reachWarnings: Readonly<Record<ExportListeners['reach'], string | undefine
 };
 
 export function warningOf(
-  { reach, nbdTls }: ExportListeners,
-  protocol: 'nbd' | 'iscsi',
+  { reach, nbdTls, apiTls }: ExportListeners,
+  protocol: ExportProtocol,
 ): { readonly warning?: string } {
   const mutual =
     'This cloud requires mutual TLS (gateway.nbdTls), so libvirt and nbd-client also need a client certificate of its CA. The QEMU options work without one.';
-  const warnings = [reachWarnings[reach], protocol === 'nbd' && nbdTls === 'mutual' && mutual];
+  const warnings = [
+    reachWarnings[reach],
+    apiTls && clearWarnings[protocol],
+    protocol !== 'iscsi' && nbdTls === 'mutual' && mutual,
+  ];
   const warning = warnings.filter(Boolean).join(' ');
   return warning === '' ? {} : { warning };
 }

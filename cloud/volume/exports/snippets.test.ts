@@ -62,7 +62,7 @@ test('any text stays text in XML, in shell commands and in QEMU options', () => 
 });
 
 test('a warning names the remedy, and a shared address needs none', () => {
-  const listeners = { nbdTls: 'mutual', authority: () => '' } as const;
+  const listeners = { nbdTls: 'mutual', apiTls: false, authority: () => '' } as const;
   expect(warningOf({ ...listeners, reach: 'public' }, 'iscsi')).toEqual({});
   expect(warningOf({ ...listeners, reach: 'member' }, 'nbd').warning).toMatch(
     /pileus address set.*client certificate/,

@@ -18,6 +18,7 @@ import {
 } from '../exports/export-rows.ts';
 import { type ExportConnection, exportConnection } from '../exports/export-views.ts';
 import { completeExport, nameTaken, reserveExport } from '../exports/exports.ts';
+import { newProtocol } from '../exports/listeners.ts';
 import { isWritableMount, refuseMounted, refuseOtherWriter } from '../exports/mounts.ts';
 import { volumeFailure } from '../failures.ts';
 import { refuseMirror } from '../mirrors/mirror-rules.ts';
@@ -216,11 +217,12 @@ export async function exportVolume(
   volumeId: string,
   spec: ExportSpec,
 ): Promise<{ readonly name: string; readonly connection: ExportConnection }> {
-  const { protocol, mode, snapshot, name = core.newId() } = spec;
-  if (name === ownAddress.id && (mode === 'ro' || protocol !== 'nbd'))
+  const { mode, snapshot, name = core.newId() } = spec;
+  if (name === ownAddress.id && (mode === 'ro' || spec.protocol === 'iscsi'))
     throw nameTaken(volumeId, name);
   if (isWritableMount(spec)) await refuseOtherWriter(core, volumeId, name);
   if (!(await isRecorded(core, volumeId))) {
+    const protocol = newProtocol(core.nbd.listeners, spec.protocol);
     const request = { id: name, volume: volumeId, mode, note: noteOf(protocol) };
     const stored = await core.engine.attach({ ...request, ...(snapshot && { snapshot }) });
     if (stored.mode !== mode || stored.snapshot !== snapshot) throw nameTaken(volumeId, name);
@@ -232,11 +234,12 @@ export async function exportVolume(
     await refuseChanging(transaction, volume);
     const row = await reserveExport(core, transaction, volume, spec);
     // One attachment can serve both NBD and iSCSI. A TLS export has no other way in.
-    if ((row.export_protocol === 'nbd-tls') !== (protocol === 'nbd-tls'))
+    if (spec.protocol && (row.export_protocol === 'nbd-tls') !== (spec.protocol === 'nbd-tls'))
       throw nameTaken(volumeId, row.export_name);
-    return protocol === 'iscsi' ? { ...row, export_protocol: protocol } : row;
+    return spec.protocol === 'iscsi' ? { ...row, export_protocol: spec.protocol } : row;
   });
   const row = await completeExport(core, reserved);
+  const protocol = spec.protocol ?? (row.export_protocol === 'nbd-tls' ? 'nbd-tls' : 'nbd');
   const connection = await exportConnection(core, { ...row, export_protocol: protocol });
   return { name: row.export_name, connection };
 }

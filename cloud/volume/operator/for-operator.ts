@@ -3,6 +3,7 @@ import type { VolumeCore } from '../core.ts';
 import { ownAddress } from '../exports/export-rows.ts';
 import { parseSchedule } from '../schedules/schedule.ts';
 import { findSchedule, setSchedule } from '../schedules/schedule-rows.ts';
+import { listClearExports, ownAddressOf } from './addresses.ts';
 import { adopt, adoptAll, adoptRestored } from './adoption.ts';
 import {
   createSnapshot,
@@ -35,12 +36,10 @@ export function volumesForOperator(core: VolumeCore, parts: OperatorParts) {
     /** Records a volume that a command has just created in the engine. */
     async record(id: string, isExported: boolean): Promise<void> {
       await adopt(operator, id, await parts.adminProject());
-      if (isExported)
-        await exportVolume(core, id, { name: ownAddress.id, protocol: 'nbd', mode: 'rw' });
+      if (isExported) await exportVolume(core, id, { name: ownAddress.id, mode: 'rw' });
     },
-    /** The export name of the volume's own address, which is created at its first use. */
-    addressOf: async (volume: string): Promise<string> =>
-      (await core.engine.attach({ ...ownAddress, volume })).exportName,
+    addressOf: ownAddressOf.bind(null, core),
+    clearExports: listClearExports.bind(null, core),
     rename: renameVolume.bind(null, core),
     extend: extendVolume.bind(null, core),
     revert: revertVolume.bind(null, core),

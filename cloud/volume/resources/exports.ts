@@ -11,6 +11,7 @@ import {
   exportNamePattern,
   isExport,
   ownAddress,
+  protocolFor,
 } from '../exports/export-rows.ts';
 import { exportDetail, exportView } from '../exports/export-views.ts';
 import { completeExport, nameTaken, reserveExport } from '../exports/exports.ts';
@@ -104,20 +105,25 @@ function specOf(input: {
   readonly read_only?: boolean;
   readonly snapshot_id?: string;
 }): ExportSpec {
-  const { name, protocol = 'nbd', tls = false, snapshot_id: snapshot } = input;
+  const { name, protocol, tls, snapshot_id: snapshot } = input;
   const { read_only: isReadOnly = snapshot !== undefined } = input;
   if (snapshot !== undefined && !isReadOnly)
     throw volumeFailure('invalid-input', {
       why: 'A snapshot cannot be written. Omit read_only, or export a clone of it.',
     });
-  if (tls && protocol === 'iscsi')
+  if (tls === true && protocol === 'iscsi')
     throw volumeFailure('invalid-input', { why: 'iSCSI has no TLS. Omit tls, or use NBD.' });
   // The engine has other attachments under such names.
   if (name !== undefined && (name === ownAddress.id || isUuid(name)))
     throw volumeFailure('invalid-input', {
       why: `An export cannot be named ${ownAddress.id} or by a UUID. Choose another name.`,
     });
-  return { name, protocol: tls ? 'nbd-tls' : protocol, mode: isReadOnly ? 'ro' : 'rw', snapshot };
+  return {
+    name,
+    protocol: protocolFor(protocol === 'iscsi', tls),
+    mode: isReadOnly ? 'ro' : 'rw',
+    snapshot,
+  };
 }
 
 /** A repeated request with the same name and options returns the same export. */
@@ -136,7 +142,11 @@ async function admit(
     throw notFound('Snapshot', snapshot);
   const { attachments, status } = await volumeDetailsOf(transaction, volume);
   const row = await reserveExport(core, transaction, volume, spec);
-  if (row.export_protocol !== spec.protocol) throw nameTaken(volume.id, row.export_name);
+  const isSame =
+    spec.protocol === undefined
+      ? row.export_protocol !== 'iscsi'
+      : row.export_protocol === spec.protocol;
+  if (!isSame) throw nameTaken(volume.id, row.export_name);
   if (attachments.some(({ id }) => id === row.id)) return row;
   if (!['available', 'in-use', 'attaching', 'detaching'].includes(status))
     throw volumeFailure('invalid-volume', {

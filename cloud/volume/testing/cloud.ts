@@ -13,6 +13,7 @@ import {
 import { type EngineName, TestDatabase } from '../../state/testing/engines.ts';
 import { checkUsage } from '../../usage/testing/check-usage.ts';
 import type { VolumeEngine } from '../engine.ts';
+import type { ExportListeners } from '../exports/listeners.ts';
 import { volumeMigrations } from '../migrations/index.ts';
 import type { MirrorLink, VolumeMirrors } from '../mirrors/mirror-link.ts';
 import { volumeSettings } from '../settings.ts';
@@ -28,6 +29,8 @@ export interface VolumeCloud {
   readonly forOperator: BlockStorage['forOperator'];
   readonly scheduler: BlockStorage['scheduler'];
   readonly deletedParents: BlockStorage['deletedParents'];
+  /** A test changes them as a restart with other settings would. */
+  readonly listeners: ExportListeners;
   readonly state: State;
   readonly operations: Operations;
   readonly images: Map<string, ImageSource>;
@@ -86,6 +89,12 @@ export async function startVolumeCloud(
   const { database, engine, keys, images, imageVolumes, objects } =
     life.remains ?? newVolumeTestStorage(engineName);
   const filled = new Map<string, { volume: string; snapshot: string }>();
+  const listeners: ExportListeners = {
+    reach: 'loopback',
+    nbdTls: 'offered',
+    apiTls: false,
+    authority: () => 'CA',
+  };
   const {
     state,
     operations,
@@ -159,7 +168,7 @@ export async function startVolumeCloud(
           host: '127.0.0.1',
           port: 10_809,
           socketPath: '/run/nbd.sock',
-          listeners: { reach: 'loopback', nbdTls: 'offered', authority: () => 'CA' },
+          listeners,
         },
         exportIscsi: async (_volume, attachment) => {
           if (attachment === 'broken') throw new Failure('closed', 'tool-failed', 'tgtd failed');
@@ -178,6 +187,7 @@ export async function startVolumeCloud(
   });
   return {
     engine,
+    listeners,
     state,
     operations,
     images,

@@ -39,7 +39,8 @@ export function NewExport({ volume }: { readonly volume: Volume }) {
   const taken = new Set(volume.attachments.map(({ device }) => device));
   let number = 1;
   while (taken.has(`host-${number}`)) number++;
-  const initial = { name: `host-${number}`, kind: 'nbd', isReadOnly: false, snapshot: '' };
+  const usual: string = location.protocol === 'https:' ? 'tls' : 'nbd';
+  const initial = { name: `host-${number}`, kind: usual, isReadOnly: false, snapshot: '' };
   const [{ name, kind, isReadOnly, snapshot }, bind] = useFields(initial);
   const submit = async () => {
     if (!validName.test(name) || taken.has(name)) throw new FieldError('name', words.badName);

@@ -71,6 +71,7 @@ export async function volumeSummaryOf(
   // A tenant's volume gets no credentials that its project cannot see.
   const isOwn = volume.projectId === (await adminProjectOf(parts));
   const schedule = await parts.records.findSchedule(id);
+  const local = `nbd+unix:///${id}?socket=${encodeURI(socketPath)}`;
   return {
     ...row,
     ...(schedule && { schedule }),
@@ -79,8 +80,8 @@ export async function volumeSummaryOf(
     created: new Date(Math.floor(info.createdUs / 1000)).toISOString(),
     durability: info.durability,
     ...(info.holder === undefined ? {} : { holder: info.holder }),
-    ...(isOwn && { nbd: `${parts.endpoints.nbd}/${await parts.records.addressOf(id)}` }),
-    nbd_unix: `nbd+unix:///${id}?socket=${encodeURI(socketPath)}`,
+    ...(isOwn && { nbd: local, ...(await parts.records.addressOf(id)) }),
+    nbd_unix: local,
   };
 }
 

@@ -1,6 +1,6 @@
 /** The operator calls for the snapshots, clones, attachments and backups of volumes. */
 
-import type { OperatorVolume } from '#cloud/volume';
+import { type OperatorVolume, protocolFor } from '#cloud/volume';
 import { Failure } from '#common';
 import type { Progress } from '#wire/operator/protocol';
 import type { RevertedVolume, VolumeExportInfo } from '../../operator/call-results.ts';
@@ -72,11 +72,13 @@ export function volumePointCalls(
     }),
     'volume-attach': on(async ({ id }, request) => {
       const mode = request.readOnly === true ? 'ro' : 'rw';
-      const { name } = await records.export(id, { name: request.id, protocol: 'nbd', mode });
+      const { name, connection } = await records.export(id, { name: request.id, mode });
+      const shown = connection.protocol === 'nbd' && { exportName: connection.export_name };
       const listed = (await records.attachments(id)).find((one) => one.id === name);
-      return { ...(await volumes.credentials(id, name)), ...listed };
+      return { ...(await volumes.credentials(id, name)), ...shown, ...listed };
     }),
     'volume-export': on(({ id }, request) => exportVolume(parts, { ...request, volume: id })),
+    'volume-clear-export-list': () => records.clearExports(),
     'volume-attachments': on(({ id }) => records.attachments(id)),
     'volume-detach': on(({ id }, { attachment, force = false }) =>
       records.detach(id, { name: attachment, force }),
@@ -111,11 +113,12 @@ async function exportVolume(
 ): Promise<VolumeExportInfo> {
   if (iscsi === true && tls === true)
     throw new Failure('invalid', 'bad-arguments', 'iSCSI has no TLS. Omit --tls or --iscsi');
-  const protocol = iscsi === true ? 'iscsi' : tls === true ? 'nbd-tls' : 'nbd';
+  const protocol = protocolFor(iscsi === true, tls);
   const snapshot = name === undefined ? undefined : (await records.getSnapshot(volume, name)).id;
   const mode = readOnly === true || snapshot !== undefined ? 'ro' : 'rw';
   const attachment =
-    id ?? [protocol, mode === 'ro' && 'ro', snapshot?.slice(-12)].filter(Boolean).join('-');
+    id ??
+    [protocol ?? 'nbd', mode === 'ro' && 'ro', snapshot?.slice(-12)].filter(Boolean).join('-');
   const spec = { name: attachment, protocol, mode, snapshot } as const;
   const { connection } = await records.export(volume, spec);
   const names = { attachment, ...(snapshot && { snapshot }) };
@@ -123,7 +126,7 @@ async function exportVolume(
   const advice = { snippets, ...(warning !== undefined && { warning }) };
   if (connection.protocol === 'nbd') {
     const psk = `${connection.psk_identity}:${connection.psk_key}`;
-    return { ...names, ...(tls === true && { psk }), uri, ...advice };
+    return { ...names, ...(uri.startsWith('nbds:') && { psk }), uri, ...advice };
   }
   const { portal, target, lun, username, password } = connection;
   return { ...names, portal, target, lun, username, password, uri, ...advice };

@@ -56,7 +56,7 @@ export const serviceTable: { readonly [Name in ServiceName]: ServiceEntry<Name> 
       ...named('volume', 'create', 'list', 'show', 'delete', 'clone', 'revert', 'extend', 'set'),
       ...named('volume', 'snapshot', 'snapshots', 'snapshot-delete', 'backup', 'restore'),
       ...named('volume', 'backup-list', 'backup-verify', 'backup-delete', 'backup-prune'),
-      ...named('volume', 'attach', 'attachments', 'detach', 'export', 'adopt'),
+      ...named('volume', 'attach', 'attachments', 'detach', 'export', 'adopt', 'clear-export-list'),
     ],
   },
   compute: {

@@ -15,5 +15,10 @@ export function exportListeners(
     if (member !== undefined) return 'member';
     return isWildcard(host) ? 'unnamed' : 'public';
   };
-  return { reach: reach(), nbdTls: gateway.nbdTls, authority: () => trustedCas(folder) ?? '' };
+  return {
+    reach: reach(),
+    nbdTls: gateway.nbdTls,
+    apiTls: api.tls,
+    authority: () => trustedCas(folder) ?? '',
+  };
 }

@@ -104,7 +104,7 @@ test('a missing or expired certificate is reported and stops nothing, and is rep
     'write -P 7 0 4k',
     '-c',
     'read -P 7 0 4k',
-    /nbd:\/\/\S+/.exec(volume)?.[0] ?? '',
+    /nbd\+unix:\/\/\S+/.exec(volume)?.[0] ?? '',
   ]);
   await runOk('swift', ['--insecure', 'upload', 'box', 'package.json'], { env: cloud.swiftEnv() });
   const slowly = { timeoutMs: 300_000 };

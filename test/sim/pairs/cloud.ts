@@ -130,7 +130,7 @@ async function openServices(parts: ServiceParts, { scratch, call, interleaver }:
       host: '127.0.0.1',
       port: 10_809,
       socketPath: '/run/nbd.sock',
-      listeners: { reach: 'public', nbdTls: 'offered', authority: () => '' },
+      listeners: { reach: 'public', nbdTls: 'offered', apiTls: false, authority: () => '' },
     },
     space,
     authenticate,

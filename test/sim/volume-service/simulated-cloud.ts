@@ -17,6 +17,13 @@ import type { VolumeCloud, VolumeTestStorage } from '../../../cloud/volume/testi
 import { createBlockStorage } from '../../../cloud/volume/volume-service.ts';
 import type { Scheduler } from './scheduler.ts';
 
+const listeners = {
+  reach: 'public',
+  nbdTls: 'offered',
+  apiTls: false,
+  authority: () => '',
+} as const;
+
 export interface SimulatedCloudOptions {
   readonly settings: Partial<Parameters<typeof createBlockStorage>[0]['settings']>;
   readonly remains: VolumeTestStorage;
@@ -56,7 +63,7 @@ export async function startSimulatedCloud(
       host: '127.0.0.1',
       port: 10_809,
       socketPath: '/run/nbd.sock',
-      listeners: { reach: 'public', nbdTls: 'offered', authority: () => '' },
+      listeners,
     },
     space: async () => ({ totalBytes: 2 ** 40, freeBytes: 2 ** 39 }),
     authenticate: async (token) => testUserOf(token),
@@ -67,6 +74,7 @@ export async function startSimulatedCloud(
   );
   return {
     ...remains,
+    listeners,
     state,
     operations,
     filled: new Map(),

@@ -91,7 +91,7 @@ export async function openVolumeApi(cloud: MemoryCloud, sql: MemorySql) {
       host: 'localhost',
       port: 10_809,
       socketPath: gateway.socketPath,
-      listeners: { reach: 'public', nbdTls: 'offered', authority: () => '' },
+      listeners: { reach: 'public', nbdTls: 'offered', apiTls: false, authority: () => '' },
     },
   });
   await operations.open();

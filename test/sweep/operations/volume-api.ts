@@ -7,7 +7,7 @@ import type { MemoryCloud } from '../machine/memory-cloud.ts';
 import { idOf, sumOf, undoneSum } from '../machine/memory-volumes.ts';
 import { type Collection, idByName, listOf } from '../machine/recorded-volumes.ts';
 import type { VolumeApi } from '../machine/volume-api.ts';
-import type { Entry, Operation } from './operation.ts';
+import { type Entry, type Operation, readsOnly } from './operation.ts';
 
 interface Scene extends Subject {
   readonly cloud: MemoryCloud;
@@ -79,6 +79,7 @@ async function scheduledAndChanged(scene: Scene): Promise<void> {
 }
 
 export const volumeCallTable: Readonly<Partial<Record<CallName, Entry<MemoryCloud>>>> = {
+  'volume-clear-export-list': readsOnly,
   'volume-create': recorded(fresh, calling('volume-create', { size: 4096 })),
   'volume-clone': recorded(fresh, calling('volume-clone', old)),
   'volume-delete': {

@@ -150,7 +150,7 @@ async function exportOf(name: string, { data, snapshot, point, undo }: ExportPar
   }
   const request = { volume: name, id: attachment, ...(snapshot !== undefined && { snapshot }) };
   const exported = await call(cloud, 'volume-export', request);
-  const address = parseAddress(exported.uri);
+  const address = parseAddress(`${exported.uri} ${exported.psk ?? ''}`);
   const own = { data: cloud.root, volume: volumeIdOf(address), attachment };
   if (!attachments.some(({ id }) => id === attachment)) undo.push(() => revoke(own));
   return { ...address, own };
