@@ -88,7 +88,11 @@ beforeAll(async () => {
   const write = (line: string) => {
     logged += line;
   };
-  cloud = await startTestCloud({ clock, log: pino({ level: 'warn' }, { write }) });
+  cloud = await startTestCloud({
+    settings: { federationAudience: '*' },
+    clock,
+    log: pino({ level: 'warn' }, { write }),
+  });
   const token = await adminToken(cloud);
   const put = (path: string, body: object) => call(cloud, 'PUT', path, { token, body });
   const rules = [{ remote: [{ type: 'OIDC-email' }], local: [{ user: { name: '{0}' } }] }];

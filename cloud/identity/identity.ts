@@ -20,7 +20,7 @@ import { Contexts } from './contexts.ts';
 import { type CoreOptions, IdentityCore } from './core.ts';
 import { Directories } from './directory/directories.ts';
 import { identityFailure } from './failures.ts';
-import { FederatedLogIns } from './federation/federated-log-in.ts';
+import { FederatedLogIns, type SignOnClients } from './federation/federated-log-in.ts';
 import { OpenIdProviders, type SignOnTokens } from './federation/openid.ts';
 import { startKeyUsePruning } from './key-use-pruning.ts';
 import { OperatorIdentity } from './operator-identity.ts';
@@ -38,6 +38,7 @@ import { Tokens } from './tokens/tokens.ts';
 
 export interface IdentityOptions extends CoreOptions {
   readonly policy?: PolicyRules;
+  readonly signOnClients?: SignOnClients | undefined;
 }
 
 /** The follower's calls to the control plane. Arguments and results are plain data. */
@@ -119,7 +120,8 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
   const accounts = new Accounts(core, authenticator);
   const operator = new OperatorIdentity(core, accounts);
   const providers = new OpenIdProviders(options.clock, options.random);
-  const federated = new FederatedLogIns(core, providers, authenticator);
+  const clients = options.signOnClients ?? (() => []);
+  const federated = new FederatedLogIns(core, { providers, authenticator, clients });
   await core.open();
   const pruning = core.s3Keys && startKeyUsePruning(core, core.s3Keys);
   const current = (delegation: string) => core.formerNames.withMergedRoles(delegation);

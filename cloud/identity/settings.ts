@@ -157,7 +157,7 @@ export const identitySettings = declareSettings({
     type: 'text',
     default: '',
     about:
-      'Required audience (`aud`) of the OpenID access tokens that API clients present; empty accepts any.',
+      'The applications whose OpenID access tokens API clients may present, separated by commas: values of `aud`, `azp` or `client_id`. Empty means the clients in `single-sign-on.yaml`. `*` accepts every token of the provider, also opaque ones.',
   },
   limitModel: {
     type: 'choice',

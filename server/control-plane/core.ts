@@ -9,6 +9,7 @@ import {
   type PolicyRules,
 } from '#cloud/api';
 import { type ControlParts, controlService } from '#cloud/control';
+import { followSignOns, type SignOns } from '#cloud/dashboard/sign-ons';
 import {
   type AdminCredentials,
   type ApiServer,
@@ -44,6 +45,7 @@ import type { Logger, Undo } from '#common';
 import type { OutboxRows } from '#common/audit/outbox-row';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { identityFiles } from '#membership/folder/identity-files';
+import { secretFilePath } from '#membership/folder/secret-files';
 import type { ServerContext } from '../process/context.ts';
 import type { FirstStartConfig } from './first-start.ts';
 import { readPolicies } from './policy-file.ts';
@@ -123,7 +125,13 @@ export async function openControlCore(
   const { path: copyPath, sealingKeyPath } = identityFiles(folder);
   const sealingKey = await ensureEncryptionKey(folder.disk, sealingKeyPath, random);
   const events = new Events(state, context.clock, random);
+  let signOns: (() => SignOns) | undefined;
   const identity = await createIdentity({
+    // Read at the first use, so that a mistake in the file does not stop identity.
+    signOnClients: () => {
+      signOns ??= followSignOns(secretFilePath(folder, settings, 'single-sign-on.yaml'), log);
+      return Object.values(signOns());
+    },
     state,
     notify: (transaction, event) => events.emit(transaction, event),
     sealingKey,

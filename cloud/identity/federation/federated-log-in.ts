@@ -2,7 +2,7 @@
  * Federated login with an identity provider's access token.
  *
  * 1. The provider and the protocol must be registered, and the provider enabled.
- * 2. The token must be valid, come from one of the provider's issuers, and identify a user.
+ * 2. The token must be valid, for this cloud, of one of the provider's issuers, and name a user.
  * 3. The mapping turns its claims into a user and groups. The first login creates a shadow user.
  *
  * Every failure gives the same 401; the log has the reason.
@@ -24,6 +24,15 @@ import { type Claims, loginRefused, type OpenIdProviders } from './openid.ts';
 import { withProviderAliases } from './provider-aliases.ts';
 import { ensureShadowUser, provisionProjects, renewMemberships } from './shadow-users.ts';
 
+/** The clients that are registered for this cloud at its providers. */
+export type SignOnClients = () => readonly { readonly issuer: string; readonly clientId: string }[];
+
+interface FederationParts {
+  readonly providers: OpenIdProviders;
+  readonly authenticator: Authenticator;
+  readonly clients: SignOnClients;
+}
+
 interface Trusted {
   readonly provider: ProviderRow;
   readonly protocol: ProtocolRow;
@@ -37,8 +46,10 @@ export class FederatedLogIns {
   private readonly core: IdentityCore;
   private readonly providers: OpenIdProviders;
   private readonly authenticator: Authenticator;
+  private readonly clients: SignOnClients;
 
-  constructor(core: IdentityCore, providers: OpenIdProviders, authenticator: Authenticator) {
+  constructor(core: IdentityCore, { providers, authenticator, clients }: FederationParts) {
+    this.clients = clients;
     this.core = core;
     this.providers = providers;
     this.authenticator = authenticator;
@@ -66,7 +77,7 @@ export class FederatedLogIns {
     let claims = await this.providers.claimsOf(
       bearer,
       Array.isArray(issuers) ? issuers.map(String) : [],
-      this.core.settings.federationAudience,
+      (issuer) => this.audiencesOf(issuer),
     );
     const map = () => mapAssertion(JSON.parse(trusted.mapping.rules), assertionOf(claims));
     // A signed access token need not carry the user's claims.
@@ -80,6 +91,19 @@ export class FederatedLogIns {
     return mapped.user.type === 'local'
       ? this.asLocalUser(trusted, mapped)
       : this.asShadowUser(trusted, mapped, claims);
+  }
+
+  private audiencesOf(issuer: string): readonly string[] {
+    const listed = this.core.settings.federationAudience
+      .split(/[\s,]+/)
+      .filter((one) => one !== '');
+    if (listed.length > 0) return listed;
+    try {
+      return this.clients().flatMap((one) => (one.issuer === issuer ? one.clientId : []));
+    } catch (error) {
+      if (!isFailure(error, 'invalid')) throw error;
+      throw loginRefused(error.message);
+    }
   }
 
   private async trusted(providerId: string, protocolId: string): Promise<Trusted | undefined> {

@@ -16,6 +16,7 @@ let issuer: string;
 let opaqueIssuer: string;
 const keys = generateKeyPairSync('rsa', { modulusLength: 2048 });
 const audience = 'urn:pileus';
+let opaqueAudience = '*';
 
 /** One OAuth client per user, whose tokens carry these claims. */
 const people: Record<string, Record<string, unknown>> = {
@@ -110,7 +111,12 @@ const logIn = (bearer: string, idp = 'acme', protocol = 'openid') =>
 beforeAll(async () => {
   issuer = await startProvider();
   opaqueIssuer = await startOpaqueProvider();
-  cloud = await startTestCloud();
+  cloud = await startTestCloud({
+    signOnClients: () => [
+      { issuer, clientId: audience },
+      { issuer: opaqueIssuer, clientId: opaqueAudience },
+    ],
+  });
   token = await adminToken(cloud);
   const rules = [
     {
@@ -200,6 +206,8 @@ describe('an OpenID Connect login', () => {
     expect(answer.status).toBe(201);
     expect(textAt(answer, 'token.user.name')).toBe('bob');
     expect((await logIn('opaque-nobody', 'opaque')).status).toBe(401);
+    opaqueAudience = 'of-opaque';
+    expect((await logIn('opaque-bob', 'opaque')).status, 'only for the audience *').toBe(401);
   });
 
   it('is invalidated with its identity provider', async () => {
@@ -266,6 +274,22 @@ describe('a federated user gains no access', () => {
       ['opaque', 'openid'],
     ] as const)
       expect((await logIn(await bearerOf('ann'), idp, protocol)).status).toBe(401);
+  });
+
+  it.each([
+    [{}, 401],
+    [{ aud: 'lunch-menu', azp: 'lunch-menu' }, 401],
+    [{ aud: 'of-opaque' }, 401],
+    [{ aud: '*' }, 401],
+    [{ aud: 'account', azp: audience }, 201],
+    [{ aud: ['api', audience] }, 201],
+    [{ aud: 'api', client_id: audience }, 201],
+  ])("through another application's token: %j gives %i", async (named, status) => {
+    const bearer = await new SignJWT({ ...people.ann, ...named, iss: issuer, sub: 'ann' })
+      .setProtectedHeader({ alg: 'RS256', kid: 'one' })
+      .setExpirationTime('10m')
+      .sign(keys.privateKey);
+    expect((await logIn(bearer)).status).toBe(status);
   });
 
   it('through an issuer that two providers share', async () => {

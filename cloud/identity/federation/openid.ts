@@ -1,8 +1,9 @@
 /**
  * Gets a user's claims from an OpenID Connect provider.
  *
- * An API client presents an access token. A JWT of the provider is verified with its keys; any
- * other token is sent to its userinfo endpoint.
+ * An API client presents an access token. A JWT of the provider is verified with its keys, and must
+ * be meant for this cloud. Any other token is sent to its userinfo endpoint, which does not tell
+ * whom it is meant for, so it needs the audience `*`.
  *
  * The dashboard has an ID token as well. `signOn` verifies that and returns a ticket, which the
  * dashboard presents in place of an access token. Both kinds of login thus pass the same route,
@@ -49,6 +50,7 @@ const keepMs = 3_600_000;
 const refreshMsMin = 10_000;
 const clockToleranceS = 60;
 const tokenCharactersMax = 16_384;
+const anyAudience = '*';
 const ticketPrefix = 'sign-on.';
 
 /** The reason goes to the log; the client gets Keystone's plain 401. */
@@ -93,8 +95,12 @@ export class OpenIdProviders {
     return ticket;
   }
 
-  /** Accepts a ticket or an access token. A non-empty `audience` restricts access tokens. */
-  async claimsOf(token: string, issuers: readonly string[], audience: string): Promise<Claims> {
+  /** Accepts a ticket or an access token. That must name one of its issuer's audiences. */
+  async claimsOf(
+    token: string,
+    issuers: readonly string[],
+    audiencesOf: (issuer: string) => readonly string[],
+  ): Promise<Claims> {
     if (token.length > tokenCharactersMax)
       throw loginRefused(
         `The access token exceeds ${tokenCharactersMax} characters. Have the provider include fewer claims`,
@@ -102,12 +108,13 @@ export class OpenIdProviders {
     if (token.startsWith(ticketPrefix)) return this.redeem(token, issuers);
     const issuer = (await unverified(token))?.iss;
     if (typeof issuer === 'string' && issuers.includes(issuer))
-      return this.verify(token, audience === '' ? { issuer } : { issuer, audience });
-    if (audience !== '')
+      return checkAudience(await this.verify(token, { issuer }), audiencesOf(issuer));
+    const open = issuers.filter((iss) => audiencesOf(iss).includes(anyAudience));
+    if (open.length === 0)
       throw loginRefused(
-        "The access token's audience cannot be verified. Use a JWT of the provider's issuer, or clear identity.federationAudience",
+        "The access token is no JWT of the provider's issuer, so its audience cannot be verified. Present such a JWT, for example the ID token",
       );
-    for (const iss of issuers) {
+    for (const iss of open) {
       const claims = await this.userinfo(token, iss);
       if (claims !== undefined) return { ...claims, iss };
     }
@@ -235,6 +242,17 @@ export class OpenIdProviders {
     this.known.set(discoveryUrl ?? issuer, provider);
     return provider;
   }
+}
+
+/** Keycloak names the client only in `azp`, and tokens after RFC 9068 in `client_id`. */
+function checkAudience(claims: Claims, audiences: readonly string[]): Claims {
+  const named = [claims.aud, claims.azp, claims.client_id]
+    .flat()
+    .filter((one) => typeof one === 'string');
+  if (audiences.some((one) => one === anyAudience || named.includes(one))) return claims;
+  throw loginRefused(
+    `The access token is for another application: ${JSON.stringify([...new Set(named)])}. Get one for the client in single-sign-on.yaml, or list the application in identity.federationAudience`,
+  );
 }
 
 /** The payload of a JWT, without any check; undefined for other text. */

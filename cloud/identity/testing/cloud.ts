@@ -22,7 +22,7 @@ import { openInSameThread } from '../../state/testing/same-thread.ts';
 import { ensureEncryptionKey } from '../at-rest-cipher.ts';
 import { type AdminCredentials, ensureAdminCredentials } from '../bootstrap.ts';
 import type { CoreOptions } from '../core.ts';
-import { createIdentity, type Identity } from '../identity.ts';
+import { createIdentity, type Identity, type IdentityOptions } from '../identity.ts';
 import { identityMigrations } from '../migrations/index.ts';
 import { type IdentitySettings, identitySettings } from '../settings.ts';
 
@@ -47,6 +47,7 @@ export interface TestCloudOptions {
   readonly notify?: NonNullable<CoreOptions['notify']>;
   readonly copy?: NonNullable<CoreOptions['copy']>;
   readonly engine?: EngineName;
+  readonly signOnClients?: IdentityOptions['signOnClients'];
 }
 
 /** A cheap hash; `passwords.test.ts` covers the cost. */
@@ -77,6 +78,7 @@ export async function startTestCloud(options: TestCloudOptions = {}): Promise<Te
     state,
     ...(options.notify === undefined ? {} : { notify: options.notify }),
     ...(options.copy === undefined ? {} : { copy: options.copy }),
+    signOnClients: options.signOnClients,
     sealingKey: await ensureEncryptionKey(systemDisk, join(folder, 'sealing.key'), random),
     settings: settingsWith(identitySettings, { ...cheap, ...options.settings }),
     clock,
