@@ -13,6 +13,7 @@ import type { Pinning } from './points/pinning.ts';
 import type { BootSet } from './reading/boot-set.ts';
 import type { VolumeState } from './reading/reader.ts';
 import type { SegmentQueue } from './segments/segment-queue.ts';
+import { closed } from './segments/segments.ts';
 import type { SpaceFreer } from './segments/space-freer.ts';
 import type { Uploader } from './segments/uploader.ts';
 
@@ -33,9 +34,6 @@ export interface CloserParts {
   readonly bootSet: BootSet;
   readonly space: () => VolumeSpace;
 }
-
-export const closed = () =>
-  new Failure('closed', 'volume-closed', 'The volume is closed. Reconnect to it');
 
 const handedOver = () =>
   new Failure(
@@ -132,7 +130,7 @@ export class Closer {
   /** No step starts after `timedOut`: the volume may be in use again, released or reopened. */
   private async store(timedOut: AbortSignal): Promise<void> {
     const { bootSet, queue, backlog, checkpointer } = this.parts;
-    await bootSet.close();
+    await bootSet.finish();
     timedOut.throwIfAborted();
     await queue.drain();
     await backlog.stored();

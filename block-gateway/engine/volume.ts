@@ -78,12 +78,14 @@ export class Volume {
   ): Promise<Volume> {
     const sinceMs = context.clock.monotonicMs();
     const opened = await openVolume(context, volumeId, mayOpen, continuation);
-    const volume = new Volume(context, opened, sinceMs);
-    if (continuation === undefined) volume.bootSet.start();
-    return volume;
+    return new Volume(context, opened, { sinceMs, isContinued: continuation !== undefined });
   }
 
-  private constructor(context: EngineContext, opened: RecoveredVolume, sinceMs: number) {
+  private constructor(
+    context: EngineContext,
+    opened: RecoveredVolume,
+    { sinceMs, isContinued }: { sinceMs: number; isContinued: boolean },
+  ) {
     const { head, epoch, state, next, pins, ciphers, unfinished } = opened;
     this.id = head.id;
     this.leftPins = pins.where(({ state, isDraft }) => state === 'ending' || isDraft === true);
@@ -110,7 +112,7 @@ export class Volume {
       owner: head.parent?.volume ?? head.id,
       sizeBytes: head.sizeBytes,
       bytesMax: context.settings.bootSetBytes,
-      learnMs: context.settings.bootLearnMs,
+      learnMs: isContinued ? 0 : context.settings.bootLearnMs,
       turn: (work) => context.boots.within(work),
       read: (offset, length, target) => this.reader.read(offset, length, target, 0, 'all'),
     });
@@ -158,7 +160,7 @@ export class Volume {
     const { uploader, flusher, pinning, freer, backlog, bootSet, cleaner } = this;
     const parts = { queue, uploader, flusher, checkpointer, pinning, cleaner, freer, backlog };
     this.releaser = new Releaser({ ...shared, ...parts });
-    const jobs = [cleaner, this.releaser];
+    const jobs = [bootSet, cleaner, this.releaser];
     this.closer = new Closer({ ...shared, ...parts, jobs, bootSet, space: () => this.space() });
     this.freer.wake(this.backlog.isPending ? 0 : undefined);
   }

@@ -14,11 +14,12 @@
 
 import { type Failure, Gate, isFailure, retry, unlessLate } from '#common';
 import { closeSocket } from '#common/threads/socket-handover';
-import { closed, isHandedOver } from '../engine/closer.ts';
+import { isHandedOver } from '../engine/closer.ts';
 import type { Engine } from '../engine/engine.ts';
 import type { Durability, VolumeHead } from '../engine/head/head.ts';
 import type { Pin } from '../engine/points/pin-rows.ts';
 import type { PinRequest } from '../engine/points/pinning.ts';
+import { closed } from '../engine/segments/segments.ts';
 import type { Volume } from '../engine/volume.ts';
 import type { DetachedSocket, MovableConnection } from '../nbd/exports.ts';
 import { extraContexts } from '../nbd/handshake.ts';

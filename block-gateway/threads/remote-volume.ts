@@ -3,11 +3,11 @@
 import { Failure } from '#common';
 import { callsThrough } from '#common/threads/calls-through';
 import { closeSocket } from '#common/threads/socket-handover';
-import { closed } from '../engine/closer.ts';
 import type { VolumeHead } from '../engine/head/head.ts';
 import type { BarrierParticipant } from '../engine/points/group-barrier.ts';
 import type { Pin } from '../engine/points/pin-rows.ts';
 import type { PinRequest } from '../engine/points/pinning.ts';
+import { closed } from '../engine/segments/segments.ts';
 import type { DetachedSocket } from '../nbd/exports.ts';
 import { countsSince, ioOffsets } from '../nbd/io-meter.ts';
 import type { VolumeClient, VolumeControl } from '../volumes/holder/held-volume.ts';

@@ -106,6 +106,48 @@ describe('the boot set', () => {
     expect(await boot(other, 1)).toBe(other.length);
   });
 
+  it('stops when the volume is deleted during the prefetch', async () => {
+    await boot(booted);
+    await anew();
+    const clone = await volumes.create({ name: 'c', project: 'p', from: { volume: image } });
+    const [held, row] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const { get } = store.tables;
+    store.tables.get = (ref) =>
+      ref.table === 'volume-boot' ? row.promise.then(() => get(ref)) : get(ref);
+    (await volumes.open(clone.id)).release();
+    const { read } = store.blobs;
+    let prefetches = 0;
+    store.blobs.read = (id, offset, length) =>
+      length >= lineBytes && ++prefetches > 0
+        ? held.promise.then(() => read(id, offset, length))
+        : read(id, offset, length);
+    row.resolve();
+    await clock.advance(0);
+    const begun = prefetches;
+    expect(begun).toBeGreaterThan(0);
+
+    await volumes.delete(clone.id);
+    held.resolve();
+    await clock.advance(bootLearnMs + 1);
+
+    expect(prefetches).toBe(begun);
+    await anew();
+    expect(await boot(booted, 1)).toBe(booted.length);
+  });
+
+  it('is not stored after its volume has been deleted', async () => {
+    const { id } = await volumes.create({ name: 'own', project: 'p', sizeBytes });
+    const { volume, release } = await volumes.open(id);
+    for (const line of booted)
+      volume.readNow(line * lineBytes, lineBytes, Buffer.alloc(lineBytes), 0);
+    release();
+    await volumes.delete(id);
+    await clock.advance(bootLearnMs + 1);
+    expect(
+      await store.tables.get({ table: 'volume-boot', partition: id, sort: '' }),
+    ).toBeUndefined();
+  });
+
   it('is deleted with its volume, and is only a hint', async () => {
     await boot(booted);
     const row = { table: 'volume-boot', partition: image, sort: '' };

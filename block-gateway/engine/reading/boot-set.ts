@@ -7,7 +7,7 @@
  * 3. The recording is stored if there was no set, or less than half of the old one was used.
  */
 
-import { type Clock, isFailure, type Logger, type Timer } from '#common';
+import { type Clock, isFailure, type Logger, type RunningJob, type Timer } from '#common';
 import type { RowRef, Tables } from '#quorum';
 import { Fields, headFailure, parseObject } from '../fields.ts';
 import { cacheBlockBytes } from '../units.ts';
@@ -38,22 +38,25 @@ export class BootSet {
   private known: readonly number[] = [];
   private timer: Timer | undefined;
   private learning = false;
-  private closed = false;
-  private working: Promise<void> = Promise.resolve();
-  /** The number of prefetched blocks, for tests and metrics. */
-  fetched = 0;
+  private isStopped = false;
+  private loading: Promise<void> = Promise.resolve();
+  private saving: Promise<void> = Promise.resolve();
 
   constructor(options: BootSetOptions) {
     this.options = options;
     this.blocksMax = Math.floor(options.bytesMax / cacheBlockBytes);
   }
 
-  start(): void {
+  /** It runs once: after a close that has failed, the boot is over. */
+  start(): RunningJob {
     const { clock, learnMs } = this.options;
-    if (this.blocksMax < blocksMin || learnMs === 0) return;
-    this.learning = true;
-    this.timer = clock.after(learnMs, () => this.learned());
-    this.working = this.guarded(() => this.fetch());
+    if (!this.isStopped && this.blocksMax >= blocksMin && learnMs > 0) {
+      this.learning = true;
+      this.timer = clock.after(learnMs, () => this.learned());
+      this.loading = this.guarded(() => this.load());
+      void this.loading.then(() => this.guarded(() => this.fetch()));
+    }
+    return { stop: () => this.stop() };
   }
 
   /** Called for every read. */
@@ -68,33 +71,40 @@ export class BootSet {
     }
   }
 
-  async close(): Promise<void> {
+  /** Ends the recording early, and stores it. */
+  async finish(): Promise<void> {
     this.learned();
-    this.closed = true;
-    await this.working;
+    await this.saving;
+  }
+
+  /** No read starts afterwards. It does not wait: the prefetch may be queued behind others. */
+  private async stop(): Promise<void> {
+    this.isStopped = true;
+    this.timer?.cancel();
   }
 
   private learned(): void {
     if (!this.learning) return;
     this.learning = false;
     this.timer?.cancel();
-    const before = this.working;
-    this.working = before.then(() => this.guarded(() => this.keep()));
+    this.saving = this.loading.then(() => this.guarded(() => this.keep()));
+  }
+
+  private async load(): Promise<void> {
+    const row = await this.options.tables.get(refOf(this.options.owner));
+    if (row !== undefined) this.known = decodeBootSet(row.meta, this.blocksMax);
   }
 
   private async fetch(): Promise<void> {
-    const { tables, owner, sizeBytes, turn, read } = this.options;
-    const row = await tables.get(refOf(owner));
-    if (row === undefined) return;
-    this.known = decodeBootSet(row.meta, this.blocksMax);
-    const scratch = Buffer.allocUnsafeSlow(pieceBlocks * cacheBlockBytes);
+    const { sizeBytes, turn, read } = this.options;
+    if (this.known.length === 0) return;
     await turn(async () => {
+      const scratch = Buffer.allocUnsafeSlow(pieceBlocks * cacheBlockBytes);
       for (const { first, count } of runsOf(this.known)) {
         const offset = first * cacheBlockBytes;
         const length = Math.min(count * cacheBlockBytes, sizeBytes - offset);
-        if (this.closed) return;
+        if (this.isStopped) return;
         if (length > 0) await read(offset, length, scratch);
-        this.fetched += count;
       }
     });
   }

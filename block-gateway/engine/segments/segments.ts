@@ -1,5 +1,5 @@
 /** The segment table. Extents refer to a segment by its slot, an index into this table. */
-import { assert } from '#common';
+import { assert, Failure } from '#common';
 import type { SegmentCipher } from '../segment-cipher.ts';
 import { sectorBytes } from '../units.ts';
 
@@ -78,10 +78,14 @@ export class CacheIds {
   }
 }
 
+export const closed = () =>
+  new Failure('closed', 'volume-closed', 'The volume is closed. Reconnect to it');
+
 export class SegmentTable {
   private readonly slots: (Segment | undefined)[] = [];
   private free: number[] = [];
   private readonly cacheIds: CacheIds;
+  private isCleared = false;
   liveSectors = 0;
   dataSectors = 0;
 
@@ -98,7 +102,9 @@ export class SegmentTable {
     return this.slots.length;
   }
 
+  /** Work that outlives its volume fails here as a request would, and does not end the process. */
   get(slot: number): Segment {
+    if (this.isCleared) throw closed();
     const segment = this.slots[slot];
     assert(segment !== undefined, 'an extent points to a segment of the table');
     return segment;
@@ -166,6 +172,7 @@ export class SegmentTable {
   clear(dropped: (cacheId: number) => void): void {
     for (const segment of this.all())
       this.cacheIds.release(cacheName(segment, segment.headerBytes), dropped);
+    this.isCleared = true;
     this.slots.length = 0;
     this.free = [];
   }
