@@ -1,5 +1,6 @@
 /** Parses an S3 source's responses. An unexpected document throws instead of seeming empty. */
 import assert from 'node:assert/strict';
+import * as querystring from 'node:querystring';
 import { XMLParser } from 'fast-xml-parser';
 import { compareUtf8 } from '#common';
 import type { SourceEntry, Versioning } from '#objects';
@@ -71,7 +72,7 @@ export interface S3Page {
 /** ListObjectVersions, ListObjects and ListObjectsV2. */
 export type ListingKind = 'versions' | 'v1' | 'v2';
 
-export function parseListing(body: Buffer, listing: ListingKind): S3Page {
+export function parseListing(body: Buffer, listing: ListingKind, isMinio = false): S3Page {
   const root = rootOf(body, listing === 'versions' ? 'ListVersionsResult' : 'ListBucketResult');
   const isEncoded = text(root, 'EncodingType') === 'url';
   const key = (parent: Element, name: string) =>
@@ -101,14 +102,38 @@ export function parseListing(body: Buffer, listing: ListingKind): S3Page {
     .flatMap((keys) => keys.find((one, at) => compareUtf8(one, keys[at - 1] ?? '') < 0) ?? [])[0];
   if (text(root, 'IsTruncated') !== 'true') return { entries, misplaced, next: undefined };
   const last = entries.at(-1);
+  // MinIO's markers also name its cache, and may lie behind expired keys that it does not list.
+  const afterVersions = (): Query =>
+    isMinio ? versionMarkers(root, key(root, 'NextKeyMarker')) : checkedMarkers(root, entries);
   const next: Query = {
-    versions: {
-      'key-marker': key(root, 'NextKeyMarker'),
-      'version-id-marker': text(root, 'NextVersionIdMarker') || undefined,
-    },
-    v1: { marker: key(root, 'NextMarker') || (last?.name ?? last?.prefix ?? '') },
-    v2: { 'continuation-token': text(root, 'NextContinuationToken') },
-  }[listing];
+    versions: afterVersions,
+    v1: () => ({ marker: key(root, 'NextMarker') || (last?.name ?? last?.prefix ?? '') }),
+    v2: () => ({ 'continuation-token': text(root, 'NextContinuationToken') }),
+  }[listing]();
   assert(!Object.values(next).includes(''));
   return { entries, misplaced, next };
+}
+
+const versionMarkers = (root: Element, key: string): Query => ({
+  'key-marker': key,
+  'version-id-marker': text(root, 'NextVersionIdMarker') || undefined,
+});
+
+/**
+ * Continues behind an entry of this page, so that a wrong marker cannot skip keys. Ceph 16 encodes
+ * the keys but not the marker, which therefore has two readings.
+ */
+function checkedMarkers(root: Element, entries: readonly SourceEntry[]): Query {
+  const raw = text(root, 'NextKeyMarker');
+  const isEncoded = text(root, 'EncodingType') === 'url';
+  const decoded = isEncoded ? querystring.unescape(raw.replaceAll('+', ' ')) : raw;
+  const last = entries.at(-1);
+  if (last === undefined)
+    return versionMarkers(root, compareUtf8(raw, decoded) < 0 ? raw : decoded);
+  const named = entries
+    .map((entry) => entry.name ?? entry.prefix)
+    .findLast((name) => name === raw || name === decoded);
+  if (named !== undefined) return versionMarkers(root, named);
+  if (last.name === undefined) return { 'key-marker': last.prefix };
+  return { 'key-marker': last.name, 'version-id-marker': last.versionId };
 }

@@ -107,7 +107,9 @@ export class S3Source implements ImportSource {
         if (!isDeepStrictEqual(wider, range)) return yield* this.list(wider);
         if (prefix !== '' && marker === '') return;
       }
-      const page: S3Page = await this.http.document(response, (body) => parseListing(body, kind));
+      const page: S3Page = await this.http.document(response, (body) =>
+        parseListing(body, kind, this.isMinio),
+      );
       if (kind === 'v2' && this.isMinio && reached === marker) return yield* this.list(range);
       if (isDeepStrictEqual(page.next, next)) throw this.http.malformed(response);
       // A common prefix may contain the marker.

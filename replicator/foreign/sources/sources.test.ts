@@ -180,6 +180,34 @@ test.each([
   expect(misplaced).toEqual(expected);
 });
 
+test.each([
+  ['encoded', encodeURIComponent],
+  ['not encoded, as in Ceph 16', (key: string) => key],
+  ['a key of a later page', () => 'z'],
+])('no version is skipped or repeated if the marker is %s', async (_, markerOf) => {
+  const keys = ['100%', 'a b', 'a%20b', 'a+b', 'a+c', 'u%3A%2F1', 'u%3A%2F2', 'u:/1', 'é'];
+  const versions = keys.flatMap((key) => [`${key} new`, `${key} old`]);
+  const http = await serve(({ url = '' }, response) => {
+    const query = new URLSearchParams(url.split('?')[1]);
+    const after = `${query.get('key-marker') ?? ''} ${query.get('version-id-marker') ?? ''}`;
+    const from = versions.indexOf(after) + 1 || (after === ' ' ? 0 : versions.length);
+    const page = versions.slice(from, from + 3).map((one) => [one.slice(0, -4), one.slice(-3)]);
+    const entries = page.map(
+      ([key = '', id]) =>
+        `<Version><Key>${encodeURIComponent(key)}</Key><VersionId>${id}</VersionId><Size>1</Size><LastModified>2020-01-01T00:00:00Z</LastModified></Version>`,
+    );
+    const [key = '', id] = page.at(-1) ?? [];
+    const more = `<IsTruncated>${from + 3 < versions.length}</IsTruncated><NextKeyMarker>${markerOf(key)}</NextKeyMarker><NextVersionIdMarker>${id}</NextVersionIdMarker>`;
+    response.end(
+      `<ListVersionsResult><EncodingType>url</EncodingType>${more}${entries.join('')}</ListVersionsResult>`,
+    );
+  });
+  const listed: string[] = [];
+  for await (const page of new S3Source(http, 'b').list({ ...range, versions: true }))
+    for (const one of page) if (one.name !== undefined) listed.push(`${one.name} ${one.versionId}`);
+  expect(listed).toEqual(versions);
+});
+
 test('MinIO is listed with ListObjects, which does not end at expired objects', async () => {
   const keys = ['logs/expired', 'logs/live', 'readme'];
   const http = await serve(({ url = '' }, response) => {
