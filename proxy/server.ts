@@ -12,6 +12,7 @@ import type {
   TrustedProxies,
 } from '#common';
 import type { AuditSink } from '#common/audit/audit-record';
+import type { OutgoingGate } from '#common/outgoing-gate';
 import type { ConnectionBalance } from '#common/threads/connection-balance';
 import { type ObjectService, withQuotas } from '#objects';
 import { s3AccessRules } from './access/caller.ts';
@@ -72,6 +73,7 @@ const isMainThread = ({ workers }: ObjectListenerOptions): boolean =>
 
 export interface S3ListenerOptions extends ObjectListenerOptions {
   readonly s3: S3Settings;
+  readonly outgoing?: OutgoingGate;
   readonly foreignStores?: ForeignStores | undefined;
   /** Both APIs follow the same symlinks and container ACLs. */
   readonly swift: SwiftSettings;

@@ -9,6 +9,7 @@ import {
   type S3Response,
 } from '#common/http/s3-client';
 import type { RetryTiming } from '#common/http/store-client';
+import { type OutgoingGate, passGate } from '#common/outgoing-gate';
 import type { BackupStore } from '../backups.ts';
 import { backupObjectMissing, badBackupName } from './backup-failures.ts';
 import { expectStatus, requestS3 } from './backup-requests.ts';
@@ -28,15 +29,23 @@ interface S3Place {
   /** All names are relative to it. It is empty or ends in a slash. */
   readonly root?: string;
   readonly signal?: AbortSignal | undefined;
+  /** While it is closed, the store can only be read. */
+  readonly outgoing?: OutgoingGate | undefined;
 }
 
 /** The first `put` creates the bucket if it does not exist. */
 export function s3Backups(
-  { target, bucket, root = '', signal }: S3Place,
+  { target, bucket, root = '', signal, outgoing }: S3Place,
   timing: RetryTiming,
 ): S3Store {
-  const request = (one: S3Request) =>
-    requestS3(target, { ...one, path: `/${bucket}${one.path}`, ...(signal && { signal }) }, timing);
+  const request = async (one: S3Request) => {
+    if (!['GET', 'HEAD'].includes(one.method)) passGate(outgoing, `change the bucket ${bucket}`);
+    return await requestS3(
+      target,
+      { ...one, path: `/${bucket}${one.path}`, ...(signal && { signal }) },
+      timing,
+    );
+  };
   const send = (method: S3Request['method'], path: string, body?: Buffer) =>
     request({ method, path, body });
   async function* pages({ prefix, startAfter, ...rest }: ListingRange) {

@@ -9,13 +9,16 @@ import { decrypt, encrypt } from '#common/crypto/encrypted-stream';
 import { withCode } from '#common/testing/failures';
 import { findCluster } from '#membership/folder/cluster-file';
 import { dataFolder } from '#membership/folder/data-folder';
+import { outgoingGateOf } from '#membership/folder/restored-copy';
 import { ensureMap } from '#membership/ring/first-map';
 import { packFolder } from '#server/operator/control-archive';
+import { refuseOriginalSystems } from '#server/original-systems';
 import { settingsOf } from '#server/settings';
 import { emptyDevices } from './device-links.ts';
 import { refuseOwnEndpoint } from './own-endpoint.ts';
 import { replaceDataFolder } from './replace.ts';
 import { restoreFolder } from './restore-folder.ts';
+import { takeOver } from './take-over.ts';
 import { unpackInto } from './unpack.ts';
 
 const scratch = fs.mkdtempSync(join(tmpdir(), 'pileus-backup-'));
@@ -204,7 +207,8 @@ api: { tls: true, certificateFile: ${disk}/a.pem, keyFile: /dev/null, publicHost
   };
   const packed = await all(packFolder(folder, fs.mkdtempSync(join(scratch, 'work-'))));
   const target = dataFolder(join(scratch, `${name}-new`));
-  const restore = (emptyDisks: boolean) => restoreFolder(target, of(packed), { emptyDisks, files });
+  const restore = (emptyDisks: boolean, takeOver = !emptyDisks) =>
+    restoreFolder(target, of(packed), { emptyDisks, files, takeOver });
   return { disk, target, packed, restore };
 }
 
@@ -212,7 +216,7 @@ test('on empty disks, a restore keeps the keys and nothing of the lost hardware'
   const { target, restore } = await lostMember('site');
   expect((await restore(true)).join()).toContain('Removed the setting api.certificateFile');
   expect(fs.readdirSync(target.root, { recursive: true }).sort().join(' ')).toBe(
-    'pileus.json run secrets secrets/salt settings.local.yaml.old settings.yaml state state/new-site state/restored',
+    'pileus.json restored-copy.json run secrets secrets/salt settings.local.yaml.old settings.yaml state state/new-site state/restored',
   );
   expect(fs.readFileSync(target.path('settings.yaml'), 'utf8')).toBe('api: { tls: true }\n');
   expect(findCluster(target)).toMatchObject({ host: '127.0.0.1', only: 'storage' });
@@ -226,6 +230,7 @@ test('until the start, a restore can be repeated with or without --empty-disks',
     await restore(emptyDisks);
     for (const name of ['ring', 'member-id', 'devices/d2'])
       expect(fs.existsSync(target.path(name)), name).toBe(!emptyDisks);
+    expect(outgoingGateOf(target).isClosed()).toBe(emptyDisks);
   }
   await restore(true);
   fs.mkdirSync(target.path('ring'));
@@ -239,7 +244,9 @@ test.each(['linked', 'mounted'])(
     const used = how === 'linked' ? disk : target.path('devices/d1');
     for (const path of [disk, used]) fs.mkdirSync(path, { recursive: true });
     fs.writeFileSync(join(used, 'device.json'), '{}');
-    expect((await restore(true))[0]).toContain(`${used} holds data`);
+    await expect(restore(true)).rejects.toThrow(withCode('restored-copy'));
+    expect(fs.existsSync(target.path('pileus.json'))).toBe(false);
+    expect((await restore(true, true))[0]).toContain(`${used} holds data`);
     expect(findCluster(target)?.clusterId).toBe('cluster-1');
     expect(fs.readlinkSync(target.path('devices/d2'))).toBe(disk);
   },
@@ -252,6 +259,7 @@ test("--empty-disks leaves a running cluster's member in it", async () => {
   fs.rmSync(target.path('state/restored'));
   expect((await restore(true))[0]).toContain('stays a member');
   expect(fs.existsSync(target.path('member-id'))).toBe(true);
+  expect(outgoingGateOf(target).isClosed()).toBe(false);
 });
 
 test('--empty-disks uses the new disks of a single machine where it had the old ones', async () => {
@@ -260,4 +268,27 @@ test('--empty-disks uses the new disks of a single machine where it had the old 
   const notes = await restoreFolder(target, of(packed), { emptyDisks: true });
   expect(notes).toEqual([expect.stringContaining('All devices are empty')]);
   expect(fs.readlinkSync(target.path('devices/d2'))).toBe(disk);
+});
+
+test.each([
+  [
+    'state.url',
+    'postgresql://a:one@db/pileus',
+    'postgresql://a:two@db/pileus',
+    'postgresql://a@db/copy',
+  ],
+  ['compute.libvirtUri', 'esx://root@esx', 'esx://other@esx', 'qemu:///system'],
+  ['network.physicalNetworks', 'physnet1:br-data', 'physnet1:br-data', 'physnet1:br-test'],
+])("a copy does not start with its original's %s", async (key, original, same, other) => {
+  const [folder, copy] = [madeFolder(key, 'cluster-1'), dataFolder(join(scratch, `${key}-copy`))];
+  fs.writeFileSync(folder.path('settings.yaml'), `${key}: ${original}`);
+  await restoreFolder(copy, packFolder(folder, fs.mkdtempSync(join(scratch, 'work-'))), {});
+  const startWith = (value: string) => {
+    fs.writeFileSync(copy.path('settings.yaml'), `${key.replace('.', ':\n  ')}: ${value}`);
+    return () => refuseOriginalSystems(copy);
+  };
+  expect(startWith(same)).toThrow(withCode('restored-copy'));
+  expect(startWith(other)).not.toThrow();
+  takeOver(copy);
+  expect(startWith(original)).not.toThrow();
 });

@@ -1,10 +1,13 @@
 /** Opens the backups of a cloud from a command, with the AWS variables and a passphrase. */
+
 import { createHmac } from 'node:crypto';
 import * as fs from 'node:fs';
 import { resolve } from 'node:path';
 import { Failure, isFailure, systemClock, systemRandom } from '#common';
+import { passGate } from '#common/outgoing-gate';
 import { findCluster } from '#membership/folder/cluster-file';
 import type { DataFolder } from '#membership/folder/data-folder';
+import { outgoingGateOf } from '#membership/folder/restored-copy';
 import type { BackupTarget } from '#replicator/backup/repository/file-store';
 import { createRepository, hasRepository, unlock } from '#replicator/backup/repository/key-file';
 import { Repository } from '#replicator/backup/repository/repository';
@@ -58,6 +61,7 @@ export const repositoryOf = ({ target, key }: Access): Repository =>
 
 /** Creates the repository unless it exists. */
 export async function prepareTarget(address: string, folder: DataFolder): Promise<Access> {
+  passGate(outgoingGateOf(folder), `write to ${address}`);
   const place = openPlace(address);
   const cluster = findCluster(folder);
   if (cluster !== undefined) await refuseOwnEndpoint(place.target.endpoint, folder, cluster);

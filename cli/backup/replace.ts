@@ -36,8 +36,7 @@ export function replaceDataFolder(folder: DataFolder, restored: DataFolder): str
   const marker = restoreMarkerPath(restored);
   fs.mkdirSync(dirname(marker), { recursive: true, mode: 0o700 });
   writePrivate(systemFiles, marker, '');
-  if (!isNewSite && folderCluster !== undefined && findMemberId(folder) !== undefined)
-    return replaceDatabase(folder, restored);
+  if (staysMember(folder, restored)) return replaceDatabase(folder, restored);
   const names = fs.readdirSync(restored.root).filter((name) => name !== 'pileus.json');
   names.push('pileus.json');
   const lost = isNewSite ? fs.readdirSync(folder.root).filter((name) => ofLostSite.test(name)) : [];
@@ -71,6 +70,12 @@ export function replaceDataFolder(folder: DataFolder, restored: DataFolder): str
   syncFolder(systemFiles, folder.root);
   return aside;
 }
+
+/** Only the database of such a folder is replaced. It is the original, or is held already. */
+export const staysMember = (folder: DataFolder, restored: DataFolder): boolean =>
+  !fs.existsSync(newSiteMarkerPath(restored)) &&
+  fs.existsSync(folder.path('pileus.json')) &&
+  findMemberId(folder) !== undefined;
 
 export function getCluster(restored: DataFolder): ClusterFile {
   const cluster = findCluster(restored);

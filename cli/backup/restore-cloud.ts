@@ -1,4 +1,5 @@
 /** Restores the control plane of a cloud's backup, and leaves the data to the next start. */
+
 import * as fs from 'node:fs';
 import { Failure } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
@@ -9,16 +10,18 @@ import { type BackupChoice, getManifest } from '#replicator/backup/repository/ma
 import type { BackupSummary, RestoreOrder } from '#replicator/backup/schemas';
 import { repositoryOf, unlockPlace } from './open-repository.ts';
 import { restoreFolder } from './restore-folder.ts';
+import { newestBackupId } from './take-over.ts';
 
 interface CloudRestore extends BackupChoice {
   readonly controlOnly?: boolean | undefined;
   readonly emptyDisks?: boolean | undefined;
+  readonly takeOver?: boolean | undefined;
 }
 
 export async function restoreCloud(
   folder: DataFolder,
   place: string,
-  { controlOnly, emptyDisks, ...choice }: CloudRestore,
+  { controlOnly, emptyDisks, takeOver, ...choice }: CloudRestore,
 ): Promise<{ readonly summary: BackupSummary; readonly notes: string[] }> {
   if (!controlOnly && fs.existsSync(folder.path('pileus.json')))
     throw new Failure(
@@ -30,11 +33,16 @@ export async function restoreCloud(
   const repository = repositoryOf(access);
   const { control, summary, plan } = await getManifest(repository, choice);
   const packed = readBody(repository, control);
-  if (controlOnly) return { summary, notes: await restoreFolder(folder, packed, { emptyDisks }) };
+  const source = { access, newestId: await newestBackupId(access) };
+  if (controlOnly)
+    return {
+      summary,
+      notes: await restoreFolder(folder, packed, { emptyDisks, takeOver, source }),
+    };
   const order: RestoreOrder = { version: 1, access, id: summary.id };
   const files = { [restoringFile]: JSON.stringify(order) };
   const notes = [
-    ...(await restoreFolder(folder, packed, { isNewSite: true, files })),
+    ...(await restoreFolder(folder, packed, { isNewSite: true, takeOver, source, files })),
     ...linesOf('Warning: the backup could not read', summary.failures),
     ...linesOf('Warning: the backup lacks', summary.omissions),
     ...plan.excluded.map(({ label }) => `Warning: ${label} was excluded, and has no data.`),

@@ -6,16 +6,21 @@ import { systemFiles } from '#common';
 import { type DataFolder, dataFolder, writePrivate } from '#membership/folder/data-folder';
 import { findMemberId } from '#membership/folder/member-id';
 import { restoreMarkerPath } from '#membership/folder/restore-marker';
+import type { RestoredCopy } from '#membership/folder/restored-copy';
 import { withScratch } from '#server/operator/scratch';
 import { findUsedDisk, hasReplacedDisks, settleEmptyDevices } from './device-links.ts';
 import { prepareNewSite } from './new-site.ts';
-import { getCluster, replaceDataFolder } from './replace.ts';
+import { getCluster, replaceDataFolder, staysMember } from './replace.ts';
+import { markAsCopy, takeOver } from './take-over.ts';
 import { unpackInto } from './unpack.ts';
 
 export interface RestoreOptions {
   readonly emptyDisks?: boolean | undefined;
   /** The data comes from the backup, so disks of the former site are never used. */
   readonly isNewSite?: boolean;
+  /** The operator says that the cloud replaces its original. */
+  readonly takeOver?: boolean | undefined;
+  readonly source?: RestoredCopy['source'];
   /** Further files by their path in the folder, which appear together with those of the archive. */
   readonly files?: Readonly<Record<string, string>>;
 }
@@ -24,7 +29,7 @@ export interface RestoreOptions {
 export async function restoreFolder(
   folder: DataFolder,
   packed: AsyncIterable<Buffer>,
-  { emptyDisks = false, isNewSite, files = {} }: RestoreOptions,
+  { emptyDisks = false, isNewSite, takeOver: takesOver, source, files = {} }: RestoreOptions,
 ): Promise<string[]> {
   const notes: string[] = [];
   await withScratch(folder, async (scratch) => {
@@ -36,7 +41,9 @@ export async function restoreFolder(
     }
     if (isNewSite) notes.push(...prepareNewSite(folder, restored, getCluster(restored)));
     else if (emptyDisks) notes.push(...(await dropLostSite(folder, restored)));
+    if (!takesOver && !staysMember(folder, restored)) markAsCopy(restored, source);
     const aside = replaceDataFolder(folder, restored);
+    if (takesOver) takeOver(folder);
     if (aside !== undefined)
       notes.push(
         `The previous state was moved to ${aside}. Delete it after you have verified the restore.`,

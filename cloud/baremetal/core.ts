@@ -1,9 +1,11 @@
 /** The bare-metal service's shared state, and its interfaces to other services. */
+
 import type { Kysely, Transaction } from 'kysely';
 import { missing, ServiceCore, type ServiceParts } from '#cloud/api';
 import type { Operations } from '#cloud/operations';
 import { findRow, sortedRows, updateRows } from '#cloud/state';
 import { KeyedLocks } from '#common';
+import type { OutgoingGate } from '#common/outgoing-gate';
 import type { SparseBytes } from '#common/system/sparse';
 import type { BareMetalSettings } from './settings.ts';
 import type { BareMetalTables, NodeRow, PortRow } from './tables.ts';
@@ -50,6 +52,8 @@ export interface BareMetalParts extends ServiceParts {
   readonly settings: BareMetalSettings;
   readonly networks: NodeNetworks;
   readonly images: NodeImages;
+  /** While it is closed, BMCs are only read. */
+  readonly outgoing?: OutgoingGate;
   readonly passwords: {
     encrypt(nodeId: string, password: string): Promise<string>;
     decrypt(nodeId: string, encrypted: string): Promise<string>;

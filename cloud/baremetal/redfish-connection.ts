@@ -1,6 +1,8 @@
 /** HTTP to a node's BMC, with basic authentication. No error contains the password. */
+
 import type { Dispatcher } from 'undici';
 import { dispatcherFor, isFailure, messageOf, retry } from '#common';
+import { passGate } from '#common/outgoing-gate';
 import { type BareMetalCore, labelOf } from './core.ts';
 import { bareMetalFailure } from './failures.ts';
 import { fieldsOf, isTrue, passwordMask } from './node-fields.ts';
@@ -48,6 +50,7 @@ export class RedfishConnection {
   /** Fails unless the BMC accepts it. If it answers 400, `fallback` is sent as the body. */
   async request(request: RedfishRequest, fallback?: object): Promise<RedfishResponse> {
     const { core, node, signal } = this;
+    if (request.method !== 'GET') passGate(core.parts.outgoing, `control node ${labelOf(node)}`);
     const origin = this.origin();
     const isRetryable = (error: unknown) => error instanceof NotReady;
     const send = (one: RedfishRequest) =>

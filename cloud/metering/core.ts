@@ -1,9 +1,11 @@
 /** The core of the metering service: its tables, measure store and quotas. */
+
 import type { Kysely, Transaction } from 'kysely';
 import { ServiceCore, type ServiceParts } from '#cloud/api';
 import type { Quotas } from '#cloud/quotas';
 import { isPostgres } from '#cloud/state';
 import type { TaskPool } from '#common';
+import type { OutgoingGate } from '#common/outgoing-gate';
 import type { Rows } from '#quorum';
 import { keepUsOfGroup } from './resources/archive-rows.ts';
 import type { MeteringSettings } from './settings.ts';
@@ -20,6 +22,7 @@ export interface MeteringCoreOptions extends ServiceParts {
   readonly settings: MeteringSettings;
   /** True while nothing may expire: a restored database may have outdated archive policies. */
   readonly holdsDeletions?: () => Promise<boolean>;
+  readonly outgoing?: OutgoingGate;
   readonly pool: TaskPool;
 }
 
@@ -33,12 +36,14 @@ export class MeteringCore extends ServiceCore<MeteringTables> {
   readonly buffers = new Buffers();
   readonly settings: MeteringSettings;
   readonly holdsDeletions: () => Promise<boolean>;
+  readonly outgoing: OutgoingGate | undefined;
 
   constructor(options: MeteringCoreOptions) {
     super(options);
     this.onPostgres = isPostgres(options.state.db);
     this.quotas = options.quotas;
     this.quotas.add([{ resource: metricQuota, defaultLimit: options.settings.metricsPerProject }]);
+    this.outgoing = options.outgoing;
     this.holdsDeletions = options.holdsDeletions ?? (async () => false);
     this.measures = new MeasureStore(options.tables, {
       nowUs: () => this.clock.earliestUs(),

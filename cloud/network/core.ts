@@ -4,6 +4,7 @@ import { ServiceCore, type ServiceParts } from '#cloud/api';
 import type { NewEvent } from '#cloud/journal';
 import type { Quotas } from '#cloud/quotas';
 import type { AnyTransaction } from '#cloud/state';
+import type { OutgoingGate } from '#common/outgoing-gate';
 import { Declarations } from './functions/declarations.ts';
 import type { NetworkTables } from './migrations.ts';
 import type { Document, Kind, Kinds, NewDocument } from './model/documents.ts';
@@ -22,6 +23,7 @@ export interface CoreOptions extends ServiceParts {
   /** The DNS servers of subnets that name none; by default those of the setting. */
   readonly dnsServers?: () => readonly string[];
   readonly cipher?: Cipher;
+  readonly outgoing?: OutgoingGate;
   emit(transaction: AnyTransaction, event: NewEvent): Promise<void>;
 }
 
@@ -38,6 +40,7 @@ export class NetworkCore extends ServiceCore<NetworkTables> {
   readonly meshOverhead: number;
   readonly dnsServers: () => readonly string[];
   readonly cipher: Cipher | undefined;
+  readonly outgoing: OutgoingGate | undefined;
   readonly emit: CoreOptions['emit'];
   /** Replaced when OVN is connected. */
   observed: ObservedState = { isUp: () => false, available: false, refusalOf: () => undefined };
@@ -48,6 +51,7 @@ export class NetworkCore extends ServiceCore<NetworkTables> {
   constructor(options: CoreOptions) {
     super(options);
     this.quotas = options.quotas;
+    this.outgoing = options.outgoing;
     this.settings = options.settings;
     this.dnsServers = options.dnsServers ?? (() => options.settings.dnsServers);
     this.cipher = options.cipher;

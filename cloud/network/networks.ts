@@ -87,8 +87,8 @@ export interface Networks {
 
 export async function createNetworks(options: NetworksOptions): Promise<Networks> {
   const core = new NetworkCore(options);
-  core.functions.register('ipsec', ipsecHooks(core));
-  core.functions.register('wireguard', wireguardHooks(core));
+  core.functions.register('ipsec', { ...ipsecHooks(core), isTunnel: true });
+  core.functions.register('wireguard', { ...wireguardHooks(core), isTunnel: true });
   core.functions.register(relayKind, {});
   for (const kind of detectors) core.functions.register(kind, detectorHooks(core));
   declareQuotas(core);

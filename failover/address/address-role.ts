@@ -2,9 +2,11 @@
 
 import { isIP } from 'node:net';
 import { Failure, isFailure, pollUntil, unlessLate } from '#common';
+import { passGate } from '#common/outgoing-gate';
 import { findProgram, installAdvice } from '#common/system/distribution';
 import { isInImage } from '#common/system/environment';
 import { installPackages, mayInstall, packagesFor } from '#common/system/packages';
+import { outgoingGateOf } from '#membership/folder/restored-copy';
 import type { MemberContext, MemberRole } from '#membership/members/member-interfaces';
 import type { ControlStatus } from '#membership/status/status-parts';
 import type { ArgumentsOf } from '#wire/operator/call-table';
@@ -16,7 +18,15 @@ import { VirtualIp, virtualIpKey } from './virtual-ip.ts';
 
 type AddressMember = Pick<
   MemberContext,
-  'context' | 'peers' | 'reports' | 'shared' | 'address' | 'isServing' | 'addStatus' | 'addCalls'
+  | 'folder'
+  | 'context'
+  | 'peers'
+  | 'reports'
+  | 'shared'
+  | 'address'
+  | 'isServing'
+  | 'addStatus'
+  | 'addCalls'
 >;
 
 interface AddressCalls {
@@ -29,7 +39,10 @@ const electionMsMax = 30_000;
 const hostName = /^(?:[a-z\d](?:[a-z\d-]{0,61}[a-z\d])?\.)*[a-z](?:[a-z\d-]{0,61}[a-z\d])?$/i;
 
 export const addressRole: MemberRole<AddressMember> = async (member, opened) => {
-  const open = (address: string) => openInterfaceAddress(member.peers.self.name, address);
+  const open = (address: string) => {
+    passGate(outgoingGateOf(member.folder), 'take a virtual IP');
+    return openInterfaceAddress(member.peers.self.name, address);
+  };
   const virtualIp = new VirtualIp(member, open);
   opened.add(() => virtualIp.close());
   member.peers.offer<AddressCalls>(service, {

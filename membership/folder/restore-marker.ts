@@ -12,3 +12,6 @@ export const newSiteMarkerPath = (folder: DataFolder): string => folder.path('st
 
 /** Exists until every volume of the backup has been tried. */
 export const restoringFile = 'state/restoring';
+
+/** Exists until the cloud replaces its original (`restored-copy.ts`). Backups do not include it. */
+export const restoredCopyFile = 'restored-copy.json';

@@ -27,8 +27,10 @@ import {
   systemFiles,
 } from '#common';
 import { AcmeClient, parseAs, type ServeChallenge } from '#common/http/acme-client';
+import { passGate } from '#common/outgoing-gate';
 import { type CertificateAndKey, requestCertificate } from '#wire';
 import { type DataFolder, ensureSecret, writePrivate } from '../folder/data-folder.ts';
+import { outgoingGateOf } from '../folder/restored-copy.ts';
 import type { BaseAddress } from '../ports.ts';
 import { findPair, writePair } from './certificates.ts';
 
@@ -149,6 +151,7 @@ export class AcmeCertificate {
     renewed: CertificateAndKey | undefined,
   ): Promise<CertificateAndKey> {
     const { folder, settings, log } = this.parts;
+    passGate(outgoingGateOf(folder), 'order certificates');
     if (this.isWaiting(last.retryAtMs, retryAfterMsMax))
       throw new Failure('busy', 'acme-busy', describe(last));
     const count = last.count + 1;

@@ -1,6 +1,7 @@
 /** Loads the feed's follower once a container has a destination. Until then the feed is off. */
 
 import { KeyedLocks, type RunningJob, type StepOutcome, startJob } from '#common';
+import type { OutgoingGate } from '#common/outgoing-gate';
 import {
   type ContainerName,
   createWorkIndex,
@@ -16,6 +17,8 @@ import type { FollowerElection } from './follower-election.ts';
 
 export interface FeedOptions {
   readonly open: OpenFeed;
+  /** While it is closed nobody follows the feed, so the changes wait on the devices. */
+  readonly outgoing?: OutgoingGate;
   /** The time between two reads of the feed. The follower's other intervals are multiples of it. */
   readonly pollMs?: number;
 }
@@ -87,7 +90,7 @@ class LazyReplication implements Replication {
   ): Promise<StepOutcome> {
     const { entries } = await createWorkIndex(this.context).list(replicationWorkKind, undefined, 1);
     this.isActive = entries.length > 0;
-    if (this.isActive && !signal.aborted)
+    if (this.isActive && !signal.aborted && feed.outgoing?.isClosed() !== true)
       await (await this.load()).run({ ...feed, consumers: [...this.consumers], signal });
     return 'idle';
   }

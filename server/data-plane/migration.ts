@@ -1,7 +1,10 @@
 /** Wires the migration from MinIO: its calls, its job, and the start by `PILEUS_MIGRATE_FROM`. */
+
 import type { AdminCredentials } from '#cloud/identity';
 import { Failure, isFailure, messageOf, retry, startJob, type Undo } from '#common';
+import { passGate } from '#common/outgoing-gate';
 import { writePrivate } from '#membership/folder/data-folder';
+import { outgoingGateOf } from '#membership/folder/restored-copy';
 import { migrationSourceFile } from '#membership/members/shared-paths';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { accountOf, type Handler } from '#proxy';
@@ -33,6 +36,7 @@ export function openMigration(
   opened: Undo,
 ): MigrationControl {
   const { folder, membership } = parts;
+  const outgoing = outgoingGateOf(folder);
   const s3 = Promise.withResolvers<Handler>();
   let loaded: Promise<Migrations> | undefined;
   const load = () =>
@@ -41,6 +45,7 @@ export function openMigration(
 
   const start = async (asked: NonNullable<typeof wanted>, options: object) => {
     const { from, accessKey, secretKey, caFile } = { ...readAdministrator(parts), ...asked };
+    passGate(outgoing, 'migrate from MinIO');
     const isFolder = from.startsWith('/');
     if (isFolder && membership.isMember)
       throw new Failure(
@@ -55,7 +60,7 @@ export function openMigration(
   };
   /** The variable starts only the first migration, so it may stay set. */
   const startWanted = async () => {
-    if (wanted === undefined) return;
+    if (wanted === undefined || outgoing.isClosed()) return;
     const migrations = await load();
     const last = await migrations.find();
     if (last === undefined || (last.state === 'configuring' && last.source === wanted.from)) {
@@ -90,9 +95,10 @@ export function openMigration(
       };
       if (!membership.isMember)
         await retry({ ...context, ...sourceRetries, isRetryable }, startWanted);
+      const isPaused = () => parts.isPaused() || outgoing.isClosed();
       const job = startJob(
         { name: 'migration', remedy: 'Run `pileus migrate status`', step },
-        { ...context, restRatio: 0, idleMs: pollMs, isPoll: true, isPaused: parts.isPaused },
+        { ...context, restRatio: 0, idleMs: pollMs, isPoll: true, isPaused },
       );
       wake = job.wake;
       opened.add(() => job.stop());

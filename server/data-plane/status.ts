@@ -1,6 +1,8 @@
 /** Composes `status` from the parts of this process, the linked nodes and the control plane. */
+
 import type { Endpoints } from '#membership/endpoints';
 import { restoredFiles } from '#membership/folder/file-copies';
+import { restoredCopyProblems } from '#membership/folder/restored-copy';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { watchFileSystems } from '#membership/status/shared-file-systems';
 import { spaceOf } from '#membership/status/space';
@@ -77,6 +79,7 @@ export async function openStatus(
     control: async () =>
       joinStatus([
         await control.status(),
+        { problems: restoredCopyProblems(folder) },
         rollbacks(),
         membership.isMember ? {} : { repaired: lostWritesLines(parts.gateway.volumes.lostWrites) },
         ...clocks(),

@@ -3,6 +3,7 @@
  * control plane's process was spawned earlier, so that it loads its program while the devices open.
  * It ends with this process, and repeats its own steps whenever it is restarted alone.
  */
+
 import type { Undo } from '#common';
 import { guestsFolders } from '#membership/folder/data-folder';
 import { socketsOf } from '#membership/folder/sockets';
@@ -16,6 +17,7 @@ import {
 } from '../data-plane/listeners.ts';
 import type { DataPlaneParts } from '../data-plane/parts.ts';
 import type { CloudInfo } from '../operator/call-results.ts';
+import { refuseOriginalSystems } from '../original-systems.ts';
 import { listenAtApiPort } from '../planes/api-port.ts';
 import type { LocalControlPlane } from '../planes/local-control-plane.ts';
 import type { ServerContext } from '../process/context.ts';
@@ -40,6 +42,7 @@ export async function startPlanes(
   opened: Undo,
 ): Promise<RunningPlanes> {
   const { folder, baseAddress, only, salt, supervisor } = parts;
+  refuseOriginalSystems(folder);
   const { process: controlProcess } = controlPlane;
   const isRestart = (supervisor?.restarts ?? 0) > 0;
   // A member, and a data plane that crashed, serve objects without waiting for the control plane.

@@ -4,6 +4,7 @@ import { trustedProxiesOf } from '#cloud/api/settings';
 import { type ServerTls, soleThread, type Undo } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { followSecret, sessionKeyFile } from '#membership/folder/replaceable-secret';
+import { outgoingGateOf } from '#membership/folder/restored-copy';
 import { secretFilePath } from '#membership/folder/secret-files';
 import { migrationSourceFile } from '#membership/members/shared-paths';
 import type { Membership } from '#membership/membership';
@@ -68,12 +69,13 @@ export function createObjects(
   { clock, settings, random, log }: ServerContext,
 ): ObjectService {
   const { tables, blobs } = cluster;
+  const outgoing = outgoingGateOf(folder);
   const objects: ObjectService = createObjectService({
     soleCoordinator,
     tables: workers ? ownedTables(tables, workers.threads, { ...settings.cluster, clock }) : tables,
     blobs,
     workers: workers && { ...workers.counters.objects, threads: workers.threads },
-    replication: feedReplication({ open: cluster.openFeed }),
+    replication: feedReplication({ open: cluster.openFeed, outgoing }),
     deletions: { disk: folder.disk, path: folder.path('replicator', 'deletions') },
     importHost: async (): Promise<ImportHost> => {
       const [{ sourceOpener }, { withBackupSources }, { targetOpener }] = await Promise.all([
@@ -81,11 +83,15 @@ export function createObjects(
         import('#replicator/backup/restoring/open-source'),
         import('../interfaces/backup-target.ts'),
       ]);
-      const backups = { objects, secret: salt, openStore: targetOpener({ clock, random }) };
+      const backups = {
+        objects,
+        secret: salt,
+        openStore: targetOpener({ clock, random }, outgoing),
+      };
       const path = secretFilePath(folder, settings, 'import-sources.yaml');
       const paths = { path, migrationPath: folder.path(migrationSourceFile) };
       return {
-        open: withBackupSources(backups, sourceOpener(paths, { clock, random })),
+        open: withBackupSources(backups, sourceOpener({ ...paths, outgoing }, { clock, random })),
         defaultEncryption: (container) =>
           defaultEncryptionOf(container) ??
           (settings.swift.encryption ? { kind: 'AES256', metadata: true } : undefined),
@@ -149,6 +155,7 @@ export async function listenForObjects(
     ...listenerOf('s3'),
     ...(workers && { iamChanges: workers.counters.iamChanges }),
     foreignStores: replicationTargets(secretFilePath(folder, settings, 'replication-targets.yaml')),
+    outgoing: outgoingGateOf(folder),
     s3: settings.s3,
     swift: settings.swift,
     version,

@@ -1,6 +1,9 @@
-/** Restores an online backup after one disk was replaced and another added. */
+/** Restores an online backup after the ring has changed, and lets it replace the original. */
 
+import { once } from 'node:events';
 import * as fs from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
@@ -10,14 +13,26 @@ import type { CloudStatus } from '#membership/status/cloud-status';
 import { call } from '#server/operator/client';
 import type { TestCloud } from '../support/cloud.ts';
 import { startSimulated } from '../support/light-clouds.ts';
+import { S3Client } from '../support/s3-client.ts';
 
 let cloud: TestCloud;
 const bodies = new Map<string, Buffer>();
 const passphrase = { input: 'the way back' };
 
+/** A webhook and a replica's store. */
+const received: string[] = [];
+const outside = createServer((request, response) => {
+  if (request.method !== 'GET') received.push(`${request.method} ${request.url?.split('?')[0]}`);
+  request.resume().on('end', () => response.writeHead(request.method === 'HEAD' ? 404 : 200).end());
+});
+let endpoint: string;
+
 beforeAll(async () => {
+  await once(outside.listen(0, '127.0.0.1'), 'listening');
+  endpoint = `http://127.0.0.1:${(outside.address() as AddressInfo).port}`;
   cloud = await startSimulated('restored-ring', {
     cloud: { partPower: 6 },
+    s3: { notificationTargets: `hook=${endpoint}/hook` },
     replicator: { passEveryMs: 1000 },
   });
   const { url, token } = await cloud.session();
@@ -30,7 +45,10 @@ beforeAll(async () => {
   }
 });
 
-afterAll(() => cloud.remove());
+afterAll(async () => {
+  await cloud.remove();
+  outside.close();
+});
 
 const status = async () => (await call(dataFolder(cloud.data), 'status')) as CloudStatus;
 
@@ -69,4 +87,37 @@ test('the ID of a removed device is not reused', async () => {
   expect((await cloud.pileus(['ring', 'add-device', '--zone', '5'])).trim()).toBe('d6');
   await untilHealthy();
   await expectAllThere();
+});
+
+test('the restored cloud sends nothing until it takes over, and then all that has waited', async () => {
+  const keys = { accessKey: 'key', secretKey: 'secret' };
+  const targets = { far: { endpoint, ...keys, projects: ['*'], buckets: ['*'] } };
+  const file = join(cloud.data, 'replication-targets.yaml');
+  fs.writeFileSync(file, JSON.stringify(targets), { mode: 0o600 });
+  const client = new S3Client(cloud.info.endpoints.s3, cloud.info.s3);
+  const documents = {
+    '': '',
+    '?versioning': '<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>',
+    '?notification':
+      '<NotificationConfiguration><QueueConfiguration><Queue>arn:aws:sqs:::hook</Queue><Event>s3:ObjectCreated:*</Event></QueueConfiguration></NotificationConfiguration>',
+    '?replication':
+      '<ReplicationConfiguration><Role>none</Role><Rule><Status>Enabled</Status><Prefix></Prefix><Destination><Bucket>arn:aws:s3:far::copy</Bucket></Destination></Rule></ReplicationConfiguration>',
+    '/paper': 'text',
+  };
+  for (const [path, body] of Object.entries(documents))
+    expect((await client.send({ method: 'PUT', path: `/papers${path}`, body })).status).toBe(200);
+  await cloud.pileus(['backup', 'review', 'finish']);
+  const env = { AWS_ENDPOINT_URL: endpoint, AWS_ACCESS_KEY_ID: 'a', AWS_SECRET_ACCESS_KEY: 'b' };
+  for (const command of ['protect', 'create'])
+    await expect(
+      cloud.pileus(['backup', command, 's3://far/cloud'], { ...passphrase, env }),
+    ).rejects.toThrow('backup take-over');
+  expect((await status()).problems.join()).toContain('pileus backup take-over');
+  expect(received).toEqual([]);
+
+  await cloud.pileus(['backup', 'take-over']);
+  await until(async () =>
+    expect(received).toEqual(expect.arrayContaining(['POST /hook', 'PUT /copy/paper'])),
+  );
+  expect((await status()).problems.join()).not.toContain('restored copy');
 });

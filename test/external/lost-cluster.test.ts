@@ -8,6 +8,7 @@ import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
+import { outgoingGateOf } from '#membership/folder/restored-copy';
 import { scriptOf } from '../conformance/guides/guide-script.ts';
 import { launcher, runOk, scratchFolder, TestCloud } from '../support/cloud.ts';
 import { LoopbackMember } from '../support/loopback-member.ts';
@@ -131,6 +132,10 @@ test('new machines join the restored one, and take over', { timeout: timeoutMs }
   const { token } = await a.call('member-invite');
   await Promise.all([b.join(token), c.join(token)]);
   await a.call('failover-switchover');
+  const held = () => [a, b, c].filter(({ folder }) => outgoingGateOf(folder).isClosed()).length;
+  await until(async () => expect(held()).toBe(3));
+  await c.pileus('backup', 'take-over', '--force');
+  await until(async () => expect(held()).toBe(0));
   const request = { method: 'GET', path: '/plain-bucket/source' };
   const { body } = await a.s3(application, request);
   for (const member of [b, c])

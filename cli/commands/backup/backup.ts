@@ -1,8 +1,10 @@
 /** `pileus backup`, and `backup create`: the control plane's state in one encrypted file. */
+
 import * as fs from 'node:fs';
 import { resolve } from 'node:path';
 import { Command } from 'commander';
 import { Failure, messageOf } from '#common/failure';
+import { passGate } from '#common/outgoing-gate';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { withSharedScratch } from '#server/operator/scratch';
 import { type BackupFlag, recordBackup } from '../../backup/last-backup.ts';
@@ -12,6 +14,7 @@ import { inspectCommands } from './inspect.ts';
 import { protectCommands } from './protect.ts';
 import { locationHelp, restoreCommand } from './restore.ts';
 import { reviewCommand } from './review.ts';
+import { takeOverCommand } from './take-over.ts';
 
 /** `create` is the default, since releases up to 0.3 took the place right after `backup`. */
 export const backupCommand = (): Command =>
@@ -21,7 +24,8 @@ export const backupCommand = (): Command =>
   ])
     .addCommand(createCommand().exitOverride(), { isDefault: true })
     .addCommand(restoreCommand().exitOverride())
-    .addCommand(reviewCommand().exitOverride());
+    .addCommand(reviewCommand().exitOverride())
+    .addCommand(takeOverCommand().exitOverride());
 
 function createCommand(): Command {
   return new Command('create')
@@ -49,6 +53,8 @@ function createCommand(): Command {
       if (cluster === undefined) throw noCloud(folder);
       const to = openBackupLocation(address);
       if (address.startsWith('s3://')) {
+        const { outgoingGateOf } = await import('#membership/folder/restored-copy');
+        passGate(outgoingGateOf(folder), `write to ${address}`);
         const { refuseOwnEndpoint } = await import('../../backup/own-endpoint.ts');
         await refuseOwnEndpoint(endpointFrom(process.env).endpoint, folder, cluster);
       }

@@ -13,6 +13,7 @@ import { type NamedOptions, restoreOne } from './restore-one.ts';
 interface RestoreOptions extends NamedOptions {
   readonly emptyDisks?: boolean;
   readonly controlOnly?: boolean;
+  readonly takeOver?: boolean;
 }
 
 export const locationHelp =
@@ -20,7 +21,7 @@ export const locationHelp =
 
 export function restoreCommand(): Command {
   const one = (flags: string, about: string) =>
-    new Option(flags, about).conflicts(['emptyDisks', 'controlOnly']);
+    new Option(flags, about).conflicts(['emptyDisks', 'controlOnly', 'takeOver']);
   return withChoice(new Command('restore'))
     .description('restore a whole cloud, its control plane, one bucket or one volume')
     .argument(
@@ -35,6 +36,7 @@ export function restoreCommand(): Command {
     .option('--project <name>', 'its new owner (default: its own project)')
     .option('--control-only', "of a whole cloud's backup, restore only the control plane")
     .option('--empty-disks', 'the data disks are lost: start on empty ones, as a single machine')
+    .option('--take-over', 'the cloud replaces its original at once, as after `backup take-over`')
     .addOption(dataOption())
     .action(restore);
 }
@@ -57,11 +59,16 @@ async function restore(place: string | undefined, options: RestoreOptions, comma
   print(`Restored. Start the cloud: ${hint('up')}`);
   if (isOfCloud && !options.controlOnly)
     print(
-      `It then copies its data back, and serves objects meanwhile: ${hint('backup status --wait')}\nThe lifecycle rules of its buckets wait for \`backup review finish\`. Objects past their X-Delete-At stay deleted.\nIt writes nothing to ${place} until you run \`backup protect\`.`,
+      `It then copies its data back, and serves objects meanwhile: ${hint('backup status --wait')}\nThe lifecycle rules of its buckets wait for \`backup review finish\`. Objects past their X-Delete-At stay deleted.\nIt makes no backups until you run \`backup protect\`.`,
     );
   print(
     `Automatic deletions of servers, volumes and images are paused until you review the recovery: ${hint('backup review list')}`,
   );
+  const { heldEffects, outgoingGateOf } = await import('#membership/folder/restored-copy');
+  if (outgoingGateOf(folder).isClosed())
+    print(
+      `As a copy of a cloud that may still run, it holds its ${heldEffects}.\nUnless this is a rehearsal, release them: ${hint('backup take-over')}`,
+    );
 }
 
 async function fromRepository(folder: DataFolder, place: string, options: RestoreOptions) {

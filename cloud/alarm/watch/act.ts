@@ -1,7 +1,9 @@
 /** Calls one action URL, with retries. The URL may hold secrets, so it is not in the input. */
+
 import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
 import { findRow } from '#cloud/state';
+import { isClosedGate } from '#common/outgoing-gate';
 import type { AlarmCore } from '../core.ts';
 
 export const actionWorkflowName = 'alarm.act';
@@ -13,6 +15,7 @@ const input = Type.Object({
   body: Type.Record(Type.String(), Type.Unknown()),
 });
 
+const closedGateMs = 30_000;
 const trust = /^trust\+/;
 
 /** Earlier releases stored the last editor's delegation, so only the owner's keeps all roles. */
@@ -45,13 +48,19 @@ export function alarmActionWorkflow(core: AlarmCore): Workflow {
             trust.test(url) && alarm.delegation !== null
               ? await tokenFor(core, alarm.delegation, alarm.user_id)
               : undefined;
-          await core.callAction({
-            url: url.replace(trust, ''),
-            projectId: alarm.project_id,
-            token,
-            signal,
-            body: JSON.stringify(body),
-          });
+          try {
+            await core.callAction({
+              url: url.replace(trust, ''),
+              projectId: alarm.project_id,
+              token,
+              signal,
+              body: JSON.stringify(body),
+            });
+          } catch (error) {
+            // The wait may be longer than all retries.
+            if (isClosedGate(error)) return { againAfterMs: closedGateMs };
+            throw error;
+          }
           return undefined;
         },
       },

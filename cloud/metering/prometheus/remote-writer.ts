@@ -2,6 +2,7 @@
  * Forwards built-in metrics by Prometheus remote write, from an in-memory queue that drops the
  * oldest samples when full. Transient failures are retried with backoff; rejections are not.
  */
+
 import {
   backoffMs,
   type Clock,
@@ -12,6 +13,7 @@ import {
   startJob,
 } from '#common';
 import { isTransientStatus, parseRetryAfterMs } from '#common/http/retry-after';
+import type { OutgoingGate } from '#common/outgoing-gate';
 import type { Sample } from '../monitors/monitor.ts';
 import { nameLabel } from '../promql/series.ts';
 import type { MeteringSettings } from '../settings.ts';
@@ -23,6 +25,7 @@ export interface RemoteWriterParts {
     MeteringSettings,
     'remoteWriteUrl' | 'remoteWriteToken' | 'remoteWriteWaitingMax'
   >;
+  readonly outgoing?: OutgoingGate | undefined;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -81,7 +84,8 @@ export class RemoteWriter {
   }
 
   async step(signal: AbortSignal): Promise<'busy' | 'idle'> {
-    const { clock, log } = this.parts;
+    const { clock, log, outgoing } = this.parts;
+    if (outgoing?.isClosed() === true) return 'idle';
     if (this.waiting.length === 0 || clock.monotonicMs() < this.notBeforeMs) return 'idle';
     this.unconfirmed ??= this.waiting.slice(0, seriesAtOnce);
     const some = this.unconfirmed;

@@ -88,6 +88,8 @@ export interface FunctionResources {
 }
 
 export interface FunctionHooks {
+  /** A peer outside the cloud would take it for the original, so a restored copy runs none. */
+  readonly isTunnel?: boolean;
   /** Adds secrets to the spec, once per version. A failure is reported and retried. */
   resolve?(stored: NetworkFunction): Promise<unknown>;
   changed?(stored: NetworkFunction, status: FunctionStatus): Promise<void> | void;

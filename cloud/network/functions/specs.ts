@@ -1,5 +1,7 @@
 /** The specs of functions with their secrets, which exist only in memory. */
+
 import { Failure, messageOf } from '#common';
+import { passGate } from '#common/outgoing-gate';
 import type { NetworkCore } from '../core.ts';
 import type { NetworkFunction } from './interface.ts';
 
@@ -50,7 +52,9 @@ export class Specs {
     const { functions, clock } = this.core;
     this.held.set(stored.id, resolution);
     try {
-      const spec = (await functions.hooks.get(stored.kind)?.resolve?.(stored)) ?? stored.spec;
+      const hooks = functions.hooks.get(stored.kind);
+      if (hooks?.isTunnel === true) passGate(this.core.outgoing, 'open VPN tunnels');
+      const spec = (await hooks?.resolve?.(stored)) ?? stored.spec;
       if (Buffer.byteLength(JSON.stringify(spec)) > specBytesMax) {
         const message = `The configuration exceeds ${specBytesMax / 1024} KiB: split the resource`;
         throw new Failure('invalid', 'function-too-large', message);

@@ -1,6 +1,8 @@
 /** What the queues of one worker share: it turns outcomes into events, and sends them. */
+
 import { setMaxListeners } from 'node:events';
 import { type Clock, FairGate, type Logger, type Metrics, type Random, unlessLate } from '#common';
+import { type OutgoingGate, passGate } from '#common/outgoing-gate';
 import type { ObjectService, Records } from '#objects';
 import type { S3Settings } from '../settings.ts';
 import type { BacklogReport } from './backlog-report.ts';
@@ -13,6 +15,8 @@ import { type Targets, unknownTarget } from './targets.ts';
 export interface CourierOptions {
   readonly objects: Pick<ObjectService, 'records' | 'containers' | 'objects' | 'versions'>;
   readonly targets: Targets;
+  /** While it is closed, events stay queued as if the target were down. */
+  readonly outgoing?: OutgoingGate;
   readonly settings: Pick<S3Settings, 'notificationsMax' | 'region'>;
   readonly clock: Clock;
   readonly random: Random;
@@ -75,6 +79,7 @@ export class Courier implements QueueParts {
     const { targets, settings } = this.options;
     const target = targets.get(name);
     if (target === undefined) return this.report.lose(entry.bucket, unknownTarget(name));
+    passGate(this.options.outgoing, 'send notifications');
     const gate = this.gates.get(name) ?? new FairGate(gateOptions);
     this.gates.set(name, gate);
     const context = { format: target.format, account, region: settings.region };

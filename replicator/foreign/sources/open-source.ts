@@ -3,6 +3,7 @@
 import { messageOf } from '#common';
 import { cachedFile } from '#common/documents/cached-file';
 import type { RetryTiming } from '#common/http/store-client';
+import { type OutgoingGate, passGate } from '#common/outgoing-gate';
 import { type ImportHost, sourceFailure } from '#objects';
 import { migrationSource, readMigrationSource } from '../migration/migration-source.ts';
 import { Drive } from '../minio-folder/drive.ts';
@@ -13,8 +14,14 @@ import { SourceHttp } from './source-http.ts';
 import { SwiftSession } from './swift-session.ts';
 import { SwiftSource } from './swift-source.ts';
 
+interface SourceParts {
+  readonly path: string;
+  readonly migrationPath: string;
+  readonly outgoing?: OutgoingGate;
+}
+
 export function sourceOpener(
-  { path, migrationPath }: { readonly path: string; readonly migrationPath: string },
+  { path, migrationPath, outgoing }: SourceParts,
   { clock, random }: RetryTiming,
 ): ImportHost['open'] {
   const migration = cachedFile(migrationPath, () => {
@@ -35,6 +42,11 @@ export function sourceOpener(
     return settings;
   };
   return (request) => {
+    try {
+      passGate(outgoing, 'read the sources of imports');
+    } catch (cause) {
+      throw sourceFailure(messageOf(cause), { cause });
+    }
     const settings = request.source === migrationSource ? migration() : getSettings(request.source);
     if (settings === undefined)
       throw sourceFailure('This machine lacks the source of the migration. Wait until it has it');

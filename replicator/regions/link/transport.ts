@@ -1,5 +1,7 @@
 /** The network below the link. Production uses `tls-transport.ts`; the simulator has its own. */
+
 import type { Address } from '#common';
+import { type OutgoingGate, passGate } from '#common/outgoing-gate';
 import type { CertificateAndKey } from '#wire';
 import type { Bandwidth } from './bandwidth.ts';
 
@@ -49,3 +51,16 @@ export interface IncomingRequest {
   /** Discards any unread part of the request. */
   respond(body: Buffer, bandwidth: Bandwidth): Promise<void>;
 }
+
+/** To the other regions, a closed gate looks like a cut line. */
+export const behindGate = (transport: Transport, gate: OutgoingGate): Transport => ({
+  connect: async (...call) => {
+    passGate(gate, 'connect to other regions');
+    return await transport.connect(...call);
+  },
+  listen: (address, own, serve) =>
+    transport.listen(address, own, async (request) => {
+      passGate(gate, 'answer other regions');
+      await serve(request);
+    }),
+});

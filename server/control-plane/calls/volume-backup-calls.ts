@@ -1,8 +1,11 @@
 /** The operator calls that make, list, verify, delete and restore the backups of volumes. */
+
 import { hash } from 'node:crypto';
 import { type BackupPlace, isOfCinder, type ListedBackup } from '#block-gateway/backups';
 import { unlessMissing } from '#cloud/operations';
 import { Failure, isFailure, randomUuid } from '#common';
+import { passGate } from '#common/outgoing-gate';
+import { outgoingGateOf } from '#membership/folder/restored-copy';
 import { accountOf } from '#proxy/authenticator';
 import type { Progress } from '#wire/operator/protocol';
 import type { DeletedBackups, VolumeSummary } from '../../operator/call-results.ts';
@@ -29,6 +32,8 @@ export function volumeBackupCalls(
   return {
     'volume-backup': async (args, report) => {
       const { name, full, passphrase } = args;
+      if (args.s3 !== undefined)
+        passGate(outgoingGateOf(parts.folder), 'write backups to other stores');
       const { id: volume, name: volumeName } = await findVolume(parts, args.volume);
       const keyId = (await parts.gateway.volumes.get(volume)).encryption?.keyId;
       const onProgress = counting('Backing up changed blocks', report);
@@ -62,6 +67,7 @@ export function volumeBackupCalls(
       return verified;
     },
     'volume-backup-delete': async (args) => {
+      checkMayDelete(parts, args);
       const place = await placeOf(parts, args);
       const { volume, backup } = await getBackup(backups, place, {
         given: args.backup,
@@ -104,11 +110,18 @@ async function placeOf(
   return { store: containerBackups(parts.objects, account, container), id: container };
 }
 
+/** A folder may be a share that the original writes to. */
+function checkMayDelete(parts: VolumeCallParts, place: CallArguments<'volume-backup-list'>): void {
+  if ((place.s3 ?? place.folder ?? place.memberFolder) !== undefined)
+    passGate(outgoingGateOf(parts.folder), 'delete backups outside itself');
+}
+
 async function prune(
   parts: VolumeCallParts,
   args: CallArguments<'volume-backup-prune'>,
 ): Promise<DeletedBackups> {
   const { backups } = parts.gateway;
+  if (args.dryRun !== true) checkMayDelete(parts, args);
   const place = await placeOf(parts, args);
   const own = (await findBackups(backups, place, args.volume)).filter(
     ({ backup }) => !isOfCinder(backup),

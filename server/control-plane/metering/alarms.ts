@@ -1,4 +1,5 @@
 /** Opens the alarm service, which reads measures in this process and runs the alarms' actions. */
+
 import { type AlarmMeasures, type Alarms, type CallAction, createAlarms } from '#cloud/alarm';
 import { authenticatorFor } from '#cloud/identity';
 import { postToAllowedHost } from '#cloud/image';
@@ -6,6 +7,7 @@ import type { Readings as Measures } from '#cloud/metering';
 import { metadataAddress } from '#cloud/orchestration';
 import { Failure, isFailure, messageOf, type Undo } from '#common';
 import { isTransientStatus } from '#common/http/retry-after';
+import { type OutgoingGate, passGate } from '#common/outgoing-gate';
 import type { SignalHandler } from '#compute-hooks';
 import type { Endpoints } from '#membership/endpoints';
 import type { ServerContext } from '../../process/context.ts';
@@ -15,6 +17,7 @@ export interface AlarmParts
   extends Pick<ControlCore, 'state' | 'operations' | 'quotas' | 'events' | 'identity' | 'ask'> {
   readonly takeSignal: SignalHandler;
   readonly endpoints: Endpoints;
+  readonly outgoing: OutgoingGate;
   readonly readings: Measures;
 }
 
@@ -56,7 +59,7 @@ const signals = `${metadataAddress}/signals/`;
 
 /** This cloud's URLs are called in-process. Others must be public or allowed by the operator. */
 function actionsBy(
-  { endpoints, ask, takeSignal }: AlarmParts,
+  { endpoints, ask, takeSignal, outgoing }: AlarmParts,
   { settings }: ServerContext,
 ): CallAction {
   const guard = {
@@ -72,7 +75,10 @@ function actionsBy(
     signal,
   }: Parameters<CallAction>[0]): ReturnType<typeof postToAllowedHost> => {
     const { origin, pathname, search } = new URL(url);
-    if (origin !== new URL(endpoints.api).origin) return await sent(guard, url, { body, signal });
+    if (origin !== new URL(endpoints.api).origin) {
+      passGate(outgoing, 'call webhooks');
+      return await sent(guard, url, { body, signal });
+    }
     const headers = {
       host: new URL(url).host,
       'content-type': 'application/json',

@@ -1,8 +1,10 @@
 /** Opens the metering service, whose measures are stored in the cluster's rows. */
+
 import type { RequestLine } from '#cloud/api';
 import { authenticatorFor, type Identity } from '#cloud/identity';
 import { createMetering, type Metering, type Monitor, tokensByCredential } from '#cloud/metering';
 import { threadPool, type Undo } from '#common';
+import type { OutgoingGate } from '#common/outgoing-gate';
 import type { Rows } from '#quorum';
 import type { ServerContext } from '../../process/context.ts';
 import type { ControlCore } from '../core.ts';
@@ -11,6 +13,7 @@ import { cloudMonitors, type MonitorParts } from './monitors.ts';
 export interface MeteringParts
   extends Pick<ControlCore, 'state' | 'quotas' | 'identity' | 'askFor' | 'operations'> {
   readonly tables: Rows;
+  readonly outgoing: OutgoingGate;
 }
 
 export function openMetering(parts: MeteringParts, context: ServerContext, opened: Undo): Metering {
@@ -23,6 +26,7 @@ export function openMetering(parts: MeteringParts, context: ServerContext, opene
     tables,
     settings: context.settings.metering,
     holdsDeletions: () => parts.operations.restore.holdsDeletions(),
+    outgoing: parts.outgoing,
     pool: threadPool,
     clock: context.clock,
     random: context.random,

@@ -15,6 +15,7 @@ import { ipOf } from '#hosts/members/member-addresses';
 import type { MemberHosts } from '#hosts/members/member-hosts';
 import { clusterTag, hostNames, localHostTag, tunnelAddress, uplinkOf } from '#hosts/registry';
 import type { DataFolder } from '#membership/folder/data-folder';
+import { outgoingGateOf } from '#membership/folder/restored-copy';
 import type { BaseAddress } from '#membership/ports';
 import { completedRotations } from '#membership/tls/rotation-file';
 import { guestPortsOf } from '../../host/guest-ports.ts';
@@ -47,6 +48,7 @@ export async function openNetworks(
       memberHosts && settings.tunnelNic === ''
         ? meshOverhead(await ipOf(memberHosts.controller.self.host, context.clock))
         : 0,
+    outgoing: outgoingGateOf(parts.folder),
     cipher: new PayloadCipher(parts.masterKeys, context.random),
     authenticate: authenticatorFor(parts.identity, 'network'),
     clock: context.clock,

@@ -1,4 +1,5 @@
 /** The alarm service (Aodh). */
+import { outgoingGateOf } from '#membership/folder/restored-copy';
 import { openAlarms } from '../metering/alarms.ts';
 import type { OpenService } from './service.ts';
 import { signalsToStacks } from './signals.ts';
@@ -7,7 +8,13 @@ export const open: OpenService<'alarming'> = async (parts) => {
   const { core, data, services, context, opened } = parts;
   const { readings } = services.get('metric');
   const alarms = openAlarms(
-    { ...core, endpoints: data.endpoints, readings, takeSignal: signalsToStacks(parts) },
+    {
+      ...core,
+      endpoints: data.endpoints,
+      readings,
+      outgoing: outgoingGateOf(parts.folder),
+      takeSignal: signalsToStacks(parts),
+    },
     context,
     opened,
   );

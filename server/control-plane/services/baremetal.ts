@@ -1,13 +1,22 @@
 /** The bare-metal service (Ironic). */
+
 import { invalid } from '#cloud/api';
 import { createBareMetal } from '#cloud/baremetal';
 import { ensureRamdisk } from '#cloud/baremetal/deploy-ramdisk';
 import { authenticatorFor } from '#cloud/identity';
 import { PayloadCipher } from '#cloud/secret';
 import { isFailure, startJob } from '#common';
+import { outgoingGateOf } from '#membership/folder/restored-copy';
 import type { OpenService } from './service.ts';
 
-export const open: OpenService<'baremetal'> = async ({ core, data, services, context, opened }) => {
+export const open: OpenService<'baremetal'> = async ({
+  core,
+  data,
+  folder,
+  services,
+  context,
+  opened,
+}) => {
   const { random, settings } = context;
   const log = context.log.child({ room: 'baremetal' });
   const images = services.get('image').forVolumes;
@@ -22,6 +31,7 @@ export const open: OpenService<'baremetal'> = async ({ core, data, services, con
       random,
       log,
       networks: services.get('network').networks.machines,
+      outgoing: outgoingGateOf(folder),
       ramdisk: ensureRamdisk,
       passwords: {
         encrypt: async (id, password) =>

@@ -1,10 +1,12 @@
 /** The metering service (Gnocchi and PromQL). */
+import { outgoingGateOf } from '#membership/folder/restored-copy';
 import { openMetering, startMeasuring } from '../metering/open-metering.ts';
 import type { OpenService } from './service.ts';
 
 export const open: OpenService<'metric'> = async (parts) => {
   const { core, data, traffic, services, context, opened } = parts;
-  const metering = openMetering({ ...core, tables: data.tables }, context, opened);
+  const outgoing = outgoingGateOf(parts.folder);
+  const metering = openMetering({ ...core, tables: data.tables, outgoing }, context, opened);
   const sources = {
     objects: data.objects,
     traffic,

@@ -11,6 +11,7 @@ import {
 } from '#cloud/volume';
 import { startJob, type Undo, unlessLate } from '#common';
 import { readBackupTargets } from '#common/http/s3-targets';
+import { outgoingGateOf } from '#membership/folder/restored-copy';
 import { secretFilePath } from '#membership/folder/secret-files';
 import { adminProjectOf } from '../calls/find-volume.ts';
 import { volumeCalls } from '../calls/volume-calls.ts';
@@ -43,6 +44,7 @@ export const open: OpenService<'volume'> = async (parts) => {
       backupTargets: readBackupTargets(
         secretFilePath(folder, context.settings, 'backup-targets.yaml'),
       ),
+      outgoing: outgoingGateOf(folder),
       backupCatalog: backupCatalog(data.tables),
       regions: {
         ...serviceLink<MirrorPeer>(data, 'mirrors'),

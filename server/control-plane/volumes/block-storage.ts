@@ -15,6 +15,7 @@ import {
   type VolumeKeys,
 } from '#cloud/volume';
 import type { BackupTargets } from '#common/http/s3-targets';
+import type { OutgoingGate } from '#common/outgoing-gate';
 import type { Endpoints } from '#membership/endpoints';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { accountOf } from '#proxy/authenticator';
@@ -40,6 +41,7 @@ export interface BlockStorageParts
   readonly listeners: ExportListeners;
   /** External backup targets, by name. */
   readonly backupTargets: BackupTargets;
+  readonly outgoing: OutgoingGate;
   readonly backupCatalog: BackupCatalog;
   readonly regions: MirrorLink;
   readonly findSuspendedServer: (volumeId: string) => Promise<string | undefined>;
@@ -67,7 +69,7 @@ export async function openBlockStorage(
       imageAccount,
       imageContainer,
     }),
-    backups: backupStores(parts.objects, parts.backupTargets, context),
+    backups: backupStores(parts, context),
     backupCatalog: parts.backupCatalog,
     regions: parts.regions,
     findSuspendedServer: parts.findSuspendedServer,
@@ -91,8 +93,7 @@ export async function openBlockStorage(
 
 /** `TARGET:BUCKET` is an external bucket; any other name is a container of the project. */
 function backupStores(
-  objects: ObjectStore,
-  targets: BackupTargets,
+  { objects, backupTargets: targets, outgoing }: BlockStorageParts,
   context: ServerContext,
 ): BackupStores {
   return {
@@ -101,7 +102,7 @@ function backupStores(
       const location = findBackupBucket(targets, container);
       return location === undefined
         ? containerBackups(objects, accountOf(project), container)
-        : s3Backups(location, { clock: context.clock, random: context.random });
+        : s3Backups({ ...location, outgoing }, { clock: context.clock, random: context.random });
     },
   };
 }

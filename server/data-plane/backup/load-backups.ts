@@ -1,9 +1,11 @@
 /** Connects the backups of the whole cloud to its parts. It is loaded at their first use. */
+
 import { Value } from 'typebox/value';
 import { volumeIndexTable } from '#block-gateway';
 import { Failure, tryParseJson } from '#common';
 import { type DataFolder, syncFolder } from '#membership/folder/data-folder';
 import { restoringFile } from '#membership/folder/restore-marker';
+import { outgoingGateOf } from '#membership/folder/restored-copy';
 import { containerTable } from '#objects';
 import { accountOf } from '#proxy/authenticator';
 import { backupCalls } from '#replicator/backup/backup-calls';
@@ -41,7 +43,7 @@ export function loadBackups(
     projectIds,
     accountOf,
     volumes: cloudVolumes(plane, context),
-    openStore: targetOpener(context),
+    openStore: targetOpener(context, outgoingGateOf(folder)),
     pinBucket: holdContainer,
     imports: () => plane.imports.load(),
     owners: () => findOwners(plane),

@@ -1,7 +1,10 @@
 /** Opens the backups of the whole cloud, and continues a restore. */
+
 import { type StepOutcome, startJob, type Undo } from '#common';
+import { passGate } from '#common/outgoing-gate';
 import { onceSuccessful } from '#common/work/once-successful';
 import { restoringFile } from '#membership/folder/restore-marker';
+import { outgoingGateOf } from '#membership/folder/restored-copy';
 import type { BackupHandlers } from '#replicator/backup/backup-calls';
 import type { BackupJob } from '#replicator/backup/backup-job';
 import { backupRecords } from '#replicator/backup/backup-records';
@@ -31,6 +34,7 @@ export async function openBackups(
   const { clock, log } = context;
   const { folder } = plane;
   const records = backupRecords(plane.objects.records, plane.salt, context.random);
+  const outgoing = outgoingGateOf(folder);
   const closing = new AbortController();
   opened.add(() => closing.abort());
   let job: BackupJob | undefined;
@@ -47,6 +51,7 @@ export async function openBackups(
   }
   const step = async (signal: AbortSignal): Promise<StepOutcome> => {
     if (isRestoring()) return await (await load()).restoreVolumes(signal).then(() => 'busy');
+    if (outgoing.isClosed()) return 'idle';
     if (job === undefined && (await records.protection.find()) === undefined) return 'idle';
     return await (await load()).job.step(signal);
   };
@@ -58,8 +63,10 @@ export async function openBackups(
   let wake = () => {};
   const handlerOf =
     (name: string) =>
-    async (...call: Parameters<BackupHandlers['backup-run']>) =>
-      await dispatch((await load()).calls, name, ...call).finally(wake);
+    async (...call: Parameters<BackupHandlers['backup-run']>) => {
+      if (['backup-protect', 'backup-run'].includes(name)) passGate(outgoing, 'make backups');
+      return await dispatch((await load()).calls, name, ...call).finally(wake);
+    };
   return {
     status: watchBackups(records, context),
     calls: {

@@ -1,11 +1,14 @@
 /** Connects the link between regions to this data plane's storage, network and control plane. */
+
 import { hostname, networkInterfaces } from 'node:os';
 import { renderAddress, type Undo } from '#common';
+import { outgoingGateOf } from '#membership/folder/restored-copy';
 import { addressOf, type BaseAddress, isWildcard } from '#membership/ports';
 import type { AsyncBuckets } from '#replicator/regions/buckets/async-buckets';
 import { withIdentity } from '#replicator/regions/identity-calls';
 import { invoke } from '#replicator/regions/link/remote-calls';
 import { tlsTransport } from '#replicator/regions/link/tls-transport';
+import { behindGate } from '#replicator/regions/link/transport';
 import { openLinkEndpoint } from '#replicator/regions/link-endpoint';
 import type { LinkKey } from '#replicator/regions/link-key';
 import { meterRegions, regionProblems, regionStatuses } from '#replicator/regions/region-report';
@@ -55,7 +58,7 @@ export async function openRegions(parts: RegionParts, opened: Undo): Promise<Ope
     clock,
     random,
     log,
-    transport: tlsTransport(context),
+    transport: behindGate(tlsTransport(context), outgoingGateOf(folder)),
     member: `${address} ${hostname()} ${folder.root}`,
     listenAddress: addressOf(baseAddress, 'regions'),
     advertisedAddress: address,
