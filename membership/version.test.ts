@@ -1,13 +1,5 @@
-import * as fs from 'node:fs';
 import { expect, test } from 'vitest';
-import {
-  acceptsVersion,
-  isOlder,
-  releaseMismatch,
-  releaseWarnings,
-  version,
-  worksWith,
-} from './version.ts';
+import { acceptsVersion, isOlder, releaseMismatch, version, worksWith } from './version.ts';
 
 test('versions one step apart work together, others do not', () => {
   expect(worksWith(version, version)).toBe(true);
@@ -18,10 +10,10 @@ test('versions one step apart work together, others do not', () => {
   expect(worksWith('1.2.0', 'what')).toBe(false);
 });
 
-test('release 0.6 runs beside 0.5 and 0.7 only', () => {
-  const all = [undefined, '0.1.0', '0.4.0', '0.5.0', '0.6.1', '0.7.0', '0.8.0'];
+test('release 0.7 runs beside 0.6 and 0.8 only', () => {
+  const all = [undefined, '0.1.0', '0.4.0', '0.5.0', '0.6.1', '0.7.0', '0.8.0', '0.9.0'];
   const refused = all.filter((one) => releaseMismatch('Node a', one));
-  expect(refused).toEqual([undefined, '0.1.0', '0.4.0', '0.8.0']);
+  expect(refused).toEqual([undefined, '0.1.0', '0.4.0', '0.5.0', '0.9.0']);
   expect(releaseMismatch('Node a', '0.1.0')?.message).toMatch(/0.3 or earlier.*Stop all machines/);
 });
 
@@ -31,20 +23,4 @@ test('the version in a join request of release 0.4 is refused', () => {
 
 test('versions are ordered by their numbers', () => {
   expect([isOlder('0.9.0', '0.10.0'), isOlder('0.5.0', '0.5.0')]).toEqual([true, false]);
-});
-
-test('the members whose part copies can delete their source are named', () => {
-  const members = ['0.5.0', version, '0.4.0', '0.5.0'].map((one, at) => ({
-    name: `m${at}`,
-    version: one,
-  }));
-  expect(releaseWarnings(members)).toEqual([expect.stringContaining('runs on m0, m3, where')]);
-  expect(releaseWarnings(members.slice(1, 3))).toEqual([]);
-});
-
-// An upgrade installs its packages under the running program, and a worker of release 0.5 that then
-// finds another version of koffi fails requests. Release 0.7 is free to update it.
-test('koffi has the version that release 0.5 has loaded', () => {
-  const manifest = JSON.parse(fs.readFileSync(new URL('../package.json', import.meta.url), 'utf8'));
-  expect(manifest.dependencies.koffi).toBe('3.3.4');
 });

@@ -32,17 +32,6 @@ export function worksWith(one: string, other: string): boolean {
 
 export const acceptsVersion = (reported: string): boolean => worksWith(version, reported);
 
-/** Names the members whose release can destroy the data of the whole cluster. */
-export function releaseWarnings(
-  members: readonly { readonly name: string; readonly version: string }[],
-): string[] {
-  const names = members.filter((one) => one.version === '0.5.0').map(({ name }) => name);
-  if (names.length === 0) return [];
-  return [
-    `Release 0.5.0 still runs on ${names.join(', ')}, where a multipart copy can delete its source. Avoid such copies until \`pileus upgrade\` has finished`,
-  ];
-}
-
 /** The refusal of a machine whose release cannot run beside this one; undefined if it can. */
 export function releaseMismatch(machine: string, theirs = unnumbered): Failure | undefined {
   if (acceptsVersion(theirs)) return undefined;

@@ -21,7 +21,7 @@ import { secretFiles } from './secret-files.ts';
  *  5. Blobs that copies share, and condemned blobs.
  *  6. Volume attachments and backups of version 2, pins that expire, and further migrations.
  */
-export const dataFormatVersion = 6;
+export const dataFormatVersion = 7;
 
 const ClusterFile = Type.Object({
   formatVersion: Type.Integer({ minimum: 1 }),

@@ -10,7 +10,6 @@ import type { CloudStatus } from '../status/cloud-status.ts';
 import { remoteWaitMs } from '../status/device-status.ts';
 import type { NodeJob, NodeWork } from '../status/peer-work.ts';
 import { type ControlStatus, joinStatus } from '../status/status-parts.ts';
-import { releaseWarnings } from '../version.ts';
 import type { ControllerClient } from './controller/controller-client.ts';
 import { linkProblems } from './liveness/link-report.ts';
 import { brokenLinksOf, stateIn } from './liveness/verdict.ts';
@@ -142,8 +141,7 @@ export class MemberStatus {
     });
     const roles = await Promise.all(this.roles.map((part) => part().catch(failed)));
     const problems = files.refusals.map((why) => `on ${name}, ${why}`);
-    // Every member warns, because the controller may be one of those that run the old release.
-    return joinStatus([...roles, { problems, notes: releaseWarnings(mesh.verdict().members) }]);
+    return joinStatus([...roles, { problems }]);
   }
 
   private missingQuorum(): string[] {

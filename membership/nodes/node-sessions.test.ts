@@ -53,7 +53,7 @@ test('a refused API node makes the controller raise the map epoch once', async (
 
 test('a node of the previous release is accepted', async () => {
   const { links, connect } = controller();
-  await connect('disks', 'storage', { version: '0.5.0' });
+  await connect('disks', 'storage', { version: '0.6.0' });
   expect(links.find('disks')).toBeDefined();
   links.close();
 });

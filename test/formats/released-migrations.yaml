@@ -1,5 +1,6 @@
 # The digest (migration-digest.ts) of each migration of releases 196d9d5, 9fb59517, 88e80482,
-# 8df1d06c and d0dab476, by module and in order. Digests are added at a release and never changed.
+# 8df1d06c, d0dab476 and 20d41286d, by module and in order. Digests are added at a release and never
+# changed.
 identity:
   - '761ccbee0b0c7d67' # 1
   - '0175e031ea538064' # 2
@@ -35,6 +36,8 @@ volume:
   - '2fba4b4052eeb1c0' # 7
   - '9f4fc7171e88555e' # 8
   - '200c4db935834214' # 9
+  - 'fddcd70b94f3108a' # 10
+  - '4e27129a28658789' # 11
 compute:
   - 'cf729b1e2b46a571' # 1
   - '5c6fcc53f6103054' # 2
@@ -48,6 +51,7 @@ compute:
   - 'dc48788011c83b01' # 10
   - '0c1674f4366cb9d5' # 11
   - '822b4ecd1c504ea1' # 12
+  - 'aa1835b70dc5da6d' # 13
 baremetal:
   - '8553477dcd9162d1' # 1
 network:

@@ -10,7 +10,7 @@ import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
 import { freePortBase, launcher, run, runOk, scratchFolder } from '../../support/cloud.ts';
-import { previousRelease, refusalOf, releasedProgram, releases } from './released.ts';
+import { isNumbered, previousRelease, refusalOf, releasedProgram, releases } from './released.ts';
 import { smallCloud } from './released-cluster.ts';
 
 test.each(releases)(
@@ -51,7 +51,7 @@ test.each(releases)(
     const hostLog = () => fs.readFileSync(join(host, 'data', 'log', 'pileus.log'), 'utf8');
     const oldStatus = async () => (await program.run(['status', '--data', data])).stdout;
     // From 0.4 on the controller refuses. The greeting of 0.3 is that of later releases.
-    const report = release === '8df1d06c' ? oldStatus : hostLog;
+    const report = isNumbered(release) ? oldStatus : hostLog;
     const isAccepted = [previousRelease, '88e80482'].includes(release);
     await expectOutcome([launcher], report, isAccepted);
     if (!isAccepted) expect(hostLog()).not.toContain('"joined"');

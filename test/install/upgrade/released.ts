@@ -13,16 +13,26 @@ import {
 } from '../../support/cloud.ts';
 
 export const releasesFolder = join(root, '.cache', 'released');
-export const releases = ['196d9d5', '9fb59517', '88e80482', '8df1d06c', 'd0dab476'] as const;
+export const releases = [
+  '196d9d5',
+  '9fb59517',
+  '88e80482',
+  '8df1d06c',
+  'd0dab476',
+  '20d41286d',
+] as const;
 export type Release = (typeof releases)[number];
 
 /** The only release that may run beside the working tree. */
-export const previousRelease: Release = 'd0dab476';
+export const previousRelease: Release = '20d41286d';
+
+/** From 0.4 on, a release reports its own version. */
+export const isNumbered = (release: Release): boolean => dataFormats[release] >= 4;
 
 /** Matches the refusal between a release and the working tree, which either side may word. */
 export const refusalOf = (release: Release, machine = ''): RegExp =>
   new RegExp(
-    `${machine} runs release ${release === '8df1d06c' ? '0.[46].0' : '0.3 or earlier'}.* Stop all machines, install the newer`,
+    `${machine} runs release ${isNumbered(release) ? '0.[457].0' : '0.3 or earlier'}.* Stop all machines, install the newer`,
   );
 
 /** The `formatVersion` that each release writes to `pileus.json`. */
@@ -32,6 +42,7 @@ export const dataFormats: Readonly<Record<Release, number>> = {
   '88e80482': 3,
   '8df1d06c': 4,
   d0dab476: 5,
+  '20d41286d': 6,
 };
 
 export async function releasedProgram(release: Release): Promise<ReleasedProgram> {

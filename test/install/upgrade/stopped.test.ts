@@ -17,7 +17,7 @@ import type { CloudStatus } from '#membership/status/cloud-status';
 import { getMachineByName } from '../../../cli/testbed/test-cluster.ts';
 import { ObjectLoad } from '../../cluster/object-load.ts';
 import { launcher, run } from '../../support/cloud.ts';
-import { previousRelease, refusalOf, releases } from './released.ts';
+import { isNumbered, previousRelease, refusalOf, releases } from './released.ts';
 import { ReleasedCluster } from './released-cluster.ts';
 
 describe.each(releases.slice(0, releases.indexOf(previousRelease)))('from %s', (release) => {
@@ -65,9 +65,7 @@ describe.each(releases.slice(0, releases.indexOf(previousRelease)))('from %s', (
     expect(stderr).toMatch(refusalOf(release, 'The controller'));
     expect(code).not.toBe(0);
     expect((await nodes())[0]?.refused).toMatch(
-      release === '8df1d06c'
-        ? refusalOf(release, 'Node z1n1')
-        : 'does not work with this controller',
+      isNumbered(release) ? refusalOf(release, 'Node z1n1') : 'does not work with this controller',
     );
   });
 

@@ -137,16 +137,21 @@ describe.each(releases)('a data folder of %s', (release) => {
     ]);
   });
 
-  test('the snapshot of a backup is listed, and only the next backup is a full one', async () => {
+  test('the snapshot of a backup is listed, and no backup builds on one of 0.5.0 or earlier', async () => {
     const names = async () =>
       (await command('volume', 'snapshots', 'kept')).map(({ name }: { name: string }) => name);
     const before = await names();
     expect(before).toEqual(['before', expect.stringMatching(/^backup /)]);
     const backUp = () => command('volume', 'backup', 'kept', '--container', 'x-backups');
-    const full = await backUp();
+    const next = await backUp();
     const { id, chain } = await backUp();
-    expect(full.fullReason).toContain('release 0.5.0 or earlier');
-    expect([full.chain, chain]).toEqual([[], [full.prefix]]);
+    if (dataFormats[release] >= 6) expect(next.chain).toHaveLength(1);
+    else
+      expect([next.chain, next.fullReason]).toEqual([
+        [],
+        expect.stringContaining('0.5.0 or earlier'),
+      ]);
+    expect(chain).toEqual([...next.chain, next.prefix]);
     expect(await names()).toEqual(['before', `backup ${id}`]);
   });
 
