@@ -31,4 +31,6 @@ export { createVolumes, type Volumes, VolumesOfGateway } from './volumes/volumes
 /** Only cluster members need it. */
 export const loadRouting = () => import('./routing/index.ts');
 export type { LostWrites } from './engine/engine.ts';
+export { volumeTable } from './engine/head/head.ts';
 export { type MirrorCalls, mirrorCalls } from './volumes/backups/mirror-calls.ts';
+export type { LostLog } from './volumes/lost-logs.ts';

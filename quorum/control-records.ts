@@ -19,6 +19,7 @@ export type RecordKind =
   | 'backup'
   | 'volume-mirror'
   | 'database-log'
+  | 'lost-log'
   | 'region';
 
 export class ControlRecords<S extends TSchema> {

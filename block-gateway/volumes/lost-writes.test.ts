@@ -40,3 +40,29 @@ test.each([true, false])('a start names the open volumes if memory was lost (%s)
   await killed.delete(deleted.id);
   expect((await start(is)).lostWrites?.volumes).toEqual(is ? [id] : undefined);
 });
+
+test.each([
+  ['local', 'another', true],
+  ['local', 'the same', false],
+  ['replicated', 'another', false],
+] as const)(
+  'a %s volume that was open, started on %s disk, has lost its log: %s',
+  async (durability, which, isLost) => {
+    const [{ tables, blobs }, clock] = [new MemoryStore(), new VirtualClock()];
+    const start = (disk: MemoryDisk) =>
+      createVolumes({
+        ...{ tables, blobs, disk, clock, folder: '/log', gateway: 'gateway-1' },
+        ...{ settings: smallSettings, log: silentLogger, random: seededRandom(1) },
+        metrics: createMetrics(),
+      });
+    const disk = new MemoryDisk();
+    const killed = await start(disk);
+    const { id } = await killed.create({ name: 'db', project: 'p', sizeBytes: 4096, durability });
+    await killed.open(id);
+    await (await start(which === 'another' ? new MemoryDisk() : disk)).closeIfLeft(id);
+    const { lostLogs } = await start(new MemoryDisk());
+    expect(await lostLogs.list()).toMatchObject(isLost ? [{ volumeId: id, name: 'db' }] : []);
+    await lostLogs.accept(id);
+    expect(await lostLogs.list()).toEqual([]);
+  },
+);

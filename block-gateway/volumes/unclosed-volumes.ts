@@ -31,7 +31,7 @@ export class UnclosedVolumes {
   }
 
   /** Retried until it succeeds, or the volume is in use again. */
-  private async close(id: string): Promise<void> {
+  async close(id: string): Promise<void> {
     const { held } = this;
     if (held.has(id)) return;
     this.closing.add(id);

@@ -4,7 +4,7 @@ import { Failure, type Metrics, type Random } from '#common';
 import { createEngine, type Engine, type EngineOptions } from '../engine/engine.ts';
 import { needsReplication } from '../engine/head/durability.ts';
 import type { VolumeHead } from '../engine/head/head.ts';
-import { missingVolume } from '../engine/head/head-row.ts';
+import { findHead, missingVolume } from '../engine/head/head-row.ts';
 import { oldestInstantMs } from '../engine/points/instant.ts';
 import { missingSnapshot } from '../engine/points/pin-rows.ts';
 import { VolumeThreads, type VolumeThreadsOptions } from '../threads/volume-threads.ts';
@@ -28,6 +28,7 @@ import { type RouterParts, soleRouter } from './holder/sole-router.ts';
 import { Traffic } from './holder/traffic.ts';
 import { usageOf } from './holder/usage.ts';
 import { findByName, type IndexPage, pageIndex, settleIndex } from './index-rows.ts';
+import { hasLostLog, LostLogs } from './lost-logs.ts';
 import { checkVolumeRequest, type NewContent, sectorAlignedSize } from './new-volume.ts';
 import type { OpenVolumes } from './open-volumes.ts';
 import { type PointName, PointReader, type ReadOptions } from './point-reader.ts';
@@ -88,6 +89,7 @@ export class VolumesOfGateway implements Volumes {
   readonly reader: PointReader;
   readonly expiry: Expiry;
   readonly lostWrites: Engine['lostWrites'];
+  readonly lostLogs: LostLogs;
   readonly threads: VolumeThreads | undefined;
   /** Replaced when this machine becomes a cluster member. */
   router: Router;
@@ -107,6 +109,7 @@ export class VolumesOfGateway implements Volumes {
     this.options = options;
     this.engine = engine;
     this.lostWrites = engine.lostWrites;
+    this.lostLogs = new LostLogs(options.tables);
     const { clock, settings, log, tables, random } = options;
     const { context } = engine;
     const secret = options.secret ?? random.bytes(32);
@@ -295,6 +298,12 @@ export class VolumesOfGateway implements Volumes {
     await this.left.closeAll(await findUnclosedVolumes(this.engine.context));
   }
 
+  /** For a content that a lost data folder may have had open. */
+  async closeIfLeft(contentId: string): Promise<void> {
+    if ((await findHead(this.options.tables, contentId))?.gateway === this.options.gateway)
+      await this.left.close(contentId);
+  }
+
   async usage(id: string): Promise<VolumeUsage> {
     const { points, reader, router, engine } = this;
     return await usageOf(await this.head(id), { points, reader, router, context: engine.context });
@@ -362,6 +371,9 @@ export class VolumesOfGateway implements Volumes {
   private async openNow(id: string): Promise<HeldVolume> {
     let before = await this.heads.get(id);
     checkReady(before);
+    // The open removes the evidence.
+    if (hasLostLog(this.engine.context, before))
+      await this.lostLogs.note(id, this.options.clock.latestUs());
     const volume = await this.engine.open(id, (head) => {
       this.router.checkRouted(head);
       this.left.check(head, this.options.gateway);

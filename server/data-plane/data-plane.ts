@@ -88,7 +88,7 @@ export async function openDataPlane(
     ...refusals.calls(),
     ...ofStorage,
     ...migration.calls,
-    ...verifyCalls(verifier),
+    ...verifyCalls(verifier, gateway),
     ...backups.calls,
     ...context.time?.calls(),
     ...trust.calls,

@@ -10,7 +10,7 @@ import { joinStatus } from '#membership/status/status-parts';
 import { watchStatus } from '#membership/status/watch-status';
 import type { ListenersTls } from '#membership/tls/public-tls';
 import { guardStatus } from '#membership/witness/guard-status';
-import type { Verifier } from '#replicator/verify/index';
+import type { Finding, Verifier } from '#replicator/verify/index';
 import { publishedEndpoints } from '../interfaces/endpoints.ts';
 import type { Gateway } from '../interfaces/gateway.ts';
 import type { ServerContext } from '../process/context.ts';
@@ -24,6 +24,7 @@ import type { Disks } from './open-disks.ts';
 import type { DataPlaneParts } from './parts.ts';
 import type { LazyRegions } from './regions/lazy-regions.ts';
 import type { Storage } from './storage.ts';
+import { watchLostLogs } from './volumes/lost-logs.ts';
 import { lostWritesLines } from './volumes/lost-writes.ts';
 import { meterWork } from './work-metrics.ts';
 
@@ -88,22 +89,39 @@ export async function openStatus(
         await regions.refresh().then(() => regions.status() ?? {}),
       ]),
   });
+  const lostLogs = watchLostLogs(parts.gateway, context);
   return async () => {
-    const [status, count, backup] = await Promise.all([
+    const [status, count, backup, lost] = await Promise.all([
       watched(),
       parts.census.refresh(),
       parts.backups.status(),
+      lostLogs(),
     ]);
     const { suspectBytes } = parts.replicator.status().reclaim;
     return {
       ...status,
+      ...withFindings(status, lost),
       backup,
       // A failing target does not affect health, which upgrades and maintenance wait for.
-      problems: [...status.problems, ...(backup?.problems ?? [])],
+      problems: [
+        ...status.problems,
+        ...lost.map(({ what, remedy }) => `${what} are lost. Remedy: ${remedy}`),
+        ...(backup?.problems ?? []),
+      ],
       notes: [...status.notes, ...(backup?.notes ?? [])],
       space: count && spaceOf(status, count.total, suspectBytes),
       joinedRegions: regions.status()?.regions ?? [],
       warnings: [...warnings, ...(tls?.report().outages ?? [])],
     };
   };
+}
+
+function withFindings(
+  { verification }: Pick<CloudStatus, 'verification'>,
+  lost: readonly Finding[],
+) {
+  if (verification === undefined || lost.length === 0) return {};
+  const findings = [...verification.findings, ...lost];
+  const count = verification.lost === null ? null : verification.lost + lost.length;
+  return { verification: { ...verification, lost: count, findings } };
 }

@@ -1,6 +1,14 @@
 /** Opens the verification of stored data, and answers the call behind `pileus verify`. */
 import { VolumeContents } from '#block-gateway';
-import { createMetrics, Failure, isFailure, startJob, type Undo, unlessLate } from '#common';
+import {
+  createMetrics,
+  Failure,
+  ifReachable,
+  isFailure,
+  startJob,
+  type Undo,
+  unlessLate,
+} from '#common';
 import { noteFailedRead } from '#common/work/failed-reads';
 import { openCursors } from '#membership/folder/cursor-files';
 import { corruptRecordsOf } from '#membership/status/lost-data';
@@ -14,6 +22,7 @@ import {
   type VerifierParts,
 } from '#replicator/verify/index';
 import { readingWhileHeld } from '#storage-node';
+import type { Gateway } from '../interfaces/gateway.ts';
 import { holdContainer } from '../interfaces/storage-calls.ts';
 import type { ImageSummary } from '../operator/call-results.ts';
 import type { Handlers } from '../operator/call-table.ts';
@@ -21,6 +30,7 @@ import type { ServerContext } from '../process/context.ts';
 import type { Objects } from './objects.ts';
 import type { DataPlaneParts } from './parts.ts';
 import type { Storage } from './storage.ts';
+import { lostLogFinding } from './volumes/lost-logs.ts';
 
 type Parts = DataPlaneParts & Storage & Objects;
 
@@ -74,16 +84,25 @@ export async function openVerifier(
   return verifier;
 }
 
-export function verifyCalls(verifier: Verifier): Handlers<'verify'> {
+export function verifyCalls(verifier: Verifier, { volumes }: Gateway): Handlers<'verify'> {
   return {
-    verify: (request, report) => {
+    verify: async (request, report) => {
       let unreported = 0;
-      return verifier.verify(request, (bytes) => {
+      const page = await verifier.verify(request, (bytes) => {
         unreported += bytes;
         if (unreported < 16 * 1024 ** 2) return;
         report({ what: 'read', done: unreported, total: 0, unit: 'bytes' });
         unreported = 0;
       });
+      if (page.next !== undefined) return page;
+      const { name, projectId } = request;
+      // What cannot be read is among the findings already.
+      const lost = ((await ifReachable(volumes.lostLogs.list())) ?? [])
+        .filter((one) => name === undefined || [one.name, one.volumeId].includes(name))
+        .filter((one) => projectId === undefined || one.project === projectId)
+        .map(lostLogFinding);
+      const counts = { ...page.counts, lost: page.counts.lost + lost.length };
+      return { ...page, counts, findings: [...page.findings, ...lost] };
     },
   };
 }

@@ -42,6 +42,7 @@ export interface GatewayCalls
   extends Pick<Gateway, 'socketPath' | 'socketOf' | 'admit' | 'exportIscsi'> {
   readonly volumes: VolumeCalls;
   readonly backups: BackupCalls;
+  readonly lostLogs: Pick<Gateway['volumes']['lostLogs'], 'list' | 'accept'>;
   readonly keys: Pick<Gateway['keys'], 'ensure' | 'copyFiles' | 'compare'>;
 }
 
@@ -83,6 +84,7 @@ export function gatewayCalls(gateway: Gateway): GatewayCalls {
     ...methodsOf(gateway, ['socketOf', 'admit', 'exportIscsi']),
     keys: methodsOf(gateway.keys, ['ensure', 'copyFiles', 'compare']),
     backups: backupCalls(volumes),
+    lostLogs: methodsOf(volumes.lostLogs, ['list', 'accept']),
     volumes: {
       ...methodsOf(volumes, ['create', 'get', 'find', 'list', 'delete', 'usage', 'reconnect']),
       ...methodsOf(volumes, ['extend', 'change', 'rekey', 'revert', 'settleReplacement']),

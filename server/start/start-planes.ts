@@ -16,6 +16,7 @@ import {
   listenForVolumes,
 } from '../data-plane/listeners.ts';
 import type { DataPlaneParts } from '../data-plane/parts.ts';
+import { searchLostLogs } from '../data-plane/volumes/lost-logs.ts';
 import type { CloudInfo } from '../operator/call-results.ts';
 import { refuseOriginalSystems } from '../original-systems.ts';
 import { listenAtApiPort } from '../planes/api-port.ts';
@@ -60,6 +61,7 @@ export async function startPlanes(
 
   // 2. NBD and the cluster port. Guests that the control plane starts need their disks.
   await listenForVolumes(plane, context, opened);
+  searchLostLogs(plane, context, opened);
   if (only === 'all') {
     const { quiesceContainers } = await import('#compute-hooks/drivers/container/quiesce');
     const guests = () => (folder.files.existsSync(folder.root) ? guestsFolders(folder) : []);

@@ -1,9 +1,11 @@
-/** A volume's default durability: `local` on one machine, `replicated` on several. */
+/** A volume's default durability: `replicated` on several machines or three disks, else `local`. */
 import type { VolumeHead } from './head.ts';
 
 /** These can change while the gateway runs. */
 export interface ClusterTraits {
   hasSeveralMachines(): boolean;
+  /** Of this machine. Only the main thread knows. */
+  hasThreeDisks?(): boolean;
 }
 
 export const singleMachine: ClusterTraits = {
@@ -12,7 +14,9 @@ export const singleMachine: ClusterTraits = {
 
 export function needsReplication(head: VolumeHead, cluster: ClusterTraits): boolean {
   return (
-    head.durability === 'local' && head.durabilityChosen !== true && cluster.hasSeveralMachines()
+    head.durability === 'local' &&
+    head.durabilityChosen !== true &&
+    (cluster.hasSeveralMachines() || cluster.hasThreeDisks?.() === true)
   );
 }
 

@@ -97,7 +97,7 @@ export interface VolumeHead extends Manifest, BorrowedData {
   readonly createdUs: number;
   readonly state: HeadState;
   readonly durability: Durability;
-  /** Otherwise `local` becomes `replicated` on several machines. */
+  /** Otherwise `local` becomes `replicated` on several machines or three disks. */
   readonly durabilityChosen?: boolean;
   /** Permanently read-only. */
   readonly sealed?: boolean;

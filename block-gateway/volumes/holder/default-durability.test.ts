@@ -8,28 +8,32 @@ import type { CreateVolume } from '../service.ts';
 
 async function start(request: Partial<CreateVolume>, settings: Partial<BlockGatewaySettings> = {}) {
   const world = new Gateways({ ...smallSettings, idleSealMs: 2000, ...settings });
-  const cloud = { machines: 1 };
+  const cloud = { machines: 1, disks: 1 };
   const { volumes } = await world.start({
     hasSeveralMachines: () => cloud.machines > 1,
+    hasThreeDisks: () => cloud.disks >= 3,
   });
   const { id } = await volumes.create({ name: 'v', project: 'p', sizeBytes: 2 ** 20, ...request });
   return { world, cloud, volumes, id };
 }
 
-test('an open volume becomes replicated when the cloud grows, with its earlier writes', async () => {
-  const { world, cloud, volumes, id } = await start({});
-  const { volume } = await volumes.open(id);
-  await volume.write(0, Buffer.alloc(512, 1), 0, 512).then(() => volume.flush());
-  cloud.machines = 3;
-  expect((await volumes.get(id)).durability).toBe('local');
-  await world.ended(volumes.defaultDurability.apply());
-  await volume.write(512, Buffer.alloc(512, 2), 0, 512).then(() => volume.flush());
-  const survivors = await world.copy();
-  const taken = await survivors.ended((await survivors.start()).volumes.open(id));
-  const seen = Buffer.alloc(1024);
-  await taken.volume.read(0, 1024, seen, 0);
-  expect([seen[0], seen[512]]).toEqual([1, 2]);
-});
+test.each(['machines', 'disks'] as const)(
+  'an open volume becomes replicated with three %s, with its earlier writes',
+  async (what) => {
+    const { world, cloud, volumes, id } = await start({});
+    const { volume } = await volumes.open(id);
+    await volume.write(0, Buffer.alloc(512, 1), 0, 512).then(() => volume.flush());
+    cloud[what] = 3;
+    expect((await volumes.get(id)).durability).toBe('local');
+    await world.ended(volumes.defaultDurability.apply());
+    await volume.write(512, Buffer.alloc(512, 2), 0, 512).then(() => volume.flush());
+    const survivors = await world.copy();
+    const taken = await survivors.ended((await survivors.start()).volumes.open(id));
+    const seen = Buffer.alloc(1024);
+    await taken.volume.read(0, 1024, seen, 0);
+    expect([seen[0], seen[512]]).toEqual([1, 2]);
+  },
+);
 
 test.each([
   [{}, {}, 'replicated'],
@@ -78,3 +82,13 @@ test.each<[NbdOrigin, 'local' | 'replicated', BlockGatewaySettings['writeThrough
     expect(disk.isWriteThrough?.()).toBe(expected);
   },
 );
+
+test('the default of three disks keeps write-back for a client on the same machine', async () => {
+  const { cloud, volumes, id } = await start({});
+  cloud.disks = 3;
+  const { exportName } = await volumes.attach({ volume: id });
+  const options = { client: { local: false, tls: false }, contexts: [], cut: () => {} };
+  const disk = await volumeExports(volumes, { isAt: async () => true }).attach(exportName, options);
+  expect(await volumes.get(id)).toMatchObject({ durability: 'replicated' });
+  expect(disk.isWriteThrough?.()).toBe(false);
+});

@@ -1,4 +1,4 @@
-/** Switches open volumes to `replicated` when machines join. Others switch at their next open. */
+/** Switches open volumes to `replicated` when the cloud grows. Others switch at their next open. */
 import { isFailure, type Timer } from '#common';
 import type { EngineContext } from '../../engine/context.ts';
 import { needsReplication, withDefaultDurability } from '../../engine/head/durability.ts';

@@ -29,7 +29,7 @@ export function soleRouter(
     writers: {
       isMember: false,
       admit: async () => {},
-      outlivesGateway: mayBeRemote,
+      outlivesGateway: (writer) => mayBeRemote(writer, context),
       readsNeedLease: () => false,
       mayReadNow: () => true,
       read: (_writer, read) => read(),
@@ -55,8 +55,10 @@ export function soleRouter(
   };
 }
 
-/** Local TCP may be a tunnel. A `replicated` volume, meant to outlive the machine, assumes so. */
-function mayBeRemote({ client, volume }: NbdWriter): boolean {
+/** Local TCP may be a tunnel. A volume that is meant to outlive the machine assumes so. */
+function mayBeRemote({ client, volume }: NbdWriter, { cluster }: EngineContext): boolean {
   const isTcp = !client.local && client.host === undefined;
-  return client.remote === true || (isTcp && volume.isReplicated);
+  if (client.remote === true) return true;
+  if (!isTcp || !volume.isReplicated) return false;
+  return volume.head.durabilityChosen === true || cluster.hasSeveralMachines();
 }

@@ -178,7 +178,7 @@ export const retentionOption = (): Option =>
 export const durabilityOption = (): Option =>
   new Option(
     '--durability <kind>',
-    'whether a flush waits for the local disk or for the replicas',
+    'whether a flush waits for the local disk or for the replicas (default: replicated with three disks or several machines)',
   ).choices(['local', 'replicated']);
 
 export const scheduleOption = (): Option =>

@@ -90,6 +90,19 @@ async function* compareWith(parts: CompareParts, projectIds: readonly string[]):
       unknownVolumes(parts, { id, service }),
     );
   yield* orUnchecked({ resource: 'key', id: 'unused' }, unusedKeys(parts, projects));
+  yield* orUnchecked({ resource: 'volume', id: 'write-logs' }, lostLogs(gateway));
+}
+
+async function* lostLogs({ lostLogs: logs }: GatewayCalls): Differences {
+  for (const { contentId, volumeId, name, project } of await logs.list())
+    yield {
+      resource: 'volume',
+      id: volumeId,
+      kind: 'changed',
+      projectId: project,
+      detail: `${JSON.stringify(name)} was open with durability local, and has lost its last flushed writes, if any, with the data folder`,
+      adopt: () => logs.accept(contentId).then(() => 'kept as it is'),
+    };
 }
 
 /** A backup from the time of `--only storage` was restored over storage that has images. */

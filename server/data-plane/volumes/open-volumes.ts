@@ -30,7 +30,7 @@ export async function openVolumes(
     certificates: parts.certificates,
     keySources: keySourcesOf(store, control),
     holds: blobHolds(parts.objects, control.serviceProject),
-    traits: gatewayClusterTraits(membership),
+    traits: gatewayClusterTraits(membership, folder),
     isRestoring: restoringCheck(parts, context.random),
     isDiskAt: control.isDiskAt,
     projects: exportAccess(parts, context, opened),

@@ -1,0 +1,14 @@
+/** Which of this machine's devices would outlast its data folder. Asks no data disk. */
+import { ifThere } from '#common';
+import type { DataFolder } from '../folder/data-folder.ts';
+import { deviceName } from '../folder/device-name.ts';
+
+/** The file systems that hold these devices. A device whose disk is missing has one of its own. */
+export function countFileSystems(folder: DataFolder, ids: readonly number[]): number {
+  const places = ids.map(deviceName).map((name) => {
+    const record = folder.path('ring', 'mount-points', name);
+    const mountPoint = ifThere(() => folder.files.readFileSync(record, 'utf8'));
+    return mountPoint === '' ? name : mountPoint;
+  });
+  return new Set(places).size;
+}
