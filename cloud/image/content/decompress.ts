@@ -52,13 +52,38 @@ export async function* decompressed(
   }
 }
 
+/** zlib ends at a zero after a member, so each run of members gets its own decompressor. */
 async function* gunzipped(packed: Readable): AsyncGenerator<Buffer> {
+  const chunks: AsyncIterator<Buffer, undefined> = packed[Symbol.asyncIterator]();
+  const next = async () => (await chunks.next()).value;
+  for (let rest = await next(); rest !== undefined; ) {
+    const start = rest.findIndex((byte) => byte !== 0);
+    rest = start < 0 ? await next() : yield* gunzipRun(rest.subarray(start), next);
+  }
+}
+
+/** Returns the unused part of the last chunk, or undefined at the end of the input. */
+async function* gunzipRun(
+  first: Buffer,
+  next: () => Promise<Buffer | undefined>,
+): AsyncGenerator<Buffer, Buffer | undefined> {
   const gunzip = createGunzip({ chunkSize: 256 * 1024 });
+  const feed = async () => {
+    let fedBytes = 0;
+    for (let chunk: Buffer | undefined = first; chunk !== undefined; chunk = await next()) {
+      await new Promise((written) => gunzip.write(chunk, written));
+      fedBytes += chunk.length;
+      if (gunzip.bytesWritten < fedBytes) return chunk.subarray(gunzip.bytesWritten - fedBytes);
+    }
+    gunzip.end();
+    return undefined;
+  };
+  const rest = feed();
   // Report the source's error, and not the truncation that it causes.
-  packed.on('error', (error) => gunzip.destroy(error));
-  packed.pipe(gunzip);
+  rest.catch((error) => gunzip.destroy(error));
   try {
-    yield* gunzip;
+    yield* gunzip.iterator({ destroyOnReturn: false });
+    return await rest;
   } catch (error) {
     throw isZlib(error) ? damaged('gzip', messageOf(error)) : error;
   } finally {
