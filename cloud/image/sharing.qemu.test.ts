@@ -36,7 +36,7 @@ it('an image that is not raw keeps its file, and reports a failed conversion', a
   expect((await download(ann, id)).equals(file)).toBe(true);
   // Twelve concurrent uploads of the same data are stored as one file.
   const many = Array.from({ length: 12 }, (_, at) =>
-    newImage(world, `p${at}/member,reader/u`, { disk_format: 'qcow2' }, file),
+    newImage(world, `alpha/member,reader/u${at}`, { disk_format: 'qcow2' }, file),
   );
   await Promise.all(many);
   await until(() => expect(remains.files.size).toBe(1));

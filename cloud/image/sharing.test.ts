@@ -1,10 +1,12 @@
-/** Deduplication: identical images share their data, and a raw image is stored as its volume. */
+/** Deduplication within a project, and raw images that are stored as their volumes. */
 
 import { hash } from 'node:crypto';
 import { Readable } from 'node:stream';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { updateRows } from '#cloud/state';
 import { Failure } from '#common';
 import { until } from '#common/testing/until';
+import type { ImageTables } from './tables.ts';
 import { newImage, patch } from './testing/client.ts';
 import {
   type ImageTestService,
@@ -15,7 +17,8 @@ import {
 } from './testing/test-service.ts';
 
 const ann = 'alpha/member,reader/ann';
-const bob = 'beta/member,reader/bob';
+const bob = 'alpha/member,reader/bob';
+const eve = 'beta/member,reader/eve';
 
 let remains: ImageTestStorage;
 let world: ImageTestService;
@@ -48,6 +51,37 @@ it('a raw image is stored in its volume until the last image of that data is del
   expect((await download(bob, second)).equals(bytes)).toBe(true);
   await world.call(bob, 'DELETE', `/v2/images/${second}`);
   await until(() => expect(remains.volumes.size).toBe(0));
+});
+
+it("an upload neither shares nor reads another project's identical image", async () => {
+  const bytes = Buffer.alloc(4_096, 'confidential');
+  await newImage(world, ann, {}, bytes);
+  await world.settled();
+  const [[id = ''] = []] = remains.volumes;
+  const watched = Object.assign(Buffer.from(bytes), { subarray: vi.fn(() => bytes) });
+  remains.volumes.set(id, watched);
+  await newImage(world, eve, {}, bytes);
+  await world.settled();
+  expect(remains.volumes.size).toBe(2);
+  expect(watched.subarray).not.toHaveBeenCalled();
+});
+
+it('data that two projects already share stays whole, and is unknown to one that leaves', async () => {
+  const bytes = Buffer.alloc(4_096, 'shared');
+  const [first, second] = [
+    await newImage(world, ann, {}, bytes),
+    await newImage(world, ann, {}, bytes),
+  ];
+  await world.settled();
+  const db = world.state.db.$extendTables<ImageTables>();
+  await updateRows(db, 'image_image', { id: second }, { owner: 'beta' });
+  await world.call(ann, 'DELETE', `/v2/images/${first}`);
+  await newImage(world, ann, {}, bytes);
+  await world.settled();
+  expect(remains.volumes.size).toBe(2);
+  expect((await download(eve, second)).equals(bytes)).toBe(true);
+  await world.call(eve, 'DELETE', `/v2/images/${second}`);
+  await until(() => expect(remains.volumes.size).toBe(1));
 });
 
 it('an image without an owner can be adopted only once', async () => {

@@ -41,7 +41,7 @@ export type ImageMemberRow = {
 /**
  * Stored image data, in one of three states:
  * - `filling`: an upload is writing it.
- * - `stored`: complete, with a unique `sha512`. One that must not be shared has none.
+ * - `stored`: complete. One that must not be shared has no `sha512`.
  * - `dropping`: unreferenced for good. The object is deleted, and then the row.
  */
 export type ContentRow = {

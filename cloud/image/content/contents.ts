@@ -8,7 +8,7 @@
 import { unlessMissing } from '#cloud/operations';
 import { deleteRows, findRow, insertRows, updateRows } from '#cloud/state';
 import { reportFailure, reportSuccess } from '#common';
-import type { ImageCore, Tx } from '../core.ts';
+import type { Db, ImageCore, Tx } from '../core.ts';
 import type { ContentRow } from '../tables.ts';
 import type { StoredContent } from './interfaces.ts';
 
@@ -58,9 +58,33 @@ export async function releaseContent(tx: Tx, contentId: string): Promise<void> {
 /** A container image must not share content with an identical raw image: their volumes differ. */
 export const containerMark = 'container:';
 
-/** Deduplicates: if an identical content exists, the one that was stored first is used. */
+/**
+ * The stored contents with one of these hashes that the project's own images refer to.
+ * Invariant: an upload reads and shares no others, or it would reveal who else has the file.
+ */
+export const duplicatesIn = (db: Db | Tx, owner: string | null, hashes: readonly string[]) =>
+  db
+    .selectFrom('image_content')
+    .where('sha512', 'in', hashes)
+    .where('state', '=', 'stored')
+    .where(({ exists, selectFrom }) =>
+      exists(
+        selectFrom('image_image')
+          .select('image_image.id')
+          .where('owner', owner === null ? 'is' : '=', owner)
+          .where(({ or, eb, ref }) =>
+            or([
+              eb('content_id', '=', ref('image_content.id')),
+              eb('staged_id', '=', ref('image_content.id')),
+            ]),
+          ),
+      ),
+    );
+
+/** Deduplicates: if the image's project has an identical content, that one is used. */
 export async function storeOrDeduplicate(
   tx: Tx,
+  imageId: string,
   filled: {
     readonly id: string;
     readonly size: number;
@@ -70,13 +94,14 @@ export async function storeOrDeduplicate(
     readonly virtualSize: number;
   },
 ): Promise<string> {
+  const image = await findRow(tx, 'image_image', { id: imageId }, ['owner']);
   const same =
-    filled.sha512 === null
+    filled.sha512 === null || image === undefined
       ? undefined
       : await tx
           .updateTable('image_content')
           .set({ state: 'stored' })
-          .where('sha512', '=', filled.sha512)
+          .where('id', 'in', duplicatesIn(tx, image.owner, [filled.sha512]).select('id').limit(1))
           .where('size', '=', filled.size)
           .where('state', '=', 'stored')
           .returning('id')

@@ -3,14 +3,14 @@ import { findRow, updateRows } from '#cloud/state';
 import { isFailure } from '#common';
 import type { ImageCore } from '../core.ts';
 import type { ContentRow } from '../tables.ts';
-import { containerMark, hasObject } from './contents.ts';
+import { containerMark, duplicatesIn, hasObject } from './contents.ts';
 
 /** The client has sent its data and is waiting, and proxies commonly give up after a minute. */
 const readBackMs = 30_000;
 
 export async function excludeUnfitDuplicates(
   core: ImageCore,
-  sha512: string,
+  { owner, sha512 }: { readonly owner: string | null; readonly sha512: string },
   renewLease: () => Promise<void> | undefined,
 ): Promise<void> {
   const untilMs = core.clock.monotonicMs() + readBackMs;
@@ -21,11 +21,8 @@ export async function excludeUnfitDuplicates(
     }
     return true;
   };
-  const duplicates = await core.db
-    .selectFrom('image_content')
+  const duplicates = await duplicatesIn(core.db, owner, [sha512, containerMark + sha512])
     .selectAll()
-    .where('sha512', 'in', [sha512, containerMark + sha512])
-    .where('state', '=', 'stored')
     .execute();
   for (const content of duplicates) {
     if (await isFit(core, content, { sha512, drain })) continue;

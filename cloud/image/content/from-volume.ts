@@ -102,7 +102,7 @@ export async function fillFromVolume(
       await updateRows(tx, 'image_content', { id }, { unpacked_bytes });
       // A raw image has only the clone, which may need the volume's key, so no other may share it.
       const stored = { id, ...content, sha512: tool === undefined ? null : content.sha512 };
-      await attachContent(core, tx, imageId, await storeOrDeduplicate(tx, stored));
+      await attachContent(core, tx, imageId, await storeOrDeduplicate(tx, imageId, stored));
       await updateRows(tx, 'image_image', { id: imageId }, { os_hash_value: content.sha512 });
     });
   });

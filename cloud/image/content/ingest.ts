@@ -72,7 +72,9 @@ export async function ingestImageData(
   if (inspection === undefined)
     throw invalid('The image upload ended before its format was checked. Upload the data again.');
   const digest = sha512.digest('hex');
-  await excludeUnfitDuplicates(core, digest, () => intake.onProgress?.(size));
+  await excludeUnfitDuplicates(core, { owner: intake.owner, sha512: digest }, () =>
+    intake.onProgress?.(size),
+  );
   return { size, md5, sha512: digest, inspection };
 }
 
@@ -97,7 +99,9 @@ export async function inspectStoredData(
   }
   const inspection = inspector.finish();
   checkDeclared(core, intake.declared, inspection);
-  await excludeUnfitDuplicates(core, hashes.sha512, () => intake.onProgress?.(size));
+  await excludeUnfitDuplicates(core, { owner: intake.owner, sha512: hashes.sha512 }, () =>
+    intake.onProgress?.(size),
+  );
   return { size, ...hashes, inspection };
 }
 

@@ -146,7 +146,7 @@ export async function stageData(
     });
     await core.change(async (tx) => {
       await completeTransfer(core, tx, transfer);
-      const contentId = await markContentStored(tx, transfer.contentId, taken);
+      const contentId = await markContentStored(tx, transfer, taken);
       const changes = {
         staged_id: contentId,
         size: taken.size,
@@ -227,14 +227,14 @@ function deletedMeanwhile(id: string) {
   });
 }
 
-export async function markContentStored(
+async function markContentStored(
   tx: Tx,
-  contentId: string,
+  { imageId, contentId }: Pick<Transfer, 'imageId' | 'contentId'>,
   taken: IngestedContent,
 ): Promise<string> {
   const { format, virtualBytes } = taken.inspection;
   const { size, md5, sha512 } = taken;
-  return await storeOrDeduplicate(tx, {
+  return await storeOrDeduplicate(tx, imageId, {
     id: contentId,
     size,
     md5,
@@ -254,7 +254,7 @@ export async function activate(
     readonly volume?: VolumeTiming;
   },
 ): Promise<void> {
-  const contentId = await markContentStored(tx, input.contentId, input.taken);
+  const contentId = await markContentStored(tx, input, input.taken);
   await attachContent(core, tx, input.imageId, contentId, input.volume);
   const { format } = input.taken.inspection;
   const detected =
