@@ -1,5 +1,5 @@
 /** Disk files that real tools have written, as the sources of volumes. */
-// @needs root images xz-utils zstd
+// @needs root images e2fsprogs xz-utils zstd
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -12,7 +12,7 @@ import { withCode } from '#common/testing/failures';
 import { writeFile } from './content/qemu-img.ts';
 import { isVhdxWhole } from './content/vhdx-end.ts';
 import { detectFormat, fileContent, ScratchSpace, withRawDisk } from './disk-files.ts';
-import { ovf, tar } from './testing/samples.ts';
+import { ovf, partitioned } from './testing/samples.ts';
 
 const mib = 2 ** 20;
 const folder = fs.mkdtempSync(join(tmpdir(), 'pileus-disk-files-'));
@@ -60,14 +60,24 @@ test('binary data that begins like an element is raw', async () => {
   expect(await detectFormat(made('(printf "<a>"; cat raw) >made'))).toBe('raw');
 });
 
-test('an OVA yields its disk', async () => {
+test.each(['gzip <half >made', 'cp half made', 'mke2fs -q -t ext4 made 2M; truncate -s 1M made'])(
+  'a raw disk that ends early is rejected: %s',
+  async (script) => {
+    fs.writeFileSync(join(folder, 'half'), partitioned('gpt', 65_536));
+    const refusal = withCode('image-refused', 'The disk is truncated');
+    const content = made(script);
+    await expect(script.startsWith('gzip') ? read(script) : detectFormat(content)).rejects.toThrow(
+      refusal,
+    );
+  },
+);
+
+test.each(['ustar', 'pax', 'gnu'])('an OVA in the format %s yields its disk', async (format) => {
   made(convert('vmdk -o subformat=streamOptimized'));
-  const members = [
-    { name: 'vm.ovf', data: ovf({ capacity: String(disk.length) }) },
-    { name: 'disk.vmdk', data: fs.readFileSync(join(folder, 'made')) },
-  ];
-  fs.writeFileSync(join(folder, 'ova'), tar(members));
-  expect((await read('cp ova made')).equals(disk)).toBe(true);
+  const href = `${'disk'.repeat(format === 'ustar' ? 1 : 30)}.vmdk`;
+  fs.renameSync(join(folder, 'made'), join(folder, href));
+  fs.writeFileSync(join(folder, 'vm.ovf'), ovf({ capacity: String(disk.length), href }));
+  expect((await read(`tar --format=${format} -cf made vm.ovf ${href}`)).equals(disk)).toBe(true);
 });
 
 test.each([

@@ -18,6 +18,7 @@ import { foreignFormatOf } from './formats/foreign.ts';
 import { notADisk } from './formats/inspection.ts';
 import { formatsOf, headBytes, inspect } from './formats/inspector.ts';
 import { diskInside } from './formats/ova-disk.ts';
+import { refuseTruncatedDisk } from './formats/raw-end.ts';
 import { isVhdFooter } from './formats/vhd.ts';
 
 export { ScratchSpace } from './content/scratch-space.ts';
@@ -35,12 +36,17 @@ export interface DiskImport {
   readonly settings: ConverterSettings;
 }
 
-/** `raw`, or a name for messages. A guest uses an ISO or LUKS file as it is, so those are raw. */
+/**
+ * `raw`, or a name for messages. A guest uses an ISO or LUKS file as it is, so those are raw.
+ * Fails `invalid` for a raw disk that is truncated.
+ */
 export async function detectFormat(content: StoredContent): Promise<string> {
   const head = await readRange(content, 0, headBytes);
   const [format] = formatsOf(head).filter((one) => one !== 'iso' && one !== 'luks');
   const footer = await readRange(content, Math.max(content.sizeBytes - 512, 0), 512);
-  return format ?? foreignFormatOf(head) ?? (isVhdFooter(footer) ? 'vhd' : 'raw');
+  const name = format ?? foreignFormatOf(head) ?? (isVhdFooter(footer) ? 'vhd' : 'raw');
+  if (name === 'raw') refuseTruncatedDisk(head, content.sizeBytes);
+  return name;
 }
 
 export function fileContent(path: string, sizeBytes: number): StoredContent {

@@ -25,7 +25,7 @@ export async function findObject(
     throw volumeFailure('invalid-input', {
       why: `Object ${source.object} is empty. Choose an object that contains a raw disk.`,
     });
-  const format = await core.objects.formatOf(source);
+  const format = await core.objects.formatOf(source).catch(rethrowMissing);
   if (format === 'raw') return source;
   throw volumeFailure('invalid-input', {
     why: `Object ${source.object} is in the format ${format}, and not a raw disk. Import it as an image, and create the volume from the image.`,

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { isFailure, seededRandom } from '#common';
 import { casesOf } from '#common/testing/cases';
-import { ova, ovf, qcow2, tar, vmdk } from '../testing/samples.ts';
+import { ova, ovf, partitioned, qcow2, type TarMember, tar, vmdk } from '../testing/samples.ts';
 import { findFormatMismatch } from './declared.ts';
 import { ImageInspector } from './inspector.ts';
 
@@ -28,6 +28,22 @@ function verdict(file: Buffer, pieceBytes?: number): string {
 
 const dataFile = { type: 0x44415441, data: Buffer.from('/etc/shadow') };
 const backingFormat = { type: 0xe2792aca, data: Buffer.from('raw') };
+
+const longName = `${'disk '.repeat(30)}ü.vmdk`;
+
+function pax(record: string, type = 'x') {
+  const line = `${String(Buffer.byteLength(record) + 5).padStart(3, '0')} ${record}\n`;
+  return { name: 'PaxHeaders/x', type, data: Buffer.from(line) };
+}
+
+const ovaWith = (extension: TarMember, href = 'disk.vmdk', disk: Partial<TarMember> = {}) =>
+  tar([
+    pax('comment=export', 'g'),
+    pax('mtime=1.5'),
+    { name: './machine.ovf', data: ovf({ href }) },
+    extension,
+    { name: 'disk.vmdk', data: vmdk(), ...disk },
+  ]);
 
 const cases: readonly (readonly [string, Buffer, string])[] = [
   ['qcow2', qcow2(), 'qcow2 1048576'],
@@ -122,6 +138,34 @@ const cases: readonly (readonly [string, Buffer, string])[] = [
     'it has a member whose name is not allowed',
   ],
   ['ova with a link', ova(ovf(), { type: '2' }), 'it has a member that is not a regular file'],
+  ['ova with a pax name', ovaWith(pax(`path=${longName}`), longName), 'ova 1048576'],
+  ['ova with a pax size', ovaWith(pax('size=65536'), undefined, { bytes: 0 }), 'ova 1048576'],
+  [
+    "ova with GNU's long name",
+    ovaWith({ name: '././@LongLink', type: 'L', data: Buffer.from(`${longName}\0`) }, longName),
+    'ova 1048576',
+  ],
+  [
+    "ova with macOS's attributes",
+    ovaWith({ name: '._disk.vmdk', data: Buffer.alloc(9) }),
+    'ova 1048576',
+  ],
+  [
+    'ova whose pax name leaves',
+    ovaWith(pax('path=../a')),
+    'it has a member whose name is not allowed',
+  ],
+  ['ova with a size for all', ovaWith(pax('size=1', 'g')), 'a tar header is damaged'],
+  [
+    'ova with a bad pax record',
+    ovaWith({ ...pax(''), data: Buffer.from('0 a=b\n') }),
+    'a tar header is damaged',
+  ],
+  [
+    'ova with a sparse disk',
+    ovaWith(pax('GNU.sparse.major=1')),
+    'it has a sparse member. Pack it again without --sparse',
+  ],
   ['ova cut off', ova().subarray(0, 3_000), 'the archive is truncated'],
   [
     'ova whose disk is longer than the file',
@@ -164,6 +208,28 @@ describe('an image file', () => {
     });
   }
 
+  it.each([
+    ['mbr', 512],
+    ['gpt', 512],
+    ['gpt', 4096],
+  ] as const)('with %s in blocks of %i must hold its last partition', (table, blockBytes) => {
+    expect(verdict(partitioned(table, 131_072, blockBytes), 511)).toBe('raw 131072');
+    expect(verdict(partitioned(table, 131_071, blockBytes), 511)).toContain('truncate -s 131072 ');
+  });
+
+  it('that ends within its GPT needs the whole disk', () => {
+    expect(verdict(partitioned('gpt', 2_048))).toContain('partition table needs 1048576');
+  });
+
+  it.each([
+    ['a Linux kernel', 514, 'HdrS'],
+    ['the boot sector of a file system', 462, 'Press any key'],
+  ])('that is %s has no partition table', (_, at, text) => {
+    const file = partitioned('mbr', 4_096);
+    file.write(text, at);
+    expect(verdict(file)).toBe('raw 4096');
+  });
+
   it('that matches two formats is rejected', () => {
     const both = qcow2();
     both.write('CD001', 32_769);
@@ -172,7 +238,14 @@ describe('an image file', () => {
 
   it('is accepted or rejected cleanly, however it is corrupted', () => {
     const random = seededRandom(7);
-    for (const sample of [qcow2(), vmdk(), ova(), ovf()]) {
+    for (const sample of [
+      qcow2(),
+      vmdk(),
+      ova(),
+      ovf(),
+      ovaWith(pax('a=b')),
+      partitioned('gpt', 131_072),
+    ]) {
       for (let round = 0; round < casesOf({ usual: 100, all: 400 }); round++) {
         const bent = Buffer.from(sample);
         for (let change = 0; change <= random.below(6); change++)

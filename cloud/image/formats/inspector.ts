@@ -10,7 +10,6 @@ import type { Checker } from './checker.ts';
 import { compressionOf, foreignFormatOf } from './foreign.ts';
 import {
   type ContentFormat,
-  fieldText,
   type Inspection,
   type InspectionLimits,
   notADisk,
@@ -20,6 +19,9 @@ import { descriptorAt, isoChecker, isoMagic } from './iso.ts';
 import { OvaChecker } from './ova.ts';
 import { inspectOvf } from './ovf.ts';
 import { qcow2Checker, qcow2Magic } from './qcow2.ts';
+import { refuseTruncatedDisk } from './raw-end.ts';
+import { Regions } from './regions.ts';
+import { findFirstMember } from './tar-header.ts';
 import { vdiChecker, vdiSignature } from './vdi.ts';
 import { fixedVhd, vhdChecker, vhdCookie } from './vhd.ts';
 import { vhdxChecker, vhdxSignature } from './vhdx.ts';
@@ -117,10 +119,7 @@ export function formatsOf(head: Buffer): ContentFormat[] {
 }
 
 /** An OVA is a tar file whose first member is an OVF description. Other tar files are raw. */
-function isOva(head: Buffer): boolean {
-  if (head.toString('latin1', 257, 262) !== 'ustar') return false;
-  return fieldText(head.subarray(0, 100)).toLowerCase().endsWith('.ovf');
-}
+const isOva = (head: Buffer): boolean => /\.ovf$/i.test(findFirstMember(head) ?? '');
 
 /** tar, gzip, xz or zstd. */
 const isArchive = (head: Buffer): boolean =>
@@ -167,12 +166,15 @@ function ovfChecker(limits: InspectionLimits): Checker {
 }
 
 function rawChecker(limits: InspectionLimits): Checker {
+  const regions = new Regions();
+  regions.capture('head', 0, headBytes);
   return {
-    feed: () => {},
+    feed: (chunk) => regions.feed(chunk),
     finish: (totalBytes, tail) => {
       const vhd = fixedVhd(tail, totalBytes, limits);
       if (vhd !== undefined) return vhd;
       if (totalBytes > limits.virtualBytesMax) throw refuse('raw', 'it is too large');
+      refuseTruncatedDisk(regions.soFar('head'), totalBytes);
       return { format: 'raw', virtualBytes: totalBytes };
     },
   };

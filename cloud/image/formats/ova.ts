@@ -4,11 +4,21 @@
  * too many members and oversized descriptions.
  */
 import type { Checker } from './checker.ts';
-import { fieldText, type Inspection, type InspectionLimits, refuse } from './inspection.ts';
+import { type Inspection, type InspectionLimits, refuse } from './inspection.ts';
 import { type OvfDisk, readOvf } from './ovf.ts';
+import {
+  damaged,
+  isExtension,
+  type Overrides,
+  overridesOf,
+  paddedBytes,
+  parseHeader,
+  type TarHeader,
+  tarBlock,
+} from './tar-header.ts';
 
-const block = 512;
-const membersMax = 64;
+const headersMax = 256;
+const extensionBytesMax = 64 * 1024;
 const descriptionBytesMax = 1024 * 1024;
 
 export interface OvaMember {
@@ -20,12 +30,16 @@ export interface OvaMember {
 export class OvaChecker implements Checker {
   readonly members: OvaMember[] = [];
   private readonly limits: InspectionLimits;
-  private header = Buffer.alloc(block);
+  private header = Buffer.alloc(tarBlock);
   private headerFilled = 0;
   private skip = 0;
   private at = 0;
   private ended = false;
-  private description: { bytes: Buffer; filled: number } | undefined;
+  private headers = 0;
+  private overrides: Overrides = {};
+  private description: Buffer | undefined;
+  /** The data that is passing, if it is the description or an extension. */
+  private retained: { type: string; bytes: Buffer; filled: number } | undefined;
 
   constructor(limits: InspectionLimits) {
     this.limits = limits;
@@ -40,13 +54,13 @@ export class OvaChecker implements Checker {
       const taken = this.skip > 0 ? this.pass(chunk, from) : this.gather(chunk, from);
       from += taken;
       this.at += taken;
-      if (this.headerFilled === block) this.member();
+      if (this.headerFilled === tarBlock) this.member();
     }
   }
 
   private pass(chunk: Buffer, from: number): number {
     const count = Math.min(this.skip, chunk.length - from);
-    const open = this.description;
+    const open = this.retained;
     if (open !== undefined && open.filled < open.bytes.length)
       open.filled += chunk.copy(open.bytes, open.filled, from, from + count);
     this.skip -= count;
@@ -58,7 +72,7 @@ export class OvaChecker implements Checker {
       this.header,
       this.headerFilled,
       from,
-      from + block - this.headerFilled,
+      from + tarBlock - this.headerFilled,
     );
     this.headerFilled += count;
     return count;
@@ -70,24 +84,47 @@ export class OvaChecker implements Checker {
       this.ended = true;
       return;
     }
-    const { name, bytes } = parseHeader(this.header);
+    this.applyExtension();
+    if (++this.headers > headersMax) throw refuse('ova', 'it has too many members');
+    const header = parseHeader(this.header, this.overrides);
+    this.skip = paddedBytes(header.bytes);
+    if (isExtension(header.type)) {
+      if (header.bytes > extensionBytesMax) throw damaged();
+      this.retained = { type: header.type, bytes: Buffer.alloc(header.bytes), filled: 0 };
+      return;
+    }
+    checkMember(header, this.overrides);
+    this.overrides = {};
+    // macOS's tar keeps the attributes of each file in such a member.
+    if (!header.name.startsWith('._')) this.add(header);
+  }
+
+  private applyExtension(): void {
+    const { retained } = this;
+    this.retained = undefined;
+    if (retained === undefined || !isExtension(retained.type)) return;
+    const overrides = overridesOf(retained.type, retained.bytes);
+    if (overrides === undefined) throw damaged();
+    this.overrides = { ...this.overrides, ...overrides };
+  }
+
+  private add({ type, name, bytes }: TarHeader): void {
     if (this.members.some((member) => member.name === name))
       throw refuse('ova', `it has two members called ${name}`);
     if (this.members.length === 0) {
       if (!name.toLowerCase().endsWith('.ovf'))
         throw refuse('ova', 'its first member is not an OVF descriptor');
       if (bytes > descriptionBytesMax) throw refuse('ova', 'its OVF descriptor is too large');
-      this.description = { bytes: Buffer.alloc(bytes), filled: 0 };
+      this.description = Buffer.alloc(bytes);
+      this.retained = { type, bytes: this.description, filled: 0 };
     }
     this.members.push({ name, offset: this.at, bytes });
-    if (this.members.length > membersMax) throw refuse('ova', 'it has too many members');
-    this.skip = Math.ceil(bytes / block) * block;
   }
 
   finish(totalBytes: number): Inspection {
     if (this.description === undefined || this.skip > 0 || !this.ended)
       throw refuse('ova', 'the archive is truncated');
-    const disks = readOvf(this.description.bytes, 'ova', this.limits);
+    const disks = readOvf(this.description, 'ova', this.limits);
     for (const disk of disks)
       if (!this.members.some(({ name }) => name === disk.file))
         throw refuse('ova', `its OVF descriptor refers to the missing file ${disk.file}`);
@@ -106,32 +143,12 @@ export class OvaChecker implements Checker {
   }
 }
 
-function parseHeader(header: Buffer): { name: string; bytes: number } {
-  let sum = 0;
-  for (let at = 0; at < block; at++) sum += at >= 148 && at < 156 ? 0x20 : (header[at] ?? 0);
-  if (octal(header.subarray(148, 156)) !== sum) throw refuse('ova', 'a tar header is damaged');
-  const type = String.fromCharCode(header[156] ?? 0);
+function checkMember({ type, name }: TarHeader, { isSparse }: Overrides): void {
+  if (isSparse === true || type === 'S')
+    throw refuse('ova', 'it has a sparse member. Pack it again without --sparse');
   if (type !== '0' && type !== '\0')
     throw refuse('ova', 'it has a member that is not a regular file');
-  if (header.toString('latin1', 257, 262) === 'ustar' && header[345] !== 0)
-    throw refuse('ova', 'it has a member in a folder');
-  const name = fieldText(header.subarray(0, 100));
-  if (!/^[A-Za-z0-9_][A-Za-z0-9_. ()+-]{0,99}$/.test(name))
+  if (!/^(?!\.\.)[^\\\p{C}]{1,255}$/u.test(name))
     throw refuse('ova', 'it has a member whose name is not allowed');
-  return { name, bytes: sizeOf(header.subarray(124, 136)) };
-}
-
-/** Octal text, or GNU's binary form for more than 8 GiB. */
-function sizeOf(field: Buffer): number {
-  if (((field[0] ?? 0) & 0x80) === 0) return octal(field);
-  if (field.readUInt32BE(0) !== 0x8000_0000) throw refuse('ova', 'a member has an invalid size');
-  const bytes = field.readBigUInt64BE(4);
-  if (bytes > 1n << 50n) throw refuse('ova', 'a member has an invalid size');
-  return Number(bytes);
-}
-
-function octal(field: Buffer): number {
-  const text = fieldText(field).trim();
-  if (!/^[0-7]{1,12}$/.test(text)) throw refuse('ova', 'a tar header is damaged');
-  return Number.parseInt(text, 8);
+  if (name.includes('/')) throw refuse('ova', 'it has a member in a folder');
 }

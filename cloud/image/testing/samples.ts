@@ -70,6 +70,25 @@ export function vmdk(fields: VmdkFields = {}): Buffer {
   return file;
 }
 
+/** The first `sizeBytes` of a disk whose only partition ends at 128 KiB. */
+export function partitioned(table: 'mbr' | 'gpt', sizeBytes: number, blockBytes = 512): Buffer {
+  const file = Buffer.alloc(sizeBytes);
+  file.set([0x55, 0xaa], 510);
+  file[450] = table === 'mbr' ? 0x83 : 0xee;
+  file.writeUInt32LE(1, 454);
+  file.writeUInt32LE(table === 'mbr' ? 255 : 0xffff_ffff, 458);
+  if (table === 'mbr') return file;
+  file.write('EFI PART', blockBytes);
+  // The table's backup is at the end of 1 MiB.
+  file.writeUInt32LE(2 ** 20 / blockBytes - 1, blockBytes + 32);
+  file.writeUInt32LE(2, blockBytes + 72);
+  file.writeUInt32LE(128, blockBytes + 80);
+  file.writeUInt32LE(128, blockBytes + 84);
+  file.fill(1, 2 * blockBytes, 2 * blockBytes + 16);
+  file.writeUInt32LE(131_072 / blockBytes - 1, 2 * blockBytes + 40);
+  return file;
+}
+
 export interface TarMember {
   readonly name: string;
   readonly data: Buffer;
