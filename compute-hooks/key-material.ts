@@ -2,6 +2,7 @@
 import { createHash, generateKeyPair, X509Certificate } from 'node:crypto';
 import { promisify } from 'node:util';
 import type { Clock, Random } from '#common';
+import { withLineFeeds } from '#common/text';
 import { issueLogonCertificate } from '#wire';
 import { refused } from './failures.ts';
 
@@ -14,6 +15,14 @@ export interface KeyMaterial {
 }
 
 const certificateStart = '-----BEGIN CERTIFICATE-----';
+
+/** Windows programs begin a file with the mark. OpenSSH and cloud-init then ignore the key. */
+export const withoutByteOrderMarks = (publicKey: string): string =>
+  publicKey.replaceAll('\uFEFF', '');
+
+/** The key as guests read it. Keys that earlier releases stored may have the mark. */
+export const keyForGuest = (publicKey: string | null): string =>
+  withLineFeeds(withoutByteOrderMarks(publicKey ?? '')).trimStart();
 
 export function keyTypeOf(publicKey: string): KeyType {
   return publicKey.startsWith(certificateStart) ? 'x509' : 'ssh';
@@ -62,7 +71,7 @@ const fieldsOf: Readonly<Record<string, number>> = {
 };
 
 function sshPrint(publicKey: string): string {
-  const [type = '', data = ''] = publicKey.replace(/^[\uFEFF\s]+/, '').split(/[ \t\r\n]+/);
+  const [type = '', data = ''] = keyForGuest(publicKey).split(/[ \t\r\n]+/);
   const bytes = Buffer.from(data, 'base64');
   const fields = fieldsIn(bytes);
   const expected = fieldsOf[type];

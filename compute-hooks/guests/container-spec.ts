@@ -2,6 +2,7 @@
 
 import type { ContainerSpec, PortAddressing } from '../drivers/driver.ts';
 import { parseMap } from '../fields.ts';
+import { keyForGuest } from '../key-material.ts';
 import type { ServerPort } from '../neighbours.ts';
 import type { ServerRow } from '../tables.ts';
 import { variableOf } from './container-environment.ts';
@@ -11,7 +12,7 @@ export function containerSpec(server: ServerRow): ContainerSpec {
   const command = metadata['container:command'];
   return {
     hostname: server.hostname.slice(0, 63),
-    publicKey: server.key_data?.trim() ?? '',
+    publicKey: keyForGuest(server.key_data).trim(),
     ...(command && { command: argumentsOf(command) }),
     environment: Object.entries(metadata).flatMap(([key, value]) => {
       const name = variableOf(key);

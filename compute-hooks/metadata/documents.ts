@@ -3,7 +3,7 @@ import type { ComputeCore } from '../core.ts';
 import { parseMap } from '../fields.ts';
 import { parseFlavor } from '../guests/flavor-spec.ts';
 import { filesOf } from '../guests/injected-files.ts';
-import { keyTypeOf } from '../key-material.ts';
+import { keyForGuest, keyTypeOf } from '../key-material.ts';
 import type { ServerPort } from '../neighbours.ts';
 import { disksOf, portsOf } from '../rows.ts';
 import type { DiskRow, ServerRow } from '../tables.ts';
@@ -27,14 +27,13 @@ export async function guestDetails(core: ComputeCore, server: ServerRow): Promis
 
 export function metaData(facts: GuestDetails): Record<string, unknown> {
   const { server, ports, disks, tags } = facts;
+  const key = keyForGuest(server.key_data);
   const keys =
     server.key_name === null || server.key_data === null
       ? {}
       : {
-          public_keys: { [server.key_name]: server.key_data },
-          keys: [
-            { name: server.key_name, type: keyTypeOf(server.key_data), data: server.key_data },
-          ],
+          public_keys: { [server.key_name]: key },
+          keys: [{ name: server.key_name, type: keyTypeOf(key), data: key }],
         };
   const tagged = [
     ...ports
@@ -157,7 +156,11 @@ export function ec2MetaData({ server, ports }: GuestDetails): Record<string, unk
     'public-ipv4': floating,
     ...(server.key_name === null
       ? {}
-      : { 'public-keys': { 0: { _name: server.key_name, 'openssh-key': server.key_data ?? '' } } }),
+      : {
+          'public-keys': {
+            0: { _name: server.key_name, 'openssh-key': keyForGuest(server.key_data) },
+          },
+        }),
     'reservation-id': server.reservation_id,
     'security-groups': [...new Set(ports.flatMap((p) => p.securityGroups.map((g) => g.name)))].join(
       '\n',

@@ -7,7 +7,12 @@ import { type ComputeCaller, callerOf, compute, parameter, type Request } from '
 import type { ComputeCore, Db } from '../core.ts';
 import { conflicting, missing, refused, schemaInvalid } from '../failures.ts';
 import * as fields from '../fields.ts';
-import { fingerprintOf, generateKeyMaterial, type KeyType } from '../key-material.ts';
+import {
+  fingerprintOf,
+  generateKeyMaterial,
+  type KeyType,
+  withoutByteOrderMarks,
+} from '../key-material.ts';
 import { holdQuota } from '../quotas.ts';
 import type { KeypairRow } from '../tables.ts';
 import { pageOf } from './pages.ts';
@@ -133,8 +138,8 @@ async function createKey(
   const generate = () =>
     generating.within(currentTenant(), () => generateKeyMaterial(type, userId, core));
   const created = spec.public_key === undefined ? await generate() : undefined;
-  // Stored verbatim, because clients compare it with what they sent, including a final newline.
-  const public_key = spec.public_key ?? created?.publicKey ?? '';
+  // Otherwise verbatim: clients compare it with what they sent, including a final newline.
+  const public_key = withoutByteOrderMarks(spec.public_key ?? created?.publicKey ?? '');
   const row: KeypairRow = {
     id: core.newId(),
     number: core.random.bytes(4).readUInt32BE() >>> 1,
