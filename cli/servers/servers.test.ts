@@ -44,7 +44,13 @@ test('user data reaches cloud-init in a form that it runs, or is refused', () =>
   for (const encoding of ['utf8', 'utf16le'] as const)
     expect(`${read(Buffer.from('\ufeff#!/bin/sh\r\nid\r\n', encoding))}`).toBe('#!/bin/sh\nid\n');
   expect(read(gzipSync('#!/bin/sh'))).toEqual(gzipSync('#!/bin/sh'));
-  for (const text of ['', 'packages: [git]', '#!'.repeat(30_000)])
+  for (const text of [
+    '',
+    'packages: [git]',
+    '#cloud-init\n',
+    '#cloud-config\na:\n\t- b',
+    '#!'.repeat(30_000),
+  ])
     expect(() => read(text)).toThrow(withCode('bad-user-data'));
 });
 

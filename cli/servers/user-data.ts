@@ -1,24 +1,23 @@
 /** What a new guest is told to do at its first boot. */
 import { readSmallFile } from '#common/documents/operator-file';
 import { Failure } from '#common/failure';
+import { cloudInitStart, findUserDataProblem, isGzip } from '#common/input/cloud-config';
 import { decodeText } from '#common/text';
 
 /** Nova takes 65,535 characters of base64. */
 const bytesMax = 49_149;
 
-/** cloud-init ignores text that starts otherwise, even with a byte order mark. */
-const knownStart =
-  /^(#!|#cloud-|#include|#part-handler|## *template:|content-type:|mime-version:)/i;
-
 export function readUserData(path: string): Buffer {
   const refusal = (why: string) => new Failure('invalid', 'bad-user-data', `${path} ${why}`);
   let bytes = readSmallFile(path);
-  if (bytes[0] !== 0x1f || bytes[1] !== 0x8b) {
+  if (!isGzip(bytes)) {
     const text = decodeText(bytes, path, { lineEnds: 'lf' }).trimStart();
-    if (!knownStart.test(text))
+    if (!cloudInitStart.test(text))
       throw refusal('would be ignored by cloud-init. Begin it with #cloud-config or #!/bin/sh');
     bytes = Buffer.from(text);
   }
+  const problem = findUserDataProblem(bytes);
+  if (problem !== undefined) throw refusal(`would not be applied by cloud-init: ${problem}`);
   if (bytes.length <= bytesMax) return bytes;
   throw refusal(`is larger than ${bytesMax} bytes, the limit of user data. Compress it with gzip`);
 }

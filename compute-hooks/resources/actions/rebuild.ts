@@ -10,6 +10,7 @@ import * as fields from '../../fields.ts';
 import { parseFlavor } from '../../guests/flavor-spec.ts';
 import { filesJson, personality } from '../../guests/injected-files.ts';
 import { refuseUnavailableProtections } from '../../guests/protections.ts';
+import { checkUserData } from '../../guests/user-data.ts';
 import { requireDriverAccess } from '../../hosts/container-access.ts';
 import { refuseOtherDriver } from '../../hosts/driver-choice.ts';
 import type { BootImage } from '../../neighbours.ts';
@@ -193,6 +194,7 @@ export const rebuildActions: Readonly<Record<string, Action>> = {
         });
       if (spec.preserve_ephemeral)
         throw refused('The current driver does not support preserving ephemeral partitions.');
+      checkUserData(spec.user_data);
       const image = await findImage(core, request, spec.imageRef);
       await refuseOtherDriver(core.db, row, image);
       refuseUnavailableProtections({ imageProperties: image.properties });

@@ -23,6 +23,7 @@ import {
   resourcesOf,
 } from '../../guests/flavor-spec.ts';
 import { base64Pattern, filesJson, personality } from '../../guests/injected-files.ts';
+import { checkUserData } from '../../guests/user-data.ts';
 import { requireDriverAccess } from '../../hosts/container-access.ts';
 import { checkSchedulable } from '../../hosts/driver-choice.ts';
 import { type HostView, hostViews, withAllocation } from '../../hosts/host-views.ts';
@@ -152,6 +153,7 @@ function refuseUnknown(request: Request, spec: ServerSpec): void {
       throw schemaInvalid(`Additional properties are not allowed ('${name}' was unexpected)`);
   if (spec.personality !== undefined && request.minor >= 57)
     throw schemaInvalid("Additional properties are not allowed ('personality' was unexpected)");
+  checkUserData(spec.user_data);
   if (spec.trusted_image_certificates)
     throw computeFailure('not-implemented', { what: 'Validation by trusted image certificates' });
   const forced = spec.host !== undefined || spec.hypervisor_hostname !== undefined;

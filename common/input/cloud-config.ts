@@ -1,0 +1,120 @@
+/**
+ * Finds what would make cloud-init ignore user data, which it reports only inside the guest. Data
+ * for other readers is not judged.
+ */
+import { gunzipSync } from 'node:zlib';
+import { CST, type Document, isMap, isScalar, Lexer, parseDocument, visit } from 'yaml';
+import { typingHint } from '../documents/typing-hints.ts';
+import { messageOf, systemCodeOf } from '../failure.ts';
+
+/** Larger data is not checked, because its parser would hold up other requests. */
+const unpackedBytesMax = 256 * 1024;
+
+/** What cloud-init runs. It ignores text that starts otherwise, even with a byte order mark. */
+export const cloudInitStart =
+  /^(#!|#cloud-(config|boothook)|#include|#part-handler|## *template:|content-type:|mime-version:)/i;
+
+export const isGzip = (bytes: Buffer): boolean => bytes[0] === 0x1f && bytes[1] === 0x8b;
+
+/** The cause and the remedy. They quote no content, which may be secret. */
+export function findUserDataProblem(data: Buffer): string | undefined {
+  let bytes = data;
+  try {
+    if (isGzip(data)) bytes = gunzipSync(data, { maxOutputLength: unpackedBytesMax });
+  } catch (error) {
+    if (systemCodeOf(error) === 'ERR_BUFFER_TOO_LARGE') return undefined;
+    return `its gzip data is damaged (${messageOf(error)}). Compress it again`;
+  }
+  const text = bytes.toString(bytes[0] === 0xff ? 'utf16le' : 'utf8');
+  if (text.startsWith('\ufeff') && cloudInitStart.test(text.trimStart()))
+    return 'it begins with a byte order mark. Save it as UTF-8 without one';
+  if (/^\s*#![^\r\n]*\r/.test(text))
+    return 'its first line ends with a carriage return. Save it with Unix line ends';
+  return /^\s*#cloud-config(?!-)/i.test(text) ? findYamlProblem(text) : undefined;
+}
+
+/** A position in the text, and what is wrong there. */
+type Fault = readonly [at: number, what: string];
+
+function findYamlProblem(source: string): string | undefined {
+  const text = source.replace(/\r\n?/g, '\n');
+  const options = { version: '1.1', uniqueKeys: false, prettyErrors: false } as const;
+  const document = parseDocument(text, options);
+  if (continuesOutdented(document, text)) return undefined;
+  const fault = findTab(text) ?? findSyntaxFault(document, text) ?? findKeyFault(document);
+  if (fault === undefined) return undefined;
+  const [at, what] = fault;
+  return `line ${text.slice(0, at).split('\n').length} ${what}`;
+}
+
+/** cloud-init's parser lets quotes and brackets continue at any indentation, and ours gives up. */
+function continuesOutdented(document: Document, text: string): boolean {
+  let found = false;
+  const check = ([start = 0, end = 0]: readonly number[]) => {
+    const closer = { '"': '"', "'": "'", '[': ']', '{': '}' }[text.charAt(start)];
+    if (closer === undefined || text.slice(start + 1, end).endsWith(closer)) return;
+    found ||= text.includes(closer, end);
+  };
+  visit(document, {
+    Scalar: (_, { type, range }) => check(type?.startsWith('QUOTE') ? (range ?? []) : [-1]),
+    Collection: (_, { flow, range }) => check(flow ? (range ?? []) : [-1]),
+  });
+  return found && document.errors.length > 0;
+}
+
+/** cloud-init's parser takes tabs only in comments, quotes and block scalars. */
+function findTab(text: string): Fault | undefined {
+  let [at, isBlock, isPlain] = [0, false, false];
+  for (const token of new Lexer().lex(text)) {
+    const type = isPlain ? 'text' : CST.tokenType(token);
+    isPlain = type === 'scalar';
+    if (isPlain || type === 'doc-mode' || type === 'flow-error-end') continue;
+    if (token.includes('\t') && (type === 'space' || (type === 'text' && !isBlock)))
+      return [at + token.indexOf('\t'), 'has a tab, which YAML does not allow there. Use spaces'];
+    if (type === 'block-scalar-header' || type === 'text') isBlock = type !== 'text';
+    at += token.length;
+  }
+  return undefined;
+}
+
+function findSyntaxFault(document: Document, text: string): Fault | undefined {
+  const control = text.search(/(?![\t\n\x85])\p{Cc}/u);
+  if (control >= 0) return [control, 'has a control character. Retype the line'];
+  const tags = document.warnings.filter(({ code }) => code === 'TAG_RESOLVE_FAILED');
+  // Only our parser wants a space before a comment.
+  const errors = document.errors.filter(({ pos }) => text[pos[0]] !== '#');
+  const [error] = [...errors, ...tags];
+  let at = error?.pos[0];
+  visit(document, {
+    Alias: (_, alias) => {
+      if (alias.resolve(document) === undefined) at ??= alias.range?.[0];
+    },
+  });
+  if (at === undefined) return undefined;
+  const hint = typingHint(text);
+  return [
+    at,
+    `is not valid YAML${hint || '. Check its indentation, and quote special characters'}`,
+  ];
+}
+
+function findKeyFault(document: Document): Fault | undefined {
+  const { contents } = document;
+  if (contents === null || (isScalar(contents) && contents.value === null)) return undefined;
+  if (!isMap(contents))
+    return [
+      contents.range?.[0] ?? 0,
+      'is not a YAML mapping. Use the form KEY: VALUE, with an ordinary space',
+    ];
+  const values = new Map<unknown, string>();
+  for (const { key, value } of contents.items) {
+    if (!isScalar(key) || key.source === '<<') continue;
+    const at = key.range?.[0] ?? 0;
+    if (/[\u00a0\u2007\u202f\u200b\u2060\ufeff]/.test(String(key.value)))
+      return [at, 'has a no-break space or an invisible character. Retype the line'];
+    if ((values.get(key.value) ?? String(value)) !== String(value))
+      return [at, 'repeats a key, whose first value would be lost. Merge the two'];
+    values.set(key.value, String(value));
+  }
+  return undefined;
+}
