@@ -10,7 +10,7 @@ const unsupported = ['--ftp', '--sftp', '--config-dir'];
 
 const environmentHelp = `
 Environment, with folders:
-  MINIO_ROOT_USER, MINIO_ROOT_PASSWORD  the S3 key and the dashboard's login (default: minioadmin)
+  MINIO_ROOT_USER, MINIO_ROOT_PASSWORD  the S3 key and the dashboard's login (default: random)
   MINIO_DEFAULT_BUCKETS                 buckets to create, separated by commas
   PILEUS_MIGRATE_FROM                   the URL of a MinIO to take everything from
 A folder that holds the data of a MinIO with one drive is taken over, and its files stay unchanged.

@@ -5,6 +5,7 @@ import { join, resolve } from 'node:path';
 import { Failure, systemCodeOf } from '#common/failure';
 import { shellWord } from '#common/system/environment';
 import { isBucketName } from '#proxy/s3/request/bucket-name';
+import { holdsRustFsData, rustFsRefusal } from '#replicator/foreign/minio-folder/rustfs';
 
 const drivesMax = 64;
 const ownFolder = '.pileus';
@@ -48,6 +49,9 @@ export function inspectDrives(patterns: readonly string[]): Drives {
   // It is a data folder of `pileus up`.
   if (paths.length === 1 && fs.existsSync(join(first, 'pileus.json')))
     return { data: first, devices: [], buckets: [], warnings: [] };
+  const isFirstStart = !fs.existsSync(join(first, ownFolder, 'pileus.json'));
+  const rustFs = paths.filter(holdsRustFsData);
+  if (isFirstStart && rustFs[0] !== undefined) throw rustFsRefusal(rustFs[0]);
   const folders = (minio === undefined ? entriesOf(first) : []).filter(
     (one) => one.isDirectory() && isBucketName(one.name),
   );
@@ -58,9 +62,10 @@ export function inspectDrives(patterns: readonly string[]): Drives {
     devices: paths.length === 1 ? [] : paths.map((path) => join(path, deviceFolder)),
     buckets,
     ...(minio !== undefined && { minio }),
-    warnings: filled.map(
-      (name) =>
-        `The files in ${join(first, name)} are not served as objects. Upload them with: mc mirror ${join(first, name)} ALIAS/${name}`,
+    warnings: filled.map((name) =>
+      rustFs.length > 0
+        ? `RustFS's objects in ${join(first, name)} are not served. Copy them from a running RustFS with pileus bucket import.`
+        : `The files in ${join(first, name)} are not served as objects. Upload them with: mc mirror ${join(first, name)} ALIAS/${name}`,
     ),
   };
 }
@@ -68,6 +73,7 @@ export function inspectDrives(patterns: readonly string[]): Drives {
 const holdsMinioData = (path: string): boolean => fs.existsSync(join(path, '.minio.sys'));
 
 export function refuseMinioData(path: string): void {
+  if (holdsRustFsData(path) && !fs.existsSync(join(path, 'pileus.json'))) throw rustFsRefusal(path);
   if (!holdsMinioData(path)) return;
   throw new Failure(
     'conflict',

@@ -33,9 +33,8 @@ function started(env: NodeJS.ProcessEnv, options: ServerOptions = {}, drive = fo
   return { ...readFirstStart(all), ...settings, variables, warnings, args };
 }
 
-test("MinIO's defaults apply without any variable, with a warning", () => {
+test("MinIO's defaults apply without any variable, except for its password", () => {
   expect(started({})).toMatchObject({
-    admin: { username: 'minioadmin', password: 'minioadmin', accessKey: 'minioadmin' },
     api: { s3Port: 9000, dashboardPort: 9001, tls: false },
     s3: { corsOrigins: '*' },
     variables: {
@@ -43,8 +42,30 @@ test("MinIO's defaults apply without any variable, with a warning", () => {
       PILEUS_ONLY: 'storage',
       PILEUS_REPLICAS: '1',
     },
+    warnings: [expect.stringContaining('random password')],
+  });
+  expect(started({}).admin).toEqual({});
+});
+
+test('minioadmin applies if it is set, or if MinIO served the folder without a root user', () => {
+  const admin = { username: 'minioadmin', password: 'minioadmin', secretKey: 'minioadmin' };
+  const named = { MINIO_ROOT_USER: 'minioadmin', MINIO_ROOT_PASSWORD: 'minioadmin' };
+  expect(started(named)).toMatchObject({ admin });
+  expect(started({}, {}, folderWith({ '.minio.sys/': '' }))).toMatchObject({
+    admin,
     warnings: [expect.stringContaining('well-known minioadmin')],
   });
+});
+
+test("RustFS's folder is refused, unless Pileus already has data in it", () => {
+  const rustFs = { '.rustfs.sys/': '', 'photos/': '', 'photos/a/': '' };
+  for (const files of [rustFs, { ...rustFs, '.minio.sys/': '' }])
+    expect(() => started(root, {}, folderWith(files))).toThrow(withCode('minio-data', 'RustFS'));
+  const used = folderWith({ ...rustFs, '.pileus/': '', '.pileus/pileus.json': '{}' });
+  expect(started({ ...root, RUSTFS_ACCESS_KEY: 'shop' }, {}, used).warnings).toEqual([
+    expect.stringContaining('bucket import'),
+    expect.stringContaining('RUSTFS_ACCESS_KEY'),
+  ]);
 });
 
 test('an existing cloud keeps its credentials and port base if no variable is set', () => {

@@ -45,7 +45,8 @@ export function translateServer(
     options.consoleAddress ?? consoleAddress ?? `:${s3.port + 1}`,
   );
   const isFirstStart = !fs.existsSync(join(drives.data, 'pileus.json'));
-  const { variables, warnings } = translateVariables(minio, isFirstStart);
+  const firstKind = drives.minio === undefined ? 'new' : 'minio';
+  const { variables, warnings } = translateVariables(minio, isFirstStart ? firstKind : 'stored');
   // Every listener has the same host, and the dashboard must not be more exposed than was asked.
   const isNarrower = !isWildcard(dashboard.host) && dashboard.host !== s3.host;
   const all = {
@@ -67,7 +68,7 @@ export function translateServer(
     }),
   };
   const isNew = ([name, value]: [string, unknown]) => value && !env[name] && !env[`${name}_FILE`];
-  const unused = minio.unused();
+  const unused = [...minio.unused(), ...minio.namesFrom('RUSTFS_')];
   return {
     args: [
       ...['up', '--foreground', '--data', drives.data],

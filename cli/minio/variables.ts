@@ -103,7 +103,10 @@ export interface Translation {
 
 const defaultRoot = 'minioadmin';
 
-export function translateVariables(minio: MinioVariables, isFirstStart: boolean): Translation {
+/** `minio` is a folder of MinIO's that is taken over now, and `stored` one that Pileus has. */
+export type FolderKind = 'new' | 'minio' | 'stored';
+
+export function translateVariables(minio: MinioVariables, folder: FolderKind): Translation {
   const warnings = [...minio.warnings];
   const urlOf = (name: string): string | undefined => {
     const text = minio.get(name);
@@ -127,7 +130,7 @@ export function translateVariables(minio: MinioVariables, isFirstStart: boolean)
   const buckets = minio.get('MINIO_DEFAULT_BUCKETS');
   bucketsOf('MINIO_DEFAULT_BUCKETS', buckets ?? '');
   const variables = {
-    ...rootOf(minio, isFirstStart, warnings),
+    ...rootOf(minio, folder, warnings),
     PILEUS_BUCKETS: buckets,
     PILEUS_MIGRATE_ROOT_ACCESS: rootAccess === false ? 'off' : undefined,
     PILEUS_S3_BASE_DOMAINS: minio.get('MINIO_DOMAIN'),
@@ -187,16 +190,23 @@ function switchOf(minio: MinioVariables, name: string): boolean | undefined {
 }
 
 /** The root user is both the administrator's S3 key and the login of the dashboard. */
-function rootOf(minio: MinioVariables, isFirstStart: boolean, warnings: string[]): Environment {
+function rootOf(minio: MinioVariables, folder: FolderKind, warnings: string[]): Environment {
   const user = minio.find('MINIO_ROOT_USER', 'MINIO_ACCESS_KEY');
   const password = minio.find('MINIO_ROOT_PASSWORD', 'MINIO_SECRET_KEY');
   if (user === undefined && password === undefined) {
     if (minio.namesFrom('PILEUS_ACCESS_KEY').length > 0) return {};
     // A forgotten variable must not open existing data to a well-known password.
-    if (!isFirstStart) {
+    if (folder === 'stored') {
       warnings.push('MINIO_ROOT_USER is not set, so the stored root user and password stay.');
       return {};
     }
+    if (folder === 'new') {
+      warnings.push(
+        `MINIO_ROOT_USER is not set, so the root user gets a random password and key, and ${defaultRoot} does not work. To choose them, set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD and start again.`,
+      );
+      return {};
+    }
+    // MinIO served this folder with them, so its clients have them.
     warnings.push(
       `The root user and password are the well-known ${defaultRoot}. Set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD.`,
     );

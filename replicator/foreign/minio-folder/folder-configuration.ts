@@ -12,6 +12,7 @@ import {
 } from '../migration/minio-configuration.ts';
 import { type Drive, systemBucket } from './drive.ts';
 import { asBytes, asMap, Malformed, MessagePack } from './message-pack.ts';
+import { holdsRustFsData, rustFsRefusal } from './rustfs.ts';
 import { takeCensus } from './take-census.ts';
 
 const documentBytesMax = 16 * 2 ** 20;
@@ -37,6 +38,7 @@ export const needsMinio = ({ root }: Drive, why: string): Failure =>
   );
 
 export async function checkFormat(drive: Drive): Promise<void> {
+  if (holdsRustFsData(drive.root)) throw rustFsRefusal(drive.root);
   const path = join(systemBucket, 'format.json');
   const { format, xl } = await decoded(drive, path, async () => {
     const file = await drive.readFile(path, documentBytesMax);

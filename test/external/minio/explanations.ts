@@ -44,6 +44,7 @@ export const explanations: readonly (readonly [RegExp, string])[] = [
   [/^create it again: status: 409 -> 200/, 'Creating a bucket that you own'],
   [/^get bytes 5-2: status: 416 -> 200/, 'A range that ends before it starts'],
   [/^put with encryption: status: 501 -> 200/, 'Encryption without a KMS'],
+  [/^no variable: start: 404 403 403 -> 403 403 403/, 'A new folder without a root user'],
   [/^a short password: start: refused/, 'A root password of fewer than 8 characters'],
   [/^a missing file of a password: start: .* -> refused/, 'names a missing file'],
 ];

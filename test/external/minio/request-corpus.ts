@@ -262,5 +262,11 @@ export const starts: Readonly<Record<string, { env?: Record<string, string>; fil
     file: 'MINIO_ROOT_PASSWORD=long#secret',
   },
   'a malformed file': { file: 'MINIO_ROOT_USER shop\n' },
-  'a region': { env: { MINIO_SITE_REGION: 'eu-west-1' } },
+  'a region': {
+    env: {
+      MINIO_SITE_REGION: 'eu-west-1',
+      MINIO_ROOT_USER: 'shop',
+      MINIO_ROOT_PASSWORD: 'long#secret',
+    },
+  },
 };
