@@ -71,6 +71,7 @@ export function cacheAuthenticator(
   };
   return {
     openId: inner.openId,
+    names: inner.names,
     authenticatePassword: (projectUser, key) => inner.authenticatePassword(projectUser, key),
     validateToken: async (token, line) => {
       if (token.length > tokenBytesMax) return undefined;

@@ -90,7 +90,19 @@ export interface OpenId {
   findProjectId(project: string): Promise<string | undefined>;
 }
 
+export interface NameDirectory {
+  /** Of all domains, enabled or not, and also by the name before a join of regions. */
+  find(
+    kind: 'user' | 'project',
+    name: string,
+  ): Promise<readonly { readonly id: string; readonly domainId: string }[]>;
+  /** Afterwards `find` knows the changes that other API nodes have made. */
+  catchUp(): Promise<void>;
+}
+
 export interface Authenticator {
+  /** Without it, the names in policies and ACLs are not bound. */
+  readonly names?: NameDirectory | undefined;
   readonly openId?: OpenId | undefined;
   /** `projectUser` is TempAuth's `project:user`. Undefined if the user or the key is wrong. */
   authenticatePassword(projectUser: string, key: string): Promise<PasswordSession | undefined>;

@@ -13,6 +13,7 @@ import {
   readAclField,
   writeAclField,
 } from './entries.ts';
+import { holdersIn } from './names/holders.ts';
 
 export interface AclRequest {
   readonly principal: Principal;
@@ -77,10 +78,11 @@ function findContainerEntry(
   if (set === undefined) return undefined;
   const writes = set === 'container ACL write';
   const all = entriesOf(bucket.system, writes ? writeAclField : readAclField);
+  const holders = holdersIn(bucket.system, writes ? writeAclField : readAclField);
   const entries = ignoresPublic ? all.filter((entry) => !isPublicEntry(entry)) : all;
   const admitsReferrers = set === 'container ACL read' || (!writes && all.includes('.rlistings'));
   const entry =
-    entries.find((each) => entryMatchesCaller(caller, each, bucket.account)) ??
+    entries.find((each) => entryMatchesCaller(caller, each, bucket.account, holders)) ??
     (admitsReferrers ? findReferrerEntry(caller.referer, entries) : undefined);
   return entry === undefined ? undefined : { by: 'table', set, entry };
 }

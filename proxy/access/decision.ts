@@ -39,6 +39,7 @@ export interface Resource {
   readonly isPrefix?: boolean;
   /** The trust policy of a role that is to be assumed. */
   readonly trust?: string;
+  readonly trustHolders?: string | undefined;
   /** The caller's own user or access keys, which it manages without an Allow. */
   readonly isOwn?: boolean;
 }

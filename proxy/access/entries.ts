@@ -2,9 +2,11 @@
 import type { Fields } from '#objects';
 import { decodePercent, toHeader } from '../swift/text.ts';
 import { type Caller, isOwnAccount, isOwner, rulesOf } from './caller.ts';
+import { type Holders, isHolder } from './names/holders.ts';
 
 export const readAclField = 'read-acl';
 export const writeAclField = 'write-acl';
+export const accountAclField = 'access-control';
 
 export const entriesOf = (system: Fields, field: string): string[] =>
   system[field]?.split(',').filter((entry) => entry !== '') ?? [];
@@ -16,14 +18,20 @@ export const decodedEntry = (entry: string): string => decodePercent(toHeader(en
  * account's project, an account (for its owners), or a project name (for all its users, as in
  * TempAuth).
  */
-export function entryMatchesCaller(caller: Caller, entry: string, account: string): boolean {
+export function entryMatchesCaller(
+  caller: Caller,
+  entry: string,
+  account: string,
+  holders?: Holders,
+): boolean {
   const { identity } = caller;
   if (identity === undefined || entry.startsWith('.')) return false;
   const grant = decodedEntry(entry);
   const cut = grant.indexOf(':');
   if (cut < 0) {
     if (isOwnAccount(caller, grant)) return isOwner(caller, grant);
-    if (isOwnProject(caller, grant) && namesCount(caller, account)) return true;
+    const isProject = isOwnProject(caller, grant) && isHolder(holders, grant, identity.projectId);
+    if (isProject && namesCount(caller, account)) return true;
     // Every project has the same role names, so a role counts only in the container's own.
     const role = grant.toLowerCase();
     const isHeld = identity.roles.some((held) => held.toLowerCase() === role);
@@ -33,16 +41,25 @@ export function entryMatchesCaller(caller: Caller, entry: string, account: strin
   // Tenants choose IAM user and session names, so those match only with the project's ID.
   const isUnique = identity.policies === undefined || project === identity.projectId;
   const named = isUnique && rulesOf(caller).namesInAcls && namesCount(caller, account);
-  const projects = ['*', identity.projectId, ...(named ? [aclName(caller, 'project')] : [])];
-  const users = ['*', identity.userId, ...(named ? [aclName(caller, 'user')] : [])];
-  return projects.includes(project) && users.includes(user);
+  const matches = (kind: 'user' | 'project', word: string, bound: string, id?: string) =>
+    word === '*' ||
+    word === id ||
+    (named && word === aclName(caller, kind) && isHolder(holders, bound, id));
+  return (
+    matches('project', project, project, identity.projectId) &&
+    matches('user', user, grant, identity.userId)
+  );
 }
 
 /** The name by which ACLs can refer to the caller's user or project. */
 export function aclName({ identity }: Caller, kind: 'user' | 'project'): string | undefined {
   if (identity?.ambiguousNames?.includes(kind)) return undefined;
-  return kind === 'user' ? identity?.userName : identity?.projectName;
+  const name = kind === 'user' ? identity?.userName : identity?.projectName;
+  return name === undefined || looksLikeId(name) ? undefined : name;
 }
+
+/** Such a word is never a name, so nobody gains a grant by taking another's ID as a name. */
+export const looksLikeId = (word: string): boolean => /^[0-9a-f]{32,64}$/.test(word);
 
 /** Names match only if user, project and account are all in the default domain. */
 function namesCount(caller: Caller, account: string): boolean {

@@ -1,6 +1,6 @@
 /** Finds the statements that apply to a request, in all policies that bear on it. */
 import { type Identity, memberOf } from '../authenticator.ts';
-import { rightsOf } from '../s3/access/bucket-rights.ts';
+import { policyField, rightsOf } from '../s3/access/bucket-rights.ts';
 import {
   evaluatePolicy,
   namesPrincipal,
@@ -21,6 +21,7 @@ import {
   type Resource,
   type StatementReason,
 } from './decision.ts';
+import { holdersIn, parseHolders } from './names/holders.ts';
 import {
   forAdminApi,
   forAnyUserOf,
@@ -72,6 +73,7 @@ export class PolicySearch {
     this.effort = (bucket && principal.budget?.()) ?? new MatchBudget();
     this.request = {
       principal: identity && principalOf({ identity }),
+      holders: bucket ? holdersIn(bucket.system, policyField) : parseHolders(resource.trustHolders),
       action,
       resource: arnOf(resource),
       isPrefix: (object?.isPrefix ?? isPrefix) === true,
@@ -128,7 +130,9 @@ export class PolicySearch {
       const { principals } = reason.statement;
       const isNamed =
         principals === undefined ||
-        (!principals.inverted && who && principals.aws.some((arn) => namesPrincipal(arn, who)));
+        (!principals.inverted &&
+          who &&
+          principals.aws.some((arn) => namesPrincipal(arn, who, request.holders)));
       if (isNamed) found.byName ??= reason;
       else if (principals.everyone || principals.inverted) found.byEveryone ??= reason;
       else found.byProject ??= reason;

@@ -3,6 +3,7 @@
 import type { Clock, Logger, Random } from '#common';
 import type { Container, ContainerService, ObjectService } from '#objects';
 import type { AccessRules } from '../access/caller.ts';
+import type { NameSources } from '../access/names/find-holders.ts';
 import type { OpenId, Owner, OwnerQuery } from '../authenticator.ts';
 import type { Directory } from './access/check-principals.ts';
 import type { Accounts } from './iam/accounts.ts';
@@ -42,6 +43,7 @@ export interface S3Services {
   readonly version: string;
   readonly startedMs: number;
   readonly directory: Directory;
+  readonly nameSources: NameSources;
   readonly findOwner: (query: OwnerQuery) => Promise<Owner | undefined>;
 }
 

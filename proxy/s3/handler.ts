@@ -76,7 +76,7 @@ export interface S3Options {
     Authenticator,
     's3Secret' | 'findOwner' | 'hasUser' | 'isProjectOpen'
   > &
-    Partial<Pick<Authenticator, 'validateToken' | 'openId'>>;
+    Partial<Pick<Authenticator, 'validateToken' | 'openId' | 'names' | 'findUser'>>;
   readonly clock: Clock;
   readonly random: Random;
   readonly settings: S3Settings;
@@ -132,6 +132,7 @@ export function createS3Handler(options: S3Options): Handler {
     version: options.version ?? '',
     startedMs: clock.monotonicMs(),
     directory: directoryOf(authenticator, options.accounts?.store),
+    nameSources: { objects, authenticator },
     isProjectOpen: (id) => authenticator.isProjectOpen(id),
     // Without a project directory, every ID is accepted.
     findOwner: async (query) =>

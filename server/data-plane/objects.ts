@@ -9,6 +9,7 @@ import {
   staleUploadsWork,
 } from '#objects';
 import { TrafficCounts } from '#proxy';
+import { startNameBinding } from '#proxy/access/names/bind-stored';
 import { type Authenticator, accountOf } from '#proxy/authenticator';
 import { type LazyImports, startImports } from '#replicator/foreign/import/lazy-imports';
 import type { ServerContext } from '../process/context.ts';
@@ -53,6 +54,19 @@ export function openObjects(
   const isPaused = () =>
     parts.isPaused() || !folder.files.existsSync(folder.path('state', 'identity.copy'));
   expireUploads({ objects, accountNames, isPaused }, context, opened);
+  const { authenticator, projectIds } = follower;
+  const { clock, log, settings } = context;
+  const { resellerPrefixes } = settings.swift;
+  const binding = startNameBinding({
+    objects,
+    authenticator,
+    projectIds,
+    resellerPrefixes,
+    isPaused,
+    clock,
+    log,
+  });
+  opened.add(() => binding.stop());
   const recoding = objects.conversions.work.start({ restRatio: 3, isPaused: parts.isPaused });
   opened.add(() => recoding.stop());
   const census = objects.createCensus(accountNames);
@@ -63,10 +77,10 @@ export function openObjects(
     census,
     imports,
     identity: follower.identity,
-    authenticator: follower.authenticator,
+    authenticator,
     iamChanges: context.workers?.counters.iamChanges ?? new Int32Array(1),
     wasProjectOpen: follower.wasProjectOpen,
-    projectIds: follower.projectIds,
+    projectIds,
     traffic: new TrafficCounts(),
     identityChanged: async () => {
       await Promise.all([workers.identityChanged(), follower.changed()]);

@@ -58,6 +58,10 @@ export function followIdentity(
         const context = await follower.findUser(userId, projectId);
         return context && identityOf(context, undefined);
       },
+      names: {
+        find: (kind, name) => follower.findNamed(kind, name),
+        catchUp: () => follower.catchUp(),
+      },
       hasKey: (accessKey) => follower.hasKey(accessKey),
       openId: openIdOf(folder, follower, { random, log, clock, settings }),
     },

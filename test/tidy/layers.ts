@@ -92,6 +92,7 @@ const publicFiles: Readonly<Record<string, readonly string[]>> = {
   membership: [''],
   objects: ['containers/shared-by-workers', 'failures', 'for-replicator', 'reading'],
   proxy: [
+    'access/names/bind-stored',
     'authenticator',
     's3/config/anonymous-policy',
     's3/iam/regions/shared-iam',

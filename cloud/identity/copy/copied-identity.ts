@@ -22,6 +22,8 @@ export class CopiedIdentity implements Facts {
   private readonly clock: Clock;
   private readonly contexts: Resolver;
   private readonly rows = new Map<FactKind, Map<string, readonly object[]>>();
+  /** The IDs by name. Built when needed, and dropped when a row of that kind changes. */
+  private readonly named = new Map<FactKind, Map<string, readonly { readonly id: string }[]>>();
   private readonly revocations = new Revocations();
   private readonly publicKeys = new WeakMap<object, KeyObject>();
 
@@ -46,6 +48,7 @@ export class CopiedIdentity implements Facts {
         for (const row of rows) this.revocations.remember(row as Fact<'revocation'>);
         continue;
       }
+      this.named.delete(kind);
       const byKey = this.rows.get(kind) ?? new Map<string, readonly object[]>();
       this.rows.set(kind, byKey);
       if (rows.length === 0) byKey.delete(key);
@@ -67,16 +70,25 @@ export class CopiedIdentity implements Facts {
     return this.contexts.resolve({ userId, scope: { kind: 'project', projectId } });
   }
 
-  /** By the present name, or the one before a join of regions. Reads the names of all users. */
+  /** By the present name, or the one before a join of regions. */
   async findUserIn(projectId: string, name: string): Promise<Context | undefined> {
-    for (const rows of this.rows.get('user')?.values() ?? []) {
-      const [user] = rows as Fact<'user'>[];
-      if (user === undefined || (user.name !== name && !user.name.startsWith(`${name}@`))) continue;
-      const context = await this.findUser(user.id, projectId);
-      if (context !== undefined && [user.name, context.formerUserName].includes(name))
+    for (const { id } of await this.findNamed('user', name)) {
+      const context = await this.findUser(id, projectId);
+      if (context !== undefined && [context.user.name, context.formerUserName].includes(name))
         return context;
     }
     return undefined;
+  }
+
+  /** By the present name, or the one before a join of regions, in all domains. */
+  async findNamed(kind: 'user' | 'project', name: string) {
+    const all = () => [...(this.rows.get(kind)?.values() ?? [])].flat() as Fact<typeof kind>[];
+    const named = this.named.get(kind) ?? Map.groupBy(all(), (row) => row.name);
+    this.named.set(kind, named);
+    const former = (await this.find('former_name', [name])).filter((row) => row.kind === kind);
+    const ids = [...(named.get(name) ?? []), ...former].map(({ id }) => id);
+    const rows = await this.find(kind, ids);
+    return rows.map(({ id, domain_id }) => ({ id, domainId: domain_id ?? '' }));
   }
 
   projectIds(): string[] {

@@ -113,6 +113,15 @@ export class IdentityFollower implements ObjectIdentity {
     return (await this.lookUp((copy) => copy.findUserIn(projectId, name))) !== undefined;
   }
 
+  async findNamed(kind: 'user' | 'project', name: string) {
+    return (await this.lookUp((copy) => copy.findNamed(kind, name))) ?? [];
+  }
+
+  /** Fetches the changes that other API nodes have made in a shared database. */
+  async catchUp(): Promise<void> {
+    if (this.options.isShared) await this.requestUpdate();
+  }
+
   /** Also true for a key that has expired, or whose user is disabled. */
   async hasKey(accessKey: string): Promise<boolean> {
     const hash = credentialIdOf(accessKey);

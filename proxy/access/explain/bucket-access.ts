@@ -3,6 +3,7 @@ import { type Clock, Failure, isFailure, type Random } from '#common';
 import type { Container, ObjectService } from '#objects';
 import type { BucketPath } from '../../admin/bucket-admin.ts';
 import type { Authenticator, Identity } from '../../authenticator.ts';
+import { policyField } from '../../s3/access/bucket-rights.ts';
 import { isKnownAction } from '../../s3/access/known-actions.ts';
 import { ownerId } from '../../s3/access/owner-id.ts';
 import { findListedKey } from '../../s3/iam/access-keys.ts';
@@ -15,6 +16,8 @@ import type { Action } from '../action-table.ts';
 import { accessRules, type Caller, isReseller, s3AccessRules } from '../caller.ts';
 import { decide } from '../decide.ts';
 import { arnOf, type Decision } from '../decision.ts';
+import { accountAclField, readAclField, writeAclField } from '../entries.ts';
+import { shownFields } from '../names/bind-names.ts';
 import { isProjectDisabled } from '../project-state.ts';
 import { describeCaller, describeDecision } from './describe.ts';
 import { type AccessRow, isOnObjects, listAccess, principalFor } from './list-access.ts';
@@ -73,14 +76,18 @@ export function bucketAccess(parts: AccessParts) {
   return {
     /** `userIds` are the Keystone users to name. */
     list: async (path: BucketPath, userIds: readonly string[]) => {
-      const bucket = await open(path);
+      const stored = await open(path);
+      const system = await shownFields(parts, stored, [policyField, readAclField, writeAclField]);
+      const bucket = { ...stored, system };
       const users: Subject[] = [];
       for (const id of userIds.slice(0, subjectsMax)) {
         const identity = await authenticator.findUser?.(id, ownerId(bucket.account));
         if (identity !== undefined) users.push(subjectOf('user', identity.userName, identity));
       }
       const iam = await withAccounts((accounts) => iamSubjects(accounts, bucket.account));
-      const account = await objects.accounts.get(bucket.account);
+      const whole = await objects.accounts.get(bucket.account);
+      const row = { account: whole.name, system: whole.system };
+      const account = { ...whole, system: await shownFields(parts, row, [accountAclField]) };
       const rules = accessRules(parts.settings);
       const metadata = await withoutEndedKeys({ authenticator, rules }, bucket);
       const ofAcls = aclSubjects({ ...bucket, metadata }, account, rules);

@@ -1,14 +1,16 @@
 /**
- * Rejects a new Deny whose principal matches nobody. Of another project's users and roles only the
- * form is checked, because the answer must not reveal which exist.
+ * Rejects a new Deny or grant whose principal matches nobody. Of another project's users and roles
+ * only the form is checked, because the answer must not reveal which exist.
  */
+import { policyNames } from '../../access/names/named-documents.ts';
 import { type Authenticator, accountOf } from '../../authenticator.ts';
 import type { IamStore } from '../iam/store.ts';
-import { withProjectId } from './account-number.ts';
+import { accountOfArn, withProjectId } from './account-number.ts';
 import { malformedPolicy } from './check-statement.ts';
 import type { Statement } from './policy-document.ts';
 
 export interface Directory {
+  readonly bindsNames: boolean;
   /** Undefined if IAM is disabled. */
   readonly iam: Pick<IamStore, 'users' | 'roles' | 'findNumbered'> | undefined;
   hasProject(id: string): Promise<boolean>;
@@ -33,9 +35,24 @@ export async function checkDeniedPrincipals(
   }
 }
 
-const nobody = (name: string, remedy: string) =>
+/** A name is bound now, so it would never grant anything. The replaced policy's names may stay. */
+export async function checkGrantees(
+  { text, replaces }: { readonly text: string; readonly replaces: string },
+  project: string,
+  directory: Directory,
+): Promise<void> {
+  if (!directory.bindsNames) return;
+  const kept = new Set(policyNames.namesIn(replaces));
+  for (const name of new Set(policyNames.namesIn(text))) {
+    if (kept.has(name) || accountOfArn(withProjectId(name, [project])) !== project) continue;
+    const remedy = await remedyFor(name, project, directory);
+    if (remedy !== undefined) throw nobody(name, remedy, 'naming it');
+  }
+}
+
+const nobody = (name: string, remedy: string, what = 'the Deny') =>
   malformedPolicy(
-    `Invalid principal in policy: ${JSON.stringify(name.slice(0, 256))} matches nobody, so the Deny would have no effect. ${remedy}`,
+    `Invalid principal in policy: ${JSON.stringify(name.slice(0, 256))} matches nobody, so ${what} would have no effect. ${remedy}`,
   );
 
 const ofAccount = /^(?:([\w-]+)|arn:aws[a-z-]*:iam::([\w-]+):root|arn:aws:iam:::user\/([\w-]+))$/;
@@ -67,11 +84,12 @@ async function remedyFor(name: string, own: string, directory: Directory) {
 }
 
 export function directoryOf(
-  authenticator: Pick<Authenticator, 'findOwner' | 'hasUser'>,
+  authenticator: Pick<Authenticator, 'findOwner' | 'hasUser' | 'names'>,
   iam: Directory['iam'],
 ): Directory {
   return {
     iam,
+    bindsNames: authenticator.names !== undefined,
     // Without a project directory, every ID is accepted.
     hasProject: async (id) =>
       id !== '' &&

@@ -1,4 +1,5 @@
 /** Policy evaluation: an explicit Deny wins, and the default is an implicit deny. */
+import { type Holders, isHolder } from '../../access/names/holders.ts';
 import { accountOfArn, withProjectId } from './account-number.ts';
 import { conditionHolds, takesPatterns } from './condition-operators.ts';
 import { coversPrefix, escapeGlob, MatchBudget, matchesGlob, overlapsPrefix } from './glob.ts';
@@ -13,6 +14,8 @@ import {
 import type { Condition, PrincipalSet, Statement } from './policy-document.ts';
 
 export interface PrincipalNames {
+  /** The user's, or the role's. */
+  readonly id?: string | undefined;
   readonly accountId: string;
   readonly canonicalId: string;
   /** `arn:aws:iam::PROJECT:user/NAME`, and for a session the role's as well. */
@@ -24,6 +27,8 @@ export interface PrincipalNames {
 export interface PolicyRequest {
   /** Undefined for an unsigned request. */
   readonly principal: PrincipalNames | undefined;
+  /** Of the names in the bucket's policy or the trust policy. */
+  readonly holders?: Holders | undefined;
   readonly action: string;
   /** `arn:aws:s3:::bucket/key`. */
   readonly resource: string;
@@ -89,15 +94,22 @@ function withoutSuffix(question: PolicyRequest, principal: PrincipalNames): Poli
     key === 'aws:username' || key === 'aws:principalarn'
       ? question.context(key)?.map(strip)
       : question.context(key);
-  return { ...question, context, principal: { ...account, arns: arns.map(strip) } };
+  return {
+    ...question,
+    context,
+    holders: undefined,
+    principal: { ...account, arns: arns.map(strip) },
+  };
 }
 
 type Evaluation = PolicyRequest & { readonly effort: MatchBudget };
 
 function applies(statement: Statement, question: Evaluation): boolean {
-  const { principals, isMinio, isForAnonymous } = statement;
+  const { principals, allows, isMinio, isForAnonymous } = statement;
   if (isForAnonymous && question.principal !== undefined) return false;
-  if (principals !== undefined && isNamed(principals, question.principal) === principals.inverted)
+  // A name that restricts applies to whoever has it.
+  const holders = allows === principals?.inverted ? undefined : question.holders;
+  if (principals && isNamed(principals, question.principal, holders) === principals.inverted)
     return false;
   const own = isMinio ? { ...question, context: minioContext(question.context) } : question;
   const targets = isMinio ? minioTargets(statement, question) : [question];
@@ -168,13 +180,13 @@ function inOwnTerms(values: readonly string[], question: PolicyRequest): readonl
   return values.map((value) => withProjectId(value, projects));
 }
 
-function isNamed(set: PrincipalSet, who: PrincipalNames | undefined): boolean {
+function isNamed(set: PrincipalSet, who: PrincipalNames | undefined, holders?: Holders): boolean {
   if (set.everyone) return true;
   if (who === undefined) return false;
   if (set.canonical.includes(who.canonicalId)) return true;
   return set.aws.some(
     (name) =>
-      namesPrincipal(name, who) ||
+      namesPrincipal(name, who, holders) ||
       withProjectId(name, [who.accountId]) === who.accountId ||
       isRootOf(withProjectId(name, [who.accountId]), who.accountId) ||
       // Ceph's ARN for an account owner: no account, and the canonical ID as the user name.
@@ -182,8 +194,8 @@ function isNamed(set: PrincipalSet, who: PrincipalNames | undefined): boolean {
   );
 }
 
-export function namesPrincipal(arn: string, who: PrincipalNames): boolean {
-  return who.arns.includes(withProjectId(arn, [who.accountId]));
+export function namesPrincipal(arn: string, who: PrincipalNames, holders?: Holders): boolean {
+  return who.arns.includes(withProjectId(arn, [who.accountId])) && isHolder(holders, arn, who.id);
 }
 
 function isRootOf(arn: string, accountId: string): boolean {

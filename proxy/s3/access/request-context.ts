@@ -16,14 +16,16 @@ export interface AddressedObject {
 export function principalOf(caller: Pick<Caller, 'identity'>): PrincipalNames {
   const { identity } = caller;
   const accountId = identity.projectId ?? '';
-  const { roleArn, sessionArn, nameSuffix } = identity;
+  const { userId, roleArn, sessionArn, nameSuffix } = identity;
   // The caller chooses the session name, so it must not match a user.
-  if (roleArn !== undefined && sessionArn !== undefined)
-    return { accountId, canonicalId: accountId, arns: [roleArn, sessionArn], nameSuffix };
+  if (roleArn !== undefined && sessionArn !== undefined) {
+    const [id] = userId.split(':', 1);
+    return { id, accountId, canonicalId: accountId, arns: [roleArn, sessionArn], nameSuffix };
+  }
   const { userName, formerUserName, userPath = '/' } = identity;
   const names = formerUserName === undefined ? [userName] : [formerUserName, userName];
   const arns = names.map((name) => `arn:aws:iam::${accountId}:user${userPath}${name}`);
-  return { accountId, canonicalId: accountId, arns, nameSuffix };
+  return { id: userId, accountId, canonicalId: accountId, arns, nameSuffix };
 }
 
 export type ConditionSource = Pick<

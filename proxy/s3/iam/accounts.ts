@@ -2,6 +2,7 @@
 import { type Clock, randomHex } from '#common';
 import type { Records } from '#objects';
 import { type AccessRules, isOwner } from '../../access/caller.ts';
+import type { NameSources } from '../../access/names/find-holders.ts';
 import {
   type AccessKey,
   type Authenticator,
@@ -72,7 +73,14 @@ export interface SessionKeys {
 export interface AccountsOptions extends TokenKeys {
   readonly authenticator: Pick<
     Authenticator,
-    's3Secret' | 'isProjectOpen' | 'onRevoked' | 'findOwner' | 'hasUser' | 'hasKey'
+    | 's3Secret'
+    | 'isProjectOpen'
+    | 'onRevoked'
+    | 'findOwner'
+    | 'hasUser'
+    | 'hasKey'
+    | 'names'
+    | 'findUser'
   >;
   readonly records: Records;
   readonly clock: Clock;
@@ -94,6 +102,7 @@ const denyAll = JSON.stringify({
 export class Accounts implements AccountKeys {
   readonly store: IamStore;
   readonly directory: Directory;
+  readonly nameSources: NameSources;
   readonly rules: AccessRules | undefined;
   private readonly options: AccountsOptions;
   private readonly tokens: SessionTokens;
@@ -114,6 +123,7 @@ export class Accounts implements AccountKeys {
     this.changes = options.changes ?? new Int32Array(1);
     this.store = new IamStore(options.records);
     this.directory = directoryOf(options.authenticator, this.store);
+    this.nameSources = { objects: options, authenticator: options.authenticator };
     this.tokens = new SessionTokens(options);
     this.secrets = new SecretCipher(options.secret, 'access keys', options.random);
     this.close = options.authenticator.onRevoked(() => this.forget());
@@ -360,7 +370,7 @@ export class Accounts implements AccountKeys {
       };
       const context = (key: string) =>
         Object.hasOwn(request.context, key) ? request.context[key] : undefined;
-      if (!mayAssume({ caller, context, rules: this.rules }, request.arn, role.trust))
+      if (!mayAssume({ caller, context, rules: this.rules }, request.arn, role))
         throw new S3Failure('InvalidToken');
     }
     const of = { session: sessionName, grounds: request?.grounds ?? {} };

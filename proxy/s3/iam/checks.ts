@@ -2,7 +2,7 @@
 import { isAllowed } from '../../access/enforce.ts';
 import { accountOf } from '../../authenticator.ts';
 import { accountOfArn } from '../access/account-number.ts';
-import { checkDeniedPrincipals } from '../access/check-principals.ts';
+import { checkDeniedPrincipals, checkGrantees } from '../access/check-principals.ts';
 import { ownerId } from '../access/owner-id.ts';
 import { parsePolicy } from '../access/policy-document.ts';
 import { iamPrincipal } from '../access/s3-principal.ts';
@@ -10,12 +10,13 @@ import { asMinioPolicy } from '../minio/policies.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import { IamFailure } from './iam-failure.ts';
 import type { Query } from './query.ts';
+import type { Role } from './store.ts';
 
 type Requester = Pick<Query, 'caller' | 'rules' | 'context' | 'trace'>;
 
 /** Whether a session's role could still be assumed. */
-export function mayAssume(query: Requester, arn: string, trust: string): boolean {
-  const resource = { account: accountOf(accountOfArn(arn) ?? ''), arn, trust };
+export function mayAssume(query: Requester, arn: string, { trust, trustHolders }: Role): boolean {
+  const resource = { account: accountOf(accountOfArn(arn) ?? ''), arn, trust, trustHolders };
   return isAllowed(iamPrincipal(query), 'sts:AssumeRole', resource);
 }
 
@@ -23,12 +24,13 @@ export function mayAssume(query: Requester, arn: string, trust: string): boolean
 export async function checkPolicy(
   { accounts, caller }: Pick<Query, 'accounts'> & Partial<Pick<Query, 'caller'>>,
   text: string,
-  { trust = false, account = caller?.account ?? '', isNew = true } = {},
+  { trust = false, account = caller?.account ?? '', isNew = true, replaces = '' } = {},
 ): Promise<void> {
   try {
     const project = ownerId(account);
     const statements = parsePolicy(text, { trust, project, isNew });
     await checkDeniedPrincipals(statements, project, accounts.directory);
+    if (trust) await checkGrantees({ text, replaces }, project, accounts.directory);
   } catch (error) {
     if (!(error instanceof S3Failure) || error.s3Code === 'NotImplemented') throw error;
     throw new IamFailure('MalformedPolicyDocument', error.message, error);

@@ -27,14 +27,14 @@ export async function listEntities<E extends Entity>(
   what: {
     readonly name: 'Users' | 'Groups' | 'Roles';
     readonly list: (page: PageOptions) => Promise<EntityPage<E>>;
-    readonly render: (entity: E) => string;
+    readonly render: (entity: E) => string | Promise<string>;
   },
 ): Promise<string> {
   const prefix = query.find('PathPrefix') ?? '/';
   const { entries, more, next } = await what.list(pageOf(query));
-  const members = entries
-    .filter(({ path }) => path.startsWith(prefix))
-    .map((entity) => wrap('member', what.render(entity)));
+  const members: string[] = [];
+  for (const entity of entries)
+    if (entity.path.startsWith(prefix)) members.push(wrap('member', await what.render(entity)));
   return (
     wrap(what.name, members.join('')) +
     element('IsTruncated', more) +

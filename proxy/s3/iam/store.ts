@@ -76,6 +76,8 @@ export type Group = Static<typeof GroupDocument>;
 const RoleDocument = Type.Object({
   ...holder,
   trust: Type.String(),
+  /** To whom the names in `trust` are bound, as JSON. */
+  trustHolders: Type.Optional(Type.String()),
   maxSessionS: Type.Number(),
   description: Type.String(),
   tags: Type.Optional(Texts),

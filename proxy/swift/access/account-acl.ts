@@ -10,15 +10,14 @@ import {
   projectOf,
   rulesOf,
 } from '../../access/caller.ts';
-import { aclName, namesAreDefault } from '../../access/entries.ts';
+import { accountAclField, aclName, namesAreDefault } from '../../access/entries.ts';
+import { holdersIn, isHolder } from '../../access/names/holders.ts';
 import { repeatedKey } from '../../repeated-key.ts';
 import { refusal } from '../refusal.ts';
 import type { SwiftServices } from '../swift-request.ts';
 import { jsonAscii, jsonText } from '../text.ts';
 
 export const accountRights: readonly AccountRight[] = ['admin', 'read-write', 'read-only'];
-
-export const accountAclField = 'access-control';
 
 type Acl = Readonly<Partial<Record<AccountRight, readonly string[]>>>;
 
@@ -67,17 +66,25 @@ export function readAccountAcl(account: Account): Acl {
   return acl;
 }
 
-function rightOf(caller: Caller, account: string, acl: Acl): AccountRight | undefined {
+function rightOf(caller: Caller, account: string, stored: Account): AccountRight | undefined {
   const { identity } = caller;
   if (identity === undefined) return undefined;
   const names = [`${identity.projectId}:${identity.userId}`, `${identity.projectId}:*`];
   const named = namesAreDefault(caller) && caller.accountStates?.get(account)?.isNameless !== true;
   const [project, user] = [aclName(caller, 'project'), aclName(caller, 'user')];
   const { namesInAcls, projectsInAcls } = rulesOf(caller);
-  if (namesInAcls && named && project !== undefined) {
+  const holders = holdersIn(stored.system, accountAclField);
+  if (
+    namesInAcls &&
+    named &&
+    project !== undefined &&
+    isHolder(holders, project, identity.projectId)
+  ) {
     if (projectsInAcls) names.push(project);
-    if (user !== undefined) names.push(`${project}:${user}`);
+    if (user !== undefined && isHolder(holders, `${project}:${user}`, identity.userId))
+      names.push(`${project}:${user}`);
   }
+  const acl = readAccountAcl(stored);
   const holds = (grantees: readonly string[] = []) =>
     grantees.some((grantee) => names.includes(grantee));
   return accountRights.find((right) => holds(acl[right]));
@@ -96,7 +103,7 @@ export async function loadAccountRight(
   if (caller.rights === undefined || caller.rights.has(account)) return;
   if (isOwner(caller, account)) return;
   const found = await services.objects.accounts.get(account);
-  caller.rights.set(account, rightOf(caller, account, readAccountAcl(found)));
+  caller.rights.set(account, rightOf(caller, account, found));
 }
 
 /** The domain of the account's project, if it is known. */

@@ -1,8 +1,12 @@
 /** Account operations. PUT and DELETE are optional, and only for reseller admins. */
 
 import type { Account } from '#objects';
+import { accountAclField } from '../../access/entries.ts';
+import { bindNames, shownFields } from '../../access/names/bind-names.ts';
+import { withBound } from '../../access/names/holders.ts';
+import { accountAclNames } from '../../access/names/named-documents.ts';
 import type { Reply } from '../../exchange.ts';
-import { accountAclField, cleanAccountAcl, domainOf } from '../access/account-acl.ts';
+import { cleanAccountAcl, domainOf } from '../access/account-acl.ts';
 import { listingReply, readFormat, readRange, renderContainers } from '../containers/listing.ts';
 import { applyChange, readMetadata, writeMetadata } from '../metadata.ts';
 import { htmlHeaders, htmlType, page, refusal } from '../refusal.ts';
@@ -57,7 +61,8 @@ async function accountHeaders(
   writeMetadata(headers, 'account', account.metadata);
   writeQuoting(headers, 'Account', account.system);
   writeQuotas(headers, account);
-  const acl = account.system[accountAclField];
+  const row = { account: account.name, system: account.system };
+  const acl = (await shownFields(services, row, [accountAclField]))[accountAclField];
   if (acl) headers['X-Account-Access-Control'] = toHeader(acl);
   return headers;
 }
@@ -96,9 +101,13 @@ export const postAccount: Operation<SwiftRequest> = async (request, services) =>
   const change = readMetadata(exchange, 'account');
   const present = await services.objects.accounts.get(path.account);
   if (isDeleted(present)) return gone();
+  const stored = { kind: accountAclNames, account: path.account, text: acl ?? '' };
+  const bound = new Map(
+    acl === undefined ? [] : [[accountAclField, await bindNames(services, stored)]],
+  );
   await services.objects.accounts.update(path.account, (account) => ({
     metadata: applyChange(account.metadata, change),
-    system: accountFields(request, account, acl, services),
+    system: withBound(accountFields(request, account, acl, services), bound),
   }));
   return { status: 204, headers: htmlHeaders };
 };

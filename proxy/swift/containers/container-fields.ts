@@ -2,13 +2,15 @@
 
 import { type Container, type Fields, syncToField } from '#objects';
 import { isPublicEntry, readAclField, writeAclField } from '../../access/entries.ts';
+import { bindNames, shownFields, storedIn } from '../../access/names/bind-names.ts';
+import type { Bound } from '../../access/names/holders.ts';
 import type { Exchange } from '../../exchange.ts';
 import { publicAccessOf } from '../../s3/access/bucket-rights.ts';
 import { cleanAcl } from '../access/container-acl.ts';
 import { toFields } from '../metadata.ts';
 import { refusal } from '../refusal.ts';
 import { applyQuoting } from '../stages/etag-quoter.ts';
-import { headerOf, type OperationServices } from '../swift-request.ts';
+import { type ContainerRequest, headerOf, type OperationServices } from '../swift-request.ts';
 import { fromHeader, toHeader } from '../text.ts';
 import { checkSyncTo } from './sync-realms.ts';
 import { applyVersioning } from './versions-enabled.ts';
@@ -92,7 +94,31 @@ export function applyFields(
   return services.offers.has('etag-quoter') ? applyQuoting(exchange, 'Container', fields) : fields;
 }
 
-export function writeFields(headers: Record<string, string | number>, { system }: Container): void {
+const aclFields = [readAclField, writeAclField] as const;
+
+/** Binds the names in the ACLs that the request sets. */
+export async function bindAcls(
+  { exchange, path }: ContainerRequest,
+  services: OperationServices,
+): Promise<Bound> {
+  const bound = new Map<string, string | undefined>();
+  for (const { header, field: name, clean } of rules) {
+    const field = aclFields.find((one) => one === name);
+    const removal = headerOf(exchange, header.replace('x-', 'x-remove-')) ? '' : undefined;
+    const value = headerOf(exchange, header) ?? removal;
+    if (field === undefined || value === undefined) continue;
+    const system = { [field]: clean(fromHeader(value) ?? '', services) };
+    bound.set(field, await bindNames(services, storedIn({ account: path.account, system }, field)));
+  }
+  return bound;
+}
+
+export async function writeFields(
+  headers: Record<string, string | number>,
+  container: Container,
+  services: OperationServices,
+): Promise<void> {
+  const system = await shownFields(services, container, aclFields);
   for (const { shown, field } of rules) {
     const value = system[field];
     if (value) headers[shown] = toHeader(value);

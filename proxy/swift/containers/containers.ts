@@ -2,6 +2,7 @@
 
 import { isFailure } from '#common';
 import { type Container, findBuiltInPolicy, type ObjectListEntry, regionsOf } from '#objects';
+import { withBound } from '../../access/names/holders.ts';
 import { findKeySetter, withoutEndedKeys, withSigners } from '../access/signing-keys.ts';
 import { declaredName } from '../dispatch/declarations.ts';
 import type { Deletion, Settings } from '../dispatch/targets.ts';
@@ -15,7 +16,7 @@ import {
   type OperationServices,
 } from '../swift-request.ts';
 import { httpDate, timestamp } from '../text.ts';
-import { applyFields, writeFields } from './container-fields.ts';
+import { applyFields, bindAcls, writeFields } from './container-fields.ts';
 import { listFolder } from './list-folder.ts';
 import { versionsReply } from './list-versions.ts';
 import {
@@ -53,7 +54,7 @@ async function containerHeaders(
   writeLocation(headers, container);
   writeVersioning(headers, container);
   writeQuoting(headers, 'Container', container.system);
-  writeFields(headers, container);
+  await writeFields(headers, container, services);
   return headers;
 }
 
@@ -124,7 +125,8 @@ export const putContainer: Operation<ContainerRequest, Settings> = async (
     { identity: caller.identity, account: path.account },
     change,
   );
-  const system = withSigners(applyFields(exchange, {}, services), change, setter);
+  const fields = withBound(applyFields(exchange, {}, services), await bindAcls(request, services));
+  const system = withSigners(fields, change, setter);
   const metadata = applyChange({}, change);
   const policy = await requestedPolicy(request, services);
   const length = Buffer.byteLength(path.container);
@@ -167,10 +169,12 @@ const binding = /^x-container-(read|write|sync-(key|to)|meta-temp-url-key(-2)?)$
 
 /** Also without a change: `Last-Modified` is the time of the last PUT or POST. */
 async function changeContainer(
-  { exchange, path, caller }: ContainerRequest,
+  request: ContainerRequest,
   services: OperationServices,
   settings: Settings,
 ): Promise<void> {
+  const { exchange, path, caller } = request;
+  const bound = await bindAcls(request, services);
   const change = readMetadata(exchange, 'container');
   const setter = await findKeySetter(
     services,
@@ -179,7 +183,11 @@ async function changeContainer(
   );
   await settings.change((present) => ({
     metadata: applyChange(present.metadata, change),
-    system: withSigners(applyFields(exchange, present.system, services), change, setter),
+    system: withSigners(
+      withBound(applyFields(exchange, present.system, services), bound),
+      change,
+      setter,
+    ),
     setsVersioning: hasVersioningHeader(exchange),
     isBinding: Object.keys(exchange.headers).some((name) => binding.test(declaredName(name))),
   }));

@@ -1,4 +1,6 @@
 /** IAM roles, which users of any project can be allowed to assume. */
+import { bindNames, shownText } from '../../../access/names/bind-names.ts';
+import { policyNames } from '../../../access/names/named-documents.ts';
 import { arnWithAccountNumber } from '../../access/account-number.ts';
 import { ownerId } from '../../access/owner-id.ts';
 import { element, wrap } from '../../xml/write.ts';
@@ -10,7 +12,9 @@ import type { Role } from '../store.ts';
 import { policyActions } from './policy-actions.ts';
 import { renderTags, tagsOfForm } from './tag-actions.ts';
 
-function renderRole({ caller }: Query, role: Role): string {
+async function renderRole({ accounts, caller }: Query, role: Role): Promise<string> {
+  const stored = { kind: policyNames, account: caller.account, text: role.trust };
+  const trust = await shownText(accounts.nameSources, { ...stored, holders: role.trustHolders });
   return (
     element('Path', role.path) +
     element('RoleName', role.name) +
@@ -20,7 +24,7 @@ function renderRole({ caller }: Query, role: Role): string {
       arnWithAccountNumber(`arn:aws:iam::${ownerId(caller.account)}:role${role.path}${role.name}`),
     ) +
     element('CreateDate', timeText(role.createdMs)) +
-    element('AssumeRolePolicyDocument', encodeURIComponent(role.trust)) +
+    element('AssumeRolePolicyDocument', encodeURIComponent(trust)) +
     element('Description', role.description) +
     element('MaxSessionDuration', role.maxSessionS) +
     (role.tags === undefined ? '' : renderTags(role.tags))
@@ -32,6 +36,15 @@ const changeRole = (query: Query, name: string, change: (present: Role) => Role)
 
 const getRole = ({ accounts, caller }: Query, name: string) =>
   accounts.store.roles.get(caller.account, name);
+
+/** The fields of a role with this trust policy. */
+async function trusting(query: Query, trust: string, replaces = '') {
+  const { accounts, caller } = query;
+  await checkPolicy(query, trust, { trust: true, replaces });
+  const stored = { kind: policyNames, account: caller.account, text: trust };
+  const trustHolders = await bindNames(accounts.nameSources, stored);
+  return { trust, ...(trustHolders !== undefined && { trustHolders }) };
+}
 
 function maxSessionOf(query: Query): number | undefined {
   const text = query.find('MaxSessionDuration');
@@ -45,15 +58,14 @@ const own: Readonly<Record<string, Action>> = {
   CreateRole: async (query) => {
     const { accounts, caller, nowMs } = query;
     const name = checkName(query.get('RoleName'));
-    const trust = query.get('AssumeRolePolicyDocument');
-    await checkPolicy(query, trust, { trust: true });
+    const trust = await trusting(query, query.get('AssumeRolePolicyDocument'));
     const maxSessionS = maxSessionOf(query) ?? 3_600;
     const role: Role = {
       name,
       id: accounts.newId('AROA'),
       path: pathOf(query),
       createdMs: nowMs,
-      trust,
+      ...trust,
       maxSessionS,
       policies: {},
       attached: [],
@@ -61,10 +73,10 @@ const own: Readonly<Record<string, Action>> = {
       tags: tagsOfForm(query),
     };
     await accounts.store.roles.create(caller.account, name, role);
-    return wrap('Role', renderRole(query, role));
+    return wrap('Role', await renderRole(query, role));
   },
   GetRole: async (query) =>
-    wrap('Role', renderRole(query, await getRole(query, query.get('RoleName')))),
+    wrap('Role', await renderRole(query, await getRole(query, query.get('RoleName')))),
   ListRoles: (query) =>
     listEntities(query, {
       name: 'Roles',
@@ -72,9 +84,13 @@ const own: Readonly<Record<string, Action>> = {
       render: (role) => renderRole(query, role),
     }),
   UpdateAssumeRolePolicy: async (query) => {
-    const trust = query.get('PolicyDocument');
-    await checkPolicy(query, trust, { trust: true });
-    await changeRole(query, query.get('RoleName'), (present) => ({ ...present, trust }));
+    const name = query.get('RoleName');
+    const trust = await trusting(
+      query,
+      query.get('PolicyDocument'),
+      (await getRole(query, name)).trust,
+    );
+    await changeRole(query, name, ({ trustHolders: _, ...present }) => ({ ...present, ...trust }));
     return '';
   },
   UpdateRole: async (query) => {

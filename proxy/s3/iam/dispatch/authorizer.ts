@@ -129,7 +129,8 @@ export async function authorizeAssumption(call: Call): Promise<AssumedRole | und
     return values;
   };
   const principal = iamPrincipal({ ...call, context });
-  const decision = enforce(principal, action, { account, arn, trust: role.trust });
+  const { trust, trustHolders } = role;
+  const decision = enforce(principal, action, { account, arn, trust, trustHolders });
   if (decision.effect !== 'allow') throw refusal();
   const grounds = groundsOf(caller, decision);
   return { account, role, request: { arn, context: Object.fromEntries(consulted), grounds } };

@@ -96,6 +96,7 @@ export function fieldsOf(document: Document, resolve: Resolve): Map<string, unkn
   }
   if ('trust' in document)
     fields.set('trust', document.trust).set('maxSessionS', document.maxSessionS);
+  if ('trustHolders' in document) fields.set('trustHolders', document.trustHolders);
   if ('versions' in document) {
     fields.set('last', document.last).set('updatedMs', document.updatedMs);
     for (const { number, createdMs, text } of document.versions) {

@@ -1,4 +1,5 @@
 /** Computes documents from registers. Of conflicting values about access, the stricter wins. */
+import { commonHolders } from '../../../access/names/holders.ts';
 import { managedPolicy } from '../managed-policies.ts';
 import type { Vector } from '../sharing-records.ts';
 import type { Key, KeyTerms, Policy } from '../store.ts';
@@ -137,7 +138,11 @@ export class Entity {
     }
     const trust = around.localize(stricterPolicy(this.values<string>('trust'), true) ?? '');
     const maxSessionS = Math.min(...this.values<number>('maxSessionS').map(Number));
-    return { ...holder, trust, maxSessionS, description, tags };
+    const holders = commonHolders(
+      this.values<string>('trustHolders').filter((one) => one !== null),
+    );
+    const bound = holders === undefined ? {} : { trustHolders: around.localize(holders) };
+    return { ...holder, trust, ...bound, maxSessionS, description, tags };
   }
 
   private inlinePolicies(): [name: string, text: string][] {

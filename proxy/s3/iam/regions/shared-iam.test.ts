@@ -60,6 +60,20 @@ async function assume(region: TestRegion, by: Credentials, role = 'r'): Promise<
   return credentialsIn(await region.run('AssumeRole', form, by));
 }
 
+scenario('a trust policy means the same user in every region', async ({ world, paris, oslo }) => {
+  const first = await paris.createUser('app');
+  await createRole(paris, 'arn:aws:iam::blue:user/app');
+  await world.wait(paris);
+  await assume(oslo, first);
+  await paris.run('UpdateUser', { UserName: 'app', NewUserName: 'former' });
+  const second = await paris.createUser('app');
+  await world.wait(paris);
+  for (const region of [paris, oslo])
+    await expect(assume(region, second)).rejects.toThrow(
+      /not authorized to perform: sts:AssumeRole/,
+    );
+});
+
 scenario('keys and sessions work in every region and on a replacement', async (pair) => {
   const { world, paris, oslo } = pair;
   const key = await paris.createUser('app', allow('s3:GetObject', 'sts:*'));

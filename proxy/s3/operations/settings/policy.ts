@@ -1,5 +1,8 @@
 /** The policy of a bucket, and whether it is public. */
 
+import { bindNames, shownText, storedIn } from '../../../access/names/bind-names.ts';
+import { holdersField } from '../../../access/names/holders.ts';
+import { policyNames } from '../../../access/names/named-documents.ts';
 import { isPublicAcl } from '../../access/acl.ts';
 import {
   areAclsEnabled,
@@ -7,7 +10,7 @@ import {
   policyField,
   rightsOf,
 } from '../../access/bucket-rights.ts';
-import { checkDeniedPrincipals } from '../../access/check-principals.ts';
+import { checkDeniedPrincipals, checkGrantees } from '../../access/check-principals.ts';
 import { ownerId } from '../../access/owner-id.ts';
 import { parsePolicy, policyBytesMax } from '../../access/policy-document.ts';
 import { isPublicPolicy } from '../../access/public-policy.ts';
@@ -18,25 +21,33 @@ import { emptyReply, xmlReply } from '../../reply/reply.ts';
 import { S3Failure } from '../../reply/s3-failure.ts';
 import { element, s3Document } from '../../xml/write.ts';
 
-export const getBucketPolicy: Operation = async (request, _services, container) => {
-  const policy = container.system[policyField];
-  if (policy === undefined)
+export const getBucketPolicy: Operation = async (request, services, container) => {
+  if (container.system[policyField] === undefined)
     throw new S3Failure('NoSuchBucketPolicy', { details: { BucketName: request.bucket } });
-  return { status: 200, headers: { 'content-type': 'application/json' }, body: policy };
+  const body = await shownText(services.nameSources, storedIn(container, policyField));
+  return { status: 200, headers: { 'content-type': 'application/json' }, body };
 };
 
 export const putBucketPolicy: Operation = async (request, services, container) => {
   const document = await readDocument(request, policyBytesMax * 2);
   const text = textOf(document, 'The policy', 'MalformedPolicy');
   const statements = parsePolicy(text, { bucket: request.bucket, isNew: true });
-  await checkDeniedPrincipals(statements, ownerId(container.account), services.directory);
+  const { account, system } = container;
+  await checkDeniedPrincipals(statements, ownerId(account), services.directory);
+  const replaces = system[policyField] ?? '';
+  await checkGrantees({ text, replaces }, ownerId(account), services.directory);
+  const holders = await bindNames(services.nameSources, { kind: policyNames, account, text });
   const isPublic = isPublicPolicy(statements);
   request.trace.details = { public: String(isPublic) };
   const confirmed = request.head.headers.get('x-amz-confirm-remove-self-bucket-access') === 'true';
   await changeSystem(container, services, (present) => {
     if (isPublic && rightsOf(present).publicAccess.blockPublicPolicy)
       throw new S3Failure('AccessDenied');
-    return { [policyField]: text, [policyConfirmedField]: confirmed ? 'true' : undefined };
+    return {
+      [policyField]: text,
+      [holdersField(policyField)]: holders,
+      [policyConfirmedField]: confirmed ? 'true' : undefined,
+    };
   });
   return emptyReply(204);
 };
@@ -44,6 +55,7 @@ export const putBucketPolicy: Operation = async (request, services, container) =
 export const deleteBucketPolicy: Operation = async (_request, services, container) => {
   await changeSystem(container, services, {
     [policyField]: undefined,
+    [holdersField(policyField)]: undefined,
     [policyConfirmedField]: undefined,
   });
   return emptyReply(204);

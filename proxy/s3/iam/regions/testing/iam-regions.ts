@@ -107,6 +107,7 @@ export class TestRegion {
     const pause = () => clock.sleep(random.below(4));
     const authenticator = {
       ...testAuthenticator,
+      names: { find: async () => [], catchUp: async () => {} },
       s3Secret: async (key: string) =>
         this.revoked.has(key) ? undefined : testAuthenticator.s3Secret(key),
     };
