@@ -1,7 +1,7 @@
 import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
 import { withCode } from '#common/testing/failures';
-import { readPassword } from './password-input.ts';
+import { readNewPassphrase, readPassphrases, readPassword } from './password-input.ts';
 
 function typed(text: string, isTTY: boolean) {
   const input = Object.assign(new PassThrough(), { isTTY, setRawMode: () => undefined });
@@ -15,9 +15,35 @@ function typed(text: string, isTTY: boolean) {
   };
 }
 
-test('reads all of a pipe except the trailing newline', async () => {
-  expect(await typed(' a  word \r\n', false).answer).toBe(' a  word ');
-  await expect(typed('\n', false).answer).rejects.toThrow(withCode('no-password'));
+const piped = (bytes: string | Buffer) =>
+  [new PassThrough().end(bytes) as unknown as NodeJS.ReadStream, new PassThrough()] as const;
+
+test.each(['a  b', 'a  b\n', 'a  b\r\n\r\n', '\na  b\n \n', '\ufeffa  b\r'])(
+  'the line ends and blank lines of %j are no part of a secret',
+  async (text) => {
+    expect(await readPassword(...piped(text))).toBe('a  b');
+    expect(await readNewPassphrase(...piped(Buffer.from(text, 'utf16le')))).toBe('a  b');
+  },
+);
+
+test('a secret that its owner could not type is trimmed or refused', async () => {
+  expect(await readNewPassphrase(...piped(' a b\u00a0\t\n'))).toBe('a b');
+  await expect(readPassword(...piped('a b \n'))).rejects.toThrow(withCode('bad-password'));
+  for (const read of [readPassword, readNewPassphrase]) {
+    await expect(read(...piped('\n'))).rejects.toThrow(withCode('no-password'));
+    for (const text of ['a\nb', 'a\u00a0b', 'a\u200bb', 'a\tb'])
+      await expect(read(...piped(text))).rejects.toThrow(withCode('bad-password'));
+  }
+});
+
+test.each([
+  ['a b\r\n', 'a b\n'],
+  ['a b\n', 'a b'],
+  ['a b ', 'a b\n'],
+  ['a\r\nb  \n', 'a\r\nb  \n\n'],
+  ['a b', 'a b \r\n\r\n'],
+])('a backup with the passphrase %j opens with %j', async (stored, given) => {
+  expect(await readPassphrases(...piped(given))).toContain(stored);
 });
 
 test('shows the prompts on a terminal without echoing the input', async () => {

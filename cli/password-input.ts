@@ -1,9 +1,11 @@
-/** Reads a password from a terminal or a pipe. Arguments would be visible to other users. */
+/** Reads passwords and passphrases from terminals, pipes and files. Others can see arguments. */
 
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
+import { readSmallFile } from '#common/documents/operator-file';
 import { Failure, isFailure } from '#common/failure';
+import { newPassphrase, newPassword, passphraseReadings, unlessEmpty } from '#common/input/secrets';
 import { decodeText } from '#common/text';
 
 export interface PasswordInputOptions {
@@ -11,46 +13,55 @@ export interface PasswordInputOptions {
   readonly twice?: boolean;
 }
 
-export async function readPassword(
-  input: NodeJS.ReadStream,
-  questions: NodeJS.WritableStream,
+type Input = NodeJS.ReadStream;
+type Questions = NodeJS.WritableStream;
+
+export const readPassword = async (
+  input: Input,
+  questions: Questions,
   { twice = false }: PasswordInputOptions = {},
-): Promise<string> {
-  return unlessEmpty(
-    input.isTTY
-      ? await prompt(input, questions, { label: 'New password', twice })
-      : decodeText(await buffer(input), 'The password').replace(lineEnd, ''),
-  );
+): Promise<string> => newPassword(await readNew(input, questions, { what: 'password', twice }));
+
+export const readNewPassphrase = async (input: Input, questions: Questions): Promise<string> =>
+  newPassphrase(await readNew(input, questions, { what: 'passphrase', twice: true }));
+
+/** An existing one, from a terminal. */
+export const askPassword = async (input: Input, questions: Questions): Promise<string> =>
+  unlessEmpty(await prompt(input, questions, { label: 'Password', twice: false }), 'password');
+
+/** The readings of an existing passphrase: today's, and those of earlier releases. */
+export async function readPassphrases(input: Input, questions: Questions): Promise<string[]> {
+  const texts = input.isTTY
+    ? [await prompt(input, questions, { label: 'Passphrase', twice: false })]
+    : decodings(await buffer(input)).map((text) => text.replace(/\r?\n$/, ''));
+  return passphraseReadings(...texts.map((text) => unlessEmpty(text, 'passphrase')));
 }
 
-/** The readings of an existing passphrase: today's, and that of releases that assumed UTF-8. */
-export async function readPassphrases(
-  input: NodeJS.ReadStream,
-  questions: NodeJS.WritableStream,
-): Promise<string[]> {
-  if (input.isTTY)
-    return [unlessEmpty(await prompt(input, questions, { label: 'Passphrase', twice: false }))];
-  const bytes = await buffer(input);
-  const readings = new Set([new TextDecoder().decode(bytes)]);
+/** For a volume's backup. The cloud tries the other readings of an existing passphrase. */
+export function readPassphraseFile(path: string, { isNew }: { readonly isNew: boolean }): string {
+  const text = decodeText(readSmallFile(path), path);
+  if (isNew) return newPassphrase(text);
+  return unlessEmpty(text.replace(/[\r\n]+$/, ''), `passphrase in ${path}`);
+}
+
+const readNew = async (
+  input: Input,
+  questions: Questions,
+  { what, twice }: { readonly what: string; readonly twice: boolean },
+): Promise<string> =>
+  input.isTTY
+    ? await prompt(input, questions, { label: `New ${what}`, twice })
+    : decodeText(await buffer(input), `The ${what}`);
+
+/** Early releases assumed UTF-8, and so accepted any bytes. */
+function decodings(bytes: Buffer): string[] {
+  const assumed = new TextDecoder().decode(bytes);
   try {
-    readings.add(decodeText(bytes, 'The passphrase'));
+    return [decodeText(bytes, 'The passphrase'), assumed];
   } catch (error) {
-    // Only an earlier release can have accepted these bytes.
     if (!isFailure(error)) throw error;
+    return [assumed];
   }
-  const passphrases = [...readings].map((one) => one.replace(lineEnd, ''));
-  return passphrases.map(unlessEmpty);
-}
-
-const lineEnd = /\r?\n$/;
-
-function unlessEmpty(password: string): string {
-  if (password !== '') return password;
-  throw new Failure(
-    'invalid',
-    'no-password',
-    'The password is empty. Enter at least one character',
-  );
 }
 
 async function prompt(

@@ -13,7 +13,7 @@ import { createRepository, hasRepository, unlock } from '#replicator/backup/repo
 import { Repository } from '#replicator/backup/repository/repository';
 import type { Access } from '#replicator/backup/schemas';
 import { targetOpener } from '#server/interfaces/backup-target';
-import { readPassphrases, readPassword } from '../password-input.ts';
+import { readNewPassphrase, readPassphrases } from '../password-input.ts';
 import { endpointFrom } from './backup-location.ts';
 import { refuseOwnEndpoint } from './own-endpoint.ts';
 
@@ -69,7 +69,7 @@ export async function prepareTarget(address: string, folder: DataFolder): Promis
   const secret = fs.readFileSync(folder.path('secrets', 'salt'), 'utf8').trim();
   const cloudId = createHmac('sha256', secret).update('pileus backups').digest('hex');
   if (!(await hasRepository(place.store))) {
-    const passphrase = await readPassword(process.stdin, process.stderr, { twice: true });
+    const passphrase = await readNewPassphrase(process.stdin, process.stderr);
     return await createRepository(place, { passphrase, cloudId, random: systemRandom });
   }
   const access = await unlockPlace(address);

@@ -2,7 +2,7 @@
 import { Failure } from '#common/failure';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
-import { readPassword } from '../password-input.ts';
+import { askPassword } from '../password-input.ts';
 
 export interface Credentials {
   readonly identityUrl: string;
@@ -54,7 +54,7 @@ export async function credentialsIn(env: NodeJS.ProcessEnv): Promise<Credentials
   const name = required('OS_USERNAME');
   const password =
     !env.OS_PASSWORD && process.stdin.isTTY
-      ? await readPassword(process.stdin, process.stderr)
+      ? await askPassword(process.stdin, process.stderr)
       : required('OS_PASSWORD');
   const user = { name, domain: domainOf('USER'), password };
   const identity = { methods: ['password'], password: { user } };

@@ -77,7 +77,7 @@ export async function* decrypt(
     );
   if (cost > costLog2Max) throw damaged();
   const salt = head.subarray(headBytes - saltBytes);
-  let keys = await Promise.all(passphrases.map((one) => keyOf(one, salt, cost)));
+  let key: Buffer | undefined;
   for (let index = 0; ; index++) {
     const length = await input.take(5);
     const bytes = length?.readUInt32BE() ?? 0;
@@ -91,9 +91,14 @@ export async function* decrypt(
       piece.subarray(-gcmTagBytes),
       piece.subarray(0, -gcmTagBytes),
     ];
-    const tries = keys.map((key) => decryptGcm(key, Buffer.concat(parts), head));
-    keys = keys.filter((_, at) => tries[at] !== undefined);
-    const plain = tries.find((one) => one !== undefined);
+    const message = Buffer.concat(parts);
+    let plain = key && decryptGcm(key, message, head);
+    // One after another, since each derivation takes time and memory.
+    for (const passphrase of index === 0 ? passphrases : []) {
+      key = await keyOf(passphrase, salt, cost);
+      plain = decryptGcm(key, message, head);
+      if (plain !== undefined) break;
+    }
     if (plain === undefined && index > 0) throw damaged();
     if (plain === undefined)
       throw new Failure(

@@ -1,6 +1,8 @@
 /** What this process inherits from the launcher and from the operator's shell. */
+
 import { readOperatorFile } from '../documents/operator-file.ts';
 import { Failure, isFailure } from '../failure.ts';
+import { withoutBlankLines } from '../input/secrets.ts';
 import { systemPath } from './distribution.ts';
 
 /** A path or a name in a printed command, quoted if a shell would not take it as it is. */
@@ -33,7 +35,7 @@ export function applyInstallSetting(settings: { readonly installPackages: boolea
 }
 
 /**
- * A variable, or the content of the file that `NAME_FILE` names, without blank lines after it. An
+ * A variable, or the content of the file that `NAME_FILE` names, without blank lines around it. An
  * empty variable counts as unset, because compose files pass undefined ones as empty. An empty file
  * is refused, since a secret that failed to be written must not give way to a default.
  */
@@ -42,7 +44,7 @@ export function readVariable(env: NodeJS.ProcessEnv, name: string): string | und
   const refusal = (why: string) => new Failure('invalid', 'bad-environment', why);
   if (text && path) throw refusal(`Both ${name} and ${name}_FILE are set. Unset one of them`);
   try {
-    const value = (path ? readOperatorFile(path) : text)?.replace(/([\r\n][ \t]*){1,8}$/, '');
+    const value = withoutBlankLines(path ? readOperatorFile(path) : (text ?? ''));
     if (path && value === '') throw refusal(`${path} is empty. Write the value into it`);
     return value || undefined;
   } catch (error) {

@@ -8,7 +8,7 @@ import { passGate } from '#common/outgoing-gate';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { withSharedScratch } from '#server/operator/scratch';
 import { type BackupFlag, recordBackup } from '../../backup/last-backup.ts';
-import { readPassword } from '../../password-input.ts';
+import { readNewPassphrase } from '../../password-input.ts';
 import { type DataOptions, dataOption, folderOf, groupCommand, print } from '../options.ts';
 import { inspectCommands } from './inspect.ts';
 import { protectCommands } from './protect.ts';
@@ -58,7 +58,7 @@ function createCommand(): Command {
         const { refuseOwnEndpoint } = await import('../../backup/own-endpoint.ts');
         await refuseOwnEndpoint(endpointFrom(process.env).endpoint, folder, cluster);
       }
-      const passphrase = await readPassword(process.stdin, process.stderr, { twice: true });
+      const passphrase = await readNewPassphrase(process.stdin, process.stderr);
       const { hasDatabase, obstacle } = await withSharedScratch(folder, async (scratch) => {
         const obstacle = await exportSettings(folder, scratch);
         await to.write(encrypt(packFolder(folder, scratch), { passphrase, random: systemRandom }));

@@ -1,6 +1,7 @@
 /** `pileus user …`: users of the default domain and IAM users, their roles and their S3 keys. */
 
 import { Argument, Command, Option } from 'commander';
+import { newPassword } from '#common/input/secrets';
 import { randomSecret, systemRandom } from '#common/random';
 import type { CreatedUser, UserSummary } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
@@ -135,7 +136,7 @@ async function createUser(options: CreateOptions & { readonly name: string }) {
   const role = options.role ?? (bucket && project === undefined ? 'reader' : 'member');
   const password = options.passwordStdin
     ? await readPassword(process.stdin, process.stderr)
-    : (options.password ?? randomSecret(systemRandom, 18));
+    : newPassword(options.password ?? randomSecret(systemRandom, 18));
   const request = { name, password, role, s3, project: project ?? name };
   const { openrc: file } = options;
   const isTenant = file !== undefined || (project !== undefined && !bucket);

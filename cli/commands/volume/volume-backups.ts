@@ -1,14 +1,13 @@
 /** `pileus volume backup|backups|backup-verify|backup-delete|backup-prune|restore …`. */
-import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import type { ListedBackup, VerifiedBackup } from '#block-gateway/backups';
 import { renderBytes } from '#common/amounts';
 import { Failure } from '#common/failure';
-import { decodeText } from '#common/text';
 import type { DeletedBackups } from '#server/operator/call-results';
 import type { CallName, CallResult, CommandArguments } from '#server/operator/call-table';
 import { call } from '#server/operator/client';
+import { readPassphraseFile } from '../../password-input.ts';
 import { progressLine } from '../../progress.ts';
 import {
   cloudCommand,
@@ -215,7 +214,10 @@ async function callAtPlace<Name extends CallName>(
       `error: specify either ${name === 'volume-backup' ? '--to' : '--from'} or --container`,
     );
   const place = address === undefined ? { container } : await parsePlace(address);
-  const passphrase = passphraseFile === undefined ? undefined : readPassphrase(passphraseFile);
+  const passphrase =
+    passphraseFile === undefined
+      ? undefined
+      : readPassphraseFile(passphraseFile, { isNew: name === 'volume-backup' });
   const line = progressLine();
   const all = { ...args, ...place, passphrase };
   return await call(folderOf({ data }), name, all, { onProgress: line.show }).finally(line.end);
@@ -234,10 +236,4 @@ async function parsePlace(address: string): Promise<object> {
   const endpoint = endpointFrom(process.env);
   const s3 = { ...endpoint, caFile: endpoint.caFile && resolve(endpoint.caFile) };
   return { s3: { s3, bucket, prefix } };
-}
-
-function readPassphrase(path: string): string {
-  const passphrase = decodeText(readFileSync(path), 'The passphrase').replace(/[\r\n]+$/, '');
-  if (passphrase !== '') return passphrase;
-  throw new Failure('invalid', 'no-password', `${path} is empty. Write the passphrase into it`);
 }

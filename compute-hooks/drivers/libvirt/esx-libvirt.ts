@@ -9,7 +9,9 @@ import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { Agent, request } from 'undici';
 import { Failure, ifThere, messageOf, systemTrust } from '#common';
+import { withoutBlankLines } from '#common/input/secrets';
 import { runTool } from '#common/system/tools';
+import { decodeText } from '#common/text';
 import type { GuestPower, GuestSpec } from '../driver.ts';
 import { guestsIn } from '../qemu/processes.ts';
 import { esxDomain, inBootOrder } from './domain-xml.ts';
@@ -130,8 +132,9 @@ export class EsxLibvirt extends Libvirt<EsxOptions> {
   }
 
   private password(): string {
-    const text = ifThere(() => fs.readFileSync(this.options.esxPasswordFile, 'utf8'));
-    const password = text?.replace(/^\uFEFF/, '').split(/[\r\n]/)[0];
+    const path = this.options.esxPasswordFile;
+    const text = ifThere(() => decodeText(fs.readFileSync(path), path)) ?? '';
+    const [password] = withoutBlankLines(text).split(/[\r\n]/);
     if (password) return password;
     throw new Failure(
       'unreachable',

@@ -1,6 +1,8 @@
 /** The key of a backup's data, wrapped by the volume's key, by a passphrase, or by both. */
+
 import { scrypt } from 'node:crypto';
 import { decryptGcm, encryptGcm, Failure, gcmNonceBytes, type Random } from '#common';
+import { passphraseReadings } from '#common/input/secrets';
 import type { KeyStore } from '../../../engine/ciphers.ts';
 import { Fields } from '../../../engine/fields.ts';
 import { unlessFailing } from '../failures.ts';
@@ -72,9 +74,11 @@ export async function unwrapKey(
 ): Promise<Buffer | undefined> {
   if (byPassphrase !== undefined && passphrase !== undefined) {
     const stored = Buffer.from(byPassphrase, 'base64');
-    const outer = await derive(passphrase, stored.subarray(0, saltBytes));
-    const key = decryptGcm(outer, stored.subarray(saltBytes));
-    if (key?.length === backupKeyBytes) return key;
+    for (const reading of passphraseReadings(passphrase)) {
+      const outer = await derive(reading, stored.subarray(0, saltBytes));
+      const key = decryptGcm(outer, stored.subarray(saltBytes));
+      if (key?.length === backupKeyBytes) return key;
+    }
     throw locked('The passphrase does not open the backup. Give the one that it was made with');
   }
   if (keyId === undefined && byPassphrase === undefined) return undefined;
