@@ -39,6 +39,12 @@ export class ItemLedger {
     return this.unseen.has(key) || this.items.get(key)?.notes.includes(changedNote) === true;
   }
 
+  /** Whether it had one of these contents when it was taken. */
+  wasOneOf(kind: Item['kind'], name: string, contents: readonly unknown[]): boolean {
+    const digest = this.items.get(keyOf({ kind, name }))?.digest;
+    return contents.some((content) => this.records.digestOf(content) === digest);
+  }
+
   async take({ kind, name, content, formerContent, findConflict, apply }: Taking): Promise<void> {
     const item = { kind, name, digest: this.records.digestOf(content), notes: [] };
     const known = this.items.get(keyOf(item));
@@ -62,17 +68,18 @@ export class ItemLedger {
 
   /**
    * Offers the outdated items of a kind, after `take` has seen all of it. `turnOff` says whether it
-   * turned something off. Access is ended only once, so the operator can grant it again.
+   * turned something off; `all` offers the unchanged ones too. Access is ended only once, so the
+   * operator can grant it again.
    */
   async revoke(
     kind: Item['kind'],
     turnOff: (name: string) => Promise<boolean>,
-    { note = revokedNote, repeats = false } = {},
+    { note = revokedNote, repeats = false, all = false } = {},
   ): Promise<void> {
     for (const item of this.items.values()) {
       if (item.kind !== kind || item.state !== 'taken') continue;
       if (!repeats && item.notes.includes(note)) continue;
-      if (this.isOutdated(kind, item.name) && (await turnOff(item.name)))
+      if ((all || this.isOutdated(kind, item.name)) && (await turnOff(item.name)))
         await this.note(item, note);
     }
   }

@@ -67,16 +67,6 @@ test("LDAP's users and the replicator's key are left", async () => {
   expect([noted, sent.includes(replicatorKey)]).toEqual(['a,b', false]);
 });
 
-test('what changes at the source and stays enabled there is not disabled', async () => {
-  const take = start();
-  await take();
-  const { sent } = await take({
-    groups: { one: files.groups.one },
-    svcaccts: { app: { parent: 'ann', secretKey: 'other secret' } },
-  });
-  expect(sent).toBe('');
-});
-
 test('only a revocation that was accepted is reported as done', async () => {
   const take = start(/update-service-account/);
   await take();

@@ -5,6 +5,7 @@
  * disabled if one of its policies with a Deny, or a disabled group, was left. A user or key is also
  * disabled if its rights come from something that has changed in MinIO since it was taken.
  */
+
 import {
   findGroupConflict,
   findKeyConflict,
@@ -13,6 +14,7 @@ import {
   findUserConflict,
 } from './collisions.ts';
 import type { ItemLedger } from './item-ledger.ts';
+import { denies, groupsOf, hasKeyLost, hasUserLost } from './lost-rights.ts';
 import {
   builtInPolicies,
   type IamExport,
@@ -38,11 +40,14 @@ const noRights = JSON.stringify({
   Version: '2012-10-17',
   Statement: [{ Effect: 'Deny', Action: ['s3:*'], Resource: ['arn:aws:s3:::*'] }],
 });
+const restrictedNote =
+  'It is disabled, because it has a new secret or fewer rights at the source. Repeat that change, and enable it.';
 const rootOffNote =
   "MinIO refuses its root user (root_access=off). The administrator's key of Pileus cannot be turned off, so give it a new secret if it has root's.";
 
 export async function takeIam(parts: IamParts): Promise<void> {
   const { iam, ledger, api } = parts;
+  const known = new Set([...iam.users.keys()].filter((name) => ledger.isTaken('user', name)));
   for (const [name, text] of iam.policies) await takePolicy(parts, name, text);
   for (const [name, group] of iam.groups)
     await ledger.take({
@@ -67,32 +72,48 @@ export async function takeIam(parts: IamParts): Promise<void> {
   for (const name of iam.external)
     await ledger.leave('user', name, 'It is a user or group of LDAP, which Pileus does not ask.');
   if (iam.isRootOff) await ledger.leave('user', '(root)', rootOffNote);
-  await revokeAccess(parts);
+  await revokeAccess(parts, known);
 }
 
-/** Disables what MinIO has disabled or deleted since it was taken. */
-async function revokeAccess({ iam, ledger, api }: IamParts): Promise<void> {
+/** Disables what MinIO has disabled, deleted or restricted since it was taken. */
+async function revokeAccess(parts: IamParts, known: ReadonlySet<string>): Promise<void> {
+  const { iam, ledger, api } = parts;
   // After a refusal, the item keeps the note that asks the operator to repeat the change.
   const send = async (request: OwnRequest) => (await api.change(request)) === undefined;
   const status = 'disabled';
-  await ledger.revoke('user', async (accessKey) => {
-    if (iam.users.get(accessKey)?.isEnabled) return false;
-    return await send({ method: 'PUT', path: adminPath('set-user-status', { accessKey, status }) });
-  });
+  const disableUser = (accessKey: string) =>
+    send({ method: 'PUT', path: adminPath('set-user-status', { accessKey, status }) });
+  const disableKey = (accessKey: string) => {
+    const path = adminPath('update-service-account', { accessKey });
+    return send({ method: 'POST', path, body: '{"newStatus":"off"}', encrypts: true });
+  };
+  const isUserOn = (name: string) => iam.users.get(name)?.isEnabled === true;
+  const isKeyOn = (name: string) => iam.serviceAccounts.get(name)?.isEnabled === true;
+  await ledger.revoke('user', async (name) => !isUserOn(name) && (await disableUser(name)));
+  await ledger.revoke(
+    'user',
+    async (name) =>
+      known.has(name) &&
+      isUserOn(name) &&
+      (await hasUserLost(parts, name)) &&
+      (await disableUser(name)),
+    { note: restrictedNote, all: true },
+  );
   await ledger.revoke('group', async (group) => {
-    // To disable a deleted group would lock out its former members.
+    // To disable a deleted group would lock out former members for good.
     if (iam.groups.get(group)?.isEnabled !== false) return false;
     return await send({ method: 'PUT', path: adminPath('set-group-status', { group, status }) });
   });
-  await ledger.revoke('service account', async (accessKey) => {
-    if (iam.serviceAccounts.get(accessKey)?.isEnabled) return false;
-    const path = adminPath('update-service-account', { accessKey });
-    return await send({ method: 'POST', path, body: '{"newStatus":"off"}', encrypts: true });
-  });
+  await ledger.revoke(
+    'service account',
+    async (name) => !isKeyOn(name) && (await disableKey(name)),
+  );
+  await ledger.revoke(
+    'service account',
+    async (name) => isKeyOn(name) && (await hasKeyLost(parts, name)) && (await disableKey(name)),
+    { note: restrictedNote },
+  );
 }
-
-const groupsOf = ({ groups }: IamExport, user: string) =>
-  [...groups].filter(([, { members }]) => members.includes(user));
 
 /** Says why a new user or key is disabled, if Pileus has an old form of what gives it rights. */
 function outdatedNoteOf({ iam, ledger }: IamParts, user: string): string | undefined {
@@ -126,9 +147,6 @@ async function takePolicy(parts: IamParts, name: string, source: string): Promis
     },
   });
 }
-
-const denies = ({ iam }: IamParts, policy: string): boolean =>
-  /"Effect":"Deny"/i.test(iam.policies.get(policy) ?? '');
 
 /** Returns the policies that could not be attached, with the reason. */
 async function attach(

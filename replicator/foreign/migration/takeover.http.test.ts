@@ -356,3 +356,44 @@ test.each([
   expect([await reads('ann'), await reads('app')].map(Boolean)).toEqual(mayRead);
   expect(Object.keys(notes).sort().join()).toBe(names);
 });
+
+const [open, payroll] = [rule('Allow', 'open'), rule('Allow', 'payroll')];
+const heldPolicies = {
+  own: policy(open),
+  ofStaff: policy(payroll),
+  more: policy(rule('Allow', 'x')),
+  no: policy(rule('Deny', 'x')),
+};
+
+test.each([
+  ['', { users: { ann: { secretKey: 'another secret' } } }],
+  ['', { user_mappings: {} }],
+  ['', { user_mappings: { ann: { policy: 'own,no' } } }],
+  ['', { groups: {} }],
+  ['', { group_mappings: {} }],
+  ['', { policies: { ...heldPolicies, ofStaff: policy(rule('Allow', 'x')) } }],
+  ['', { policies: { ...heldPolicies, own: policy(open, rule('Deny', 'x')) } }],
+  ['ann', { svcaccts: { app: { ...keyOf('ann'), secretKey: 'another secret' } } }],
+  ['ann', { svcaccts: { app: keyOf('ann', policyOf(open)) } }],
+  ['ann,app', { svcaccts: { app: { ...keyOf('ann'), description: 'new' } } }],
+  ['ann,app', { user_mappings: { ann: { policy: 'more,own' } } }],
+  ['ann,app', { group_mappings: { staff: { policy: 'more,ofStaff' } } }],
+  ['ann,app', { groups: { staff: { members: ['ann'] }, other: { members: ['ann'] } } }],
+  ['ann,app', { policies: { ...heldPolicies, own: policy(payroll, open) } }],
+])(
+  'a new secret or a lost right ends access, and a gain does not: %j read after %j',
+  async (readers, change) => {
+    const first = {
+      policies: heldPolicies,
+      users: ann.users,
+      user_mappings: { ann: { policy: 'own' } },
+      groups: { staff: { members: ['ann'] } },
+      group_mappings: { staff: { policy: 'ofStaff' } },
+      svcaccts: { app: keyOf('ann') },
+    };
+    await take(first);
+    await take({ ...first, ...change }, { isResumed: true });
+    const found = [(await reads('ann')) && 'ann', (await reads('app')) && 'app'];
+    expect(found.filter(Boolean).join()).toBe(readers);
+  },
+);
