@@ -28,6 +28,8 @@ export interface ObjectContext {
   readonly referenceClock: ReferenceClock;
   /** Changes whenever the loss of rows is accepted (`blobs/DESIGN.md`). */
   readonly lossEpoch: () => number;
+  /** True until the restore of the cloud is reviewed: a backup's expiry times may be outdated. */
+  readonly holdsExpiry?: () => boolean;
   readonly random: Random;
   readonly log: Logger;
   readonly settings: ObjectSettings;

@@ -70,6 +70,7 @@ export interface ObjectServiceOptions
   readonly devices?: Devices;
   /** That of the cluster map, which has none until a loss is accepted. */
   readonly lossEpoch?: () => number | undefined;
+  readonly holdsExpiry?: () => boolean;
   /** Set if each worker has a service. The main thread's outlives the others. */
   readonly workers?: ObjectWorkers | undefined;
   /** The folder of the deletion queues. Without it, a stop loses them. */
@@ -183,6 +184,7 @@ export function createObjectService(input: ObjectServiceOptions): ObjectService 
     keys,
     codingPolicies: context.coding.all,
     workIndex: createWorkIndex(context),
+    holdsExpiry: () => input.holdsExpiry?.() === true,
     records: createRecords(context),
     shards,
     invalidations,

@@ -5,6 +5,7 @@ import type { StoredRow } from '#quorum';
 import type { ObjectContext } from './context.ts';
 import { objectFailure } from './failures.ts';
 import { noFields } from './fields.ts';
+import { isRestoreId, originOf } from './import/origin.ts';
 import type { ObjectFields, ObjectInfo, ObjectKind, ObjectRef } from './object-service.ts';
 import { decodeObjectRow, holdsObject, type ObjectRow } from './rows/object-row.ts';
 import { isLocked } from './versions/version-lock.ts';
@@ -28,7 +29,9 @@ export function missing(ref: ObjectRef, more: Facts = {}): Error {
 }
 
 export function isExpired(context: ObjectContext, info: ObjectInfo): boolean {
-  return info.deleteAtS !== undefined && info.deleteAtS * 1_000_000 <= context.clock.earliestUs();
+  if (info.deleteAtS === undefined || info.deleteAtS * 1_000_000 > context.clock.earliestUs())
+    return false;
+  return !(isRestoreId(originOf(info)?.importId ?? '') && context.holdsExpiry?.() === true);
 }
 
 /** Expiry makes a version noncurrent, but removes the `null` version unless that is locked. */

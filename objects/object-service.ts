@@ -364,6 +364,8 @@ export interface ObjectService {
   readonly encryption: ObjectEncryption;
   readonly keys: KeyStore;
   readonly workIndex: WorkIndex;
+  /** While true, the objects that a restore of the cloud has brought back do not expire. */
+  holdsExpiry(): boolean;
   /** The erasure-coded storage policies. */
   readonly codingPolicies: readonly CodingPolicy[];
   readonly records: Records;

@@ -3,7 +3,7 @@
 import * as fs from 'node:fs';
 import { Failure } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
-import { restoringFile } from '#membership/folder/restore-marker';
+import { expiryHoldFile, restoringFile } from '#membership/folder/restore-marker';
 import { linesOf } from '#replicator/backup/backup-status';
 import { readBody } from '#replicator/backup/repository/bodies';
 import { type BackupChoice, getManifest } from '#replicator/backup/repository/manifests';
@@ -40,7 +40,7 @@ export async function restoreCloud(
       notes: await restoreFolder(folder, packed, { emptyDisks, takeOver, source }),
     };
   const order: RestoreOrder = { version: 1, access, id: summary.id };
-  const files = { [restoringFile]: JSON.stringify(order) };
+  const files = { [restoringFile]: JSON.stringify(order), [expiryHoldFile]: 'held\n' };
   const notes = [
     ...(await restoreFolder(folder, packed, { isNewSite: true, takeOver, source, files })),
     ...linesOf('Warning: the backup could not read', summary.failures),

@@ -23,7 +23,7 @@ export interface RecoveryParts {
   compare(): Differences;
   /** Volumes are still coming back from a backup, so the storage proves nothing yet. */
   isRestoring(): Promise<boolean>;
-  /** Lets the lifecycle rules of restored buckets apply again. */
+  /** Lets the lifecycle rules and expiry times of restored buckets apply again. */
   releaseLifecycle(): Promise<void>;
 }
 

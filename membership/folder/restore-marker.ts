@@ -15,3 +15,6 @@ export const restoringFile = 'state/restoring';
 
 /** Exists until the cloud replaces its original (`restored-copy.ts`). Backups do not include it. */
 export const restoredCopyFile = 'restored-copy.json';
+
+/** Until the review is finished, restored objects do not expire. Backups do not include it. */
+export const expiryHoldFile = 'expiry-hold';

@@ -14,6 +14,6 @@ export const sharedDocuments: readonly RegExp[] = [
   /^secrets\/(admin\.json|authority\.pem|metrics-token|acme\.pem|acme\.key|acme-directory)$/,
   /^secrets\/(s3-session-key|migration-source\.json)$/,
   /^secrets\/certificate-[0-9a-f]{16}\.pem$/,
-  /^restored-copy\.json$/,
+  /^(restored-copy\.json|expiry-hold)$/,
   /^monitors\/[\w.-]+$/,
 ];

@@ -50,8 +50,8 @@ export async function readThrough<T>(
     } else {
       const info = await infoOf(active, uncopied, object);
       const isStored = object.storedFields !== undefined;
-      if (isStored && read.versionId === undefined && isExpired(active.context, info))
-        throw missing(ref);
+      const isDue = isStored && read.versionId === undefined && isExpired(active.context, info);
+      if (isDue && active.context.holdsExpiry?.() !== true) throw missing(ref);
       return await read.remote({ info, inline: undefined, read: object.read }, isStored);
     }
   }

@@ -84,12 +84,41 @@ describe('a restored bucket', () => {
       withCode('container-exists'),
     );
     expect((await site.open()).system).toEqual(system);
-    await site.call('backup-restore-bucket', { name: 'photos', to: 'old' });
+    await site.call('backup-restore-bucket', { name: 'photos', to: 'old', keepsAccess: true });
     expect(Object.keys((await site.open('old')).system)).toEqual([
       'read-acl',
       'import',
       'importing',
     ]);
+  });
+
+  test('is private, and keeps only what its policy denies', async () => {
+    const site = await protectedSite();
+    const policyOf = (name: string, ...effects: string[]) =>
+      JSON.stringify({
+        Statement: effects.map((Effect) => ({ Effect, Resource: `arn:aws:s3:::${name}` })),
+      });
+    await site.objects.containers.update(await site.open(), () => ({
+      metadata: { 'temp-url-key': 'leaked', color: 'red' },
+      system: {
+        's3-policy': policyOf('photos', 'Allow', 'Deny'),
+        'read-acl': '.r:*',
+        'write-acl': 'p:u',
+        's3-acl': 'any',
+      },
+    }));
+    await site.work();
+    expect(await site.call('backup-restore-bucket', { name: 'photos', to: 'old' })).toMatchObject({
+      hadRules: false,
+    });
+    const { metadata, system } = await site.open('old');
+    expect(metadata).toEqual({ color: 'red' });
+    expect(Object.keys(system).filter((field) => field.endsWith('acl'))).toEqual([]);
+    expect(system).toMatchObject({
+      's3-policy': policyOf('old', 'Deny'),
+      's3-ownership': 'BucketOwnerEnforced',
+      's3-public-access-block': expect.stringContaining('RestrictPublicBuckets'),
+    });
   });
 
   test('has a policy for its new name, or is refused', async () => {
@@ -102,7 +131,7 @@ describe('a restored bucket', () => {
       const system = { 's3-policy': policyOf(paths) };
       await site.objects.containers.update(await site.open(), () => ({ system }));
       await site.backUp();
-      await site.call('backup-restore-bucket', { name: 'photos', to });
+      await site.call('backup-restore-bucket', { name: 'photos', to, keepsAccess: true });
       return (await site.open(to)).system['s3-policy'];
     };
     expect(await restore('old', ['photos', 'photos/photos/*', 'pho*/a:b', '*'])).toBe(
@@ -426,20 +455,24 @@ test('an excluded volume that cannot be opened stops no backup', async () => {
 });
 
 test.each([false, true])(
-  'a restored cloud keeps expiry times (versions: %s)',
+  'a restored cloud keeps expiry times, which wait for the review (versions: %s)',
   async (isVersioned) => {
     const site = await protectedSite({ isVersioned });
     const nowS = site.clock.nowUs() / 1e6;
     await site.put('due', 'body', { deleteAtS: nowS + 5 });
     await site.put('later', 'body', { deleteAtS: nowS + 500 });
     const id = (await site.work()).protection?.newest?.id ?? '';
-    const other = openSite({ files: site.files, seed: 2 });
+    let isReviewed = false;
+    const other = openSite({ files: site.files, seed: 2, holdsExpiry: () => !isReviewed });
     await other.clock.advance(10_000);
     await restoreBuckets(other.parts, { version: 1, access: testAccess, id });
     const head = async (name: string) =>
       await other.objects.objects.head({ container: await other.open(), name });
     for (const restoringBuckets of [1, 0]) {
       expect(await other.work()).toMatchObject({ restoringBuckets, problems: [] });
+      isReviewed = false;
+      expect((await head('due')).deleteAtS).toBe(nowS + 5);
+      isReviewed = true;
       await expect(head('due')).rejects.toMatchObject({ kind: 'missing' });
       expect((await head('later')).deleteAtS).toBe(nowS + 500);
       await other.clock.advance(10_000);

@@ -37,7 +37,7 @@ export const backupCallTable = {
   'backup-status': takes({}).returns<BackupActivity>(),
   'backup-list': takes({}).returns<{ id: string; summary: BackupSummary | undefined }[]>(),
   'backup-verify': takes({ ...choice, isFull: flag }).returns<Proof>(),
-  'backup-restore-bucket': takes(named).returns<{
+  'backup-restore-bucket': takes({ ...named, keepsAccess: flag }).returns<{
     readonly from: BackupSummary;
     readonly account: string;
     readonly name: string;

@@ -17,7 +17,7 @@ import { call } from './client.ts';
 
 /** Files that are rebuilt, are stored on the devices, or belong to running guests. */
 export const excludedFromBackup =
-  /^(devices|mounted|gateway|run|log|kept|guests(-\d+)?|replicator|positions(\.new)?|openrc|restored-copy\.json|clouds\.yaml|lost\+found|before-restore-\d+)$/;
+  /^(devices|mounted|gateway|run|log|kept|guests(-\d+)?|replicator|positions(\.new)?|openrc|restored-copy\.json|expiry-hold|clouds\.yaml|lost\+found|before-restore-\d+)$/;
 /** Exists only in the archive. */
 export const deviceLinksFile = 'ring/device-links.json';
 /** The keys, the ring and the settings. Other symbolic links may lead to anything, of any size. */

@@ -4,6 +4,7 @@ import { trustedProxiesOf } from '#cloud/api/settings';
 import { type ServerTls, soleThread, type Undo } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { followSecret, sessionKeyFile } from '#membership/folder/replaceable-secret';
+import { expiryHoldFile } from '#membership/folder/restore-marker';
 import { outgoingGateOf } from '#membership/folder/restored-copy';
 import { secretFilePath } from '#membership/folder/secret-files';
 import { migrationSourceFile } from '#membership/members/shared-paths';
@@ -103,6 +104,7 @@ export function createObjects(
     },
     settings: settings.proxy,
     secret: salt,
+    holdsExpiry: () => folder.files.existsSync(folder.path(expiryHoldFile)),
     lossEpoch: () => membership.map.lossEpoch,
     deviceCount: () => weightedDevices(membership.view),
     devices: () =>

@@ -11,6 +11,7 @@ export interface NamedOptions extends ChoiceOptions {
   readonly volume?: string;
   readonly to?: string;
   readonly project?: string;
+  readonly keepAccess?: boolean;
 }
 
 export async function restoreOne(place: string | undefined, options: NamedOptions): Promise<void> {
@@ -20,7 +21,10 @@ export async function restoreOne(place: string | undefined, options: NamedOption
     options.project && (await call(folder, 'quota-show', { name: options.project })).project_id;
   const request = { ...(await choiceOf(place, options)), name: bucket ?? volume, to, project };
   const kind = bucket === undefined ? 'volume' : 'bucket';
-  const restored = await call(folder, `backup-restore-${kind}`, request);
+  const restored = await call(folder, `backup-restore-${kind}`, {
+    ...request,
+    ...(options.keepAccess && { keepsAccess: true }),
+  });
   const { from, name } = restored;
   print(
     `The ${kind} ${printableLine(name)} is as in backup ${from.id} of ${timeText(from.startedUs)}.`,
@@ -29,6 +33,10 @@ export async function restoreOne(place: string | undefined, options: NamedOption
     print(`Warning: that backup could not read ${printableLine(failure)}`);
   if (!('hadRules' in restored)) return;
   print(runnable('It can be used while it is copied. To follow that: pileus backup status --wait'));
-  print('It has the policy and the ACLs of that time. Check them, above all under a new name.');
+  print(
+    options.keepAccess
+      ? 'It has the policy and the ACLs of that time, also those that were revoked since.'
+      : 'It is private: its grants and its website are left out, and ACLs are disabled. Grant access again, or restore it with --keep-access.',
+  );
   if (restored.hadRules) print('Its rules that delete, archive or send objects are left out.');
 }

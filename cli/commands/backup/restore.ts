@@ -34,6 +34,7 @@ export function restoreCommand(): Command {
     .addOption(one('--volume <name>', 'restore this volume into the running cloud'))
     .option('--to <name>', 'the name of the new bucket or volume (default: its own)')
     .option('--project <name>', 'its new owner (default: its own project)')
+    .option('--keep-access', 'give the bucket the policy and ACLs of that time (default: private)')
     .option('--control-only', "of a whole cloud's backup, restore only the control plane")
     .option('--empty-disks', 'the data disks are lost: start on empty ones, as a single machine')
     .option('--take-over', 'the cloud replaces its original at once, as after `backup take-over`')
@@ -42,6 +43,8 @@ export function restoreCommand(): Command {
 }
 
 async function restore(place: string | undefined, options: RestoreOptions, command: Command) {
+  if (options.keepAccess && options.bucket === undefined)
+    command.error('error: --keep-access needs --bucket');
   if ((options.bucket ?? options.volume) !== undefined) return await restoreOne(place, options);
   if (place === undefined) command.error("error: missing required argument 'place'");
   if ((options.to ?? options.project) !== undefined)
@@ -59,7 +62,7 @@ async function restore(place: string | undefined, options: RestoreOptions, comma
   print(`Restored. Start the cloud: ${hint('up')}`);
   if (isOfCloud && !options.controlOnly)
     print(
-      `It then copies its data back, and serves objects meanwhile: ${hint('backup status --wait')}\nThe lifecycle rules of its buckets wait for \`backup review finish\`. Objects past their X-Delete-At stay deleted.\nIt makes no backups until you run \`backup protect\`.`,
+      `It then copies its data back, and serves objects meanwhile: ${hint('backup status --wait')}\nLifecycle rules and expiry times (X-Delete-At) wait for \`backup review finish\`.\nIt makes no backups until you run \`backup protect\`.`,
     );
   print(
     `Automatic deletions of servers, volumes and images are paused until you review the recovery: ${hint('backup review list')}`,

@@ -50,7 +50,7 @@ test('a round resumes after a restart, and empty hours are stored once a day', a
   expect([...stored]).toEqual([1, 25, 49].map((later) => String(hour + later)));
 });
 
-async function idleExpirer() {
+async function idleExpirer(holdsExpiry = () => false) {
   const [clock, random] = [new VirtualClock(), seededRandom(1)];
   const parts = { clock, random, log: silentLogger };
   const settings = defaultsOf(objectSettings);
@@ -58,6 +58,7 @@ async function idleExpirer() {
     ...createMemoryCluster(random, clock),
     ...parts,
     settings,
+    holdsExpiry,
   });
   const expirer = new Expirer({ ...parts, objects });
   const runRound = async () => {
@@ -91,4 +92,21 @@ test('an hour that ends during its listing is listed again', async () => {
   await runRound();
   await runRound();
   expect((await objects.containers.usage(container)).objects).toBe(0);
+});
+
+test('what became due during a hold is deleted after it', async () => {
+  let isHeld = true;
+  const { clock, objects, runRound } = await idleExpirer(() => isHeld);
+  const { container } = await objects.containers.create({ account: 'a', name: 'c' });
+  const deleteAtS = clock.nowUs() / 1_000_000 + 1;
+  await queueExpiry({ objects, clock }, { account: 'a', container: 'c', object: 'o' }, deleteAtS, {
+    frees: false,
+  });
+  await objects.objects.put({ container, name: 'o', body: Buffer.alloc(1), deleteAtS });
+  await clock.advance(48 * 3_600_000);
+  for (const left of [1, 0]) {
+    await runRound();
+    expect((await objects.containers.usage(container)).objects).toBe(left);
+    isHeld = false;
+  }
 });

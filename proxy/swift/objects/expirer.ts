@@ -94,7 +94,8 @@ export class Expirer implements BackgroundWork {
     const { objects } = this.services;
     this.round ??= await this.openRound();
     const { round } = this;
-    if (round === undefined) return 'idle';
+    // Only now, so that the cursor is stored before the first note that has to wait.
+    if (round === undefined || objects.holdsExpiry()) return 'idle';
     const range = { after: round.after, limit: pageMax };
     const coversPassedHour = round.after === '' && round.hour < this.passedHour();
     const { entries, more } = await listNotes(objects, expirySet(round.hour), range);

@@ -1,6 +1,7 @@
 /** Restores one bucket or volume into a running cloud. */
+
 import { Failure, isFailure } from '#common';
-import { type ContainerName, containerNames } from '#objects';
+import { type Container, type ContainerName, containerNames, withStrangersBlocked } from '#objects';
 import { isInternal } from '#objects/for-replicator';
 import type { CloudParts } from '../cloud-parts.ts';
 import { recordDamage } from '../damage-recorder.ts';
@@ -12,6 +13,7 @@ import { withLoss } from '../schedule.ts';
 import type { Access } from '../schemas.ts';
 import { decodeVersion } from '../stored-versions.ts';
 import { bucketsOf, volumesOf } from './contents.ts';
+import { withoutGrants } from './drop-grants.ts';
 import { withRenamedPolicy } from './rename-policy.ts';
 import { restoreBucket } from './restore-bucket.ts';
 import { parseSourceName, sourceName } from './source-name.ts';
@@ -26,6 +28,8 @@ export interface NamedRestore {
   readonly to?: string | undefined;
   /** The ID of the new owner. */
   readonly project?: string | undefined;
+  /** A bucket gets the policy, the ACLs and the links' keys of that time. */
+  readonly keepsAccess?: boolean | undefined;
 }
 
 /** Whatever deletes or sends objects, or acts on another bucket, which may be in use. */
@@ -46,11 +50,23 @@ export async function restoreNamedBucket(parts: CloudParts, request: NamedRestor
       (await hasOtherBuckets(parts, account, { ...bucket, repositoryId: access.id })));
   if (isBesideOthers) await refuseManifests(request, bucket);
   const kept = Object.entries(bucket.system).filter(([field]) => !ruleField.test(field));
-  const system = withRenamedPolicy(Object.fromEntries(kept), bucket.name, to.name);
+  const stored = { metadata: bucket.metadata, system: Object.fromEntries(kept) };
+  const fields = request.keepsAccess ? stored : await madePrivate(parts, account, stored);
+  const system = withRenamedPolicy(fields.system, bucket.name, to.name);
   await parts.records.source(access.id).update(() => access);
   const source = sourceName(access.id, manifest.summary.id, 'bucket');
-  await restoreBucket(parts, { ...bucket, system }, { source, to });
-  return { ...to, hadRules: Object.keys(system).length < Object.keys(bucket.system).length };
+  await restoreBucket(parts, { ...bucket, metadata: fields.metadata, system }, { source, to });
+  return { ...to, hadRules: kept.length < Object.keys(bucket.system).length };
+}
+
+async function madePrivate(
+  { objects }: CloudParts,
+  account: string,
+  { metadata, system }: Pick<Container, 'metadata' | 'system'>,
+) {
+  const atMs = Math.floor(objects.internals.context.clock.nowUs() / 1000);
+  const ofAccount = (await objects.accounts.get(account)).metadata;
+  return withStrangersBlocked({ metadata, system: withoutGrants(system) }, { atMs, ofAccount });
 }
 
 export async function restoreNamedVolume(parts: CloudParts, request: NamedRestore) {

@@ -16,7 +16,11 @@ import { memoryFiles, partsOfProject, testAccess } from './memory-files.ts';
 
 export const account = 'AUTH_a';
 
-export function openSite({ files = new Map<string, Buffer>(), seed = 1 } = {}) {
+export function openSite({
+  holdsExpiry = (): boolean => false,
+  files = new Map<string, Buffer>(),
+  seed = 1,
+} = {}) {
   const [clock, random] = [new VirtualClock(1_800_000_000_000_000), seededRandom(seed)];
   const [cluster, secret] = [createMemoryCluster(random, clock), random.bytes(32)];
   const [store, blobs] = [memoryFiles(files), { ...cluster.blobs }];
@@ -30,6 +34,7 @@ export function openSite({ files = new Map<string, Buffer>(), seed = 1 } = {}) {
     secret,
     log: silentLogger,
     soleCoordinator: true,
+    holdsExpiry,
     settings: { ...defaultsOf(objectSettings), inlineBytesMax: 100 },
     importHost: async () => ({
       open: withBackupSources({ objects, secret, openStore }, () => foreign),

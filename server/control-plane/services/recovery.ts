@@ -1,6 +1,7 @@
 /** Recovery after a database restore. It opens after every service has registered its workflows. */
 
-import { newSiteMarkerPath } from '#membership/folder/restore-marker';
+import { syncFolder } from '#membership/folder/data-folder';
+import { expiryHoldFile, newSiteMarkerPath } from '#membership/folder/restore-marker';
 import { recoveryCalls } from '../calls/recovery-calls.ts';
 import { openRecovery } from '../recovery/open-recovery.ts';
 import type { OpenService } from './service.ts';
@@ -18,7 +19,11 @@ export const open: OpenService<'recovery'> = async (parts) => {
       objects,
       tables,
       isRestoring: () => data.isRestoring(),
-      releaseLifecycle: () => objects.releaseLifecycle(),
+      releaseLifecycle: async () => {
+        await objects.releaseLifecycle();
+        folder.files.rmSync(folder.path(expiryHoldFile), { force: true });
+        syncFolder(folder.files, folder.root);
+      },
       copying: services.find('key-manager')?.copying,
       services: () => {
         const secrets = services.get('key-manager');
