@@ -122,7 +122,9 @@ function withOwnSocket(result: unknown, socket: string): unknown {
   if (Array.isArray(result)) return result.map((line) => withOwnSocket(line, socket));
   if (typeof result !== 'object' || result === null || !('nbd_unix' in result)) return result;
   const [volume] = String(result.nbd_unix).split('?');
-  return { ...result, nbd_unix: `${volume}?socket=${encodeURI(socket)}` };
+  const own = `${volume}?socket=${encodeURI(socket)}`;
+  const isSocket = 'nbd' in result && result.nbd === result.nbd_unix;
+  return { ...result, nbd_unix: own, ...(isSocket && { nbd: own }) };
 }
 
 async function* contentOf(path: string): AsyncGenerator<Buffer> {
