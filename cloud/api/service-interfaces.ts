@@ -54,7 +54,8 @@ export interface SourceReader {
 
 /** A resource that needs a volume key. */
 export interface KeyHolder {
-  readonly kind: 'volumes' | 'backups' | 'images';
+  /** `operator-backups` are those of `pileus volume backup`, which belong to no project. */
+  readonly kind: 'volumes' | 'backups' | 'images' | 'operator-backups';
   readonly id: string;
 }
 
@@ -78,6 +79,7 @@ export interface VolumeKeys {
   release(id: string, holder: KeyHolder): Promise<void>;
   /** Whether the key exists and belongs to the project. */
   owned(id: string, projectId: string): Promise<boolean>;
+  /** Whether a project has another resource that needs the key. */
   heldByOthers(id: string, holder: KeyHolder): Promise<boolean>;
   /** Transfers the key in its volume's transaction. The previous readers lose their access. */
   move(transaction: AnyTransaction, id: string, to: KeyOwner): Promise<void>;

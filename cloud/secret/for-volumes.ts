@@ -3,7 +3,6 @@ import type { KeyHolder, KeyOwner, VolumeKeySpec, VolumeKeys } from '#cloud/api'
 import { deleteRows, tablesOf, updateRows } from '#cloud/state';
 import { Failure, isFailure } from '#common';
 import type { SecretCore, Tx } from './core.ts';
-import { conflict } from './failures.ts';
 import {
   copyKey,
   findLostKey,
@@ -12,10 +11,11 @@ import {
   openKey,
   tryUpdateCopy,
 } from './key-copies.ts';
+import { holderService, keyMode } from './needed-keys.ts';
 import { registerConsumer } from './resources/consumers.ts';
 import { consumersOf, findSecret } from './rows.ts';
 import { deleteSecret, insertSecret } from './store.ts';
-import type { ConsumerRow, SecretRow, SecretTables } from './tables.ts';
+import type { ConsumerRow, SecretTables } from './tables.ts';
 
 export interface KeysForVolumes extends VolumeKeys {
   /** Recreates a missing secret from the storage's copy. False if neither has the key. */
@@ -28,9 +28,6 @@ export interface KeysForVolumes extends VolumeKeys {
   /** Falls back to the storage's copy if a restored database lacks the key. */
   find(id: string): Promise<Buffer | undefined>;
 }
-
-const service = 'volume';
-const keyMode = 'xts';
 
 export function keysForVolumes(core: SecretCore): KeysForVolumes {
   return {
@@ -54,6 +51,9 @@ export function keysForVolumes(core: SecretCore): KeysForVolumes {
       const row = await findSecret(core, core.db, id);
       if (row === undefined) return;
       await registerConsumer(core, { id, projectId: row.project_id }, fieldsOf(holder));
+      // A backup's record can name a secret that a user has stored.
+      if (row.expires_at_us !== null)
+        await updateRows(core.db, 'secret', { id }, { expires_at_us: null });
       await copyKey(core, row);
     },
     release: async (id, holder) => {
@@ -62,15 +62,17 @@ export function keysForVolumes(core: SecretCore): KeysForVolumes {
     },
     owned: async (id, projectId) => (await findSecret(core, core.db, id))?.project_id === projectId,
     heldByOthers: async (id, holder) =>
-      (await consumersOf(core.db, id)).some((one) => !isOf(one, holder)),
+      (await consumersOf(core.db, id)).some(
+        (one) => one.kind !== 'operator-backups' && !isOf(one, holder),
+      ),
     move: (transaction, id, to) => moveKey(core, tablesOf<SecretTables>(transaction), id, to),
   };
 }
 
 const isOf = (row: ConsumerRow, { kind, id }: KeyHolder) =>
-  row.name === service && row.kind === kind && row.target === id;
+  row.name === holderService && row.kind === kind && row.target === id;
 
-const fieldsOf = ({ kind, id }: KeyHolder) => ({ name: service, kind, target: id });
+const fieldsOf = ({ kind, id }: KeyHolder) => ({ name: holderService, kind, target: id });
 
 async function ensureKey(core: SecretCore, spec: VolumeKeySpec): Promise<void> {
   const present = await findSecret(core, core.db, spec.id);
@@ -108,16 +110,6 @@ async function insertKey(core: SecretCore, spec: VolumeKeySpec, bytes: Buffer): 
     if (!isFailure(error, 'conflict') || (await findSecret(core, core.db, spec.id)) === undefined)
       throw error;
   }
-}
-
-/** A project may destroy its own data by deleting the key, but not that of another. */
-export async function refuseSharedKey(core: SecretCore, row: SecretRow): Promise<void> {
-  if (row.mode !== keyMode) return;
-  const other = (await core.keyUsers(row.id)).find((one) => one !== null && one !== row.project_id);
-  if (other !== undefined)
-    throw conflict(
-      `Secret ${row.id} also encrypts disks or images of project ${other}. Ask the operator to have those replaced or deleted first.`,
-    );
 }
 
 /** A clone can inherit the key without becoming a consumer, so the storage is asked too. */

@@ -40,9 +40,52 @@ it('is destroyed with the last consumer, or with the secret', async () => {
   await keys.release(released, holder);
   expect(kept.has(released)).toBe(true);
   await keys.release(released, { kind: 'backups', id: 'b' });
-  expect((await cloud.call('admin', 'DELETE', `/secrets/${deleted}?force=true`)).status).toBe(204);
+  await keys.hold(deleted, { kind: 'images', id: 'gone' });
+  await keys.release(deleted, holder);
+  expect((await cloud.call('admin', 'DELETE', `/secrets/${deleted}`)).status).toBe(204);
   for (const id of [released, deleted])
     expect([kept.has(id), await keys.find(id)]).toEqual([false, undefined]);
+});
+
+it.each(['volumes', 'backups', 'operator-backups'] as const)(
+  'a key of %s cannot be deleted, and only an administrator can remove its holder',
+  async (kind) => {
+    const id = await heldKey();
+    await keys.hold(id, { kind, id: 'needy' });
+    await keys.release(id, holder);
+    const consumer = { service: 'volume', resource_type: kind, resource_id: 'needy' };
+    const removeHolder = (user: string) =>
+      cloud.call(user, 'DELETE', `/secrets/${id}/consumers`, consumer);
+    expect((await removeHolder('member')).status).toBe(403);
+    for (const user of ['member', 'admin'])
+      expect(await cloud.call(user, 'DELETE', `/secrets/${id}?force=true`)).toMatchObject({
+        status: 409,
+        text: expect.stringContaining('needy'),
+      });
+    expect(await keys.heldByOthers(id, holder)).toBe(kind !== 'operator-backups');
+    expect((await removeHolder('admin')).status).toBe(200);
+    expect((await cloud.call('member', 'DELETE', `/secrets/${id}`)).status).toBe(204);
+  },
+);
+
+it("a user's secret stops expiring when data needs it, and can be deleted until then", async () => {
+  const store = async () => {
+    const { body } = await cloud.call('member', 'POST', '/secrets', {
+      payload: Buffer.alloc(32, 1).toString('base64'),
+      payload_content_type: 'application/octet-stream',
+      payload_content_encoding: 'base64',
+      expiration: '2999-01-01T00:00:00Z',
+    });
+    return String(body.secret_ref).slice(-36);
+  };
+  const [held, free] = [await store(), await store()];
+  await keys.hold(held, holder);
+  expect((await cloud.rows()).find(({ id }) => id === held)?.expires_at_us).toBeNull();
+  const consumer = { service: 'volume', resource_type: 'volumes', resource_id: 'elsewhere' };
+  const added = await cloud.call('member', 'POST', `/secrets/${free}/consumers`, consumer);
+  const deletionOf = async (id: string) =>
+    (await cloud.call('member', 'DELETE', `/secrets/${id}`)).status;
+  expect([added.status, await deletionOf(free), await deletionOf(held)]).toEqual([200, 204, 409]);
 });
 
 it('cannot be used after a deletion that did not reach the storage, and is destroyed later', async () => {

@@ -9,8 +9,8 @@ import { gatewayOver } from './gateway-cloud.ts';
 const keyId = '9f0b7a64-2a52-4a0e-9b3e-7f2f0d9f4c11';
 
 test.each([
-  { heir: 'disk', owner: projects.one, status: 204 },
-  { heir: 'image', owner: projects.one, status: 204 },
+  { heir: 'disk', owner: projects.one, status: 409 },
+  { heir: 'image', owner: projects.one, status: 409 },
   { heir: 'disk', owner: projects.two, status: 409 },
   { heir: 'image', owner: projects.two, status: 409 },
   { heir: 'deleted disk', owner: projects.two, status: 404 },

@@ -14,6 +14,7 @@ import {
 } from '../caller.ts';
 import type { SecretCore } from '../core.ts';
 import { missing, secretFailure } from '../failures.ts';
+import { holderService, isVolumeKey } from '../needed-keys.ts';
 import { pageReply, pagingOf } from '../paging.ts';
 import { reserveSecretQuota } from '../quotas.ts';
 import {
@@ -91,9 +92,10 @@ export function consumerRoutes(core: SecretCore): Route<SecretCaller>[] {
         route({
           ...changeOf(secrets, method),
           body: ofSecret,
-          handle: (request) => {
+          handle: async (request) => {
             const { service: name, resource_type: kind, resource_id: target } = request.body;
-            return change(core, secrets, request, { name, kind, target });
+            if (name === holderService) await refuseOnVolumeKey(core, request);
+            return await change(core, secrets, request, { name, kind, target });
           },
         }),
         route({
@@ -107,6 +109,15 @@ export function consumerRoutes(core: SecretCore): Route<SecretCaller>[] {
       ];
     }),
   ];
+}
+
+/** An administrator can remove the holder of backups that were discarded with their disk. */
+async function refuseOnVolumeKey(core: SecretCore, request: Request): Promise<void> {
+  const { id } = await secretOf(core, request);
+  if (callerOf(request).isAdmin || !(await isVolumeKey(core, id))) return;
+  throw secretFailure('forbidden', {
+    why: `The volume service manages its consumers of secret ${id}. Delete the volume or the backup instead.`,
+  });
 }
 
 function changeOf(owner: Owner, method: 'POST' | 'DELETE') {

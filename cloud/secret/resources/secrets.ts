@@ -5,8 +5,8 @@ import { type ApiReply, optional, type Route } from '#cloud/api';
 import { callerOf, json, projectOf, type Request, route, type SecretCaller } from '../caller.ts';
 import type { SecretCore } from '../core.ts';
 import { conflict, invalid, missing } from '../failures.ts';
-import { refuseSharedKey } from '../for-volumes.ts';
 import { tryUpdateCopy } from '../key-copies.ts';
+import { prepareKeyCheck } from '../needed-keys.ts';
 import { listReply } from '../paging.ts';
 import { negotiatePayloadType, payloadOfBody, payloadOfBytes } from '../payloads.ts';
 import { consumersOf, secretOf, secretTarget } from '../rows.ts';
@@ -88,9 +88,10 @@ export function secretRoutes(core: SecretCore): Route<SecretCaller>[] {
       policy: 'secret:delete',
       target,
       handle: async (request) => {
-        await refuseSharedKey(core, await secretOf(core, request));
+        const refuseNeeded = await prepareKeyCheck(core, await secretOf(core, request));
         const id = await core.change(async (tx) => {
           const row = await secretOf(core, request, tx);
+          await refuseNeeded(tx);
           await deleteSecret(core, tx, row);
           return row.id;
         });
