@@ -8,6 +8,7 @@ import { Cgroup } from '#common/confinement/cgroups';
 import { startDaemon, stopDaemon } from '#common/system/daemon';
 import { findProcess, signalProcess } from '#common/system/processes';
 import { runScript, toolEnvironment } from '#common/system/tools';
+import { createAccount } from './tgt-account.ts';
 
 export interface Portal {
   readonly host: string;
@@ -62,17 +63,16 @@ admin --op new --mode logicalunit --tid $tid --lun ${lun} --bstype rdwr --bsofla
 admin --op update --mode logicalunit --tid $tid --lun ${lun} \\
   --params "vendor_id=PILEUS,product_id=VOLUME,scsi_id=$serial,scsi_sn=$serial,thin_provisioning=1,readonly=$readOnly"
 for name in MaxRecvDataSegmentLength MaxXmitDataSegmentLength FirstBurstLength; do state ${segmentBytesMax} --mode target --tid $tid --name $name; done
-admin --op new --mode account --user "$username" --password "$password"
 admin --op bind --mode account --tid $tid --user "$username"
 state ready --mode target --tid $tid --name state`;
 
 export class Tgt {
-  private readonly folder: string;
+  private readonly control: string;
   private readonly pidFile: string;
   private readonly cgroup: Cgroup;
 
   constructor(folder: string) {
-    this.folder = folder;
+    this.control = join(folder, 'control');
     this.pidFile = join(folder, 'tgtd');
     this.cgroup = new Cgroup('helpers', `tgtd-${basename(folder)}`);
   }
@@ -110,8 +110,10 @@ export class Tgt {
     return this.run(`! exists || exit 0${define}`, target);
   }
 
-  serve(target: TargetName, unit: LogicalUnit): Promise<void> {
-    return this.run(serve, { ...target, ...unit, readOnly: Number(unit.readOnly) });
+  async serve(target: TargetName, { password, ...unit }: LogicalUnit): Promise<void> {
+    // tgtd appends its control port to the path.
+    await createAccount(`${this.control}.0`, { username: target.username, password });
+    await this.run(serve, { ...target, ...unit, readOnly: Number(unit.readOnly) });
   }
 
   /** Ends the target's sessions. Commands blocked on the volume stay until its file closes. */
@@ -147,7 +149,7 @@ export class Tgt {
 
   private variables(values: object): Record<string, string> {
     const texts = Object.entries(values).map(([name, value]) => [name, String(value)]);
-    return { ...Object.fromEntries(texts), TGT_IPC_SOCKET: join(this.folder, 'control') };
+    return { ...Object.fromEntries(texts), TGT_IPC_SOCKET: this.control };
   }
 
   private async run(script: string, values: object): Promise<void> {
