@@ -1,9 +1,10 @@
 /** A key outlives its consumers while a stored disk or image has inherited it. */
 import { expect, onTestFinished, test } from 'vitest';
+import { withCode } from '#common/testing/failures';
 import { MemoryStore } from '../../block-gateway/testing/memory-store.ts';
 import { testKeys } from '../../block-gateway/testing/volumes-fixture.ts';
 import { projects, startSecretCloud } from '../../cloud/secret/testing/cloud.ts';
-import { listKeyUsers } from '../../server/control-plane/volumes/key-users.ts';
+import { keepingUsedKeys, listKeyUsers } from '../../server/control-plane/volumes/key-users.ts';
 import { gatewayOver } from './gateway-cloud.ts';
 
 const keyId = '9f0b7a64-2a52-4a0e-9b3e-7f2f0d9f4c11';
@@ -34,4 +35,20 @@ test.each([
   await keys.release(keyId, { kind: 'volumes', id });
   expect((await cloud.call('member', 'DELETE', `/secrets/${keyId}`)).status).toBe(status);
   expect((await keys.find(keyId)) !== undefined).toBe(status === 409);
+});
+
+test("the last copy of an operator's key is destroyed only after its volumes", async () => {
+  const { volumes } = await gatewayOver(new MemoryStore(), testKeys);
+  onTestFinished(() => volumes.close());
+  const encryption = { keyId: 'mine', cipher: 'aes-256-xts' } as const;
+  const { id } = await volumes.create({ name: 'v', project: 'p', sizeBytes: 4096, encryption });
+  async function* lost() {
+    const key = { resource: 'key', id: 'mine', kind: 'unknown', detail: '' } as const;
+    yield { ...key, delete: async () => 'destroyed' };
+  }
+  const parts = { volumes, identity: { projectIds: async () => ['p'] }, images: undefined };
+  const { value: key } = await keepingUsedKeys(lost(), parts)[Symbol.asyncIterator]().next();
+  await expect(key?.delete?.()).rejects.toThrow(withCode('key-in-use'));
+  await volumes.delete(id);
+  expect(await key?.delete?.()).toBe('destroyed');
 });

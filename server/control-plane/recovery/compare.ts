@@ -16,6 +16,7 @@ import {
   type ObjectStore,
 } from '../../interfaces/storage-calls.ts';
 import { serviceProject } from '../service-project.ts';
+import { keepingUsedKeys } from '../volumes/key-users.ts';
 import { backupCatalog } from './backup-catalog.ts';
 
 export interface CompareSources {
@@ -63,7 +64,12 @@ async function* compareWith(parts: CompareParts, projectIds: readonly string[]):
   const inUse = await parts.operations.restore.idsInUse();
   const all = (resource: string, differences: Differences) =>
     orUnchecked({ resource, id: 'all', atRisk: true }, differences);
-  yield* all('key', gateway.keys.compare());
+  const users = {
+    volumes: store,
+    identity: { projectIds: async () => [...projectIds] },
+    images: undefined,
+  };
+  yield* all('key', keepingUsedKeys(gateway.keys.compare(), users));
   yield* all('volume', volumes.compare({ store, keys: parts.secrets.forVolumes, inUse }));
   const attached = new Map<string, Promise<Map<string, string>>>();
   if (compute !== undefined)

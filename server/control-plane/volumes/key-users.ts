@@ -1,7 +1,8 @@
 /** Finds the projects whose disks and images are encrypted with a key, from the volumes' heads. */
 import type { Identity } from '#cloud/identity';
 import type { Images } from '#cloud/image';
-import { inParallel, isFailure } from '#common';
+import type { Differences } from '#cloud/operations';
+import { Failure, inParallel, isFailure } from '#common';
 import type { VolumeCalls } from '../../interfaces/storage-calls.ts';
 
 interface KeyUserParts {
@@ -26,6 +27,21 @@ export async function listKeyUsers(keyId: string, parts: KeyUserParts): Promise<
     } while (marker !== undefined);
   }
   return users;
+}
+
+/** For the keys that an operator has named, which the key manager does not protect. */
+export async function* keepingUsedKeys(keys: Differences, parts: KeyUserParts): Differences {
+  for await (const key of keys) {
+    const { id, delete: destroy } = key;
+    const checked =
+      destroy &&
+      (async () => {
+        if ((await listKeyUsers(id, parts)).length === 0) return await destroy();
+        const message = `Volumes or images are encrypted with the key ${id}. Delete them first, or restore its file with: pileus backup review repair`;
+        throw new Failure('conflict', 'key-in-use', message);
+      });
+    yield { ...key, delete: checked };
+  }
 }
 
 async function usersOf(
