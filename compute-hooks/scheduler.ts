@@ -11,6 +11,7 @@ import {
   driverProblem,
   findDriver,
   requestedTypes,
+  uefiRemedy,
 } from './hosts/driver-choice.ts';
 import { type HostView, hostViews, isUp } from './hosts/host-views.ts';
 import type { DestinationCheck } from './hosts/live-compatibility.ts';
@@ -75,7 +76,8 @@ function whyNoDriver(placing: RequestSpec): string {
       ? 'virtual machines'
       : `hypervisor type ${types.join(' and ').slice(0, 255)}`;
   const needs = placing.needs?.length ? ` with the capabilities ${placing.needs.join(', ')}` : '';
-  return `No valid host was found. No available host has a driver for ${kind}${needs}. Choose another image or flavor, or add the driver to a host's setting compute.drivers.`;
+  const uefi = placing.needs?.includes('uefi') ? ` ${uefiRemedy}` : '';
+  return `No valid host was found. No available host has a driver for ${kind}${needs}. Choose another image or flavor, or add the driver to a host's setting compute.drivers.${uefi}`;
 }
 
 const whyOf = (filter: string, requested: number) =>

@@ -4,6 +4,9 @@
  * Invariant: no row holds a status. `status.ts` derives it.
  */
 
+/** Null for BIOS. */
+export type Firmware = 'uefi' | null;
+
 export type ServerRow = {
   readonly id: string;
   readonly project_id: string;
@@ -54,6 +57,10 @@ export type ServerRow = {
   readonly retired_until_us: number | null;
   /** Null for QEMU. It never changes. */
   readonly driver: string | null;
+  /** Set at its creation and by a rebuild, since a running guest cannot change it. */
+  readonly firmware: Firmware;
+  /** That of the image of its last rescue. */
+  readonly rescue_firmware: Firmware;
   /** Deleted servers are kept for usage reports. */
   readonly deleted_at_us: number | null;
 };
@@ -247,7 +254,7 @@ export type EnrolledHostRow = {
 };
 
 /** A boot disk as it was before a revert (`undo-points.ts`). */
-export type UndoPointRow = Pick<ServerRow, 'image_id' | 'image_json'> & {
+export type UndoPointRow = Pick<ServerRow, 'image_id' | 'image_json' | 'firmware'> & {
   /** The engine's volume. It is not written any more. */
   readonly id: string;
   readonly server_id: string;
@@ -259,6 +266,8 @@ export type ComputeTables = {
   compute_server: ServerRow;
   compute_disk: DiskRow;
   compute_undo_point: UndoPointRow;
+  /** `variables` is gzip data in base64. */
+  compute_uefi: { readonly server_id: string; readonly variables: string };
   compute_port: PortRow;
   compute_flavor: FlavorRow;
   compute_flavor_access: FlavorAccessRow;

@@ -29,11 +29,11 @@ export async function addUndoPoint(
   volumeId: string,
 ): Promise<void> {
   const nowUs = clock.latestUs();
-  const { id: server_id, image_id, image_json } = server;
+  const { id: server_id, image_id, image_json, firmware } = server;
   const times = { created_at_us: nowUs, expires_at_us: nowUs + undoPeriodS * 1_000_000 };
   await transaction
     .insertInto('compute_undo_point')
-    .values({ id: volumeId, server_id, image_id, image_json, ...times })
+    .values({ id: volumeId, server_id, image_id, image_json, firmware, ...times })
     .onConflict((conflict) => conflict.column('id').doNothing())
     .execute();
 }

@@ -80,7 +80,7 @@ const debian: DistributionFamily = {
   installer: 'apt',
   packages: {
     images: ['qemu-utils'],
-    servers: ['qemu-system-x86', 'qemu-utils'],
+    servers: ['qemu-system-x86', 'qemu-utils', 'ovmf'],
     containers: [
       'runc',
       'conmon',
@@ -138,7 +138,7 @@ const fedora: DistributionFamily = {
   installer: 'manual',
   packages: {
     images: ['qemu-img'],
-    servers: ['qemu-kvm', 'qemu-img'],
+    servers: ['qemu-kvm', 'qemu-img', 'edk2-ovmf'],
     containers: [
       'runc',
       'conmon',

@@ -4,6 +4,7 @@ export type { Hypervisor } from '../drivers/driver.ts';
 export { type OfferedDriver, openDriverSet } from '../drivers/driver-set.ts';
 export { FakeHypervisor } from '../drivers/fake.ts';
 export { libvirtDriver } from '../drivers/libvirt/describe.ts';
+export { withInstalledUefi } from '../drivers/qemu/uefi.ts';
 export { directMigrationCalls, type MemoryStreams } from '../remote/direct-migration.ts';
 export { hypervisorCalls } from '../remote/serve-hypervisor.ts';
 export type { HostLeases } from './host-recovery.ts';

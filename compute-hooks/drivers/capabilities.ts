@@ -12,6 +12,7 @@ export const capabilityNames = {
   snapshot: 'Creating an image',
   rescue: 'Rescuing',
   bootFromVolume: 'Booting from a volume',
+  uefi: 'Booting by UEFI',
   attachVolume: 'Attaching a volume',
   swapVolume: 'Swapping a volume',
   attachInterface: 'Attaching or detaching an interface',

@@ -91,6 +91,7 @@ const guestCalls = (
   received: async (...call) => (await ownerOf(call[0])).received(...call),
   send: async (...call) => (await ownerOf(call[0])).send(...call),
   hasGone: async (...call) => (await ownerOf(call[0])).hasGone(...call),
+  uefiVariables: async (...call) => (await ownerOf(call[0])).uefiVariables(...call),
   remove: async (...call) => (await ownerOf(call[0])).remove(...call),
   plugDisk: async (...call) => (await ownerOf(call[0])).plugDisk(...call),
   unplugDisk: async (...call) => (await ownerOf(call[0])).unplugDisk(...call),

@@ -71,6 +71,13 @@ export interface GuestSpec {
   /** CPU features that its flavor or image requires. */
   readonly cpuFeatures?: readonly string[];
   readonly container?: ContainerSpec;
+  /** Absent for a guest that boots by BIOS. */
+  readonly uefi?: {
+    /** A rescue system starts with empty variables, and leaves the guest's own unchanged. */
+    readonly isRescue: boolean;
+    /** What the guest had on its last host. Variables that this host has take precedence. */
+    readonly variables?: Buffer;
+  };
   /** Set if the guest continues from memory state. */
   readonly places?: DeviceLayout;
 }
@@ -169,6 +176,8 @@ export interface Hypervisor {
   send(id: string, to: Duplex, sending: TransferOptions): Promise<void>;
   /** Whether the guest has migrated completely to another host. */
   hasGone(id: string): Promise<boolean>;
+  /** Undefined if the guest has not booted by UEFI on this host. */
+  uefiVariables(id: string): Promise<Buffer | undefined>;
   /** Kills the guest and deletes all its state on this host. */
   remove(id: string): Promise<void>;
   plugDisk(id: string, disk: GuestDisk): Promise<void>;

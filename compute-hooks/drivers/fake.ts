@@ -171,6 +171,10 @@ export class FakeHypervisor implements Hypervisor {
     return this.gone.has(id);
   }
 
+  async uefiVariables(id: string): Promise<Buffer | undefined> {
+    return this.guests.get(id)?.spec.uefi?.variables;
+  }
+
   async remove(id: string): Promise<void> {
     this.gone.delete(id);
     await this.step('remove');

@@ -99,6 +99,10 @@ export class PartialDriver {
     throw unsupported(what);
   }
 
+  async uefiVariables(_id: string): Promise<Buffer | undefined> {
+    return undefined;
+  }
+
   /** Snapshots of a guest that cannot be frozen are crash-consistent. */
   async freeze(_id: string): Promise<boolean> {
     return false;

@@ -12,6 +12,7 @@ import { attachmentOf, disksOf, portsOf } from '../rows.ts';
 import type { DiskRow, PortRow, ServerRow } from '../tables.ts';
 import { addressingOf, containerSpec } from './container-spec.ts';
 import { existingPorts } from './existing-ports.ts';
+import { saveUefiVariables, uefiOf } from './firmware.ts';
 import { cpuLimitsOf, parseFlavor } from './flavor-spec.ts';
 
 export async function guestSpec(core: ComputeCore, server: ServerRow): Promise<GuestSpec> {
@@ -110,6 +111,8 @@ export async function destinationSpec(
   server: ServerRow,
   host: ComputeHost,
 ): Promise<GuestSpec> {
+  // The memory carries them too, but QEMU writes them only when the guest runs again.
+  await saveUefiVariables(core, server);
   const disks: GuestDisk[] = [];
   for (const row of await disksOf(core.db, server.id)) {
     const present = await guestDisk(core, core.host(server.host), server, row);
@@ -134,6 +137,7 @@ async function commonSpec(core: ComputeCore, server: ServerRow) {
     vcpus: flavor.vcpus,
     memoryMib: flavor.memoryMib,
     cpu: cpuLimitsOf(flavor),
+    ...(await uefiOf(core, server)),
     configDrive: server.config_drive === 1 ? await configDriveOf(core, server) : undefined,
   };
 }

@@ -10,10 +10,11 @@ import {
   qemuDriver,
 } from '../drivers/capabilities.ts';
 import { computeFailure, refused } from '../failures.ts';
+import { firmwareOf } from '../guests/firmware.ts';
 import { type FlavorSpec, parseFlavor } from '../guests/flavor-spec.ts';
 import { refuseUnavailableProtections } from '../guests/protections.ts';
 import type { BootImage } from '../neighbours.ts';
-import type { HostRow, ServerRow } from '../tables.ts';
+import type { Firmware, HostRow, ServerRow } from '../tables.ts';
 import { hostReport } from './host-views.ts';
 
 export interface DriverRequest {
@@ -111,6 +112,26 @@ export async function requireCapability(
   // Nova answers these with 400, and the others with 501.
   const isRefusal = ['liveMigrate', 'screen', 'serial', 'crashDump'].includes(capability);
   throw isRefusal ? refused(why) : computeFailure('not-supported', { why });
+}
+
+export const uefiRemedy =
+  'Only QEMU boots by UEFI, and its host needs the package ovmf (edk2-ovmf). If the image also boots by BIOS, remove its property hw_firmware_type.';
+
+/** The firmware of a rebuild or a rescue, which happen on the server's own host. */
+export async function firmwareOnHost(
+  db: Db,
+  server: ServerRow,
+  image: BootImage,
+): Promise<Firmware> {
+  const firmware = image.isContainer === true ? null : firmwareOf(image.properties);
+  if (firmware === null) return null;
+  const host = await findRow(db, 'compute_host', { name: server.host ?? '' }, ['facts_json']);
+  const name = server.driver ?? qemuDriver.name;
+  const driver = host && driversOf(hostReport(host)).find((one) => one.name === name);
+  if (driver === undefined || driver.can.includes('uefi')) return firmware;
+  throw refused(
+    `Image ${image.id} boots by UEFI, and the host of server ${server.id} cannot. ${uefiRemedy}`,
+  );
 }
 
 /** A rebuild or a rescue keeps the server's driver. */

@@ -13,6 +13,7 @@ import { addRetirement } from './0010-retirement.ts';
 import { addDrivers } from './0011-drivers.ts';
 import { addDefaults } from './0012-defaults.ts';
 import { createUndoPoints } from './0013-undo-points.ts';
+import { addFirmware } from './0014-firmware.ts';
 
 export const computeMigrations: ModuleMigrations = {
   room: 'compute',
@@ -30,5 +31,6 @@ export const computeMigrations: ModuleMigrations = {
     { number: 11, name: 'drivers', apply: addDrivers },
     { number: 12, name: 'defaults', apply: addDefaults },
     { number: 13, name: 'undo-points', apply: createUndoPoints },
+    { number: 14, name: 'firmware', apply: addFirmware },
   ],
 };

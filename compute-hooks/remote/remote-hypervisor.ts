@@ -145,6 +145,11 @@ export class RemoteHypervisor implements Hypervisor {
     return read(Type.Boolean(), await this.client.call('has-gone', { id }));
   }
 
+  async uefiVariables(id: string): Promise<Buffer | undefined> {
+    const text = read(Type.String(), await this.client.call('uefi-variables', { id }));
+    return text === '' ? undefined : Buffer.from(text, 'base64');
+  }
+
   remove(id: string): Promise<void> {
     return this.invoke('remove', { id });
   }

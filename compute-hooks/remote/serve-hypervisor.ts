@@ -44,6 +44,7 @@ export function hypervisorCalls(driver: Hypervisor): Readonly<Record<string, Cal
     places: one((id) => driver.places(id)),
     received: one((id, signal) => driver.received(id, signal)),
     'has-gone': one((id) => driver.hasGone(id)),
+    'uefi-variables': one(async (id) => (await driver.uefiVariables(id))?.toString('base64') ?? ''),
     remove: one((id) => driver.remove(id)),
     'plug-disk': (args) => {
       const { id, disk } = read(Plug, args);

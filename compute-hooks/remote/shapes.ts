@@ -65,6 +65,9 @@ export const SpecShape = Type.Object({
       publicKey: Type.String(),
     }),
   ),
+  uefi: Type.Optional(
+    Type.Object({ isRescue: Type.Boolean(), variables: Type.Optional(Type.String()) }),
+  ),
   places: Type.Optional(DeviceLayoutShape),
 });
 
@@ -136,14 +139,17 @@ export function read<T extends TSchema>(shape: T, value: unknown): Static<T> {
 export const encodeSpec = (spec: GuestSpec) => ({
   ...spec,
   configDrive: spec.configDrive?.toString('base64'),
+  uefi: spec.uefi && { ...spec.uefi, variables: spec.uefi.variables?.toString('base64') },
 });
 
 export function specOf(value: unknown): GuestSpec {
-  const { configDrive, places, disks, ...rest } = read(SpecShape, value);
+  const { configDrive, places, disks, uefi, ...rest } = read(SpecShape, value);
+  const variables = uefi?.variables && { variables: Buffer.from(uefi.variables, 'base64') };
   return {
     ...rest,
     disks: disks.map(diskFrom),
     configDrive: configDrive === undefined ? undefined : Buffer.from(configDrive, 'base64'),
+    ...(uefi && { uefi: { isRescue: uefi.isRescue, ...variables } }),
     ...(places === undefined ? {} : { places }),
   };
 }

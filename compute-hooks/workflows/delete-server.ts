@@ -62,7 +62,12 @@ export function deleteServerWorkflow(core: ComputeCore): Workflow {
     ended: async (transaction, operation, { serverId }) => {
       const tx = tablesOf<ComputeTables>(transaction);
       if (operation.state === 'succeeded') {
-        for (const table of ['compute_disk', 'compute_port', 'compute_console'] as const)
+        for (const table of [
+          'compute_disk',
+          'compute_port',
+          'compute_console',
+          'compute_uefi',
+        ] as const)
           await tx.deleteFrom(table).where('server_id', '=', serverId).execute();
         await release(tx, serverId);
         await core.quotas.release(tx, serverId);

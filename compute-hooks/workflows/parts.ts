@@ -5,6 +5,7 @@ import { Failure } from '#common';
 import type { ComputeCore } from '../core.ts';
 import { isContainer } from '../drivers/capabilities.ts';
 import { existingPorts } from '../guests/existing-ports.ts';
+import { saveUefiVariables } from '../guests/firmware.ts';
 import { guestSpec, unplugPorts } from '../guests/guest-spec.ts';
 import { attachmentOf, disksOf, findServer, portsOf } from '../rows.ts';
 import type { DiskRow, ServerRow } from '../tables.ts';
@@ -152,6 +153,7 @@ async function completeDisks(core: ComputeCore, server: ServerRow): Promise<void
 
 export async function removeGuest(core: ComputeCore, server: ServerRow): Promise<void> {
   if (server.host === null || !core.hosts.has(server.host)) return;
+  await saveUefiVariables(core, server);
   await core.host(server.host).hypervisor.remove(server.id);
   await unplugPorts(core, server);
 }

@@ -4,7 +4,7 @@ import { declareWorkflow, hasEnded, type Operations, type Workflow } from '#clou
 import { type Logger, messageOf } from '#common';
 import { installServerPackages, mayInstall } from '#common/system/packages';
 import type { Settings } from '../settings.ts';
-import { isQemuMissing } from './hypervisor.ts';
+import { lacksServerPackages } from './hypervisor.ts';
 
 export const hostPackagesWorkflow = (log: Logger): Workflow =>
   declareWorkflow({
@@ -26,7 +26,7 @@ export const hostPackagesWorkflow = (log: Logger): Workflow =>
 
 /** Runs at every start, and does nothing if the packages are installed. */
 export async function prepareHost(operations: Operations, settings: Settings): Promise<void> {
-  if (!mayInstall() || !isQemuMissing(settings) || settings.compute.qemuProgram !== '') return;
+  if (!mayInstall() || !lacksServerPackages(settings)) return;
   const last = await operations.findLatest(packagesResource);
   if (last !== undefined && !hasEnded(last)) return;
   await operations.start({ workflow: 'host.packages', input: {}, resource: packagesResource });

@@ -17,6 +17,7 @@ import {
   type OfferedDriver,
   openDriverSet,
   qemuDriver,
+  withInstalledUefi,
 } from '#compute-hooks/availability/index';
 import { dataFolder, occupantPidFile } from '#membership/folder/data-folder';
 import type { ServerContext } from '../process/context.ts';
@@ -31,9 +32,11 @@ interface DriverEntry {
   open(folder: string, context: Context): Promise<Hypervisor>;
 }
 
+const describeQemu = (): DriverDetails => withInstalledUefi(qemuDriver, 'q35');
+
 const driverTable: Readonly<Record<DriverName, DriverEntry>> = {
   qemu: {
-    describe: () => qemuDriver,
+    describe: describeQemu,
     open: async (folder, { settings: { compute }, log }) =>
       new (await loadQemu()).Qemu({
         folder,
@@ -88,12 +91,28 @@ export function openHypervisor(guests: string, context: Context): Promise<Hyperv
   const offer = (name: DriverName): OfferedDriver => {
     const { describe, open } = driverTable[name];
     const folder = name === 'qemu' ? guests : join(guests, name);
-    return { folder, facts: describe(context.settings), open: () => open(folder, context) };
+    return {
+      folder,
+      // Firmware may be installed while this process runs.
+      get facts() {
+        return describe(context.settings);
+      },
+      open: () => open(folder, context),
+    };
   };
   const { compute } = context.settings;
   return openDriverSet(offer(compute.hypervisor), additionalDrivers(compute).map(offer));
 }
 
+const usesQemu = (compute: Settings['compute']): boolean =>
+  [compute.hypervisor, ...additionalDrivers(compute)].includes('qemu');
+
 export const isQemuMissing = ({ compute }: Pick<Settings, 'compute'>): boolean =>
-  [compute.hypervisor, ...additionalDrivers(compute)].includes('qemu') &&
+  usesQemu(compute) &&
   findProgram(compute.qemuProgram || distribution.qemu, process.env.PATH) === undefined;
+
+/** Whether to install the packages of servers. An operator's own QEMU comes with its own. */
+export const lacksServerPackages = ({ compute }: Pick<Settings, 'compute'>): boolean =>
+  usesQemu(compute) &&
+  compute.qemuProgram === '' &&
+  (isQemuMissing({ compute }) || !describeQemu().can.includes('uefi'));

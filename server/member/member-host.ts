@@ -19,7 +19,7 @@ import { guestsFolder } from '#membership/folder/data-folder';
 import { stateIn } from '#membership/members/liveness/verdict';
 import type { MemberRole } from '#membership/members/member-interfaces';
 import { readLine } from '#wire/rpc/read-line';
-import { isQemuMissing, openHypervisor } from '../host/hypervisor.ts';
+import { isQemuMissing, lacksServerPackages, openHypervisor } from '../host/hypervisor.ts';
 import type { callTable } from '../operator/call-table.ts';
 import { openNetworkOf } from './member-network.ts';
 import type { RoleMember } from './role-member.ts';
@@ -103,8 +103,10 @@ function memoryStreams({ peers }: RoleMember): MemoryStreams {
 
 /** After a failure the host joins all the same, and reports that it cannot start servers. */
 async function installQemu({ context: { settings, log } }: RoleMember): Promise<void> {
-  if (!mayInstall() || !isQemuMissing(settings) || settings.compute.qemuProgram !== '') return;
-  await installServerPackages((error) => log.warn(messageOf(error))).catch((error: unknown) =>
-    log.error(messageOf(error)),
+  if (!mayInstall() || !lacksServerPackages(settings)) return;
+  const installing = installServerPackages((error) => log.warn(messageOf(error))).catch(
+    (error: unknown) => log.error(messageOf(error)),
   );
+  // Servers that boot by BIOS need not wait for the UEFI firmware.
+  if (isQemuMissing(settings)) await installing;
 }

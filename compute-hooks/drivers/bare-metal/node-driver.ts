@@ -74,7 +74,8 @@ export class NodeDriver extends PartialDriver implements Hypervisor {
       cpu: { arch: 'x86_64', vendor: '', model: '', accelerator: 'none' },
       resources: { [name]: node?.isFree || node?.serverId !== undefined ? 1 : 0 },
       traits: node?.traits ?? [],
-      drivers: [{ name: 'baremetal', types: [bareMetalType], can: [] }],
+      // A node boots by its own firmware, whatever the image asks for.
+      drivers: [{ name: 'baremetal', types: [bareMetalType], can: ['uefi'] }],
     };
   }
 

@@ -1,5 +1,6 @@
 /** The libvirt driver's capabilities by hypervisor, readable without loading the driver. */
 import type { Capability, DriverDetails } from '../capabilities.ts';
+import { withInstalledUefi } from '../qemu/uefi.ts';
 
 const onVolumes: Capability[] = [
   'pause',
@@ -32,7 +33,7 @@ const byScheme = {
 export const schemeOf = (uri: string): keyof typeof byScheme =>
   (['xen', 'esx'] as const).find((scheme) => uri.startsWith(scheme)) ?? 'qemu';
 
-export const libvirtDriver = (uri: string): DriverDetails => ({
-  name: 'libvirt',
-  ...byScheme[schemeOf(uri)],
-});
+export function libvirtDriver(uri: string): DriverDetails {
+  const driver = { name: 'libvirt', ...byScheme[schemeOf(uri)] };
+  return schemeOf(uri) === 'qemu' ? withInstalledUefi(driver, 'i440fx') : driver;
+}

@@ -2,6 +2,7 @@
 import { XMLBuilder } from 'fast-xml-parser';
 import { diskLetters, disksMax } from '../device-limits.ts';
 import type { GuestDisk, GuestPort, GuestSpec } from '../driver.ts';
+import type { UefiFiles } from '../qemu/uefi.ts';
 
 export type DomainType = 'kvm' | 'qemu' | 'xen';
 
@@ -11,6 +12,7 @@ export interface DomainPaths {
   readonly consoleLog: string;
   readonly serial: string;
   readonly screen: string;
+  readonly uefi?: UefiFiles | undefined;
 }
 
 const builder = new XMLBuilder({
@@ -110,7 +112,15 @@ export function localDomain(type: DomainType, spec: GuestSpec, paths: DomainPath
   return toXml({
     domain: {
       ...domain,
-      os: { ...domain.os, type: { ...hvm, $machine: 'pc' }, smbios: { $mode: 'sysinfo' } },
+      os: {
+        ...domain.os,
+        type: { ...hvm, $machine: 'pc' },
+        smbios: { $mode: 'sysinfo' },
+        ...(paths.uefi && {
+          loader: { $readonly: 'yes', $type: 'pflash', '#text': paths.uefi.code },
+          nvram: paths.uefi.variables,
+        }),
+      },
       // cloud-init recognizes the cloud by this name.
       sysinfo: {
         $type: 'smbios',

@@ -39,19 +39,20 @@ export class LocalLibvirt<Options extends LocalOptions = LocalOptions> extends L
 
   protected async boot(spec: GuestSpec): Promise<void> {
     await discardMemory(this.path(spec.id, files.memory));
-    await this.prepare(spec);
+    const paths = await this.prepare(spec);
     await this.virsh(
       'create',
-      this.writeXml(spec.id, localDomain(await this.domainType(), spec, this.pathsOf(spec.id))),
+      this.writeXml(spec.id, localDomain(await this.domainType(), spec, paths)),
     );
   }
 
-  protected async prepare({ id, disks }: GuestSpec): Promise<void> {
+  protected async prepare({ id, disks }: GuestSpec): Promise<DomainPaths> {
     await this.release(id);
     fs.mkdirSync(this.runFolder(id));
     fs.chmodSync(this.runFolder(id), 0o711);
     fs.writeFileSync(join(this.runFolder(id), 'uri'), this.options.uri);
     for (const disk of disks) await this.disksOf(id).open(disk);
+    return this.pathsOf(id);
   }
 
   protected async maintain(id: string, _power: GuestPower): Promise<void> {

@@ -1,7 +1,7 @@
 /** QEMU under the machine's libvirtd. */
 import { once } from 'node:events';
 import * as fs from 'node:fs';
-import { basename, dirname } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { Failure, type Net } from '#common';
 import { sharesNamespace } from '#common/system/processes';
@@ -10,7 +10,8 @@ import { type Accelerator, files } from '../qemu/arguments.ts';
 import { connectToGuest } from '../qemu/confinement.ts';
 import { discardMemory } from '../qemu/memory-stream.ts';
 import { isRunning } from '../qemu/processes.ts';
-import { type DomainType, portElement } from './domain-xml.ts';
+import { ensureUefiFiles, readVariables, variablesFile, writeVariables } from '../qemu/uefi.ts';
+import { type DomainPaths, type DomainType, portElement } from './domain-xml.ts';
 import { LocalLibvirt, type LocalOptions } from './local-libvirt.ts';
 
 interface QemuOptions extends LocalOptions {
@@ -23,20 +24,48 @@ export class QemuLibvirt extends LocalLibvirt<QemuOptions> {
     return (await this.options.accelerator()) === 'kvm' ? 'kvm' : 'qemu';
   }
 
-  protected override async prepare(spec: GuestSpec): Promise<void> {
-    await super.prepare(spec);
+  protected override async prepare(spec: GuestSpec): Promise<DomainPaths> {
+    const paths = await super.prepare(spec);
     fs.rmSync(this.path(spec.id, files.pid), { force: true });
-    const { screen, configDrive } = this.pathsOf(spec.id);
+    const { screen, configDrive } = paths;
     const [, uid = 0, gid = 0] =
       />\+(\d+):\+(\d+)<\/baselabel>/.exec(await this.virsh('capabilities')) ?? [];
     fs.mkdirSync(dirname(screen), 0o700);
     fs.chownSync(dirname(screen), Number(uid), Number(gid));
     if (spec.configDrive !== undefined)
       fs.writeFileSync(configDrive, spec.configDrive, { mode: 0o600 });
+    const uefi = ensureUefiFiles(spec, this.path(spec.id), 'i440fx');
+    if (uefi === undefined) return paths;
+    const variables = join(this.runFolder(spec.id), basename(uefi.variables));
+    fs.copyFileSync(uefi.variables, `${variables}.half`);
+    fs.chownSync(`${variables}.half`, Number(uid), Number(gid));
+    fs.renameSync(`${variables}.half`, variables);
+    return { ...paths, uefi: { ...uefi, variables } };
+  }
+
+  /** QEMU writes to a copy in the run folder, which a reboot of the host would lose. */
+  private keepVariables(id: string): void {
+    const [used, path] = [
+      readVariables(join(this.runFolder(id), variablesFile)),
+      this.path(id, variablesFile),
+    ];
+    if (used !== undefined && readVariables(path)?.equals(used) === false)
+      writeVariables(path, used);
+  }
+
+  protected override async release(id: string): Promise<void> {
+    this.keepVariables(id);
+    await super.release(id);
+  }
+
+  override async uefiVariables(id: string): Promise<Buffer | undefined> {
+    this.keepVariables(id);
+    return readVariables(this.path(id, variablesFile));
   }
 
   protected override async maintain(id: string, power: GuestPower): Promise<void> {
     this.recordPid(id);
+    this.keepVariables(id);
     // QEMU repeats the failed write, so a guest waits for a full cluster and loses nothing.
     if (power === 'paused' && (await this.virsh('domstate', id, '--reason')).includes('I/O error'))
       await this.virsh('resume', id);

@@ -6,6 +6,7 @@ import { basename } from 'node:path';
 import type { GuestDisk, GuestPort, GuestSpec } from '../driver.ts';
 import { memorySize } from './dirty-tracking.ts';
 import { slotArguments, withSlots } from './slots.ts';
+import type { UefiFiles } from './uefi.ts';
 
 export type Accelerator = 'kvm' | 'tcg';
 
@@ -90,6 +91,11 @@ export function qemuArguments(spec: GuestSpec, accelerator: Accelerator, cpu: st
   ];
   return withSlots(args, spec.places);
 }
+
+export const uefiArguments = ({ code, variables }: UefiFiles): string[] => [
+  ...['-drive', `if=pflash,unit=0,format=raw,readonly=on,file=${code}`],
+  ...['-drive', `if=pflash,unit=1,format=raw,file=${basename(variables)}`],
+];
 
 function configDriveArguments(): string[] {
   return [

@@ -1,7 +1,7 @@
 /**
  * Confines a guest's QEMU process. It runs as its own user, with no privileges and no way to gain
- * any. It can open files in `ID/` by name, and write only to `ID/run/`, for its sockets. The
- * console log and the folder of disk sockets are inherited descriptors.
+ * any. It can open files in `ID/` by name, and write only to `ID/run/`, for its sockets, and to
+ * its UEFI variables. The console log and the folder of disk sockets are inherited descriptors.
  *
  * Invariant: nothing in `run/` is trusted, since a compromised process controls it. Only a socket
  * of the guest's user is connected to, through the same handle that checked it.
@@ -13,9 +13,10 @@ import { dirname, join } from 'node:path';
 import { Failure, type Net } from '#common';
 import { startDaemon } from '#common/system/daemon';
 import { ensureTunAccess } from '#common/system/tun-device';
-import type { GuestDisk } from '../driver.ts';
+import type { GuestDisk, GuestSpec } from '../driver.ts';
 import { guestUser } from '../guest-user.ts';
-import { files } from './arguments.ts';
+import { files, uefiArguments } from './arguments.ts';
+import { ensureUefiFiles } from './uefi.ts';
 
 const isRoot = (): boolean => process.getuid?.() === 0;
 
@@ -24,7 +25,15 @@ const pathOnly = 0o10_000_000;
 /** QEMU inherits nothing of this process's environment. */
 const environment = { PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin' };
 
+const socketPathBytesMax = 107;
+
 export function prepareFolder(folder: string, guestId: string): void {
+  if (Buffer.byteLength(join(folder, files.stream)) > socketPathBytesMax)
+    throw new Failure(
+      'invalid',
+      'path-too-long',
+      "The path of the data directory is too long for QEMU's Unix sockets. Move the directory to a shorter path",
+    );
   fs.mkdirSync(folder, { recursive: true, mode: 0o710 });
   const own = join(folder, files.own);
   fs.rmSync(own, { recursive: true, force: true });
@@ -41,6 +50,14 @@ export function writeForGuest(path: string, content: string | Buffer, guestId: s
   fs.rmSync(path, { force: true });
   fs.writeFileSync(path, content, { mode: 0o640 });
   if (isRoot()) fs.chownSync(path, 0, guestUser(guestId));
+}
+
+/** Returns QEMU's arguments for the firmware, which are none for the BIOS. */
+export function prepareUefi(spec: GuestSpec, folder: string): string[] {
+  const uefi = ensureUefiFiles(spec, folder, 'q35');
+  if (uefi === undefined) return [];
+  grantGuestAccess(uefi.variables, spec.id);
+  return uefiArguments(uefi);
 }
 
 export interface QemuLaunch {
@@ -104,7 +121,7 @@ export async function connectToGuest(path: string, net: Net): Promise<Socket> {
   }
 }
 
-/** Lets the guest's process connect to one of our sockets in its folder. */
+/** Lets the guest's process write to one of our sockets or files in its folder. */
 export function grantGuestAccess(path: string, guestId: string): void {
   if (!isRoot()) return;
   fs.chownSync(path, 0, guestUser(guestId));

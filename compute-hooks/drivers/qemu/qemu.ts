@@ -46,7 +46,13 @@ import {
   portName,
   qemuArguments,
 } from './arguments.ts';
-import { connectToGuest, launch, prepareFolder, writeForGuest } from './confinement.ts';
+import {
+  connectToGuest,
+  launch,
+  prepareFolder,
+  prepareUefi,
+  writeForGuest,
+} from './confinement.ts';
 import { readConsole, trimConsole } from './console-log.ts';
 import { applyLimits, dropLimits } from './control-groups.ts';
 import { readCpu } from './cpu.ts';
@@ -80,6 +86,7 @@ import {
 import { currentNode, dropNodes, mirrorDisk, pivotDisk, unmirrorDisk } from './mirror.ts';
 import { Monitor } from './monitor.ts';
 import { findGuestProcess, guestsIn, killGuestProcess } from './processes.ts';
+import { readVariables, variablesFile } from './uefi.ts';
 
 export interface QemuOptions extends QemuHostOptions {
   readonly consoleBytesMax: number;
@@ -90,7 +97,6 @@ export interface QemuOptions extends QemuHostOptions {
 const startMs = 20_000;
 const pollMs = 10;
 const trimEveryMs = 30_000;
-const pathBytesMax = 107;
 
 export class Qemu implements Hypervisor {
   private readonly options: QemuOptions;
@@ -148,19 +154,13 @@ export class Qemu implements Hypervisor {
     const accelerator = await this.host.acceleratorOf();
     const cpu = await this.host.cpuFor(spec, accelerator);
     const folder = this.path(spec.id);
-    if (Buffer.byteLength(join(folder, files.stream)) > pathBytesMax)
-      throw new Failure(
-        'invalid',
-        'path-too-long',
-        "The path of the data directory is too long for QEMU's Unix sockets. Move the directory to a shorter path",
-      );
     // A crash may have left a QEMU that was never connected. Two must not share the disks.
     await this.killProcess(spec.id);
     prepareFolder(folder, spec.id);
     if (spec.configDrive !== undefined)
       writeForGuest(join(folder, files.configDrive), spec.configDrive, spec.id);
     writeForGuest(join(folder, files.disks), disksFile(spec.disks), spec.id);
-    const args = qemuArguments(spec, accelerator, cpu);
+    const args = [...qemuArguments(spec, accelerator, cpu), ...prepareUefi(spec, folder)];
     const child = launch({
       guestId: spec.id,
       folder,
@@ -383,6 +383,10 @@ export class Qemu implements Hypervisor {
     const monitor = await this.find(id);
     if (monitor === undefined) return false;
     return (await migrationOf(monitor)).status === 'completed' && (await hasMigratedAway(monitor));
+  }
+
+  async uefiVariables(id: string): Promise<Buffer | undefined> {
+    return readVariables(this.path(id, variablesFile));
   }
 
   async remove(id: string): Promise<void> {

@@ -48,6 +48,8 @@ async function beginImage(
       properties: {
         ...fields.parseMap(row.image_json),
         ...(isContainer(row) && { hypervisor_type: 'lxc' }),
+        // A server that boots from a volume has no image to take it from.
+        ...(row.firmware !== null && { hw_firmware_type: row.firmware }),
         instance_uuid: row.id,
         user_id: row.user_id,
         image_type: 'snapshot',

@@ -112,6 +112,10 @@ export async function reschedule(
     group,
     check: moving.check,
     driver: row.driver ?? qemuDriver.name,
+    needs:
+      row.firmware === 'uefi' || (row.mode === 'rescued' && row.rescue_firmware === 'uefi')
+        ? ['uefi']
+        : [],
     hints: JSON.parse(row.hints_json) as Record<string, unknown>,
     imageProperties: JSON.parse(row.image_json) as Record<string, unknown>,
     ...(moving.avoidHosts === undefined ? {} : { avoidHosts: moving.avoidHosts }),

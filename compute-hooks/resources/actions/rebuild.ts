@@ -12,7 +12,7 @@ import { filesJson, personality } from '../../guests/injected-files.ts';
 import { refuseUnavailableProtections } from '../../guests/protections.ts';
 import { checkUserData } from '../../guests/user-data.ts';
 import { requireDriverAccess } from '../../hosts/container-access.ts';
-import { refuseOtherDriver } from '../../hosts/driver-choice.ts';
+import { firmwareOnHost, refuseOtherDriver } from '../../hosts/driver-choice.ts';
 import type { BootImage } from '../../neighbours.ts';
 import { keepPassword, newPassword } from '../../passwords.ts';
 import { countAttachments, disksOf, findServer } from '../../rows.ts';
@@ -95,8 +95,8 @@ async function planUndo(core: ComputeCore, transaction: Tx, server: ServerRow, i
     throw refused(
       `Server ${server.id} has no undo point ${id}, or it has expired. List them with GET /servers/${server.id}/undo-points.`,
     );
-  const { image_id, image_json } = point;
-  const common = { rests: vmState(server) === 'stopped', row: { image_id, image_json } };
+  const { image_id, image_json, firmware } = point;
+  const common = { rests: vmState(server) === 'stopped', row: { image_id, image_json, firmware } };
   if (boot.kind === 'root') {
     const source = { sourceId: id, imageId: image_id, isRevert: true };
     return { change: 'rebuild', input: { ...common, ...swapOf(core, boot), ...source } };
@@ -198,6 +198,7 @@ export const rebuildActions: Readonly<Record<string, Action>> = {
       const image = await findImage(core, request, spec.imageRef);
       await refuseOtherDriver(core.db, row, image);
       refuseUnavailableProtections({ imageProperties: image.properties });
+      const firmware = await firmwareOnHost(core.db, row, image);
       await requireDriverAccess(core, request, row.driver);
       const fromRequest = await changedBy(core, spec, row, callerOf(request).userId);
       const changed = await withIdleServer(core, request, row, rebuilding, async (tx, server) => {
@@ -207,6 +208,8 @@ export const rebuildActions: Readonly<Record<string, Action>> = {
           ...fromRequest,
           ...(root === undefined ? {} : { image_id: image.id }),
           image_json: JSON.stringify(image.properties),
+          // Before that microversion, a boot volume keeps its content.
+          ...((root !== undefined || request.minor >= reimageFrom) && { firmware }),
         };
         const input = { ...plan.input, rests: vmState(server) === 'stopped', row: columns };
         await startChange(core, tx, request, server, { ...rebuilding, change: plan.change, input });
@@ -269,6 +272,7 @@ export const rebuildActions: Readonly<Record<string, Action>> = {
           volumeId: core.newId(),
           ...sourceOf(image),
           sizeGib,
+          firmware: await firmwareOnHost(core.db, row, image),
         },
       });
       return { status: 200, body: { adminPass: setAdminPassword(core, row, spec) } };

@@ -45,7 +45,7 @@ import {
   isDevice,
   reserveVolume,
 } from './server-disks.ts';
-import { driverRequest, storedDriver } from './server-driver.ts';
+import { bootFirmware, driverRequest, storedDriver } from './server-driver.ts';
 import { insertPort, networksField, type PortRequest, portsFor } from './server-networks.ts';
 import { linksOf } from './server-views.ts';
 import { dropVolumes, withVolumes } from './server-volumes.ts';
@@ -329,7 +329,8 @@ async function makeOne(
   request: Request,
   { plan, at, count, hosts }: Making,
 ): Promise<ServerRow> {
-  const row = rowOf(core, plan, at, count);
+  const firmware = await bootFirmware(core, transaction, plan);
+  const row = { ...rowOf(core, plan, at, count), firmware };
   await holdQuota(
     core,
     transaction,
@@ -341,7 +342,7 @@ async function makeOne(
     serverId: row.id,
     projectId: plan.projectId,
     userId: plan.userId,
-    ...driverRequest(plan),
+    ...driverRequest({ ...plan, firmware }),
     zone: plan.zone,
     group: plan.group,
     hints: plan.hints,
@@ -465,6 +466,8 @@ function rowOf(core: ComputeCore, plan: Plan, at: number, count: number): Server
     password: null,
     retired_until_us: null,
     driver: null,
+    firmware: null,
+    rescue_firmware: null,
     deleted_at_us: null,
   };
 }

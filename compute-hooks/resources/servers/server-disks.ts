@@ -47,7 +47,7 @@ export interface DiskRequest {
   readonly device: string;
   readonly bootIndex: number | null;
   readonly sizeGib: number;
-  readonly image?: Pick<BootImage, 'id' | 'volumeId' | 'isContainer'>;
+  readonly image?: Pick<BootImage, 'id' | 'volumeId' | 'isContainer' | 'properties'>;
   readonly deleteOnTermination: boolean;
   readonly tag: string | null;
   readonly newVolume?: NewVolume;

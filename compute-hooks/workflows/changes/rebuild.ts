@@ -164,7 +164,7 @@ export const rebuildChanges: Readonly<Record<string, Change>> = {
     },
   },
   rescue: {
-    run: async (core, { server, input, signal }) => {
+    run: async (core, { server, input, signal, write }) => {
       const rescue = await withSource(core, server, {
         id: String(input.diskId),
         server_id: server.id,
@@ -182,13 +182,15 @@ export const rebuildChanges: Readonly<Record<string, Change>> = {
       });
       if (rescue === undefined) return { again: true };
       await ensureDisk(core, server, rescue);
+      const row = { rescue_firmware: input.firmware === 'uefi' ? ('uefi' as const) : null };
+      await write(row);
       await core.db
         .insertInto('compute_disk')
         .values(rescue)
         .onConflict((conflict) => conflict.doNothing())
         .execute();
       await stopGuest(core, server);
-      await startGuest(core, { ...server, mode: 'rescued' }, signal);
+      await startGuest(core, { ...server, ...row, mode: 'rescued' }, signal);
       return { row: { mode: 'rescued', power: 'running', before_json: beforeOf(server) } };
     },
     failed: modeByDisks,

@@ -1,5 +1,5 @@
 /** The libvirt driver without a cloud: with QEMU, and with a simulated ESXi host. */
-// @needs root servers namespaces libvirt libvirt-daemon libvirt-daemon-driver-qemu
+// @needs root servers namespaces libvirt libvirt-daemon libvirt-daemon-driver-qemu gcc binutils
 
 import { once } from 'node:events';
 import * as fs from 'node:fs';
@@ -18,6 +18,7 @@ import { runningGuests } from '../../../compute-hooks/drivers/qemu/processes.ts'
 import { powerOffGuests } from '../../../compute-hooks/drivers/unmanaged-guests.ts';
 import { type ComputeSettings, computeSettings } from '../../../compute-hooks/settings.ts';
 import { Disks, idOf, specOf } from '../../../compute-hooks/testing/nbd-disks.ts';
+import { countsOf, writeUefiDisk } from '../../../compute-hooks/testing/uefi-guest.ts';
 import { runOk, scratchFolder } from '../../support/cloud.ts';
 import { Libvirtd } from './libvirtd.ts';
 import { startVcsim } from './vcsim.ts';
@@ -76,6 +77,24 @@ describe('QEMU', () => {
       for (const pid of runningGuests(scratch)) process.kill(pid, 'SIGKILL');
     }),
   );
+
+  test('a UEFI guest keeps its variables through a suspension and a reboot', async () => {
+    const driver = await openDriver({ libvirtUri: libvirtd.uri });
+    writeUefiDisk(scratch, 5);
+    const spec = { ...specOf(9, [await disks.disk(5)]), memoryMib: 128, uefi: { isRescue: false } };
+    try {
+      await driver.start(spec, never);
+      await countsOf(driver, spec.id, 1);
+      await driver.suspend(spec.id, never);
+      await driver.wake(spec, never);
+      await driver.stop(spec.id, { graceMs: 0 });
+      await driver.start(spec, never);
+      expect(await countsOf(driver, spec.id, 2)).toEqual(['1', '2']);
+    } finally {
+      await driver.remove(spec.id);
+      await driver.close();
+    }
+  });
 
   test('a guest survives kill -9 of libvirtd, and is powered off when its NBD client dies', async () => {
     const driver = await openDriver({ libvirtUri: libvirtd.uri });
