@@ -79,7 +79,9 @@ export const membershipCallTable = {
   'disk-changed': takes({}).returns<object>(),
   'node-add': takes({ ...machine, zone, region: ringRegion }).returns<{ token: string }>(),
   'node-list': takes({}).returns<NodeListEntry[]>(),
-  'node-remove': takes({ ...machine, force: flag }).returns<{
+  'node-remove': takes({ ...machine, force: flag, keepSecrets: flag }).returns<{
+    /** The controller replaces the secrets that the member knew, once it has left. */
+    replacesSecrets?: boolean;
     draining?: boolean;
     replicas?: number;
     lowers?: string;

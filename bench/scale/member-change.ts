@@ -110,7 +110,7 @@ class Members {
       const nodes = await call(first, 'node-list');
       return nodes.some((node) => node.name === name && node.joined) ? 'it answers' : undefined;
     });
-    await call(first, 'node-remove', { name });
+    await call(first, 'node-remove', { name, keepSecrets: true });
   }
 
   untilHealthy(): Promise<void> {

@@ -12,6 +12,7 @@ import { runnable } from '../hints.ts';
 import { pollController } from '../poll-controller.ts';
 import { waitFor } from '../wait.ts';
 import { forceOption } from './disks/risk-options.ts';
+import { followRemoval } from './members/ca.ts';
 import {
   cloudCommand,
   type DataOptions,
@@ -62,24 +63,16 @@ export function nodeCommand(): Command {
   });
   const remove = new Command('remove')
     .description(
-      'remove a member, dead or alive, or a storage node that has no devices in the ring',
+      "remove a member, dead or alive, and replace the CA, the administrator's credentials and the metrics token, which it knew; or a storage node that has no devices in the ring",
     )
     .argument('<name>')
     .addOption(forceOption())
+    .option(
+      '--keep-secrets',
+      "replace none of them, because the member's disks are erased or destroyed",
+    )
     .addOption(dataOption())
-    .action(async (name: string, options: DataOptions & { force?: boolean }) => {
-      const nodes = await call(folderOf(options), 'node-list');
-      const wasMember = nodes.some((node) => node.name === name && node.member !== undefined);
-      const request = { name, force: options.force };
-      const { draining, replicas, lowers } = await call(folderOf(options), 'node-remove', request);
-      if (draining === true) await waitUntilRemoved(folderOf(options), name);
-      print(`Removed ${name}.`);
-      if (lowers !== undefined) print(`Warning: until another machine joins, ${lowers}.`);
-      if (replicas !== undefined)
-        print(`The remaining devices hold only ${replicas} replicas until another machine joins.`);
-      if (wasMember)
-        print(runnable(`${name} is no longer a member, but ${advice('rotate-ca', {})}.`));
-    });
+    .action(removeNode);
   const mayStop = new Command('may-stop')
     .description(
       'exit with 0 if the node can stop without loss of quorum; otherwise print the reason',
@@ -124,8 +117,38 @@ export function nodeCommand(): Command {
   ]);
 }
 
-/** The controller continues if this is interrupted. */
-async function waitUntilRemoved(folder: DataFolder, name: string): Promise<void> {
+interface RemoveOptions extends DataOptions {
+  readonly force?: boolean;
+  readonly keepSecrets?: boolean;
+}
+
+async function removeNode(name: string, options: RemoveOptions): Promise<void> {
+  const folder = folderOf(options);
+  const nodes = await call(folder, 'node-list');
+  const wasMember = nodes.some((node) => node.name === name && node.member !== undefined);
+  const request = { name, force: options.force, keepSecrets: options.keepSecrets };
+  const { draining, replicas, lowers, replacesSecrets } = await call(
+    folder,
+    'node-remove',
+    request,
+  );
+  const isStillMember = draining !== true || (await waitUntilRemoved(folder, name));
+  print(`Removed ${name}.`);
+  if (lowers !== undefined) print(`Warning: until another machine joins, ${lowers}.`);
+  if (replicas !== undefined)
+    print(`The remaining devices hold only ${replicas} replicas until another machine joins.`);
+  if (replacesSecrets === true) {
+    print(
+      `Replacing the CA, the administrator's credentials and the metrics token, which ${name} knew.`,
+    );
+    if (isStillMember) await followRemoval(folder);
+    else print(`To see the progress, run \`${commandName} ca show\` on a member.`);
+  } else if (wasMember)
+    print(runnable(`${name} is no longer a member, but ${advice('rotate-ca', {})}.`));
+}
+
+/** False if the removed node was this machine. The controller continues if this is interrupted. */
+async function waitUntilRemoved(folder: DataFolder, name: string): Promise<boolean> {
   try {
     await waitFor(500, async (line) => {
       const nodes = await pollController(folder, 'node-list');
@@ -136,9 +159,10 @@ async function waitUntilRemoved(folder: DataFolder, name: string): Promise<void>
       line.show({ what: `Draining ${name}:`, done, total, unit: 'bytes' });
       return false;
     });
+    return true;
   } catch (error) {
-    // The removed node was this machine.
     if (!isFailure(error) || error.code !== 'member-removed') throw error;
+    return false;
   }
 }
 

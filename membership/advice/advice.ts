@@ -19,7 +19,8 @@ export const adviceTemplates = {
   'join-again': 'run `pileus invite` on a member, and the command that it prints on this machine',
   'finish-join':
     'run `pileus invite`, and the command that it prints on {machine}, with the options of the first attempt. To give it up, run `pileus node remove {machine}`',
-  'replace-member': 'run `pileus node remove {machine}` on a running member, and join again',
+  'replace-member':
+    'run `pileus node remove {machine}` on a running member, and join again with a new invitation',
   'prevent-drain': 'To prevent that, run `pileus maintenance start {machine}`',
   'take-over': 'start it, or run `pileus recover` on a running member',
   'convert-nodes':

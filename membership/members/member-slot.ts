@@ -2,6 +2,7 @@
 import type { SecureContext, TLSSocket } from 'node:tls';
 import type { CloudStatus } from '../status/cloud-status.ts';
 import type { RotatedMachine } from '../tls/ca-rotation.ts';
+import type { RemovalMarks } from '../tls/removal-rotation.ts';
 
 /** The lease under which a member may answer from its copy of identity. */
 export interface IdentityLease {
@@ -23,6 +24,7 @@ export interface MemberHooks {
   sharedAddress(): string | undefined;
   shareFiles(): Promise<void>;
   rotatedMembers(): readonly RotatedMachine[];
+  readonly removalMarks: RemovalMarks;
   /** See `MemberContext.onCaRotation`. */
   replaceRoleCas(rotation: number): Promise<boolean>;
   secureContext(): SecureContext;

@@ -8,10 +8,13 @@ const phaseTexts = {
   drop: 'phase 3 of 3, all machines drop the old CA and its connections, and a managed database restarts with a new CA',
 };
 
+const pendingText =
+  'the secrets of a removed member are still to be replaced. The controller continues, and `pileus ca show` reports the progress';
+
 /** Undefined while no rotation runs. */
 export function describeRotation(report: CaReport): string | undefined {
   const { phase, held, waitingFor, tokenKeysError } = report;
-  if (phase === null) return undefined;
+  if (phase === null) return report.isRemovalPending === true ? pendingText : undefined;
   const head = `the cluster's CA is being replaced: ${phaseTexts[phase]}`;
   if (held) return `${head}. It is held after this phase: ${advice('resume-ca-rotation', {})}`;
   if (waitingFor.length === 0 && tokenKeysError !== undefined)
@@ -22,8 +25,13 @@ export function describeRotation(report: CaReport): string | undefined {
   return `${head}. It waits for ${reasons}: ${advice('rotate-ca-without', { options })}`;
 }
 
-/** What a removed member's files still give access to after a rotation, and what helps. */
-export const remainingExposure: readonly { readonly secret: string; readonly remedy: string }[] = [
+interface Exposure {
+  readonly secret: string;
+  readonly remedy: string;
+}
+
+/** `node remove` replaces these, and a rotation of the CA alone does not. */
+export const clientSecrets: readonly Exposure[] = [
   {
     secret: "the administrator's password and S3 key",
     remedy: 'run `pileus user rotate-admin`, and give its clients the new ones',
@@ -32,6 +40,10 @@ export const remainingExposure: readonly { readonly secret: string; readonly rem
     secret: 'the metrics token',
     remedy: 'run `pileus ca rotate-metrics-token`, and give Prometheus the new one',
   },
+];
+
+/** What a removed member's files still give access to after its removal, and what helps. */
+export const remainingExposure: readonly Exposure[] = [
   {
     secret: "other users' S3 keys and password hashes, IAM access keys, and temporary URL keys",
     remedy:

@@ -1,5 +1,14 @@
 /** Wires the rotation of the cluster CA, and the status and metric of certificates. */
-import { Failure, Gauge, noteActivity, randomHex, repeatPoll, type Undo } from '#common';
+import {
+  Failure,
+  Gauge,
+  isFailure,
+  noteActivity,
+  randomHex,
+  randomSecret,
+  repeatPoll,
+  type Undo,
+} from '#common';
 import type { MembershipHandlers } from '#membership/call-table';
 import { writePrivate } from '#membership/folder/data-folder';
 import { metricsTokenFile } from '#membership/folder/replaceable-secret';
@@ -9,6 +18,7 @@ import { type NodeCall, updateNode } from '#membership/tls/certificate-updates';
 import { loadedCertificates, readRevoked } from '#membership/tls/certificates';
 import { expiriesOf, expiryNotes } from '#membership/tls/expiry';
 import { type ListenersTls, writeClientCa } from '#membership/tls/public-tls';
+import { advanceRemovals } from '#membership/tls/removal-rotation';
 import { describeRotation } from '#membership/tls/rotation-text';
 import type { ServerContext } from '../process/context.ts';
 import { reloadAllCertificates } from '../workers/device-workers.ts';
@@ -60,9 +70,16 @@ export function openCertificates(
     ],
   });
   const revoke = revocationSender(parts, context);
+  const removals = {
+    folder,
+    startRotation: () => rotation.start({ holdBefore: firstHold(parts) }),
+    replaceCredentials: () => replaceCredentials(parts, context),
+  };
   const run = async (signal: AbortSignal) => {
     if (!isController()) return;
-    if (rotation.isRunning) noteActivity(log);
+    const marks = members?.hooks()?.removalMarks;
+    if (rotation.isRunning || isRemovalPending(parts)) noteActivity(log);
+    if (marks !== undefined) await advanceRemovals({ ...removals, marks });
     await (rotation.isRunning ? rotation.advance(signal) : revoke());
   };
   repeatPoll({ clock, log, name: 'CA rotation', everyMs: 2_000, run }, opened);
@@ -87,14 +104,44 @@ export function openCertificates(
   return { reload, notes, calls: rotationCalls(rotation, parts, context) };
 }
 
+const isRemovalPending = ({ members }: CertificateParts): boolean =>
+  (members?.hooks()?.removalMarks.list().length ?? 0) > 0;
+
+/** Clients must get the new CA before the public listeners show a certificate of it. */
+const firstHold = ({ listenersTls }: CertificateParts) =>
+  listenersTls?.authority === undefined ? undefined : 'issue';
+
+async function replaceMetricsToken(
+  { folder, members }: CertificateParts,
+  { random }: ServerContext,
+) {
+  const path = folder.path('secrets', metricsTokenFile);
+  writePrivate(folder.files, path, `${randomHex(random, 24)}\n`);
+  await members?.hooks()?.shareFiles();
+}
+
+async function replaceCredentials(parts: CertificateParts, context: ServerContext): Promise<void> {
+  const password = randomSecret(context.random, 18);
+  try {
+    await parts.control.call('user-rotate-admin', { password }, () => undefined);
+  } catch (err) {
+    if (!isFailure(err, 'missing')) throw err;
+    context.log.warn({ err }, 'the generated administrator is gone, and gets no new credentials');
+  }
+  // It shares admin.json too.
+  await replaceMetricsToken(parts, context);
+}
+
 function rotationCalls(
   rotation: CaRotation,
-  { folder, membership, members, listenersTls, regions, tls: prepared }: CertificateParts,
+  parts: CertificateParts,
   context: ServerContext,
 ): Certificates['calls'] {
+  const { folder, membership, regions, tls: prepared } = parts;
   return {
     'ca-show': async () => ({
       ...(await rotation.report()),
+      isRemovalPending: isRemovalPending(parts),
       openRegions: regions.linkKeyProblems(),
     }),
     'ca-rotate': async ({ holdBefore, without }) => {
@@ -104,22 +151,15 @@ function rotationCalls(
           'The CA of a cluster that `pileus prepare` made cannot be replaced online. Stop its processes and give each a certificate of a new CA';
         throw new Failure('conflict', 'bad-certificate', message);
       }
-      // Clients must get the new CA before the public listeners show a certificate of it.
-      const hasClients = listenersTls?.authority !== undefined && !rotation.isRunning;
       await rotation.start({
         without,
-        holdBefore: holdBefore ?? (hasClients ? 'issue' : undefined),
+        holdBefore: holdBefore ?? (rotation.isRunning ? undefined : firstHold(parts)),
       });
       return rotation.report();
     },
     'ca-rotate-metrics-token': async () => {
       membership.mustLead();
-      writePrivate(
-        folder.files,
-        folder.path('secrets', metricsTokenFile),
-        `${randomHex(context.random, 24)}\n`,
-      );
-      await members?.hooks()?.shareFiles();
+      await replaceMetricsToken(parts, context);
     },
     'ca-issue': async ({ name }) => ({
       files: await catchUpFiles(name, { folder, map: membership.map }, context),

@@ -41,6 +41,7 @@ import { MemberAddress } from '#membership/members/shared-address';
 import { Invitations } from '#membership/nodes/invitations';
 import { isCurrentDisk } from '#membership/record/cluster-record';
 import { findOutOfService } from '#membership/record/planned-work';
+import { removalMarksIn } from '#membership/record/removal-marks';
 import { keepRenewed } from '#membership/tls/certificates';
 import type { OpenedDataPlane } from '../data-plane/data-plane.ts';
 import { publishedEndpoints } from '../interfaces/endpoints.ts';
@@ -201,6 +202,7 @@ export class RunningMember {
       sharedAddress: () => this.address.get(),
       shareFiles: shared.shareFiles,
       rotatedMembers: () => this.trust.machines(),
+      removalMarks: { list: () => removalMarksIn(core.record.value), set: shared.set },
       replaceRoleCas: async (rotation) => {
         for (const step of this.added.caSteps) if (!(await step(rotation))) return false;
         return this.hasRoles;

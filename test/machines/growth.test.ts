@@ -72,7 +72,7 @@ test('nothing is lost with the first machine', async () => {
   await load.database.commitsMore();
   await load.small.answers(second);
   // Clients keep the address that they have always used.
-  await second.pileus(['node', 'remove', first.name]);
+  await second.pileus(['node', 'remove', first.name, '--keep-secrets']);
   await second.pileus(['address', 'set', first.address]);
   await untilWorking(load.probes);
   expect(await findLost(load.probes)).toEqual([]);

@@ -31,6 +31,7 @@ const scenarios: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     await book.expectStatus(m2);
     await cluster.write();
     await book.run();
+    await cluster.takeKeys(m2);
     await m1.powerOn();
     await book.run();
   },

@@ -9,9 +9,10 @@ import { advice } from '#membership/advice/advice';
 import type { CaReport } from '#membership/call-types';
 import { type DataFolder, writePrivate } from '#membership/folder/data-folder';
 import { metricsTokenFile } from '#membership/folder/replaceable-secret';
-import { describeRotation, remainingExposure } from '#membership/tls/rotation-text';
+import { clientSecrets, describeRotation, remainingExposure } from '#membership/tls/rotation-text';
 import { call } from '#server/operator/client';
 import { runnable } from '../../hints.ts';
+import { pollController } from '../../poll-controller.ts';
 import { waitFor } from '../../wait.ts';
 import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
 
@@ -37,8 +38,25 @@ function render(report: CaReport): string {
   ].join('\n');
 }
 
+interface Outcome {
+  readonly report: CaReport;
+  readonly isAfterRemoval: boolean;
+}
+
+const isDone = (report: CaReport) => report.phase === null && report.isRemovalPending !== true;
+
+const exposureOf = ({ isAfterRemoval }: Outcome) =>
+  isAfterRemoval ? remainingExposure : [...clientSecrets, ...remainingExposure];
+
+/** For `node remove`, after which the controller starts a rotation by itself. */
+export async function followRemoval(folder: DataFolder): Promise<void> {
+  const { report } = await follow(folder, await pollController(folder, 'ca-show'), false);
+  printOutcome(folder, { report, isAfterRemoval: true });
+}
+
 /** Follows the rotation until it ends, is held or is blocked. The controller needs no watcher. */
-async function follow(folder: DataFolder, first: CaReport, isQuiet: boolean): Promise<CaReport> {
+async function follow(folder: DataFolder, first: CaReport, isQuiet: boolean): Promise<Outcome> {
+  let isAfterRemoval = first.isRemovalPending === true;
   let report = first;
   let shown: CaReport['phase'] = null;
   let blockedPolls = 0;
@@ -48,7 +66,11 @@ async function follow(folder: DataFolder, first: CaReport, isQuiet: boolean): Pr
     shown = report.phase;
     try {
       report = await call(folder, 'ca-show', {});
-      const isBlocked = report.waitingFor.length > 0 || report.tokenKeysError !== undefined;
+      isAfterRemoval ||= report.isRemovalPending === true;
+      const isBlocked =
+        report.phase === null ||
+        report.waitingFor.length > 0 ||
+        report.tokenKeysError !== undefined;
       blockedPolls = isBlocked ? blockedPolls + 1 : 0;
     } catch (error) {
       // The last phase closes the connection to the controller.
@@ -56,25 +78,35 @@ async function follow(folder: DataFolder, first: CaReport, isQuiet: boolean): Pr
       if (!isPassing || ++blockedPolls > blockedPollsMax) throw error;
       return false;
     }
-    return report.phase === null || report.held || blockedPolls > blockedPollsMax;
+    return isDone(report) || report.held || blockedPolls > blockedPollsMax;
   });
-  return report;
+  return { report, isAfterRemoval };
 }
 
 async function rotate({ holdBefore, without, ...options }: RotateOptions): Promise<void> {
   const folder = folderOf(options);
   const started = await call(folder, 'ca-rotate', { holdBefore, without });
-  const report = await follow(folder, started, options.json === true);
-  const isDone = report.phase === null;
-  if (!isDone && !report.held) process.exitCode = 1;
-  if (options.json === true) return print({ ...report, notReplaced: remainingExposure });
+  const outcome = await follow(folder, started, options.json === true);
+  const { report } = outcome;
+  if (!isDone(report) && !report.held) process.exitCode = 1;
+  if (options.json === true) return print({ ...report, notReplaced: exposureOf(outcome) });
+  printOutcome(folder, outcome);
+}
+
+function printOutcome(folder: DataFolder, outcome: Outcome): void {
+  const { report, isAfterRemoval } = outcome;
   print(runnable(render(report)));
-  if (!isDone) return;
+  if (!isDone(report)) return;
   print('The old CA and its certificates are refused.');
   print('All tokens, dashboard sessions and S3 sessions have ended: users must log in again.');
   print("If the cluster has virtual networks, OVN's databases get a new CA within a minute.");
+  if (isAfterRemoval) {
+    const [openrc, token] = [folder.path('openrc'), folder.path('secrets', metricsTokenFile)];
+    print(`The administrator has a new password and S3 key: give its clients those in ${openrc}.`);
+    print(`The metrics token is new: give Prometheus the one in ${token}.`);
+  }
   print('A removed member still holds:');
-  for (const { secret, remedy } of remainingExposure) print(runnable(`- ${secret}: ${remedy}`));
+  for (const { secret, remedy } of exposureOf(outcome)) print(runnable(`- ${secret}: ${remedy}`));
 }
 
 export function caCommand(): Command {

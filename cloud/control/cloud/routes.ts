@@ -137,7 +137,9 @@ function nodeRoutes(call: OperatorCall): Route<Caller>[] {
     route.delete('/v1/cloud/nodes/:name', {
       policy: 'node:remove',
       handle: async ({ params, query }) => {
-        await call('node-remove', { name: params.name, force: query.get('force') === 'true' });
+        const force = query.get('force') === 'true';
+        const keepSecrets = query.get('keep_secrets') === 'true';
+        await call('node-remove', { name: params.name, force, keepSecrets });
         return { status: 204 };
       },
     }),

@@ -69,8 +69,11 @@ export const startMaintenance = (
 export const endMaintenance = (name: string): Promise<unknown> =>
   call(`${cloudPath}/machines/${name}/maintenance`, { method: 'DELETE' });
 
-export const removeMachine = (name: string, force: boolean): Promise<unknown> =>
-  call(`${cloudPath}/nodes/${name}${force ? '?force=true' : ''}`, {
+export const removeMachine = (
+  name: string,
+  { force, keepSecrets }: Record<'force' | 'keepSecrets', boolean>,
+): Promise<unknown> =>
+  call(`${cloudPath}/nodes/${name}?force=${force}&keep_secrets=${keepSecrets}`, {
     method: 'DELETE',
     mayBeRefused: true,
   });

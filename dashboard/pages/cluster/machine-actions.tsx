@@ -97,12 +97,14 @@ function StartMaintenance({ machine: { name, kind, controller, ifLost } }: Machi
   );
 }
 
-function RemoveMachine({ machine: { name, devices } }: MachineProps) {
+function RemoveMachine({ machine: { name, kind, devices } }: MachineProps) {
+  const [{ keepSecrets }, bind] = useFields({ keepSecrets: false });
   const plan = useDebouncedRequest(devices.length > 0 ? name : undefined, () =>
     planOf({ remove: devices }),
   );
   const force = plan.found?.lowers !== undefined;
-  const submit = () => removeMachine(name, force);
+  const submit = () => removeMachine(name, { force, keepSecrets });
+  const options = [...(force ? ['--force'] : []), ...(keepSecrets ? ['--keep-secrets'] : [])];
   return (
     <FormDialog
       title={p.cluster.remove(name)}
@@ -111,11 +113,14 @@ function RemoveMachine({ machine: { name, devices } }: MachineProps) {
       submit={submit}
     >
       <p>{p.cluster.removeWhy}</p>
+      {kind === 'member' && (
+        <>
+          <p>{p.cluster.removeSecrets}</p>
+          <Checkbox label={p.cluster.keepSecrets} {...bind('keepSecrets')} />
+        </>
+      )}
       <PlanAnswer of={plan} />
-      <Commands
-        lines={[['pileus', 'node', 'remove', name, ...(force ? ['--force'] : [])]]}
-        send={submit}
-      />
+      <Commands lines={[['pileus', 'node', 'remove', name, ...options]]} send={submit} />
     </FormDialog>
   );
 }

@@ -52,7 +52,8 @@ export class ControllerRole {
     this.client = new ControllerClient(core, process, () => leadership.isWorking);
     this.shared = openSharedState(core, this.client);
     const removeDead: AdmissionParts['removeDead'] = (member) =>
-      removeMember({ ...parts, reconciler }, member, { mayDrain: false });
+      // Its data folder is gone, and with it the secrets.
+      removeMember({ ...parts, reconciler }, member, { mayDrain: false, keepSecrets: true });
     core.mesh.offer<AdmissionCalls>('admission', {
       admit: (application) =>
         reconciler.turns.within(() =>

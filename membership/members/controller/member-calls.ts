@@ -8,6 +8,7 @@ import { deviceName } from '../../folder/device-name.ts';
 import { addressOf } from '../../ports.ts';
 import { type MemberEntry, withMember, withoutMembers } from '../../record/cluster-record.ts';
 import { findMaintenance } from '../../record/planned-work.ts';
+import { withRemovalMark } from '../../record/removal-marks.ts';
 import { findSpaceObstacle } from '../../status/drain-obstacles.ts';
 import {
   findRemovalRisk,
@@ -77,6 +78,12 @@ function lineOf(
   };
 }
 
+interface RemovalOptions {
+  readonly mayDrain?: boolean;
+  readonly force?: boolean;
+  readonly keepSecrets?: boolean;
+}
+
 /** The members notice at different moments that one was powered off. */
 const verdictMs = 8_000;
 
@@ -87,7 +94,7 @@ const verdictMs = 8_000;
 export async function removeMember(
   { core, data, reconciler }: MemberCallsParts,
   member: MemberEntry,
-  { mayDrain = true, force = false }: { readonly mayDrain?: boolean; readonly force?: boolean },
+  { mayDrain = true, force = false, keepSecrets = false }: RemovalOptions,
 ): Promise<MembershipResult<'node-remove'>> {
   const { name, id, state } = member;
   const refuse = (why: string) => new Failure('conflict', 'node-needed', `Member ${name} ${why}`);
@@ -141,9 +148,17 @@ export async function removeMember(
       );
   }
   if (state !== 'joining') await reconciler.checkRemoval(member);
-  await core.commit((record) =>
-    isDrained ? withMember(record, id, { state: 'leaving' }) : withoutMembers(record, [name]),
-  );
+  await core.commit((known) => {
+    const record = withRemovalMark(known, id, !keepSecrets);
+    return isDrained
+      ? withMember(record, id, { state: 'leaving' })
+      : withoutMembers(record, [name]);
+  });
   await reconciler.updateMap(core.closing.signal);
-  return { draining: isDrained, ...(isLowered && { replicas }), ...(lowers && { lowers }) };
+  return {
+    draining: isDrained,
+    replacesSecrets: !keepSecrets,
+    ...(isLowered && { replicas }),
+    ...(lowers && { lowers }),
+  };
 }

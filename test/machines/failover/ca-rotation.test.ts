@@ -138,7 +138,7 @@ test('two members lock out the third after its removal', async () => {
   await until(async () =>
     (await call(dataFolder(controller.data), 'node-list')).some(({ joined }) => !joined),
   );
-  await controller.pileus(['node', 'remove', removed.name]);
+  await controller.pileus(['node', 'remove', removed.name, '--keep-secrets']);
   expect(await postgresAdmits(controller, old)).toBe(true);
   say(`${removed.name} is removed`);
   await controller.pileus(['ca', 'rotate']);

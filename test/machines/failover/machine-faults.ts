@@ -38,7 +38,7 @@ export const machineFaults: Readonly<Record<string, MachineFault>> = {
     victim.wipe();
     return async () => {
       const survivor = otherThan(victim, machines);
-      await survivor.pileus(['node', 'remove', victim.name]);
+      await survivor.pileus(['node', 'remove', victim.name, '--keep-secrets']);
       await victim.powerOn();
       await machines.join(victim, await survivor.pileus(['invite']));
     };

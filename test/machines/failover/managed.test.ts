@@ -104,7 +104,7 @@ test('a member that has lost its replica gets another', async () => {
 test('a controller that has lost its disks is replaced', async () => {
   const { controller, witness } = await trial.settled();
   await trial.during('disks lost', witness, () => controller.powerOff());
-  await witness.pileus(['node', 'remove', controller.name]);
+  await witness.pileus(['node', 'remove', controller.name, '--keep-secrets']);
   await trial.replace(controller, witness);
   expect((await failoverOf(controller)).automatic).toBe(true);
   await trial.expectNoLoss(controller);

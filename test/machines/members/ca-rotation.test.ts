@@ -140,7 +140,7 @@ test("the devices' listeners refuse the certificates of a removed member", async
   await until(() => JSON.stringify(loadRecord(folder(1)).committed.value.values).includes(own));
   await m(removed).powerOff();
   await until(async () => (await call(folder(1), 'node-list')).some(({ joined }) => !joined));
-  removal = await m(1).pileus(['node', 'remove', `m${removed}`]);
+  removal = await m(1).pileus(['node', 'remove', `m${removed}`, '--keep-secrets']);
   for (const at of [1, 2, 3, shelf])
     for (const name of ['controller', 'member', 'nbd'])
       await until(async () => !(await admits(at, 'storage', pairOf(removed, name))));
@@ -223,4 +223,25 @@ test('machines that miss a rotation are named, and come back with their data', a
   await allConnected();
   await until(async () => pairOf(3, 'authority').key === pairOf(1, 'authority').key);
   await until(async () => (await s3(3, { method: 'GET', path: '/papers/1-0' })).status === 200);
+});
+
+test('the removal of a member ends its key of the CA and its credentials', async () => {
+  await settled();
+  const old = info;
+  const signer = { authority: pairOf(3, 'authority'), clock, random };
+  const signed = await replaceCertificate(pairOf(2, 'member').certificate, signer);
+  expect(await admits(1, 'storage', signed)).toBe(true);
+  await m(3).powerOff();
+  await until(async () => (await call(folder(1), 'node-list')).some(({ joined }) => !joined));
+  expect(await m(2).pileus(['node', 'remove', 'm3'])).toContain('a new password and S3 key');
+  info = await call(folder(1), 'info', {});
+  const list = { method: 'GET', path: '/papers' };
+  for (const at of [1, 2]) {
+    expect(await admits(at, 'storage', signed)).toBe(false);
+    expect(await admits(at, 'hosts', signed)).toBe(false);
+    expect((await s3(at, list, old.s3)).status).toBe(403);
+    expect((await logIn(at, old.admin.password)).status).toBe(401);
+    expect((await s3(at, list)).status).toBe(200);
+    expect(secret(at, 'metrics-token')).not.toBe(secret(3, 'metrics-token'));
+  }
 });

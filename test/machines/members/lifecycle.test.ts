@@ -149,7 +149,7 @@ test('the controller is lost with its disks: tokens, sessions and the storage no
   );
   await m(1).powerOn();
   await expect(machines.join(m(1), ` join ${token}`)).rejects.toThrow('node remove m1');
-  await m(3).pileus(['node', 'remove', 'm1']);
+  await m(3).pileus(['node', 'remove', 'm1', '--keep-secrets']);
   await machines.join(m(1), ` join ${token}`);
   expect((await settled(1)).devices.map(({ name }) => name)).not.toContain('d1');
   await expectObjects(1);
@@ -162,7 +162,7 @@ test('a member adds a disk, and then removes itself', async () => {
     state: 'ok',
   });
   await expect(m(3).pileus(['node', 'remove', 'm3'])).rejects.toThrow('the loss of a machine');
-  await m(3).pileus(['node', 'remove', 'm3', '--force']);
+  await m(3).pileus(['node', 'remove', 'm3', '--force', '--keep-secrets']);
   await m(3).powerOff();
   await settled(2);
   await expectObjects(1);

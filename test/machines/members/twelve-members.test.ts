@@ -151,13 +151,13 @@ test('a disk is lost', async () => {
 
 test('a machine is lost', async () => {
   await kill(['m5']);
-  await rebuild(2, () => first.pileus('node', 'remove', 'm5'));
+  await rebuild(2, () => first.pileus('node', 'remove', 'm5', '--keep-secrets'));
 });
 
 test('a rack is lost', async () => {
   await kill(namesIn(4));
   await rebuild(2 * membersEach, async () => {
-    for (const name of namesIn(4)) await first.pileus('node', 'remove', name);
+    for (const name of namesIn(4)) await first.pileus('node', 'remove', name, '--keep-secrets');
   });
 });
 

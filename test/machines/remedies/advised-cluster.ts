@@ -87,6 +87,8 @@ export class AdvisedCluster {
       expect({ problems, healthy }).toEqual({ problems: [], healthy: true });
       expect(ring.state).not.toBe('running');
     });
+    // The removal of a member replaces them.
+    this.keys = (await at.info()).s3;
     await this.expectObjects(at);
   }
 

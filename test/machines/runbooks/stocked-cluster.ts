@@ -41,11 +41,16 @@ export class StockedCluster {
     const first = machines.get('m1');
     await machines.formCluster(settings, ['--only', 'storage']);
     await first.pileus(['address', 'set', this.address]);
-    this.keys = (await first.info()).s3;
+    await this.takeKeys(first);
     for (const path of buckets) await this.s3({ method: 'PUT', path });
     const create = ['volume', 'create', '--name', 'disk', '--size', '1GiB', '--export', '--json'];
     this.nbdUri = JSON.parse(await first.pileus(create)).nbd;
     await this.expectHealthy();
+  }
+
+  /** The removal of a member replaces them. */
+  async takeKeys(member: TestMachine): Promise<void> {
+    this.keys = (await member.info()).s3;
   }
 
   /** Adds an object to each bucket and a flushed block to the volume, and deletes an object. */

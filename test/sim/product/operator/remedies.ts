@@ -130,7 +130,7 @@ export class Remedies {
       case 'node remove':
         return (
           this.named(subject)?.isLost === true &&
-          done(operator.attempt('node-remove', { name: subject }))
+          done(operator.attempt('node-remove', { name: subject, keepSecrets: true }))
         );
       case 'invite':
         return world.present.length < (this.acceptsLoss ? 7 : 3) && done(this.addMember());
