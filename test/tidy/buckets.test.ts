@@ -20,6 +20,8 @@ test('no job of the object service or its APIs has a walk of its own', () => {
     // It moves the rows of one container, under a lease that members take over.
     'objects/shards/container-shards.ts',
     'objects/walker/bucket-walker.ts',
+    // It visits accounts and roles too, and reads one row of a bucket and none of its objects.
+    'proxy/access/names/bind-stored.ts',
     // These three visit no buckets.
     'proxy/s3/iam/regions/peer-sender.ts',
     'proxy/s3/iam/regions/shared-iam.ts',

@@ -34,22 +34,29 @@ export function startNameBinding(parts: BindingParts): RunningJob {
   return startJob({ name: 'binding of names', step }, options);
 }
 
-/** Yields after each row. An account that fails does not hold up the others. */
+/** Yields after each row. An account or a bucket that fails does not hold up the others. */
 export async function* bindStoredNames(parts: BindingParts): AsyncGenerator<void> {
   const failures: unknown[] = [];
+  const skip = (error: unknown) => {
+    if (isFailure(error, 'closed')) throw error;
+    failures[0] ??= error;
+  };
   for (const project of await parts.projectIds())
     for (const prefix of parts.resellerPrefixes)
       try {
-        yield* bindAccount(parts, `${prefix}_${project}`);
+        yield* bindAccount(parts, `${prefix}_${project}`, skip);
         yield* bindRoles(parts, `${prefix}_${project}`);
       } catch (error) {
-        if (isFailure(error, 'closed')) throw error;
-        failures.push(error);
+        skip(error);
       }
   if (failures.length > 0) throw failures[0];
 }
 
-async function* bindAccount(parts: BindingParts, account: string): AsyncGenerator<void> {
+async function* bindAccount(
+  parts: BindingParts,
+  account: string,
+  skip: (error: unknown) => void,
+): AsyncGenerator<void> {
   const { accounts, containers } = parts.objects;
   const { system } = await accounts.get(account);
   const ofAccount = await planBinding(parts, { account, system }, [accountAclField]);
@@ -61,7 +68,7 @@ async function* bindAccount(parts: BindingParts, account: string): AsyncGenerato
       const change = await planBinding(parts, bucket, [policyField, readAclField, writeAclField]);
       if (change !== undefined) await containers.update(bucket, change, { frees: true });
     } catch (error) {
-      if (!isFailure(error, 'missing')) throw error;
+      if (!isFailure(error, 'missing')) skip(error);
     }
     yield;
   }

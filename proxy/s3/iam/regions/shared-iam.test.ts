@@ -69,9 +69,7 @@ scenario('a trust policy means the same user in every region', async ({ world, p
   const second = await paris.createUser('app');
   await world.wait(paris);
   for (const region of [paris, oslo])
-    await expect(assume(region, second)).rejects.toThrow(
-      /not authorized to perform: sts:AssumeRole/,
-    );
+    await expect(assume(region, second)).rejects.toThrow(withCode('iam-access-denied'));
 });
 
 scenario('keys and sessions work in every region and on a replacement', async (pair) => {
