@@ -348,7 +348,10 @@ function rewriteHead(response: Response, hidesRefusal: boolean): void {
     const headers = Array.isArray(given) ? [...given] : Object.entries(given).flat();
     headers.push('Content-Security-Policy', "default-src 'none'; sandbox");
     if (!hidesRefusal || status < 400 || status >= 500) return writeHead(status, headers);
-    return writeHead(200, [...headers, refusalHeader, String(status)]);
+    writeHead(200, [...headers, refusalHeader, String(status)]);
+    // The head is final now. The audit log and the metrics read the true status from here.
+    response.statusCode = status;
+    return response;
   };
 }
 
