@@ -4,7 +4,7 @@ import { signal } from '@preact/signals';
 import { sleep } from '../backoff.ts';
 import { w } from '../i18n/index.ts';
 import type { Named } from '../live/collection.ts';
-import { call, isLocked, Problem, requestsSettled } from './http.ts';
+import { call, isLocked, Problem, requestsSettled, unless } from './http.ts';
 
 export interface Session {
   readonly user: Named;
@@ -45,6 +45,8 @@ export const unlessStorageOnly =
     isStorageOnly() ? [] : await load();
 
 const remembered = 'project';
+/** A change of this item tells the other windows. */
+const loggedOut = 'logged-out';
 
 /** All windows share one session. After single sign-on, returns to the last project. */
 async function loadSession(): Promise<Session | null> {
@@ -75,10 +77,11 @@ export async function findSession(): Promise<void> {
   }
 }
 
-/** Another window has switched projects, so this page's data is no longer accessible. */
+/** Another window has logged out or switched projects, so this page's data must go. */
 addEventListener('storage', ({ key, newValue }) => {
   const { id } = currentSession.value?.project ?? {};
   if (key === remembered && id !== undefined && newValue !== id) location.assign('/');
+  if (key === loggedOut && currentSession.value) leave();
 });
 
 /** The user may have logged in again in another window. */
@@ -86,7 +89,7 @@ addEventListener('focus', () => {
   if (!isLocked.value) return;
   loadSession()
     .then((session) => {
-      if (session !== null && session.user.id === currentSession.value?.user.id) enter(session);
+      if (session !== null) enter(session);
     })
     // The page stays locked, and retries on the next focus.
     .catch(() => undefined);
@@ -119,19 +122,33 @@ export async function changeProject(project_id: string): Promise<void> {
   location.assign('/');
 }
 
+/** If it fails, the session and its pages remain. */
 export async function logOut(): Promise<void> {
+  const session = currentSession.value;
   // Unmounts the pages first, so that none sends a request with the revoked token.
   currentSession.value = undefined;
   await requestsSettled();
   try {
-    await call('/session', { method: 'DELETE' });
-  } finally {
-    location.assign('/');
+    await unless(401, call('/session', { method: 'DELETE' }));
+  } catch (error) {
+    currentSession.value = session;
+    throw error;
   }
+  localStorage.setItem(loggedOut, String(Date.now()));
+  leave();
+}
+
+/** Only a reload drops all that the pages have loaded, such as secret keys. */
+function leave(): void {
+  currentSession.value = undefined;
+  location.replace('/');
 }
 
 function enter(session: Session): void {
   if (session.project !== null) localStorage.setItem(remembered, session.project.id);
-  currentSession.value = session;
-  isLocked.value = false;
+  const former = currentSession.value?.user.id ?? session.user.id;
+  if (former === session.user.id) {
+    currentSession.value = session;
+    isLocked.value = false;
+  } else leave();
 }

@@ -85,6 +85,10 @@ export function Dialog({ title, close: ownClose, kind = 'side', children }: Dial
         event.preventDefault();
         close?.();
       }}
+      onClose={({ currentTarget }) => {
+        // Browsers close a dialog at the second Escape, whatever `onCancel` does.
+        if (close === undefined && currentTarget.isConnected) currentTarget.showModal();
+      }}
     >
       <div class="head">
         <h2 id={id}>

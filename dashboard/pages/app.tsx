@@ -15,7 +15,7 @@ import { LateFailures } from '../components/late-failures.tsx';
 import { Empty } from '../components/layout.tsx';
 import { Name } from '../components/name.tsx';
 import { State } from '../components/state.tsx';
-import { finishAll, report, Toasts } from '../components/toasts.tsx';
+import { finishAll, report, Toasts, textOf } from '../components/toasts.tsx';
 import { w } from '../i18n/index.ts';
 import { useCollection } from '../live/collection.ts';
 import { isLive } from '../live/socket.ts';
@@ -234,6 +234,13 @@ function ProjectSelect() {
   );
 }
 
+async function finishAndLogOut(): Promise<void> {
+  await finishAll();
+  await logOut().catch((cause: unknown) => {
+    throw new Error(`${w.log.stillIn} ${textOf(cause)}`, { cause });
+  });
+}
+
 function UserMenu() {
   const name = currentSession.value?.user.name ?? '';
   return (
@@ -252,7 +259,7 @@ function UserMenu() {
         of={[
           { label: w.nav.account, icon: 'user', run: () => go('/account') },
           { label: w.keys.title, icon: 'keyboard', run: showShortcuts },
-          { label: w.log.out, icon: 'log-out', run: () => finishAll().then(logOut) },
+          { label: w.log.out, icon: 'log-out', run: finishAndLogOut },
         ]}
       />
     </Menu>

@@ -40,6 +40,7 @@ export const words: Words = {
     passcode: 'Einmalpasswort',
     in: 'Anmelden',
     out: 'Abmelden',
+    stillIn: 'Sie sind noch angemeldet. Melden Sie sich erneut ab.',
     first: 'Sie sind abgemeldet. Melden Sie sich an.',
     again: 'Ihre Sitzung ist abgelaufen. Melden Sie sich an; Ihre Eingaben bleiben erhalten.',
     hint: 'Das Passwort von admin steht in der Datei openrc im Datenordner.',

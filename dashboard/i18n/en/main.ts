@@ -37,6 +37,7 @@ export const words = {
     passcode: 'One-time password',
     in: 'Log in',
     out: 'Log out',
+    stillIn: 'You are still logged in. Log out again.',
     first: 'You are logged out. Log in to continue.',
     again: 'Your session has expired. Log in to continue; your input on this page is kept.',
     hint: 'The initial admin password is in the openrc file in the data folder.',
