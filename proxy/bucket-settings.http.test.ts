@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { request } from 'node:http';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { isFailure, seededRandom } from '#common';
+import { isFailure, seededRandom, systemClock } from '#common';
 import { fetch } from '#common/testing/http';
 import { exclusionsField, keepsLocks, replicationField, versioningOf } from '#objects';
 import { bucketAdmin } from './admin/bucket-admin.ts';
@@ -75,7 +75,7 @@ const command =
   (isOn: boolean): Start =>
   async (container) =>
   () =>
-    bucketAdmin(world.objects)
+    bucketAdmin(world.objects, { clock: systemClock })
       .setOptions({ account, container }, { versioning: isOn })
       .then(
         () => 200,
@@ -148,7 +148,10 @@ test('a block of public access refuses a policy that was authorized before it', 
   const Resource = 'arn:aws:s3:::closing/*';
   const Statement = [{ Effect: 'Allow', Principal: '*', Action: 's3:GetObject', Resource }];
   const finish = await begin('/closing?policy', JSON.stringify({ Statement }));
-  await bucketAdmin(world.objects).setPublic({ account, container: 'closing' }, 'off');
+  await bucketAdmin(world.objects, { clock: systemClock }).setPublic(
+    { account, container: 'closing' },
+    'off',
+  );
   expect(await finish()).toBe(403);
 });
 

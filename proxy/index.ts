@@ -10,7 +10,12 @@ export {
 export type { AccessRow } from './access/explain/list-access.ts';
 export { findRefusal, type LoggedRefusal, refusalLog } from './access/explain/refusal-log.ts';
 export { decideExport } from './access/project-state.ts';
-export { type BucketPath, type BucketState, bucketAdmin } from './admin/bucket-admin.ts';
+export {
+  type BucketPath,
+  type BucketState,
+  bucketAdmin,
+  type PublicState,
+} from './admin/bucket-admin.ts';
 export {
   bucketRestores,
   type RestorePreview,

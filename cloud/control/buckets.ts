@@ -1,4 +1,4 @@
-/** What S3 lacks for a project's buckets: who has access, folder sizes, restores and codes. */
+/** What S3 lacks for a project's buckets: access, folder sizes, restores and codes. */
 
 import Type from 'typebox';
 import { type ApiRequest, type Caller, closedObject, type Route, routesFor } from '#cloud/api';
@@ -64,6 +64,39 @@ export const bucketRoutes = (call: OperatorCall): Route<Caller>[] => [
     handle: async (request) => {
       const hidesNames = !request.may('bucket_access:list_users');
       return { body: { access: await call('access-list', { ...bucketOf(request), hidesNames }) } };
+    },
+  }),
+  route.get('/v1/buckets/:name/public-access', {
+    policy: 'bucket_public:get',
+    handle: async (request) => ({
+      body: { public_access: await call('bucket-public-show', bucketOf(request)) },
+    }),
+  }),
+  route.put('/v1/buckets/:name/public-access', {
+    policy: 'bucket_public:set',
+    body: closedObject({ level: Type.Enum(['off', 'read', 'list']) }),
+    handle: async (request) => {
+      const bucket = await call('bucket-public', {
+        ...bucketOf(request),
+        access: request.body.level,
+      });
+      const is_website = Boolean(bucket.website_urls?.length);
+      return { body: { public_access: { level: bucket.public, is_website } } };
+    },
+  }),
+  route.put('/v1/buckets/:name/website', {
+    policy: 'bucket_public:set',
+    body: closedObject({ enabled: Type.Boolean() }),
+    handle: async (request) => {
+      const args = { ...bucketOf(request), isOn: request.body.enabled };
+      return { body: { public_access: await call('bucket-website', args) } };
+    },
+  }),
+  route.delete('/v1/buckets/:name/links', {
+    policy: 'bucket_public:set',
+    handle: async (request) => {
+      await call('bucket-links-end', bucketOf(request));
+      return { status: 204 };
     },
   }),
   route.get('/v1/buckets/:name/folders', {

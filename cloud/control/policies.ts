@@ -18,6 +18,8 @@ export const controlRules: PolicyRules = {
   'bucket_access:list': 'rule:admin_required or role:member',
   'bucket_access:list_users': 'rule:admin_required',
   'bucket_code:set': 'rule:admin_required',
+  'bucket_public:get': 'rule:admin_required or role:reader',
+  'bucket_public:set': 'rule:admin_required or role:member',
   'bucket_restore:get': 'rule:admin_required or role:reader',
   'bucket_restore:start': 'rule:admin_required or role:member',
   'bucket_restore:cancel': 'rule:admin_required or role:member',

@@ -1,10 +1,10 @@
 /** Finds the stored policies and ACLs that allow less than in release 0.4, for `doctor`. */
-import { type Container, versioningOf } from '#objects';
+import { type Container, signingKeyNames, versioningOf } from '#objects';
 import { withProjectId } from '../s3/access/account-number.ts';
 import { areAclsEnabled, rightsOf } from '../s3/access/bucket-rights.ts';
 import { ownerId } from '../s3/access/owner-id.ts';
 import type { Statement } from '../s3/access/policy-document.ts';
-import { signerOf, signingKeyNames } from '../swift/access/signing-keys.ts';
+import { signerOf } from '../swift/access/signing-keys.ts';
 import { decodedEntry, entriesOf, readAclField, writeAclField } from './entries.ts';
 import { isAboutUsersOf, trustStatementsOf } from './policy-views.ts';
 

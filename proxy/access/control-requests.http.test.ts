@@ -34,7 +34,12 @@ async function bucketWith(statement: object, keys = '*') {
   return container;
 }
 
-async function allowed(container: string, requester: object = {}, prefix = '') {
+async function allowed(
+  container: string,
+  requester: object = {},
+  prefix = '',
+  asked: readonly ControlOperation[] = all,
+) {
   const authorize = controlAuthorizer({
     ...world,
     settings: defaultsOf(swiftSettings),
@@ -50,7 +55,7 @@ async function allowed(container: string, requester: object = {}, prefix = '') {
       () => [operation],
       (error) => (isFailure(error, 'denied') ? [] : Promise.reject(error)),
     );
-  return (await Promise.all(all.map(ask))).flat();
+  return (await Promise.all(asked.map(ask))).flat();
 }
 
 test.each([
@@ -98,6 +103,15 @@ test.each([
   for (const prefix of ['', 'kept/a'])
     expect(await allowed(bucket, {}, prefix)).toEqual(all.filter((one) => !refused.includes(one)));
   expect(await allowed(bucket, {}, 'other/')).toEqual(all);
+});
+
+test.each([
+  ['s3:PutBucketAcl', ['show-public']],
+  ['s3:PutBucketPublicAccessBlock', ['show-public', 'end-links']],
+  ['s3:PutBucketWebsite', ['show-public', 'end-links', 'set-public', 'unpublish']],
+])('a Deny of %s leaves %j of the requests on public access', async (Action, left) => {
+  const asked = ['show-public', 'end-links', 'set-public', 'publish', 'unpublish'] as const;
+  expect(await allowed(await bucketWith({ Action }), {}, '', asked)).toEqual(left);
 });
 
 test("a condition on the prefix sees the request's", async () => {

@@ -34,6 +34,8 @@ const copying = [
   's3:PutObjectTagging',
 ] as const;
 
+const opening = ['s3:PutBucketAcl', 's3:PutBucketPublicAccessBlock'] as const;
+
 const declarations = {
   'list-versions': { actions: ['s3:ListBucketVersions'] },
   // The list shows what the bucket policy and the project's IAM policies say.
@@ -41,6 +43,11 @@ const declarations = {
   undelete: { actions: restoring, unlessDenied: copying },
   revert: { actions: restoring, unlessDenied: [...copying, 's3:DeleteObject'] },
   'cancel-restore': { actions: restoring },
+  'show-public': { actions: ['s3:GetBucketPolicyStatus'] },
+  'set-public': { actions: opening },
+  publish: { actions: [...opening, 's3:PutBucketWebsite'] },
+  unpublish: { actions: [...opening, 's3:DeleteBucketWebsite'] },
+  'end-links': { actions: ['s3:PutBucketAcl'] },
 } satisfies Record<string, Declaration>;
 
 export type ControlOperation = keyof typeof declarations;

@@ -4,31 +4,33 @@
  * data, because the caller is in another process.
  */
 
-import { Failure, isFailure } from '#common';
+import { type Clock, Failure, isFailure } from '#common';
 import {
-  aclField,
   builtInPolicyOf,
   type Container,
   type ContainerChange,
-  encodeAcl,
   type Fields,
-  isPublicGrant,
+  type LinkEnding,
+  linksEndedMs,
+  newBucketFields,
   type ObjectService,
-  publicAccessField,
   readFolderUsage,
   versioningOf,
+  withLinksEnded,
 } from '#objects';
 import type { Code } from '#quorum';
 import { entriesOf, isPublicEntry, readAclField, writeAclField } from '../access/entries.ts';
-import { isPublicAcl } from '../s3/access/acl.ts';
-import { areAclsEnabled, rightsOf } from '../s3/access/bucket-rights.ts';
 import { withChanges } from '../s3/config/bucket-document.ts';
 import { type BucketOptions, optionsOf, withOptions } from '../s3/config/bucket-options.ts';
-import { publicAccessFlags } from '../s3/config/simple-documents.ts';
 import { checkBucketName } from '../s3/request/bucket-name.ts';
-
-/** Whether anyone may read objects, and also list them. */
-export type PublicAccess = 'off' | 'read' | 'list';
+import {
+  accessForWebsite,
+  type PublicAccess,
+  type PublicLevel,
+  publicFields,
+  publicLevelOf,
+  withPublicAccess,
+} from './public-access.ts';
 
 /** Null for no limit. */
 export interface ObjectQuota {
@@ -51,20 +53,29 @@ export interface BucketState {
   /** Of objects, versions and uploads: what a quota counts. */
   readonly bytes: number;
   readonly quota: ObjectQuota;
-  /** `custom`: a bucket policy or an ACL admits anyone in another way. */
-  readonly public: PublicAccess | 'custom';
+  readonly public: PublicLevel;
   readonly versioning: string;
   readonly storage_policy: string;
   readonly grants: readonly { readonly user_id: string; readonly read_only: boolean }[];
+}
+
+export interface PublicState {
+  readonly level: PublicLevel;
+  readonly is_website: boolean;
 }
 
 const readsInFlightMax = 16;
 /** An ACL must fit into the header in which Swift shows it. */
 const aclLengthMax = 8_000;
 
-export function bucketAdmin(service: ObjectService) {
+export function bucketAdmin(
+  service: ObjectService,
+  parts: { readonly clock: Clock; readonly followsMinio?: boolean },
+) {
   const { accounts, containers, shards, conversions } = service;
-  const stateOf = async (container: Container): Promise<BucketState> => {
+  const { clock } = parts;
+  const metadataOf = async (account: string) => (await accounts.get(account)).metadata;
+  const stateOf = async (container: Container, ofAccount: Fields): Promise<BucketState> => {
     const { objects, versions, uploads, bytes } = await containers.holdings(container);
     return {
       name: container.name,
@@ -74,16 +85,16 @@ export function bucketAdmin(service: ObjectService) {
       uploads,
       bytes,
       quota: quotaIn(container.metadata),
-      public: publicAccessOf(container),
+      public: publicLevelOf(container, ofAccount),
       versioning: versioningOf(container),
       storage_policy: container.policy,
       grants: grantsOf(container),
     };
   };
-  const unlessDeleted = (account: string, name: string) =>
+  const unlessDeleted = (account: string, name: string, ofAccount: Fields) =>
     containers
       .open(account, name)
-      .then(stateOf)
+      .then((container) => stateOf(container, ofAccount))
       .catch((error: unknown) => {
         if (isFailure(error, 'missing')) return [];
         throw error;
@@ -92,11 +103,28 @@ export function bucketAdmin(service: ObjectService) {
   const change = async (path: BucketPath, decide: (present: Container) => ContainerChange) => {
     await containers.update(await open(path), decide, { frees: true });
   };
+  /** For a change that may end the bucket's links. */
+  const changeAccess = async (
+    path: BucketPath,
+    decide: (present: Container, ending: LinkEnding) => ContainerChange,
+  ) => {
+    const ending = {
+      ofAccount: await metadataOf(path.account),
+      atMs: Math.floor(clock.nowUs() / 1000),
+    };
+    const changed = await containers.update(
+      await open(path),
+      (present) => ({ ...decide(present, ending), isBinding: true }),
+      { frees: true },
+    );
+    // A signature has its time in whole seconds, and one that is made after this call must work.
+    if (linksEndedMs(changed) === ending.atMs) await clock.sleep(1000 - (ending.atMs % 1000));
+  };
   return {
     show: async ({ account, container: name }: BucketPath) => {
       const container = await containers.open(account, name);
       return {
-        ...(await stateOf(container)),
+        ...(await stateOf(container, await metadataOf(account))),
         ...optionsOf(container),
         sharding: await shards.show(container),
         ...(await conversions.show(container)),
@@ -108,13 +136,18 @@ export function bucketAdmin(service: ObjectService) {
       const request = { limit, ...(prefix && { prefix }), ...(marker && { marker }) };
       const page = await accounts.listContainers(account, request);
       const names = page.entries.flatMap(({ name }) => name ?? []);
+      const ofAccount = await metadataOf(account);
       const buckets: BucketState[] = [];
       for (let at = 0; at < names.length; at += readsInFlightMax) {
         const some = names.slice(at, at + readsInFlightMax);
-        buckets.push(...(await Promise.all(some.map((one) => unlessDeleted(account, one)))).flat());
+        buckets.push(
+          ...(await Promise.all(some.map((one) => unlessDeleted(account, one, ofAccount)))).flat(),
+        );
       }
       return { buckets, next: page.more ? names.at(-1) : undefined };
     },
+    /** The system fields that every new bucket has. */
+    newFields: async () => newBucketFields(parts),
     /** In one write, so that the bucket never exists without its quota. */
     create: async (
       path: BucketPath,
@@ -127,7 +160,7 @@ export function bucketAdmin(service: ObjectService) {
         account: path.account,
         name: path.container,
         metadata: withQuota({}, quota),
-        system: access === 'off' ? {} : { [readAclField]: publicEntries[access].join() },
+        system: access === 'off' ? newBucketFields(parts) : publicFields(access),
         ...(code && { policy: builtInPolicyOf(code) }),
         globalName: true,
         exclusive: true,
@@ -139,17 +172,24 @@ export function bucketAdmin(service: ObjectService) {
       await conversions.cancel(await containers.open(account, container)),
     delete: ({ account, container }: BucketPath) => containers.delete(account, container),
     setOptions: (path: BucketPath, options: BucketOptions) =>
-      change(path, (present) => ({
-        system: withOptions(forVisitors(present, options.website), options),
-        isBinding: true,
-        setsVersioning: options.versioning !== undefined,
-      })),
+      changeAccess(path, (present, ending) => {
+        const { website, versioning } = options;
+        const access = website === undefined ? undefined : accessForWebsite(present, website);
+        const next = { ...present, ...(access && withPublicAccess(present, access, ending)) };
+        const system = withOptions(next, options);
+        return { metadata: next.metadata, system, setsVersioning: versioning !== undefined };
+      }),
     folderUsage: async (path: BucketPath, range: Parameters<typeof readFolderUsage>[2]) =>
       await readFolderUsage(containers, await open(path), range),
     setQuota: (path: BucketPath, quota: Partial<ObjectQuota>) =>
       change(path, ({ metadata }) => ({ metadata: withQuota(metadata, quota) })),
     setPublic: (path: BucketPath, access: PublicAccess) =>
-      change(path, (present) => ({ system: withPublicAccess(present, access), isBinding: true })),
+      changeAccess(path, (present, ending) => withPublicAccess(present, access, ending)),
+    showPublic: async (path: BucketPath): Promise<PublicState> => {
+      const [bucket, ofAccount] = await Promise.all([open(path), metadataOf(path.account)]);
+      return { level: publicLevelOf(bucket, ofAccount), is_website: optionsOf(bucket).is_website };
+    },
+    endLinks: (path: BucketPath) => changeAccess(path, withLinksEnded),
     setGrant: (path: BucketPath, userId: string, access: 'none' | 'read' | 'write') =>
       change(path, ({ system }) => ({
         system: withGrant(system, userId, access),
@@ -190,55 +230,6 @@ const withQuota = (fields: Fields, { bytes, objects }: Partial<ObjectQuota>): Fi
     ...(bytes !== undefined && { 'quota-bytes': bytes?.toString() }),
     ...(objects !== undefined && { 'quota-count': objects?.toString() }),
   });
-
-const publicEntries = { off: [], read: ['.r:*'], list: ['.r:*', '.rlistings'] } as const;
-
-function publicAccessOf(container: Container): BucketState['public'] {
-  const rights = rightsOf(container);
-  const { ignorePublicAcls, restrictPublicBuckets } = rights.publicAccess;
-  if (rights.isPolicyPublic && !restrictPublicBuckets) return 'custom';
-  if (ignorePublicAcls) return 'off';
-  const readers = entriesOf(container.system, readAclField);
-  const others = [
-    ...readers.filter((entry) => entry !== '.r:*'),
-    ...entriesOf(container.system, writeAclField),
-  ];
-  if (others.some(isPublicEntry) || (areAclsEnabled(rights) && isPublicAcl(rights.acl)))
-    return 'custom';
-  if (!readers.includes('.r:*')) return 'off';
-  return readers.includes('.rlistings') ? 'list' : 'read';
-}
-
-/**
- * Only Block Public Access also closes what a policy or an object's ACL opens. Opening lifts it
- * for ACLs alone, and the bucket's ACLs lose their public grants, so no write access returns.
- */
-function withPublicAccess(container: Container, access: PublicAccess): Fields {
-  const { system } = container;
-  const { acl } = rightsOf(container);
-  const kept = (field: string) =>
-    entriesOf(system, field).filter((entry) => !isPublicEntry(entry) && entry !== '.rlistings');
-  const block =
-    access === 'off'
-      ? publicAccessFlags
-      : entriesOf(system, publicAccessField).filter((flag) => !flag.endsWith('Acls'));
-  const grants = acl.grants.filter((grant) => !isPublicGrant(grant));
-  return withChanges(system, {
-    [readAclField]: [...publicEntries[access], ...kept(readAclField)].join() || undefined,
-    [writeAclField]: kept(writeAclField).join() || undefined,
-    [publicAccessField]: block.join() || undefined,
-    ...(isPublicAcl(acl) && { [aclField]: encodeAcl({ ...acl, grants }) }),
-  });
-}
-
-/** A website's visitors are anonymous, so it is opened and closed with the bucket. */
-function forVisitors(container: Container, isWebsite: boolean | undefined): Container {
-  const access = publicAccessOf(container);
-  if (isWebsite === true && access === 'off')
-    return { ...container, system: withPublicAccess(container, 'read') };
-  if (isWebsite !== false || access === 'off' || !optionsOf(container).is_website) return container;
-  return { ...container, system: withPublicAccess(container, 'off') };
-}
 
 /** A grant names the user by ID, in any project, so a later user of that name inherits nothing. */
 function withGrant(system: Fields, userId: string, access: 'none' | 'read' | 'write'): Fields {

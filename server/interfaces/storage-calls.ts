@@ -48,7 +48,10 @@ export interface GatewayCalls
 
 export function objectCalls(
   service: ObjectService,
-  rules: Omit<AccessParts, 'objects'> & { readonly changes?: Int32Array },
+  rules: Omit<AccessParts, 'objects'> & {
+    readonly changes?: Int32Array;
+    readonly followsMinio?: boolean;
+  },
 ) {
   const { accounts, containers, workIndex, objects, keys } = service;
   return {
@@ -59,7 +62,7 @@ export function objectCalls(
       source: { container: Container; object: string } | undefined,
     ) => mayReadObject({ ...rules, objects: service }, reader, account, source),
     authorize: controlAuthorizer({ ...rules, objects: service }),
-    buckets: bucketAdmin(service),
+    buckets: bucketAdmin(service, rules),
     restores: bucketRestores(service, rules.clock),
     iamUsers: iamUserAdmin({ ...rules, records: service.records }),
     access: bucketAccess({ ...rules, objects: service }),

@@ -43,6 +43,8 @@ const described: Partial<Record<CallName, string>> = {
   'bucket-restore-cancel': 'cancel restore of bucket',
   'bucket-set': 'change bucket',
   'bucket-public': 'set public access of bucket',
+  'bucket-website': 'set website of bucket',
+  'bucket-links-end': 'end links of bucket',
   'bucket-grant': 'grant access to bucket',
   'bucket-revoke': 'revoke access to bucket',
   'backup-protect': 'schedule backups',

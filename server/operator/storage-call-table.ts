@@ -7,6 +7,7 @@ import type {
   BucketPath,
   BucketState,
   LoggedRefusal,
+  PublicState,
   RestorePreview,
   RestoreStatus,
 } from '#proxy';
@@ -149,7 +150,10 @@ export const storageCallTable = {
   'bucket-restore-start': takes({ ...restore, expected: optional(count) }).returns<RestoreStatus>(),
   'bucket-restore-show': takes(bucketFor).returns<RestoreStatus | null>(),
   'bucket-restore-cancel': takes(bucketFor).returns<RestoreStatus | null>(),
-  'bucket-public': takes({ ...bucket, access }).returns<BucketDetails>(),
+  'bucket-public': takes({ ...bucketFor, access }).returns<BucketDetails>(),
+  'bucket-public-show': takes(bucketFor).returns<PublicState>(),
+  'bucket-website': takes({ ...bucketFor, isOn: Type.Boolean() }).returns<PublicState>(),
+  'bucket-links-end': takes(bucketFor).returns<PublicState>(),
   'bucket-grant': takes({ ...bucket, user: name, readOnly: flag }).returns<BucketDetails>(),
   'bucket-revoke': takes({ ...bucket, user: name }).returns<BucketDetails>(),
 

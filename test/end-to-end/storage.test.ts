@@ -206,7 +206,7 @@ describe("the operator's commands", () => {
     expect(await cloud.pileus(['user', 'list'])).toMatch(/^ann +admin:iam \(bucket shared\)/m);
     await expect(ann.listObjectsV2({ Bucket: 'photos' })).rejects.toMatchObject(denied);
     const list = await cloud.pileus(['bucket', 'list', '--prefix', container]);
-    expect(list).toMatch(/^name +project +objects .*\nshared +admin +1 +5 B +1 MiB +off /);
+    expect(list).toMatch(/^name +project +objects .*\nshared +admin +1 +5 B +1 MiB +per-object /);
 
     const access = (words = '') => cloud.pileus(`bucket access ${words}`.trim().split(' '));
     expect(await access(container)).toMatch(/^IAM user ann +can +list, read, write, delete /m);
@@ -260,6 +260,10 @@ describe("the operator's commands", () => {
       expect((await machine.call('bucket-public', { container, access })).public).toBe(access);
       expect(await anonymous()).toEqual(statuses);
     }
+    expect(await json(`bucket end-links ${container}`)).toEqual({
+      name: container,
+      public: 'list',
+    });
   });
 
   test("a project's quota applies to its buckets, and its change is audited", async () => {

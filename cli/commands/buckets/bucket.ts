@@ -70,7 +70,7 @@ export function bucketCommand(): Command {
     'create buckets; websites, versions, restores, space, quotas, access',
     [
       ...[listCommand(), createCommand(), show, setCommand(), duCommand(), quotaCommand()],
-      ...[...restoreCommands(), accessCommand(), publicCommand()],
+      ...[...restoreCommands(), accessCommand(), publicCommand(), endLinksCommand()],
       ...[...grantCommands(), cancel, remove, importCommand(byName), ...shardCommands(byName)],
     ],
   ).addHelpText('after', examples);
@@ -172,7 +172,7 @@ function quotaCommand(): Command {
 }
 
 function publicCommand(): Command {
-  const about = 'off also sets Block Public Access, which overrides policies and ACLs';
+  const about = 'off makes it private: it blocks public policies and ACLs, and ends its links';
   const command = ofBucket('public', "let anyone read a bucket's objects, or stop that")
     .addArgument(new Argument('<state>', about).choices(['on', 'off']))
     .option('--list', 'with on: also let anyone list the objects');
@@ -181,6 +181,21 @@ function publicCommand(): Command {
       if (input.list === true && input.state === 'off') command.error('error: --list needs on');
       const access = input.state === 'off' ? 'off' : input.list === true ? 'list' : 'read';
       return call(folderOf(input), 'bucket-public', { ...named(input), access });
+    }),
+  );
+}
+
+const newLinks = 'New links need Signature Version 4, or a new key for temporary URLs.';
+
+function endLinksCommand(): Command {
+  const about = "end all of a bucket's share links, presigned URLs, temporary URLs and forms";
+  return ofBucket('end-links', about).action(
+    withInput(async (input: Input) => {
+      const state = await call(folderOf(input), 'bucket-links-end', named(input));
+      const ended = `Ended the links to bucket ${input.bucket}. ${newLinks}`;
+      const rest =
+        state.level === 'off' ? '' : `\nIt is not private yet: see \`pileus bucket show\`.`;
+      print(input.json ? { name: input.bucket, public: state.level } : ended + rest);
     }),
   );
 }
@@ -212,6 +227,8 @@ function grantCommands(): Command[] {
 
 const publicTexts = {
   off: 'off',
+  links: 'only by temporary URLs',
+  'per-object': 'only objects that have a public ACL or a link',
   read: 'anyone can read objects',
   list: 'anyone can list and read objects',
   custom: 'a bucket policy or an ACL admits anyone',

@@ -6,16 +6,18 @@ import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
 import { addressOf } from '../access.ts';
 import { call, headersAt } from '../http.ts';
 import type { ObjectRef } from './objects.ts';
+import { accessChanges } from './permissions.ts';
 import { baseName, objectPath, swiftPath } from './requests.ts';
 
 const keyHeader = 'X-Container-Meta-Temp-URL-Key';
 
-/** The bucket's signing key. Changing it revokes all links. */
+/** The bucket's signing key. Ending the bucket's links removes it. */
 async function signingKeyOf(bucket: string): Promise<string> {
   const known = (await headersAt(swiftPath(bucket))).get(keyHeader);
   if (known) return known;
   const key = bytesToHex(crypto.getRandomValues(new Uint8Array(24)));
   await call(swiftPath(bucket), { method: 'POST', headers: { [keyHeader]: key } });
+  accessChanges.value++;
   return key;
 }
 

@@ -1,10 +1,9 @@
-/** A bucket's effective access, from its Swift ACLs, S3 ACL, policy and Block Public Access. */
+/** What strangers can read of a bucket, and its ACLs, policy and Block Public Access. */
 
 import { signal } from '@preact/signals';
 import { p } from '../../i18n/pages.ts';
 import type { Named } from '../../live/collection.ts';
-import { call, fetchChecked, unless } from '../http.ts';
-import { currentSession } from '../session.ts';
+import { type Call, call, fetchChecked, unless } from '../http.ts';
 import { baseName, fetchXml, putXml, s3Path, swiftPath, xml, xmlAll, xmlText } from './requests.ts';
 
 export const blockFlags = [
@@ -14,9 +13,16 @@ export const blockFlags = [
   'RestrictPublicBuckets',
 ] as const;
 
+/** The levels that can be chosen. The others result from policies, ACLs and links. */
+export const chosenLevels = ['off', 'read', 'list'] as const;
+
+/** As the server decides it, also for `pileus bucket show`. */
 export interface BucketAccess {
-  /** `custom`: public in a way that the simple choices cannot express. */
-  readonly level: 'closed' | 'read' | 'list' | 'custom' | 'unknown';
+  readonly level: (typeof chosenLevels)[number] | 'links' | 'per-object' | 'custom';
+  readonly is_website: boolean;
+}
+
+export interface AccessSettings {
   readonly readAcl: readonly string[];
   readonly writeAcl: readonly string[];
   readonly blocked: readonly string[];
@@ -24,38 +30,52 @@ export interface BucketAccess {
 
 /** Rises with each change made here, so that badges reload at once. */
 export const accessChanges = signal(0);
-const isPublicEntry = (entry: string): boolean => /^(\.r:[^-]|\*:\*$)/.test(entry);
+
+const ask = <T = { public_access: BucketAccess }>(bucket: string, what: string, options?: Call) =>
+  call<T>(`/api/control/v1/buckets/${encodeURIComponent(bucket)}/${what}`, {
+    ...options,
+    mayBeRefused: true,
+  });
+
+export const accessOf = async (bucket: string): Promise<BucketAccess> =>
+  (await ask(bucket, 'public-access')).public_access;
+
+async function changeAccess(bucket: string, what: string, body: object, isClosing: boolean) {
+  const { public_access } = await ask(bucket, what, { method: 'PUT', body });
+  accessChanges.value++;
+  if (isClosing && public_access.level === 'custom') throw new Error(p.buckets.stillOpen);
+}
+
+export const setAccessLevel = (bucket: string, level: string): Promise<void> =>
+  changeAccess(bucket, 'public-access', { level }, level === 'off');
+
+/** It also opens the bucket to visitors, or makes it private. */
+export const setWebsite = (bucket: string, enabled: boolean): Promise<void> =>
+  changeAccess(bucket, 'website', { enabled }, !enabled);
+
+export async function endLinks(bucket: string): Promise<void> {
+  await ask<void>(bucket, 'links', { method: 'DELETE' });
+  accessChanges.value++;
+}
 
 export const parseAcl = (text: string | null): readonly string[] =>
   (text ?? '').split(',').flatMap((entry) => entry.trim() || []);
 
-export async function accessOf(bucket: string): Promise<BucketAccess> {
-  const [{ headers }, status, block] = await Promise.all([
+export async function accessSettingsOf(bucket: string): Promise<AccessSettings> {
+  const [{ headers }, block] = await Promise.all([
     fetchChecked(swiftPath(bucket), { method: 'HEAD', mayBeRefused: true }),
-    fetchXml(`${s3Path(bucket)}?policyStatus`),
     unless(404, fetchXml(`${s3Path(bucket)}?publicAccessBlock`)),
   ]);
-  const readAcl = parseAcl(headers.get('X-Container-Read'));
-  const writeAcl = parseAcl(headers.get('X-Container-Write'));
-  const blocked = blockFlags.filter((flag) => xmlText(block, flag) === 'true');
-  const open = blocked.includes('IgnorePublicAcls')
-    ? []
-    : [...readAcl, ...writeAcl].filter(isPublicEntry);
-  const access = { readAcl, writeAcl, blocked };
-  if (xmlText(status, 'IsPublic') === 'true' || open.some((entry) => entry !== '.r:*'))
-    return { ...access, level: 'custom' };
-  if (open.length > 0)
-    return { ...access, level: readAcl.includes('.rlistings') ? 'list' : 'read' };
-  // Swift shows ACLs only to the owners of an account.
   return {
-    ...access,
-    level: currentSession.value?.roles.every((role) => role === 'reader') ? 'unknown' : 'closed',
+    readAcl: parseAcl(headers.get('X-Container-Read')),
+    writeAcl: parseAcl(headers.get('X-Container-Write')),
+    blocked: blockFlags.filter((flag) => xmlText(block, flag) === 'true'),
   };
 }
 
 export async function setSwiftAcls(
   bucket: string,
-  { readAcl, writeAcl }: Pick<BucketAccess, 'readAcl' | 'writeAcl'>,
+  { readAcl, writeAcl }: Pick<AccessSettings, 'readAcl' | 'writeAcl'>,
 ): Promise<void> {
   await call(swiftPath(bucket), {
     method: 'POST',
@@ -77,23 +97,6 @@ export async function setPublicAccessBlock(
     ),
   );
   accessChanges.value++;
-}
-
-/** Block Public Access closes a bucket that a policy or S3 ACL opens, without changing those. */
-export async function setAccessLevel(bucket: string, level: string): Promise<void> {
-  const before = await accessOf(bucket);
-  if (level === before.level || !['closed', 'read', 'list'].includes(level)) return;
-  if (level !== 'closed' && before.blocked.some((flag) => flag.endsWith('Acls')))
-    throw new Error(p.buckets.isBlocked);
-  const kept = (acl: readonly string[]) =>
-    acl.filter((entry) => !isPublicEntry(entry) && entry !== '.rlistings');
-  const added = level === 'closed' ? [] : level === 'read' ? ['.r:*'] : ['.r:*', '.rlistings'];
-  await setSwiftAcls(bucket, {
-    readAcl: [...added, ...kept(before.readAcl)],
-    writeAcl: kept(before.writeAcl),
-  });
-  if (level === 'closed' && (await accessOf(bucket)).level === 'custom')
-    await setPublicAccessBlock(bucket, blockFlags);
 }
 
 export interface Grant extends Named {
@@ -122,18 +125,3 @@ export async function setPolicy(bucket: string, text: string): Promise<void> {
 
 export const policyDocument = (...statements: readonly object[]): string =>
   JSON.stringify({ Version: '2012-10-17', Statement: statements }, null, 2);
-
-export const isWebsite = async (bucket: string): Promise<boolean> =>
-  (await unless(404, fetchXml(`${s3Path(bucket)}?website`))) !== undefined;
-
-/** As `pileus bucket set --website` does, it opens the bucket to visitors, or closes it. */
-export async function setWebsite(bucket: string, isOn: boolean): Promise<void> {
-  const path = `${s3Path(bucket)}?website`;
-  if (!isOn) return setAccessLevel(bucket, 'closed').then(() => call(path, { method: 'DELETE' }));
-  if ((await accessOf(bucket)).level === 'closed') await setAccessLevel(bucket, 'read');
-  const index = xml('IndexDocument', xml('Suffix', 'index.html'));
-  await putXml(
-    path,
-    xml('WebsiteConfiguration', index, xml('ErrorDocument', xml('Key', '404.html'))),
-  );
-}

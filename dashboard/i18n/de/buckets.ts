@@ -51,7 +51,9 @@ export const buckets: PageWords['buckets'] = {
   },
   whoReads: 'Lesezugriff',
   openness: {
-    closed: 'Privat',
+    off: 'Privat',
+    links: 'Per Link geteilt',
+    'per-object': 'Objekte können öffentlich sein',
     read: 'Öffentlich lesbar',
     list: 'Öffentlich les- und auflistbar',
     custom: 'Öffentlich (benutzerdefiniert)',
@@ -104,6 +106,7 @@ export const buckets: PageWords['buckets'] = {
   invalidName: 'Ungültiger Bucket-Name.',
   nameRules:
     'Verwenden Sie 3 bis 63 Kleinbuchstaben, Ziffern, Bindestriche und Punkte, am Anfang und Ende nur Buchstaben oder Ziffern.',
+  keyReplaced: (name) => `${name} wurde nicht gelöscht, da es inzwischen geändert wurde.`,
   keyExists: (name) => `${name} existiert bereits. Wählen Sie einen anderen Namen.`,
   versioningHint:
     'Die Versionierung bewahrt überschriebene und gelöschte Objekte zur Wiederherstellung auf.',
@@ -162,15 +165,26 @@ export const buckets: PageWords['buckets'] = {
   invalidJson: (cause) => `Die Richtlinie ist kein gültiges JSON: ${cause}`,
   emptyDeletes: 'Das Dokument wird beim Speichern geprüft. Ein leeres Dokument löscht es.',
   opennessHints: {
-    closed: 'Dieses Projekt und von ihm Berechtigte',
+    off: 'Nur dieses Projekt und von ihm Berechtigte. Die Wahl beendet alle Links',
+    links: 'Auch alle, die einen gültigen Link haben',
+    'per-object': 'Nur Objekte mit öffentlicher ACL oder einem Link',
     read: 'Alle, die die URL eines Objekts kennen',
     list: 'Alle können Objekte auflisten und herunterladen',
     custom: 'Gemäß Bucket-Richtlinie und ACLs',
   },
   customWhy:
     'Die Bucket-Richtlinie oder eine ACL macht diesen Bucket öffentlich. „Privat“ blockiert den öffentlichen Zugriff und lässt die Richtlinie unverändert.',
-  isBlocked:
-    'Der öffentliche Zugriff auf diesen Bucket ist blockiert. Heben Sie die Blockierung zuerst unter „Zugriff“ auf.',
+  stillOpen:
+    'Die Bucket-Richtlinie lässt weiterhin alle von bestimmten Adressen zu. Entfernen Sie diese Anweisung unter „Zugriff“, „Erweitert“.',
+  links: 'Links',
+  linksHint:
+    'Wer einen Freigabelink oder eine vorsignierte URL hat, braucht bis zum Ablauf keinen Schlüssel.',
+  endLinks: 'Alle Links beenden',
+  endLinksWhy:
+    'Alle Freigabelinks, vorsignierten URLs und Upload-Formulare dieses Buckets werden endgültig ungültig. Neue Links dieses Dashboards funktionieren. Programme müssen neue mit Signature Version 4 oder einem neuen Schlüssel für temporäre URLs signieren.',
+  linksEnded: 'Alle Links zu diesem Bucket sind beendet.',
+  siteLimited:
+    'Besucher erhalten nur öffentliche Seiten. „Öffentlich lesbar“ öffnet die ganze Site.',
   block: 'Öffentlichen Zugriff blockieren',
   blockFlags: {
     BlockPublicAcls: 'Neue öffentliche ACLs ablehnen',

@@ -49,7 +49,9 @@ export const buckets = {
   },
   whoReads: 'Read access',
   openness: {
-    closed: 'Private',
+    off: 'Private',
+    links: 'Shared by link',
+    'per-object': 'Objects can be public',
     read: 'Public read',
     list: 'Public read and list',
     custom: 'Public (custom)',
@@ -104,6 +106,8 @@ export const buckets = {
   invalidName: 'Invalid bucket name.',
   nameRules:
     'Use 3 to 63 lowercase letters, digits, hyphens and dots. Begin and end with a letter or digit.',
+  keyReplaced: (name: string) =>
+    `${name} was not deleted, because it has changed since it was listed.`,
   keyExists: (name: string) => `${name} already exists. Choose another name.`,
   versioningHint: 'Versioning keeps overwritten and deleted objects, so that you can restore them.',
   objectLock: 'Object Lock',
@@ -159,15 +163,25 @@ export const buckets = {
   invalidJson: (cause: string) => `The policy is not valid JSON: ${cause}`,
   emptyDeletes: 'The document is validated when you save it. Saving an empty document deletes it.',
   opennessHints: {
-    closed: 'This project, and those it grants access to',
+    off: 'Only this project, and those it grants access to. Choosing it ends all links',
+    links: 'Also anyone who has a link that has not expired',
+    'per-object': 'Only objects that have a public ACL or a link',
     read: 'Anyone with an object’s URL',
     list: 'Anyone can list and download objects',
     custom: 'As the bucket policy and ACLs define',
   },
   customWhy:
     'The bucket policy or an ACL makes this bucket public. Choosing Private blocks public access and leaves the policy unchanged.',
-  isBlocked:
-    'Public access to this bucket is blocked. Turn off Block public access on the Access tab first.',
+  stillOpen:
+    'The bucket policy still admits anyone from certain addresses. Remove that statement under Advanced on the Access tab.',
+  links: 'Links',
+  linksHint: 'Whoever has a share link or a presigned URL needs no key until it expires.',
+  endLinks: 'End all links',
+  endLinksWhy:
+    'All share links, presigned URLs and upload forms of this bucket stop working, and cannot be restored. New links of this dashboard work. Programs must sign new ones with Signature Version 4, or with a new key for temporary URLs.',
+  linksEnded: 'All links to this bucket have ended.',
+  siteLimited:
+    'Visitors are refused every page that is not public. Public read opens the whole site.',
   block: 'Block public access',
   blockFlags: {
     BlockPublicAcls: 'Reject new public ACLs',

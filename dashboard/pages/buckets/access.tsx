@@ -2,13 +2,16 @@
 
 import { useSignal } from '@preact/signals';
 import {
+  type AccessSettings,
   accessChanges,
   accessOf,
+  accessSettingsOf,
   type BucketAccess,
   blockFlags,
+  chosenLevels,
+  endLinks,
   type Grant,
   grantsOf,
-  isWebsite,
   parseAcl,
   policyDocument,
   policyOf,
@@ -22,11 +25,13 @@ import { currentSession } from '../../api/session.ts';
 import { Button } from '../../components/button.tsx';
 import { Checkbox, Choice, Field, useFields } from '../../components/fields.tsx';
 import { confirmAction, Form } from '../../components/form.tsx';
+import type { IconName } from '../../components/icon.tsx';
 import { Card, Section } from '../../components/layout.tsx';
 import { PolicyEditor } from '../../components/policy-editor.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
 import { State } from '../../components/state.tsx';
 import { nameColumn, Table, textColumn } from '../../components/table.tsx';
+import { notify } from '../../components/toasts.tsx';
 import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useLoaded } from '../../live/use-loaded.ts';
@@ -36,7 +41,7 @@ export interface BucketProps {
   readonly bucket: string;
 }
 
-/** A list shows up to 100 badges, and each costs three requests. */
+/** A list shows up to 100 badges, and each costs a request. */
 const badgeDelayMs = 10_000;
 
 export function AccessBadge({ bucket }: BucketProps) {
@@ -45,15 +50,22 @@ export function AccessBadge({ bucket }: BucketProps) {
     () => accessOf(bucket),
     badgeDelayMs,
   );
-  if (source.problem.value || access?.level === 'unknown')
-    return <State word={w.unknown} kind="off" />;
+  if (source.problem.value) return <State word={w.unknown} kind="off" />;
   if (access === undefined) return null;
-  return access.level === 'closed' ? (
-    <State word={p.buckets.openness.closed} kind="off" icon="lock" />
-  ) : (
+  const { level } = access;
+  const icon = closedIcons[level];
+  return icon === undefined ? (
     <State word={w.public} kind="working" icon="public" />
+  ) : (
+    <State word={p.buckets.openness[level]} kind="off" icon={icon} />
   );
 }
+
+const closedIcons: Partial<Record<BucketAccess['level'], IconName>> = {
+  off: 'lock',
+  links: 'link',
+  'per-object': 'file',
+};
 
 interface AccessProps extends BucketProps {
   readonly access: BucketAccess;
@@ -61,15 +73,19 @@ interface AccessProps extends BucketProps {
 
 export function AccessLevel({ bucket, access }: AccessProps) {
   const [{ level }, bind] = useFields<{ level: string }>({ level: access.level });
-  const levels =
-    access.level === 'custom'
-      ? (['closed', 'custom'] as const)
-      : (['closed', 'read', 'list'] as const);
+  const levels = new Set([
+    'off',
+    ...(access.level === 'list' ? [] : [access.level]),
+    ...(access.level === 'custom' ? [] : chosenLevels),
+  ] as const);
+  const submit = async () => {
+    if (chosenLevels.some((one) => one === level)) await setAccessLevel(bucket, level);
+  };
   return (
-    <Form button={w.save} success={w.saved} submit={() => setAccessLevel(bucket, level)}>
+    <Form button={w.save} success={w.saved} submit={submit}>
       <Choice
         label={p.buckets.whoReads}
-        options={levels.map((id) => ({
+        options={[...levels].map((id) => ({
           id,
           name: p.buckets.openness[id],
           detail: p.buckets.opennessHints[id],
@@ -89,21 +105,36 @@ export function AccessTab({ bucket }: BucketProps) {
       <AccessList bucket={bucket} />
       <LoadProblem of={source} />
       {access && (
-        <div class="card">
-          <AccessLevel key={access.level} bucket={bucket} access={access} />
-        </div>
+        <>
+          <div class="card">
+            <AccessLevel key={access.level} bucket={bucket} access={access} />
+          </div>
+          <Card
+            title={p.buckets.links}
+            hint={p.buckets.linksHint}
+            actions={<EndLinks bucket={bucket} />}
+          />
+          <Website bucket={bucket} access={access} />
+        </>
       )}
-      <Website bucket={bucket} />
       <details onToggle={({ currentTarget }) => (isOpen.value = currentTarget.open)}>
         <summary>{p.buckets.advanced}</summary>
-        {isOpen.value && <Mechanisms bucket={bucket} access={access} />}
+        {isOpen.value && <Mechanisms bucket={bucket} />}
       </details>
     </>
   );
 }
 
-function Website({ bucket }: BucketProps) {
-  const [isServed, source] = useLoaded(bucket, () => isWebsite(bucket));
+function EndLinks({ bucket }: BucketProps) {
+  const end = () => endLinks(bucket).then(() => notify(p.buckets.linksEnded));
+  return (
+    <Button icon="lock" do={() => confirmAction(p.buckets.endLinks, p.buckets.endLinksWhy, end)}>
+      {p.buckets.endLinks}
+    </Button>
+  );
+}
+
+function Website({ bucket, access: { level, is_website: isServed } }: AccessProps) {
   const address = `${currentSession.value?.s3.endpoint}/~${encodeURIComponent(bucket)}/`;
   const publish = () =>
     confirmAction(p.buckets.publish, p.buckets.websiteHint, () => setWebsite(bucket, true));
@@ -112,30 +143,30 @@ function Website({ bucket }: BucketProps) {
       title={p.buckets.website}
       hint={p.buckets.websiteHint}
       actions={
-        isServed !== undefined && (
-          <Button
-            icon={isServed ? 'lock' : 'public'}
-            do={isServed ? () => setWebsite(bucket, false) : publish}
-          >
-            {isServed ? p.buckets.unpublish : p.buckets.publish}
-          </Button>
-        )
+        <Button
+          icon={isServed ? 'lock' : 'public'}
+          do={isServed ? () => setWebsite(bucket, false) : publish}
+        >
+          {isServed ? p.buckets.unpublish : p.buckets.publish}
+        </Button>
       }
     >
-      <LoadProblem of={source} />
       {isServed && (
         <a href={address} target="_blank" rel="noopener">
           {address}
         </a>
       )}
+      {isServed && level !== 'read' && level !== 'list' && (
+        <p class="notice">{p.buckets.siteLimited}</p>
+      )}
     </Card>
   );
 }
 
-function Mechanisms({
-  bucket,
-  access,
-}: BucketProps & { readonly access: BucketAccess | undefined }) {
+function Mechanisms({ bucket }: BucketProps) {
+  const [access, accessSource] = useLoaded(bucket, () => accessSettingsOf(bucket));
+  // Swift shows ACLs only to the owners of an account.
+  const isReader = currentSession.value?.roles.every((role) => role === 'reader');
   const [policy, policySource] = useLoaded(bucket, () => policyOf(bucket));
   const [grants, grantSource] = useLoaded(bucket, () => grantsOf(bucket));
   const arn = `arn:aws:s3:::${bucket}`;
@@ -166,10 +197,11 @@ function Mechanisms({
           />
         )}
       </Card>
+      <LoadProblem of={accessSource} />
       {access && (
         <div class="columns" key={JSON.stringify(access)}>
           <PublicAccessBlock bucket={bucket} access={access} />
-          {access.level !== 'unknown' && <SwiftAcls bucket={bucket} access={access} />}
+          {!isReader && <SwiftAcls bucket={bucket} access={access} />}
         </div>
       )}
       <Section title="S3 ACL">
@@ -183,7 +215,11 @@ function Mechanisms({
   );
 }
 
-function PublicAccessBlock({ bucket, access }: AccessProps) {
+interface SettingsProps extends BucketProps {
+  readonly access: AccessSettings;
+}
+
+function PublicAccessBlock({ bucket, access }: SettingsProps) {
   const flags = useSignal(access.blocked);
   return (
     <Card title={p.buckets.block}>
@@ -211,7 +247,7 @@ function PublicAccessBlock({ bucket, access }: AccessProps) {
   );
 }
 
-function SwiftAcls({ bucket, access }: AccessProps) {
+function SwiftAcls({ bucket, access }: SettingsProps) {
   const [{ read, write }, bind] = useFields({
     read: access.readAcl.join(', '),
     write: access.writeAcl.join(', '),

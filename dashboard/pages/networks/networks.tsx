@@ -49,7 +49,7 @@ const typeText = (network: Network): string =>
     ? p.servers.outer
     : network.shared
       ? p.networks.shared
-      : p.buckets.openness.closed;
+      : p.buckets.openness.off;
 
 const networkActions = (network: Network): ActionList => [
   network.project_id === currentSession.value?.project?.id &&

@@ -1,10 +1,10 @@
 /** The callers for whom a bucket's access is listed: one for each way of granting it. */
-import type { Account, Container } from '#objects';
+import { type Account, accountKeysFor, type Container, signingKeyNames } from '#objects';
 import { type Identity, memberOf } from '../../authenticator.ts';
 import { rightsOf } from '../../s3/access/bucket-rights.ts';
 import { ownerId } from '../../s3/access/owner-id.ts';
 import { accountRights, readAccountAcl } from '../../swift/access/account-acl.ts';
-import { signerOf, signingKeyNames } from '../../swift/access/signing-keys.ts';
+import { signerOf } from '../../swift/access/signing-keys.ts';
 import { type AccessRules, type Caller, rulesOf } from '../caller.ts';
 import { decodedEntry, entriesOf, isPublicEntry, readAclField, writeAclField } from '../entries.ts';
 
@@ -123,7 +123,7 @@ function signerSubjects(bucket: Container, { name: account, metadata }: Account)
     const own = { account, container: bucket.name, signer: signerOf(bucket, name) };
     const grants = [
       ...(bucket.metadata[name] ? [own] : []),
-      ...(metadata[name] ? [{ account, signer: 'any user' } as const] : []),
+      ...(accountKeysFor(bucket, metadata)[name] ? [{ account, signer: 'any user' } as const] : []),
     ];
     return grants.map((grant) => bySwift('temporary-url', '', { grant }));
   });

@@ -12,15 +12,22 @@ const sourceKeys =
  */
 export function isPublicPolicy(statements: readonly Statement[]): boolean {
   const ranges = new Set<string>();
-  for (const { allows, principals, conditions } of statements) {
-    if (!allows || (principals?.everyone !== true && principals?.inverted !== true)) continue;
+  for (const { conditions } of statements.filter(admitsStrangers)) {
     const fixed = conditions.filter(isFixed);
-    if (fixed.some(({ operator }) => !operator.endsWith('IpAddress'))) continue;
     if (fixed[0] === undefined) return true;
     for (const range of fixed[0].values) ranges.add(range);
   }
   return [...ranges].reduce((sum, range) => sum + shareOfLimit(range), 0) > 1;
 }
+
+/** For a policy that is not public: whether it admits anyone who comes from certain addresses. */
+export const admitsByAddress = (statements: readonly Statement[]): boolean =>
+  statements.some(admitsStrangers);
+
+const admitsStrangers = ({ allows, principals, conditions }: Statement): boolean =>
+  allows &&
+  (principals?.everyone === true || principals?.inverted === true) &&
+  conditions.filter(isFixed).every(({ operator }) => operator.endsWith('IpAddress'));
 
 /** The excluded operators also hold for a request that lacks the key. */
 const isFixed = ({ operator, key, values }: Condition): boolean =>

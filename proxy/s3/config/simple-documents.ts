@@ -1,6 +1,7 @@
 /** The shorter documents: ownership, public access, tags, request payment, encryption. */
 
 import type { TagList } from '#objects';
+import { publicAccessFlags } from '#objects';
 import { type Ownership, ownerships } from '../access/bucket-rights.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import { xmlSchemas } from '../xml/documents.ts';
@@ -47,14 +48,6 @@ export const accelerateDocument: BucketDocument<'Enabled' | 'Suspended'> = {
       });
   },
 };
-
-/** `access/bucket-rights.ts` stores the enabled settings as a list of these names. */
-export const publicAccessFlags = [
-  'BlockPublicAcls',
-  'IgnorePublicAcls',
-  'BlockPublicPolicy',
-  'RestrictPublicBuckets',
-] as const;
 
 export function parsePublicAccess(root: XmlNode): string {
   return publicAccessFlags.filter((name) => isTrue(root.childText(name))).join(',');

@@ -12,6 +12,7 @@ import { loadAccountState } from '../../access/account-state.ts';
 import type { Action } from '../../access/action-table.ts';
 import { DeclaredInputs, DeclaredNames } from '../../declared-inputs.ts';
 import { accountNumber } from '../access/account-number.ts';
+import { refuseEndedLink } from '../access/ended-link.ts';
 import { ownerId } from '../access/owner-id.ts';
 import { s3Principal } from '../access/s3-principal.ts';
 import type { Dispatch, DispatchServices, Operation } from '../context.ts';
@@ -264,6 +265,7 @@ const couldBeBucket = /^[A-Za-z0-9][A-Za-z0-9._-]{2,254}$/;
 
 function addressed(container: Container, request: S3Request, expected: string | undefined) {
   if (container.name === request.bucket) request.trace.container ??= container;
+  refuseEndedLink(request, container);
   if (expected === undefined) return container;
   const owner = ownerId(container.account);
   if (expected !== owner && expected !== accountNumber(owner)) throw new S3Failure('AccessDenied');

@@ -66,6 +66,8 @@ export interface SignatureDetails {
   readonly version: 'AWS4-HMAC-SHA256' | 'AWS';
   readonly kind: 'REST-HEADER' | 'REST-QUERY-STRING' | 'POST';
   readonly ageMs: number;
+  /** When a presigned URL or a form was signed, by its signer's clock. Version 2 does not say. */
+  readonly signedMs?: number;
 }
 
 export type Headers = Readonly<Record<string, string>>;

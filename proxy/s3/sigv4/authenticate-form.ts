@@ -57,7 +57,10 @@ async function proveV4(
   if (!equalSignatures(key.sign(policy), value('x-amz-signature')))
     throw new S3Failure('SignatureDoesNotMatch');
   const ageMs = options.clock.nowUs() / 1000 - atMs;
-  return { caller: known.caller, signature: { version: 'AWS4-HMAC-SHA256', kind: 'POST', ageMs } };
+  return {
+    caller: known.caller,
+    signature: { version: 'AWS4-HMAC-SHA256', kind: 'POST', ageMs, signedMs: atMs },
+  };
 }
 
 async function proveV2(

@@ -154,12 +154,13 @@ async function authenticatePresigned(
   prove(head, { claim, amzDate, payloadHash, withoutQuery: 'X-Amz-Signature', key });
   const signing = { key, amzDate, scope: claim.scope, seed: claim.signature };
   const payload = planPayload(payloadHash, signing);
-  const ageMs = options.clock.nowUs() / 1000 - (parseAmzDate(claim.amzDate) ?? 0);
+  const signedMs = parseAmzDate(amzDate) ?? 0;
+  const ageMs = options.clock.nowUs() / 1000 - signedMs;
   return {
     caller,
     payload,
     head: withHoistedHeaders(head, query),
-    signature: signatureDetailsOf('AWS4-HMAC-SHA256', 'REST-QUERY-STRING', ageMs),
+    signature: { ...signatureDetailsOf('AWS4-HMAC-SHA256', 'REST-QUERY-STRING', ageMs), signedMs },
   };
 }
 

@@ -4,7 +4,7 @@ import { hash } from 'node:crypto';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { isFailure } from '#common';
-import type { Container, Fields } from '#objects';
+import { accountKeysFor, type Container, type Fields, signingKeyNames } from '#objects';
 import { type AccessRules, type Grant, isOwner, type Signer } from '../../access/caller.ts';
 import { type Authenticator, type Identity, memberOf } from '../../authenticator.ts';
 import type { MetadataChange } from '../metadata.ts';
@@ -14,8 +14,6 @@ export interface SigningKey {
   readonly key: string;
   readonly grant: Grant;
 }
-
-export const signingKeyNames: readonly string[] = ['temp-url-key', 'temp-url-key-2'];
 
 export async function signingKeys(
   services: SwiftServices,
@@ -42,8 +40,9 @@ export async function signingKeys(
       container,
       signer: signerOf(found, name),
     }));
+  const ofAccount = accountKeysFor(found, whole.metadata);
   // No bucket policy can withhold an account's key from one of its owners.
-  return [...(own ?? []), ...keysIn(whole.metadata, () => ({ account, signer: 'any user' }))];
+  return [...(own ?? []), ...keysIn(ofAccount, () => ({ account, signer: 'any user' }))];
 }
 
 /** docs/formats/object-row.md */

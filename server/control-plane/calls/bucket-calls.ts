@@ -95,7 +95,12 @@ export function bucketCalls(
     'bucket-quota': (args) => changing(args, (bucket) => buckets.setQuota(bucket, quotaOf(args))),
     'bucket-set': (args) => changing(args, (bucket) => buckets.setOptions(bucket, args)),
     ...versionCalls(parts),
-    'bucket-public': (args) => changing(args, (bucket) => buckets.setPublic(bucket, args.access)),
+    'bucket-public': async (args) => {
+      const bucket = await findAuthorized(parts, args, 'set-public');
+      await buckets.setPublic(bucket, args.access);
+      return await show(bucket);
+    },
+    ...publicCalls(parts),
     'bucket-grant': (args) =>
       changing(args, (bucket) =>
         setGrant(parts, bucket, { user: args.user, right: args.readOnly ? 'read' : 'write' }),
@@ -132,6 +137,24 @@ function versionCalls(parts: BucketCallParts) {
       await restores.start(await findAuthorized(parts, args, args.mode), args, args.expected ?? 0),
     'bucket-restore-cancel': async (args) =>
       await restores.cancel(await findAuthorized(parts, args, 'cancel-restore')),
+  } satisfies Partial<Handlers>;
+}
+
+function publicCalls(parts: BucketCallParts) {
+  const { buckets } = parts.objects;
+  return {
+    'bucket-public-show': async (args) =>
+      await buckets.showPublic(await findAuthorized(parts, args, 'show-public')),
+    'bucket-website': async (args) => {
+      const bucket = await findAuthorized(parts, args, args.isOn ? 'publish' : 'unpublish');
+      await buckets.setOptions(bucket, { website: args.isOn });
+      return await buckets.showPublic(bucket);
+    },
+    'bucket-links-end': async (args) => {
+      const bucket = await findAuthorized(parts, args, 'end-links');
+      await buckets.endLinks(bucket);
+      return await buckets.showPublic(bucket);
+    },
   } satisfies Partial<Handlers>;
 }
 

@@ -122,6 +122,8 @@ const requestsByRoute: Readonly<Record<string, (ids: Ids) => readonly SampleRequ
   'DELETE /metric/v1/resource/:resource_type': ofResource,
   'POST /metric/v1/search/resource/:resource_type': ofResource,
   'POST /metric/v1/aggregation/resource/:resource_type/metric/:metric_name': ofResource,
+  'PUT /control/v1/buckets/:name/public-access': () => [{ body: { level: 'read' } }],
+  'PUT /control/v1/buckets/:name/website': () => [{ body: { enabled: true } }],
   'POST /control/v1/buckets/:name/restore': restore,
   'POST /control/v1/buckets/:name/restore/preview': restore,
   'POST /metric/v1/metric': (ids: Ids) => [

@@ -140,6 +140,8 @@ export const operatorTable: Readonly<Partial<Record<CallName, Entry>>> = {
     },
   },
   'bucket-public': setting('bucket-public', { access: 'list' }, 'public'),
+  'bucket-website': setting('bucket-website', { isOn: true }, 'public'),
+  'bucket-links-end': setting('bucket-links-end', {}),
   'bucket-grant': grant,
   'bucket-revoke': after(grant, setting('bucket-revoke', { user: 'guest' }, 'grants')),
   'bucket-restore-start': {
@@ -196,6 +198,7 @@ export const operatorTable: Readonly<Partial<Record<CallName, Entry>>> = {
   ...Object.fromEntries(
     [
       'verify bucket-find bucket-list bucket-show bucket-folder-list bucket-traffic',
+      'bucket-public-show',
       'bucket-restore-plan bucket-restore-show access-list access-show refusal-show',
       'quota-list quota-show container-show import-list import-show migration-status key-show',
       'policy-list policy-show conflict-list image-list',

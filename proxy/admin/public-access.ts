@@ -1,0 +1,93 @@
+/** What strangers can read of a bucket, and the changes that open it and make it private. */
+import {
+  accountKeysFor,
+  aclField,
+  type BucketFields,
+  type Container,
+  encodeAcl,
+  type Fields,
+  isPublicGrant,
+  type LinkEnding,
+  publicAccessField,
+  signingKeyNames,
+  withStrangersBlocked,
+} from '#objects';
+import { entriesOf, isPublicEntry, readAclField, writeAclField } from '../access/entries.ts';
+import { isPublicAcl } from '../s3/access/acl.ts';
+import { areAclsEnabled, rightsOf } from '../s3/access/bucket-rights.ts';
+import { admitsByAddress } from '../s3/access/public-policy.ts';
+import { withChanges } from '../s3/config/bucket-document.ts';
+import { optionsOf } from '../s3/config/bucket-options.ts';
+
+/** Whether anyone may read objects, and also list them. */
+export type PublicAccess = 'off' | 'read' | 'list';
+
+/**
+ * - `links`: the bucket is closed, but a key signs temporary URLs for it.
+ * - `per-object`: the bucket is closed, but an object's own ACL may admit anyone.
+ * - `custom`: a bucket policy or an ACL admits anyone in another way than `read` and `list`.
+ */
+export type PublicLevel = PublicAccess | 'links' | 'per-object' | 'custom';
+
+const publicEntries = { off: [], read: ['.r:*'], list: ['.r:*', '.rlistings'] } as const;
+
+export function publicLevelOf(bucket: Container, ofAccount: Fields): PublicLevel {
+  const level = findBucketLevel(bucket);
+  if (level !== undefined) return level;
+  const rights = rightsOf(bucket);
+  if (areAclsEnabled(rights) && !rights.publicAccess.ignorePublicAcls) return 'per-object';
+  const ofOthers = accountKeysFor(bucket, ofAccount);
+  return signingKeyNames.some((name) => bucket.metadata[name] || ofOthers[name]) ? 'links' : 'off';
+}
+
+/** Undefined if neither the policy nor an ACL of the bucket itself admits strangers. */
+function findBucketLevel(bucket: Container): 'read' | 'list' | 'custom' | undefined {
+  const rights = rightsOf(bucket);
+  const { ignorePublicAcls, restrictPublicBuckets } = rights.publicAccess;
+  if (rights.isPolicyPublic ? !restrictPublicBuckets : admitsByAddress(rights.policy))
+    return 'custom';
+  if (ignorePublicAcls) return undefined;
+  const readers = entriesOf(bucket.system, readAclField);
+  const others = [
+    ...readers.filter((entry) => entry !== '.r:*'),
+    ...entriesOf(bucket.system, writeAclField),
+  ];
+  if (others.some(isPublicEntry) || (areAclsEnabled(rights) && isPublicAcl(rights.acl)))
+    return 'custom';
+  if (!readers.includes('.r:*')) return undefined;
+  return readers.includes('.rlistings') ? 'list' : 'read';
+}
+
+/**
+ * Only Block Public Access also closes what a policy or an object's ACL opens. Opening lifts it
+ * for ACLs alone, and the bucket's ACLs lose their public grants, so no write access returns.
+ */
+export function withPublicAccess(
+  bucket: Container,
+  access: PublicAccess,
+  ending: LinkEnding,
+): BucketFields {
+  const { acl } = rightsOf(bucket);
+  const kept = (field: string) =>
+    entriesOf(bucket.system, field).filter((one) => !isPublicEntry(one) && one !== '.rlistings');
+  const block = entriesOf(bucket.system, publicAccessField).filter((one) => !one.endsWith('Acls'));
+  const grants = acl.grants.filter((grant) => !isPublicGrant(grant));
+  const system = withChanges(bucket.system, {
+    [readAclField]: [...publicEntries[access], ...kept(readAclField)].join() || undefined,
+    [writeAclField]: kept(writeAclField).join() || undefined,
+    [publicAccessField]: block.join() || undefined,
+    ...(isPublicAcl(acl) && { [aclField]: encodeAcl({ ...acl, grants }) }),
+  });
+  const fields = { metadata: bucket.metadata, system };
+  return access === 'off' ? withStrangersBlocked(fields, ending) : fields;
+}
+
+export const publicFields = (access: Exclude<PublicAccess, 'off'>): Fields => ({
+  [readAclField]: publicEntries[access].join(),
+});
+
+/** A website's visitors are anonymous, so the bucket is opened and closed with it. */
+export function accessForWebsite(bucket: Container, isOn: boolean): PublicAccess | undefined {
+  if (isOn) return findBucketLevel(bucket) === undefined ? 'read' : undefined;
+  return optionsOf(bucket).is_website ? 'off' : undefined;
+}
