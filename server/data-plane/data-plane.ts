@@ -154,6 +154,7 @@ function forControlPlane(
       settings: settings.swift,
       secret: plane.salt,
       changes: plane.iamChanges,
+      followsMinio: settings.s3.followsMinio,
       clock,
       random,
     }),

@@ -4,7 +4,13 @@
  */
 
 import { isFailure } from '#common';
-import type { Container, CreateContainer, ObjectInfo, StoredObject } from '#objects';
+import {
+  type Container,
+  type CreateContainer,
+  newBucketFields,
+  type ObjectInfo,
+  type StoredObject,
+} from '#objects';
 import { loadAccountState } from '../../access/account-state.ts';
 import type { Action } from '../../access/action-table.ts';
 import { isAccountDisabled } from '../../access/caller.ts';
@@ -171,6 +177,7 @@ export const onNewBucket: Target<NewBucket> = async (authorizer) => {
     create: async (chosen) => {
       await objects.containers.create({
         ...chosen,
+        system: { ...newBucketFields(settings), ...chosen.system },
         account,
         name,
         globalName: true,

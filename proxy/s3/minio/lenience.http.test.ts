@@ -59,6 +59,15 @@ describe.each([false, true])('with s3.followsMinio %s', (followsMinio) => {
     expect((await call('POST', `/shop/c?uploadId=${id}`, { body })).status).toBe(200);
   });
 
+  test('the setting decides whether the public ACL of an upload is ignored', async () => {
+    await call('PUT', '/invoices');
+    const put = await call('PUT', '/invoices/a', { headers: { 'x-amz-acl': 'public-read' } });
+    const read = async () => (await call('GET', '/invoices/a', { anonymous: true })).status;
+    expect([put.status, await read()]).toEqual([200, followsMinio ? 403 : 200]);
+    await call('DELETE', '/invoices?publicAccessBlock');
+    expect(await read()).toBe(200);
+  });
+
   test('the setting decides what only MinIO serves', async () => {
     const part = (name: string, more = '') =>
       `--b\r\nContent-Disposition: form-data; name="${name}"${more}\r\n\r\nd\r\n`;

@@ -2,7 +2,7 @@
  * Names that both MinIO and Pileus have. Whoever has a right to one of the two would gain it to the
  * other, so a migration does not start with any, and leaves those that appear later.
  */
-import { type ContainerName, importRefused, type ObjectContext } from '#objects';
+import { type ContainerName, importRefused, newBucketFields, type ObjectContext } from '#objects';
 import { countContainer, isEmpty, readContainer } from '#objects/for-replicator';
 import type { Item } from './migration-records.ts';
 import { builtInPolicies, type IamExport, jsonObject } from './minio-configuration.ts';
@@ -55,7 +55,9 @@ export async function findBucketConflict(context: ObjectContext, bucket: Contain
   if (!(await isEmpty(context, container, await countContainer(context, container))))
     return 'Pileus already has objects in a bucket of this name. To merge the two, use: pileus bucket import';
   const { [policyField]: policy = '', ...others } = container.system;
-  if (Object.keys({ ...others, ...container.metadata }).length === 0 && !/"Deny"/i.test(policy))
+  const usual = newBucketFields({ followsMinio: true });
+  const settings = Object.entries({ ...others, ...container.metadata });
+  if (settings.every(([name, value]) => usual[name] === value) && !/"Deny"/i.test(policy))
     return undefined;
   return 'Pileus already has a bucket of this name, whose settings would apply to the objects. To accept that, use: pileus bucket import';
 }

@@ -18,6 +18,8 @@ export interface BucketParts {
 }
 
 const anonymousOnly = 'MinIO:anonymous-only';
+const ignoringPublicAcls =
+  '<PublicAccessBlockConfiguration><IgnorePublicAcls>true</IgnorePublicAcls></PublicAccessBlockConfiguration>';
 const ownKeyEncryption =
   '<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault><SSEAlgorithm>AES256</SSEAlgorithm></ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>';
 
@@ -58,6 +60,8 @@ export async function takeBucket(
     if (policy === undefined)
       notes.push('The policy that it had in Pileus was removed, because it has none in MinIO.');
   }
+  // MinIO ignores the public ACLs that its clients send.
+  await put('publicAccessBlock', ignoringPublicAcls);
   // It applies to the copies, so it comes before the import.
   await put('encryption', encryption && ownKeyEncryption);
   if (encryption?.includes('aws:kms')) notes.push("It is encrypted with SSE-S3, not a KMS's key.");

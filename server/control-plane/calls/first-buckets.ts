@@ -3,6 +3,7 @@ import { unlessMissing } from '#cloud/operations';
 import { isFailure } from '#common';
 import type { ObjectService } from '#objects';
 import { accountOf } from '#proxy/authenticator';
+import type { ObjectStore } from '../../interfaces/storage-calls.ts';
 import type { Handlers } from '../../operator/call-table.ts';
 import type { FirstStartConfig } from '../first-start.ts';
 
@@ -17,7 +18,7 @@ const accountIn = async ({ identity, admin }: FirstBucketParts) =>
 
 /** An interrupted first start may have created some of `pending` already. */
 export async function createBuckets(
-  parts: FirstBucketParts,
+  parts: FirstBucketParts & { readonly objects: Pick<ObjectStore, 'buckets'> },
   pending: readonly string[],
   { buckets, anonymous, isEveryStart }: FirstStartConfig,
 ) {
@@ -30,7 +31,7 @@ export async function createBuckets(
     const spec = {
       account: await accountIn(parts),
       name,
-      system,
+      system: { ...(await parts.objects.buckets.newFields()), ...system },
       globalName: true,
       exclusive: true,
     };
