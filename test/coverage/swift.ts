@@ -77,7 +77,7 @@ export const swiftEntries: readonly SwiftEntry[] = [
   ),
   works(
     'DELETE /v1/{account}/{container}/{object}',
-    'X-If-Delete-At; multipart-manifest=delete, async, version-id',
+    'X-If-Delete-At; multipart-manifest=delete, with If-Match and If-Unmodified-Since; async, version-id',
   ),
   works('OPTIONS (any)', 'Origin, Access-Control-Request-Method, Access-Control-Request-Headers'),
   works('GET, HEAD /info', 'swiftinfo_sig, swiftinfo_expires'),

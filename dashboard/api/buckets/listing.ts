@@ -9,6 +9,12 @@ export interface Bucket extends Named {
   readonly bytes: number;
 }
 
+export interface Stamp {
+  readonly etag: string | undefined;
+  /** An HTTP date. */
+  readonly modified: string;
+}
+
 export interface ObjectEntry {
   /** `BUCKET/KEY` */
   readonly id: string;
@@ -16,6 +22,8 @@ export interface ObjectEntry {
   readonly isFolder: boolean;
   readonly bytes: number;
   readonly modified: string | undefined;
+  /** Tells the object from one that replaces it. Undefined for a folder. */
+  readonly stamp: Stamp | undefined;
   readonly type: string;
   /** A Swift static large object, whose data is stored in segment objects. */
   readonly isSegmented: boolean;
@@ -26,6 +34,7 @@ interface Listed {
   readonly subdir?: string;
   readonly count: number;
   readonly bytes?: number;
+  readonly hash?: string;
   readonly last_modified?: string;
   readonly content_type?: string;
   readonly slo_etag?: string;
@@ -62,9 +71,19 @@ export async function listObjects(
     isFolder: entry.subdir !== undefined,
     bytes: entry.bytes ?? 0,
     modified: entry.last_modified,
+    stamp: stampOf(entry),
     type: entry.content_type ?? '',
     isSegmented: entry.slo_etag !== undefined && entry.symlink_path === undefined,
   }));
+}
+
+function stampOf({ last_modified, symlink_path, slo_etag, hash }: Listed): Stamp | undefined {
+  if (last_modified === undefined) return undefined;
+  return {
+    // A symlink may be listed with the ETag of its target.
+    etag: symlink_path === undefined ? (slo_etag ?? hash) : undefined,
+    modified: new Date(`${last_modified.slice(0, 19)}Z`).toUTCString(),
+  };
 }
 
 /** The given objects and everything below the given folders, in batches. */

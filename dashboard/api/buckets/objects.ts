@@ -3,7 +3,7 @@
 import { p } from '../../i18n/pages.ts';
 import { saveUrl } from '../../transfers/save.ts';
 import { call, fetchChecked, Problem, unless } from '../http.ts';
-import { listObjects, type ObjectEntry } from './listing.ts';
+import { listObjects, type ObjectEntry, type Stamp } from './listing.ts';
 import {
   baseName,
   fetchXml,
@@ -38,7 +38,16 @@ export async function createFolder(bucket: string, prefix: string): Promise<void
 interface KeyVersion {
   readonly key: string;
   readonly versionId?: string;
+  /** With it, only the object that a listing showed is deleted, and none that replaced it. */
+  readonly stamp?: Stamp | undefined;
 }
+
+const conditionsOf = ({ stamp }: KeyVersion, timeHeader: string) => ({
+  ...(stamp?.etag && { 'If-Match': stamp.etag }),
+  ...(stamp && { [timeHeader]: stamp.modified }),
+});
+
+const replaced = (key: string) => new Error(p.buckets.keyReplaced(key));
 
 /** XML cannot carry these, or would normalize them into another key. */
 const unsafeInXml = /[\p{C}\u2028]/u;
@@ -49,15 +58,22 @@ export async function deleteKeys(
   keys: readonly KeyVersion[],
   keepalive = false,
 ): Promise<void> {
-  for (const { key, versionId } of keys.filter(({ key }) => unsafeInXml.test(key)))
-    await call(s3Path(bucket, key) + (versionId ? `?versionId=${versionId}` : ''), {
-      method: 'DELETE',
-      keepalive,
-    });
+  for (const one of keys.filter(({ key }) => unsafeInXml.test(key))) {
+    const path = s3Path(bucket, one.key) + (one.versionId ? `?versionId=${one.versionId}` : '');
+    const headers = conditionsOf(one, 'x-amz-if-match-last-modified-time');
+    const answer = await unless(412, fetchChecked(path, { method: 'DELETE', headers, keepalive }));
+    if (answer === undefined) throw replaced(one.key);
+  }
   const objects = keys
     .filter(({ key }) => !unsafeInXml.test(key))
-    .map(({ key, versionId }) =>
-      xml('Object', xml('Key', key), versionId !== undefined && xml('VersionId', versionId)),
+    .map(({ key, versionId, stamp }) =>
+      xml(
+        'Object',
+        xml('Key', key),
+        versionId !== undefined && xml('VersionId', versionId),
+        stamp?.etag !== undefined && xml('ETag', stamp.etag),
+        stamp !== undefined && xml('LastModifiedTime', stamp.modified),
+      ),
     );
   if (objects.length === 0) return;
   const result = await fetchXml(`${s3Path(bucket)}?delete`, {
@@ -66,6 +82,7 @@ export async function deleteKeys(
     keepalive,
   });
   const [failure] = xmlAll(result, 'Error');
+  if (xmlText(failure, 'Code') === 'PreconditionFailed') throw replaced(xmlText(failure, 'Key'));
   if (failure) throw new Error(`${xmlText(failure, 'Key')}: ${xmlText(failure, 'Message')}`);
 }
 
@@ -79,13 +96,15 @@ export async function deleteObjects(
   }: { readonly isVersioned: boolean; readonly keepalive?: boolean },
 ): Promise<void> {
   const segmented = isVersioned ? [] : entries.filter(({ isSegmented }) => isSegmented);
-  for (const { key } of segmented) {
+  for (const entry of segmented) {
+    const headers = { Accept: 'application/json', ...conditionsOf(entry, 'If-Unmodified-Since') };
     const {
       Errors: [failure],
     } = await call<{ Errors: readonly string[][] }>(
-      `${swiftPath(bucket, key)}?multipart-manifest=delete`,
-      { method: 'DELETE', headers: { Accept: 'application/json' }, keepalive },
+      `${swiftPath(bucket, entry.key)}?multipart-manifest=delete`,
+      { method: 'DELETE', headers, keepalive },
     );
+    if (failure?.[1]?.startsWith('412')) throw replaced(entry.key);
     if (failure) throw new Error(failure.join(': '));
   }
   await deleteKeys(

@@ -53,7 +53,11 @@ export function DeleteObjects({ bucket, entries, isVersioned }: SelectionProps) 
   const submit = async () => {
     for await (const batch of expandFolders(bucket, entries)) {
       signal.throwIfAborted();
-      await deleteObjects(bucket, batch, { isVersioned });
+      // A folder is deleted with whatever it holds by now.
+      const victims = batch.map((one) =>
+        entries.includes(one) ? one : { ...one, stamp: undefined },
+      );
+      await deleteObjects(bucket, victims, { isVersioned });
       advance(batch.length);
     }
   };

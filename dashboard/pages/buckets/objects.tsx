@@ -99,7 +99,7 @@ export function ObjectBrowser(props: FolderProps) {
         ? deleteAction(
             object,
             (_, keepalive) =>
-              deleteObjects(bucket, [object], { isVersioned, keepalive }).then(() =>
+              deleteObjects(bucket, [object], { isVersioned, keepalive }).finally(() =>
                 source.refresh(),
               ),
             true,

@@ -1,13 +1,26 @@
 /** Deletes a static large object with its segments. A segment whose ETag has changed is kept. */
 
 import { isFailure, Pacer } from '#common';
-import { checkConditions, type ManifestSegment, publicEtag, readSegments } from '#objects';
+import {
+  checkConditions,
+  type ManifestSegment,
+  type ObjectInfo,
+  publicEtag,
+  readSegments,
+  type WriteConditions,
+} from '#objects';
 import type { Reply } from '../../exchange.ts';
+import { parseEtags, parseSeconds } from '../../s3/request/conditions.ts';
 import { openContainer } from '../containers/open-container.ts';
 import { Authorizer, preauthorize } from '../dispatch/authorizer.ts';
 import { refusal, renderFailure, statusLine, statusOf } from '../refusal.ts';
 import { subRequest } from '../sub-request.ts';
-import type { ObjectRequest, SwiftHandler, SwiftServices } from '../swift-request.ts';
+import {
+  headerOf,
+  type ObjectRequest,
+  type SwiftHandler,
+  type SwiftServices,
+} from '../swift-request.ts';
 import { encodePercent, isTrue } from '../text.ts';
 import { DeleteTally, deleteAll, inFlightMax, splitPath, type Target } from './bulk-delete.ts';
 import { queueExpiry } from './expirer.ts';
@@ -19,6 +32,7 @@ const etagOfNothing = 'd41d8cd98f00b204e9800998ecf8427e';
 const etagsOf = ({ hash = '' }: ManifestSegment): readonly string[] => [hash, etagOfNothing];
 
 interface Manifest {
+  readonly info: ObjectInfo;
   readonly etag: string;
   readonly segments: readonly ManifestSegment[];
 }
@@ -63,6 +77,7 @@ async function deleteLater(
   const { container, object, account } = request.path;
   const version = request.query.get('version-id');
   const manifest = await manifestOf(request, services, `${container}/${object}`, version);
+  checkConditions(conditionsOf(request), manifest.info);
   const segments = manifest.segments.filter(({ name }) => name !== undefined);
   const paths = segments.map((segment) => ({
     ...splitPath(account, segment.name ?? ''),
@@ -113,6 +128,16 @@ async function deleteLater(
   return await next(subRequest(request, { method: 'DELETE', ...sub }));
 }
 
+/** Swift has none here. They let a client spare an object that replaced the one it has seen. */
+function conditionsOf({ exchange }: ObjectRequest): WriteConditions {
+  const ifMatch = parseEtags(headerOf(exchange, 'if-match'));
+  const ifUnmodifiedSinceS = parseSeconds(headerOf(exchange, 'if-unmodified-since'));
+  return {
+    ...(ifMatch && { ifMatch }),
+    ...(ifUnmodifiedSinceS !== undefined && { ifUnmodifiedSinceS }),
+  };
+}
+
 function ofVersion(version: string | undefined): Pick<Target, 'query'> {
   return version === undefined ? {} : { query: new Map([['version-id', version]]) };
 }
@@ -126,6 +151,7 @@ async function collect(deletion: Deletion, path: string, nested?: ManifestSegmen
   let manifest: Manifest;
   try {
     manifest = await manifestOf(request, services, path, version);
+    if (nested === undefined) checkConditions(conditionsOf(request), manifest.info);
   } catch (error) {
     if (isFailure(error, 'missing')) tally.count(false);
     else tally.fail(encodePercent(`/${path}`), statusOf(error), problemOf(error));
@@ -166,8 +192,9 @@ async function manifestOf(
     ref,
     versionId === undefined ? undefined : { versionId },
   );
-  const etag = publicEtag(stored.info);
-  if (stored.info.kind === 'multipart') return { etag, segments: [] };
-  if (stored.info.kind !== 'slo') throw refusal('bad-request', 'Not an SLO manifest');
-  return { etag, segments: await readSegments(stored) };
+  const { info } = stored;
+  const etag = publicEtag(info);
+  if (info.kind === 'multipart') return { info, etag, segments: [] };
+  if (info.kind !== 'slo') throw refusal('bad-request', 'Not an SLO manifest');
+  return { info, etag, segments: await readSegments(stored) };
 }
