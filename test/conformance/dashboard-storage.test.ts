@@ -16,6 +16,7 @@ import { S3Client } from '../support/s3-client.ts';
 import { shareLinkOf } from './dashboard/buckets.ts';
 import { checkPage } from './dashboard/check-pages.ts';
 import { DashboardUser } from './dashboard/dashboard-user.ts';
+import { auditRefusal, keepLoginDialog, logOutEverywhere } from './dashboard/sessions.ts';
 import { fillBuckets, publicPolicy, put } from './dashboard/showcase.ts';
 
 const webhook = createServer((_, response) => response.end()).unref();
@@ -141,13 +142,39 @@ test('the addresses of earlier releases open their pages', async () => {
 test('a bucket that its policy makes public is shown so, and Private closes it', async () => {
   await put(s3, '/website/a.txt', 'a');
   await person.show('buckets');
-  await person.row('website').getByText('Public').waitFor();
-  await person.row('media').getByText('Private').waitFor();
+  await person.row('website').getByText('Public', { exact: true }).waitFor();
+  await person.row('media').getByText('Objects can be public').waitFor();
   await person.rowAction('website', 'Access and lifecycle');
   await person.page.getByRole('radio', { name: 'Private' }).check();
   await person.button('Save').click();
   await until(async () => expect(await anonymous('/website/a.txt')).toBe(403));
   expect(await get('/website?policy')).toBe(publicPolicy('website'));
+  await person.page.keyboard.press('Escape');
+  await person.row('website').getByText('Private').waitFor();
+});
+
+test('a link ends by its button and with Private, and the badge tells of a new one', async () => {
+  await bucketWith('outbox', ['a']);
+  const share = async () => {
+    await person.show('buckets/outbox');
+    const link = await shareLinkOf(person, 'a');
+    expect(await (await fetch(link)).text()).toBe('content of a');
+    await person.show('buckets/outbox?tab=access');
+    return async () => (await fetch(link, { method: 'HEAD' })).status;
+  };
+  const badge = (text: string) => person.page.locator('.state', { hasText: text }).waitFor();
+  const first = await share();
+  await person.page.getByRole('radio', { name: 'Private' }).check();
+  await person.button('Save').click();
+  await badge('Private');
+  expect(await first()).toBe(401);
+  const second = await share();
+  await badge('Shared by link');
+  await checkPage(person, 'access with links');
+  await person.button('End all links').click();
+  await person.submit();
+  await badge('Private');
+  expect([await first(), await second()]).toEqual([401, 401]);
 });
 
 test('Public read gives a public URL, and the policy editor refuses bad documents', async () => {
@@ -376,6 +403,46 @@ test('a Swift large object is deleted with its segments', async () => {
   await person.submit();
   expect(await keysIn('segments')).toEqual([]);
 });
+
+test('a delayed deletion spares an object that replaced the one shown', async () => {
+  const { url, token } = await cloud.session();
+  const putLarge = async (segment: string) => {
+    const body = JSON.stringify([{ path: `/replaced/${segment}` }]);
+    const sent = { method: 'PUT', headers: { 'X-Auth-Token': token }, body };
+    expect((await fetch(`${url}/replaced/large?multipart-manifest=put`, sent)).status).toBe(201);
+  };
+  await person.holdUndo();
+  await bucketWith('replaced', ['plain', 'one', 'two']);
+  await putLarge('one');
+  await person.page.reload();
+  const replacements = {
+    plain: () => put(s3, '/replaced/plain', 'new'),
+    large: () => putLarge('two'),
+  };
+  for (const [key, replace] of Object.entries(replacements)) {
+    await person.button(`Delete ${key}`).click();
+    await replace();
+    await person.skipUndo();
+    await sees(`${key} was not deleted, because it has changed`);
+  }
+  expect([await get('/replaced/plain'), await get('/replaced/large')]).toEqual([
+    'new',
+    'content of two',
+  ]);
+  await person.settled();
+  for (const key of Object.keys(replacements)) {
+    await person.button(`Delete ${key}`).click();
+    await person.skipUndo();
+  }
+  await until(async () => expect(await keysIn('replaced')).toEqual(['one']));
+});
+
+test('the audit log has a refused change as failed', () => auditRefusal(person, cloud));
+
+test('a logout that fails says so, and one that succeeds empties every window', () =>
+  logOutEverywhere(person, cloud));
+
+test('the login dialog of an ended session cannot be dismissed', () => keepLoginDialog(person));
 
 test('quota, CORS, Object Lock, tags and notifications reach S3', async () => {
   await bucketWith('ledger', ['a']);
