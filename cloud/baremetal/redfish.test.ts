@@ -48,7 +48,7 @@ const server = createServer(async (request, response) => {
 beforeAll(() => once(server.listen(0, '127.0.0.1'), 'listening'));
 afterAll(() => void server.close().closeAllConnections());
 
-function bmcWith(given: Quirk, changes: Record<string, Body> = {}): Bmc {
+function bmcWith(given: Quirk, changes: Record<string, Body> = {}, parts = {}): Bmc {
   quirk = given;
   const actions = ['InsertMedia', 'EjectMedia'].map((name) => [
     `#VirtualMedia.${name}`,
@@ -64,7 +64,7 @@ function bmcWith(given: Quirk, changes: Record<string, Body> = {}): Bmc {
     resources[path] = { ...resources[path], ...values };
   const redfish_address = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const fields_json = JSON.stringify({ driver_info: { redfish_address } });
-  const core = { clock: { sleep: async () => {} } } as unknown as BareMetalCore;
+  const core = { parts, clock: { sleep: async () => {} } } as unknown as BareMetalCore;
   return new Bmc(core, { name: 'one', password: null, fields_json } as NodeRow);
 }
 
@@ -150,4 +150,11 @@ test('a redirect to another origin, or in a circle, is not followed', async () =
     withCode('bmc-refused', 'not to redfish_address'),
   );
   await expect(to('/again')).rejects.toThrow(withCode('bmc-refused', 'more than 5 times'));
+});
+
+test('a restored copy reads a BMC, and changes nothing', async () => {
+  const parts = { outgoing: { isClosed: () => true } };
+  const bmc = bmcWith(none, { [system]: { PowerState: 'On' } }, parts);
+  expect(await bmc.power()).toBe('power on');
+  await expect(bmc.setMedium(iso)).rejects.toThrow(withCode('restored-copy'));
 });

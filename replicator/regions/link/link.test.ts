@@ -17,6 +17,7 @@ import { Bandwidth } from './bandwidth.ts';
 import { Connection, type DialOptions } from './connection.ts';
 import { listenForRegions } from './listener.ts';
 import { tlsTransport } from './tls-transport.ts';
+import { behindGate } from './transport.ts';
 
 const transport = tlsTransport({ clock: systemClock, net: systemNet, log: silentLogger });
 const opened = new Undo();
@@ -153,3 +154,10 @@ test.each([2 ** 16, 2 ** 22])(
     expect(Math.abs(nowMs / 10_000 - 1)).toBeLessThan(0.03);
   },
 );
+
+test('a restored copy dials no region', async () => {
+  const closed = behindGate(transport, { isClosed: () => true });
+  await expect(closed.connect(options.address, options.own, 1_000)).rejects.toThrow(
+    withCode('restored-copy'),
+  );
+});
