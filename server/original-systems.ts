@@ -1,8 +1,11 @@
 /** The systems that a cloud changes as soon as it starts, so that a copy must not share them. */
+
 import { parseDocument } from 'yaml';
 import { Failure } from '#common';
 import { readOperatorFile } from '#common/documents/operator-file';
 import { takeOverAdvice } from '#common/outgoing-gate';
+import { variableOf } from '#common/settings';
+import { readVariable } from '#common/system/environment';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { findRestoredCopy } from '#membership/folder/restored-copy';
 
@@ -30,12 +33,23 @@ export function findSystems(folder: DataFolder): Record<string, string> {
   return Object.fromEntries(systems.filter(([, system]) => system !== ''));
 }
 
-export function refuseOriginalSystems(folder: DataFolder): void {
+/** A backup lacks the original's variables, so a system that a variable names counts as its. */
+export function refuseOriginalSystems(folder: DataFolder, env = process.env): void {
   const copy = findRestoredCopy(folder);
   if (copy === undefined) return;
-  for (const [key, system] of Object.entries(findSystems(folder))) {
-    if (copy.systems[key] !== system) continue;
-    const message = `This restored cloud would share ${system} with its original. For a rehearsal, change the setting ${key} in ${folder.root}. ${takeOverAdvice}`;
-    throw new Failure('conflict', 'restored-copy', message);
+  const written = findSystems(folder);
+  const refusal = (system: string, remedy: string) => {
+    const message = `This restored cloud may share ${system} with its original. For a rehearsal, ${remedy}. ${takeOverAdvice}`;
+    return new Failure('conflict', 'restored-copy', message);
+  };
+  for (const [key, name] of Object.entries(systemOf)) {
+    const [section = '', setting = ''] = key.split('.');
+    const variable = variableOf(section, setting);
+    const [ofVariable, ofFile] = [name(readVariable(env, variable) ?? ''), written[key]];
+    const change = `the setting ${key} in ${folder.path('settings.yaml')}`;
+    if (ofVariable !== '')
+      throw refusal(ofVariable, `unset ${variable}, and name a copy by ${change}`);
+    if (ofFile !== undefined && ofFile === copy.systems[key])
+      throw refusal(ofFile, `change ${change}`);
   }
 }

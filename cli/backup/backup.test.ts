@@ -289,6 +289,8 @@ test.each([
   };
   expect(startWith(same)).toThrow(withCode('restored-copy'));
   expect(startWith(other)).not.toThrow();
+  const env = { [`PILEUS_${key.replace(/\.|(?=[A-Z])/g, '_').toUpperCase()}`]: original };
+  expect(() => refuseOriginalSystems(copy, env)).toThrow(withCode('restored-copy'));
   takeOver(copy);
   expect(startWith(original)).not.toThrow();
 });
