@@ -45,3 +45,10 @@ export const withoutHeaders = (
   names: ReadonlySet<string>,
 ): string[] =>
   rawHeaders.filter((_, at) => !names.has(rawHeaders[at - (at % 2)]?.toLowerCase() ?? ''));
+
+/** Whether a client's address is of this machine: loopback, or the one that it connected to. */
+export const isThisMachine = (
+  address: string | undefined,
+  { localAddress }: { readonly localAddress?: string | undefined },
+): boolean =>
+  address !== undefined && (address === localAddress || /^(::ffff:)?127\.|^::1$/.test(address));

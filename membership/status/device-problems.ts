@@ -62,11 +62,8 @@ export function deviceProblems(
   });
 }
 
-/** Identifies the disk within its machine. `/health` shows it only to trusted callers. */
-export function locationOf({
-  disk,
-  lastDisk,
-}: Pick<RingDeviceStatus, 'disk' | 'lastDisk'>): string {
+/** Identifies the disk within its machine. */
+function locationOf({ disk, lastDisk }: Pick<RingDeviceStatus, 'disk' | 'lastDisk'>): string {
   const { blockDevice, mountPoint, drives = [] } = disk ?? lastDisk ?? {};
   const details = [
     ...(blockDevice === undefined ? [] : [blockDevice]),

@@ -1,4 +1,4 @@
-/** The problems of stored data. They hold no user's names, since `/health` is public. */
+/** The problems of stored data. */
 import { BucketContents } from '#objects';
 import type { ReplicatorStatus } from '#replicator';
 import type { VerificationStatus } from '#replicator/verify/index';

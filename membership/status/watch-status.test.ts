@@ -78,7 +78,7 @@ test('failing work is named everywhere, and a load balancer keeps the node', asy
     { healthy: false, degraded: true, problems },
   ]);
   const { body } = await ask('/health', '192.0.2.7');
-  expect([body.includes('lifecycle'), body.includes('salaries')]).toEqual([true, false]);
+  expect(JSON.parse(body).problems).toEqual(['see `pileus status`']);
   const { body: metrics } = await ask('/metrics');
   expect(metrics).toMatch(/^pileus_background_work_failing 1$/m);
   expect(metrics).toMatch(/_failing_seconds\{node="second",work="lifecycle"\} \d{9}/);
@@ -191,7 +191,7 @@ test('a disk that is set aside is named with its serial number, and a load balan
   expect(problems[0]).toContain('(/dev/sdb1, serial ZX"7\\u{a}\\u{1b}[2J, mounted on /disks/b)');
   const stranger = await ask('/health', '192.0.2.7');
   expect(stranger.statusCode).toBe(200);
-  expect(stranger.body).toContain('device d2 has a hung disk, and');
+  expect(stranger.json().problems).toEqual(['see `pileus status`']);
   const { body: metrics } = await ask('/metrics');
   expect(metrics).toMatch(/^pileus_disk_condition\{.*device="d2",condition="hung"\} 1$/m);
   expect(metrics).toMatch(/^pileus_disk_io_errors_total\{.*device="d2"\} 2$/m);

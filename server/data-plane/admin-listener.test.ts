@@ -1,8 +1,21 @@
 /** Access control of the admin port. */
 
+import { once } from 'node:events';
+import { type AddressInfo, connect } from 'node:net';
 import { expect, test } from 'vitest';
-import { createMetrics, VirtualClock } from '#common';
-import { adminRoutes } from './admin-listener.ts';
+import {
+  createMetrics,
+  type Net,
+  ServerTls,
+  systemClock,
+  systemNet,
+  systemRandom,
+  TrustedProxies,
+  VirtualClock,
+} from '#common';
+import { connectWith, request } from '#common/testing/http';
+import { createCa, issueCertificate } from '#wire';
+import { adminRoutes, listenAdmin } from './admin-listener.ts';
 
 test('requests for metrics from other machines need the token', async () => {
   const app = adminRoutes({
@@ -24,36 +37,59 @@ test('requests for metrics from other machines need the token', async () => {
   await app.close();
 });
 
-test('health hides the cause of a restart, and the names of buckets, from other machines', async () => {
-  const lastEnd = 'failed to start: /srv/pileus/policy.yaml is invalid';
-  const problems = [
-    `the control plane is being restarted: it ${lastEnd}`,
-    '1 bucket has fewer copies than it asked for: AUTH_a/secret (none in paris)',
-  ];
-  const bucket = { name: 'AUTH_a/secret', missing: ['paris'], segments_of: null, error: null };
-  const status = {
-    degraded: true,
-    problems,
-    failingWork: [],
-    services: [],
-    processes: [{ lastEnd }],
-    joinedRegions: [{ under_replicated: { resources: [{ ...bucket, kind: 'bucket' }] } }],
-    devices: [],
-  };
-  const app = adminRoutes({
-    clock: new VirtualClock(),
-    metrics: createMetrics(),
-    metricsToken: 'sesame',
-    status: async () => status as never,
-  });
-  const ask = async (remoteAddress: string) =>
-    (await app.inject({ url: '/health', remoteAddress })).json().problems;
-  expect(await ask('127.0.0.1')).toEqual(problems);
-  expect(await ask('192.0.2.7')).toEqual([
-    'the control plane is being restarted: it ended (see `pileus status`)',
-    '1 bucket has fewer copies than it asked for: see `pileus status`',
-  ]);
+const problems = ['volume merger has missed a snapshot', 'the backup to s3://vault has failed'];
+const degraded = { healthy: false, degraded: true, problems };
+const ofStranger = { ...degraded, problems: ['see `pileus status`'] };
+const parts = () => ({
+  clock: systemClock,
+  metrics: createMetrics(),
+  metricsToken: 'sesame',
+  status: async () => degraded as never,
+});
+
+test('health gives another machine the problems only with the token', async () => {
+  const app = adminRoutes(parts());
+  const ask = async (remoteAddress: string, headers = {}) =>
+    (await app.inject({ url: '/health', remoteAddress, headers })).json();
+  expect(await ask('127.0.0.1')).toEqual(degraded);
+  expect(await ask('192.0.2.7')).toEqual(ofStranger);
+  expect(await ask('192.0.2.7', { authorization: 'Bearer sesame' })).toEqual(degraded);
   await app.close();
+});
+
+test('with TLS, probes work in plain HTTP, and nothing else leaves the machine in it', async () => {
+  const system = { clock: systemClock, random: systemRandom };
+  const authority = await createCa({ cluster: 'admin', ...system });
+  const hosts = ['127.0.0.1'];
+  const pair = await issueCertificate({ authority, name: 'x', hosts, ...system, validDays: 1 });
+  let port = 0;
+  const net: Net = {
+    ...systemNet,
+    listen: async (server, address) => {
+      await systemNet.listen(server, address);
+      ({ port } = server.address() as AddressInfo);
+    },
+  };
+  // As a trusted proxy, the test can speak for another machine.
+  const ranges = [{ address: '127.0.0.1', bits: 32 }];
+  const listener = await listenAdmin({ host: '127.0.0.1', port }, net, {
+    ...parts(),
+    tls: new ServerTls({ key: pair.key, cert: pair.certificate }),
+    proxies: new TrustedProxies({ ranges, header: 'x-forwarded', tlsPorts: [] }),
+  });
+  const silent = connect(port, '127.0.0.1').resume();
+  const dispatcher = connectWith({ ca: authority.certificate });
+  const ask = async (scheme: string, path: string, from = '192.0.2.7') => {
+    const headers = { authorization: 'Bearer sesame', 'x-forwarded-for': from };
+    const answer = await request(`${scheme}://127.0.0.1:${port}${path}`, { dispatcher, headers });
+    return [answer.statusCode, await answer.body.text()];
+  };
+  expect(await ask('http', '/health')).toEqual([200, JSON.stringify(ofStranger)]);
+  expect(await ask('https', '/health')).toEqual([200, JSON.stringify(degraded)]);
+  expect(await ask('http', '/metrics')).toEqual([403, expect.stringContaining('https://')]);
+  expect((await ask('https', '/metrics'))[0]).toBe(200);
+  expect((await ask('http', '/metrics', '127.0.0.1'))[0]).toBe(200);
+  await Promise.all([once(silent, 'close'), listener.close()]);
 });
 
 test('a member that cannot serve fails its health check with the reason', async () => {
@@ -74,6 +110,10 @@ test('a member that cannot serve fails its health check with the reason', async 
   expect([joined.statusCode, joined.json().reason]).toEqual([503, 'it is being refilled']);
   reason = 'it is stopping';
   expect(await ask()).toEqual([503, { serving: false, reason }]);
+  for (const url of ['/health/serving', '/health/joined']) {
+    const remote = await app.inject({ url, remoteAddress: '192.0.2.7' });
+    expect([remote.statusCode, remote.json().reason]).toEqual([503, 'see `pileus status`']);
+  }
   expect((await app.inject({ url: '/health/live' })).statusCode).toBe(200);
   await app.close();
 });

@@ -1,4 +1,8 @@
-/** The admin port: Prometheus metrics and health checks. */
+/**
+ * The admin port: Prometheus metrics and health checks.
+ *
+ * Invariant: a client that is not trusted gets only booleans, fixed words and the peer statement.
+ */
 
 import { timingSafeEqual } from 'node:crypto';
 import { type FastifyInstance, type FastifyRequest, fastify } from 'fastify';
@@ -7,18 +11,16 @@ import {
   type Address,
   clientOf,
   createHttpServer,
+  isThisMachine,
   type Metrics,
-  printable,
+  type ServerTls,
   type TrustedProxies,
   unlessLate,
 } from '#common';
 import { withoutSchemas } from '#common/http/fastify-options';
+import { acceptPlainToo } from '#common/http/optional-tls';
 import type { MemberHooks, MemberSlot } from '#membership/members/member-slot';
 import type { CloudStatus } from '#membership/status/cloud-status';
-import { locationOf } from '#membership/status/device-problems';
-import { workProblem } from '#membership/status/failing-work';
-import { downServices, outageText, publicOutageText } from '#membership/status/service-problems';
-import { protectedKinds, renderNames } from '#replicator/regions/protection/protection-text';
 import { closeServer } from '../interfaces/api-listener.ts';
 
 export interface AdminParts {
@@ -32,10 +34,13 @@ export interface AdminParts {
   readonly metricsToken: string;
   /** A request that one of them forwards is not local. This port never takes the PROXY protocol. */
   readonly proxies?: TrustedProxies | undefined;
+  /** Plain HTTP still works with it, but no remote client is trusted there. */
+  readonly tls?: ServerTls | undefined;
 }
 
 /** An unresponsive member must not fail this member's health check. */
 const memberStatusMsMax = 800;
+const withheld = 'see `pileus status`';
 
 export async function listenAdmin(
   address: Address & { host: string },
@@ -44,40 +49,51 @@ export async function listenAdmin(
 ): Promise<{ close(): Promise<void> }> {
   const app = adminRoutes(parts);
   await app.ready();
+  const endConnections = parts.tls && acceptPlainToo(app.server, parts.clock);
   await net.listen(app.server, address);
-  // fastify closes only the listeners that it opened.
-  return { close: () => closeServer(app.server, 0, parts.clock).then(() => app.close()) };
+  return {
+    close: async () => {
+      endConnections?.();
+      // fastify closes only the listeners that it opened.
+      await closeServer(app.server, 0, parts.clock);
+      await app.close();
+    },
+  };
 }
 
 export function adminRoutes(parts: AdminParts): FastifyInstance {
-  const { metrics, status, member = () => undefined, proxies } = parts;
+  const { metrics, status, member = () => undefined, tls } = parts;
   const app = fastify({
     schemaController: withoutSchemas,
-    serverFactory: (route) => createHttpServer({ keepAliveTimeout: 72_000 }, route),
+    serverFactory: (route) => createHttpServer({ keepAliveTimeout: 72_000, tls }, route),
     logger: false,
     bodyLimit: 1024,
     forceCloseConnections: true,
   });
-  const isTrusted = ({ headers, socket, raw }: FastifyRequest) =>
-    isHere({
-      localAddress: socket.localAddress,
-      remoteAddress: (proxies?.resolve(raw, clientOf(raw)) ?? socket).remoteAddress,
-    }) || isSame(headers.authorization ?? '', `Bearer ${parts.metricsToken}`);
+  const accessOf = (request: FastifyRequest) => findAccess(request, parts);
+  const detail = (request: FastifyRequest, text: string | undefined) =>
+    text === undefined || accessOf(request) === 'trusted' ? text : withheld;
   app.get('/metrics', async (request, reply) => {
-    if (!isTrusted(request))
+    const access = accessOf(request);
+    if (access === 'in-clear')
+      return reply.code(403).send('The cloud has TLS on. Request https:// at this port\n');
+    if (access === 'stranger')
       return reply.code(401).header('www-authenticate', 'Bearer').send('Unauthorized\n');
     reply.type(metrics.contentType);
     return metrics.metrics();
   });
-  app.get('/health/serving', async (_request, reply) => {
-    const reason = member()?.whyNotServing();
+  app.get('/health/serving', async (request, reply) => {
+    const reason = detail(request, member()?.whyNotServing());
     const serving = reason === undefined;
     return reply.code(serving ? 200 : 503).send({ serving, reason });
   });
   app.get('/health/live', async () => ({ live: true }));
-  app.get('/health/joined', async (_request, reply) => {
+  app.get('/health/joined', async (request, reply) => {
     const hooks = member();
-    const reason = hooks ? (hooks.whyNotServing() ?? hooks.whyNotJoined()) : 'it is in no cluster';
+    // The chart's hook has no token, and tells a single machine by these words.
+    const reason = hooks
+      ? detail(request, hooks.whyNotServing() ?? hooks.whyNotJoined())
+      : 'it is in no cluster';
     return reply.code(reason === undefined ? 200 : 503).send({ joined: !reason, reason });
   });
   app.get<{ Params: { nonce: string } }>('/peer/:nonce', async ({ params }, reply) => {
@@ -94,7 +110,8 @@ export function adminRoutes(parts: AdminParts): FastifyInstance {
       return reply.code(serving ? 200 : 503).send({ healthy: false, degraded: serving, problems });
     }
     const { healthy, degraded } = now;
-    const problems = isTrusted(request) ? now.problems : publicProblems(now);
+    const isWithheld = now.problems.length > 0 && accessOf(request) !== 'trusted';
+    const problems = isWithheld ? [withheld] : now.problems;
     // A load balancer must keep a node whose requests succeed.
     return reply
       .code((serving ?? (healthy || degraded)) ? 200 : 503)
@@ -103,34 +120,15 @@ export function adminRoutes(parts: AdminParts): FastifyInstance {
   return app;
 }
 
-/**
- * The problems without the values that only operators may see: background work and regions can name
- * buckets and objects, errors of services and processes can name files, and disks have serials.
- */
-function publicProblems(status: CloudStatus): string[] {
-  const { failingWork, services, processes, devices } = status;
-  const lastError = 'see `pileus status`';
-  const redactions = new Map<string, string>();
-  for (const work of failingWork)
-    redactions.set(workProblem(work), workProblem({ ...work, lastError }));
-  for (const line of downServices(services))
-    redactions.set(outageText(line), publicOutageText(line));
-  for (const { lastEnd } of processes) if (lastEnd) redactions.set(lastEnd, `ended (${lastError})`);
-  for (const device of devices) redactions.set(printable(locationOf(device)), '');
-  for (const { under_replicated: summary, replication } of status.joinedRegions ?? []) {
-    const names = summary ? protectedKinds.map((kind) => renderNames(summary, kind)) : [];
-    for (const text of [...names, replication?.lag_unknown_reason])
-      if (text) redactions.set(text, lastError);
-  }
-  return status.problems.map((problem) =>
-    [...redactions].reduce((text, [value, shown]) => text.replace(value, () => shown), problem),
-  );
+function findAccess(
+  { headers, socket, raw }: FastifyRequest,
+  { proxies, tls, metricsToken }: AdminParts,
+): 'trusted' | 'stranger' | 'in-clear' {
+  const client = proxies?.resolve(raw, clientOf(raw)) ?? clientOf(raw);
+  if (isThisMachine(client.remoteAddress, socket)) return 'trusted';
+  if (tls !== undefined && !client.secure) return 'in-clear';
+  return isSame(headers.authorization ?? '', `Bearer ${metricsToken}`) ? 'trusted' : 'stranger';
 }
-
-/** Whether the client is on this machine, at any of its addresses. */
-const isHere = ({ remoteAddress, localAddress }: Record<string, string | undefined>) =>
-  remoteAddress !== undefined &&
-  (remoteAddress === localAddress || /^(::ffff:)?127\.|^::1$/.test(remoteAddress));
 
 function isSame(shown: string, expected: string): boolean {
   const [one, other] = [Buffer.from(shown), Buffer.from(expected)];

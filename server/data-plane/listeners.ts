@@ -41,7 +41,16 @@ export async function listenForVolumes(
 
 /** The admin port: health and metrics. */
 export async function listenForMonitors(
-  { folder, baseAddress, control, members, data, allMetrics, census }: OpenedDataPlane,
+  {
+    folder,
+    baseAddress,
+    control,
+    members,
+    data,
+    allMetrics,
+    census,
+    listenersTls,
+  }: OpenedDataPlane,
   { settings, clock, random, metrics, net }: ServerContext,
   opened: Undo,
 ): Promise<void> {
@@ -61,6 +70,7 @@ export async function listenForMonitors(
       return token() ?? firstToken;
     },
     proxies: trustedProxiesOf(settings.api),
+    tls: listenersTls?.tls,
   });
   opened.add(() => listener.close());
 }

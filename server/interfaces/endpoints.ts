@@ -24,8 +24,8 @@ export function endpointsAt(baseAddress: BaseAddress, settings: ApiSettings): En
   const local = isWildcard(baseAddress.host) ? '127.0.0.1' : baseAddress.host;
   const at = (service: Service, host: string = settings.publicHost || local): string =>
     `${host.includes(':') ? `[${host}]` : host}:${movedAddressOf(baseAddress, service, settings).port}`;
-  const direct = (service: Service): string =>
-    `${settings.tls ? 'https' : 'http'}://${at(service)}`;
+  const scheme = settings.tls ? 'https' : 'http';
+  const direct = (service: Service): string => `${scheme}://${at(service)}`;
   const proxied = settings.publicUrl || undefined;
   const below = (path: string): string | undefined => proxied?.concat(path);
   const api = proxied ?? direct('identity');
@@ -50,7 +50,8 @@ export function endpointsAt(baseAddress: BaseAddress, settings: ApiSettings): En
     load_balancer: `${api}/load-balancer`,
     api,
     nbd: `nbd://${at('nbd')}`,
-    metrics: `http://${at('admin', local)}/metrics`,
+    metrics: `${scheme}://${at('admin', local)}/metrics`,
+    // Probes need no certificate.
     health: `http://${at('admin', local)}/health`,
   };
 }

@@ -5,6 +5,7 @@ import {
   type Clock,
   createHttpServer,
   Failure,
+  isThisMachine,
   type Net,
   systemCodeOf,
   tryParseJson,
@@ -53,19 +54,21 @@ export async function askPeer(
   }
 }
 
-/** Passes the liveness check, and fails every other with what the machine is waiting for. */
+/** Passes the liveness check, and fails every other. Only this machine is told the cause. */
 export async function listenWhileWaiting(
   net: Net,
   address: PortAddress,
   { peers, meeting }: { readonly peers: Peers; readonly meeting: PeerMeeting },
 ): Promise<() => Promise<void>> {
-  const server = createHttpServer({}, ({ url = '' }, response) => {
+  const server = createHttpServer({}, ({ url = '', socket }, response) => {
     const [, nonce] = /^\/peer\/(\w+)$/.exec(url) ?? [];
     const isLiveness = url === '/health/live';
     response.writeHead(nonce !== undefined || isLiveness ? 200 : 503, {
       'content-type': 'application/json',
     });
-    const waiting = isLiveness ? { live: true } : { serving: false, reason: meeting.step };
+    const isLocal = isThisMachine(socket.remoteAddress, socket);
+    const reason = isLocal ? meeting.step : 'waiting for the peers; its log has the cause';
+    const waiting = isLiveness ? { live: true } : { serving: false, reason };
     response.end(JSON.stringify(nonce ? statementOf(peers, nonce, meeting.state) : waiting));
   });
   await net.listen(server, address);
