@@ -31,6 +31,7 @@ export async function ensureImage(task: Task, choice: ImageChoice): Promise<Imag
     kind: 'image',
     idOrName: choice.image,
     describe: (one: Image) => one.created_at,
+    ranks: [({ visibility }: Image) => visibility === 'public'],
   };
   const named = findOnlyMatch(own, naming) ?? findOnlyMatch(others, naming);
   // A file may have changed since it gave an image its name.

@@ -128,7 +128,12 @@ async function volumeOf(core: ImageCore, idOrName: string): Promise<ImageVolume>
     .execute();
   const image = findOnlyMatch(
     matches.map((row) => ({ ...row, name: row.name ?? '' })),
-    { kind: 'image', idOrName, describe: ({ visibility }) => visibility },
+    {
+      kind: 'image',
+      idOrName,
+      describe: ({ visibility }) => visibility,
+      ranks: [({ visibility }) => visibility === 'public'],
+    },
   );
   if (image === undefined)
     throw refused(

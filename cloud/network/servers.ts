@@ -2,6 +2,7 @@
 
 import { type AnyTransaction, tablesOf } from '#cloud/state';
 import { Failure } from '#common';
+import { bestRanked } from '#common/input/only-match';
 import type { NetworkCore, Tx } from './core.ts';
 import { fail } from './failures.ts';
 import type { PortStatusWatch } from './host/port-status-watch.ts';
@@ -117,7 +118,10 @@ export function serverPorts(core: NetworkCore, up: PortStatusWatch): ServerPorts
   };
 }
 
-/** `--nic auto`: the project's only network, else a shared one, else an auto-allocated one. */
+/**
+ * `--nic auto`: the only network that is the project's own or shared with all projects, else an
+ * auto-allocated one. Any project can share a network with this one unasked, so those do not count.
+ */
 async function networksFor(
   core: NetworkCore,
   projectId: string,
@@ -125,7 +129,7 @@ async function networksFor(
   const own = (await core.list(core.db, 'network', { projectId })).filter(
     (one) => !one['router:external'],
   );
-  const shared = await sharedWith(core, core.db, 'network', projectId);
+  const shared = await sharedWith(core, core.db, 'network', undefined);
   const ids = [...shared].filter(([, how]) => how.has('access_as_shared')).map(([id]) => id);
   const others = (await core.list(core.db, 'network', { ids })).filter(
     (one) => one.project_id !== projectId,
@@ -195,13 +199,18 @@ async function groupsOf(
   const byDefault = await ensureDefaultGroup(core, tx, projectId);
   if (securityGroups === undefined) return byDefault === undefined ? [] : [byDefault];
   const shared = await sharedWith(core, tx, 'security_group', projectId);
+  const isOwn = (group: { readonly project_id: string }) => group.project_id === projectId;
+  const others = await core.list(tx, 'security_group', { ids: [...shared.keys()] });
   const usable = [
     ...(await core.list(tx, 'security_group', { projectId })),
-    ...(await core.list(tx, 'security_group', { ids: [...shared.keys()] })),
+    ...others.filter((group) => !isOwn(group)),
   ];
   return [...new Set(securityGroups)].map((spec) => {
     const byId = usable.find((group) => group.id === spec);
-    const byName = usable.filter((group) => group.name === spec);
+    const byName = bestRanked(
+      usable.filter((group) => group.name === spec),
+      [isOwn],
+    );
     if (byId === undefined && byName.length > 1)
       throw fail(
         'conflict',

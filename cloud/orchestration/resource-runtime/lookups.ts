@@ -1,4 +1,5 @@
 /** Resolves the names of other services' resources to ids, with Heat's error messages. */
+import { bestRanked } from '#common/input/only-match';
 import { problem } from '../template/problem.ts';
 import { at, isList, isMap, textOf, type Value, type ValueMap } from '../template/value.ts';
 import type { Lookup, Property, Schema } from '../types/schema.ts';
@@ -117,11 +118,13 @@ export const lookupValues = 1_000;
 
 export class Lookups {
   private readonly send: SendRequest;
+  private readonly projectId: string;
   private readonly own: ReadonlySet<string>;
   private readonly known = new Map<string, Promise<string>>();
 
   /** `own` has ids that are known to be valid, and need no request. */
-  constructor(send: SendRequest, own: ReadonlySet<string> = new Set()) {
+  constructor(send: SendRequest, projectId: string, own: ReadonlySet<string> = new Set()) {
+    this.projectId = projectId;
     this.send = send;
     this.own = own;
   }
@@ -152,13 +155,23 @@ export class Lookups {
     const matches = (isList(listed) ? listed : [])
       .filter(isMap)
       .filter((item) => at(item, 'name') === named);
-    const [first, second] = matches;
+    const [first, second] = nearestTo(this.projectId, matches);
     if (first === undefined) throw missing();
     if (second !== undefined)
       throw problem(`Multiple physical resources were found with name (${named}).`);
     return textOf(at(first, 'id') ?? named);
   }
 }
+
+/** The project's own, or else those that only an administrator can offer, or else all. */
+export const nearestTo = (projectId: string, matches: readonly ValueMap[]): readonly ValueMap[] =>
+  bestRanked(matches, [
+    (item) => (at(item, 'owner') ?? at(item, 'project_id')) === projectId,
+    (item) => at(item, 'visibility') === 'public' || isDefaultExternal(item),
+  ]);
+
+const isDefaultExternal = (item: ValueMap): boolean =>
+  at(item, 'router:external') === true && at(item, 'is_default') === true;
 
 /** A service that refuses a malformed id is treated as if it had found nothing. */
 function notAnId(error: unknown): undefined {

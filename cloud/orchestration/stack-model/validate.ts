@@ -18,7 +18,7 @@ export async function validateStack(
 ): Promise<void> {
   const caller = { key: '', token: async () => token };
   const send = (request: ServiceRequest) => sendServiceRequest(core, caller, request);
-  const lookups = new Lookups(send);
+  const lookups = new Lookups(send, stack.project_id);
   await checkNamedResources(definition, lookups, send);
   for (const { lookup, name, path } of named)
     try {

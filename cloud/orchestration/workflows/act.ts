@@ -74,6 +74,7 @@ export function lookupsFor(view: StackView): Lookups {
   );
   return new Lookups(
     (request) => sendServiceRequest(core, caller, request),
+    stack.project_id,
     new Set(own.filter((id) => id !== null)),
   );
 }

@@ -1,5 +1,6 @@
 /** Maps a server's `networks` to ports, at creation and in updates. */
 import { Failure } from '#common';
+import { nearestTo } from '../../resource-runtime/lookups.ts';
 import {
   at,
   isList,
@@ -74,7 +75,12 @@ async function groupsOf(resource: Resource): Promise<string[]> {
     if (uuid.test(name)) ids.push(name);
     else {
       const path = `/v2.0/security-groups?name=${encodeURIComponent(name)}`;
-      const [group] = listIn(await resource.get('network', path), 'security_groups');
+      const named = listIn(await resource.get('network', path), 'security_groups');
+      const [group, another] = nearestTo(resource.stack.projectId, named);
+      if (another !== undefined) {
+        const message = `Multiple security groups are named ${name}. Use an ID.`;
+        throw new Failure('invalid', 'stack-validation', message);
+      }
       ids.push(textOf(group?.id ?? name));
     }
   }
