@@ -1,6 +1,6 @@
 /** Settings of the network service. */
 import { isIP } from 'node:net';
-import { declareSettings, type SettingsOf } from '#common';
+import { declareSettings, parseAddressRange, type SettingsOf } from '#common';
 import { badInput } from '#common/input/bad-input';
 import { parseInteger } from '#common/input/numbers';
 import { fieldsOf, lenient, listOf, matching } from '#common/setting-parsers';
@@ -28,6 +28,13 @@ const range = {
 function parseGuestPort(text: string, doubt: (cause: string) => void) {
   if (matching(/^(api|\d+)$/, 'a port or api, or all by itself')(text) === 'api') return 'api';
   return lenient((port) => parseInteger(port, { min: 0, max: 65_535 }))(text, doubt);
+}
+
+function parseGuestRange(text: string): string {
+  const { address, bits } = parseAddressRange(
+    matching(/^[^%]+$/, 'an address without a zone')(text),
+  );
+  return `${address}/${bits}`;
 }
 
 function parseAddress(text: string): string {
@@ -104,11 +111,19 @@ export const networkSettings = declareSettings({
     about:
       'TCP ports of this host that servers can reach through `public`, separated by commas. `api` stands for the ports of the APIs and object storage. `all` disables the filter and needs no nftables.',
   },
+  guestRanges: {
+    type: 'text',
+    default: '',
+    parse: listOf(parseGuestRange),
+    example: '192.168.1.20,10.30.0.0/16',
+    about:
+      "Addresses and CIDR ranges in local networks that servers can reach through this host, separated by commas. All other private addresses and the host's own subnets are closed, except for DNS queries to the servers' resolvers.",
+  },
   outsideAccess: {
     type: 'switch',
     default: false,
     about:
-      'Let servers connect beyond the host, by NAT from `public`. Link-local addresses stay closed, and so does the host except for `network.guestPorts`.',
+      'Let servers reach the internet, by NAT from `public`. Local networks stay closed except for `network.guestRanges`, and the host except for `network.guestPorts`.',
   },
   externalNetwork: {
     type: 'switch',

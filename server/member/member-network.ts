@@ -9,6 +9,7 @@ import type { Duplex } from 'node:stream';
 import { type NetworkHost, openMemberNetwork } from '#cloud/network/host/members/index';
 import { refuseTakenRange } from '#cloud/network/machine/external-range';
 import { prepareNetworkHost } from '#cloud/network/machine/requirements';
+import { guestResolvers } from '#cloud/network/machine/resolvers';
 import { type Clock, ifThere } from '#common';
 import { installPackages } from '#common/system/packages';
 import type { Greeting } from '#hosts/greeting';
@@ -47,6 +48,8 @@ export function openNetworkOf(
     uplink: uplinkOf(tunnel, cluster, settings.tunnelNic),
     physical: settings.physicalNetworks,
     guestPorts: guestPortsOf(context.settings, baseAddress.portBase),
+    guestRanges: settings.guestRanges,
+    resolvers: () => guestResolvers(settings.dnsServers),
     outsideAccess: settings.outsideAccess,
     member: {
       publicBridge,

@@ -12,7 +12,7 @@ import { launcher, runOk, scratchFolder } from '../support/cloud.ts';
 
 const timeoutMs = 1_800_000;
 const [host, outside] = [`access-${process.pid}-host`, `access-${process.pid}-outside`];
-const [hostAddress, outsideAddress] = ['192.0.2.1', '192.0.2.2'];
+const [hostAddress, routerAddress, outsideAddress] = ['192.0.2.1', '192.0.2.2', '203.0.113.2'];
 const cwd = scratchFolder('outside-access');
 const servers: ChildProcess[] = [];
 
@@ -28,14 +28,16 @@ beforeAll(async () => {
   const wiring = `ip netns add ${host}; ip netns add ${outside}
     ip -n ${host} link add eth0 up type veth peer name eth0 netns ${outside}
     ip -n ${host} link set lo up; ip -n ${host} address add ${hostAddress}/24 dev eth0
-    ip -n ${outside} link set eth0 up; ip -n ${outside} address add ${outsideAddress}/24 dev eth0`;
+    ip -n ${outside} link set eth0 up; ip -n ${outside} address add ${routerAddress}/24 dev eth0
+    ip -n ${outside} address add ${outsideAddress} dev eth0
+    ip -n ${host} route add ${outsideAddress} via ${routerAddress}`;
   await runOk('sh', ['-ec', wiring]);
   const names = `dnsmasq --no-daemon --conf-file=/dev/null --no-resolv --local=/test/ --host-record=www.lab.test,${outsideAddress}`;
   const pages = `http.createServer(({ socket }, reply) => reply.end('Hello, ' + socket.remoteAddress)).listen(80, '${outsideAddress}')`;
   for (const command of [names.split(' '), [process.execPath, '-e', pages]])
     servers.push(spawn('nsenter', [enter(outside), ...command], { stdio: 'ignore' }));
   fs.mkdirSync(env.PILEUS_DATA);
-  const settings = `network: { dnsServers: "${outsideAddress}" }`;
+  const settings = `network: { dnsServers: "${routerAddress}" }`;
   fs.writeFileSync(join(env.PILEUS_DATA, 'settings.yaml'), settings);
   await pileus('up');
 }, timeoutMs);

@@ -41,6 +41,10 @@ export interface SwitchOptions {
   readonly physical?: readonly PhysicalNetwork[];
   /** The machine's TCP ports that guests may reach at that address. */
   readonly guestPorts?: GuestPorts;
+  /** The local ranges that guests may reach through the machine. */
+  readonly guestRanges?: readonly string[];
+  /** Guests may query these wherever they are. */
+  readonly resolvers?: () => readonly string[];
   /** Whether the machine masquerades what guests send beyond that address. */
   readonly outsideAccess?: boolean;
   /** Use the userspace datapath even if the kernel has its own. */
@@ -91,6 +95,8 @@ export class HostSwitch {
       ...this.externalInterface,
       folder: options.folder,
       ports: options.guestPorts ?? [],
+      ranges: options.guestRanges,
+      resolvers: options.resolvers,
       outsideAccess: options.outsideAccess === true,
       members: async () => (await options.member?.endpoints())?.remote ?? [],
     });

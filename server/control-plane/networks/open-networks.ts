@@ -120,7 +120,9 @@ async function connect(
   const alone = names.length === 1;
   // Whether compute hosts on other machines are registered.
   const others = (await members.list()).length > 0;
-  const { tunnelRange, tunnelNic, outsideAccess } = context.settings.network;
+  const { tunnelRange, tunnelNic, outsideAccess, guestRanges, dnsServers } =
+    context.settings.network;
+  const resolvers = () => guestResolvers(dnsServers);
   const guestPorts = guestPortsOf(context.settings, portBase);
   const physical = context.settings.network.physicalNetworks;
   let carried: string | undefined;
@@ -133,7 +135,7 @@ async function connect(
       tag: localHostTag(tag, at),
       physical,
       install: installPackages,
-      ...(at === 0 ? { external, guestPorts, outsideAccess } : {}),
+      ...(at === 0 ? { external, guestPorts, guestRanges, resolvers, outsideAccess } : {}),
       namespace: `pn-${localHostTag(tag, at)}`,
       ownNamespace: true,
       userspace: context.settings.network.datapath === 'userspace',

@@ -94,6 +94,7 @@ test('doctor reports the FORWARD policy, and network.outsideAccess lets guests p
   const { found, warnings } = await doctor();
   expect(found).toMatchObject([{ what: expect.stringContaining('FORWARD policy is DROP') }]);
   expect(warnings).toContain('/dev/kvm does not exist');
+  await machine.runOk(`pileus settings set network.guestRanges ${clientAddress}`);
   await machine.runOk('pileus settings set network.outsideAccess true');
   await until(async () => expect(await inGuest(ping)).toBe('0'), emulated);
   // The machine has no resolver.

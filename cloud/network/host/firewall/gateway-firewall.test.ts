@@ -24,11 +24,15 @@ const firewall = (outsideAccess: boolean) =>
     device: 'px-test',
     namespace: nameOf('host'),
     ports: [81, 84],
+    ranges: ['10.30.0.0/16', 'fd00:30::/64'],
+    resolvers: () => ['10.0.0.53'],
     members: async () => ['192.0.2.3'],
   });
 
 const paths = {
-  outside: ['guest', '192.0.2.2:80'],
+  outside: ['guest', '203.0.113.2:80'],
+  'an opened range': ['guest', '10.30.0.2:80'],
+  'the resolver': ['guest', '10.0.0.53:53'],
   "the host's API": ['guest', '172.24.4.1:81'],
   "a member's API": ['guest', '192.0.2.3:81'],
   'an admitted published port': ['guest', '192.0.2.1:84'],
@@ -38,21 +42,41 @@ const paths = {
   'a published port': ['guest', '192.0.2.1:82'],
   'a member': ['guest', '192.0.2.3:80'],
   'a container': ['guest', '172.17.0.2:80'],
+  "the resolver's other port": ['guest', '10.0.0.53:80'],
+  'a neighbour with a public address': ['guest', '192.0.2.2:80'],
+  'a private address': ['guest', '192.168.7.7:80'],
+  'shared address space': ['guest', '100.64.7.7:80'],
   'a link-local address': ['guest', '169.254.7.7:80'],
   'across the host': ['outside', '198.51.100.2:80'],
 } as const;
-const allowed = ['outside', "the host's API", "a member's API", 'an admitted published port'];
+const allowed = [
+  'outside',
+  'an opened range',
+  'the resolver',
+  "the host's API",
+  "a member's API",
+  'an admitted published port',
+];
 
-async function openPaths(): Promise<string[]> {
-  const tried = Object.entries(paths).map(async ([name, [from, to]]) => {
-    const connect = ['3', 'bash', '-c', `: </dev/tcp/${to.replace(':', '/')}`];
+const ipv6Paths = {
+  outside: ['guest', '2001:db8:7::2:80'],
+  'an opened range': ['guest', 'fd00:30::2:80'],
+  'a neighbour': ['guest', '2001:db8:1::2:80'],
+  'a private address': ['guest', 'fd00:7::2:80'],
+} as const;
+
+async function openPaths(
+  among: Record<string, readonly [Place, string]> = paths,
+): Promise<string[]> {
+  const tried = Object.entries(among).map(async ([name, [from, to]]) => {
+    const connect = ['3', 'bash', '-c', `: </dev/tcp/${to.replace(/:(?=\d+$)/, '/')}`];
     return (await succeeds('timeout', connect, { namespace: nameOf(from) })) ? name : [];
   });
   return (await Promise.all(tried)).flat();
 }
 
 const listen = `import socket, signal
-kept = [socket.create_server(('', port)) for port in (80, 81)]
+kept = [socket.create_server(('', port), family=socket.AF_INET6, dualstack_ipv6=True) for port in (53, 80, 81)]
 signal.pause()`;
 
 beforeAll(async () => {
@@ -73,7 +97,12 @@ beforeAll(async () => {
       `ip link set wire up; ip address add ${net}.2/24 dev wire; ip route add default via ${net}.1`,
     );
   }
-  await shell('outside', 'for one in 192.0.2.3 169.254.7.7; do ip address add $one dev wire; done');
+  await shell(
+    'outside',
+    `for one in 192.0.2.3 169.254.7.7 203.0.113.2 10.30.0.2 10.0.0.53 192.168.7.7 100.64.7.7; do
+      ip address add $one dev wire
+    done`,
+  );
   await shell(
     'host',
     `ip route add default via 192.0.2.2; echo 1 >/proc/sys/net/ipv4/ip_forward
@@ -104,6 +133,26 @@ test('the setting opens the outside only, and a later process without it undoes 
   expect(await shell('host', 'ip -4 netconf')).not.toContain(' forwarding on');
   const query = 'exec 3<>/dev/udp/192.0.2.2/53; echo >&3; read -t 5 <&3 || true';
   expect(await shell('guest', `bash -c '${query}' 2>&1`)).toContain('Connection refused');
+});
+
+test('local networks are closed without the setting too, where the host forwards', async () => {
+  const wire = (net: string) =>
+    `ip address add ${net}::2/64 dev wire nodad; ip -6 route add default via ${net}::1`;
+  await shell(
+    'host',
+    `echo 1 >/proc/sys/net/ipv6/conf/all/forwarding; nft delete table inet pileus_px_test
+    ip address add fd00:4::1/64 dev px-test nodad; ip address add 2001:db8:1::1/64 dev eth0.7 nodad
+    ip -6 route add default via 2001:db8:1::2`,
+  );
+  await shell('guest', wire('fd00:4'));
+  await shell(
+    'outside',
+    `${wire('2001:db8:1')}
+    for one in 2001:db8:7::2 fd00:30::2 fd00:7::2; do ip address add $one dev wire nodad; done`,
+  );
+  await until(async () => expect(await openPaths(ipv6Paths)).toEqual(Object.keys(ipv6Paths)));
+  await firewall(false).apply();
+  expect(await openPaths(ipv6Paths)).toEqual(['outside', 'an opened range']);
 });
 
 test("the rules return after a flush, pass Docker's DROP policy, and leave nothing", async () => {

@@ -5,11 +5,18 @@
  * Invariant: forwarding is enabled after the rules that confine it, and disabled before they go.
  */
 import * as fs from 'node:fs';
-import { isIPv4 } from 'node:net';
+import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { type RunOptions, run, succeeds } from '../commands.ts';
 import { allowRouted, revokeRouted } from './forwarding.ts';
-import { dnsRefusalChain, type GuestPorts, inputChain, outsideChains } from './gateway-rules.ts';
+import {
+  type Destinations,
+  dnsRefusalChain,
+  type GuestPorts,
+  inputChain,
+  localNetworksChain,
+  outsideChains,
+} from './gateway-rules.ts';
 import { type ForwardingPlan, planForwarding } from './interface-forwarding.ts';
 
 export interface GatewayOptions {
@@ -18,6 +25,9 @@ export interface GatewayOptions {
   readonly folder: string;
   readonly ports: GuestPorts;
   readonly outsideAccess: boolean;
+  /** The local CIDR ranges that guests may reach. */
+  readonly ranges?: readonly string[] | undefined;
+  readonly resolvers?: (() => readonly string[]) | undefined;
   /** The addresses of the cluster's other members. */
   members(): Promise<readonly string[]>;
 }
@@ -64,17 +74,17 @@ export class GatewayFirewall {
     const { device, ports, outsideAccess } = this.options;
     const hasDrifted = (await this.list()) !== this.applied?.listed;
     if (hasDrifted && this.applied !== undefined) this.applied = { chains: '', listed: '' };
-    const input = inputChain(device, ports);
+    const guards =
+      inputChain(device, ports) + localNetworksChain(device, ports, await this.destinations());
     if (outsideAccess) {
       const uplinks = await this.uplinks();
       const { enabled, apply } = await this.forwarding([device, ...uplinks]);
-      const members = (await this.options.members()).filter((address) => isIPv4(address));
-      await this.write(input + outsideChains(device, ports, { uplinks, enabled, members }));
+      await this.write(guards + outsideChains(device, { uplinks, enabled }));
       await apply();
       await allowRouted(device, this.where);
     } else {
       const { others } = await this.forwarding([]);
-      await this.write(input, others.includes(device) ? '' : dnsRefusalChain(device));
+      await this.write(guards, others.includes(device) ? '' : dnsRefusalChain(device));
     }
     return hasDrifted;
   }
@@ -101,6 +111,18 @@ export class GatewayFirewall {
 
   private forwarding(wanted: readonly string[]): Promise<ForwardingPlan> {
     return planForwarding(wanted, { ...this.where, file: this.file });
+  }
+
+  private async destinations(): Promise<Destinations> {
+    const { ranges = [], resolvers, members } = this.options;
+    const listed = await run('ip', ['-oneline', 'address', 'show', 'scope', 'global'], this.where);
+    const isPlain = (address: string) => isIP(address) !== 0 && !address.includes('%');
+    return {
+      members: (await members()).filter(isPlain),
+      resolvers: (resolvers?.() ?? []).filter(isPlain),
+      attached: listed.match(/(?<= (?:inet6?|peer) )[\da-f.:]+\/\d+/g) ?? [],
+      opened: ranges,
+    };
   }
 
   /** The interfaces that have an IPv4 address and lead outside. */

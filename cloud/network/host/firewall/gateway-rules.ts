@@ -3,14 +3,32 @@
 /** `all` switches the filter off. */
 export type GuestPorts = readonly number[] | 'all';
 
+/** Addresses and CIDR ranges of either family. */
+export interface Destinations {
+  /** The other members, which see a guest's packets as this host's. */
+  readonly members: readonly string[];
+  readonly resolvers: readonly string[];
+  /** The networks of the host's interfaces, which are local even if their addresses are public. */
+  readonly attached: readonly string[];
+  /** The local ranges that the operator has opened. */
+  readonly opened: readonly string[];
+}
+
 export interface OutsideAccess {
   /** The interfaces through which guests may leave. */
   readonly uplinks: readonly string[];
   /** The interfaces that must forward nothing else. */
   readonly enabled: readonly string[];
-  /** The IPv4 addresses of the other members, which see a guest's packets as this host's. */
-  readonly members: readonly string[];
 }
+
+/** Private, shared, reserved and multicast space (RFC 6890). Of IPv6, all but global unicast. */
+const notPublic = [
+  'ip daddr { 0.0.0.0/8, 10.0.0.0/8, 100.64.0.0/10, 127.0.0.0/8, 172.16.0.0/12 }',
+  'ip daddr { 192.0.0.0/24, 192.168.0.0/16, 198.18.0.0/15, 224.0.0.0/3 }',
+  'ip6 daddr != 2000::/3',
+];
+
+const to = (range: string): string => `${range.includes(':') ? 'ip6' : 'ip'} daddr ${range}`;
 
 const chain = (name: string, type: string, rules: readonly string[]): string =>
   `chain ${name} { type ${type}; policy accept; ${rules.join('; ')}; };`;
@@ -32,12 +50,28 @@ export const inputChain = (device: string, ports: GuestPorts): string =>
     ? ''
     : chain('in', 'filter hook input priority -10', [...onlyNewFrom(device), ...admitted(ports)]);
 
-export function outsideChains(device: string, ports: GuestPorts, access: OutsideAccess): string {
-  const { uplinks, enabled, members } = access;
+/** Also without outside access, since other programs make the host forward. */
+export function localNetworksChain(device: string, ports: GuestPorts, known: Destinations): string {
+  const { members, resolvers, attached, opened } = known;
   // Docker and Kubernetes publish the host's ports by DNAT, which bypasses the input chain.
-  const hosts = ['ct status dnat', ...members.map((address) => `ip daddr ${address}`)];
+  const hosts = ['ct status dnat', ...members.map(to)];
   // After DNAT, a packet has the container's own port, which may well be 8080.
   const dialled = 'meta l4proto tcp ct original proto-dst';
+  return chain('lan', 'filter hook forward priority -11', [
+    ...onlyNewFrom(device),
+    `oifname "${device}" accept`,
+    'ip daddr 169.254.0.0/16 drop',
+    ...hosts.flatMap((host) =>
+      (ports === 'all' ? ['accept'] : admitted(ports, dialled)).map((rule) => `${host} ${rule}`),
+    ),
+    ...resolvers.map((address) => `${to(address)} meta l4proto { tcp, udp } th dport 53 accept`),
+    ...opened.map((range) => `${to(range)} accept`),
+    ...[...notPublic, ...attached.map(to)].map((local) => `${local} drop`),
+  ]);
+}
+
+/** They see only what `localNetworksChain` has let pass. */
+export function outsideChains(device: string, { uplinks, enabled }: OutsideAccess): string {
   const forward = [
     // With br_netfilter, a bridge's own frames pass here too.
     ...enabled
@@ -46,10 +80,7 @@ export function outsideChains(device: string, ports: GuestPorts, access: Outside
     ...onlyNewFrom(device),
     // An invalid packet would leave without translation.
     'ct state invalid drop',
-    'ip daddr 169.254.0.0/16 drop',
-    ...hosts.flatMap((host) =>
-      (ports === 'all' ? ['accept'] : admitted(ports, dialled)).map((rule) => `${host} ${rule}`),
-    ),
+    'ct status dnat accept',
     ...[device, ...uplinks].map((name) => `oifname "${name}" accept`),
     'drop',
   ];
