@@ -3,7 +3,8 @@
 import { type Command, CommanderError } from 'commander';
 import { isFailure, messageOf } from '#common/failure';
 import { noteOutputFailure } from './commands/options.ts';
-import { printableText } from './commands/printable.ts';
+import { printableLine } from './commands/printable.ts';
+import { linesOf } from './error-lines.ts';
 import { exitCodes } from './exit-codes.ts';
 import { noteAllCommands, runnable } from './hints.ts';
 import { rootCommand } from './root-command.ts';
@@ -33,7 +34,8 @@ async function main(): Promise<number> {
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
     // The command's own error matters more than a failure to load its hints.
     await loadHints().catch((cause: unknown) => console.error(`pileus: ${messageOf(cause)}`));
-    process.stderr.write(`pileus: ${printableText(runnable(messageOf(error)))}\n`);
+    const lines = linesOf(error).map((line) => runnable(printableLine(line)));
+    process.stderr.write(`pileus: ${lines.join('\n')}\n`);
     if (!isFailure(error) || process.env.PILEUS_TRACE !== undefined) console.error(error);
     return isFailure(error) ? exitCodes[error.kind] : 70;
   }

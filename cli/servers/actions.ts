@@ -1,4 +1,5 @@
 /** What the verbs of `pileus server` do and print. */
+
 import { Failure, isFailure } from '#common/failure';
 import { shellWord } from '#common/system/environment';
 import type { DataFolder } from '#membership/folder/data-folder';
@@ -8,6 +9,7 @@ import { folderOf, type OutputOptions, print } from '../commands/options.ts';
 import { printableLine } from '../commands/printable.ts';
 import { renderFields, renderTable } from '../commands/table.ts';
 import { isConfirmed } from '../confirm.ts';
+import { LaidOutFailure } from '../error-lines.ts';
 import { runnable } from '../hints.ts';
 import { renderMissing } from '../welcome.ts';
 import { createServer, type NewServer } from './create-server.ts';
@@ -101,7 +103,7 @@ async function untilPrepared(task: Task, folder: DataFolder, image: string): Pro
     // Another host may have QEMU.
     const lasting = needed.filter(({ what, coming }) => !coming && what.startsWith('image '));
     if (lasting.length > 0)
-      throw new Failure('conflict', 'cloud-unprepared', renderMissing(lasting).join('\n'));
+      throw new LaidOutFailure('conflict', 'cloud-unprepared', renderMissing(lasting));
     const images = await call(folder, 'image-list');
     const isComing = images.some(({ id, name, reason }) => name === image && id === '' && !reason);
     return !isComing && !needed.some(({ coming }) => coming);

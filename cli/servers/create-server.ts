@@ -6,9 +6,11 @@
  * 3. Create the server, and mark what is deleted with it.
  * 4. Give it the address, and wait for a login.
  */
+
 import Type from 'typebox';
 import { Failure } from '#common/failure';
 import { findOnlyMatch } from '#common/input/only-match';
+import { LaidOutFailure } from '../error-lines.ts';
 import { deleteVolume } from './delete-server.ts';
 import { ensureImage, type ImageChoice, loginUserOf } from './images.ts';
 import { act, listServers, readServer, readVolume, untilDeleted, untilStatus } from './lookups.ts';
@@ -99,8 +101,11 @@ async function listFlavors(api: Session, idOrName: string | undefined): Promise<
   const describe = ({ ram, disk }: Flavor) => `${ram} MiB of memory, ${disk} GiB of disk`;
   const found = findOnlyMatch(all, { kind: 'flavor', idOrName, describe });
   if (found !== undefined) return [found];
-  const sizes = all.map((one) => `\n  ${one.name}: ${describe(one)}`).join('');
-  throw new Failure('missing', 'flavor-not-found', `There is no size ${idOrName}. Use:${sizes}`);
+  const sizes = all.map((one) => `  ${one.name}: ${describe(one)}`);
+  throw new LaidOutFailure('missing', 'flavor-not-found', [
+    `There is no size ${idOrName}. Use:`,
+    ...sizes,
+  ]);
 }
 
 /** Extra specs may ask for bare metal or another hypervisor, so such flavors come last. */

@@ -1,4 +1,5 @@
 /** The user's key for servers, and logins with OpenSSH's client. */
+
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
@@ -9,6 +10,7 @@ import { join } from 'node:path';
 import { Failure, isFailure } from '#common/failure';
 import { shellWord } from '#common/system/environment';
 import { lastErrorLine, runTool, tryTool } from '#common/system/tools';
+import { indented, LaidOutFailure } from '../error-lines.ts';
 import { addressOf, consoleLog, hasStatus, readServer } from './lookups.ts';
 import type { Server } from './resources.ts';
 import type { Task } from './task.ts';
@@ -112,12 +114,14 @@ export async function untilLogin(task: Task, { server, user }: Login) {
     });
   } catch (error) {
     if (!isFailure(error) || error.code !== 'wait-timed-out') throw error;
+    const log = (await consoleLog(task.api, server.id, 15)).trim() || '(empty)';
     const lines = [
       `${error.message}. The last attempt: ${last}`,
       'Use --user if the image has another user, or --no-wait if it has no SSH or this machine has no route to it.',
-      `The end of the console log:\n${(await consoleLog(task.api, server.id, 15)).trim() || '(empty)'}`,
+      'The end of the console log:',
+      ...indented(log.split('\n')),
     ];
-    throw new Failure(error.kind, error.code, lines.join('\n'));
+    throw new LaidOutFailure(error.kind, error.code, lines);
   }
 }
 

@@ -1,9 +1,11 @@
 /** A command's work on the cloud: its progress, its waits, and its rollback after a failure. */
+
 import { systemClock } from '#common/clock';
 import { Failure, isFailure, messageOf } from '#common/failure';
 import { pollUntil } from '#common/time/poll';
 import { Undo } from '#common/undo';
 import { printableLine } from '../commands/printable.ts';
+import { indented, LaidOutFailure, linesOf } from '../error-lines.ts';
 import { progressLine, step } from '../progress.ts';
 import type { Session } from './session.ts';
 
@@ -84,18 +86,20 @@ export class Task {
     for (const objection of this.objections) {
       const why = await objection().catch((error) => `their use is unknown (${messageOf(error)})`);
       if (why === false) continue;
-      const kept = [`These were kept, because ${why}:`, ...this.created].join('\n  ');
+      const kept = [`These were kept, because ${why}:`, ...indented(this.created)];
       const advice = 'If you do not need the server: pileus server delete SERVER --with-volume';
-      return new Failure(kind, code, `${messageOf(cause)}\n${kept}\n${advice}`, { cause });
+      return new LaidOutFailure(kind, code, [...linesOf(cause), ...kept, advice], cause);
     }
     const outcome = await this.undo.run().then(
       () =>
         code === 'api-unreachable'
           ? 'The last request may have taken effect. All before it are undone.'
           : `Nothing ${this.kept.length > 0 ? 'else ' : ''}was created.`,
-      ({ errors }: AggregateError) =>
-        ['These could not be deleted again:', ...errors.map(messageOf)].join('\n  '),
+      ({ errors }: AggregateError) => [
+        'These could not be deleted again:',
+        ...indented(errors.map(messageOf)),
+      ],
     );
-    return new Failure(kind, code, [messageOf(cause), ...this.kept, outcome].join('\n'), { cause });
+    return new LaidOutFailure(kind, code, [linesOf(cause), this.kept, outcome].flat(), cause);
   }
 }

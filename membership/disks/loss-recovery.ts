@@ -8,7 +8,7 @@
  *  4. An ordinary ring change rebuilds the replicas of the removed devices.
  */
 
-import { Failure, Gate, pollUntil } from '#common';
+import { Failure, Gate, pollUntil, printable } from '#common';
 import type { CodingPolicy } from '#objects';
 import type { Replicator } from '#replicator';
 import type { Verifier } from '#replicator/verify/index';
@@ -164,7 +164,7 @@ export function previewOf(cause: string, missing: readonly string[], losses: rea
       : `Bring back ${missing.join(', ')} if you can. If they are lost for good, power off the lost machines and add --accept-loss, which removes them`;
   return [
     `${cause}. Nothing was changed. ${action}${losses.length === 0 ? '.' : '. That gives up:'}`,
-    ...losses.map((line) => `  ${line}`),
+    ...losses.map((line) => `  ${printable(line)}`),
   ].join('\n');
 }
 

@@ -5,6 +5,7 @@ import type { FailoverStatus, RecoverReport } from '#failover/call-table';
 import { advice } from '#membership/advice/advice';
 import type { Repeatable } from '#membership/call-types';
 import { call } from '#server/operator/client';
+import { keepLayout } from '../../error-lines.ts';
 import { runnable } from '../../hints.ts';
 import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
 import { renderTable } from '../table.ts';
@@ -61,7 +62,7 @@ export function recoverCommand(): Command {
     .action(async (options: Options) => {
       const report = await call(folderOf(options), 'failover-recover', {
         acceptLoss: options.acceptLoss,
-      });
+      }).catch(keepLayout);
       print(options.json === true ? report : runnable(renderRecovery(report)));
     });
 }

@@ -7,11 +7,13 @@
  *    (`server/settings-fallback.ts`); members that took the change already restart once more.
  *    A restart that only the operator may begin is no failure of the settings, and they stay.
  */
+
 import { systemClock } from '#common/clock';
 import { Failure, isFailure, messageOf } from '#common/failure';
 import { systemNet } from '#common/net';
 import { findRunningPid } from '#membership/folder/data-folder';
 import { findMemberId } from '#membership/folder/member-id';
+import { LaidOutFailure, linesOf } from '../../error-lines.ts';
 import { runnable } from '../../hints.ts';
 import { restart } from '../members/upgrade.ts';
 import { folderOf, type OutputOptions, print } from '../options.ts';
@@ -74,11 +76,14 @@ const isUnfinished = ({ kind }: Failure) => kind === 'busy' || kind === 'unreach
 async function recover(options: OutputOptions, failure: Failure): Promise<Failure> {
   const folder = folderOf(options);
   const isUndone = failure.code === 'settings-undone';
-  const lines = [failure.message, ...(isUndone ? [] : ['The previous settings were put back.'])];
+  const lines = [
+    ...linesOf(failure),
+    ...(isUndone ? [] : ['The previous settings were put back.']),
+  ];
   if (findRunningPid(folder) === undefined) lines.push('Start the cloud with `pileus up`.');
   else if (findMemberId(folder) !== undefined && (isUndone || failure.code === 'upgrade-stopped'))
     await restartCloud(options).catch((error: unknown) => {
       lines.push(`The restart with the previous settings failed too: ${messageOf(error)}`);
     });
-  return new Failure(failure.kind, failure.code, lines.join('\n'));
+  return new LaidOutFailure(failure.kind, failure.code, lines);
 }
