@@ -40,7 +40,7 @@ beforeAll(async () => {
       lifecycleDayS: 1,
       lifecycleRestS: 1,
       websiteDomains: 'web.test',
-      notificationTargets: `hook=http://127.0.0.1:${port}/`,
+      notificationTargets: `hook=http://127.0.0.1:${port}/#projects=blue+red`,
     },
   });
 });

@@ -103,7 +103,7 @@ export const s3Settings = declareSettings({
     parse: listOf(parseTarget, /,/),
     example: 'hook=https://example.org/hook',
     about:
-      'Comma-separated NAME=URL targets of bucket notifications: http(s)://… for a webhook, redis://HOST:PORT/STREAM for a Redis stream. Options follow a #, as in `#token=SECRET&format=minio&timeout=30s`.',
+      'Comma-separated NAME=URL targets of bucket notifications: http(s)://… for a webhook, redis://HOST:PORT/STREAM for a Redis stream. Options follow a #, as in `#projects=shop+blog&token=SECRET&format=minio&timeout=30s`. Without `projects`, only the project `admin` can use a target.',
   },
   notificationsMax: {
     type: 'integer',

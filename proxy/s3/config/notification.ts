@@ -50,14 +50,14 @@ export const notificationDocument: BucketDocument<readonly NotificationRule[]> =
   },
   render: (rules) => rules.map(renderRule).join(''),
   shown: (stored) => stored.replaceAll(`${storedMinioEvent}>`, 'Event>'),
-  check: (rules, { services }) => {
+  check: async (rules, { services, container }) => {
     for (const { target, events } of rules) {
-      const format = services.notifier.formatOf(target);
+      const format = await services.notifier.formatOf(target, container.account);
       if (format === undefined)
         throw invalidArgument(
           target,
           'null',
-          `Unable to validate the following destination configurations: ${shortened(target)} names no target. Ask the operator for a name in s3.notificationTargets, and use arn:aws:sqs:::NAME or arn:minio:sqs::NAME:webhook`,
+          `Unable to validate the following destination configurations: ${shortened(target)} names no target of this project. Ask the operator for a name in s3.notificationTargets that has the project in its projects=, and use arn:aws:sqs:::NAME or arn:minio:sqs::NAME:webhook`,
         );
       const unsent = events.find((event) => !amazonEvents.has(event) && !accessEvents.has(event));
       if (unsent !== undefined && format !== 'minio')

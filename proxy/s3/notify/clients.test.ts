@@ -32,7 +32,7 @@ beforeAll(async () => {
   });
   server = startRedis();
   world = await startS3TestServer({
-    s3: { notificationTargets: `stream=redis://127.0.0.1:${port}/events` },
+    s3: { notificationTargets: `stream=redis://127.0.0.1:${port}/events#projects=blue` },
   });
 });
 afterAll(async () => {

@@ -1,22 +1,35 @@
 /** What the queues of one worker share: it turns outcomes into events, and sends them. */
 
 import { setMaxListeners } from 'node:events';
-import { type Clock, FairGate, type Logger, type Metrics, type Random, unlessLate } from '#common';
+import {
+  type Clock,
+  FairGate,
+  isFailure,
+  type Logger,
+  type Metrics,
+  type Random,
+  unlessLate,
+} from '#common';
 import { type OutgoingGate, passGate } from '#common/outgoing-gate';
 import type { ObjectService, Records } from '#objects';
+import type { Authenticator } from '../../authenticator.ts';
+import { documentOf } from '../config/bucket-document.ts';
+import { notificationDocument } from '../config/notification.ts';
 import type { S3Settings } from '../settings.ts';
 import type { BacklogReport } from './backlog-report.ts';
 import { eventDocument } from './event-document.ts';
 import type { QueueName, QueueParts } from './event-queue.ts';
 import type { Intent, Outcome, QueuedEvent, QueueEntry } from './queue-entry.ts';
 import { recoverOutcomes } from './recover-outcomes.ts';
-import { type Targets, unknownTarget } from './targets.ts';
+import { findTarget, mayUse, type Targets, unknownTarget, unlistedProject } from './targets.ts';
 
 export interface CourierOptions {
   readonly objects: Pick<ObjectService, 'records' | 'containers' | 'objects' | 'versions'>;
   readonly targets: Targets;
   /** While it is closed, events stay queued as if the target were down. */
   readonly outgoing?: OutgoingGate;
+  /** Without it, a target's projects are known only by ID. */
+  readonly authenticator?: Pick<Authenticator, 'findOwner'>;
   readonly settings: Pick<S3Settings, 'notificationsMax' | 'region'>;
   readonly clock: Clock;
   readonly random: Random;
@@ -76,10 +89,16 @@ export class Courier implements QueueParts {
   }
 
   async send({ target: name, account }: QueueName, entry: QueueEntry): Promise<void> {
-    const { targets, settings } = this.options;
+    const { targets, settings, authenticator } = this.options;
     const target = targets.get(name);
     if (target === undefined) return this.report.lose(entry.bucket, unknownTarget(name));
     passGate(this.options.outgoing, 'send notifications');
+    if (!(await mayUse(target, account, authenticator))) {
+      // Events of an earlier rule stay queued until the operator has decided.
+      if (await this.hasRule(account, entry.bucket, target.name))
+        throw unlistedProject(name, account);
+      return this.report.lose(entry.bucket, unlistedProject(name, account));
+    }
     const gate = this.gates.get(name) ?? new FairGate(gateOptions);
     this.gates.set(name, gate);
     const context = { format: target.format, account, region: settings.region };
@@ -97,5 +116,19 @@ export class Courier implements QueueParts {
     await unlessLate(this.clock, closeMs, settled);
     await Promise.all([...this.options.targets.values()].map((target) => target.close()));
     await settled;
+  }
+
+  private async hasRule(account: string, bucket: string, target: string): Promise<boolean> {
+    const { objects, targets } = this.options;
+    try {
+      const rules = documentOf(
+        notificationDocument,
+        await objects.containers.open(account, bucket),
+      );
+      return (rules ?? []).some((rule) => findTarget(targets, rule.target)?.name === target);
+    } catch (error) {
+      if (isFailure(error, 'missing')) return false;
+      throw error;
+    }
   }
 }

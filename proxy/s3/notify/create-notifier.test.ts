@@ -32,6 +32,8 @@ class World {
   readonly cluster = createMemoryCluster(seededRandom(1), this.clock);
   readonly heard: Heard[] = [];
   readonly random: Random;
+  /** Those that the targets of the next worker list. */
+  projects = ['*'];
   refuses: (target: string, key: string) => boolean = () => false;
   /** The share of row writes that fail, before or after they took effect. */
   failureRate = 0;
@@ -138,7 +140,13 @@ class Worker {
       if (this.world.refuses(name, s3.object.key)) throw new Error('connection refused');
       this.world.heard.push({ target: name, name: eventName, ...s3.object });
     };
-    return { name, format: 'amazon', send, close: async () => undefined };
+    return {
+      name,
+      format: 'amazon',
+      projects: this.world.projects,
+      send,
+      close: async () => undefined,
+    };
   }
 
   private async travel(mayFail: boolean): Promise<void> {
@@ -300,4 +308,24 @@ test('events wait for a removed target for a day, and are then counted as lost',
   await world.clock.advance(700_000);
   expect(await worker.metrics.metrics()).toContain('pileus_s3_notifications_lost_total 1');
   expect(world.queueRows()).toBe(0);
+});
+
+test('events of an unlisted project wait until it is listed, or until their rule is removed', async () => {
+  const world = new World();
+  world.projects = ['admin'];
+  const before = world.start();
+  const [kept, given] = [await world.bucket(before, 'kept'), await world.bucket(before, 'given')];
+  for (const container of [kept, given]) await world.settle(before.put(container, container.name));
+  await world.clock.advance(120_000);
+  expect(world.keys()).toEqual([]);
+  expect(before.health.failing()[0]?.lastError).toMatch(/^Project p may not use a.*2 waiting/);
+
+  await world.settle(before.objects.containers.update(given, () => ({ system: {} })));
+  await world.clock.advance(120_000);
+  expect(await before.metrics.metrics()).toContain('pileus_s3_notifications_lost_total 1');
+  await world.settle(before.notifier.close());
+  world.projects = ['p'];
+  world.start();
+  await world.clock.advance(120_000);
+  expect(world.keys()).toEqual(['kept']);
 });

@@ -19,7 +19,7 @@ import type { EventQueue } from './event-queue.ts';
 import { HeldQueues, renewalMs } from './held-queues.ts';
 import { BacklogFull, type EventSubject, type Notifier } from './notifier.ts';
 import { type Intent, type Outcome, outcomeOf, type QueueEntry } from './queue-entry.ts';
-import { findTarget, unknownTarget } from './targets.ts';
+import { findTarget, mayUse, unknownTarget } from './targets.ts';
 
 export interface NotifierOptions extends CourierOptions {
   /** Only the main thread adopts the queues of workers that have ended. */
@@ -57,7 +57,11 @@ export function createNotifier(options: NotifierOptions): Notifier {
   const hasRules = ({ container }: EventSubject) =>
     container.system[notificationDocument.field] !== undefined;
   return {
-    formatOf: (arn) => findTarget(options.targets, arn)?.format,
+    formatOf: async (arn, account) => {
+      const target = findTarget(options.targets, arn);
+      const isUsable = target && (await mayUse(target, account, options.authenticator));
+      return isUsable ? target.format : undefined;
+    },
     creating: (subject, event, run) =>
       hasRules(subject)
         ? outbox.change(subject, {

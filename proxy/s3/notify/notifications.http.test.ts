@@ -33,10 +33,12 @@ beforeAll(async () => {
   await new Promise<void>((resolve) => hook.listen(0, '127.0.0.1', resolve));
   const host = `127.0.0.1:${(hook.address() as AddressInfo).port}`;
   const targets = [
-    `basic=http://app:p%40ss@${host}/basic`,
-    `PRIMARY=http://${host}/minio?a=b#token=a+b/c==&format=minio`,
-    `scheme=http://${host}/scheme#token=Splunk%20abc`,
-    `down=http://${host}/down`,
+    `basic=http://app:p%40ss@${host}/basic#projects=red+blue`,
+    `PRIMARY=http://${host}/minio?a=b#token=a+b/c==&format=minio&projects=*`,
+    `scheme=http://${host}/scheme#token=Splunk%20abc&projects=blue`,
+    `down=http://${host}/down#projects=blue`,
+    `ofAdmin=http://${host}/admin`,
+    `ofRed=http://${host}/red#projects=red`,
   ];
   world = await startS3TestServer({
     s3: { notificationTargets: targets.join(', '), notificationsMax: 20 },
@@ -127,6 +129,8 @@ test("the default rule of `mc event add` gets events in MinIO's format", async (
 });
 
 test.each([
+  [rule('arn:aws:sqs:::ofAdmin', 'ObjectCreated:*'), 'ofAdmin names no target of this project'],
+  [rule('arn:aws:sqs:::ofRed', 'ObjectCreated:*'), 'ofRed names no target of this project'],
   [rule('arn:minio:sqs::nobody:webhook', 'ObjectCreated:*'), 'nobody:webhook names no target'],
   [rule('basic', 'Replication:*'), 'not supported for notifications: s3:Replication:*'],
   [rule('basic', 'ObjectCreated:PutTagging'), 'format=minio'],

@@ -20,8 +20,8 @@ export interface EventSubject {
  * throw `BacklogFull` before the change starts. None waits for delivery.
  */
 export interface Notifier {
-  /** Undefined if the ARN names no target. */
-  formatOf(arn: string): EventFormat | undefined;
+  /** Undefined if the ARN names no target that the account may use. */
+  formatOf(arn: string, account: string): Promise<EventFormat | undefined>;
   creating(
     subject: EventSubject,
     event: CreationEvent,
@@ -52,7 +52,7 @@ export class BacklogFull extends S3Failure {
 }
 
 export const silentNotifier: Notifier = {
-  formatOf: () => undefined,
+  formatOf: async () => undefined,
   creating: (_subject, _event, write) => write(),
   deleting: (_subject, _group, remove) => remove(),
   updating: (_subject, _event, update) => update(),

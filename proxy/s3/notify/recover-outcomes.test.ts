@@ -23,7 +23,9 @@ function startWorker(world: TestReplicas, heard: string[]) {
     ...parts,
     objects: service,
     metrics,
-    targets: new Map([['a', { name: 'a', format: 'amazon', send, close: async () => undefined }]]),
+    targets: new Map([
+      ['a', { name: 'a', format: 'amazon', projects: ['*'], send, close: async () => undefined }],
+    ]),
     settings: { notificationsMax: 10, region: '' },
     isMainThread: true,
   });

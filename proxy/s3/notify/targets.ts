@@ -6,6 +6,7 @@ import { parseRetryAfterMs } from '#common/http/retry-after';
 import { badInput } from '#common/input/bad-input';
 import { parseUrl } from '#common/input/urls';
 import { fieldsOf } from '#common/setting-parsers';
+import { type Authenticator, accountOf } from '../../authenticator.ts';
 
 export type EventFormat = 'amazon' | 'minio';
 
@@ -19,6 +20,7 @@ interface Transport {
 export interface Target extends Transport {
   readonly name: string;
   readonly format: EventFormat;
+  readonly projects: TargetSetting['projects'];
 }
 
 /** By name. */
@@ -30,6 +32,8 @@ const timeoutMsMax = 600_000;
 export interface TargetSetting {
   readonly name: string;
   readonly format: EventFormat;
+  /** Those that may use it: IDs, names in the default domain, or `*` for all. */
+  readonly projects: readonly string[];
   /** That of a webhook has no user and password. */
   readonly url: string;
   readonly authorization?: string | undefined;
@@ -40,23 +44,36 @@ export const openTargets = (settings: readonly TargetSetting[]): Targets =>
   new Map(
     settings.map((one) => {
       const transport = one.url.startsWith('http') ? webhook(one) : stream(one);
-      return [one.name, { name: one.name, format: one.format, ...transport }];
+      return [
+        one.name,
+        { name: one.name, format: one.format, projects: one.projects, ...transport },
+      ];
     }),
   );
 
 /**
- * Parses `NAME=URL#OPTION=VALUE&…`. The options are in the fragment, which is never sent, and which
- * earlier releases ignore.
+ * Parses `NAME=URL#OPTION=VALUE&…`. The options are in the fragment, which is never sent.
  */
 export function parseTarget(text: string): TargetSetting {
   const expected = 'NAME=URL, with a comma in it written as %2C';
   const [name = '', address = ''] = fieldsOf(text, /^([^=]+?)\s*=(.+)$/s, expected);
   const url = parseUrl(address, ['http', 'https', 'redis', 'rediss']);
-  const { format = 'amazon', timeout, token, ...unknown } = optionsOf(url);
+  const {
+    format = 'amazon',
+    projects: listed = 'admin',
+    timeout,
+    token,
+    ...unknown
+  } = optionsOf(url);
   if (Object.keys(unknown).length > 0)
-    throw badInput('it has an unknown option after #. Use format=…, timeout=… or token=…');
+    throw badInput(
+      'it has an unknown option after #. Use format=…, projects=…, timeout=… or token=…',
+    );
   if (format !== 'amazon' && format !== 'minio')
     throw badInput('it has an unknown format. Use format=amazon or format=minio');
+  const projects = listed.split('+');
+  if (projects.includes(''))
+    throw badInput('it has an empty project. Use projects=NAME+NAME, or projects=* for all');
   const timeoutMs = timeout === undefined ? timeoutMsDefault : (parseDuration(timeout) ?? 0);
   if (timeoutMs < 1 || timeoutMs > timeoutMsMax)
     throw badInput('it has an invalid timeout. Use a duration of up to 10min, such as timeout=30s');
@@ -69,13 +86,13 @@ export function parseTarget(text: string): TargetSetting {
   if (token !== undefined && !/^[!-~]+( [!-~]+)?$/.test(token))
     throw badInput('it has an invalid token. Use TOKEN or SCHEME%20TOKEN, in ASCII');
   url.hash = '';
-  if (!isWebhook) return { name, format, url: url.href, timeoutMs };
+  if (!isWebhook) return { name, format, projects, url: url.href, timeoutMs };
   const user = Buffer.from(`${decodePercent(url.username)}:${decodePercent(url.password)}`);
   // Like MinIO's `auth_token`, a token may name its own scheme.
   const bearer = token === undefined || token.includes(' ') ? token : `Bearer ${token}`;
   const authorization = hasUser ? `Basic ${user.toString('base64')}` : bearer;
   [url.username, url.password] = ['', ''];
-  return { name, format, url: url.href, authorization, timeoutMs };
+  return { name, format, projects, url: url.href, authorization, timeoutMs };
 }
 
 /** Unlike in a query, `+` is itself, as in base64. */
@@ -94,6 +111,25 @@ export function findTarget(targets: Targets, arn: string): Target | undefined {
   const fields = arn.split(':');
   const ofMinio = fields[1] === 'minio' ? targets.get(fields[4] ?? '') : undefined;
   return targets.get(arn) ?? ofMinio ?? targets.get(fields.at(-1) ?? '');
+}
+
+/** Whether the operator has listed the account's project for the target. */
+export async function mayUse(
+  { projects }: Pick<Target, 'projects'>,
+  account: string,
+  directory: Pick<Authenticator, 'findOwner'> | undefined,
+): Promise<boolean> {
+  if (projects.some((one) => one === '*' || accountOf(one) === account)) return true;
+  const owner = await directory?.findOwner?.({ id: account.slice(accountOf('').length) });
+  // Whoever manages another domain chooses the names of its projects.
+  if (owner === undefined || (owner.domainId ?? 'default') !== 'default') return false;
+  return projects.includes(owner.displayName);
+}
+
+export function unlistedProject(target: string, account: string): Failure {
+  const project = account.slice(accountOf('').length);
+  const message = `Project ${project} may not use ${target}. Add it to the target's projects=, or remove its rules`;
+  return new Failure('denied', 'target-not-listed', message);
 }
 
 export function unknownTarget(name: string): Failure {

@@ -13,7 +13,9 @@ let uploadId = '';
 let etag = '';
 
 beforeAll(async () => {
-  world = await startS3TestServer({ s3: { notificationTargets: 'hook=http://127.0.0.1:9/' } });
+  world = await startS3TestServer({
+    s3: { notificationTargets: 'hook=http://127.0.0.1:9/#projects=blue' },
+  });
   const headers = { 'x-amz-bucket-object-lock-enabled': 'true' };
   await send(world, { method: 'PUT', path: '/docs', headers });
   await send(world, { method: 'PUT', path: '/docs/key', body: 'x' });

@@ -21,7 +21,13 @@ test('delivers the event and the intent of a released queue', async () => {
   }
   const heard: unknown[] = [];
   const send = async (document: string) => void heard.push(...JSON.parse(document).Records);
-  const hook = { name: 'hook', format: 'amazon', send, close: async () => undefined } as const;
+  const hook = {
+    name: 'hook',
+    format: 'amazon',
+    projects: ['*'],
+    send,
+    close: async () => undefined,
+  } as const;
   const notifier = createNotifier({
     ...parts,
     objects,

@@ -1,0 +1,11 @@
+import { expect, test } from 'vitest';
+import { mayUse, parseTarget } from './targets.ts';
+
+test("a target's project names count only in the default domain", async () => {
+  const target = parseTarget('hook=http://127.0.0.1:9/');
+  const isListed = (displayName: string, domainId: string) =>
+    mayUse(target, 'AUTH_1', { findOwner: async ({ id }) => ({ id, displayName, domainId }) });
+  expect(await isListed('admin', 'default')).toBe(true);
+  expect(await isListed('admin', 'acme')).toBe(false);
+  expect(await isListed('shop', 'default')).toBe(false);
+});
