@@ -32,6 +32,7 @@ import { isReencoded, type ParserFailure, reencode, rejectedRequestLine } from '
 import { RequestBody } from './request-body.ts';
 import { sendReply } from './send-reply.ts';
 import type { ProxySettings } from './settings.ts';
+import { sandboxed } from './shared-origin.ts';
 
 export interface RequestLog {
   info(fields: Readonly<Record<string, unknown>>, text: string): void;
@@ -271,6 +272,7 @@ function createAnswer(options: HttpServerOptions, closing: AbortSignal): Answer 
     balance?.begin(channel.socket);
     try {
       const handled = await handler(exchange);
+      // Below a prefix, objects share their origin with the cloud's own APIs.
       const reply = prefix === undefined ? handled : sandboxed(handled);
       const isLast = closing.aborted || balance?.sheds(channel.socket) === true;
       await channel.send(reply, isLast);
@@ -283,17 +285,6 @@ function createAnswer(options: HttpServerOptions, closing: AbortSignal): Answer 
       body.close();
     }
   };
-}
-
-/**
- * Objects can be user-written pages. On the address of the cloud's own APIs they run in an opaque
- * origin, so that they cannot read its cookies or storage.
- */
-function sandboxed(reply: Reply): Reply {
-  const type = String(reply.headers['Content-Type'] ?? reply.headers['content-type'] ?? '');
-  if (!/html|svg|xml/i.test(type)) return reply;
-  const policy = 'sandbox allow-scripts allow-forms allow-popups allow-downloads';
-  return { ...reply, headers: { ...reply.headers, 'Content-Security-Policy': policy } };
 }
 
 /** Swift's format: `tx`, 21 random hex digits, `-`, and 10 hex digits of the time. */

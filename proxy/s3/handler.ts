@@ -22,6 +22,7 @@ import type { BodySource, ObjectService } from '#objects';
 import type { AccessRules } from '../access/caller.ts';
 import type { Authenticator } from '../authenticator.ts';
 import { type Exchange, type Handler, singleChunk } from '../exchange.ts';
+import { asSharedSite, sitePreflight } from '../shared-origin.ts';
 import { directoryOf } from './access/check-principals.ts';
 import type { AccessLog } from './access-log.ts';
 import { auditEntryOf, mayBeAudited } from './audit.ts';
@@ -262,7 +263,10 @@ async function serve(exchange: Exchange, serving: Serving): Promise<S3Reply> {
   if (isSitePath(inside, address)) {
     const base = `/${inside.path.split('/', 2)[1]}`;
     if (inside.path === base) return { status: 302, headers: { location: `${prefix}${base}/` } };
-    return await visitSite(exchange, inside, { serving, site: address.bucket.slice(1), base });
+    if (method === 'OPTIONS' && inside.headers.get('origin') === 'null') return sitePreflight;
+    const visit = { serving, site: address.bucket.slice(1), base };
+    const reply = await visitSite(exchange, inside, visit);
+    return asSharedSite(reply, serving.progress.trace.container?.system);
   }
   if (address.bucket !== '') serving.progress.bucket = address.bucket;
   const query = parseQuery(sent.query);

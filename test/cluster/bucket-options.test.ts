@@ -107,6 +107,10 @@ test('a website is served below its path, with redirects that stay there', async
     ...['302 /~site/', '200 index.html', '302 /~site/docs/', '200 docs/index.html'],
     ...['301 /~site/docs/', '404 404.html'],
   ]);
+  await send('PUT', '/site/page', 'page', { 'content-type': 'text/html' });
+  const { headers } = await fetch(`${cloud.info.endpoints.s3}/~site/page`);
+  expect(headers.get('content-security-policy')).toMatch(/^sandbox (?!.*same-origin)/);
+  expect(headers.get('access-control-allow-origin')).toBe('*');
   await bucket('public site off');
   expect(await visit('/~site/')).toMatch(/^403 .*AccessDenied/);
   await bucket('set site --website on');

@@ -4,6 +4,7 @@ import { Buffer } from 'node:buffer';
 import { isFailure } from '#common';
 import type { Fields } from '#objects';
 import type { Reply } from '../../exchange.ts';
+import { asSharedSite } from '../../shared-origin.ts';
 import { xmlText } from '../containers/listing.ts';
 import { listingPage, refusedListingPage } from '../containers/web-listing.ts';
 import { preauthorize } from '../dispatch/authorizer.ts';
@@ -33,9 +34,16 @@ interface Site {
   readonly label: string;
   readonly css: string;
   readonly folderType: string;
+  readonly system: Fields;
 }
 
-function siteOf(metadata: Fields): Site {
+function siteOf({
+  metadata,
+  system,
+}: {
+  readonly metadata: Fields;
+  readonly system: Fields;
+}): Site {
   const text = (name: string) => (metadata[`web-${name}`] ?? '').trim();
   return {
     index: text('index'),
@@ -45,6 +53,7 @@ function siteOf(metadata: Fields): Site {
     label: text('listings-label'),
     css: text('listings-css'),
     folderType: text('directory-type') || 'application/directory',
+    system,
   };
 }
 
@@ -71,9 +80,9 @@ export function createStaticWeb(services: SwiftServices): SwiftStage {
 async function findSite(request: ContainerRequest, services: SwiftServices): Promise<Site> {
   try {
     const { account, container } = request.path;
-    return siteOf((await services.objects.containers.open(account, container)).metadata);
+    return siteOf(await services.objects.containers.open(account, container));
   } catch (error) {
-    if (isFailure(error, 'missing')) return siteOf({});
+    if (isFailure(error, 'missing')) return siteOf({ metadata: {}, system: {} });
     throw error;
   }
 }
@@ -84,7 +93,14 @@ async function serveContainer(
   services: SwiftServices,
 ): Promise<Reply> {
   const site = await findSite(request, services);
-  const context: Context = { services, request, next, site };
+  return confined(site, await containerPage({ services, request, next, site }));
+}
+
+const confined = ({ isSite, system }: Site, reply: Reply): Reply =>
+  isSite ? asSharedSite(reply, system) : reply;
+
+async function containerPage(context: Context): Promise<Reply> {
+  const { services, request, next, site } = context;
   const { path, exchange } = request;
   const denied = await renderingFailures(async () => {
     // Reading pages needs object access, but a listing needs listing access.
@@ -112,10 +128,12 @@ async function serveObject(
   const reply = await renderingFailures(() => next(request));
   if (!isFine(reply) && reply.status !== 404) return reply;
   const site = await findSite(request, services);
-  const context: Context = { services, request, next, site };
-  if (isFine(reply) && !isFolderMark(reply, site)) return reply;
-  if (!site.isSite) return reply;
-  const { object } = request.path;
+  if (!site.isSite || (isFine(reply) && !isFolderMark(reply, site))) return confined(site, reply);
+  return confined(site, await folderPage({ services, request, next, site }, request.path.object));
+}
+
+async function folderPage(context: Context, object: string): Promise<Reply> {
+  const { services, request, site } = context;
   if (site.index !== '') {
     const index = await getObject(context, `${object}${hasSlash(request) ? '' : '/'}${site.index}`);
     if (isFine(index))
