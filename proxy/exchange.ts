@@ -20,6 +20,8 @@ export interface Exchange {
   readonly url: string;
   /** The path before `url` if one address serves several APIs, such as `/s3`. */
   readonly prefix?: string | undefined;
+  /** The host name selects the account, so no other account's pages have this origin. */
+  readonly hasOwnHost?: true;
   /** Lower-case names; values as bytes (latin1). */
   readonly headers: IncomingHttpHeaders;
   /** Name, value, name, value …, as received. */

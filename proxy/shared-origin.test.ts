@@ -2,7 +2,11 @@ import { expect, test } from 'vitest';
 import type { Reply } from './exchange.ts';
 import { asSharedSite, sandboxed } from './shared-origin.ts';
 
-const replyOf = (type: string): Reply => ({ status: 200, headers: { 'Content-Type': type }, body: 'x' });
+const replyOf = (type: string): Reply => ({
+  status: 200,
+  headers: { 'Content-Type': type },
+  body: 'x',
+});
 
 test('everything that a browser may run as a page is sandboxed', () => {
   const isSandboxed = (type: string) =>

@@ -40,7 +40,7 @@ export function createHostNames(
     const path = remap(name, domains, services);
     if (path === 'bad') return textReply(400, 'Bad domain in host header', plain);
     if (path === undefined) return await next(exchange);
-    const reply = await next({ ...exchange, url: `${path}${exchange.url}` });
+    const reply = await next({ ...exchange, url: `${path}${exchange.url}`, hasOwnHost: true });
     return withClientPath(reply, path);
   };
 }

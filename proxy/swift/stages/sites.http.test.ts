@@ -23,6 +23,7 @@ describe('static sites', () => {
       await client.put(
         `${site}/${encodeURIComponent(name).replaceAll('%2F', '/')}`,
         `page ${name}`,
+        { 'Content-Type': 'text/html' },
       );
   });
 
@@ -34,6 +35,17 @@ describe('static sites', () => {
       expect(moved.status).toBe(301);
       expect(moved.headers.get('location')).toBe(`${client.server.origin}/v1/AUTH_id-demo${path}/`);
     }
+  });
+
+  test('pages are sandboxed, unless the site has a host name of its own', async () => {
+    for (const path of [`${site}/`, `${site}/index.html`, `${site}/sub/`, `${site}/nowhere`]) {
+      const { headers } = await client.request('GET', path, anyone);
+      expect(headers.get('content-security-policy'), path).toMatch(/^sandbox /);
+    }
+    const host = `${site.slice(1)}.auth-id-demo.example.com`;
+    const own = await request(client.server.origin, { headers: { host } });
+    expect(await own.body.text()).toBe('page index.html');
+    expect(own.headers['content-security-policy']).toBeUndefined();
   });
 
   test("a missing object gets the site's error page with the original status", async () => {

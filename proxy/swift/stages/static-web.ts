@@ -93,11 +93,12 @@ async function serveContainer(
   services: SwiftServices,
 ): Promise<Reply> {
   const site = await findSite(request, services);
-  return confined(site, await containerPage({ services, request, next, site }));
+  const context: Context = { services, request, next, site };
+  return confined(context, await containerPage(context));
 }
 
-const confined = ({ isSite, system }: Site, reply: Reply): Reply =>
-  isSite ? asSharedSite(reply, system) : reply;
+const confined = ({ site, request }: Context, reply: Reply): Reply =>
+  site.isSite && !request.exchange.hasOwnHost ? asSharedSite(reply, site.system) : reply;
 
 async function containerPage(context: Context): Promise<Reply> {
   const { services, request, next, site } = context;
@@ -128,8 +129,10 @@ async function serveObject(
   const reply = await renderingFailures(() => next(request));
   if (!isFine(reply) && reply.status !== 404) return reply;
   const site = await findSite(request, services);
-  if (!site.isSite || (isFine(reply) && !isFolderMark(reply, site))) return confined(site, reply);
-  return confined(site, await folderPage({ services, request, next, site }, request.path.object));
+  const context: Context = { services, request, next, site };
+  if (!site.isSite || (isFine(reply) && !isFolderMark(reply, site)))
+    return confined(context, reply);
+  return confined(context, await folderPage(context, request.path.object));
 }
 
 async function folderPage(context: Context, object: string): Promise<Reply> {
