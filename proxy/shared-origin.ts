@@ -1,6 +1,6 @@
 /**
  * Users' pages at an address that they share with other users, or with the cloud's own APIs. Each
- * runs in an opaque origin, which has no cookies, storage or service workers that another could read.
+ * runs in an opaque origin, so it has no cookies or storage that another could read.
  */
 import type { Fields } from '#objects';
 import type { Reply } from './exchange.ts';
