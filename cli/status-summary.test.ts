@@ -96,6 +96,12 @@ test('only a cloud that survives the loss of a disk or a machine is said to', ()
   expect(survivalLines(statusOf({ ...apart, diskLoss: { survives: true } }))).toEqual([
     'would survive the loss of any one data disk, but not of this machine or the disk of its data folder',
   ]);
+  const copied = (isKeyExported: boolean) =>
+    survivalLines(
+      statusOf({ ...apart, diskLoss: { survives: true, dataFolderCopy: { isKeyExported } } }),
+    );
+  expect(copied(true)).toEqual([expect.stringContaining('also that of its data folder')]);
+  expect(copied(false)).toEqual([...copied(true), expect.stringContaining('master-key export')]);
   expect(survivalLines(statusOf({ ...apart, replicas: 1 }))).toEqual([
     expect.stringMatching(/^would not survive /),
     expect.stringContaining('pileus ring apply --replicas 3'),

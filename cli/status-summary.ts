@@ -36,6 +36,11 @@ export function survivalLines(status: Reported): string[] {
   if (diskLoss === undefined) return [];
   if (diskLoss.isUnknown)
     return ['unknown, because Pileus cannot see the disks behind the folders of its devices'];
+  if (diskLoss.survives && diskLoss.dataFolderCopy !== undefined)
+    return [
+      'would survive the loss of any one disk, also that of its data folder, but not of this machine',
+      ...keyExportLines(status),
+    ];
   if (diskLoss.survives)
     return [
       'would survive the loss of any one data disk, but not of this machine or the disk of its data folder',
@@ -62,6 +67,12 @@ export function survivalLines(status: Reported): string[] {
     ...moreReplicas,
   ];
 }
+
+export const keyExportAdvice =
+  "Without the master key, the loss of the data folder's disk takes all users, settings and encrypted data. Keep the key on another machine: `pileus master-key export > FILE`";
+
+export const keyExportLines = ({ diskLoss }: Reported): string[] =>
+  diskLoss?.dataFolderCopy?.isKeyExported === false ? [keyExportAdvice] : [];
 
 export function backupText(backup: LastBackup | undefined, nowMs: number): string {
   if (backup === undefined)

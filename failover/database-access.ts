@@ -1,12 +1,14 @@
-/** The database options of a member's control plane: a PostgreSQL URL, or the SQLite log. */
+/** The database options of a control plane: a PostgreSQL URL, or the SQLite log. */
 import type { StateOptions } from '#cloud/state';
 import { Failure, type Undo } from '#common';
+import { hasDataDisks } from '#membership/disks/data-disks';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { restoreMarkerPath } from '#membership/folder/restore-marker';
 import type { ControllerMember } from '#membership/members/member-interfaces';
 import type { Rows } from '#quorum';
 import { sqlitePathIn } from './database/sqlite-file.ts';
 import type { FailoverContext } from './election/failover-member.ts';
+import { SoleLog } from './ring-log/sole-log.ts';
 import { openSqliteLog, type SqliteAccess } from './ring-log/sqlite-log.ts';
 
 interface AccessParts {
@@ -34,4 +36,14 @@ export async function databaseAccess(
   const parts = { path, tables, secret: salt, clock, random, log, term: member.term, isRestored };
   const { openSqlite, sqliteImages } = machine;
   return { commitLog: await openSqliteLog({ ...parts, openSqlite, sqliteImages }, opened) };
+}
+
+/** For a single machine whose database is SQLite. */
+export function openSoleLog(
+  { folder, salt, tables }: Omit<AccessParts, 'member'>,
+  { clock, random, log, machine }: FailoverContext & { readonly machine: SqliteAccess },
+): Promise<SoleLog> {
+  const { openSqlite, sqliteImages } = machine;
+  const parts = { path: sqlitePathIn(folder), tables, secret: salt, clock, random, log };
+  return SoleLog.open({ ...parts, openSqlite, sqliteImages, isWanted: () => hasDataDisks(folder) });
 }

@@ -135,6 +135,29 @@ export async function restoreNewerMap(
   log.warn(note);
 }
 
+export interface MapOfDisks {
+  readonly map: ClusterMap;
+  readonly marks: DevicesInUse;
+}
+
+/** The newest copy in these folders, for a machine that has no data folder. */
+export async function findMapOfDisks(
+  folder: DataFolder,
+  clusterId: string,
+  paths: readonly string[],
+): Promise<MapOfDisks | undefined> {
+  const readOne = async (device: string) => {
+    const copy = await read(folder, joinPath(device, 'ring.json'));
+    return { device, copy, identity: undefined };
+  };
+  const newest = newestOf(copiesIn(await Promise.all(paths.map(readOne)), clusterId));
+  if (newest === undefined) return undefined;
+  return {
+    map: decodeMap(newest.map, newest.device),
+    marks: new Map(Object.entries(newest.disks)),
+  };
+}
+
 /** The disks in `ring/`, corrected where the newest copy names the disk that is present. */
 export async function disksInUse(folder: DataFolder, clusterId: string): Promise<DevicesInUse> {
   const files = await readDevices(folder);

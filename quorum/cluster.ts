@@ -13,6 +13,7 @@ import {
 } from './erasure/fragment-locator.ts';
 import { PolicyBlobs } from './erasure/policy-blobs.ts';
 import type { OpenFeed } from './feed/change-feed.ts';
+import type { FormerHashes } from './former-hashes.ts';
 import { HybridClock } from './hybrid-clock.ts';
 import { KeyHasher } from './key-hash.ts';
 import type { Placement } from './placement.ts';
@@ -33,6 +34,7 @@ export interface ClusterParts {
   readonly devices: ReadonlyMap<number, DeviceService>;
   /** The cluster's secret, 16 bytes or more. */
   readonly salt: Buffer;
+  readonly formerHashes?: FormerHashes | undefined;
   /** 32 bits, unique to each process and each restart. Choose it at random. */
   readonly coordinator: number;
   /** The device slice of new blobs; 0 by default. */
@@ -83,7 +85,7 @@ export function createCluster(parts: ClusterParts): Cluster {
   const core = new Core({
     placement: placementOf(parts.ring),
     devices: withoutRemovedVotes(parts.ring, parts.devices),
-    hasher: new KeyHasher(parts.salt),
+    hasher: new KeyHasher(parts.salt, parts.formerHashes),
     // The highest coordinator ID is reserved for the markers of moved rows.
     versions: new HybridClock(parts.clock, Math.min(parts.coordinator, movedCoordinator - 1)),
     blobSlice: parts.blobSlice ?? (() => 0),

@@ -26,6 +26,7 @@ export { ReedSolomon } from './erasure/reed-solomon.ts';
 export { decodeTrailer, encodeTrailer, trailerBytes } from './erasure/trailer.ts';
 export { FailureDomains } from './failure-domains.ts';
 export type * from './feed/change-feed.ts';
+export { FormerHashes } from './former-hashes.ts';
 export { KeyHasher } from './key-hash.ts';
 export * from './placement.ts';
 export { isReclaimingSpace } from './quorum.ts';

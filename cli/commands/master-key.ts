@@ -4,6 +4,7 @@ import type { Command } from 'commander';
 import { Failure } from '#common/failure';
 import { ifThere } from '#common/if-there';
 import { commandName } from '#common/system/environment';
+import { noteKeyExported } from '#membership/folder/data-disk-markers';
 import { findMemberId } from '#membership/folder/member-id';
 import type { KeyVersion } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
@@ -27,7 +28,7 @@ function command(name: 'show' | 'rotate', description: string): Command {
 
 function exportCommand(): Command {
   const about =
-    'print the key from which all others can be recovered; with the data disks, it brings back a cluster';
+    'print the key from which all others can be recovered; with the data disks, it brings back the cloud';
   return cloudCommand('export', about).action((options: OutputOptions) => {
     const folder = folderOf(options);
     const key = ifThere(() =>
@@ -38,9 +39,10 @@ function exportCommand(): Command {
       throw new Failure('missing', 'no-cloud', message);
     }
     print(options.json === true ? { masterKey: key } : key);
+    noteKeyExported(folder);
     const use =
       findMemberId(folder) === undefined
-        ? `A single machine also needs \`${commandName} backup create\`, which includes this key.`
+        ? `If the system disk is lost, name each data disk: ${commandName} up --master-key FILE --device FOLDER`
         : `If all system disks are lost, run this on one machine: ${commandName} up --master-key FILE --host ADDRESS --device FOLDER`;
     process.stderr.write(`Keep it secret, and away from the machines. It never changes.\n${use}\n`);
   });

@@ -34,6 +34,7 @@ import type { CloudInfo } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
 import { starterFileOf } from '#server/process/pid-files';
 import { becomeSupervisor, supervisedCommand, takeSupervisor } from '#server/process/supervisor';
+import type { CloudStartOptions } from '#server/start/start-check';
 import { lastStep, notifySystemdReady } from '#server/start/start-steps';
 import { findLastBackup } from '../backup/last-backup.ts';
 import { runDetached } from '../detached.ts';
@@ -74,6 +75,7 @@ interface UpOptions extends OutputOptions {
   readonly device?: readonly string[];
   readonly allowShared?: boolean;
   readonly masterKey?: string;
+  readonly withoutMasterKey?: boolean;
   readonly foreground?: boolean;
   readonly verbose?: boolean;
   /** For `server --quiet` and `--json`, whose output is a log and so has no secrets. */
@@ -147,7 +149,13 @@ export function upCommand(
       .addOption(allowSharedOption())
       .option(
         '--master-key <file>',
-        'bring back a cluster that has lost all system disks, from the disks of --device; prints how the other machines join',
+        'bring back a cloud that has lost its system disks, from the disks of --device; a cluster prints how the other machines join',
+      )
+      .addOption(
+        new Option(
+          '--without-master-key',
+          'the same for a single machine whose key is lost: all unencrypted data returns, under a new administrator',
+        ).conflicts('masterKey'),
       )
       .addOption(regionOption('1; first start only'))
       .addOption(new Option('-v, --verbose', 'also print every endpoint').env('PILEUS_VERBOSE'))
@@ -194,12 +202,7 @@ export function upCommand(
             const { freePortBaseOf } = await import('../free-ports.ts');
             choice.portBase = await freePortBaseOf(folder, options.host);
           }
-          if (options.masterKey !== undefined) {
-            const { readMasterKey, writeFolderFromDisks } = await import(
-              '#server/start/returning-folder'
-            );
-            await writeFolderFromDisks(folder, readMasterKey(options.masterKey), choice);
-          }
+          await takeUsedDisks(folder, options, choice);
           const only = await checkStart(folder, choice);
           const isBare = (name: string) => !fs.existsSync(folder.path(name));
           if (firstSettings !== undefined && ['pileus.json', 'settings.yaml'].every(isBare)) {
@@ -237,6 +240,19 @@ export function upCommand(
         await show(info, await call(folder, 'status'), await invitationFor(folder, options));
       })
   );
+}
+
+async function takeUsedDisks(
+  folder: DataFolder,
+  { masterKey, withoutMasterKey, device }: UpOptions,
+  choice: CloudStartOptions,
+): Promise<void> {
+  const isReturn = masterKey !== undefined || withoutMasterKey === true;
+  if (!isReturn && (device === undefined || fs.existsSync(folder.path('pileus.json')))) return;
+  const returning = await import('#server/start/returning-folder');
+  if (!isReturn) return await returning.refuseUsedDisks(folder, choice);
+  const key = masterKey === undefined ? undefined : returning.readMasterKey(masterKey);
+  await returning.writeFolderFromDisks(folder, key, choice);
 }
 
 /** The output of a detached cloud is a file beside the log, which nothing rotates. */

@@ -17,6 +17,7 @@ import { readSettings } from '#server/settings';
 import { checkStart } from '#server/start/start-check';
 import { lastStartFailure } from '#server/start/start-steps';
 import { renderVersion } from '../commands/version.ts';
+import { keyExportLines } from '../status-summary.ts';
 import { documentFindings, documentWarnings, mayHaveOldDocuments } from './documents.ts';
 import {
   checksumNotes,
@@ -166,7 +167,12 @@ async function runningFindings(folder: DataFolder, warn?: Warn): Promise<Finding
       `Unfinished multipart uploads hold ${renderBytes(uploadBytes)}, and expire only by a bucket's lifecycle rule. To abort abandoned ones everywhere, set s3.staleUploadMs, for example to 7d.`,
       'note',
     );
-  for (const warning of [...speedWarnings(status), ...status.notes, ...singleFailures(status)])
+  for (const warning of [
+    ...speedWarnings(status),
+    ...status.notes,
+    ...singleFailures(status),
+    ...keyExportLines(status),
+  ])
     warn?.(warning);
   for (const plan of await ringAdvice(folder, status)) warn?.(plan, 'note');
   const problems = status.problems.map(findingOf);

@@ -15,10 +15,15 @@ import {
   replaceWhole,
 } from '#common';
 import type { IdentityCore, Tx } from './core.ts';
+import type { ProjectSummary } from './project-owners.ts';
 import { insertUser } from './resources/actors/users.ts';
 import { insertKeyPair, newKeyPair } from './resources/credentials/credentials.ts';
 import { defaultDomainId, findDomain, insertDomain } from './resources/projects/domain-rows.ts';
-import { insertProject } from './resources/projects/project-rows.ts';
+import {
+  insertProject,
+  projectRow,
+  projects as projectRows,
+} from './resources/projects/project-rows.ts';
 import { insertRole } from './resources/roles/roles.ts';
 import type { AssignmentRow } from './tables.ts';
 
@@ -109,12 +114,19 @@ function parseAdmin(content: Buffer, path: string): AdminCredentials {
   return { username, password, project, domain, accessKey, secretKey };
 }
 
-/** Initializes an empty database and returns true; never changes an initialized one. */
-export async function bootstrap(core: IdentityCore, admin: AdminCredentials): Promise<boolean> {
+/**
+ * Initializes an empty database and returns true; never changes an initialized one. `former` are
+ * the projects of a lost database, which keep their IDs and get the new administrator.
+ */
+export async function bootstrap(
+  core: IdentityCore,
+  admin: AdminCredentials,
+  former: readonly ProjectSummary[] = [],
+): Promise<boolean> {
   if ((await findDomain(core.db, defaultDomainId)) !== undefined) return false;
   const passwordHash = await core.passwords.hash(admin.password);
   try {
-    await core.change((transaction) => fill(core, transaction, admin, passwordHash));
+    await core.change((transaction) => fill(core, transaction, { admin, passwordHash, former }));
     return true;
   } catch (error) {
     // Another control plane bootstrapped first.
@@ -126,8 +138,11 @@ export async function bootstrap(core: IdentityCore, admin: AdminCredentials): Pr
 async function fill(
   core: IdentityCore,
   transaction: Tx,
-  admin: AdminCredentials,
-  passwordHash: string,
+  {
+    admin,
+    passwordHash,
+    former,
+  }: { admin: AdminCredentials; passwordHash: string; former: readonly ProjectSummary[] },
 ): Promise<void> {
   await insertDomain(core, transaction, { id: defaultDomainId, name: admin.domain });
   const roleIds = new Map<string, string>();
@@ -142,8 +157,9 @@ async function fill(
       implied_role_id: implied,
     });
   }
-  const projectIds = new Map<string, string>();
+  const projectIds = await insertFormer(core, transaction, former);
   for (const project of projects) {
+    if (projectIds.has(project.name)) continue;
     const row = await insertProject(core, transaction, { ...project, domainId: defaultDomainId });
     projectIds.set(project.name, row.id);
   }
@@ -162,14 +178,36 @@ async function fill(
     defaultProjectId: adminProjectId,
   });
   const grant = { actor_type: 'user', actor_id: user.id, role_id: roleId, inherited: 0 } as const;
+  for (const [name, target_id] of projectIds)
+    if (name !== 'service')
+      await insertRows(transaction, 'identity_assignment', {
+        ...grant,
+        target_type: 'project',
+        target_id,
+      });
   const grants: AssignmentRow[] = [
-    { ...grant, target_type: 'project', target_id: adminProjectId },
-    { ...grant, target_type: 'project', target_id: projectIds.get('demo') ?? adminProjectId },
     { ...grant, target_type: 'domain', target_id: defaultDomainId },
     { ...grant, target_type: 'system', target_id: 'system' },
   ];
   await insertRows(transaction, 'identity_assignment', grants);
   await insertKeyPair(core, transaction, { userId: user.id, projectId: adminProjectId }, admin);
+}
+
+/** Returns their IDs by name. The records may be of different times, so names can repeat. */
+async function insertFormer(
+  core: IdentityCore,
+  transaction: Tx,
+  former: readonly ProjectSummary[],
+) {
+  const ids = new Map<string, string>();
+  for (const { id, name: wanted, isOpen } of former) {
+    const name = ids.has(wanted.toLowerCase()) ? `recovered-${id}` : wanted;
+    const enabled = isOpen || name === 'admin';
+    const row = await projectRow(core, transaction, { name, enabled, domainId: defaultDomainId });
+    await projectRows.insert(transaction, { ...row, id }, name);
+    ids.set(name.toLowerCase(), id);
+  }
+  return ids;
 }
 
 /** Updates the endpoints of the built-in services. Those that operators registered are kept. */

@@ -24,7 +24,13 @@ import { FederatedLogIns, type SignOnClients } from './federation/federated-log-
 import { OpenIdProviders, type SignOnTokens } from './federation/openid.ts';
 import { startKeyUsePruning } from './key-use-pruning.ts';
 import { OperatorIdentity } from './operator-identity.ts';
-import { findProject, type ProjectOwner, projectIds } from './project-owners.ts';
+import {
+  findProject,
+  type ProjectOwner,
+  type ProjectSummary,
+  projectIds,
+  projectSummaries,
+} from './project-owners.ts';
 import { discardNotes } from './regions/history.ts';
 import type { RegionLink } from './regions/region-link.ts';
 import type { IdentityReplication } from './regions/replication.ts';
@@ -55,7 +61,11 @@ export interface Identity {
   readonly source: IdentitySource;
   readonly operator: OperatorIdentity;
   /** Call at every start. Initializes an empty database (true), and publishes the endpoints. */
-  bootstrap(admin: AdminCredentials, endpoints: readonly CatalogEntry[]): Promise<boolean>;
+  bootstrap(
+    admin: AdminCredentials,
+    endpoints: readonly CatalogEntry[],
+    former?: readonly ProjectSummary[],
+  ): Promise<boolean>;
   /** TempAuth login by `project:user`; undefined for bad credentials. */
   authenticatePassword(projectUser: string, password: string): Promise<IssuedToken | undefined>;
   /**
@@ -82,6 +92,7 @@ export interface Identity {
   /** Whether the user has the role `admin` in the project. */
   isAdmin(userId: string, projectId: string): Promise<boolean>;
   projectIds(): Promise<string[]>;
+  projectSummaries(): Promise<ProjectSummary[]>;
   /** Whether the project exists, and it and all its ancestors are enabled. */
   isProjectOpen(id: string): Promise<boolean>;
   createUser(account: NewAccount): Promise<Account>;
@@ -137,8 +148,8 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
       logIn: (projectUser, password) => accounts.logIn(projectUser, password),
       validateLentToken: (token) => tokens.lent.validate(token),
     },
-    bootstrap: async (admin, endpoints) => {
-      const first = await bootstrap(core, admin);
+    bootstrap: async (admin, endpoints, former) => {
+      const first = await bootstrap(core, admin, former);
       catalog = endpoints;
       core.ownUrls = new Map(endpoints.map(({ type, url }) => [type, url]));
       // A joined region must start without the home region, so it publishes in the background.
@@ -170,6 +181,7 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
       return roles.some(({ name }) => name === 'admin');
     },
     projectIds: () => projectIds(core.db),
+    projectSummaries: () => projectSummaries(core.db),
     isProjectOpen: (id) => isProjectOpen(core.facts, id),
     createUser: (account) => accounts.create(account),
     createS3Key: (project, userName) => accounts.createS3Key(project, userName),

@@ -139,6 +139,17 @@ export class Recovery {
     return [...done, ...(await this.repair())];
   }
 
+  /** That changes only the database. Adopting an image would replace its stored data. */
+  async adoptVolumes(adoption: Adoption): Promise<ActionResult[]> {
+    const done: ActionResult[] = [];
+    for await (const difference of this.parts.compare()) {
+      const { resource, kind, adopt } = difference;
+      if (resource === 'volume' && kind === 'unknown' && adopt !== undefined)
+        done.push(await attempt(difference, () => adopt(adoption)));
+    }
+    return done;
+  }
+
   /** Without `ids`, deletes every record whose data is missing. */
   async delete(ids: readonly string[] | undefined): Promise<ActionResult[]> {
     const done: ActionResult[] = [];

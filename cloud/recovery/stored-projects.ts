@@ -1,17 +1,27 @@
 /**
  * The IDs of all projects that have had resources. The storage lists volumes by project, and a
- * restored database lacks the newer projects.
+ * restored database lacks the newer projects. Their names let a new database take them over.
  */
-import { Type } from 'typebox';
+import { type Static, Type } from 'typebox';
 import type { Rows } from '#quorum';
 import { ControlRecords } from '#quorum/control-records';
 
-const schema = Type.Object({});
+const schema = Type.Object({
+  name: Type.Optional(Type.String()),
+  state: Type.Optional(Type.Enum(['disabled', 'deleted'])),
+});
+
+interface NamedProject {
+  readonly id: string;
+  readonly name: string;
+  readonly isOpen: boolean;
+}
 
 export class StoredProjects {
   private readonly records: ControlRecords<typeof schema>;
   private readonly unwritten = new Set<string>();
   private written: Set<string> | undefined;
+  private readonly described = new Map<string, Static<typeof schema> | undefined>();
 
   constructor(tables: Rows) {
     this.records = new ControlRecords(tables, 'project', schema);
@@ -32,6 +42,34 @@ export class StoredProjects {
 
   async list(): Promise<string[]> {
     return [...this.unwritten, ...(await this.read())];
+  }
+
+  /** Stores the names of `present`, and that all others are deleted. */
+  async describe(present: readonly NamedProject[]): Promise<void> {
+    for (const { id } of present) this.note(id);
+    await this.write();
+    const byId = new Map(present.map((one) => [one.id, one]));
+    for (const id of this.written ?? []) {
+      const { name, isOpen } = byId.get(id) ?? {};
+      const state = name === undefined ? 'deleted' : isOpen ? undefined : 'disabled';
+      const stored = this.described.get(id) ?? (await this.records.find(id));
+      const record: Static<typeof schema> = {
+        ...(name !== undefined && { name }),
+        ...(state && { state }),
+      };
+      if (stored?.name !== name || stored?.state !== state) await this.records.put(id, record);
+      this.described.set(id, record);
+    }
+  }
+
+  /** The projects that were not deleted. `owners` may have some that were never recorded. */
+  async former(owners: readonly string[]): Promise<NamedProject[]> {
+    const projects: NamedProject[] = [];
+    for (const id of new Set([...(await this.read()), ...owners])) {
+      const { name = `recovered-${id}`, state } = (await this.records.find(id)) ?? {};
+      if (state !== 'deleted') projects.push({ id, name, isOpen: state === undefined });
+    }
+    return projects;
   }
 
   private async read(): Promise<string[]> {

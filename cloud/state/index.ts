@@ -9,7 +9,7 @@ export {
 export type { Migration, ModuleMigrations } from './migrations.ts';
 export * from './rows.ts';
 export { type StateSettings, stateSettings } from './settings.ts';
-export type { CommitLog, LoggedStatement } from './sqlite/commit-log.ts';
+export type { CommitLog, Exclusively, LoggedStatement } from './sqlite/commit-log.ts';
 export { readLogPosition, replayLog } from './sqlite/logged-file.ts';
 export {
   type AnyTransaction,

@@ -65,7 +65,7 @@ export async function openSqliteLog(parts: SqliteLogParts, opened: Undo): Promis
   return {
     nextPosition: () => ringLog.nextPosition(),
     append: (position, statements) =>
-      ringLog.append(position, encode(statements)).catch(asUnavailable),
+      ringLog.append(position, encodeEntry(statements)).catch(asUnavailable),
     committed: (position) => ringLog.committed(position),
   };
 }
@@ -81,7 +81,9 @@ function asUnavailable(error: unknown): never {
   );
 }
 
-function sqliteCopy(parts: SqliteLogParts): LocalCopy {
+export function sqliteCopy(
+  parts: Pick<SqliteLogParts, 'path' | 'log' | keyof SqliteAccess>,
+): LocalCopy {
   const { path, log, openSqlite, sqliteImages = systemImages } = parts;
   const draft = `${path}.draft`;
   return {
@@ -122,7 +124,7 @@ function sqliteCopy(parts: SqliteLogParts): LocalCopy {
   };
 }
 
-function encode(statements: readonly LoggedStatement[]): Buffer {
+export function encodeEntry(statements: readonly LoggedStatement[]): Buffer {
   const tagged = (value: unknown) => {
     if (typeof value === 'bigint') return { integer: String(value) };
     return value instanceof Uint8Array ? { base64: Buffer.from(value).toString('base64') } : value;
@@ -132,7 +134,7 @@ function encode(statements: readonly LoggedStatement[]): Buffer {
   );
 }
 
-/** Needs no validation: the entry is authenticated, so `encode` wrote it. */
+/** Needs no validation: the entry is authenticated, so `encodeEntry` wrote it. */
 const decode = (entry: Buffer): LoggedStatement[] =>
   JSON.parse(entry.toString(), (_key, value) => {
     if (value?.integer !== undefined) return BigInt(value.integer);

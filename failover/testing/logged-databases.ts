@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { openState, stateSettings } from '#cloud/state';
+import { type CommitLog, openState, stateSettings } from '#cloud/state';
 import {
   createMetrics,
   defaultsOf,
@@ -16,6 +16,7 @@ import { clusterSettings, createCluster, fixedPlacement } from '#quorum';
 import { createMemoryDevice } from '#storage-node';
 import { fruits, rowOf, type Tables } from '../../cloud/state/testing/fruits.ts';
 import { LogRows } from '../ring-log/log-rows.ts';
+import { SoleLog } from '../ring-log/sole-log.ts';
 import { openSqliteLog } from '../ring-log/sqlite-log.ts';
 
 export const logPartition = { table: 'control-record', partition: 'database-log' };
@@ -47,6 +48,20 @@ export function loggedDatabases() {
       { ...common, path, tables, secret, term, isRestored },
       own,
     );
+    return await open(path, commitLog, own);
+  }
+
+  async function startSole(machine: string) {
+    const path = join(folder, machine);
+    const own = new Undo();
+    opened.add(() => own.run());
+    const log = await SoleLog.open({ ...common, path, tables, secret, isWanted: () => true });
+    const database = await open(path, log, own);
+    await log.start(own);
+    return { ...database, log };
+  }
+
+  async function open(path: string, commitLog: CommitLog, own: Undo) {
     const state = await openState({
       ...common,
       path,
@@ -80,6 +95,7 @@ export function loggedDatabases() {
   return {
     tables,
     start,
+    startSole,
     stored,
     rows: new LogRows({ tables, secret, random: systemRandom }),
     close: () => opened.run(),

@@ -1,8 +1,8 @@
 /**
- * The encrypted copy of the cluster record on each disk of a member (docs/formats/record-copy.md).
+ * The encrypted copy of the cluster record on each data disk (docs/formats/record-copy.md).
  * With the master key, any one of them has all keys and settings of the cluster.
  */
-import { hkdfSync } from 'node:crypto';
+import { hash, hkdfSync } from 'node:crypto';
 import { join } from 'node:path';
 import {
   decryptGcm,
@@ -29,6 +29,7 @@ export interface RecordCopy {
 }
 
 export const recordCopyFile = 'record.enc';
+const anyCopyFile = /^record(-[0-9a-f]{16})?\.enc$/;
 const magic = Buffer.from('pileus-record-copy 1\n');
 
 const keyOf = (masterKey: Buffer) =>
@@ -49,9 +50,24 @@ export function decodeRecordCopy(bytes: Buffer, masterKey: Buffer): RecordCopy |
   return { only: text.startsWith('storage\n') ? 'storage' : 'all', state };
 }
 
+/** With those of former master keys. */
 export async function readRecordCopies({ files }: FolderAccess, paths: readonly string[]) {
-  const read = (path: string) => ifReadable(files.promises.readFile(join(path, recordCopyFile)));
-  return (await Promise.all(paths.map(read))).filter((bytes) => bytes !== undefined);
+  const read = async (path: string) => {
+    const names = (await ifReadable(files.promises.readdir(path))) ?? [];
+    const copies = names.filter((name) => anyCopyFile.test(name));
+    return Promise.all(copies.map((name) => ifReadable(files.promises.readFile(join(path, name)))));
+  };
+  return (await Promise.all(paths.map(read))).flat().filter((bytes) => bytes !== undefined);
+}
+
+export function readCurrentCopy({ files, clock }: FolderAccess, path: string) {
+  const read = () => ifReadable(files.promises.readFile(join(path, recordCopyFile)));
+  return unlessHung(path, read, clock);
+}
+
+/** An empty copy stands for a master key that had none. */
+export function keepFormerCopy({ disk }: FolderAccess, path: string, copy: Buffer): Promise<void> {
+  return replaceWhole(disk, join(path, `record-${hash('sha256', copy).slice(0, 16)}.enc`), copy);
 }
 
 export function newestCopy(copies: readonly (RecordCopy | undefined)[]): RecordCopy | undefined {
@@ -79,18 +95,23 @@ export class RecordCopies {
     this.parts = parts;
   }
 
-  /** `marks` has the devices in use. A write that fails is repeated by the next call. */
-  async write(copy: RecordCopy, marks: ReadonlyMap<number, string>): Promise<void> {
+  /**
+   * `marks` has the devices in use. Returns how many of them have the copy. A write that fails is
+   * repeated by the next call.
+   */
+  async write(copy: RecordCopy, marks: ReadonlyMap<number, string>): Promise<number> {
     const { folder, log } = this.parts;
     const { term, serial } = copy.state.committed;
+    const versionOf = (mark: string) => `${mark} ${term} ${serial}`;
     const writeOne = async ([id, mark]: readonly [number, string]) => {
-      const [device, version] = [deviceName(id), `${mark} ${term} ${serial}`];
+      const [device, version] = [deviceName(id), versionOf(mark)];
       if (this.written.get(id) === version) return;
       const path = folder.path('devices', device);
       // An unmounted disk leaves an empty folder, which must stay empty.
       if ((await findDisk(folder, path))?.mark !== mark) return;
       const write = () =>
         this.turns.within(device, async () => {
+          if (!this.written.get(id)) await this.keepForeign(path);
           const bytes = encodeRecordCopy(copy, this.parts.masterKey, this.parts.random);
           await replaceWhole(folder.disk, join(path, recordCopyFile), bytes);
           this.written.set(id, version);
@@ -105,5 +126,14 @@ export class RecordCopies {
       });
     };
     await Promise.all([...marks].map(writeOne));
+    return [...marks].filter(([id, mark]) => this.written.get(id) === versionOf(mark)).length;
+  }
+
+  /** Its key may still turn up. */
+  private async keepForeign(path: string): Promise<void> {
+    const { folder, masterKey } = this.parts;
+    const present = await ifReadable(folder.files.promises.readFile(join(path, recordCopyFile)));
+    if (present !== undefined && decodeRecordCopy(present, masterKey) === undefined)
+      await keepFormerCopy(folder, path, present);
   }
 }

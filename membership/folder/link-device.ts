@@ -83,7 +83,7 @@ function notEmpty(files: Files, target: string, clusterId: string): Failure {
     cluster === undefined
       ? `${target} is not empty. A new device needs an empty folder`
       : clusterId === ''
-        ? `${target} is not empty: it holds a device. To bring back its cluster, add --master-key FILE on the first machine, and join the others. For a single machine, run \`pileus backup restore PLACE\` first`
+        ? `${target} is not empty: it holds a device. To bring back its cloud, run \`pileus up --master-key FILE\` on the first machine, with a --device for each disk that has data`
         : cluster === clusterId
           ? staleText(target)
           : `${target} is a device of another cluster. If its data is no longer needed, empty the folder and add it again`;

@@ -200,6 +200,8 @@ export interface CloudStatus {
     readonly consequences: readonly Consequence[];
     /** Those of `notes` that name the drives with several replicas, or the unused devices. */
     readonly notes: readonly string[];
+    /** Present while the data disks have all keys, the settings and the database. */
+    readonly dataFolderCopy?: { readonly isKeyExported: boolean };
   };
   readonly capacity: CapacityStatus;
   /** Absent while it is unknown, and before release 0.5. */

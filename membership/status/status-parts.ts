@@ -25,6 +25,8 @@ export interface ControlStatus extends Pick<CloudStatus, 'accelerators' | 'datap
   readonly machines: readonly MachineReport[];
   /** Of the other members, and of a separate control plane, whose `node` is empty. */
   readonly jobs: readonly NodeJob[];
+  /** Of a single machine: the database would outlast the data folder. */
+  readonly isDatabaseCopied?: boolean;
 }
 
 export function joinStatus(parts: readonly Partial<ControlStatus>[]): ControlStatus {
@@ -41,5 +43,6 @@ export function joinStatus(parts: readonly Partial<ControlStatus>[]): ControlSta
     machines: parts.flatMap((part) => part.machines ?? []),
     jobs: parts.flatMap((part) => part.jobs ?? []),
     processes: parts.flatMap((part) => part.processes ?? []),
+    ...(parts.some((part) => part.isDatabaseCopied) && { isDatabaseCopied: true }),
   };
 }

@@ -69,6 +69,10 @@ export interface StatusParts {
   /** Without those of other members, which report theirs through `control`. */
   jobs(): Promise<readonly NodeJob[]>;
   readonly supervisor: { readonly pid: number; readonly restarts: number } | undefined;
+  /** Only of a single machine under `pileus up`. */
+  readonly machineRecord?:
+    | { report(): { readonly isKeyExported: boolean } | undefined }
+    | undefined;
   /** Files of the data folder that were corrupt and have been restored. */
   restored(): readonly string[];
   notes(): readonly string[];
@@ -157,6 +161,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       failingWork.some((work) => work.dependsOnProject !== true);
     const placement = placementNotes(parts, lines);
     const stores = storageStateOf({ membership, devices: lines, codes });
+    const dataFolderCopy = control.isDatabaseCopied === true && parts.machineRecord?.report();
     return {
       healthy: problems.length === 0 && !isImpaired,
       degraded: problems.length === 0 && isServing && isImpaired,
@@ -184,7 +189,11 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       ...machineReport,
       resilience: resilienceOf(stores, { map, lines }),
       ...(machineReport.machines.length === 1 && {
-        diskLoss: { ...diskLossOf(stores, lines), notes: placement },
+        diskLoss: {
+          ...diskLossOf(stores, lines),
+          notes: placement,
+          ...(dataFolderCopy && { dataFolderCopy }),
+        },
       }),
       capacity: {
         ...capacityOf(map.ring, lines, { sharedFileSystems: shared, codes }),

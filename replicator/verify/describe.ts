@@ -28,7 +28,7 @@ const remedies = {
 
 /** What to try before the remedy that gives the item up. */
 const firstSteps: Record<Lack['lacks'], string> = {
-  key: "check that secrets/salt is this cluster's. If it is, no other key can decrypt the data:",
+  key: "check that secrets/salt is this cluster's, and was when the data was written (docs/recipes/lost-system-disk.md). If so, no other key can decrypt the data:",
   segment: 'upload the segment again with the same content. Otherwise give up the large object:',
 };
 

@@ -1,18 +1,22 @@
 /** Opens the control plane: the database, identity, the OpenStack services and the dashboard. */
 
 import type { ApiServer } from '#cloud/identity';
+import { StoredProjects } from '#cloud/recovery/stored-projects';
 import { followStoredBytes } from '#cloud/usage';
 import type { Undo } from '#common';
+import { databaseAccess, openSoleLog } from '#failover/database-access';
+import type { SoleLog } from '#failover/ring-log/sole-log';
 import type { HostingMember } from '#hosts/members/member-hosts';
 import type { ServiceSet } from '#membership/endpoints';
 import { findCluster } from '#membership/folder/cluster-file';
+import { fromDisksMarkerPath } from '#membership/folder/data-disk-markers';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { restoreMarkerPath } from '#membership/folder/restore-marker';
 import { addressOf, type BaseAddress } from '#membership/ports';
 import { joinStatus } from '#membership/status/status-parts';
 import { clientCa } from '#membership/tls/public-tls';
 import { version } from '#membership/version';
-import { accountOf } from '#proxy/authenticator';
+import { accountOf, isProjectId } from '#proxy/authenticator';
 import {
   catalogAt,
   catalogOriginOf,
@@ -70,6 +74,7 @@ export interface OpenedIdentity extends IdentityParts {
   readonly core: ControlCore;
   readonly traffic: ObjectTraffic;
   readonly access: AdminAccess;
+  readonly soleLog: SoleLog | undefined;
 }
 
 /** The services are open. `listen` and `startWork` follow in this order. */
@@ -90,11 +95,12 @@ export async function openIdentity(parts: IdentityParts, opened: Undo): Promise<
   const published = publishedEndpoints(endpoints, only);
   const first = parts.preparesMachine ? readFirstStart() : undefined;
   const { member, salt } = parts;
-  const database =
-    member &&
-    (await (
-      await import('#failover/database-access')
-    ).databaseAccess({ folder, salt, member, tables: data.tables }, context, opened));
+  const store = { folder, salt, tables: data.tables };
+  const hasSoleLog = member === undefined && parts.preparesMachine && settings.state.url === '';
+  const soleLog = hasSoleLog ? await openSoleLog(store, context) : undefined;
+  const database = member
+    ? await databaseAccess({ ...store, member }, context, opened)
+    : soleLog && { commitLog: soleLog };
   const core = await openControlCore(
     folder,
     context,
@@ -107,6 +113,7 @@ export async function openIdentity(parts: IdentityParts, opened: Undo): Promise<
         parts.member,
       ),
       firstAdmin: first?.admin,
+      formerProjects: await formerProjects(folder, data),
       identityChanged: () => data.identityChanged(),
       replicateIdentity: data.replicateIdentity,
       auditOutbox: objects.auditOutbox,
@@ -114,6 +121,7 @@ export async function openIdentity(parts: IdentityParts, opened: Undo): Promise<
     },
     opened,
   );
+  await soleLog?.start(opened);
   const { identity, state, admin } = core;
   if (first !== undefined)
     await createBuckets(
@@ -149,7 +157,14 @@ export async function openIdentity(parts: IdentityParts, opened: Undo): Promise<
     },
   });
   if (first?.isEveryStart === true) await access.apply(first.admin);
-  return { ...parts, core, traffic, access };
+  return { ...parts, core, traffic, access, soleLog };
+}
+
+/** For a start from the data disks that finds no database there. */
+async function formerProjects(folder: DataFolder, data: DataPlane) {
+  if (!folder.files.existsSync(fromDisksMarkerPath(folder))) return [];
+  const owners = (await data.storedAccounts()).map((account) => account.replace(/^AUTH_/, ''));
+  return await new StoredProjects(data.tables).former(owners.filter(isProjectId));
 }
 
 export async function openServices(
@@ -217,6 +232,10 @@ export async function openServices(
         joinStatus([
           await services.status(),
           { notes: await identity.notes(), outages: await access.outages() },
+          {
+            problems: parts.soleLog?.problems() ?? [],
+            isDatabaseCopied: parts.soleLog?.isCurrent ?? context.settings.state.url !== '',
+          },
         ]),
     },
     info: () => access.info(),

@@ -21,6 +21,7 @@ import {
   ensureAdminCredentials,
   ensureEncryptionKey,
   type Identity,
+  type ProjectSummary,
   startApiServer,
 } from '#cloud/identity';
 import {
@@ -90,6 +91,7 @@ export interface ControlCoreParts {
   /** Set on a cluster member. */
   readonly database?: Partial<StateOptions> | undefined;
   readonly firstAdmin?: FirstStartConfig['admin'] | undefined;
+  readonly formerProjects?: readonly ProjectSummary[];
   readonly catalog: readonly CatalogEntry[];
   readonly catalogOrigin?: ((url: URL) => Promise<string>) | undefined;
   /** Notifies the data plane that its copy of identity has changed. */
@@ -155,7 +157,7 @@ export async function openControlCore(
     random,
     firstAdmin,
   );
-  await identity.bootstrap(admin, catalog);
+  await identity.bootstrap(admin, catalog, parts.formerProjects);
   const quotas = createQuotas(state);
   const findName = (of: ResourceRef) => findResourceName(state, of);
   const audit = new AuditTrail({

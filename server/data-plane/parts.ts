@@ -1,4 +1,6 @@
 /** The inputs of `openDataPlane`. */
+
+import type { MachineRecord } from '#membership/disks/machine-record';
 import type { OwnDevices } from '#membership/disks/own-devices';
 import type { ServiceSet } from '#membership/endpoints';
 import type { DataFolder } from '#membership/folder/data-folder';
@@ -24,6 +26,8 @@ export interface DataPlaneParts {
   readonly ownDevices?: OwnDevices;
   /** The secret that placement hashes are salted with. */
   readonly salt: Buffer;
+  /** Only of a single machine under `pileus up`. */
+  readonly machineRecord?: Pick<MachineRecord, 'report' | 'update'> | undefined;
   /** No other process coordinates reads and writes over these devices. */
   readonly soleCoordinator: boolean;
   /** For connections to other nodes; renewed in place. */

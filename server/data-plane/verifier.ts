@@ -10,6 +10,7 @@ import {
   unlessLate,
 } from '#common';
 import { noteFailedRead } from '#common/work/failed-reads';
+import { loadFormerHashes } from '#membership/disks/former-placement';
 import { openCursors } from '#membership/folder/cursor-files';
 import { corruptRecordsOf } from '#membership/status/lost-data';
 import { commit, version } from '#membership/version';
@@ -51,7 +52,7 @@ export async function openVerifier(
     openRemains: (isLeft) => openRemains(parts, context, isLeft),
     whileHeld: readingWhileHeld,
     readVolumes: (store) => new VolumeContents(store),
-    hasher: new KeyHasher(parts.salt),
+    hasher: new KeyHasher(parts.salt, loadFormerHashes(folder)),
     names: namesOf(parts, context),
     holdBucket: holdContainer,
     clock,
@@ -108,7 +109,7 @@ export function verifyCalls(verifier: Verifier, { volumes }: Gateway): Handlers<
 }
 
 function openRemains(
-  { membership, salt }: Parts,
+  { folder, membership, salt }: Parts,
   { clock, random, log, settings }: ServerContext,
   isLeft: (device: number) => boolean,
 ): ReturnType<VerifierParts['openRemains']> {
@@ -119,6 +120,7 @@ function openRemains(
       [...membership.devices].map(([id, one]) => [id, isLeft(id) ? readingWhileHeld(one) : gone]),
     ),
     salt,
+    formerHashes: loadFormerHashes(folder),
     coordinator: random.bytes(4).readUInt32BE(),
     settings: settings.cluster,
     clock,

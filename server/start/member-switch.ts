@@ -145,10 +145,11 @@ export class MemberSwitch implements MemberSlot {
       ? { ...plane.baseAddress, host: (await this.findPeers(plane))?.self ?? ownHost }
       : plane.baseAddress;
     await ensureFree(context.net, addressOf(baseAddress, 'storage'));
-    const { checkFirstMember, writeFirstMember } = await import(
+    const { checkFirstMember, checkOneMasterKey, writeFirstMember } = await import(
       '#membership/members/joining/first-member'
     );
     checkFirstMember(context.settings.compute.hosts);
+    checkOneMasterKey(folder);
     await plane.objects.endSoleCoordination();
     try {
       await plane.change.stop();

@@ -44,6 +44,7 @@ import { withoutEffect } from '../settings-effects.ts';
 import { unknownVariables } from '../settings-environment.ts';
 import { followCluster } from '../workers/create-stores.ts';
 import { startWorkers } from '../workers/worker-threads.ts';
+import { keepMachineRecord, openMachineRecord } from './data-disk-copies.ts';
 import { type CloudStartOptions, chooseListenAddress, chooseServiceSet } from './start-check.ts';
 import { type RunningPlanes, startPlanes } from './start-planes.ts';
 
@@ -165,6 +166,8 @@ export async function openCloud(
     });
     opened.add(() => membership.close());
     followCluster(context, membership);
+    const ofDisks = { folder, map, devices, membership, masterKey: salt, onStep };
+    const machineRecord = isMember ? undefined : await openMachineRecord(ofDisks, context);
     const openDevice = async (id: number) => {
       const [device] = (await openDevices(folder, [id], { ...context, guard })).values();
       if (device === undefined) throw noSuchDevice(deviceName(id));
@@ -182,6 +185,7 @@ export async function openCloud(
       openDevice,
       salt,
       soleCoordinator: !isMember,
+      machineRecord,
     };
     const planes = await startPlanes(
       {
@@ -201,6 +205,7 @@ export async function openCloud(
     const keeping = startFileScrubber(folder, clock, log);
     opened.add(() => keeping.stop());
     remember(folder, { ...cluster, firstBuckets: [] }, baseAddress, only);
+    if (machineRecord !== undefined) keepMachineRecord(machineRecord, context, opened);
     log.info(
       { cluster: cluster.clusterId, place: baseAddress, restarts: supervisor.restarts },
       'up',

@@ -2,29 +2,35 @@
  * Writes the data folder of a member that has lost its own, from its disks and the cluster record.
  * `pileus.json` comes last, so an interrupted attempt starts over.
  */
+import { dirname } from 'node:path';
 import { Failure, silentLogger } from '#common';
 import { readOperatorFile } from '#common/documents/operator-file';
+import { commandName, shellWord } from '#common/system/environment';
 import { decodeMap, saveMap } from '#membership/cluster-map';
 import { type FoundDisk, findDisks } from '#membership/disks/disk-identity';
 import { markMissing } from '#membership/disks/expected-mounts';
 import {
   decodeRecordCopy,
+  keepFormerCopy,
   newestCopy,
   type RecordCopy,
   readRecordCopies,
 } from '#membership/disks/record-copies';
 import { dataFormatVersion, findCluster } from '#membership/folder/cluster-file';
+import { fromDisksMarkerPath } from '#membership/folder/data-disk-markers';
 import { type DataFolder, writePrivate } from '#membership/folder/data-folder';
 import { deviceName } from '#membership/folder/device-name';
 import { writeDevicesInUse } from '#membership/folder/devices-in-use';
 import { linkDevices, setLink, staleText } from '#membership/folder/link-device';
 import { findMemberId, saveMemberId } from '#membership/folder/member-id';
+import { findMapOfDisks, type MapOfDisks } from '#membership/map-copies';
 import { chooseMember } from '#membership/members/joining/returning-member';
 import { SharedFiles } from '#membership/members/shared-files';
 import type { BaseAddress } from '#membership/ports';
 import { activeMembers, isCurrentDisk, saveRecord } from '#membership/record/cluster-record';
 import { firstGuardState, openGuardStore } from '#membership/witness/guard-store';
 import { readSettings } from '../settings.ts';
+import { writeReturningMachine } from './returning-machine.ts';
 import { type CloudStartOptions, makeFolder } from './start-check.ts';
 
 export interface ReturningFolder extends RecordCopy, BaseAddress {
@@ -50,18 +56,40 @@ export async function findBroughtDisks(folder: DataFolder, paths: readonly strin
   throw new Failure('invalid', 'bad-arguments', message);
 }
 
-/** For the first machine of a cluster that has lost all its system disks. */
+/**
+ * For a single machine, or the first of a cluster, that has lost its system disk. Only a single
+ * machine can do without the master key.
+ */
 export async function writeFolderFromDisks(
   folder: DataFolder,
-  masterKey: Buffer,
-  { devices = [], ...address }: Pick<CloudStartOptions, 'devices' | 'host' | 'portBase'>,
+  masterKey: Buffer | undefined,
+  choice: CloudStartOptions,
 ): Promise<void> {
-  if (folder.files.existsSync(folder.path('pileus.json'))) return checkOwnKey(folder, masterKey);
-  if (findMemberId(folder) === undefined) findCluster(folder);
+  const { devices = [], ...address } = choice;
+  if (folder.files.existsSync(folder.path('pileus.json')))
+    return masterKey && checkOwnKey(folder, masterKey);
+  const isResumed =
+    findMemberId(folder) !== undefined || folder.files.existsSync(fromDisksMarkerPath(folder));
+  if (!isResumed && !devices.some((path) => dirname(path) === folder.path('devices')))
+    findCluster(folder);
   const disks = await findBroughtDisks(folder, devices);
   const copies = await readRecordCopies(folder, devices);
-  const copy = newestCopy(copies.map((bytes) => decodeRecordCopy(bytes, masterKey)));
+  const copy = masterKey && newestCopy(copies.map((bytes) => decodeRecordCopy(bytes, masterKey)));
+  const ring = disks[0] && (await findMapOfDisks(folder, disks[0].clusterId, devices));
   const members = copy === undefined ? [] : activeMembers(copy.state.committed.value);
+  if (ring !== undefined && members.length === 0 && (copy !== undefined || isAlone(ring))) {
+    // Where a key had no copy, the start finds out whether it is this one.
+    if (masterKey && !copy && copies.length > 0 && copies.every(({ length }) => length > 0))
+      throw noCopy(disks.length, copies.length);
+    if (masterKey === undefined && copies.length === 0)
+      for (const { path } of disks) await keepFormerCopy(folder, path, Buffer.alloc(0));
+    return await writeReturningMachine(folder, { ...ring, disks, masterKey, copy }, choice);
+  }
+  if (masterKey === undefined && ring !== undefined) {
+    const message =
+      'The disks are of a cluster, which needs its master key. Use --master-key FILE, or restore a backup with `pileus backup restore PLACE`';
+    throw new Failure('conflict', 'backup-needed', message);
+  }
   const { member } = chooseMember(members, { ...address, disks }) ?? {};
   if (copy === undefined || member === undefined) throw noCopy(disks.length, copies.length);
   if (copy.only !== 'storage') {
@@ -71,6 +99,27 @@ export async function writeFolderFromDisks(
   }
   const { host = member.host, portBase = member.portBase } = address;
   await writeReturningFolder(folder, { ...copy, id: member.id, host, portBase, disks });
+}
+
+const isAlone = ({ map }: MapOfDisks): boolean => map.nodes.length === 0;
+
+/** A first start must not take a single machine's disks for new ones. */
+export async function refuseUsedDisks(folder: DataFolder, choice: CloudStartOptions) {
+  const { devices = [], only, host, portBase } = choice;
+  const disks = await findDisks(folder, devices);
+  const paths = disks.map(({ path }) => path);
+  const ring = disks[0] && (await findMapOfDisks(folder, disks[0].clusterId, paths));
+  if (ring === undefined || !isAlone(ring)) return;
+  const options = [
+    ['--data', folder.root],
+    ...Object.entries({ '--only': only, '--host': host, '--port-base': portBase }).flatMap(
+      ([name, value]) => (value === undefined ? [] : [name, String(value)]),
+    ),
+    ...paths.map((path) => ['--device', path]),
+  ];
+  const command = `${commandName} up ${options.flat().map(shellWord).join(' ')}`;
+  const message = `${paths[0]} is not empty: it holds a device of a cloud. If that has lost its data folder, bring everything back with \`${command} --master-key FILE\`. If the key is lost too, \`${command} --without-master-key\` brings back all unencrypted data, under a new administrator`;
+  throw new Failure('conflict', 'folder-not-empty', message);
 }
 
 export function readMasterKey(path: string): Buffer {
@@ -106,7 +155,7 @@ function noCopy(disks: number, copies: number): Failure {
       'The master key does not decrypt the disks. Use the key of their cluster',
     );
   const message =
-    'The disks have no copy of the cluster record: they are of a single machine, or were last used by release 0.4 or earlier. Restore a backup with `pileus backup restore PLACE`';
+    'The disks have no copy of the cluster record: they were last used by an earlier release. Restore a backup with `pileus backup restore PLACE`';
   return new Failure('missing', 'backup-needed', message);
 }
 

@@ -104,6 +104,7 @@ export async function startPlanes(
   if (!isRestart) await member?.settle();
 
   // 7. Last the control socket and joins, so that a command finds everything ready.
+  await parts.machineRecord?.update();
   supervisor?.notifyReady();
   await listenForOperators(plane, context, opened);
   plane.backups.start(opened);

@@ -2,6 +2,7 @@
 
 import { trustedProxiesOf } from '#cloud/api/settings';
 import { type ServerTls, soleThread, type Undo } from '#common';
+import { loadFormerHashes } from '#membership/disks/former-placement';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { followSecret, sessionKeyFile } from '#membership/folder/replaceable-secret';
 import { expiryHoldFile } from '#membership/folder/restore-marker';
@@ -38,7 +39,7 @@ export interface ApiParts {
 }
 
 export function openCluster(
-  { membership, salt, workers }: ApiParts,
+  { folder, membership, salt, workers }: ApiParts,
   { clock, settings, random, log, metrics, machine }: ServerContext,
   opened: Undo,
 ): Cluster {
@@ -47,6 +48,7 @@ export function openCluster(
     ring: membership.view,
     devices: membership.devices,
     salt,
+    formerHashes: loadFormerHashes(folder),
     coordinator: random.bytes(4).readUInt32BE(),
     blobSlice: () => (threads !== undefined && threads.self < threads.slices ? threads.self : 0),
     pingWorkers: offerPings(threads ?? soleThread(), machine),

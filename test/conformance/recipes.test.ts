@@ -83,6 +83,11 @@ const pages: Readonly<Record<string, Page>> = {
       mkfs.ext4 -q $d.img; mount -o loop $d.img disks/$d; done`,
     prints: [/disks\/c/],
   },
+  'recipes/lost-system-disk': {
+    before: 'mkdir -p mnt/usb && ./pileus user create survivor',
+    after: './pileus user list',
+    prints: [/^healthy/m, /^survivor /m],
+  },
   'recipes/backup': {
     before: 'mkdir -p mnt/usb',
     after: './pileus user list',

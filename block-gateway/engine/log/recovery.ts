@@ -113,7 +113,9 @@ export async function openVolume(
     if (head.sealed === true && head.state !== 'creating') throw readOnlyVolume(volumeId);
     mayOpen?.(head);
     before = head;
-    return { ...head, journal: true, gateway: context.gateway };
+    // A closed volume has no log, and must not seem to have had one if this open fails.
+    const opened = head.gateway === '' ? withDefaultDurability(head, context.cluster) : head;
+    return { ...opened, journal: true, gateway: context.gateway };
   });
   if (before === undefined) throw corruptFormat('head-unread');
   const ciphers = await Ciphers.open((continuation ?? context).keys, before.encryption);

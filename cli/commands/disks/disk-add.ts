@@ -6,10 +6,13 @@ import type { Command } from 'commander';
 import { Failure } from '#common/failure';
 import { ifThere } from '#common/if-there';
 import type { DiskAddition } from '#membership/call-types';
+import { isKeyExported } from '#membership/folder/data-disk-markers';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { linkedDevices } from '#membership/folder/link-device';
+import { findMemberId } from '#membership/folder/member-id';
 import { call } from '#server/operator/client';
 import { runnable } from '../../hints.ts';
+import { keyExportAdvice } from '../../status-summary.ts';
 import { cloudCommand, folderOf, type OutputOptions, print } from '../options.ts';
 import { printableLine } from '../printable.ts';
 import { waitForRingChange } from '../ring/ring-change.ts';
@@ -41,6 +44,9 @@ export function addCommand(): Command {
       const added = await call(folderOf(options), 'disk-add', { paths, allowShared, force });
       print(options.json === true ? added : renderAddition(added));
       if (added.plan === null) return;
+      const folder = folderOf(options);
+      if (options.json !== true && findMemberId(folder) === undefined && !isKeyExported(folder))
+        print(`\n${runnable(keyExportAdvice)}\n`);
       if (options.wait === true) await waitForRingChange(options, { isQuiet: options.json });
       else if (options.json !== true) print(following());
     });

@@ -19,9 +19,15 @@ export interface LoggedStatement {
   readonly changes: number;
 }
 
+/** Runs the work while no transaction is open. */
+export type Exclusively = <T>(work: () => Promise<T>) => Promise<T>;
+
 /** One transaction at a time uses it. */
 export interface CommitLog {
-  nextPosition(): string;
+  /** Called when the file is opened. */
+  bind?(exclusively: Exclusively): void;
+  /** Undefined if the transaction commits without the log. */
+  nextPosition(): string | undefined;
   append(position: string, statements: readonly LoggedStatement[]): Promise<void>;
   /** An entry for which this is not called is superseded by the next one. */
   committed(position: string): void;
@@ -92,8 +98,8 @@ export class LoggingExecutor implements Executor {
     const { client, log } = this;
     const statements = (await Promise.all(this.statements ?? [])).flat();
     this.statements = undefined;
-    if (statements.length === 0) return client.execute('write', 'commit', []);
-    const position = log.nextPosition();
+    const position = statements.length === 0 ? undefined : log.nextPosition();
+    if (position === undefined) return client.execute('write', 'commit', []);
     await client.execute('write', `update ${positionTable} set position = ?`, [position]);
     await log.append(position, statements);
     const result = await client.execute('write', 'commit', []);

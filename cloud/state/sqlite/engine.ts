@@ -35,12 +35,14 @@ export async function sqliteEngine({
     { path, busyTimeoutMs: settings.busyTimeoutMs, statementsMax },
     settings.waitingMax,
   );
+  const turns = new SqliteWriteLock(settings.waitingMax);
+  commitLog?.bind?.((work) => turns.within('transaction', work));
   const db = new Kysely<unknown>({
     dialect: sqliteThreadDialect({
       client: commitLog === undefined ? client : new LoggingExecutor(client, commitLog),
       clock,
       transactionTimeoutMs: settings.transactionTimeoutMs,
-      turns: new SqliteWriteLock(settings.waitingMax),
+      turns,
     }),
     plugins: [insertObserverPlugin],
   });

@@ -5,6 +5,7 @@
 import { Failure, randomHex } from '#common';
 import { type ClusterMap, encodeMap, ownDevices } from '../../cluster-map.ts';
 import type { MembershipContext } from '../../context.ts';
+import { formerHashesPath } from '../../folder/data-disk-markers.ts';
 import type { DataFolder } from '../../folder/data-folder.ts';
 import { saveMemberId } from '../../folder/member-id.ts';
 import type { BaseAddress } from '../../ports.ts';
@@ -22,6 +23,14 @@ export function checkFirstMember(computeHosts: number): void {
   const message =
     'A machine that simulates several compute hosts cannot form a cluster. Move the servers to its first host, set compute.hosts to 1 and restart';
   throw new Failure('conflict', 'hosts-played', message);
+}
+
+/** Other machines would not find what a former master key has placed. */
+export function checkOneMasterKey(folder: DataFolder): void {
+  if (!folder.files.existsSync(formerHashesPath(folder))) return;
+  const message =
+    'A machine that has run without its first master key cannot form a cluster. Make a backup with `pileus backup protect`, and restore it onto empty disks';
+  throw new Failure('conflict', 'former-master-key', message);
 }
 
 export async function writeFirstMember(

@@ -6,6 +6,8 @@ import { Generation } from '#cloud/recovery/generation';
 import { Recovery } from '#cloud/recovery/recovery';
 import { StoredProjects } from '#cloud/recovery/stored-projects';
 import { type BackgroundWork, isFailure, noteActivity, startJob, type Undo } from '#common';
+import { hasDataDisks } from '#membership/disks/data-disks';
+import { fromDisksMarkerPath } from '#membership/folder/data-disk-markers';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { restoreMarkerPath } from '#membership/folder/restore-marker';
 import type { ServerContext } from '../../process/context.ts';
@@ -69,6 +71,25 @@ export async function openRecovery(
   });
   let needsRepair = (await restore.recovery()) !== undefined;
   let areFilesCopied = false;
+  const fromDisks = fromDisksMarkerPath(parts.folder);
+  let isFromDisks = parts.folder.files.existsSync(fromDisks);
+  let areNamesStored = false;
+  opened.add(
+    parts.identity.onRevoked(() => {
+      areNamesStored = false;
+    }),
+  );
+  const storeNames = async (): Promise<void> => {
+    // A restored database does not know that newer projects exist.
+    if (areNamesStored || !hasDataDisks(parts.folder) || (await restore.holdsDeletions())) return;
+    areNamesStored = true;
+    try {
+      await projects.describe(await parts.identity.projectSummaries());
+    } catch (error) {
+      areNamesStored = false;
+      throw error;
+    }
+  };
   const advance = async (): Promise<void> => {
     isChanged = false;
     try {
@@ -85,11 +106,20 @@ export async function openRecovery(
   const poll = async (signal: AbortSignal): Promise<void> => {
     if (isChanged) await advance();
     const isRestoring = needsRepair && (await awaited.update());
+    if (isFromDisks) {
+      for (const { ok, ...line } of needsRepair
+        ? await recovery.adoptVolumes({ userId: 'operator' })
+        : [])
+        log[ok ? 'info' : 'warn'](line, ok ? 'adopted' : 'a volume is left to the review');
+      parts.folder.files.rmSync(fromDisks, { force: true });
+      isFromDisks = false;
+    }
     if (needsRepair && !isRestoring)
       for (const { ok, ...line } of await recovery.repair(signal))
         log[ok ? 'info' : 'warn'](line, ok ? 'repaired' : 'a recovery repair failed');
     needsRepair = isRestoring;
     await projects.write();
+    await storeNames();
     if (!areFilesCopied) await parts.gateway.keys.copyFiles();
     areFilesCopied = true;
   };
@@ -109,6 +139,7 @@ export async function openRecovery(
       if (!restore.isChecked) return;
       if (isChanged) await advance();
       await projects.write();
+      await storeNames();
     } catch (error) {
       if (!isFailure(error)) throw error;
       log.warn({ err: error }, 'the generation of the database could not be stored');

@@ -1,0 +1,126 @@
+/**
+ * The database log of a single machine, which outlasts its system disk. The file is authoritative:
+ * a commit that cannot be logged succeeds, since repairing the storage needs the control plane. A
+ * new snapshot then replaces the log. The file is rebuilt only if it does not exist.
+ */
+import * as fs from 'node:fs';
+import { dirname } from 'node:path';
+import type { CommitLog, Exclusively, LoggedStatement } from '#cloud/state';
+import { isFailure, startJob, type Undo } from '#common';
+import { LogRows } from './log-rows.ts';
+import { RingLog } from './ring-log.ts';
+import { encodeEntry, type SqliteLogParts, sqliteCopy } from './sqlite-log.ts';
+
+export interface SoleLogParts extends Omit<SqliteLogParts, 'term' | 'isRestored'> {
+  /** Whether the storage has a disk apart from the file's. That can change at any time. */
+  isWanted(): boolean;
+}
+
+const everyMs = 2_000;
+/** On full storage, each snapshot briefly uses up the devices' reserve. */
+const fullPauseMs = 120_000;
+
+export class SoleLog implements CommitLog {
+  private readonly parts: SoleLogParts;
+  private readonly rows: LogRows;
+  private ringLog: RingLog | undefined;
+  private exclusively: Exclusively = (work) => work();
+  private hasUnlogged = false;
+  private notBeforeMs = 0;
+  private cause: string | undefined;
+
+  private constructor(parts: SoleLogParts) {
+    this.parts = parts;
+    this.rows = new LogRows(parts);
+  }
+
+  /** Call it before the file is opened. Fails rather than let an empty database replace the log. */
+  static async open(parts: SoleLogParts): Promise<SoleLog> {
+    const log = new SoleLog(parts);
+    if (!parts.isWanted()) return log;
+    fs.mkdirSync(dirname(parts.path), { recursive: true, mode: 0o700 });
+    if (fs.existsSync(parts.path)) await log.resume();
+    else if ((await log.rows.findHead())?.snapshot !== undefined) await log.attach();
+    return log;
+  }
+
+  get isCurrent(): boolean {
+    return this.ringLog !== undefined;
+  }
+
+  problems(): string[] {
+    if (this.isCurrent || this.cause === undefined) return [];
+    return [
+      `the data disks lack the latest changes of the database, and get them once the storage accepts writes. The cause was: ${this.cause}`,
+    ];
+  }
+
+  /** Call it once the database has its tables. */
+  async start(opened: Undo): Promise<void> {
+    const { clock, log } = this.parts;
+    await this.resume();
+    const step = async () => {
+      await this.resume();
+      const { ringLog } = this;
+      if (ringLog?.needsCompaction === true) await this.attempt(() => ringLog.compact());
+      return 'idle' as const;
+    };
+    const pace = { restRatio: 1, idleMs: everyMs, isPoll: true };
+    const job = startJob({ name: 'database-snapshot', step }, { clock, log, ...pace });
+    opened.add(() => job.stop());
+  }
+
+  bind(exclusively: Exclusively): void {
+    this.exclusively = exclusively;
+  }
+
+  nextPosition(): string | undefined {
+    this.hasUnlogged ||= this.ringLog === undefined;
+    return this.ringLog?.nextPosition();
+  }
+
+  async append(position: string, statements: readonly LoggedStatement[]): Promise<void> {
+    try {
+      await this.ringLog?.append(position, encodeEntry(statements));
+    } catch (error) {
+      this.ringLog = undefined;
+      this.hasUnlogged = true;
+      this.note(error);
+    }
+  }
+
+  committed(position: string): void {
+    this.ringLog?.committed(position);
+  }
+
+  private async resume(): Promise<void> {
+    if (this.isCurrent || !this.parts.isWanted()) return;
+    await this.attempt(async () => {
+      // Writers do not wait for storage that is still away.
+      await this.rows.findHead();
+      await this.exclusively(() => this.attach());
+    });
+  }
+
+  private async attach(): Promise<void> {
+    const head = await this.rows.findHead();
+    const copy = sqliteCopy(this.parts);
+    const isRestored = this.hasUnlogged || (await copy.position()) !== head?.last;
+    this.ringLog = await RingLog.open(this.rows, copy, { term: head?.term ?? 0, isRestored });
+    this.hasUnlogged = false;
+  }
+
+  private async attempt(work: () => Promise<void>): Promise<void> {
+    if (this.parts.clock.monotonicMs() < this.notBeforeMs) return;
+    await work().catch((error: unknown) => this.note(error));
+  }
+
+  private note(error: unknown): void {
+    if (!isFailure(error) || error.kind === 'bug') throw error;
+    const { clock, log } = this.parts;
+    if (error.code === 'device-full') this.notBeforeMs = clock.monotonicMs() + fullPauseMs;
+    if (error.sentence !== this.cause)
+      log.warn({ err: error }, 'could not copy the database to the data disks; retrying');
+    this.cause = error.sentence;
+  }
+}

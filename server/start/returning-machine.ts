@@ -1,0 +1,76 @@
+/**
+ * Writes the data folder of a single machine that has lost its own, from its data disks. With a
+ * copy of its record, the keys and settings return. Without one, the start creates a new
+ * administrator. `pileus.json` comes last, so an interrupted attempt starts over.
+ */
+import { dirname } from 'node:path';
+import { Failure } from '#common';
+import { ownDevices, saveMap } from '#membership/cluster-map';
+import type { FoundDisk } from '#membership/disks/disk-identity';
+import { markMissing } from '#membership/disks/expected-mounts';
+import { machineOf } from '#membership/disks/machine-record';
+import type { RecordCopy } from '#membership/disks/record-copies';
+import { type ClusterFile, dataFormatVersion } from '#membership/folder/cluster-file';
+import { fromDisksMarkerPath, noteKeyExported } from '#membership/folder/data-disk-markers';
+import { type DataFolder, writePrivate } from '#membership/folder/data-folder';
+import { deviceName } from '#membership/folder/device-name';
+import { writeDevicesInUse } from '#membership/folder/devices-in-use';
+import { setLink, staleText } from '#membership/folder/link-device';
+import type { MapOfDisks } from '#membership/map-copies';
+import { portBaseDefault } from '#membership/ports';
+import { type CloudStartOptions, makeFolder } from './start-check.ts';
+
+export interface ReturningMachine extends MapOfDisks {
+  readonly disks: readonly FoundDisk[];
+  readonly masterKey: Buffer | undefined;
+  readonly copy: RecordCopy | undefined;
+}
+
+export async function writeReturningMachine(
+  folder: DataFolder,
+  { map, marks, disks, masterKey, copy }: ReturningMachine,
+  choice: CloudStartOptions,
+): Promise<void> {
+  const own = ownDevices(map);
+  const stale = disks.find(
+    ({ id, mark }) => !own.includes(id) || (marks.get(deviceName(id)) || mark) !== mark,
+  );
+  if (stale !== undefined) throw new Failure('conflict', 'folder-not-empty', staleText(stale.path));
+  makeFolder(folder);
+  const write = (path: string, content: string | Buffer) => {
+    folder.files.mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+    writePrivate(folder.files, path, content);
+  };
+  write(fromDisksMarkerPath(folder), masterKey === undefined ? '' : 'master-key\n');
+  const record = copy?.state.committed.value;
+  for (const [name, content] of Object.entries(record?.files ?? {})) {
+    // A ring change belongs to its map. The operator may have put other settings there already.
+    const isOutdated = name === 'ring/change.json' && record?.map.epoch !== map.epoch;
+    const isChosen = name.endsWith('.yaml') && folder.files.existsSync(folder.path(name));
+    if (!isOutdated && !isChosen) write(folder.path(name), Buffer.from(content, 'base64'));
+  }
+  if (masterKey !== undefined) {
+    write(folder.path('secrets', 'salt'), `${masterKey.toString('hex')}\n`);
+    noteKeyExported(folder);
+  }
+  await writeDevicesInUse(folder, marks);
+  saveMap(folder, map);
+  for (const id of own) {
+    const [name, disk] = [deviceName(id), disks.find((one) => one.id === id)];
+    if (disk === undefined) await markMissing(folder, name);
+    else if (dirname(disk.path) !== folder.path('devices')) setLink(folder, name, disk.path);
+  }
+  const { firstFormatVersion, ...address } = (record && machineOf(record)) ?? {
+    host: '127.0.0.1',
+    portBase: portBaseDefault,
+  };
+  const file: ClusterFile = {
+    formatVersion: dataFormatVersion,
+    ...(firstFormatVersion !== undefined && { firstFormatVersion }),
+    clusterId: map.clusterId,
+    host: choice.host ?? address.host,
+    portBase: choice.portBase ?? address.portBase,
+    ...((copy?.only ?? choice.only) === 'storage' && { only: 'storage' }),
+  };
+  write(folder.path('pileus.json'), `${JSON.stringify(file, null, 2)}\n`);
+}
