@@ -127,6 +127,9 @@ test('the setting opens the outside only, and a later process without it undoes 
   await on.apply();
   expect(await openPaths()).toEqual(allowed);
   expect(await on.restore()).toBe(false);
+  // Operators save the rules, and load them at boot.
+  const saved = join(folder, 'saved.nft');
+  await shell('host', `nft list ruleset >${saved}; nft --check --file ${saved}`);
 
   await firewall(false).apply();
   expect(await openPaths()).toEqual(["the host's API"]);

@@ -33,11 +33,23 @@ const to = (range: string): string => `${range.includes(':') ? 'ip6' : 'ip'} dad
 const chain = (name: string, type: string, rules: readonly string[]): string =>
   `chain ${name} { type ${type}; policy accept; ${rules.join('; ')}; };`;
 
-const admitted = (ports: readonly number[], port = 'tcp dport'): string[] => [
-  'meta l4proto { icmp, ipv6-icmp } accept',
-  ...(ports.length === 0 ? [] : [`${port} { ${ports.join(', ')} } accept`]),
-  'drop',
-];
+const toPorts = (ports: readonly number[]): string[] =>
+  ports.length === 0 ? [] : [`tcp dport { ${ports.join(', ')} }`];
+
+/**
+ * After DNAT, a packet has the container's own port, which may well be 8080. nft lists a set of
+ * these in a form that it cannot load again.
+ */
+const toDialledPorts = (ports: readonly number[]): string[] =>
+  ports.map((port) => `meta l4proto tcp ct original proto-dst ${port}`);
+
+const admitted = (ports: GuestPorts, matches = toPorts): string[] =>
+  ports === 'all'
+    ? ['accept']
+    : [
+        ...['meta l4proto { icmp, ipv6-icmp }', ...matches(ports)].map((one) => `${one} accept`),
+        'drop',
+      ];
 
 const onlyNewFrom = (device: string): string[] => [
   `iifname != "${device}" accept`,
@@ -53,17 +65,13 @@ export const inputChain = (device: string, ports: GuestPorts): string =>
 /** Also without outside access, since other programs make the host forward. */
 export function localNetworksChain(device: string, ports: GuestPorts, known: Destinations): string {
   const { members, resolvers, attached, opened } = known;
-  // Docker and Kubernetes publish the host's ports by DNAT, which bypasses the input chain.
-  const hosts = ['ct status dnat', ...members.map(to)];
-  // After DNAT, a packet has the container's own port, which may well be 8080.
-  const dialled = 'meta l4proto tcp ct original proto-dst';
   return chain('lan', 'filter hook forward priority -11', [
     ...onlyNewFrom(device),
     `oifname "${device}" accept`,
     'ip daddr 169.254.0.0/16 drop',
-    ...hosts.flatMap((host) =>
-      (ports === 'all' ? ['accept'] : admitted(ports, dialled)).map((rule) => `${host} ${rule}`),
-    ),
+    // Docker and Kubernetes publish the host's ports by DNAT, which bypasses the input chain.
+    ...admitted(ports, toDialledPorts).map((rule) => `ct status dnat ${rule}`),
+    ...members.flatMap((member) => admitted(ports).map((rule) => `${to(member)} ${rule}`)),
     ...resolvers.map((address) => `${to(address)} meta l4proto { tcp, udp } th dport 53 accept`),
     ...opened.map((range) => `${to(range)} accept`),
     ...[...notPublic, ...attached.map(to)].map((local) => `${local} drop`),
