@@ -1,6 +1,6 @@
 /** Compares a bucket's configuration documents by their structure, whichever server wrote them. */
 import { XMLParser, XMLValidator } from 'fast-xml-parser';
-import { type BucketDocuments, parseJson } from './minio-configuration.ts';
+import { type BucketDocuments, jsonObject, parseJson } from './minio-configuration.ts';
 
 const parser = new XMLParser({
   ignoreDeclaration: true,
@@ -26,6 +26,30 @@ export function canonicalForm(text: string): string {
     .replaceAll('.000Z</Date>', 'Z</Date>')
     .replaceAll(/(<ExpiredObject(?:DeleteMarker|AllVersions)>)false</g, '$1<');
   return formOf(parser.parse(normal), (value) => (value === '' ? '' : JSON.stringify(value)));
+}
+
+type Policy = Readonly<Record<string, unknown>>;
+
+/** Whether `policy` lacks an Allow of `former`, or has a further Deny. */
+export function allowsLess(policy: Policy, former: Policy): boolean {
+  const lacks = (one: Policy, other: Policy, effect: string) => {
+    const known = new Set(termsOf(one, effect));
+    return termsOf(other, effect).some((term) => !known.has(term));
+  };
+  return lacks(policy, former, 'Allow') || lacks(former, policy, 'Deny');
+}
+
+/** One for each action and resource, so that a statement may gain others. */
+function termsOf(policy: Policy, effect: string): string[] {
+  return [policy.Statement ?? []].flat().flatMap((statement) => {
+    const { Sid: _, Effect, Action, Resource, ...rest } = jsonObject(statement);
+    if (Effect !== effect) return [];
+    return [Action]
+      .flat()
+      .flatMap((action) =>
+        [Resource].flat().map((resource) => formOf({ action, resource, rest }, JSON.stringify)),
+      );
+  });
 }
 
 function formOf(node: unknown, leaf: (value: unknown) => string): string {

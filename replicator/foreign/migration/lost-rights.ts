@@ -2,7 +2,7 @@
  * Whether a key that Pileus has taken could do less in MinIO by now, or has another secret there.
  * The ledger has only digests, so a change counts as a loss unless it is shown to be a mere gain.
  */
-import { isDeepStrictEqual } from 'node:util';
+import { allowsLess } from './canonical-form.ts';
 import { jsonObject, parseJson } from './minio-configuration.ts';
 import { adminPath } from './own-api.ts';
 import { takenPolicy } from './source-address.ts';
@@ -57,26 +57,8 @@ async function isNarrower({ iam, api, hasTrustedProxies }: IamParts, name: strin
   const stored = await api.find(adminPath('info-canned-policy', { name, v: '2' }));
   const source = iam.policies.get(name);
   const { text = '{}' } = source === undefined ? {} : takenPolicy(source, hasTrustedProxies);
-  const ours = statementsOf(jsonObject(parseJson(stored ?? '{}').Policy));
-  const theirs = statementsOf(parseJson(text));
-  const lacks = (all: readonly object[], one: object) =>
-    !all.some((other) => isDeepStrictEqual(one, other));
-  return (
-    ours.some((one) => one.Effect === 'Allow' && lacks(theirs, one)) ||
-    theirs.some((one) => one.Effect !== 'Allow' && lacks(ours, one))
-  );
+  return allowsLess(parseJson(text), jsonObject(parseJson(stored ?? '{}').Policy));
 }
-
-/** One for each action and resource, since MinIO reorders those and operators add to them. */
-const statementsOf = (policy: Readonly<Record<string, unknown>>) =>
-  [policy.Statement ?? []].flat().flatMap((statement) => {
-    const { Sid: _, Effect, Action, Resource, ...rest } = jsonObject(statement);
-    return [Action]
-      .flat()
-      .flatMap((action) =>
-        [Resource].flat().map((resource) => ({ Effect, action, resource, rest })),
-      );
-  });
 
 /** What a list may have been before harmless entries were added. */
 function beforeGains<T>(list: readonly T[], isHarmless: (entry: T) => boolean): (readonly T[])[] {

@@ -284,7 +284,9 @@ export class Migrations {
     const withDocuments = (turnOff: typeof revokePublicAccess) => async (name: string) => {
       const documents = buckets.includes(name) ? await readDocuments(minio, name) : {};
       // Rules that cannot be read may have been removed.
-      return await turnOff(api, name, typeof documents === 'string' ? {} : documents);
+      return await turnOff(api, name, typeof documents === 'string' ? {} : documents, {
+        hasTrustedProxies,
+      });
     };
     await ledger.revoke('bucket', withDocuments(revokePublicAccess));
     const eachTime = { note: disabledRulesNote, repeats: true };

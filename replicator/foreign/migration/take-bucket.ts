@@ -1,6 +1,6 @@
 /** Creates a bucket of MinIO with its rules, and starts the import of its objects. */
 import { Failure, isFailure } from '#common';
-import { canonicalForm } from './canonical-form.ts';
+import { allowsLess, canonicalForm } from './canonical-form.ts';
 import {
   type BucketDocuments,
   isServedBucket,
@@ -85,14 +85,21 @@ export async function takeBucket(
   return notes;
 }
 
-/** Removes the policy that was taken, if the bucket is private in MinIO now. True if it did. */
-export async function revokePublicAccess(api: OwnApi, bucket: string, { policy }: BucketDocuments) {
-  const allows = (text = '') => /"Effect":\s*"Allow"/i.test(text);
-  const current = policy && policyForAnonymous(policy, []);
-  if (allows(current)) return false;
+/** Removes the policy that was taken, if MinIO's allows less by now. True if it did. */
+export async function revokePublicAccess(
+  api: OwnApi,
+  bucket: string,
+  { policy }: BucketDocuments,
+  { hasTrustedProxies = false } = {},
+) {
+  const anonymous = policy && policyForAnonymous(policy, []);
+  const current = anonymous && takenPolicy(anonymous, hasTrustedProxies).text;
   const path = `/${bucket}?policy=`;
-  const present = await api.readConfiguration(path);
-  if (parseJson(present).Id !== anonymousOnly || (current && !allows(present))) return false;
+  const text = await api.readConfiguration(path);
+  const present = parseJson(text);
+  if (present.Id !== anonymousOnly) return false;
+  if (current && !(/"Effect":\s*"Allow"/i.test(text) && allowsLess(parseJson(current), present)))
+    return false;
   return mustSucceed(
     `the policy of bucket ${bucket}`,
     await api.change({ method: 'DELETE', path }),

@@ -271,6 +271,16 @@ test('a bucket whose policy in MinIO keeps only a Deny becomes private', async (
   expect(await revokePublicAccess(api, 'open', denying)).toBe(false);
 });
 
+test('a bucket whose policy in MinIO allows less loses it, and one that allows more does not', async () => {
+  const allowing = (...paths: string[]) => {
+    const Resource = paths.map((path) => `arn:aws:s3:::open/${path}`);
+    return { policy: publicPolicy('open', 'Allow', { Resource }) };
+  };
+  const after = (now: BucketDocuments) => revokePublicAccess(api, 'open', now).then(strangerGets);
+  await takeOpen(allowing('a', 'b'));
+  expect([await after(allowing('c', 'b', 'a')), await after(allowing('b'))]).toEqual([200, 403]);
+});
+
 test('a bucket for the intranet is not opened to the clients of a proxy', async () => {
   const policy = publicPolicy('open', 'Allow', { Condition: { IpAddress: intranet } });
   expect(await takeOpen({ policy })).toEqual([expect.stringContaining('api.trustedProxies')]);
