@@ -114,6 +114,8 @@ export interface StartImportRequest extends ContainerName, ImportOptions {
   readonly again?: boolean;
   /** The bucket has versions even if its versioning is off, and then counts as suspended. */
   readonly hasVersions?: boolean;
+  /** The system fields of the container, if the import creates it. */
+  readonly newFields?: Fields;
 }
 
 export type ImportStatus = ImportConfig & Omit<ImportProgress, 'holder'>;

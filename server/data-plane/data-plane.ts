@@ -7,7 +7,7 @@ import type { HistoryRecorder } from '#cloud/dashboard/history/history-recorder'
 import type { Metrics, Undo } from '#common';
 import { ringCalls } from '#membership/disks/ring-calls';
 import { type ListenersTls, openPublicTls } from '#membership/tls/public-tls';
-import { containerTable } from '#objects';
+import { containerTable, newBucketFields } from '#objects';
 import { suspectS3Documents } from '#proxy';
 import { expectedBytesPerSecond } from '#replicator';
 import type { Verifier } from '#replicator/verify/index';
@@ -130,7 +130,7 @@ function storageCalls(
   const bytesPerSecond = expectedBytesPerSecond(settings.replicator);
   return {
     ...containerCalls(objects),
-    ...importCalls(parts.imports),
+    ...importCalls(parts.imports, newBucketFields(settings.s3)),
     ...keyCalls(objects),
     ...restartCalls(parts.folder, context),
     ...roundCalls(replicator, settings.replicator),

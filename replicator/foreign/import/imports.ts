@@ -103,8 +103,8 @@ export class Imports {
     sourceBucket: SourceBucket,
   ): Promise<Container> {
     const { context } = this.parts;
-    const { account, name } = request;
-    const created = await this.containers.create({ account, name });
+    const { account, name, newFields: system = {} } = request;
+    const created = await this.containers.create({ account, name, system });
     const container = await this.begin({ account, name }, () =>
       this.containers.update(created.container, (present) =>
         planStart(context, present, { ...request, found: sourceBucket }),

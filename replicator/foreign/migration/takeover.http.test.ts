@@ -254,6 +254,12 @@ test('a public default bucket is private before its objects arrive', async () =>
   expect([seen, notes]).toEqual([[200, 403], [expect.stringContaining('was removed')]]);
 });
 
+test('a migrated bucket accepts and ignores a public ACL, as it did in MinIO', async () => {
+  expect(await takeOpen({})).toEqual([]);
+  const upload = { method: 'PUT', path: '/open/a', headers: { 'x-amz-acl': 'public-read' } };
+  expect([(await send(world, upload)).status, await strangerGets()]).toEqual([200, 403]);
+});
+
 test("a bucket that is made private loses MinIO's policy, but not the operator's", async () => {
   const policy = publicPolicy('open');
   const after = (now: BucketDocuments) => revokePublicAccess(api, 'open', now).then(strangerGets);

@@ -1,5 +1,5 @@
 /** The operator's calls for imports. */
-import type { ImportOptions } from '#objects';
+import type { Fields, ImportOptions } from '#objects';
 import type { LazyImports } from '#replicator/foreign/import/lazy-imports';
 import type { Handlers } from '../../operator/call-table.ts';
 
@@ -14,10 +14,13 @@ export const optionsOf = ({
   ...(follows !== undefined && { follows }),
 });
 
-export function importCalls({ load: imports }: LazyImports): Handlers<'import-'> {
+export function importCalls(
+  { load: imports }: LazyImports,
+  newFields: Fields,
+): Handlers<'import-'> {
   return {
     'import-start': async ({ container: name, ...request }) =>
-      await (await imports()).start({ ...request, name }),
+      await (await imports()).start({ ...request, name, newFields }),
     'import-list': async () => await (await imports()).list(),
     'import-show': async ({ account, container: name }) =>
       await (await imports()).show({ account, name }),

@@ -113,7 +113,7 @@ export class MemoryCloud implements Cloud {
           () => [],
         ),
         ...containerCalls(objects),
-        ...importCalls({ load: () => this.imports(), close: async () => undefined }),
+        ...importCalls({ load: () => this.imports(), close: async () => undefined }, {}),
         ...keyCalls(objects),
         ...backupsOf(this).calls,
       };
