@@ -11,6 +11,7 @@ import { isKeyExported } from '../folder/data-disk-markers.ts';
 import { type DataFolder, entriesOf } from '../folder/data-folder.ts';
 import { deviceName } from '../folder/device-name.ts';
 import { readDevicesInUse } from '../folder/devices-in-use.ts';
+import { expiryHoldFile, restoredCopyFile } from '../folder/restore-marker.ts';
 import type { Membership } from '../membership.ts';
 import type { ClusterRecord } from '../record/cluster-record.ts';
 import { hasDataDisks } from './data-disks.ts';
@@ -30,6 +31,9 @@ const Machine = Type.Object({
 
 const copiedFiles =
   /^((?!clouds\.)[^/]+\.yaml|(secrets|monitors)\/.+(?<!\.new)|ring\/(change\.json|joining\.json|next-device))$/;
+
+/** A restored cloud must not lose its restraints with its system disk. */
+const holds = [restoredCopyFile, expiryHoldFile];
 
 export function machineOf({ values }: ClusterRecord) {
   return Value.Check(Machine, values.machine) ? values.machine : undefined;
@@ -92,7 +96,7 @@ function readFiles(folder: DataFolder): Record<string, string> {
   const { files } = folder;
   const names = ['', 'secrets/', 'monitors/', 'ring/']
     .flatMap((prefix) => entriesOf(files, folder.path(prefix)).map((name) => `${prefix}${name}`))
-    .filter((name) => copiedFiles.test(name));
+    .filter((name) => copiedFiles.test(name) || holds.includes(name));
   const read = (path: string) =>
     files.statSync(path).isFile() ? files.readFileSync(path, 'base64') : undefined;
   return Object.fromEntries(

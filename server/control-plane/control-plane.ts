@@ -1,7 +1,6 @@
 /** Opens the control plane: the database, identity, the OpenStack services and the dashboard. */
 
 import type { ApiServer } from '#cloud/identity';
-import { StoredProjects } from '#cloud/recovery/stored-projects';
 import { followStoredBytes } from '#cloud/usage';
 import type { Undo } from '#common';
 import { databaseAccess, openSoleLog } from '#failover/database-access';
@@ -9,14 +8,13 @@ import type { SoleLog } from '#failover/ring-log/sole-log';
 import type { HostingMember } from '#hosts/members/member-hosts';
 import type { ServiceSet } from '#membership/endpoints';
 import { findCluster } from '#membership/folder/cluster-file';
-import { fromDisksMarkerPath } from '#membership/folder/data-disk-markers';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { restoreMarkerPath } from '#membership/folder/restore-marker';
 import { addressOf, type BaseAddress } from '#membership/ports';
 import { joinStatus } from '#membership/status/status-parts';
 import { clientCa } from '#membership/tls/public-tls';
 import { version } from '#membership/version';
-import { accountOf, isProjectId } from '#proxy/authenticator';
+import { accountOf } from '#proxy/authenticator';
 import {
   catalogAt,
   catalogOriginOf,
@@ -45,6 +43,7 @@ import { userCalls } from './calls/user-calls.ts';
 import { type ControlCore, openControlCore } from './core.ts';
 import { readFirstStart } from './first-start.ts';
 import { ObjectTraffic } from './metering/traffic.ts';
+import { formerProjects } from './recovery/former-projects.ts';
 import { openRegionCalls } from './regions.ts';
 import { serviceProject } from './service-project.ts';
 import { isEnabled } from './services/service-table.ts';
@@ -158,13 +157,6 @@ export async function openIdentity(parts: IdentityParts, opened: Undo): Promise<
   });
   if (first?.isEveryStart === true) await access.apply(first.admin);
   return { ...parts, core, traffic, access, soleLog };
-}
-
-/** For a start from the data disks that finds no database there. */
-async function formerProjects(folder: DataFolder, data: DataPlane) {
-  if (!folder.files.existsSync(fromDisksMarkerPath(folder))) return [];
-  const owners = (await data.storedAccounts()).map((account) => account.replace(/^AUTH_/, ''));
-  return await new StoredProjects(data.tables).former(owners.filter(isProjectId));
 }
 
 export async function openServices(
