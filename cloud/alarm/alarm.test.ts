@@ -4,7 +4,9 @@
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { Events, journalMigrations } from '#cloud/journal';
+import type { StepContext } from '#cloud/operations';
 import { type Clock, defaultsOf, Failure, systemClock } from '#common';
+import { passGate } from '#common/outgoing-gate';
 import { withCode } from '#common/testing/failures';
 import { until } from '#common/testing/until';
 import { memoryDelegations } from '../api/testing/memory-delegations.ts';
@@ -186,6 +188,7 @@ describe.each(engines)('the alarm service on %s', (engine) => {
             },
           },
           callAction: async ({ signal: _, ...call }) => {
+            passGate({ isClosed: () => call.url.endsWith('/held') }, 'call webhooks');
             // Every other call fails, starting with the first.
             isDown = !isDown;
             if (!isDown) throw new Failure('unreachable', 'away', 'Nobody is there');
@@ -235,6 +238,15 @@ describe.each(engines)('the alarm service on %s', (engine) => {
     expect(await tokenAfter(alarm, { name: 'renamed' })).toBe('member');
     const alarm_actions = ['trust+http://heat/other'];
     expect(await tokenAfter(alarm, { alarm_actions })).toBe('admin as member');
+  });
+
+  it("a restored copy's action waits, and uses up no retry", async () => {
+    const { alarm_id: alarmId } = await create({ alarm_actions: ['http://x/held'] });
+    const input = { alarmId, kind: 'alarm_actions', action: 0, body: {} };
+    const context = { input } as StepContext<unknown>;
+    expect(await alarmActionWorkflow(core).steps[0]?.run(context)).toEqual({
+      againAfterMs: 30_000,
+    });
   });
 
   it('shows readers no URL that works without a token', async () => {
