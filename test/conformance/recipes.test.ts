@@ -84,7 +84,7 @@ const pages: Readonly<Record<string, Page>> = {
     prints: [/disks\/c/],
   },
   'recipes/lost-system-disk': {
-    before: 'mkdir -p mnt/usb && ./pileus user create survivor',
+    before: 'mkdir -p mnt/usb && ./pileus user create survivor --project admin',
     after: './pileus user list',
     prints: [/^healthy/m, /^survivor /m],
   },
