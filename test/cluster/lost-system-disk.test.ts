@@ -21,7 +21,11 @@ const disks = () => ['a', 'b', 'c'].map(near);
 const withKey = () => ['--master-key', near('master-key')];
 
 beforeAll(async () => {
-  const settings = 'cloud: {partPower: 4, devices: 3}\nreplicator: {settleMs: 50}';
+  const settings = JSON.stringify({
+    cloud: { partPower: 4, devices: 3 },
+    replicator: { settleMs: 50 },
+    gateway: { idleCloseMs: 600_000 },
+  });
   cloud = await TestCloud.start('lost-system-disk', settings, ['--only', 'storage']);
   machine = new LoopbackMember(cloud);
   for (const disk of disks()) fs.mkdirSync(disk);
@@ -65,11 +69,13 @@ test('a machine that gets disks advises to export the key, and stores no secret 
     const { diskLoss } = await machine.call('status');
     expect(diskLoss?.dataFolderCopy).toEqual({ isKeyExported: true });
   });
-  await machine.pileus('volume', 'create', 'db', '--size', '16MiB', '--durability', 'replicated');
-  await withNbd((await machine.call('volume-export', { volume: 'db' })).uri, async (disk) => {
-    await disk.write(0, body);
-    await disk.flush();
-  });
+  for (const [volume, durability] of Object.entries({ db: 'replicated', scratch: 'local' })) {
+    await machine.pileus('volume', 'create', volume, '--size', '16MiB', '--durability', durability);
+    await withNbd((await machine.call('volume-export', { volume })).uri, async (disk) => {
+      await disk.write(0, body);
+      await disk.flush();
+    });
+  }
   const secrets = [key, admin.password, s3.secret_key, 'PRIVATE KEY'].flatMap((one) => ['-e', one]);
   expect((await run('grep', ['-rlF', ...secrets, ...disks()])).stdout).toBe('');
 });
@@ -92,6 +98,19 @@ test('without the key, a new administrator reads and writes what is not encrypte
   await machine.s3(s3, { method: 'PUT', path: '/papers/meanwhile', body });
   await machine.s3(s3, { method: 'PUT', path: '/papers/new-key', body, headers: encrypted });
   expect(await isIntact(s3, '/papers/new-key')).toBe(true);
+});
+
+test('the volume that was open with a local log is named until its loss is accepted', async () => {
+  const named = async () => {
+    const { findings } = await machine.call('verify', { name: 'scratch' });
+    const { differences } = await machine.call('recovery-list');
+    const { problems } = await machine.call('status');
+    return [findings, differences, problems].map((one) => JSON.stringify(one).includes('scratch'));
+  };
+  await until(async () => expect(await named()).toEqual([true, true, true]));
+  const { id } = await machine.call('volume-show', { volume: 'scratch' });
+  await machine.pileus('backup', 'review', 'adopt', id);
+  expect(await named()).toEqual([false, false, false]);
 });
 
 test('the key still brings everything back, also without one data disk', async () => {
