@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { seededRandom, systemClock } from '#common';
 import { MemoryStore } from '../testing/memory-store.ts';
 import { Attachments } from '../volumes/attachments.ts';
+import { changeWriters, readWriters } from '../volumes/holder/writer-rows.ts';
 
 const [volume, id] = ['01234567-89ab-4def-8123-456789abcdef', 'host'];
 const ref = { table: 'volume-attach', partition: volume, sort: id };
@@ -45,4 +46,17 @@ test('version 2 opens and is written', async () => {
   expect(row).toMatchObject({ mode: 'ro', snapshot: 'monday', multiattach: false });
   await fence('', 0);
   expect(await stored()).toEqual(golden('2'));
+});
+
+test("the row of a volume's writers opens and is written", async () => {
+  const body = fs.readFileSync(join(import.meta.dirname, 'volume-writers-1.bin'));
+  const row = { table: 'volume-attach', partition: `${volume}/writers`, sort: 'writers' };
+  const { tables } = new MemoryStore();
+  await tables.put(row, { meta: Buffer.alloc(0), bytes: 0, body });
+  const writers = await readWriters(tables, volume);
+  expect(writers).toMatchObject([{ attachment: id, address: '192.0.2.7', isFenced: false }]);
+  await changeWriters(tables, volume, () => []);
+  expect(await tables.get(row)).toBeUndefined();
+  await changeWriters(tables, volume, () => writers);
+  expect((await tables.get(row, { body: true }))?.body).toEqual(body);
 });

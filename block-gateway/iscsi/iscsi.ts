@@ -38,7 +38,7 @@ export interface IscsiParts extends Pick<NbdServer, 'accept'> {
   readonly folder: string;
   readonly portal: Portal;
   readonly tables: Tables;
-  readonly volumes: Pick<VolumesOfGateway, 'credentials' | 'get' | 'onDetach'>;
+  readonly volumes: Pick<VolumesOfGateway, 'credentials' | 'get' | 'onDetach' | 'writerRecords'>;
   isMember(): boolean;
   readonly clock: Clock;
   readonly net: Net;

@@ -142,3 +142,17 @@ test.each([1, 47, 48, 50, 1000])('PDUs are reassembled from reads of %i bytes', 
 test('of several TargetName keys, the one that tgtd uses counts', () => {
   expect(findKey('x\0TargetName=a\0TargetName=b\0TargetName=c\0', 'TargetName')).toBe('b');
 });
+
+test('a target counts as left once all its sessions have logged out, and not in silence', () => {
+  const fence = new SessionFence(new VirtualClock());
+  const logIn = () => new FencedSession(fence, 'disk', { forward() {}, ping() {}, cut() {} });
+  logIn().close();
+  expect([...fence.loggedOut]).toEqual([]);
+  const [first, second] = [logIn(), logIn()];
+  first.request(pduOf(opcode.logout, 1));
+  expect([...fence.loggedOut]).toEqual([]);
+  second.request(pduOf(opcode.logout, 2));
+  expect([...fence.loggedOut]).toEqual(['disk']);
+  logIn();
+  expect([...fence.loggedOut]).toEqual([]);
+});

@@ -44,6 +44,8 @@ export class SessionFence {
   readonly sessions = new Map<string, Set<FencedSession>>();
   /** The targets that have been written to since they were connected to their volumes. */
   readonly written = new Set<string>();
+  /** The targets whose last session has ended with a logout, and not in silence. */
+  readonly loggedOut = new Set<string>();
   heldBytes = 0;
 
   constructor(clock: Clock) {
@@ -69,6 +71,7 @@ export class FencedSession {
   /** The tag of the ping that began the probation. Tags increase. */
   private probation: number | undefined;
   private lastTag = 0;
+  private hasLoggedOut = false;
   /** The tags of the periodic pings that have no answer yet. */
   private missed: number[] = [];
   private timer: Timer;
@@ -86,6 +89,7 @@ export class FencedSession {
       if (older.writes.size > 0) this.awaited.add(older);
     }
     fence.sessions.set(target, this.peers.add(this));
+    fence.loggedOut.delete(target);
     this.timer = fence.clock.after(pingMs, () => this.checkAlive());
   }
 
@@ -146,6 +150,11 @@ export class FencedSession {
     if (opcodeOf(pdu) === opcode.command && !isRead(pdu)) {
       this.writes.add(taskTagOf(pdu));
       if (hasDataOut(pdu)) this.fence.written.add(this.target);
+    }
+    if (opcodeOf(pdu) === opcode.logout) {
+      this.hasLoggedOut = true;
+      if ([...this.peers].every((peer) => peer.hasLoggedOut || peer.isAbandoned))
+        this.fence.loggedOut.add(this.target);
     }
     this.link.forward(pdu);
     if (this.writes.size > writesMax) this.link.cut('too many commands have no response');

@@ -230,8 +230,15 @@ export class IscsiTargets {
   private async disconnect(target: Target): Promise<void> {
     target.served = undefined;
     if (this.isRunning) await this.tgt.disconnect(target.name);
+    const { fence, volumes } = this.parts;
+    const { iqn } = target.name;
+    // The file sends no DISC, so only the initiator's logout ends its record as a writer.
+    const hasLeft = fence.loggedOut.delete(iqn) && fence.written.has(iqn);
+    const [volume = '', id] = target.key.split('.');
+    if (hasLeft)
+      await volumes.writerRecords.forget(volume, (one) => one.attachment === id && !one.address);
     await target.file.close();
-    this.parts.fence.written.delete(target.name.iqn);
+    fence.written.delete(iqn);
   }
 
   private async remove(target: Target): Promise<void> {

@@ -116,6 +116,7 @@ export class Connection implements MovableConnection {
 
   /** Completes the requests in flight, starts no new ones, and disconnects. */
   leave(): void {
+    this.terms?.attachment.noteEnd?.('interrupted');
     if (this.transmission === undefined) this.destroy();
     else this.transmission.leave();
   }

@@ -82,6 +82,8 @@ export interface NbdAttachment extends Pick<NbdExportInfo, 'isImmutable'> {
   isWriteThrough?(): boolean;
   /** The block status of a range in a negotiated context, in at most `runsMax` runs. */
   status(context: string, offset: number, length: number, runsMax: number): readonly StatusRun[];
+  /** The client has sent DISC, or the server is stopping. It may follow `release`. */
+  readonly noteEnd?: ((how: 'closed' | 'interrupted') => void) | undefined;
   /** Called once, when the connection ends. Cancels its queued requests. */
   release(): void;
 }

@@ -21,6 +21,7 @@ export function sharedExports(exports: NbdExports, connectionsMax: number): NbdE
           isImmutable: attachment.isImmutable,
           meter: attachment.meter,
           place: attachment.place,
+          noteEnd: attachment.noteEnd,
           isWriteThrough: () => attachment.isWriteThrough?.() === true,
           status: (...range) => attachment.status(...range),
           release: () => {

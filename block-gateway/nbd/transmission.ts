@@ -259,6 +259,7 @@ export class Transmission {
         this.read(request);
         return;
       case command.disconnect:
+        this.options.attachment.noteEnd?.('closed');
         this.leaving = true;
         this.wake();
         return;

@@ -2,7 +2,7 @@
 import { connect, type Socket } from 'node:net';
 import { volumeId } from './engine-fixture.ts';
 
-export const command = { read: 0, write: 1, flush: 3, zero: 6 } as const;
+export const command = { read: 0, write: 1, disconnect: 2, flush: 3, zero: 6 } as const;
 
 export function u32(...values: number[]): Buffer {
   const bytes = Buffer.alloc(values.length * 4);

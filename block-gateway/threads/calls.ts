@@ -52,6 +52,8 @@ export interface VolumeReport {
 export interface ConnectionReport {
   readonly id: number;
   readonly hasEnded: boolean;
+  /** Its client has sent DISC. */
+  readonly isClosed: boolean;
   /** The totals of its `IoMeter`. */
   readonly counts: readonly number[];
 }

@@ -51,6 +51,16 @@ async function snapshotBlock(id: string, snapshot: string, at: number): Promise<
   return data;
 }
 
+describe('a writer in a worker', () => {
+  it.each([true, false])('ends its record only with DISC (sent: %s)', async (isSent) => {
+    const { id, client } = await connected(1);
+    if (isSent) client.send(request({ type: command.disconnect }));
+    client.socket.end();
+    await until(async () => expect(await gateway.volumes.connected([id])).toEqual([]));
+    expect(await gateway.volumes.writers(id)).toHaveLength(isSent ? 0 : 1);
+  });
+});
+
 describe('a move', () => {
   it.each(['a socket', 'a stream such as TLS'])('keeps pipelined requests on %s', async (kind) => {
     const encryption = { keyId: 'k', cipher: 'aes-256-xts' } as const;

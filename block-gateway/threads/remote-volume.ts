@@ -11,7 +11,7 @@ import { closed } from '../engine/segments/segments.ts';
 import type { DetachedSocket } from '../nbd/exports.ts';
 import { countsSince, ioOffsets } from '../nbd/io-meter.ts';
 import type { VolumeClient, VolumeControl } from '../volumes/holder/held-volume.ts';
-import type { VolumeReport, WorkerCalls } from './calls.ts';
+import type { ConnectionReport, VolumeReport, WorkerCalls } from './calls.ts';
 import type { WorkerVolume } from './worker-volume.ts';
 
 export interface RemoteVolumeParts {
@@ -122,8 +122,8 @@ export class RemoteVolume implements VolumeControl {
     const remote = this.clients.get(id);
     if (remote === undefined) return;
     await remote.served;
-    const counts = await this.unlessLeft(this.calls.disconnect(id));
-    if (counts !== undefined) noteCounts(remote, counts);
+    const last = await this.unlessLeft(this.calls.disconnect(id));
+    if (last !== undefined) noteReport(remote, last);
     this.clients.delete(id);
   }
 
@@ -154,11 +154,11 @@ export class RemoteVolume implements VolumeControl {
 
   private adopt(report: VolumeReport): void {
     this.report = report;
-    for (const { id, hasEnded, counts } of report.connections) {
-      const remote = this.clients.get(id);
+    for (const one of report.connections) {
+      const remote = this.clients.get(one.id);
       if (remote === undefined) continue;
-      noteCounts(remote, counts);
-      if (hasEnded) remote.client.connection.destroy();
+      noteReport(remote, one);
+      if (one.hasEnded) remote.client.connection.destroy();
     }
     const { failure } = report;
     if (failure === undefined || this.failed !== undefined) return;
@@ -168,12 +168,14 @@ export class RemoteVolume implements VolumeControl {
   }
 }
 
-function noteCounts(remote: RemoteClient, counts: readonly number[]): void {
+function noteReport(remote: RemoteClient, { counts, isClosed }: ConnectionReport): void {
+  if (isClosed) remote.client.terms.attachment.noteEnd?.('closed');
   const added = countsSince(remote.counts, counts);
   if (!added.some((count) => count > 0) || added.some((count) => count < 0)) return;
   remote.counts = counts;
   const { connection, terms, session } = remote.client;
   terms.attachment.meter?.merge(added);
   connection.count(added);
+  session.hasWritten ||= added[ioOffsets.write] !== 0;
   if (added[ioOffsets.read] !== 0 || added[ioOffsets.write] !== 0) session.noteRead(0, 0);
 }

@@ -16,7 +16,13 @@ import { readPatiently } from '../volumes/holder/patient-read.ts';
 import type { NbdWriter } from '../volumes/holder/router.ts';
 import { Sessions } from '../volumes/holder/sessions.ts';
 import { LimitedDevice } from '../volumes/limited-device.ts';
-import type { MainCalls, RulesUpdate, ServeRequest, VolumeReport } from './calls.ts';
+import type {
+  ConnectionReport,
+  MainCalls,
+  RulesUpdate,
+  ServeRequest,
+  VolumeReport,
+} from './calls.ts';
 import { handOver } from './hand-over.ts';
 
 export interface WorkerVolumeParts {
@@ -30,6 +36,7 @@ interface Served {
   readonly connection: MovableConnection;
   readonly meter: IoMeter;
   readonly gone: AbortSignal;
+  isClosed: boolean;
 }
 
 /** For a connection that the main thread has ended already. */
@@ -66,11 +73,7 @@ export class WorkerVolume {
   report(): VolumeReport {
     const { head, epoch, isReplicated, failed } = this.volume;
     const failure = failed && { kind: failed.kind, code: failed.code, sentence: failed.sentence };
-    const connections = [...this.served].map(([id, { meter, gone }]) => ({
-      id,
-      hasEnded: gone.aborted,
-      counts: meter.totals(),
-    }));
+    const connections = [...this.served].map(([id, served]) => reportOf(id, served));
     return { serial: ++this.reportSerial, head, epoch, isReplicated, failure, connections };
   }
 
@@ -92,6 +95,9 @@ export class WorkerVolume {
       isWriteThrough: () => this.rulesOf(id).isWriteThrough,
       // A connection with other contexts than `base:allocation` stays in the main thread.
       status: () => [],
+      noteEnd: (how: string) => {
+        served.isClosed ||= how === 'closed';
+      },
       release: () => {},
     };
     const ended = () => {
@@ -101,17 +107,18 @@ export class WorkerVolume {
     };
     const options = { settings: context.settings, log: context.log, buffers, counts: {}, ended };
     const connection = Connection.on(socket, { ...negotiated, attachment }, options);
-    this.served.set(id, { connection, meter, gone });
+    const served: Served = { connection, meter, gone, isClosed: false };
+    this.served.set(id, served);
     if (volume.failed === undefined) connection.transmit();
     else connection.destroy();
   }
 
-  /** Returns its last counts. */
-  async disconnect(id: number): Promise<readonly number[] | undefined> {
+  /** Returns its last report. */
+  async disconnect(id: number): Promise<ConnectionReport | undefined> {
     const served = this.served.get(id);
     this.served.delete(id);
     served?.connection.destroy();
-    return served?.meter.totals();
+    return served && reportOf(id, served);
   }
 
   /** Compare-and-set, since the change is a function of the main thread. Returns the row if not. */
@@ -197,4 +204,8 @@ export class WorkerVolume {
     const session = new Sessions(context).join(writer, context.clock.monotonicMs(), true);
     return new LimitedDevice({ seat: { volume }, writer, policy: () => policy, session });
   }
+}
+
+function reportOf(id: number, { meter, gone, isClosed }: Served): ConnectionReport {
+  return { id, hasEnded: gone.aborted, isClosed, counts: meter.totals() };
 }

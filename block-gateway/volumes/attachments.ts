@@ -27,6 +27,7 @@ interface AttachmentRow extends Attachment {
   readonly next?: string;
   /** Absent in the rows of releases to 0.5.0. */
   readonly multiattach?: boolean | undefined;
+  readonly exclusive?: boolean | undefined;
   /** Its clients that have lost the volume to another (`sole-writer.ts`). */
   readonly fenced?: readonly { readonly address: string; readonly untilUs?: number }[] | undefined;
 }
@@ -50,7 +51,7 @@ export class Attachments {
   async attach(request: AttachRequest): Promise<AttachmentCredentials> {
     const { tables, clock, random } = this.options;
     const { volume, mode = 'rw', note = '', id = randomUuid(random), multiattach } = request;
-    const { snapshot } = request;
+    const { snapshot, exclusive } = request;
     if (!idPattern.test(id) || note.length > 1024) {
       const message = 'An attachment ID may contain only letters, digits, - and _';
       throw new Failure('invalid', 'bad-attachment', message);
@@ -63,6 +64,7 @@ export class Attachments {
       createdUs: clock.nowUs(),
       nonce: randomHex(random, 16),
       multiattach: multiattach ?? false,
+      ...(exclusive === true && { exclusive }),
     };
     let stored = row;
     await tables.update(
@@ -110,6 +112,15 @@ export class Attachments {
       if (forMs > 0) fenced.push({ address, ...end });
       return fenced.length === 0 ? row : { ...row, fenced: fenced.slice(-fencedMax) };
     });
+  }
+
+  /** Removes the fences of the clients that `select` accepts. */
+  async liftFences(volume: string, select: (id: string, address: string) => boolean) {
+    for (const text of await exportAttachments(this.options.tables, volume)) {
+      const { id, fenced = [] } = decodeRow(Buffer.from(text));
+      for (const { address } of fenced)
+        if (select(id, address)) await this.setFenced({ volume, id, address }, 0);
+    }
   }
 
   private async change(
@@ -232,7 +243,8 @@ function withoutNonces({ id, volume, mode, note, createdUs, snapshot }: Attachme
 }
 
 function authenticated(row: AttachmentRow, nonce: string): AuthenticatedAttachment {
-  return { ...withoutNonces(row), nonce, multiattach: row.multiattach, fenced: row.fenced };
+  const { multiattach, exclusive, fenced } = row;
+  return { ...withoutNonces(row), nonce, multiattach, exclusive, fenced };
 }
 
 function refOf(volume: string, id: string): RowRef {
@@ -264,6 +276,7 @@ function decodeRow(meta: Buffer): AttachmentRow {
     ...(next === undefined ? {} : { next }),
     ...(version === 2 && { snapshot: fields.text('snapshot') }),
     ...(typeof json.multiattach === 'boolean' && { multiattach: json.multiattach }),
+    ...(json.exclusive === true && { exclusive: true }),
     ...(Array.isArray(json.fenced) && { fenced: json.fenced.map(Object) }),
   };
 }

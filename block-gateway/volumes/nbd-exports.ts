@@ -27,6 +27,7 @@ import type { ConnectionFilter } from './holder/holder-calls.ts';
 import type { NbdWriter } from './holder/router.ts';
 import { type SessionConnection, Sessions } from './holder/sessions.ts';
 import type { StoredFence } from './holder/sole-writer.ts';
+import type { ConnectionEnd, WriterRecord } from './holder/writer-records.ts';
 import { LimitedDevice } from './limited-device.ts';
 import { bestEffort } from './points.ts';
 import type { OpenPoint } from './service.ts';
@@ -66,6 +67,7 @@ interface Granted {
   readonly attachment?: string;
   readonly nonce?: string;
   readonly multiattach?: boolean | undefined;
+  readonly exclusive?: boolean | undefined;
   readonly fenced?: AuthenticatedAttachment['fenced'];
   /** Set if the connection ends when this project loses its access. */
   readonly project?: string;
@@ -169,6 +171,7 @@ class VolumeExports implements NbdExports {
     // A closed connection stops counting at once, although its requests may still be ending.
     const unregister = this.register(granted, () => {
       uncount();
+      opened.noteEnd?.('interrupted');
       options.cut();
     });
     const release = () => {
@@ -278,9 +281,18 @@ class VolumeExports implements NbdExports {
     const ending = new AbortController();
     const credential = attachment === undefined ? undefined : `${attachment}.${nonce}`;
     const writer: NbdWriter = { volume, client, credential, cut, gone: ending.signal };
+    let record: WriterRecord | undefined;
+    let session: SessionConnection | undefined;
+    let how: ConnectionEnd['how'] = 'broken';
     const end = () => {
       this.volumes.nbdWriters.delete(writer);
       ending.abort(new Failure('closed', 'nbd-gone', 'The NBD client disconnected'));
+      record?.leave(async () => {
+        // A worker knows how the connection ended only when it has closed it.
+        await this.volumes.threads?.disconnected();
+        return { how, hasWritten: session?.hasWritten === true };
+      });
+      record = undefined;
       release();
       for (const point of points.values()) releaseInBackground(point);
     };
@@ -289,6 +301,7 @@ class VolumeExports implements NbdExports {
         const snapshot = context.slice(dirtyBitmapPrefix.length);
         points.set(context, await this.volumes.openReadOnly(id, { snapshot }));
       }
+      if (client.host === undefined) record = await this.recordOf(granted, client);
     } catch (error) {
       end();
       throw error;
@@ -296,7 +309,8 @@ class VolumeExports implements NbdExports {
     const policy = () => this.volumes.router.writers;
     const { writeThrough } = this.volumes.routerParts.context.settings;
     const fence = this.fenceOf(granted, client);
-    const session = this.sessions.join({ ...writer, fence }, sinceMs, granted.multiattach);
+    const joined = this.sessions.join({ ...writer, fence, record }, sinceMs, granted.multiattach);
+    session = joined;
     const isWriteThrough = () =>
       writeThrough === 'auto' ? policy().outlivesGateway(writer) : writeThrough === 'always';
     const rules = () => ({
@@ -310,7 +324,7 @@ class VolumeExports implements NbdExports {
       session,
       isWriteThrough,
       place: isMovable(volume)
-        ? (connection, terms) => volume.serve({ writer, session, connection, terms, rules })
+        ? (connection, terms) => volume.serve({ writer, session: joined, connection, terms, rules })
         : undefined,
       device: new LimitedDevice({ seat, writer, policy, session }),
       readOnly: false,
@@ -319,8 +333,21 @@ class VolumeExports implements NbdExports {
         if (point === undefined) throw missingVolume(context);
         return seat.volume.changedSince(point.volume, { offset, length, runsMax }).map(dirtyRun);
       },
+      noteEnd: (noted) => {
+        if (how !== 'closed') how = noted;
+      },
       release: end,
     };
+  }
+
+  private recordOf(granted: Granted, { address = '', remote }: NbdClient): Promise<WriterRecord> {
+    return this.volumes.writerRecords.join(granted.volume, {
+      attachment: granted.attachment ?? '',
+      address,
+      isRemote: remote === true,
+      isShared: granted.multiattach !== false,
+      isExclusive: granted.exclusive === true,
+    });
   }
 
   private fenceOf(granted: Granted, { host, address = '' }: NbdClient): StoredFence | undefined {
@@ -377,9 +404,18 @@ class VolumeExports implements NbdExports {
 }
 
 function grantOf(known: AuthenticatedAttachment): Granted {
-  const { volume, id, nonce, mode, multiattach, fenced, snapshot } = known;
+  const { volume, id, nonce, mode, multiattach, exclusive, fenced, snapshot } = known;
   const point = snapshot !== undefined && { snapshot };
-  return { volume, attachment: id, nonce, multiattach, fenced, ...point, readOnly: mode === 'ro' };
+  return {
+    volume,
+    attachment: id,
+    nonce,
+    multiattach,
+    exclusive,
+    fenced,
+    ...point,
+    readOnly: mode === 'ro',
+  };
 }
 
 /** Any other read-only export shows each connection the volume as it was when that opened. */

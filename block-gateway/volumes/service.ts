@@ -174,6 +174,17 @@ export interface AttachRequest {
   readonly note?: string;
   /** It may write beside other clients. If given, it also changes an existing attachment. */
   readonly multiattach?: boolean;
+  /** It is for one host, which stays fenced once another has written through it. */
+  readonly exclusive?: boolean;
+}
+
+/** A client other than a guest that may write, and has not closed the volume. */
+export interface VolumeWriter {
+  /** Empty for a client that named the volume by its ID. */
+  readonly attachment: string;
+  /** Empty on a unix socket, and for iSCSI. */
+  readonly address: string;
+  readonly isConnected: boolean;
 }
 
 export interface OpenVolume<Opened = Volume> {
@@ -219,6 +230,10 @@ export interface VolumeService {
   delete(id: string, options?: DeleteVolume): Promise<void>;
   /** Those of the volumes that have an NBD client other than a guest, or an iSCSI initiator. */
   connected(ids: readonly string[]): Promise<readonly string[]>;
+  /** They are stored, so they include the clients that an outage has disconnected. */
+  writers(id: string): Promise<readonly VolumeWriter[]>;
+  /** Forgets the writers and the fenced clients that have no connection, and returns them. */
+  releaseWriters(id: string): Promise<readonly VolumeWriter[]>;
   /** Keeps the `new` or the `old` content and deletes the other. Only the first call counts. */
   settleReplacement(volume: string, replacement: string, keep: 'new' | 'old'): Promise<void>;
   /** Takes effect immediately, also while attached. Fails with `shrink` for a smaller size. */

@@ -1,13 +1,13 @@
 /** The volume service of one gateway. `service.ts` documents its methods. */
 
-import { Failure, type Metrics, type Random } from '#common';
-import { createEngine, type Engine, type EngineOptions } from '../engine/engine.ts';
+import { Failure } from '#common';
+import { createEngine, type Engine } from '../engine/engine.ts';
 import { needsReplication } from '../engine/head/durability.ts';
 import type { VolumeHead } from '../engine/head/head.ts';
 import { findHead, missingVolume } from '../engine/head/head-row.ts';
 import { oldestInstantMs } from '../engine/points/instant.ts';
 import { missingSnapshot } from '../engine/points/pin-rows.ts';
-import { VolumeThreads, type VolumeThreadsOptions } from '../threads/volume-threads.ts';
+import { VolumeThreads } from '../threads/volume-threads.ts';
 import { Attachments } from './attachments.ts';
 import { Attempts } from './attempts.ts';
 import { backUp } from './backups/backup.ts';
@@ -27,6 +27,8 @@ import type { HolderCall, NbdWriter, Router } from './holder/router.ts';
 import { type RouterParts, soleRouter } from './holder/sole-router.ts';
 import { Traffic } from './holder/traffic.ts';
 import { usageOf } from './holder/usage.ts';
+import { listWriters, releaseWriters } from './holder/volume-writers.ts';
+import { WriterRecords } from './holder/writer-records.ts';
 import { findByName, type IndexPage, pageIndex, settleIndex } from './index-rows.ts';
 import { hasLostLog, LostLogs } from './lost-logs.ts';
 import { checkVolumeRequest, type NewContent, sectorAlignedSize } from './new-volume.ts';
@@ -50,24 +52,13 @@ import type {
 } from './service.ts';
 import { Snapshots } from './snapshots.ts';
 import { releaseStaleLogs } from './stale-logs.ts';
-import type { BlobHolds } from './stored-bytes.ts';
 import { findUnclosedVolumes, UnclosedVolumes } from './unclosed-volumes.ts';
 import { revertUndoably } from './undoable-revert.ts';
 import { infoOf, snapshotOf } from './views.ts';
 import { VolumeCreator } from './volume-creator.ts';
+import type { VolumesOptions } from './volumes-options.ts';
 
-export interface VolumesOptions extends EngineOptions {
-  readonly random: Random;
-  readonly metrics: Metrics;
-  /** The secret from which attachment credentials derive, shared by all gateways. */
-  readonly secret?: Buffer;
-  /** Needed for volumes that share the blobs of objects. */
-  readonly holds?: BlobHolds;
-  readonly findMember?: (gateway: string) => string | undefined;
-  /** With it, busy volumes move to other threads. */
-  readonly workers?: VolumeThreadsOptions | undefined;
-}
-
+export type { VolumesOptions };
 export type Volumes = VolumeService;
 
 export async function createVolumes(options: VolumesOptions): Promise<VolumesOfGateway> {
@@ -84,6 +75,9 @@ export class VolumesOfGateway implements Volumes {
   readonly defaultDurability: DefaultDurability;
   readonly connections = new Connections();
   readonly nbdWriters = new Set<NbdWriter>();
+  readonly writerRecords: WriterRecords;
+  readonly writers = (id: string) => listWriters(this, id);
+  readonly releaseWriters = (id: string) => releaseWriters(this, id);
   readonly routerParts: RouterParts;
   readonly report: ReportVolumes;
   readonly reader: PointReader;
@@ -133,8 +127,10 @@ export class VolumesOfGateway implements Volumes {
     this.snapshots = new Snapshots({ context, router, points, random });
     this.heads = new ContentHeads(options, { held, reader: this.reader, router });
     const parts = { context, held, points, heads: this.heads, traffic: new Traffic(clock) };
+    this.writerRecords = new WriterRecords(context);
     const local = holderCalls({
       ...parts,
+      writerRecords: this.writerRecords,
       delete: (head, how) =>
         sparesClients(how)
           ? this.connections.whileUnconnected(volumeIdOf(head), () => this.deleteHere(head, how))
@@ -265,6 +261,7 @@ export class VolumesOfGateway implements Volumes {
       if (sparesClients(options) && present.epoch !== head.epoch) this.router.checkRouted(present);
     });
     for (const attachment of await this.attachments.list(id)) await this.detach(id, attachment.id);
+    await this.writerRecords.forget(id, () => true);
     await this.replacements.deleteSpares(id);
     await this.held.end(head.id, 'unwanted');
     await this.points.purge(head);
@@ -435,6 +432,7 @@ export class VolumesOfGateway implements Volumes {
     await this.attachments.revoke(volume, attachment);
     await this.router.disconnect(volume, { attachment });
     if (options.force === true) await this.router.fence(volume, attachment);
+    await this.writerRecords.forget(volume, (one) => one.attachment === attachment);
   }
 
   offerAttachment(volume: string, attachment: string): Promise<AttachmentCredentials> {

@@ -43,6 +43,7 @@ type Execute = (command: string, values?: object) => Promise<unknown>;
 
 const reconnectS = 3_600;
 const openMs = 60_000;
+const leaveMs = 5_000;
 const daemons = ['nbdfuse', 'qemu-storage-daemon'] as const;
 /** Of both daemons. QEMU holds up to 16 requests, and FUSE sends at most 1 MiB in one. */
 const limits = { memoryBytes: 512 * 2 ** 20, cpus: 2, tasks: 256 } as const;
@@ -94,6 +95,13 @@ export class NbdFile {
   /** Fails all waiting and later I/O. */
   disconnect(): void {
     for (const name of daemons) signalProcess(join(this.folder, name), 'SIGKILL');
+  }
+
+  /** Lets QEMU tell the server that its client has stopped. It gives up if that is unreachable. */
+  async leave(): Promise<void> {
+    signalProcess(join(this.folder, 'nbdfuse'), 'SIGKILL');
+    signalProcess(join(this.folder, 'qemu-storage-daemon'), 'SIGTERM');
+    await pollUntil({ clock: this.clock, everyMs: 10, limitMs: leaveMs }, () => !this.isServed);
   }
 
   /** Does not flush. */

@@ -94,7 +94,7 @@ export function gatewayCalls(gateway: Gateway): GatewayCalls {
       ...methodsOf(volumes, ['snapshot', 'snapshotTogether', 'findSnapshot', 'listSnapshots']),
       ...methodsOf(volumes, ['deleteSnapshot', 'backup', 'restore', 'attach', 'credentials']),
       ...methodsOf(volumes, ['listAttachments', 'detach', 'offerAttachment', 'settleAttachment']),
-      ...methodsOf(volumes, ['connected', 'report']),
+      ...methodsOf(volumes, ['connected', 'report', 'writers', 'releaseWriters']),
       ...mirrorCalls(volumes),
       read: (id, part) => readVolume(volumes, id, part),
       contents: (id, snapshot) => snapshotBytes(volumes, id, snapshot),

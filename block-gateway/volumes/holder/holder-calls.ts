@@ -15,6 +15,7 @@ import type { OpenVolumes } from '../open-volumes.ts';
 import type { Points } from '../points.ts';
 import type { ChangeVolume, DeleteVolume } from '../service.ts';
 import type { Traffic, TrafficQuery, VolumeTraffic } from './traffic.ts';
+import type { WriterRecords } from './writer-records.ts';
 
 /** Selects connections to close: all, an attachment's, or those without one of its nonces. */
 export interface ConnectionFilter {
@@ -55,6 +56,7 @@ interface HolderParts extends Pick<HolderCalls, 'delete' | 'disconnect' | 'conne
   readonly heads: ContentHeads;
   readonly points: Points;
   readonly traffic: Traffic;
+  readonly writerRecords: WriterRecords;
 }
 
 export function holderCalls(parts: HolderParts): HolderCalls {
@@ -95,6 +97,9 @@ export function holderCalls(parts: HolderParts): HolderCalls {
     connected: parts.connected,
     async activity(volumes, query) {
       const wanted = new Set(volumes);
+      const found = traffic.of(volumes, query);
+      // A client that is not in this answer has its final record.
+      await parts.writerRecords.settled(volumes);
       const open = held
         .volumes()
         .filter(({ head, failed }) => failed === undefined && wanted.has(volumeIdOf(head)))
@@ -102,7 +107,7 @@ export function holderCalls(parts: HolderParts): HolderCalls {
       return {
         sinceS: traffic.sinceS,
         open: await Promise.all(open),
-        traffic: traffic.of(volumes, query),
+        traffic: found,
       };
     },
   };

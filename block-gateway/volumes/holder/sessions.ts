@@ -108,6 +108,8 @@ export class SessionConnection {
   readonly session: Session;
   /** When its last read or write arrived. */
   usedMs = Number.NEGATIVE_INFINITY;
+  /** Also if its writes were refused. */
+  hasWritten = false;
   private readonly parts: SessionParts;
   private readonly writer: Writer;
   private readonly attached: Attached;
@@ -117,7 +119,6 @@ export class SessionConnection {
   private isSuperseded = false;
   private isOnProbation = false;
   private probation: Promise<void> | undefined;
-  private waitForWriter: Promise<void> | undefined;
 
   constructor(parts: SessionParts, of: Membership) {
     this.parts = parts;
@@ -155,17 +156,15 @@ export class SessionConnection {
   /** True if the write may be applied in this synchronous step. Otherwise call `admitWrite`. */
   admitWriteNow(offset: number, length: number): boolean {
     if (this.isOnProbation || this.isForbidden(offset, length)) return false;
-    if (this.client !== undefined && (this.client.waitMs > 0 || !this.client.claim())) return false;
+    if (this.client?.claim() === false) return false;
+    this.hasWritten = true;
     this.noteWrite(offset, length);
     return true;
   }
 
   /** Returns the check to make just before the write is applied, however long it is queued. */
   async admitWrite(offset: number, length: number): Promise<Pick<AbortSignal, 'throwIfAborted'>> {
-    if (this.client !== undefined && this.client.waitMs > 0) {
-      this.waitForWriter ??= this.parts.clock.sleep(this.client.waitMs, this.writer.gone);
-      await this.waitForWriter;
-    }
+    this.hasWritten = true;
     if (this.isOnProbation && !this.isForbidden(offset, length))
       this.probation ??= this.parts.clock.sleep(probationMs).then(() => {
         this.isOnProbation = false;

@@ -5,20 +5,17 @@
  *   3. A fenced client's writes fail. It is not disconnected, so it has no cause to reconnect.
  *   4. If it reconnects anyway, from another origin than the writer's, it is fenced again.
  *   5. Servers are one client, which no other can fence.
- *   6. A fence between two origins is stored, for when all connections break. The loser then waits
- *      for the writer to reconnect, and is fenced again if it does.
+ *   6. A fence between two origins is stored, and holds after all connections have broken, for as
+ *      long as another client is a stored writer (`writer-records.ts`).
  */
 import { type Clock, Failure } from '#common';
 import type { NbdWriter } from './router.ts';
+import type { WriterRecord } from './writer-records.ts';
 
 /** The longest pause between a multi-conn client's handshakes. Request timeouts are longer. */
 export const togetherMs = 2000;
 /** How long an origin cannot take the volume back, counted from its last refused write. */
 const barredMs = 3_600_000;
-/** How long a stored fence applies to new connections, counted from the volume's first. */
-const rememberedMs = 300_000;
-/** Above QEMU's longest pause between reconnections, and below Linux's request timeout. */
-const reconnectMs = 20_000;
 const servers = 'servers';
 
 /** Whether a connection's origin has lost the volume, as its attachment records it. */
@@ -31,6 +28,8 @@ export interface StoredFence {
 export type ClientConnection = Pick<NbdWriter, 'client' | 'credential' | 'gone'> & {
   readonly volume: { readonly id: string };
   readonly fence?: StoredFence | undefined;
+  /** A guest has none. */
+  readonly record?: WriterRecord | undefined;
 };
 
 /** The clients of which only one may write. */
@@ -38,23 +37,19 @@ interface Rivals {
   readonly clients: Set<WritingClient>;
   /** By origin, when a write was last refused. */
   readonly refusedMs: Map<string, number>;
-  /** When the first of them connected. */
-  readonly sinceMs: number;
-  /** The origins that have won or lost the volume since then. Their stored fences add nothing. */
+  /** The origins that have won or lost the volume here. Their stored fences add nothing. */
   readonly decided: Set<string>;
 }
 
 interface Arrival {
   readonly origin: string;
   readonly fence: StoredFence | undefined;
-  readonly writerDue: { atMs: number };
+  readonly record: WriterRecord | undefined;
 }
 
 export class SoleWriters {
   private readonly clock: Clock;
   private readonly rivals = new Map<string, Rivals>();
-  /** By open volume, until when the writer from before its opening may still reconnect. */
-  private readonly writersDue = new WeakMap<object, Arrival['writerDue']>();
 
   constructor(clock: Clock) {
     this.clock = clock;
@@ -69,25 +64,20 @@ export class SoleWriters {
     { sinceMs, multiattach }: { sinceMs: number; multiattach: boolean | undefined },
   ): WritingClient | undefined {
     if (multiattach === true) return undefined;
-    const { volume, client: peer, credential, gone, fence } = connection;
+    const { volume, client: peer, credential, gone, fence, record } = connection;
     const key = multiattach === false ? volume.id : `${volume.id} ${credential}`;
     const rivals: Rivals = this.rivals.get(key) ?? {
       clients: new Set(),
       refusedMs: new Map(),
-      sinceMs,
       decided: new Set(),
     };
-    const writerDue = this.writersDue.get(volume) ?? {
-      atMs: this.clock.monotonicMs() + reconnectMs,
-    };
-    this.writersDue.set(volume, writerDue);
     const origin = peer.host === undefined ? `${credential} ${peer.address}` : servers;
     // An iSCSI target has a connection from each member through which its initiators came.
     const isOneClient = origin === servers || (peer.local && peer.remote === true);
     const client =
       [...rivals.clients].findLast(
         (one) => one.origin === origin && !one.isFenced && (isOneClient || one.expects(sinceMs)),
-      ) ?? new WritingClient(this.clock, rivals, { origin, fence, writerDue });
+      ) ?? new WritingClient(this.clock, rivals, { origin, fence, record });
     client.connections++;
     client.isMultiConn ||= client.connections > 1;
     client.noteReady();
@@ -120,20 +110,13 @@ export class WritingClient {
     this.rivals = rivals;
     this.arrival = arrival;
     this.origin = arrival.origin;
-    this.hadLost =
-      arrival.fence?.isSet === true &&
-      !rivals.decided.has(this.origin) &&
-      clock.monotonicMs() - rivals.sinceMs < rememberedMs;
+    this.hadLost = arrival.fence?.isSet === true && !rivals.decided.has(this.origin);
   }
 
   get isAlone(): boolean {
-    return !this.isFenced && !this.hadLost && this.rivals.clients.size === 1;
-  }
-
-  /** How long its first write must wait for the client that had fenced it. */
-  get waitMs(): number {
-    if (!this.hadLost || this.isFenced || this.hasWinner()) return 0;
-    return Math.max(0, this.arrival.writerDue.atMs - this.clock.monotonicMs());
+    const { record } = this.arrival;
+    const isUndecided = !this.hasWritten && (record?.hasRival === true || record?.isFenced());
+    return !this.isFenced && !this.hadLost && !isUndecided && this.rivals.clients.size === 1;
   }
 
   /** Whether a new connection from its origin is one of its own. */
@@ -148,6 +131,8 @@ export class WritingClient {
   /** Makes it the volume's writer. False if it is fenced. */
   claim(): boolean {
     if (this.hasWritten || this.isFenced) return !this.isFenced;
+    this.isFenced = this.arrival.record?.isFenced() === true;
+    if (this.isFenced) return false;
     const refusedMs = this.rivals.refusedMs.get(this.origin) ?? Number.NEGATIVE_INFINITY;
     const isBarred =
       (this.hadLost && this.hasWinner()) ||
@@ -161,7 +146,7 @@ export class WritingClient {
     for (const other of others)
       if (other.isFenced && other.origin !== this.origin) other.storeFence(Infinity);
     if (this.arrival.fence?.isSet || this.rivals.decided.has(this.origin)) this.storeFence(0);
-    this.arrival.writerDue.atMs = Number.NEGATIVE_INFINITY;
+    this.arrival.record?.takeOver();
     this.rivals.refusedMs.delete(this.origin);
     this.hadLost = false;
     this.hasWritten = true;
@@ -184,8 +169,7 @@ export class WritingClient {
   refuse(volumeId: string): Failure {
     if (this.hasForeignWriter() || (this.hadLost && this.hasWinner()))
       this.rivals.refusedMs.set(this.origin, this.clock.monotonicMs());
-    const message =
-      'Another client has become the writer of the volume. Stop one of the two, or use a multiattach volume';
+    const message = `Another client has become the writer of the volume. Stop one of the two. If this one has restarted since, run: pileus volume release ${volumeId}`;
     return new Failure('denied', 'other-writer', message, { facts: { volumeId } });
   }
 
@@ -194,8 +178,9 @@ export class WritingClient {
     this.arrival.fence?.store(forMs);
   }
 
-  /** The winner may have reconnected without writing yet. */
+  /** The winner may be idle, without a connection or without a write since it reconnected. */
   private hasWinner(): boolean {
+    if (this.arrival.record?.hasRival === true) return true;
     return this.others().some((one) => !one.hadLost && one.origin !== this.origin);
   }
 

@@ -259,6 +259,8 @@ export const volumeTable: Readonly<Record<keyof VolumeService, Entry<MemoryCloud
   close: { exempt: 'It closes each volume as when that is idle, which every run waits for.' },
   reconnect: inMemory,
   connected: readsOnly,
+  writers: readsOnly,
+  releaseWriters: { exempt: 'It only removes records, each in one compare-and-set.' },
   get: readsOnly,
   find: readsOnly,
   list: readsOnly,

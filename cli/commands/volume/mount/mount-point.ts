@@ -153,6 +153,7 @@ export class MountPoint {
     if (!force) await this.requireDetached();
     const { kernelDevice } = this;
     if (kernelDevice !== undefined) await runTool(['nbd-client', '-d', kernelDevice], waiting);
+    if (!force) await this.file.leave();
     await this.file.close();
     fs.rmSync(this.state, { recursive: true });
   }
