@@ -1,14 +1,17 @@
 /** Which disks a host may open: those of its servers, including migrating ones. */
 import type { Kysely } from 'kysely';
-import type { State } from '#cloud/state';
+import { type AnyTransaction, type State, tablesOf } from '#cloud/state';
 import type { ComputeTables } from './tables.ts';
 
 /** Reads only the database, so it also works while the compute service is stopped. */
 export interface ServerDisks {
   isAt(host: string, disk: Disk): Promise<boolean>;
   hasVolume(volumeId: string): Promise<boolean>;
-  /** The ID of a server that has the volume as a disk, and is suspended or being suspended. */
-  findSuspended(volumeId: string): Promise<string | undefined>;
+  /** The servers that have the volume as a disk. A stopped one has no cache of it. */
+  serversOf(
+    volumeId: string,
+    transaction?: AnyTransaction,
+  ): Promise<{ readonly id: string; readonly state: string }[]>;
 }
 
 interface Disk {
@@ -24,19 +27,17 @@ export function serverDisksOf(state: State): ServerDisks {
       const disks = db.selectFrom('compute_disk').select('id').where('volume_id', '=', volumeId);
       return (await disks.unionAll(undoPointOf(db, volumeId)).executeTakeFirst()) !== undefined;
     },
-    findSuspended: async (volumeId) => {
-      const server = await db
+    serversOf: async (volumeId, transaction) => {
+      const servers = await (transaction === undefined ? db : tablesOf<ComputeTables>(transaction))
         .selectFrom('compute_disk')
         .innerJoin('compute_server', 'compute_server.id', 'compute_disk.server_id')
-        .select('compute_server.id')
+        .select(['compute_server.id', 'power', 'operation_id'])
         .where('compute_disk.volume_id', '=', volumeId)
-        .where((row) =>
-          row('compute_server.power', '=', 'suspended').or(
-            row('operation_kind', '=', 'server.suspend').and('operation_id', 'is not', null),
-          ),
-        )
-        .executeTakeFirst();
-      return server?.id;
+        .execute();
+      return servers.map(({ id, power, operation_id }) => ({
+        id,
+        state: power === 'stopped' && operation_id !== null ? 'busy with an operation' : power,
+      }));
     },
   };
 }

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { Failure } from '#common';
 import { until } from '#common/testing/until';
 import { serverDisksOf } from './disk-access.ts';
@@ -192,21 +192,17 @@ test('the boot disk stays first if a volume was attached after the clock was set
   expect(disks?.map(({ bootIndex }) => bootIndex)).toEqual([0, undefined]);
 });
 
-test("a volume belongs to a suspended server from the suspension's start until it has resumed", async () => {
-  const holder = () => serverDisksOf(cloud.state).findSuspended(old);
+test("a volume's server counts as stopped only once its guest has ended", async () => {
   const act = (action: object) => cloud.call('member', 'POST', `/servers/${id}/action`, action);
-  expect(await holder()).toBeUndefined();
-  const saving = Promise.withResolvers<void>();
-  vi.spyOn(hypervisor(), 'suspend').mockImplementationOnce(async () => {
-    await saving.promise;
-    await hypervisor().suspend(id);
-  });
-  await act({ suspend: null });
-  expect(await holder()).toBe(id);
-  saving.resolve();
-  await cloud.settled();
-  expect(await holder()).toBe(id);
-  await act({ resume: null });
-  await cloud.settled();
-  expect(await holder()).toBeUndefined();
+  const { serversOf } = serverDisksOf(cloud.state);
+  for (const [action, state] of [
+    ['suspend', 'suspended'],
+    ['resume', 'running'],
+    ['os-stop', 'stopped'],
+    ['os-start', 'running'],
+  ] as const) {
+    await act({ [action]: null });
+    await cloud.settled();
+    expect(await serversOf(old)).toEqual([{ id, state }]);
+  }
 });

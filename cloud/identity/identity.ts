@@ -84,6 +84,18 @@ export interface Identity {
   limitDelegation(delegation: string, bound: string): string;
   memberDelegation(delegation: string): string;
   userOfDelegation(delegation: string): string;
+  /**
+   * The roles that its user has now in its scope, even if the login's credential has ended.
+   * Undefined once the user is deleted or disabled, or has none there.
+   */
+  rolesOf(delegation: string): Promise<
+    | {
+        readonly projectId: string | undefined;
+        readonly names: readonly string[];
+        readonly areUnchanged: boolean;
+      }
+    | undefined
+  >;
   s3Secret(accessKey: string): Promise<S3Access | undefined>;
   findOwner(query: { readonly id: string }): Promise<ProjectOwner | undefined>;
   /** Looks a project up in the default domain. */
@@ -171,6 +183,20 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
     limitDelegation: (delegation, bound) => limitDelegation(current(delegation), current(bound)),
     memberDelegation,
     userOfDelegation,
+    rolesOf: async (delegation) => {
+      const { userId, scope, federated, trustId, roleIds } = parseAuthorizationSnapshot(
+        current(delegation),
+      );
+      const query = { userId, scope, ...(federated && { federated }), ...(trustId && { trustId }) };
+      const roles = (await contexts.resolve(query))?.roles;
+      return (
+        roles && {
+          projectId: scope.kind === 'project' ? scope.projectId : undefined,
+          names: roles.map(({ name }) => name),
+          areUnchanged: roleIds.every((id) => roles.some((role) => role.id === id)),
+        }
+      );
+    },
     s3Secret: (accessKey) => findS3Access(core, contexts, accessKey),
     findOwner: ({ id }) => findProject(core.facts, id),
     projectId: (name) => accounts.findId(core.db, 'project', name),

@@ -2,10 +2,9 @@
  * Attachments, in three stages: reserved, connected and in use. The engine's attachment has the ID
  * of the row, so connecting is idempotent and the connection ends with the row.
  */
-
 import { isIPv6 } from 'node:net';
 import { unlessMissing } from '#cloud/operations';
-import { deleteRows, insertRows, updateRows } from '#cloud/state';
+import { deleteRows, findRows, insertRows, updateRows } from '#cloud/state';
 import type { Tx, VolumeCore } from './core.ts';
 import type { EngineCredentials } from './engine.ts';
 import { engineIdOf, isExport } from './exports/export-rows.ts';
@@ -18,6 +17,7 @@ import { findRow, touchRow } from './rows.ts';
 import type { AttachmentRow, VolumeRow } from './tables.ts';
 import { volumeDetailsOf } from './volume-details.ts';
 import { ignoreMissingResource } from './workflows/missing.ts';
+import { refuseSecondWriter } from './writers.ts';
 
 export interface Connector {
   readonly host?: string | undefined;
@@ -75,6 +75,10 @@ export async function reserve(
     created_at_us: core.clock.nowUs(),
     attached_at_us: null,
   };
+  refuseSecondWriter(
+    row,
+    await findRows(transaction, 'volume_attachment', { volume_id: volume.id }),
+  );
   await insertRows(transaction, 'volume_attachment', row);
   return row;
 }

@@ -3,9 +3,11 @@ import type { Kysely, Transaction } from 'kysely';
 import { ServiceCore, type ServiceParts, type VolumeKeys } from '#cloud/api';
 import type { Operations } from '#cloud/operations';
 import { type Quotas, unlimited } from '#cloud/quotas';
+import type { AnyTransaction } from '#cloud/state';
 import type {
   BackupStores,
   Projects,
+  Users,
   VolumeEngine,
   VolumeImages,
   VolumeObjects,
@@ -33,8 +35,12 @@ export interface VolumeCoreOptions extends ServiceParts {
   readonly projects: Projects;
   /** Without it, no volume can be replicated. */
   readonly regions?: MirrorLink | undefined;
-  /** The ID of a suspended server that has the volume. Absent where there are no servers. */
-  readonly findSuspendedServer?: (volumeId: string) => Promise<string | undefined>;
+  readonly users: Users;
+  /** The servers of this cloud that have the volume as a disk. */
+  readonly serversOf: (
+    volumeId: string,
+    transaction?: AnyTransaction,
+  ) => Promise<readonly { readonly id: string; readonly state: string }[]>;
   readonly settings: VolumeSettings;
   /** The host that serves volumes, as administrators see it. */
   readonly host: string;
@@ -71,7 +77,8 @@ export class VolumeCore extends ServiceCore<VolumeTables> {
   readonly nbd: VolumeCoreOptions['nbd'];
   readonly exportIscsi: VolumeCoreOptions['exportIscsi'];
   readonly space: VolumeCoreOptions['space'];
-  readonly findSuspendedServer: VolumeCoreOptions['findSuspendedServer'];
+  readonly users: Users;
+  readonly serversOf: VolumeCoreOptions['serversOf'];
   /** Called before an extension completes, so that attached guests see the new size. */
   readonly onGrown: OnGrown[] = [];
   /** Called when a volume of the project has been deleted. */
@@ -103,7 +110,8 @@ export class VolumeCore extends ServiceCore<VolumeTables> {
     this.nbd = options.nbd;
     this.exportIscsi = options.exportIscsi;
     this.space = options.space;
-    this.findSuspendedServer = options.findSuspendedServer;
+    this.users = options.users;
+    this.serversOf = options.serversOf;
   }
 
   /** A volume type's quotas are unlimited until an administrator sets them. */

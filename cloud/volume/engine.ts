@@ -128,6 +128,14 @@ export interface EngineConnection {
   readonly sinceUs: number;
 }
 
+/** A client other than a guest that may write, and has not closed the volume. */
+export interface EngineWriter {
+  /** Empty for a client of the local socket. */
+  readonly attachment: string;
+  readonly address: string;
+  readonly isConnected: boolean;
+}
+
 export type EngineIoPoint = { readonly endS: number } & Record<
   'read' | 'write' | 'flush',
   { readonly perS: number; readonly bytesPerS: number; readonly latencyMs: number | undefined }
@@ -195,6 +203,10 @@ export interface VolumeEngine {
   ): Promise<void>;
   /** Returns the volumes that have an NBD client other than a guest, or an iSCSI initiator. */
   connected(ids: readonly string[]): Promise<readonly string[]>;
+  /** They are stored, so they include the clients that an outage has disconnected. */
+  writers(id: string): Promise<readonly EngineWriter[]>;
+  /** Forgets the writers and the fenced clients that have no connection, and returns them. */
+  releaseWriters(id: string): Promise<readonly EngineWriter[]>;
   extend(id: string, sizeBytes: number): Promise<EngineVolume>;
   change(
     id: string,
@@ -236,6 +248,8 @@ export interface VolumeEngine {
     readonly mode?: 'rw' | 'ro';
     readonly note?: string;
     readonly multiattach?: boolean;
+    /** It is for one host, which stays fenced once another has written through it. */
+    readonly exclusive?: boolean;
     /** Serves this snapshot, read-only. */
     readonly snapshot?: string;
   }): Promise<EngineCredentials>;
@@ -329,4 +343,21 @@ export interface BackupStores {
 
 export interface Projects {
   exists(projectId: string): Promise<boolean>;
+}
+
+/** The creators of exports. A `creator` is a text that names a user and a scope. */
+export interface Users {
+  creatorOf(token: string): Promise<string>;
+  /** Undefined once the user is deleted or disabled, or has no role there. */
+  rolesOf(creator: string): Promise<
+    | {
+        readonly projectId: string | undefined;
+        readonly names: readonly string[];
+        readonly areUnchanged: boolean;
+      }
+    | undefined
+  >;
+  isProjectOpen(projectId: string): Promise<boolean>;
+  /** Returns the function that removes the listener. */
+  onChanged(listener: () => void): () => void;
 }

@@ -7,10 +7,10 @@ import { notFound } from './failures.ts';
 import { parseMap } from './fields.ts';
 import { refuseReimage, reimageForServer } from './reimage.ts';
 import { findRow, hasSnapshots } from './rows.ts';
-import { refuseOtherClient } from './status/connected.ts';
 import { lockRowForOperation } from './status/operations.ts';
 import type { AttachmentRow, VolumeRow, VolumeTables } from './tables.ts';
 import { volumeDetailsOf } from './volume-details.ts';
+import { refuseOtherClient } from './writers.ts';
 
 export function volumesForServers(core: VolumeCore): ServerVolumes {
   const reader = (transaction: AnyTransaction | undefined) =>

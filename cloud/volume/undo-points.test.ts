@@ -2,8 +2,11 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { startVolumeCloud } from './testing/cloud.ts';
 
 test('a revert is not applied if the server was suspended after the request', async () => {
-  const findSuspendedServer = vi.fn().mockResolvedValueOnce(undefined).mockResolvedValue('web');
-  const cloud = await startVolumeCloud({}, 'sqlite', { findSuspendedServer });
+  const serversOf = vi
+    .fn()
+    .mockResolvedValueOnce([])
+    .mockResolvedValue([{ id: 'web', state: 'suspended' }]);
+  const cloud = await startVolumeCloud({}, 'sqlite', { serversOf });
   onTestFinished(() => cloud.close());
   const call = async (method: string, path: string, body?: object) => {
     const answer = await cloud.call('member', method, path, body, '3.70');

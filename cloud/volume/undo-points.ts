@@ -5,8 +5,8 @@
 import { surplusUndoPoints, undoPeriodS } from '#cloud/api';
 import type { VolumeCore } from './core.ts';
 import type { EngineSnapshot } from './engine.ts';
-import { volumeFailure } from './failures.ts';
 import { ignoreMissingResource } from './workflows/missing.ts';
+import { refuseHolders, refuseWriters } from './writers.ts';
 
 export type RevertTarget = { readonly snapshot: string } | { readonly atMs: number };
 
@@ -21,15 +21,6 @@ export const listUndoPoints = async (core: VolumeCore, id: string): Promise<Engi
 /** The IDs of a revert's undo points begin with this. Only a failed attempt leaves several. */
 export const undoPrefixOf = (revertId: string): string => `${prefix}${revertId}-`;
 
-/** A suspended guest is no client, but would resume with the former contents in its cache. */
-export async function refuseSuspended(core: VolumeCore, volumeId: string): Promise<void> {
-  const server = await core.findSuspendedServer?.(volumeId);
-  if (server === undefined) return;
-  throw volumeFailure('refused-conflict', {
-    why: `Volume ${volumeId} cannot be reverted, because server ${server} is suspended. Resume the server, and stop it.`,
-  });
-}
-
 /** Reverts at most once for the same ID. */
 export async function revertWithUndo(
   core: VolumeCore,
@@ -38,8 +29,11 @@ export async function revertWithUndo(
   revertId: string,
 ): Promise<void> {
   const undo = { prefix: undoPrefixOf(revertId), name: 'before-revert', keepS: undoPeriodS };
-  // Checked again, because the operation may have waited since its request.
-  await refuseSuspended(core, volumeId);
+  // An attempt that has taken its undo point has passed the checks, and may have reverted.
+  if (!(await listUndoPoints(core, volumeId)).some(({ id }) => id.startsWith(undo.prefix))) {
+    await refuseHolders(core, volumeId, { change: 'reverted' });
+    await refuseWriters(core, volumeId, { change: 'reverted' });
+  }
   await core.engine.revert(volumeId, to, revertId, undo);
 }
 

@@ -1,7 +1,9 @@
 /** The entry point of the volume service. */
+
 import type { MountableService, ServerVolumes } from '#cloud/api';
 import { type OnGrown, VolumeCore, type VolumeCoreOptions } from './core.ts';
 import { DeletedParents } from './deleted-parents.ts';
+import { ExportCreators } from './exports/export-creators.ts';
 import { volumeFailure } from './failures.ts';
 import { volumesForServers } from './for-servers.ts';
 import type { VolumeMirrors } from './mirrors/mirror-link.ts';
@@ -38,6 +40,7 @@ export interface BlockStorage {
   /** The background jobs, which run once they are started. */
   readonly scheduler: Scheduler;
   readonly deletedParents: DeletedParents;
+  readonly exportCreators: ExportCreators;
   /** The listener is called for each extended volume, before the extension completes. */
   onGrown(listener: OnGrown): void;
   /** Starts the mirrors at its first call. Fails in a cloud that has joined no region. */
@@ -82,6 +85,7 @@ export async function createBlockStorage(options: BlockStorageOptions): Promise<
     recovery: volumeRecovery(core),
     scheduler: new Scheduler(core),
     deletedParents: new DeletedParents(core),
+    exportCreators: new ExportCreators(core),
     onGrown: (listener) => core.onGrown.push(listener),
     mirrors: core.mirrors,
     close: async () => (await mirrors)?.close(),

@@ -334,6 +334,9 @@ export const callTable = {
   }).returns<answers.VolumeExportInfo>(),
   'volume-clear-export-list': takes({}).returns<readonly answers.ClearExport[]>(),
   'volume-attachments': takes({ volume }).returns<readonly answers.AttachmentSummary[]>(),
+  'volume-release': takes({ volume }).returns<
+    readonly Readonly<Record<'attachment' | 'address', string>>[]
+  >(),
   'volume-detach': takes({ volume, attachment: name, force: flag }).returns<void>(),
   'volume-backup': takes({ volume, name: optional(name), full: flag, ...backupAccess }).returns<
     CreatedBackup & { keyId?: string }

@@ -51,7 +51,7 @@ async function expectNothingOf(folder: string): Promise<void> {
 test('an empty volume is formatted, and cannot be mounted twice', async () => {
   expect(await mount('disk', first)).toContain('formatted as ext4');
   fs.writeFileSync(seen(first, 'file'), 'synced', { flush: true });
-  await expect(mount('disk', second)).rejects.toThrow('whose client may be writing');
+  await expect(mount('disk', second)).rejects.toThrow('cannot have a second writer');
   const { nbd = '' } = await machine.call('volume-show', { volume: 'disk' });
   await expect(mount(nbd, second)).rejects.toThrow('Unmount it first');
   await expectNothingOf(second);
@@ -71,7 +71,7 @@ test('a refused mount keeps an export that it did not create', async () => {
 
 test('a volume is not mounted beside a client of its own address', async () => {
   const { nbd = '' } = await machine.call('volume-create', { name: 'guest', size });
-  await withNbd(nbd, () => expect(mount('guest', second)).rejects.toThrow('may be writing'));
+  await withNbd(nbd, () => expect(mount('guest', second)).rejects.toThrow('cannot be mounted'));
   await expect(mount(nbd, second, '--options', 'ro')).rejects.toThrow('may still write');
   expect(await attachmentsOf('guest')).toEqual([]);
 });
@@ -122,6 +122,7 @@ test("an export's address mounts the same files over TLS", async () => {
     'last',
   ]);
   await unmount(first);
+  expect(await machine.call('volume-release', { volume: 'disk' })).toEqual([]);
   await machine.call('volume-detach', { volume: 'disk', attachment: 'nbd-tls' });
 });
 

@@ -113,7 +113,7 @@ test('the list has the figures of all its rows from one request', async () => {
 test('a revert is refused while a client is connected', async () => {
   await person.show(path);
   await person.button('Revert to snapshot monday').click();
-  await person.submit({}, /has a connected client/);
+  await person.submit({}, /is in use by an NBD or iSCSI client/);
   await person.button('Cancel').click();
   expect(person.faults.splice(0)).toEqual([expect.stringContaining('409')]);
 });

@@ -22,6 +22,7 @@ const actions: Readonly<Record<string, readonly string[]>> = {
     'pileus:rotate-key',
     'os-reimage',
     'revert',
+    'pileus-release',
     'os-update_readonly_flag',
     'os-set_bootable',
     'os-set_image_metadata',
@@ -54,6 +55,7 @@ const notes: Readonly<Record<string, string>> = {
   'os-reset_status': 'sets an error status; any other value recomputes the status',
   'pileus:rotate-key':
     'Pileus extension: rotates the key of an encrypted volume without rewriting its data',
+  'pileus-release': 'Pileus extension: declares that writers without a connection have stopped',
   'os-migrate_volume': '400: there is only one pool',
   'os-update_snapshot_status': '400: hypervisor-assisted snapshots are not used',
   failover_replication: 'the backend ID is a joined region, as in `failover_host`',

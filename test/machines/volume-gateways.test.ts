@@ -77,7 +77,7 @@ test('calls and clients at other members reach the holder', async () => {
   const clone = addressesOf(await call(controller(), 'volume-clone', { volume, name: 'clone' }));
   await connect(clone('m3'))('read -P 2 1M 4k');
   await expect(call(controller(), 'volume-delete', { volume, cascade: true })).rejects.toThrow(
-    'is still attached',
+    'cannot be deleted',
   );
 
   const relayed = connect(at('m3'));
@@ -135,8 +135,13 @@ test('with a machine down, volumes are deleted and a local one is not taken from
     'durability local',
   );
   await machines.get('m3').powerOff();
-  for (const volume of ['used', 'clone', 'routed'])
+  await expect(call(controller(), 'volume-delete', { volume: 'used' })).rejects.toThrow(
+    'may only be idle',
+  );
+  for (const volume of ['used', 'clone', 'routed']) {
+    await call(controller(), 'volume-release', { volume });
     await call(controller(), 'volume-delete', { volume, cascade: true });
+  }
   await expect(runOk('qemu-img', ['info', local('m2').href])).rejects.toThrow('durability local');
   await machines.get('m3').boot();
   await nbdsh('-u', local('m2').href, '-c', 'assert h.pread(4096, 0) == bytes([1]) * 4096');

@@ -1,7 +1,7 @@
 /** The volume API and NBD clients without an attachment, over the real gateway. */
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { volumeExports } from '../../block-gateway/volumes/nbd-exports.ts';
-import { VolumeFixture } from './volume-fixture.ts';
+import { bytes, VolumeFixture } from './volume-fixture.ts';
 
 let scene: VolumeFixture;
 let path: string;
@@ -60,13 +60,43 @@ test('a client that connects after the last check keeps the volume and its snaps
   const snapshots = await scene.volumes.listSnapshots(scene.volumeId);
   const client = await connect();
   const { router } = scene.volumes;
-  scene.volumes.router = { ...router, connected: async () => [] };
+  scene.volumes.router = { ...router, connected: async () => [], atEveryGateway: async () => [] };
+  await scene.volumes.releaseWriters(scene.volumeId);
   await scene.ask('DELETE', `${path}?cascade=true`);
   scene.volumes.router = router;
   expect((await scene.show()).status).toBe('in-use');
   expect(await scene.messages()).toEqual([expect.stringContaining('NBD or iSCSI client')]);
   expect(await scene.volumes.listSnapshots(scene.volumeId)).toEqual(snapshots);
   client.release();
+});
+
+test.each([
+  ['deleted', 'DELETE', '?cascade=true', undefined],
+  ['attached', 'POST', '/action', { 'os-attach': { mountpoint: '/dev/vdb', host_name: 'kvm' } }],
+  [
+    'retyped',
+    'POST',
+    '/action',
+    { 'os-retype': { new_type: 'safe', migration_policy: 'on-demand' } },
+  ],
+])('a volume is not %s until its silent writer is released', async (change, method, end, body) => {
+  const client = await connect();
+  await client.device.zero(0, 512);
+  client.release();
+  const { status, text } = await scene.cloud.call('member', method, path + end, body, '3.70');
+  expect([status, text]).toEqual([400, expect.stringContaining(`cannot be ${change}. It has no`)]);
+  await scene.ask('POST', `${path}/action`, { 'pileus-release': {} });
+  expect(await scene.volumes.writers(scene.volumeId)).toEqual([]);
+});
+
+test('a writer that appears after the request keeps the content from being replaced', async () => {
+  const writers = vi.spyOn(scene.gateway, 'writers');
+  writers.mockResolvedValueOnce([]);
+  writers.mockResolvedValueOnce([{ attachment: 'late', address: '', isConnected: false }]);
+  const restore = { volume_id: scene.volumeId };
+  await scene.ask('POST', `/backups/${scene.backupId}/restore`, { restore });
+  expect(await scene.messages()).toEqual([expect.stringContaining('cannot be overwritten')]);
+  expect(await scene.read()).toBe(bytes.present);
 });
 
 test('no client connects once the deletion has begun', async () => {

@@ -36,6 +36,7 @@ export function volumePointCommands(): Command[] {
     exportCommand(),
     attachmentsCommand(),
     detachCommand(),
+    releaseCommand(),
     ...volumeBackupCommands(),
   ];
 }
@@ -284,4 +285,19 @@ function detachCommand(): Command {
         await call(folderOf({ data }), 'volume-detach', { volume, attachment, ...rest });
       },
     );
+}
+
+function releaseCommand(): Command {
+  return commandOnVolume(
+    'release',
+    'declare that the clients without a connection have stopped, as after a crash; their exports stay',
+  ).action(async (volume: string, { data, json }: OutputOptions) => {
+    const released = await call(folderOf({ data }), 'volume-release', { volume });
+    if (json === true) return print(released);
+    if (released.length === 0) print('The volume has no writer without a connection.');
+    for (const { attachment, address } of released)
+      print(
+        `Released the client of ${attachment || 'the local socket'}${address && ` at ${address}`}.`,
+      );
+  });
 }

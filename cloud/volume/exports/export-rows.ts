@@ -19,6 +19,7 @@ export type ExportRow = AttachmentRow & {
   readonly export_name: string;
   readonly export_protocol: ExportProtocol;
   readonly export_snapshot: string | null | undefined;
+  readonly export_creator: string | null | undefined;
 };
 
 /**
@@ -83,6 +84,7 @@ export function exportRow(
     export_name: name,
     export_protocol: protocol,
     export_snapshot: spec.snapshot ?? null,
+    export_creator: null,
     created_at_us: createdUs,
     attached_at_us: createdUs,
   };

@@ -8,7 +8,8 @@
  * Invariant: credentials exist only while their row does. The next start finishes a row that a
  * crash left `attaching` or `detaching`.
  */
-import { findRows, insertRows } from '#cloud/state';
+
+import { findRows, insertRows, updateRows } from '#cloud/state';
 import { isFailure } from '#common';
 import { disconnect, endConnection, isMultiattach } from '../attachments.ts';
 import type { Tx, VolumeCore } from '../core.ts';
@@ -16,6 +17,7 @@ import { notFound, volumeFailure } from '../failures.ts';
 import { findRow } from '../rows.ts';
 import { snapshotStatus } from '../status/status.ts';
 import type { VolumeRow } from '../tables.ts';
+import { isMount, refuseSecondWriter, refuseWriters } from '../writers.ts';
 import {
   type ExportRow,
   type ExportSpec,
@@ -31,7 +33,7 @@ export async function reserveExport(
   core: VolumeCore,
   transaction: Tx,
   volume: VolumeRow,
-  spec: ExportSpec,
+  spec: ExportSpec & { readonly creator: string },
 ): Promise<ExportRow> {
   const mode = volume.readonly === 1 ? 'ro' : spec.mode;
   const rows = await findRows(transaction, 'volume_attachment', { volume_id: volume.id });
@@ -39,8 +41,12 @@ export async function reserveExport(
   if (present !== undefined) {
     const isSame =
       present.mode === mode && (present.export_snapshot ?? undefined) === spec.snapshot;
-    if (isExport(present) && isSame && present.stage !== 'detaching') return present;
-    throw nameTaken(volume.id, engineIdOf(present));
+    if (!isExport(present) || !isSame || present.stage === 'detaching')
+      throw nameTaken(volume.id, engineIdOf(present));
+    // A known creator stays, since that user has the secret.
+    const creator = { export_creator: present.export_creator ?? spec.creator };
+    await updateRows(transaction, 'volume_attachment', { id: present.id }, creator);
+    return { ...present, ...creator };
   }
   const snapshot = await findRow(transaction, 'volume_snapshot', spec.snapshot ?? '');
   if (snapshot !== undefined && snapshotStatus(snapshot) !== 'available')
@@ -58,7 +64,9 @@ export async function reserveExport(
     }),
     stage: 'attaching',
     connected: 0,
+    export_creator: spec.creator,
   };
+  refuseSecondWriter(row, rows);
   await insertRows(transaction, 'volume_attachment', row);
   return row;
 }
@@ -71,6 +79,9 @@ export const nameTaken = (volumeId: string, name: string) =>
 /** Steps 2 and 3. Idempotent. A new export that fails is deleted. */
 export async function completeExport(core: VolumeCore, row: ExportRow): Promise<ExportRow> {
   try {
+    // Clients of the volume's own address and of the local socket have no row.
+    if (isMount(row))
+      await refuseWriters(core, row.volume_id, { change: 'mounted', own: row.export_name });
     await issueCredentials(core, row);
   } catch (error) {
     if (row.stage === 'attaching') await disconnect(core, row);
@@ -99,7 +110,7 @@ async function issueCredentials(core: VolumeCore, row: ExportRow): Promise<void>
   const note = noteOf(protocol);
   const snapshot = row.export_snapshot ?? undefined;
   const request = { id, volume, mode, note, multiattach, ...(snapshot && { snapshot }) } as const;
-  const credentials = await core.engine.attach(request);
+  const credentials = await core.engine.attach({ ...request, exclusive: isMount(row) });
   // Credentials that existed before the row, as the volume's own address does, keep their mode.
   if ((mode === 'ro' && credentials.mode === 'rw') || credentials.snapshot !== snapshot)
     throw nameTaken(volume, id);

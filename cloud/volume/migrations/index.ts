@@ -11,6 +11,7 @@ import { addExports } from './0008-exports.ts';
 import { createTypePeers } from './0009-type-peers.ts';
 import { recheckMirrors } from './0010-recheck-mirrors.ts';
 import { createSchedules } from './0011-schedules.ts';
+import { addExportCreators } from './0012-export-creators.ts';
 
 export const volumeMigrations: ModuleMigrations = {
   room: 'volume',
@@ -26,5 +27,6 @@ export const volumeMigrations: ModuleMigrations = {
     { number: 9, name: 'type-peers', apply: createTypePeers },
     { number: 10, name: 'recheck-mirrors', apply: recheckMirrors },
     { number: 11, name: 'schedules', apply: createSchedules },
+    { number: 12, name: 'export-creators', apply: addExportCreators },
   ],
 };

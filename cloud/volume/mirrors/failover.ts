@@ -3,12 +3,14 @@
  * the rest, and the secondary takes over. It is forced only in the secondary's region, when the
  * primary's does not answer.
  */
+
 import { findRow, updateRows } from '#cloud/state';
 import { type Failure, isFailure, isoSeconds, retry } from '#common';
 import { volumeFailure } from '../failures.ts';
 import { addUserMessage } from '../status/messages.ts';
 import type { MirrorRow } from '../tables.ts';
 import { requireVolumeRow } from '../workflows/create-volume.ts';
+import { refuseWriters } from '../writers.ts';
 import { isStored } from './lineage.ts';
 import type { Failover } from './mirror-link.ts';
 import { type ListedMirror, listMirrors } from './mirror-list.ts';
@@ -121,6 +123,8 @@ export async function handOver(
   return store.locked(ids, async (rows) => {
     const withoutData = new Set<string>();
     for (const { id } of rows) if (!(await isStored(store.core, id))) withoutData.add(id);
+    for (const row of allowsAttached ? [] : rows.filter(isSending))
+      await refuseWriters(store.core, row.id, { change: 'failed over' });
     return store.change(async (transaction, save) => {
       const others = new Set(ids);
       for (const row of rows.filter((one) => findPeer(view, one)?.name === to && isSending(one))) {

@@ -3,10 +3,12 @@
  * (`check-primary.ts`). It may do so only if nobody has used it since its last confirmed pin: a
  * guest must never see its disk change, and a new write must not be displaced.
  */
+
 import { findRow } from '#cloud/state';
 import type { Db, Tx } from '../core.ts';
 import type { MirrorRow } from '../tables.ts';
-import { idsOf, noTransfer } from './mirror-roles.ts';
+import { whyInUse } from '../writers.ts';
+import { noTransfer } from './mirror-roles.ts';
 import { storedPins } from './mirror-rules.ts';
 import type { MirrorStore } from './mirror-store.ts';
 
@@ -36,9 +38,10 @@ async function areUntouched({ core, link }: MirrorStore, rows: readonly MirrorRo
   for (const { id, pin } of rows) {
     if (pin === null || !(await storedPins(core, id)).includes(pin)) return false;
     if ((await link.engine.listAttachments(id)).length > 0) return false;
+    if ((await whyInUse(core, id, 'failed over')) !== undefined) return false;
     if (await link.engine.isChangedSince(id, pin)) return false;
   }
-  return (await core.engine.connected(idsOf(rows))).length === 0;
+  return true;
 }
 
 async function areInUse(db: Db | Tx, rows: readonly MirrorRow[]): Promise<boolean> {

@@ -19,7 +19,6 @@ import {
 import { type ExportConnection, exportConnection } from '../exports/export-views.ts';
 import { completeExport, nameTaken, reserveExport } from '../exports/exports.ts';
 import { newProtocol } from '../exports/listeners.ts';
-import { isWritableMount, refuseMounted, refuseOtherWriter } from '../exports/mounts.ts';
 import { volumeFailure } from '../failures.ts';
 import { refuseMirror } from '../mirrors/mirror-rules.ts';
 import { countExisting, volumeAmounts } from '../quotas.ts';
@@ -27,21 +26,22 @@ import { gibOf } from '../recovery/comparison.ts';
 import { beginSnapshotDelete, refuseWhileExported } from '../resources/snapshots.ts';
 import { beginDelete, refuseWhileCloning } from '../resources/volumes.ts';
 import { findRow, hasSnapshots, touchRow } from '../rows.ts';
-import { whyConnected } from '../status/connected.ts';
 import { failureMessage } from '../status/operation-failure.ts';
 import { beginRowOperation, type Requester } from '../status/operations.ts';
 import type { VolumeRow } from '../tables.ts';
-import {
-  listUndoPoints,
-  type RevertTarget,
-  refuseSuspended,
-  revertWithUndo,
-  undoPrefixOf,
-} from '../undo-points.ts';
+import { listUndoPoints, type RevertTarget, revertWithUndo, undoPrefixOf } from '../undo-points.ts';
 import { volumeDetailsOf } from '../volume-details.ts';
 import { typeNameOf } from '../workflows/change-volume.ts';
 import { requireVolumeRow } from '../workflows/create-volume.ts';
 import { refuseOtherSnapshots } from '../workflows/delete-volume.ts';
+import {
+  isMount,
+  refuseClients,
+  refuseHolders,
+  refuseWriters,
+  whyConnected,
+  whyInUse,
+} from '../writers.ts';
 import { recordSnapshot } from './adoption.ts';
 import { type Operator, operatorUser } from './parts.ts';
 
@@ -148,7 +148,7 @@ export async function extendVolume(core: VolumeCore, volumeId: string, toBytes: 
 
 /** Takes any snapshot or time, and allows exports without a client. Returns its undo point. */
 export async function revertVolume(core: VolumeCore, volumeId: string, to: RevertTarget) {
-  await refuseSuspended(core, volumeId);
+  await refuseClients(core, volumeId, 'reverted');
   let id = core.newId();
   if (await isRecorded(core, volumeId))
     id = await run(core, volumeId, (transaction, volume, by) =>
@@ -159,7 +159,7 @@ export async function revertVolume(core: VolumeCore, volumeId: string, to: Rever
   return points.findLast((one) => one.id.startsWith(undoPrefixOf(id)));
 }
 
-/** To any snapshot or time, unlike Cinder's action. The engine refuses a volume with clients. */
+/** To any snapshot or time, unlike Cinder's action. Call `refuseClients` first. */
 export async function beginRevertTo(
   core: VolumeCore,
   transaction: Tx,
@@ -168,7 +168,7 @@ export async function beginRevertTo(
 ) {
   await refuseChanging(transaction, volume);
   const { id, project_id: projectId } = volume;
-  await refuseMounted(transaction, id);
+  await refuseHolders(core, id, { transaction, change: 'reverted' });
   if ('atMs' in to && to.atMs * 1000 > core.clock.latestUs() + toleratedSkewUs)
     throw volumeFailure('refused', {
       why: `Volume ${id} cannot be reverted to a time in the future. Check the time and its zone.`,
@@ -185,21 +185,22 @@ const inUse = (message: string) => new Failure('conflict', 'volume-in-use', mess
 
 /** Scripts expect the exports of a volume that they created to go with it, if it has no client. */
 export async function deleteVolume({ core }: Operator, id: string, cascade: boolean) {
+  const why = await whyInUse(core, id, 'deleted');
+  if (why !== undefined) throw inUse(why);
   if (!(await isRecorded(core, id))) {
     await core.engine.delete(id, { cascade });
     await deleteRows(core.db, 'volume_unmanaged', { id });
     return;
   }
-  if ((await core.engine.connected([id])).length > 0) throw inUse(whyConnected(id));
   await refuseOtherSnapshots(core, { volumeId: id, cascade });
   await run(core, id, async (transaction, volume, by) => {
-    await refuseMounted(transaction, id);
     const attachments = await findRows(transaction, 'volume_attachment', { volume_id: id });
     const other = attachments.find((row) => !isExport(row) || volume.user_id !== operatorUser);
     if (other !== undefined)
       throw inUse(
         `Volume ${id} is in use by attachment ${engineIdOf(other)}. Remove that first with: pileus volume detach ${id} ${engineIdOf(other)}`,
       );
+    await refuseHolders(core, id, { transaction, change: 'deleted' });
     if (!cascade && (await hasSnapshots(transaction, id))) {
       const message = `Volume ${id} has snapshots. Delete them first, or add --cascade`;
       throw new Failure('conflict', 'snapshot-in-use', message);
@@ -208,7 +209,7 @@ export async function deleteVolume({ core }: Operator, id: string, cascade: bool
     return await beginDelete(core, transaction, by, volume, { cascade, force: false });
   });
   // The workflow keeps a volume to which a client has connected meanwhile.
-  if (await isRecorded(core, id)) throw inUse(whyConnected(id));
+  if (await isRecorded(core, id)) throw inUse(whyConnected(id, 'deleted'));
 }
 
 /** Idempotent for a name. The API's limits do not apply, and a server may have the volume. */
@@ -220,9 +221,12 @@ export async function exportVolume(
   const { mode, snapshot, name = core.newId() } = spec;
   if (name === ownAddress.id && (mode === 'ro' || spec.protocol === 'iscsi'))
     throw nameTaken(volumeId, name);
-  if (isWritableMount(spec)) await refuseOtherWriter(core, volumeId, name);
   if (!(await isRecorded(core, volumeId))) {
     const protocol = newProtocol(core.nbd.listeners, spec.protocol);
+    if (isMount({ export_name: name, mode })) {
+      await refuseHolders(core, volumeId, { change: 'mounted' });
+      await refuseWriters(core, volumeId, { change: 'mounted', own: name });
+    }
     const request = { id: name, volume: volumeId, mode, note: noteOf(protocol) };
     const stored = await core.engine.attach({ ...request, ...(snapshot && { snapshot }) });
     if (stored.mode !== mode || stored.snapshot !== snapshot) throw nameTaken(volumeId, name);
@@ -232,7 +236,7 @@ export async function exportVolume(
   const reserved = await core.change(async (transaction): Promise<ExportRow> => {
     const volume = await requireVolumeRow({ db: transaction }, volumeId);
     await refuseChanging(transaction, volume);
-    const row = await reserveExport(core, transaction, volume, spec);
+    const row = await reserveExport(core, transaction, volume, { ...spec, creator: operatorUser });
     // One attachment can serve both NBD and iSCSI. A TLS export has no other way in.
     if (spec.protocol && (row.export_protocol === 'nbd-tls') !== (spec.protocol === 'nbd-tls'))
       throw nameTaken(volumeId, row.export_name);

@@ -57,6 +57,7 @@ export function volumesForOperator(core: VolumeCore, parts: OperatorParts) {
     deleteSnapshot: deleteSnapshot.bind(null, core),
     attachments: listAttachments.bind(null, operator),
     export: exportVolume.bind(null, core),
+    release: (id: string) => core.engine.releaseWriters(id),
     detach: detachVolume.bind(null, operator),
   };
 }

@@ -16,9 +16,9 @@ import { volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { listRows } from '../listing.ts';
 import { targetOf, visibleRow } from '../rows.ts';
-import { refuseOtherClient } from '../status/connected.ts';
 import type { AttachmentRow } from '../tables.ts';
 import { pageReply, type View } from '../views.ts';
+import { refuseOtherClient } from '../writers.ts';
 
 const versions = { from: '3.27' };
 /** A connector identifies the client and its host. Its other fields are stored unchanged. */

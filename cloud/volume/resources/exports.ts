@@ -3,7 +3,7 @@ import Type from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
 import { sortedRows } from '#cloud/state';
 import { disconnect } from '../attachments.ts';
-import { parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
+import { callerOf, parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
 import type { Tx, VolumeCore } from '../core.ts';
 import {
   type ExportRow,
@@ -78,7 +78,8 @@ export function exportRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       target,
       body: createBody,
       handle: async (request) => {
-        const spec = specOf(request.body.export);
+        const creator = await core.users.creatorOf(callerOf(request).token);
+        const spec = { ...specOf(request.body.export), creator };
         const id = parameter(request, 'volume_id');
         const row = await core.change(async (transaction) =>
           admit(core, transaction, await visibleRow(transaction, request, 'volume', id), spec),
@@ -131,7 +132,7 @@ async function admit(
   core: VolumeCore,
   transaction: Tx,
   volume: VolumeRow,
-  spec: ExportSpec,
+  spec: Parameters<typeof reserveExport>[3],
 ): Promise<ExportRow> {
   refuseMirror(volume);
   const { snapshot } = spec;

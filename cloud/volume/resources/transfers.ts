@@ -31,6 +31,7 @@ import { atLeast } from '../versions.ts';
 import { linksOf, type View } from '../views.ts';
 import { volumeDetailsOf } from '../volume-details.ts';
 import { typeNameOf } from '../workflows/change-volume.ts';
+import { refuseWriters } from '../writers.ts';
 import { refuseWhileCloning } from './volumes.ts';
 
 const saltBytes = 4;
@@ -146,6 +147,8 @@ async function offer(
   name: string | null,
   { noSnapshots, newer }: { readonly noSnapshots: boolean; readonly newer: boolean },
 ): Promise<{ row: TransferRow; key: string }> {
+  const { id } = await visibleRow(core.db, request, 'volume', volumeId);
+  await refuseWriters(core, id, { change: 'transferred' });
   const key = randomHex(core.random, keyBytes);
   const salt = randomHex(core.random, saltBytes);
   const row = await core.change(async (transaction) => {

@@ -13,12 +13,13 @@ import { volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { refuseMirror } from '../mirrors/mirror-rules.ts';
 import { targetOf, visibleRow } from '../rows.ts';
-import { refuseConnected, withConnections } from '../status/connected.ts';
+import { withConnections } from '../status/connected.ts';
 import { beginRowOperation, type Requester } from '../status/operations.ts';
 import { relabel } from '../status/usage.ts';
 import type { VolumeRow } from '../tables.ts';
 import { pageReply } from '../views.ts';
 import { type VolumeDetails, volumeDetailsOf } from '../volume-details.ts';
+import { refuseClients } from '../writers.ts';
 import { cancelDeferredDeletion, releaseDiscarded } from './discarded.ts';
 import { refuseFrozen } from './frozen.ts';
 import { listVolumes } from './volume-list.ts';
@@ -100,7 +101,7 @@ export function volumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         );
         const isRestorable =
           retiredMs !== undefined || (requested && core.settings.restorableMs > 0);
-        if (!force) await refuseConnected(core, [(await theVolume(request)).id]);
+        if (!force) await refuseClients(core, (await theVolume(request)).id, 'deleted');
         const retained = await core.change(async (transaction) => {
           const row = await theVolume(request, transaction);
           const retainedVolume = await releaseDiscarded(transaction, row);

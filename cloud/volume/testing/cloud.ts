@@ -12,7 +12,8 @@ import {
 } from '../../api/testing/service-cloud.ts';
 import { type EngineName, TestDatabase } from '../../state/testing/engines.ts';
 import { checkUsage } from '../../usage/testing/check-usage.ts';
-import type { VolumeEngine } from '../engine.ts';
+import type { VolumeCoreOptions } from '../core.ts';
+import type { Users, VolumeEngine } from '../engine.ts';
 import type { ExportListeners } from '../exports/listeners.ts';
 import { volumeMigrations } from '../migrations/index.ts';
 import type { MirrorLink, VolumeMirrors } from '../mirrors/mirror-link.ts';
@@ -31,6 +32,7 @@ export interface VolumeCloud {
   readonly deletedParents: BlockStorage['deletedParents'];
   /** A test changes them as a restart with other settings would. */
   readonly listeners: ExportListeners;
+  readonly exportCreators: BlockStorage['exportCreators'];
   readonly state: State;
   readonly operations: Operations;
   readonly images: Map<string, ImageSource>;
@@ -72,6 +74,13 @@ export const newVolumeTestStorage = (engineName: EngineName = 'sqlite'): VolumeT
   objects: new Map(),
 });
 
+export const lastingUsers: Users = {
+  creatorOf: async (token) => token,
+  rolesOf: async () => ({ projectId: undefined, names: [], areUnchanged: true }),
+  isProjectOpen: async () => true,
+  onChanged: () => () => {},
+};
+
 /** With `remains`, it continues from that state and preserves it on close. */
 export async function startVolumeCloud(
   settings: Partial<Record<keyof typeof volumeSettings, unknown>> = {},
@@ -83,7 +92,8 @@ export async function startVolumeCloud(
     readonly gateway?: VolumeEngine;
     readonly regions?: MirrorLink;
     readonly clock?: Clock;
-    readonly findSuspendedServer?: () => Promise<string | undefined>;
+    readonly serversOf?: VolumeCoreOptions['serversOf'];
+    readonly users?: Users;
   } = {},
 ): Promise<VolumeCloud> {
   const { database, engine, keys, images, imageVolumes, objects } =
@@ -111,7 +121,8 @@ export async function startVolumeCloud(
       const { service, ...storage } = await createBlockStorage({
         ...parts,
         regions: life.regions,
-        findSuspendedServer: life.findSuspendedServer ?? (async () => undefined),
+        serversOf: life.serversOf ?? (async () => []),
+        users: life.users ?? lastingUsers,
         engine: life.gateway ?? engine,
         images: {
           find: async (id) => required(images.get(id), id),
@@ -200,6 +211,7 @@ export async function startVolumeCloud(
     forOperator: made.forOperator,
     scheduler: made.scheduler,
     deletedParents: made.deletedParents,
+    exportCreators: made.exportCreators,
     mirrors: made.mirrors,
     call: async (token, method, path, body, version) => {
       const headers = version === undefined ? {} : { 'OpenStack-API-Version': `volume ${version}` };

@@ -86,6 +86,8 @@ export function memoryEngine(): MemoryEngine {
       volumes.delete(id);
     },
     connected: async () => [],
+    writers: async () => [],
+    releaseWriters: async () => [],
     extend: async (id, sizeBytes) => {
       check('extend');
       the(id).sizeBytes = sizeBytes;

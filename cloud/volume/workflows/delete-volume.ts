@@ -15,11 +15,11 @@ import { releaseKey } from '../key-holders.ts';
 import { mirrorPinsOf } from '../mirrors/mirror-rules.ts';
 import { keptHolderOf, reinstateVolumeQuota } from '../quotas.ts';
 import { findRow, setOperationColumns } from '../rows.ts';
-import { refuseConnected, whyConnected } from '../status/connected.ts';
 import { addUserMessage } from '../status/messages.ts';
 import { finishRowOperation, unlockRow } from '../status/operations.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
 import type { VolumeTables } from '../tables.ts';
+import { refuseClients, whyConnected, whyInUse } from '../writers.ts';
 import { ignoreMissingResource } from './missing.ts';
 
 const deletion = Type.Object({
@@ -46,8 +46,10 @@ const removeStep = (core: VolumeCore): Step<Deletion> => ({
     } catch (error) {
       if (!isFailure(error) || error.code !== 'volume-in-use') throw error;
       // A failure would be retried, and would delete the volume as soon as its client paused.
+      const { volumeId } = input;
+      const why = (await whyInUse(core, volumeId, 'deleted')) ?? whyConnected(volumeId, 'deleted');
       return {
-        commit: (transaction) => keep(core, tablesOf(transaction), input.volumeId, operation),
+        commit: (transaction) => keep(core, tablesOf(transaction), { volumeId, why }, operation),
       };
     }
     return { commit: (transaction) => removeRows(core, tablesOf(transaction), input.volumeId) };
@@ -58,7 +60,7 @@ const removeStep = (core: VolumeCore): Step<Deletion> => ({
 async function keep(
   core: VolumeCore,
   transaction: Tx,
-  volumeId: string,
+  { volumeId, why }: { readonly volumeId: string; readonly why: string },
   operation: Operation,
 ): Promise<void> {
   const row = await findRow(transaction, 'volume', volumeId);
@@ -70,7 +72,7 @@ async function keep(
     projectId: row.project_id,
     resource: { type: 'VOLUME', id: volumeId },
     event: 'VOLUME_VOLUME_VOLUME_DELETE',
-    text: whyConnected(volumeId),
+    text: why,
     requestId: operation.requestId ?? '',
   });
 }
@@ -125,7 +127,7 @@ function discardWorkflow(core: VolumeCore): Workflow {
           const leftMs = keptUs === 0 ? 0 : waitMsUntil(core.clock, operation.createdAtUs + keptUs);
           if (leftMs > 0) return { againAfterMs: leftMs };
           if (await isBeingCopied(core, volumeId)) return rerunLater(operation, core.clock);
-          if (input.force !== true) await refuseConnected(core, [volumeId]);
+          if (input.force !== true) await refuseClients(core, volumeId, 'deleted');
           await refuseOtherSnapshots(core, input);
           return undefined;
         },
@@ -182,10 +184,12 @@ export async function refuseOtherSnapshots(core: VolumeCore, input: Deletion): P
 
 /**
  * Deletes the volume and its snapshots, and then its key. Its backups stay. Unless forced, it fails
- * with `volume-in-use` while a client is connected.
+ * with `volume-in-use` while it has a client.
  */
 export async function removeData(core: VolumeCore, input: Deletion): Promise<void> {
   const { volumeId } = input;
+  const why = input.force === true ? undefined : await whyInUse(core, volumeId, 'deleted');
+  if (why !== undefined) throw new Failure('conflict', 'volume-in-use', why);
   // A mirror may be taking a pin just now.
   const cascade = input.cascade === true || (await mirrorPinsOf(core, volumeId)).length > 0;
   // With `cascade` the gateway deletes the snapshots itself, after it has checked for clients.

@@ -4,11 +4,11 @@ import { declareWorkflow, type Workflow } from '#cloud/operations';
 import { deleteRows, findRows, tablesOf } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
 import { setOperationColumns } from '../rows.ts';
-import { refuseConnected } from '../status/connected.ts';
 import { failureMessage } from '../status/operation-failure.ts';
 import { finishRowOperation, markCreated } from '../status/operations.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
 import type { VolumeTables } from '../tables.ts';
+import { refuseClients } from '../writers.ts';
 import { refuseOtherSnapshots, removeData, removeRows } from './delete-volume.ts';
 import { ignoreMissingResource } from './missing.ts';
 
@@ -29,7 +29,7 @@ function deleteGroup(core: VolumeCore): Workflow {
         timeoutMs: 60 * minuteMs,
         retriesMax: 10,
         run: async ({ input: { volumeIds } }) => {
-          await refuseConnected(core, volumeIds);
+          for (const id of volumeIds) await refuseClients(core, id, 'deleted');
           for (const volumeId of volumeIds) await refuseOtherSnapshots(core, { volumeId });
           return undefined;
         },

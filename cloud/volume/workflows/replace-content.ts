@@ -8,6 +8,7 @@
  *
  * A failure or a cancellation before `release` restores the old content.
  */
+
 import { rerunLater, type Step, type StepContext, unlessMissing } from '#cloud/operations';
 import { type AnyTransaction, tablesOf } from '#cloud/state';
 import { isFailure } from '#common';
@@ -17,6 +18,7 @@ import { releaseKey } from '../key-holders.ts';
 import { setOperationColumns, touchRow } from '../rows.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
 import type { VolumeRow, VolumeTables } from '../tables.ts';
+import { refuseWriters } from '../writers.ts';
 import { requireVolumeRow, transferTimeoutMs } from './create-volume.ts';
 import { clearBackupPins, pinsOf } from './delete-volume.ts';
 
@@ -42,6 +44,10 @@ export function replacementSteps<I extends VolumeOperationInput>(
   const first: Step<I> = {
     ...prepare,
     name: 'prepare',
+    run: async (step) => {
+      await refuseWriters(core, step.input.volumeId, { change: 'overwritten' });
+      return await prepare.run(step);
+    },
     undo: async (step) => {
       await prepare.undo?.(step);
       const { input, operation } = step;

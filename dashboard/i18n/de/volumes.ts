@@ -54,7 +54,7 @@ export const volumes: PageWords['volumes'] = {
   },
   points: {
     title: 'Wiederherstellungspunkte',
-    hint: 'Ein Klon ist ein neuer Datenträger. Zurücksetzen geht nur ohne verbundene Clients und lässt sich einen Tag lang rückgängig machen.',
+    hint: 'Ein Klon ist ein neuer Datenträger. Zurücksetzen geht nur bei gestopptem Server und beendeten Clients und lässt sich einen Tag lang rückgängig machen.',
     empty: 'Noch keine Wiederherstellungspunkte. Erstellen Sie einen Snapshot oder eine Sicherung.',
     kinds: { snapshot: 'Snapshot', scheduled: 'Geplanter Snapshot', backup: 'Sicherung' },
     now: 'Jetzt',

@@ -50,7 +50,7 @@ export const volumes = {
   },
   points: {
     title: 'Restore points',
-    hint: 'A clone is a new volume. A revert needs a volume without connected clients, and can be undone for a day.',
+    hint: 'A clone is a new volume. A revert needs the volume’s server and clients to be stopped, and can be undone for a day.',
     empty: 'No restore points yet. Create a snapshot or a backup.',
     kinds: { snapshot: 'Snapshot', scheduled: 'Scheduled snapshot', backup: 'Backup' },
     now: 'Now',

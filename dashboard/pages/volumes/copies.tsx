@@ -45,7 +45,7 @@ const rename = (kind: 'snapshot' | 'backup', row: Snapshot | Backup): Action => 
   ),
 });
 
-/** The server refuses to revert a volume that has a connected client. */
+/** The server refuses to revert a volume that is in use. */
 export const mayRevert = (volume: Volume | undefined): boolean =>
   ['available', 'in-use'].includes(volume?.status ?? '');
 

@@ -80,6 +80,7 @@ export function volumePointCalls(
     'volume-export': on(({ id }, request) => exportVolume(parts, { ...request, volume: id })),
     'volume-clear-export-list': () => records.clearExports(),
     'volume-attachments': on(({ id }) => records.attachments(id)),
+    'volume-release': on(({ id }) => records.release(id)),
     'volume-detach': on(({ id }, { attachment, force = false }) =>
       records.detach(id, { name: attachment, force }),
     ),

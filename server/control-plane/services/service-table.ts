@@ -57,6 +57,7 @@ export const serviceTable: { readonly [Name in ServiceName]: ServiceEntry<Name> 
       ...named('volume', 'snapshot', 'snapshots', 'snapshot-delete', 'backup', 'restore'),
       ...named('volume', 'backup-list', 'backup-verify', 'backup-delete', 'backup-prune'),
       ...named('volume', 'attach', 'attachments', 'detach', 'export', 'adopt', 'clear-export-list'),
+      ...named('volume', 'release'),
     ],
   },
   compute: {

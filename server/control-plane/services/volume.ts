@@ -37,10 +37,10 @@ export const open: OpenService<'volume'> = async (parts) => {
       status: data.status,
       images: imagesOf(services),
       keys: keysOf(services),
-      findSuspendedServer: async (id) =>
+      serversOf: async (id, transaction) =>
         services.isEnabled('host-registry')
-          ? services.get('host-registry').disks.findSuspended(id)
-          : undefined,
+          ? services.get('host-registry').disks.serversOf(id, transaction)
+          : [],
       backupTargets: readBackupTargets(
         secretFilePath(folder, context.settings, 'backup-targets.yaml'),
       ),
@@ -82,11 +82,15 @@ export const open: OpenService<'volume'> = async (parts) => {
     startWork: async () => {
       blockStorage.scheduler.start(parts.opened);
       blockStorage.deletedParents.start(parts.opened);
+      blockStorage.exportCreators.start(parts.opened);
     },
     status: async () => {
       const { problems, notes } = await blockStorage.scheduler.status();
       const mirrors = identity.isJoined() ? await (await blockStorage.mirrors()).problems() : [];
-      return { problems: [...mirrors, ...problems], notes };
+      return {
+        problems: [...mirrors, ...problems],
+        notes: [...notes, ...(await blockStorage.exportCreators.notes())],
+      };
     },
     apis: { '/volume': blockStorage.service },
     calls: volumeCalls({

@@ -44,7 +44,7 @@ export interface BlockStorageParts
   readonly outgoing: OutgoingGate;
   readonly backupCatalog: BackupCatalog;
   readonly regions: MirrorLink;
-  readonly findSuspendedServer: (volumeId: string) => Promise<string | undefined>;
+  readonly serversOf: Parameters<typeof createBlockStorage>[0]['serversOf'];
   readonly status: () => Promise<CloudStatus>;
 }
 
@@ -72,7 +72,13 @@ export async function openBlockStorage(
     backups: backupStores(parts, context),
     backupCatalog: parts.backupCatalog,
     regions: parts.regions,
-    findSuspendedServer: parts.findSuspendedServer,
+    serversOf: parts.serversOf,
+    users: {
+      creatorOf: (token) => identity.delegate(token),
+      rolesOf: (creator) => identity.rolesOf(creator),
+      isProjectOpen: (id) => identity.isProjectOpen(id),
+      onChanged: (listener) => identity.onRevoked(listener),
+    },
     projects: { exists: (id) => identity.hasProject(id) },
     settings: context.settings.volume,
     host: context.name,

@@ -1,4 +1,5 @@
 /** Compute, volumes, images and networks on one database, with fake hypervisors and no data. */
+
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,7 +15,9 @@ import {
   startServiceCloud,
 } from '../../../cloud/api/testing/service-cloud.ts';
 import { memoryStore, memoryVolumes } from '../../../cloud/image/testing/stores.ts';
+import { lastingUsers } from '../../../cloud/volume/testing/cloud.ts';
 import { type MemoryEngine, memoryEngine } from '../../../cloud/volume/testing/memory-engine.ts';
+import { serverDisksOf } from '../../../compute-hooks/disk-access.ts';
 import { FakeHypervisor } from '../../../compute-hooks/drivers/fake.ts';
 import { createCompute } from '../../../compute-hooks/hosts/compute-service.ts';
 import { computeMigrations } from '../../../compute-hooks/migrations/index.ts';
@@ -110,6 +113,8 @@ async function openServices(parts: ServiceParts, { scratch, call, interleaver }:
     authenticate,
   });
   const volumes = await createBlockStorage({
+    users: lastingUsers,
+    serversOf: serverDisksOf(parts.state).serversOf,
     ...parts,
     engine: interleaver.wrapCalls(engine),
     images: { ...images.forVolumes, find: images.forVolumes.describe },

@@ -65,7 +65,7 @@ test('a volume that a client uses without an attachment cannot be attached', asy
   for (const spec of specs)
     expect(await scene.send(spec)).toMatchObject({
       status: 400,
-      text: expect.stringContaining('in use by an NBD client'),
+      text: expect.stringContaining('in use by an NBD or iSCSI client'),
     });
 });
 

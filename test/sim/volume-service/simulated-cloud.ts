@@ -14,6 +14,7 @@ import { volumeMigrations } from '../../../cloud/volume/migrations/index.ts';
 import { volumeSettings } from '../../../cloud/volume/settings.ts';
 import { currentVolumeUsage } from '../../../cloud/volume/status/usage.ts';
 import type { VolumeCloud, VolumeTestStorage } from '../../../cloud/volume/testing/cloud.ts';
+import { lastingUsers } from '../../../cloud/volume/testing/cloud.ts';
 import { createBlockStorage } from '../../../cloud/volume/volume-service.ts';
 import type { Scheduler } from './scheduler.ts';
 
@@ -50,6 +51,8 @@ export async function startSimulatedCloud(
     owner: 'test',
   });
   const storage = await createBlockStorage({
+    users: lastingUsers,
+    serversOf: async () => [],
     ...common,
     ...neighboursOver(remains),
     state,
@@ -82,6 +85,7 @@ export async function startSimulatedCloud(
     forOperator: storage.forOperator,
     mirrors: storage.mirrors,
     scheduler: storage.scheduler,
+    exportCreators: storage.exportCreators,
     deletedParents: storage.deletedParents,
     call: async (token, method, path, body, version = '3.0') => {
       const { status, text } = await server.callFor({

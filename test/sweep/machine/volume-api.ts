@@ -2,6 +2,7 @@
  * The volume API (Cinder) of a machine, with the key manager and the executor of operations. It
  * starts at its first use, and then adopts the volumes of one kind.
  */
+
 import { checkBackup, deleteBackup } from '#block-gateway/backups';
 import {
   createOperations,
@@ -21,6 +22,7 @@ import {
   volumeSettings,
 } from '#cloud/volume';
 import { type Clock, createMetrics, defaultsOf, MemoryDisk, type Timer } from '#common';
+import { lastingUsers } from '../../../cloud/volume/testing/cloud.ts';
 import { volumeCalls } from '../../../server/control-plane/calls/volume-calls.ts';
 import { backupCatalog } from '../../../server/control-plane/recovery/backup-catalog.ts';
 import type { SourceParts } from '../../../server/control-plane/volumes/volume-sources.ts';
@@ -72,6 +74,8 @@ export async function openVolumeApi(cloud: MemoryCloud, sql: MemorySql) {
   });
   const gateway = await gatewayOf(cloud);
   const storage = await createBlockStorage({
+    users: lastingUsers,
+    serversOf: async () => [],
     ...shared,
     keys,
     engine: { ...gateway.volumes, checkBackup, deleteBackup },

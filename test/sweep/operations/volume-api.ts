@@ -119,6 +119,7 @@ export const volumeCallTable: Readonly<Partial<Record<CallName, Entry<MemoryClou
       },
     },
   },
+  'volume-release': recorded(source, calling('volume-release', {}), exporting),
   'volume-detach': recorded(source, calling('volume-detach', { attachment: 'nbd' }), exporting),
 };
 

@@ -66,10 +66,6 @@ export async function mountVolume(source: string, folder: string, how: MountRequ
   if (how.boot === true) await unit.start();
   const atBoot = how.boot === true ? `, and at boot by ${unit.name}` : '';
   print(`Mounted ${readOnly ? 'read-only ' : ''}on ${point.folder}${atBoot}.`);
-  if (address !== undefined && !readOnly && !address.uri.includes(`.${mountPrefix}`))
-    print(
-      `Unmount it before you revert or delete the volume. The cloud enforces that only for an export whose name begins with ${mountPrefix}.`,
-    );
 }
 
 export async function unmountVolume(folder: string, how: { force?: boolean; keep?: boolean }) {
@@ -128,7 +124,7 @@ async function mountNew(
 
 type ExportParts = MountRequest & { point: MountPoint; undo: UndoSteps };
 
-/** The volume service neither reverts nor deletes a volume that has an export with this prefix. */
+/** An export with this prefix reserves its volume for one host. */
 const mountPrefix = 'mount-';
 
 /** Hosts may share the beginning of their names, or the whole name. */
@@ -143,11 +139,6 @@ async function exportOf(name: string, { data, snapshot, point, undo }: ExportPar
   const cloud = folderOf({ data });
   const attachments = await call(cloud, 'volume-attachments', { volume: name });
   const attachment = `${mountPrefix}${hostLabel()}-${point.name}${snapshot === undefined ? '' : '-ro'}`;
-  const writer = attachments.find(({ id, mode }) => mode === 'rw' && id !== attachment);
-  if (snapshot === undefined && writer !== undefined) {
-    const message = `Volume ${name} has the attachment ${writer.id}, whose client may be writing. Mount a snapshot instead, or stop that client and run: pileus volume detach ${writer.volume} ${writer.id}`;
-    throw new Failure('conflict', 'volume-in-use', message);
-  }
   const request = { volume: name, id: attachment, ...(snapshot !== undefined && { snapshot }) };
   const exported = await call(cloud, 'volume-export', request);
   const address = parseAddress(`${exported.uri} ${exported.psk ?? ''}`);

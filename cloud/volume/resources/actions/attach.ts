@@ -1,4 +1,5 @@
 /** The attach actions that predate the attachments API. Some clients still use them. */
+
 import Type from 'typebox';
 import { sortedRows, updateRows } from '#cloud/state';
 import { connect, connectionInfo, disconnect, endConnection, reserve } from '../../attachments.ts';
@@ -10,6 +11,7 @@ import * as fields from '../../fields.ts';
 import { type Reader, visibleRow } from '../../rows.ts';
 import type { AttachmentRow, VolumeRow } from '../../tables.ts';
 import { volumeDetailsOf } from '../../volume-details.ts';
+import { refuseOtherClient } from '../../writers.ts';
 import { connector, connectorOf } from '../attachments.ts';
 import { type Action, accepted, action } from './action.ts';
 import { recheckVolume } from './administration.ts';
@@ -58,6 +60,7 @@ export function attachActions(core: VolumeCore): readonly Action[] {
       policy: `${actions}:reserve`,
       body: nothing,
       run: async (request, volume) => {
+        await refuseOtherClient(core, volume);
         await change(request, volume, take);
         return accepted;
       },
@@ -82,6 +85,7 @@ export function attachActions(core: VolumeCore): readonly Action[] {
       policy: `${actions}:initialize_connection`,
       body: Type.Object({ connector }),
       run: async (request, named, { connector: input }) => {
+        await refuseOtherClient(core, named);
         const row = await change(
           request,
           named,
@@ -114,8 +118,9 @@ export function attachActions(core: VolumeCore): readonly Action[] {
         mountpoint: Type.String({ minLength: 1, maxLength: 255 }),
         mode: Type.Optional(Type.Union([Type.Literal('rw'), Type.Literal('ro')])),
       }),
-      run: (request, named, input) =>
-        change(request, named, async (transaction, volume, rows) => {
+      run: async (request, named, input) => {
+        await refuseOtherClient(core, named);
+        return await change(request, named, async (transaction, volume, rows) => {
           if (input.mode === 'rw' && volume.readonly === 1)
             throw volumeFailure('invalid-volume', {
               why: `Invalid attaching mode 'rw' for volume ${volume.id}.`,
@@ -130,7 +135,8 @@ export function attachActions(core: VolumeCore): readonly Action[] {
             attached_at_us: core.clock.nowUs(),
           });
           return accepted;
-        }),
+        });
+      },
     }),
     action({
       name: 'os-begin_detaching',

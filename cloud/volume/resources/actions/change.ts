@@ -11,9 +11,10 @@ import { refuseTooLarge, reserveVolumeQuota, volumeAmounts } from '../../quotas.
 import { touchRow, visibleRow } from '../../rows.ts';
 import { beginRowOperation } from '../../status/operations.ts';
 import { snapshotStatus } from '../../status/status.ts';
-import { listUndoPoints, refuseSuspended } from '../../undo-points.ts';
+import { listUndoPoints } from '../../undo-points.ts';
 import { volumeDetailsOf } from '../../volume-details.ts';
 import { typeNameOf } from '../../workflows/change-volume.ts';
+import { refuseClients } from '../../writers.ts';
 import { restoreVolume } from '../discarded.ts';
 import { refuseWhileCloning } from '../volumes.ts';
 import { type Action, accepted, action } from './action.ts';
@@ -49,6 +50,15 @@ export function changeActions(core: VolumeCore): readonly Action[] {
       }),
       run: async (request, { id }, point) => {
         await beginAnyRevert(core, request, id, point);
+        return accepted;
+      },
+    }),
+    action({
+      name: 'pileus-release',
+      policy: 'volume:export_delete',
+      body: Type.Unknown(),
+      run: async (_request, { id }) => {
+        await core.engine.releaseWriters(id);
         return accepted;
       },
     }),
@@ -133,6 +143,7 @@ async function beginExtend(
 
 async function beginRevert(core: VolumeCore, request: Request, snapshotId: string): Promise<void> {
   const volumeId = parameter(request, 'volume_id');
+  await refuseClients(core, volumeId, 'reverted');
   await core.change(async (transaction) => {
     const volume = await visibleRow(transaction, request, 'volume', volumeId);
     const latest = await transaction
@@ -185,11 +196,7 @@ async function beginAnyRevert(
     throw refused(
       `Volume ${id} has no undo point ${undo}, or it has expired. List them with GET /volumes/${id}/undo-points.`,
     );
-  if ((await core.engine.connected([id])).length > 0)
-    throw volumeFailure('refused-conflict', {
-      why: `Volume ${id} has a connected client, so it cannot be reverted. Disconnect the client or stop its server.`,
-    });
-  await refuseSuspended(core, id);
+  await refuseClients(core, id, 'reverted');
   await core.change(async (transaction) => {
     const volume = await visibleRow(transaction, request, 'volume', id);
     const row = snapshot && (await visibleRow(transaction, request, 'volume_snapshot', snapshot));

@@ -12,6 +12,7 @@ import { type Reader, touchRow, visibleRow } from '../../rows.ts';
 import { beginRowOperation } from '../../status/operations.ts';
 import type { VolumeRow } from '../../tables.ts';
 import { volumeDetailsOf } from '../../volume-details.ts';
+import { refuseWriters } from '../../writers.ts';
 import { findImage } from '../create-volume.ts';
 import { type Action, accepted, action } from './action.ts';
 
@@ -193,6 +194,7 @@ async function beginReimage(
   reserved: boolean,
 ): Promise<void> {
   const image = await findImage(core, request, imageId);
+  await refuseWriters(core, volumeId, { change: 'overwritten' });
   await core.change(async (transaction) => {
     const volume = await visibleRow(transaction, request, 'volume', volumeId);
     const { status } = await volumeDetailsOf(transaction, volume);

@@ -1,4 +1,5 @@
 /** Volume actions that retype and rotate the key. */
+
 import Type from 'typebox';
 import type { Request } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
@@ -11,6 +12,7 @@ import { typeAllowsMultiattach } from '../../specs.ts';
 import { beginRowOperation } from '../../status/operations.ts';
 import type { VolumeRow } from '../../tables.ts';
 import { volumeDetailsOf } from '../../volume-details.ts';
+import { refuseWriters } from '../../writers.ts';
 import { encryptionOf } from '../types/type-encryption.ts';
 import { visibleType } from '../types/types.ts';
 import { refuseWhileCloning } from '../volumes.ts';
@@ -53,6 +55,11 @@ async function beginRetype(
 ): Promise<void> {
   const type = await visibleType(core.db, request, input.name);
   await refuseWithoutTarget(core, type);
+  const now = await visibleRow(core.db, request, 'volume', volumeId);
+  const changesAccess =
+    typeAllowsMultiattach(type) !== (now.multiattach === 1) ||
+    (encryptionOf(type) !== undefined) !== (now.encryption_key_id !== null);
+  if (changesAccess) await refuseWriters(core, volumeId, { change: 'retyped' });
   await core.change(async (transaction) => {
     const volume = await visibleRow(transaction, request, 'volume', volumeId);
     const { status, type: before } = await volumeDetailsOf(transaction, volume);

@@ -15,6 +15,7 @@ import {
 import { beginRowOperation, lockRowForOperation } from '../../status/operations.ts';
 import type { BackupRow, VolumeRow } from '../../tables.ts';
 import { volumeDetailsOf } from '../../volume-details.ts';
+import { refuseWriters } from '../../writers.ts';
 import { encryptionOf } from '../types/type-encryption.ts';
 import { defaultType } from '../types/types.ts';
 import { refuseWhileCloning } from '../volumes.ts';
@@ -68,6 +69,8 @@ async function overwrite(
   backup: BackupRow,
   volumeId: string,
 ): Promise<VolumeRow> {
+  const { id } = await visibleRow(core.db, request, 'volume', volumeId);
+  await refuseWriters(core, id, { change: 'overwritten' });
   return await core.change(async (transaction) => {
     const volume = await visibleRow(transaction, request, 'volume', volumeId);
     const { status } = await volumeDetailsOf(transaction, volume);

@@ -9,10 +9,10 @@ import { refuseMirror } from '../../mirrors/mirror-rules.ts';
 import { reserveVolumeQuota } from '../../quotas.ts';
 import { findRow, hasSnapshots, visibleRow } from '../../rows.ts';
 import { findUnmetSpec } from '../../specs.ts';
-import { refuseConnected } from '../../status/connected.ts';
 import { beginRowOperation, lockRowForOperation } from '../../status/operations.ts';
 import type { GroupRow, VolumeRow } from '../../tables.ts';
 import { volumeDetailsOf } from '../../volume-details.ts';
+import { refuseClients } from '../../writers.ts';
 import { visibleType } from '../types/types.ts';
 import { visibleGroupType } from './group-types.ts';
 
@@ -126,10 +126,7 @@ async function leave(transaction: Tx, group: GroupRow, id: string): Promise<void
 
 export async function refuseConnectedMembers(core: VolumeCore, group: GroupRow): Promise<void> {
   const volumes = await findRows(core.db, 'volume', { group_id: group.id }, ['id']);
-  await refuseConnected(
-    core,
-    volumes.map(({ id }) => id),
-  );
+  for (const { id } of volumes) await refuseClients(core, id, 'deleted');
 }
 
 export async function beginGroupDelete(

@@ -1,4 +1,5 @@
 /** Managing and unmanaging the engine's volumes. No data is copied. */
+
 import Type, { type Static } from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
 import { callerOf, projectOf, type Request, type VolumeCaller } from '../../caller.ts';
@@ -25,6 +26,7 @@ import { volumeDetailsOf } from '../../volume-details.ts';
 import { typeSettingsOf } from '../../workflows/create-volume.ts';
 import { backupPinsOf, removeRows } from '../../workflows/delete-volume.ts';
 import { ignoreMissingResource } from '../../workflows/missing.ts';
+import { refuseWriters } from '../../writers.ts';
 import { onDuplicate } from '../constraint-errors.ts';
 import { encryptionOf } from '../types/type-encryption.ts';
 import { defaultType, visibleType } from '../types/types.ts';
@@ -131,6 +133,7 @@ export async function unmanage(core: VolumeCore, request: Request, id: string): 
       });
   };
   await check(core.db);
+  await refuseWriters(core, id, { change: 'unmanaged' });
   const pins = await backupPinsOf(core, id);
   // The engine's project only affects listings, so a refusal below loses nothing.
   await core.engine.change(id, { project: projectOf(request) });

@@ -1,0 +1,175 @@
+/**
+ * The guards of a volume whose client is idle, through the command, Cinder and the dashboard: while
+ * it is connected, after a restart, and after the failure of its member. The tests run in order.
+ */
+// @covers cloud/volume block-gateway/volumes
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { withMessage } from '#common/testing/failures';
+import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
+import { portOf } from '#membership/ports';
+import { NbdClient, withNbd } from '../../cli/storm/nbd-client.ts';
+import { TestCloud } from '../support/cloud.ts';
+import { Keystone } from '../support/keystone.ts';
+import { LoopbackMember } from '../support/loopback-member.ts';
+
+type Entrance = (method: string, path: string, body?: object) => Promise<Response>;
+
+let cloud: TestCloud;
+let a: LoopbackMember;
+let others: LoopbackMember[];
+let cinder: Entrance;
+let dashboard: Entrance;
+const block = Buffer.alloc(4096, 7);
+const clients = new AbortController();
+
+function entrance(url: string, headers: Record<string, string>): Entrance {
+  const common = { 'content-type': 'application/json', 'openstack-api-version': 'volume 3.70' };
+  return (method, path, body) =>
+    fetch(url + path, {
+      method,
+      headers: { ...headers, ...common },
+      ...(body && { body: JSON.stringify(body) }),
+    });
+}
+
+async function dashboardOf(username: string, password: string): Promise<Entrance> {
+  const own = { 'x-pileus-dashboard': 'active', 'x-pileus-session-key': 'key' };
+  const login = await entrance(a.url('dashboard'), own)('POST', '/session', { username, password });
+  const [cookie = ''] = String(login.headers.get('set-cookie')).split(';');
+  return entrance(a.url('dashboard', '/api/volume/v3'), { ...own, cookie });
+}
+
+beforeAll(async () => {
+  cloud = await TestCloud.start('writers', 'cloud: {partPower: 4}', ['--only', 'storage']);
+  a = new LoopbackMember(cloud);
+  others = [await a.sibling('b'), await a.sibling('c')];
+  const { token } = await Keystone.open(cloud.info);
+  cinder = entrance(a.url('identity', '/volume/v3'), { 'x-auth-token': token });
+  dashboard = await dashboardOf(cloud.info.admin.username, cloud.info.admin.password);
+});
+
+afterAll(async () => {
+  clients.abort();
+  await Promise.all([a, ...others].map((member) => member.kill()));
+  await cloud.remove();
+});
+
+const through = (member: LoopbackMember, uri: string) =>
+  Object.assign(new URL(uri), { port: portOf(member.portBase, 'nbd') }).href;
+
+/** Its client uses the volume's own address, so the database has no attachment that shows it. */
+async function writtenVolume(name: string, member = a) {
+  const { id, nbd = '' } = await a.call('volume-create', { name, size: 2 ** 30 });
+  const { id: snapshot } = await a.call('volume-snapshot', { volume: id });
+  const client = await NbdClient.connect(through(member, nbd), clients.signal);
+  await client.write(0, block);
+  await client.flush();
+  return { id, nbd, snapshot, client };
+}
+
+type Written = Awaited<ReturnType<typeof writtenVolume>>;
+let idle: Written;
+
+async function expectGuarded({ id: volume, snapshot }: Written, words: string) {
+  const commands = [
+    ['volume-revert', { snapshot }],
+    ['volume-delete', { cascade: true }],
+    ['volume-export', { id: 'mount-b' }],
+  ] as const;
+  for (const [name, args] of commands)
+    await expect(a.call(name, { volume, ...args }), name).rejects.toThrow(withMessage(words));
+  const path = `/volumes/${volume}`;
+  const actions = [
+    { revert: { snapshot_id: snapshot } },
+    { 'pileus-revert': { snapshot_id: snapshot } },
+    { 'os-reserve': {} },
+    { 'os-initialize_connection': { connector: { host: 'kvm' } } },
+    { 'os-attach': { host_name: 'kvm', mountpoint: '/dev/vdb' } },
+  ];
+  const requests: Parameters<Entrance>[] = [
+    ...actions.map((body): Parameters<Entrance> => ['POST', `${path}/action`, body]),
+    ['DELETE', `${path}?cascade=true`],
+    ['DELETE', `${path}?cascade=true&restorable=true`],
+    ['POST', `${path}/exports`, { export: { name: 'mount-b' } }],
+    ['POST', '/attachments', { attachment: { volume_uuid: volume } }],
+    ['POST', '/volume-transfers', { transfer: { volume_id: volume } }],
+  ];
+  for (const send of [cinder, dashboard])
+    for (const request of requests)
+      expect(await (await send(...request)).text(), JSON.stringify(request)).toContain(words);
+  expect(await a.call('volume-attachments', { volume })).toEqual([]);
+}
+
+const revert = ({ id: volume, snapshot }: Written) => a.call('volume-revert', { volume, snapshot });
+const firstByte = async ({ nbd }: Written) => (await withNbd(nbd, (disk) => disk.read(0, 512)))[0];
+
+test('a connected writer guards its volume, until it closes it', async () => {
+  idle = await writtenVolume('idle');
+  await expectGuarded(idle, 'Stop that client');
+  const closed = await writtenVolume('closed');
+  await closed.client.close();
+  await revert(closed);
+  expect(await firstByte(closed)).toBe(0);
+});
+
+test('after a restart it still does, and the printed remedy frees the volume', async () => {
+  await a.call('volume-create', { name: 'mounted', size: 2 ** 20 });
+  await a.call('volume-export', { volume: 'mounted', id: 'mount-a' });
+  await cloud.down();
+  await cloud.restart();
+  expect(await firstByte(idle)).toBe(7);
+  await expectGuarded(idle, 'may only be idle');
+  await expect(a.call('volume-export', { volume: 'mounted' })).rejects.toThrow(
+    withMessage('second writer'),
+  );
+  const message = await revert(idle).then(String, String);
+  const [, remedy = ''] = message.split('run: pileus ');
+  expect(await a.pileus(...remedy.split(' '))).toContain('Released the client of operator');
+  await revert(idle);
+  expect(await firstByte(idle)).toBe(0);
+});
+
+test.each([
+  ['deleted', 'user-delete', {}],
+  ['disabled', 'user-disable', {}],
+  ['demoted', 'user-role', { project: 'team', role: 'reader' }],
+] as const)("a %s user's export ends, and survives a new password", async (name, change, more) => {
+  const user = { project: 'team', name, password: 'a long password', role: 'member' };
+  await a.call('user-create', user);
+  const send = await dashboardOf(name, user.password);
+  const { volume } = JSON.parse(
+    await (await send('POST', '/volumes', { volume: { size: 1 } })).text(),
+  );
+  const { uri } = await until(async () => {
+    const created = await send('POST', `/volumes/${volume.id}/exports`, { export: {} });
+    return JSON.parse(await created.text()).export.connection;
+  });
+  const client = await NbdClient.connect(uri, clients.signal);
+  await a.call('user-password', { name, password: 'another long password' });
+  await client.write(0, block);
+  expect(await a.call('volume-attachments', { volume: volume.id })).toHaveLength(1);
+  await a.call(change, { name, ...more });
+  await until(async () =>
+    expect(await a.call('volume-attachments', { volume: volume.id })).toEqual([]),
+  );
+  const outcomes = await Promise.allSettled([client.write(0, block), NbdClient.connect(uri)]);
+  expect(outcomes.map(({ status }) => status)).toEqual(['rejected', 'rejected']);
+});
+
+test("after the failure of the writer's member, the guards hold at the others", async () => {
+  const { token } = await a.call('member-invite');
+  await Promise.all(others.map((member) => member.join(token)));
+  const [b, c] = others as [LoopbackMember, LoopbackMember];
+  const relayed = await writtenVolume('relayed', b);
+  await withNbd(through(c, relayed.nbd), (disk) => disk.write(0, block));
+  await relayed.client.close();
+  await until(() => revert(relayed));
+  const moved = await writtenVolume('moved', c);
+  await c.kill();
+  expect(await firstByte(moved)).toBe(7);
+  await expectGuarded(moved, 'may only be idle');
+  await withNbd(through(b, moved.nbd), (disk) => disk.write(0, block));
+  await until(() => revert(moved));
+  expect(await firstByte(moved)).toBe(0);
+});
