@@ -211,6 +211,7 @@ export class MirrorStore {
     await link.engine.reconnect(id);
     for (const attachment of await link.engine.listAttachments(id))
       await ignoreMissingResource(() => core.engine.detach(id, attachment.id));
+    await core.engine.releaseWriters(id);
     for (const attachment of await findRows(core.db, 'volume_attachment', { volume_id: id }))
       if (attachment.server_id === null) await disconnect(core, attachment);
   }

@@ -118,7 +118,7 @@ scenario('only the primary is writable, also for clients without an attachment',
   expect([writer.readOnly, (await oslo.connect(id)).readOnly]).toEqual([false, true]);
   await failOver(paris, 'oslo');
   await paris.reaches(id, 'maintenance failed-over');
-  expect(writer.isCut).toBe(true);
+  expect([writer.isCut, await paris.volumes.writers(id)]).toEqual([true, []]);
   expect([(await paris.connect(id)).readOnly, (await oslo.connect(id)).readOnly]).toEqual([
     true,
     false,
@@ -126,6 +126,7 @@ scenario('only the primary is writable, also for clients without an attachment',
 
   // As after a restore of the database.
   await oslo.volumes.reconnect(id);
+  await oslo.volumes.releaseWriters(id);
   await oslo.volumes.change(id, { mirror: true });
   await oslo.ok('POST', '/attachments', {
     attachment: { volume_uuid: id, connector: { host: 'h' } },
