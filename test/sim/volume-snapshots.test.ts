@@ -291,6 +291,24 @@ test('the recipient of a transfer cannot return to what the donor has overwritte
   await ask(202, 'DELETE', `/volumes/${id}`, undefined, 'other');
 });
 
+test.each([
+  [{ no_snapshots: true }, 0],
+  [{ 'pileus:scheduled_snapshots': true }, 1],
+])('a volume with a scheduled snapshot is offered only with %o', async (choice, passed) => {
+  const id = await scheduledVolume('hourly=2');
+  const offer = (status: number, more: object) =>
+    ask(status, 'POST', '/volume-transfers', { transfer: { volume_id: id, ...more } });
+  await offer(400, {});
+  await offer(400, { no_snapshots: false });
+  const { transfer } = await offer(202, choice);
+  expect(await listed()).toHaveLength(1);
+  const accept = { auth_key: transfer.auth_key };
+  await ask(202, 'POST', `/volume-transfers/${transfer.id}/accept`, { accept }, 'other');
+  expect((await ask(200, 'GET', '/snapshots', undefined, 'other')).snapshots).toHaveLength(passed);
+  expect(await engine.listSnapshots(id)).toHaveLength(passed);
+  await ask(202, 'DELETE', `/volumes/${id}?cascade=true`, undefined, 'other');
+});
+
 test('a transfer that the storage interrupts is completed before anyone can use the volume', async () => {
   const { id, time } = await volumeWithHistory();
   const address = new URL((await operator().addressOf(id)).nbd ?? '').pathname.slice(1);

@@ -22,6 +22,7 @@ import { notFound, volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { keptHolderOf, reserveVolumeQuota, snapshotAmounts, volumeAmounts } from '../quotas.ts';
 import { visibleRow } from '../rows.ts';
+import { scheduledSnapshots } from '../schedules/schedule-rows.ts';
 import { beginRowOperation } from '../status/operations.ts';
 import { snapshotStatus } from '../status/status.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
@@ -32,6 +33,7 @@ import { linksOf, type View } from '../views.ts';
 import { volumeDetailsOf } from '../volume-details.ts';
 import { typeNameOf } from '../workflows/change-volume.ts';
 import { refuseWriters } from '../writers.ts';
+import { beginSnapshotDelete } from './snapshots.ts';
 import { refuseWhileCloning } from './volumes.ts';
 
 const saltBytes = 4;
@@ -44,6 +46,7 @@ const createBody = closedObject({
     volume_id: fields.uuid,
     name: fields.optional(fields.text),
     no_snapshots: Type.Optional(fields.flagOrNull),
+    'pileus:scheduled_snapshots': Type.Optional(Type.Boolean()),
   }),
 });
 
@@ -77,6 +80,7 @@ function routesOf(core: VolumeCore, path: string): Route<VolumeCaller>[] {
         const noSnapshots = newer && flagOf(spec.no_snapshots, 'no_snapshots');
         const { row, key } = await offer(core, request, spec.volume_id, spec.name ?? null, {
           noSnapshots,
+          withScheduled: spec['pileus:scheduled_snapshots'] === true,
           newer,
         });
         return { status: 202, body: { transfer: { ...detail(request, row), auth_key: key } } };
@@ -145,7 +149,11 @@ async function offer(
   request: Request,
   volumeId: string,
   name: string | null,
-  { noSnapshots, newer }: { readonly noSnapshots: boolean; readonly newer: boolean },
+  {
+    noSnapshots,
+    withScheduled,
+    newer,
+  }: Readonly<Record<'noSnapshots' | 'withScheduled' | 'newer', boolean>>,
 ): Promise<{ row: TransferRow; key: string }> {
   const { id } = await visibleRow(core.db, request, 'volume', volumeId);
   await refuseWriters(core, id, { change: 'transferred' });
@@ -159,6 +167,7 @@ async function offer(
     if (volume.group_id !== null)
       throw volumeFailure('invalid-volume', { why: `Volume ${volumeId} is in a group.` });
     await refuseUnfit(core, transaction, volume);
+    if (!noSnapshots && !withScheduled) await refuseScheduled(transaction, volumeId);
     if (volume.encryption_key_id !== null && !(newer && atLeast(request, 'encryptedTransfer')))
       throw volumeFailure('invalid-volume', {
         why: 'transferring encrypted volume is not supported',
@@ -179,6 +188,17 @@ async function offer(
   // The recipient cannot see them, and must not get what a revert has removed.
   await deleteUndoPoints(core, volumeId);
   return { row, key };
+}
+
+/**
+ * Nobody chose what scheduled snapshots hold. `no_snapshots: false` is no consent, because
+ * Cinder's client sends it by default.
+ */
+async function refuseScheduled(transaction: Tx, volumeId: string): Promise<void> {
+  if ((await scheduledSnapshots(transaction, volumeId)).length === 0) return;
+  throw volumeFailure('invalid-volume', {
+    why: `Volume ${volumeId} has scheduled snapshots, from which the recipient could read data that you have erased. Use --no-snapshots (API version 3.55) to have them deleted at the acceptance, or set "pileus:scheduled_snapshots": true to hand them over.`,
+  });
 }
 
 /** The auth key suffices. The volume moves to the token's project and its quotas. */
@@ -250,11 +270,15 @@ async function move(
   noSnapshots: boolean,
 ): Promise<void> {
   const projectId = projectOf(request);
-  const snapshots = await findRows(transaction, 'volume_snapshot', { volume_id: volume.id });
+  const all = await findRows(transaction, 'volume_snapshot', { volume_id: volume.id });
+  const snapshots = all.filter(({ scheduled }) => !noSnapshots || scheduled !== 1);
   if (snapshots.length > 0 && noSnapshots)
     throw volumeFailure('invalid-volume', {
       why: `Volume ${volume.id} has snapshots, but the transfer excludes them. Delete the snapshots first.`,
     });
+  // They stay in the donor's project until they are gone, so the recipient never sees them.
+  if (noSnapshots)
+    for (const one of all) await beginSnapshotDelete(core, transaction, request, one);
   const typeName = await typeNameOf(transaction, volume.type_id);
   const change = { project_id: projectId, user_id: callerOf(request).userId };
   await core.quotas.release(transaction, volume.id);
