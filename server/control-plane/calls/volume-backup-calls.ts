@@ -5,11 +5,13 @@ import { type BackupPlace, isOfCinder, type ListedBackup } from '#block-gateway/
 import { unlessMissing } from '#cloud/operations';
 import { Failure, isFailure, randomUuid } from '#common';
 import { passGate } from '#common/outgoing-gate';
+import { findMemberId } from '#membership/folder/member-id';
 import { outgoingGateOf } from '#membership/folder/restored-copy';
 import { accountOf } from '#proxy/authenticator';
 import type { Progress } from '#wire/operator/protocol';
 import type { DeletedBackups, VolumeSummary } from '../../operator/call-results.ts';
 import type { CallArguments, Handlers } from '../../operator/call-table.ts';
+import { type HoldingBackups, holdingBackups } from '../volumes/backup-key-holds.ts';
 import { containerBackups } from '../volumes/container-backups.ts';
 import { findBackups, getBackup, planBackupPruning } from './choose-backups.ts';
 import {
@@ -28,17 +30,20 @@ const spareKeyId = 'restored';
 export function volumeBackupCalls(
   parts: VolumeCallParts,
 ): Handlers<'volume-backup' | 'volume-restore'> {
-  const { backups } = parts.gateway;
+  const { backups, volumes } = parts.gateway;
+  const keyIdOf = async (volume: string) => (await volumes.get(volume)).encryption?.keyId;
+  const machine = () => findMemberId(parts.folder) ?? '';
+  const holding = holdingBackups({ backups, keys: parts.records.keys, machine, keyIdOf });
   return {
     'volume-backup': async (args, report) => {
       const { name, full, passphrase } = args;
       if (args.s3 !== undefined)
         passGate(outgoingGateOf(parts.folder), 'write backups to other stores');
       const { id: volume, name: volumeName } = await findVolume(parts, args.volume);
-      const keyId = (await parts.gateway.volumes.get(volume)).encryption?.keyId;
+      const keyId = await keyIdOf(volume);
       const onProgress = counting('Backing up changed blocks', report);
       const request = { volume, volumeName, name, full, passphrase, onProgress };
-      const created = await backups.create(await placeOf(parts, args), request);
+      const created = await holding.create(await placeOf(parts, args), request);
       return { ...created, ...(keyId !== undefined && { keyId }) };
     },
     'volume-backup-list': async (args) => {
@@ -73,9 +78,9 @@ export function volumeBackupCalls(
         given: args.backup,
         isExact: true,
       });
-      return { deleted: [backup], ...(await backups.delete(place, { volume, backups: [backup] })) };
+      return { deleted: [backup], ...(await holding.delete(place, { volume, backups: [backup] })) };
     },
-    'volume-backup-prune': (args) => prune(parts, args),
+    'volume-backup-prune': (args) => prune(parts, holding, args),
     'volume-restore': (args, report) => restore(parts, args, report),
   };
 }
@@ -118,6 +123,7 @@ function checkMayDelete(parts: VolumeCallParts, place: CallArguments<'volume-bac
 
 async function prune(
   parts: VolumeCallParts,
+  holding: HoldingBackups,
   args: CallArguments<'volume-backup-prune'>,
 ): Promise<DeletedBackups> {
   const { backups } = parts.gateway;
@@ -132,7 +138,7 @@ async function prune(
     const freed =
       args.dryRun === true
         ? { freedBytes: 0 }
-        : await backups.delete(place, { volume, backups: unwanted });
+        : await holding.delete(place, { volume, backups: unwanted });
     const freedBytes = result.freedBytes + freed.freedBytes;
     result = { ...result, ...freed, freedBytes, deleted: [...result.deleted, ...unwanted] };
   }
