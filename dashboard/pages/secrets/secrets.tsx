@@ -50,11 +50,14 @@ export const Secrets = ({ id }: { readonly id: string | undefined }) => (
         timeColumn(w.created, (row) => row.created),
         timeColumn(p.secrets.ends, (row) => row.ends),
       ]}
-      actions={(row) => [{ ...deleteAction(row, deleteSecret), disabled: row.users.length > 0 }]}
+      actions={(row) => [{ ...deleteAction(row, deleteSecret), disabled: isHeld(row) }]}
     />
     {id !== undefined && <SecretDetails key={id} id={id} />}
   </Page>
 );
+
+/** An image stays listed after its deletion, so only the server knows whether it needs the key. */
+const isHeld = ({ users }: Secret): boolean => users.some(({ kind }) => kind !== 'images');
 
 function SecretDetails({ id }: { readonly id: string }) {
   const [secret, source] = useLoaded(id, () => findSecret(id));
