@@ -49,6 +49,8 @@ export interface PlannedDevice {
 
 export interface RingPlan {
   readonly replicas_moved: number;
+  /** Entries of the fragment tables. Release 0.6 does not count them. */
+  readonly fragments_moved?: number;
   readonly partitions_touched: number;
   readonly partitions: number;
   readonly bytes: number;
@@ -62,6 +64,8 @@ export interface RingPlan {
   readonly kept_because?: string;
   /** Which loss would no longer be survived, as a clause. */
   readonly lowers?: string | undefined;
+  /** The space that the change lacks, as a clause. It is then refused. */
+  readonly lacks?: string | undefined;
   /** The bytes to copy between each pair of nodes. */
   readonly links: readonly { readonly from: string; readonly to: string; readonly bytes: number }[];
   readonly exposure: {
@@ -107,6 +111,8 @@ export interface RingProgress {
   readonly started_at: string | null;
   readonly ended_at: string | null;
   readonly waits_for: readonly string[];
+  /** Those of `waits_for` that are full. Release 0.6 does not send it. */
+  readonly full?: readonly string[];
   readonly last_error: string | null;
 }
 

@@ -2,7 +2,14 @@
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure } from '#common';
-import { decodeRingFile, encodeRingFile, JointRing, type Ring, type RingView } from '#ring';
+import {
+  decodeRingFile,
+  encodeRingFile,
+  isGrown,
+  JointRing,
+  type Ring,
+  type RingView,
+} from '#ring';
 import { type DataFolder, writePrivate } from './folder/data-folder.ts';
 import { savePrivate } from './folder/save-private.ts';
 
@@ -25,7 +32,8 @@ const Node = Type.Object({
 export type ClusterNode = Static<typeof Node>;
 
 export const MapFile = Type.Object({
-  version: Type.Literal(1),
+  /** 2 if a ring has fragment tables or was doubled, which release 0.6 must not use. */
+  version: Type.Enum([1, 2]),
   clusterId: Type.String({ minLength: 8, maxLength: 64 }),
   epoch: Type.Integer({ minimum: 1 }),
   ring: Type.String(),
@@ -70,10 +78,12 @@ export function viewOf({ ring, next }: ClusterMap): RingView {
   return next === undefined ? ring : new JointRing(ring, next);
 }
 
+export const hasGrown = ({ ring, next }: ClusterMap): boolean => isGrown(next ?? ring);
+
 export function encodeMap(map: ClusterMap): MapFile {
   const { clusterId, epoch, nodes } = map;
   return {
-    version: 1,
+    version: hasGrown(map) ? 2 : 1,
     clusterId,
     epoch,
     nodes: [...nodes],

@@ -15,7 +15,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { assert, type Clock, Failure, type Logger } from '#common';
 import { JointRing, type RingView } from '#ring';
 import type { DeviceService, NodeClient } from '#wire';
-import { type ClusterMap, type ClusterNode, supersedes, viewOf } from './cluster-map.ts';
+import { type ClusterMap, type ClusterNode, hasGrown, supersedes, viewOf } from './cluster-map.ts';
+import { readsGrownRings } from './map-release.ts';
 
 /** Sends a map to a group of peers, such as the members or the connected nodes. */
 export interface MapPublisher {
@@ -88,6 +89,9 @@ export class Membership {
   /** The members' current addresses and devices, which override those of the map. */
   addresses: readonly NodeAddress[] = [];
 
+  /** Each lists the releases of a group of peers. An unknown one is empty. */
+  readonly peerReleases: (() => readonly string[])[] = [];
+
   /** This process has received a map from a controller. */
   private isLed = false;
   private shared: SharedMap | undefined;
@@ -125,6 +129,12 @@ export class Membership {
   get isFollower(): boolean {
     if (this.isMember) return this.shared?.isLeading() !== true;
     return this.parts.isFollower === true || this.isLed;
+  }
+
+  /** Whether every machine can follow a ring with fragment tables or more partitions. */
+  get mayGrow(): boolean {
+    const releases = this.peerReleases.flatMap((list) => list());
+    return hasGrown(this.current) || releases.every(readsGrownRings);
   }
 
   /** Storage nodes connect only to the controller, so a follower's change would never end. */

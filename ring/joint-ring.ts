@@ -11,7 +11,14 @@ import type { Handoff, Ring } from './placement.ts';
 /** The lookups that `Ring` and `JointRing` share. */
 export type RingView = Pick<
   Ring,
-  'partPower' | 'partitionCount' | 'devices' | 'partitionOf' | 'primaries' | 'handoffs'
+  | 'partPower'
+  | 'partitionCount'
+  | 'devices'
+  | 'tables'
+  | 'doublings'
+  | 'partitionOf'
+  | 'primaries'
+  | 'handoffs'
 >;
 
 export class JointRing implements RingView {
@@ -40,6 +47,15 @@ export class JointRing implements RingView {
 
   get partitionCount(): number {
     return this.after.partitionCount;
+  }
+
+  /** Fragments are written to their next primaries, and the former ones keep what they have. */
+  get tables(): Ring['tables'] {
+    return this.after.tables;
+  }
+
+  get doublings(): number {
+    return this.after.doublings;
   }
 
   partitionOf(hashTop32: number): number {

@@ -15,11 +15,14 @@ export interface DeviceMoves {
   readonly shareAfter: number;
 }
 
-export interface MovePlan {
-  /** Parallel arrays, with one entry per moving replica. */
+/** Parallel arrays, with one entry per moving replica or fragment. */
+export interface Moves {
   readonly partitions: Uint32Array;
   readonly from: Int32Array;
   readonly to: Int32Array;
+}
+
+export interface MovePlan extends Moves {
   /** Only devices that gain or lose replicas. */
   readonly devices: readonly DeviceMoves[];
   readonly partitionsTouched: number;

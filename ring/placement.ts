@@ -4,6 +4,14 @@ import { Failure } from '#common';
 import type { RingDevice } from './device.ts';
 import { deviceIdMax, partPowerMax, replicasMax, slotsMax } from './limits.ts';
 
+/** Assigns the fragments of all erasure codes of one width, which is the number of its rows. */
+export interface FragmentTable {
+  /** Row i has the primary of fragment i in each partition. */
+  readonly rows: readonly Uint16Array[];
+  /** The devices that it may use. By default, all. */
+  readonly devices?: readonly number[] | undefined;
+}
+
 export interface RingParts {
   readonly partPower: number;
   /** Indexed by device id; a removed device leaves a hole. */
@@ -12,7 +20,20 @@ export interface RingParts {
   readonly rows: readonly Uint16Array[];
   readonly version?: number | undefined;
   readonly nextPartPower?: number | undefined;
+  /** In the order of their widths. */
+  readonly tables?: readonly FragmentTable[];
+  /** How often every partition has been split in two. */
+  readonly doublings?: number;
 }
+
+export const tableOf = (
+  ring: Pick<RingParts, 'tables'>,
+  width: number,
+): FragmentTable | undefined => ring.tables?.find(({ rows }) => rows.length === width);
+
+/** The partition from which this one was split. Whatever is computed from a number uses this. */
+export const firstPartitionOf = (ring: Pick<RingParts, 'doublings'>, partition: number): number =>
+  partition >>> (ring.doublings ?? 0);
 
 export interface Handoff {
   readonly device: RingDevice;
@@ -27,6 +48,8 @@ export class Ring {
   /** The ring's epoch, which each build increments. */
   readonly version: number | undefined;
   readonly nextPartPower: number | undefined;
+  readonly tables: readonly FragmentTable[];
+  readonly doublings: number;
   private readonly shift: number;
   private readonly spread: Spread;
 
@@ -39,6 +62,9 @@ export class Ring {
     this.rows = Object.freeze([...parts.rows]);
     this.version = parts.version;
     this.nextPartPower = parts.nextPartPower;
+    this.tables = parts.tables ?? [];
+    this.doublings = parts.doublings ?? 0;
+    for (const { rows } of this.tables) holdersOf(this.devices, rows);
     this.shift = 32 - parts.partPower;
     this.spread = measureSpread(this.devices, this.rows);
   }
@@ -103,15 +129,21 @@ export class Ring {
     }
   }
 
-  /** Visits the slots of the ring in the order in which handoffs are sought. */
+  /** Visits the slots of the ring in the order in which handoffs are sought. A doubling keeps it. */
   private *walk(partition: number): Generator<RingDevice, void, undefined> {
-    const digest = createHash('md5').update(String(partition)).digest();
-    const count = this.partitionCount;
-    const start = this.partitionOf(digest.readUInt32BE(0));
+    const { doublings } = this;
+    const digest = createHash('md5')
+      .update(String(firstPartitionOf(this, partition)))
+      .digest();
+    const count = this.partitionCount >>> doublings;
+    const start = firstPartitionOf(this, this.partitionOf(digest.readUInt32BE(0)));
     const step = Math.max(1, Math.trunc(count / 65536));
-    for (let at = start; at < count; at += step) yield* this.slotsOf(at);
-    // The second lap uses Swift's offset, which skips partition 0 if the step is 1.
-    for (let at = step - ((count - start) % step); at < start; at += step) yield* this.slotsOf(at);
+    for (let part = 0; part < 2 ** doublings; part++) {
+      const slotsOf = (first: number) => this.slotsOf((first << doublings) + part);
+      for (let at = start; at < count; at += step) yield* slotsOf(at);
+      // The second lap uses Swift's offset, which skips partition 0 if the step is 1.
+      for (let at = step - ((count - start) % step); at < start; at += step) yield* slotsOf(at);
+    }
   }
 
   private *slotsOf(partition: number): Generator<RingDevice, void, undefined> {
@@ -152,6 +184,17 @@ function measureSpread(
   devices: readonly (RingDevice | undefined)[],
   rows: readonly Uint16Array[],
 ): Spread {
+  const holders = holdersOf(devices, rows);
+  const distinct = tierKeys.map((tier) => new Set(holders.map(tier.keyOf)).size);
+  const [regions = 0, zones = 0, nodes = 0, count = 0] = distinct;
+  return { regions, zones, nodes, devices: count };
+}
+
+/** Throws if a slot names a device that is not present. */
+function holdersOf(
+  devices: readonly (RingDevice | undefined)[],
+  rows: readonly Uint16Array[],
+): RingDevice[] {
   const held = new Uint8Array(deviceIdMax + 2);
   for (const row of rows) for (const id of row) held[id] = 1;
   const holders: RingDevice[] = [];
@@ -163,9 +206,7 @@ function measureSpread(
     }
     holders.push(device);
   }
-  const distinct = tierKeys.map((tier) => new Set(holders.map(tier.keyOf)).size);
-  const [regions = 0, zones = 0, nodes = 0, count = 0] = distinct;
-  return { regions, zones, nodes, devices: count };
+  return holders;
 }
 
 function checkShape(parts: RingParts): void {
@@ -176,6 +217,12 @@ function checkShape(parts: RingParts): void {
   );
   const slots = parts.rows.length * partitions;
   const numbered = parts.devices.every((device, id) => device === undefined || device.id === id);
+  const { tables = [], doublings = 0 } = parts;
+  const wholeTables = tables.every(
+    ({ rows }, at) =>
+      rows.length > (tables[at - 1]?.rows.length ?? 0) &&
+      rows.every(({ length }) => length === partitions),
+  );
   const good =
     Number.isInteger(parts.partPower) &&
     parts.partPower >= 0 &&
@@ -186,6 +233,8 @@ function checkShape(parts: RingParts): void {
     (last > 0 || parts.rows[0]?.length === partitions) &&
     parts.devices.length <= deviceIdMax + 1 &&
     wholeRows &&
+    wholeTables &&
+    doublings <= parts.partPower &&
     numbered;
   if (good) return;
   const message =

@@ -4,7 +4,7 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import { Failure } from '#common';
 import { asRecord, integerField, parseDevice, type RingDevice } from './device.ts';
 import { deviceIdMax, headerBytesMax, partPowerMax, replicasMax, slotsMax } from './limits.ts';
-import { Ring } from './placement.ts';
+import { type FragmentTable, Ring } from './placement.ts';
 import { badRingFile, narrowDeviceIds, parseJson, readSections } from './ring-sections.ts';
 
 const magic = 'R1NG';
@@ -21,11 +21,22 @@ export function encodeRingFile(ring: Ring, byteOrder: ByteOrder = machineOrder):
   preamble.write(magic, 'ascii');
   preamble.writeUInt16BE(formatVersion, 4);
   preamble.writeUInt32BE(header.length, 6);
-  const rows = ring.rows.map((row) => {
-    const bytes = Buffer.from(row.buffer, row.byteOffset, row.byteLength);
-    return byteOrder === machineOrder ? bytes : Buffer.from(bytes).swap16();
-  });
+  const rows = ring.rows.map((row) => bytesOf(row, byteOrder));
   return gzipSync(Buffer.concat([preamble, header, ...rows]), { level: 6 });
+}
+
+function bytesOf(row: Uint16Array, byteOrder: ByteOrder): Buffer {
+  const bytes = Buffer.from(row.buffer, row.byteOffset, row.byteLength);
+  return byteOrder === machineOrder ? bytes : Buffer.from(bytes).swap16();
+}
+
+function rowOf(bytes: Buffer, byteOrder: ByteOrder): Uint16Array {
+  // Copied, because a 16-bit array must start at an even address.
+  const row = new Uint16Array(Math.trunc(bytes.length / 2));
+  const copy = Buffer.from(row.buffer);
+  bytes.copy(copy);
+  if (byteOrder !== machineOrder) copy.swap16();
+  return row;
 }
 
 /** Malformed input is a `corrupt` failure. */
@@ -75,6 +86,8 @@ interface Header {
   readonly byteOrder: ByteOrder;
   readonly version: number | undefined;
   readonly nextPartPower: number | undefined;
+  readonly tables: readonly FragmentTable[];
+  readonly doublings: number;
 }
 
 function unpack(file: Uint8Array): Buffer {
@@ -102,8 +115,30 @@ function readHeader(document: unknown): Header {
     byteOrder,
     version: optional(row, 'version', Number.MAX_SAFE_INTEGER),
     nextPartPower: optional(row, 'next_part_power', 32),
+    tables: listOf(row.fragment_tables ?? [], 'fragment_tables').map(parseTable),
+    doublings: optional(row, 'doublings', partPowerMax) ?? 0,
   };
 }
+
+function listOf(value: unknown, name: string): unknown[] {
+  if (Array.isArray(value)) return value;
+  throw badRingFile(`The field ${name} of the ring file is not a list`);
+}
+
+function parseTable(value: unknown): FragmentTable {
+  const table = asRecord(value, 'fragment_tables');
+  const rows = listOf(table.rows, 'rows').map((text) =>
+    rowOf(Buffer.from(String(text), 'base64'), 'big'),
+  );
+  if (table.devices === undefined) return { rows };
+  const idOf = (id: unknown) => integerField({ id }, 'id', 'fragment_tables', deviceIdMax);
+  return { rows, devices: listOf(table.devices, 'devices').map(idOf) };
+}
+
+const tableJson = ({ rows, devices }: FragmentTable): Json => ({
+  ...(devices && { devices }),
+  rows: rows.map((row) => bytesOf(row, 'big').toString('base64')),
+});
 
 function optional(row: Readonly<Record<string, unknown>>, name: string, max: number) {
   return row[name] == null ? undefined : integerField(row, name, 'header', max);
@@ -128,22 +163,18 @@ function readRows(header: Header, bytes: Buffer): Ring {
       expected: longest,
     });
   }
-  const rows = Array.from({ length: header.rowCount }, (_, index) => {
-    // Copied, because a 16-bit array must start at an even address.
-    const row = Buffer.from(bytes.subarray(index * rowBytes, (index + 1) * rowBytes));
-    if (header.byteOrder !== machineOrder) row.swap16();
-    const copy = new Uint16Array(row.length / 2);
-    new Uint8Array(copy.buffer).set(row);
-    return copy;
-  });
-  const { partPower, devices, version, nextPartPower } = header;
-  return new Ring({ partPower, devices, rows, version, nextPartPower });
+  const rows = Array.from({ length: header.rowCount }, (_, index) =>
+    rowOf(bytes.subarray(index * rowBytes, (index + 1) * rowBytes), header.byteOrder),
+  );
+  return new Ring({ ...header, rows });
 }
 
 function headerOf(ring: Ring, byteOrder: ByteOrder): Json {
   return {
     byteorder: byteOrder,
     devs: ring.devices.map((device) => (device === undefined ? null : deviceJson(device))),
+    ...(ring.doublings > 0 && { doublings: ring.doublings }),
+    ...(ring.tables.length > 0 && { fragment_tables: ring.tables.map(tableJson) }),
     ...(ring.nextPartPower === undefined ? {} : { next_part_power: ring.nextPartPower }),
     part_shift: 32 - ring.partPower,
     replica_count: ring.rows.length,

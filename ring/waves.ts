@@ -1,49 +1,111 @@
 /**
- * Splits a ring change into waves, each of which moves one replica of some partitions. A wave
- * depends only on the current and the target ring, so a change can be paused or reversed.
+ * Splits a ring change into waves, each of which moves one replica of some partitions, and the
+ * fragments of some. A wave does not depend on earlier ones, so a change can be paused or reversed.
  */
 
 import { assert, Failure } from '#common';
 import { replicasMax } from './limits.ts';
 import { largestGroup, machineOf } from './machines.ts';
 import { countSlots } from './measure.ts';
-import { Ring } from './placement.ts';
+import { type FragmentTable, Ring, tableOf } from './placement.ts';
+import { type Candidate, type DeviceSpace, Relief } from './relief.ts';
+import { fragmentMovesAt } from './tables.ts';
 
 export interface WaveOptions {
   /** How many partitions a wave may touch; 0 for a number that grows with the ring. */
   readonly partitionsMax: number;
   /** These leave first, because a wave waits for every device that stays. */
   readonly dead?: readonly number[];
+  /** By device. A move to one without room waits while any other move is left. */
+  readonly space?: ReadonlyMap<number, DeviceSpace> | undefined;
 }
 
 /** A wave ends with its slowest partition, so each device needs several to stay busy. */
 const partitionsPerDevice = 4;
 const partitionsMin = 64;
+/** A wave is a share of the partitions, so that a larger ring takes no more waves. */
+const partitionShare = 1 / 16;
 /** In a partition's rank, one replica on a removed device outweighs any number of other moves. */
 const removedRank = replicasMax + 1;
 
-/** Undefined when the assignments match, so that `target` itself can be installed. */
+/**
+ * Undefined when the assignments match, so that `target` itself can be installed. Both rings must
+ * have the same partitions and widths (`alignedWith`).
+ */
 export function nextWave(current: Ring, target: Ring, options: WaveOptions): Ring | undefined {
   checkPartPower(current, target);
-  const size = waveSizeOf(target, options);
-  const rows: readonly Uint16Array[] | undefined =
-    replaced(current, target, size, options.dead ?? []) ??
-    (countSlots(target) < countSlots(current)
-      ? shrunk(current, target, size, options.dead ?? [])
-      : grown(current, target, size)) ??
-    // Erasure-coded fragments are placed by weight and place alone, so new ones need a wave too.
-    (movesFragments(current, target) ? current.rows : undefined);
-  if (rows === undefined) return undefined;
+  const wave =
+    assignments(current, target, options) ??
+    // No device has room. The wave then names the one that it waits for.
+    (options.space && assignments(current, target, { ...options, space: undefined })) ??
+    // The fragments of a code without a table are placed by weight and place alone.
+    (movesFragments(current, target) ? current : undefined);
+  if (wave === undefined) return undefined;
   const devices = devicesOfBoth(current, target);
   // Invariant: a ring keeps an entry for every device ID of its predecessor.
   assert(devices.length >= current.devices.length, 'no device ID becomes free');
-  return new Ring({
-    partPower: current.partPower,
-    devices,
-    rows,
-    version: (current.version ?? 0) + 1,
-    nextPartPower: current.nextPartPower,
-  });
+  const { rows, tables } = wave;
+  return new Ring({ ...current, devices, rows, tables, version: (current.version ?? 0) + 1 });
+}
+
+function assignments(
+  current: Ring,
+  target: Ring,
+  options: WaveOptions,
+): Pick<Ring, 'rows' | 'tables'> | undefined {
+  const { dead = [], space } = options;
+  const wave = { size: waveSizeOf(target, options), dead, relief: new Relief(current, space) };
+  const replicas = pendingMoves(current, target);
+  const rows =
+    replicas.size > 0
+      ? replaced(current, target, { ...wave, pending: replicas })
+      : countSlots(target) < countSlots(current)
+        ? shrunk(current, target, wave.size, dead)
+        : grown(current, target, wave.size);
+  const tables = current.tables.map((table) => movedFragments(table, target, wave));
+  if (rows === undefined && tables.every((table, at) => table === current.tables[at]))
+    return undefined;
+  return { rows: rows ?? current.rows, tables };
+}
+
+interface Wave {
+  readonly size: number;
+  readonly dead: readonly number[];
+  readonly relief: Relief;
+}
+
+function chosenByRank<T extends Candidate>(byRank: ReadonlyMap<number, T[]>, wave: Wave): T[] {
+  let chosen: T[] = [];
+  for (const [, candidates] of highestFirst(byRank))
+    chosen = chosen.concat(wave.relief.choose(candidates, wave.size - chosen.length));
+  return chosen;
+}
+
+function pendingFragments(table: FragmentTable, target: Ring) {
+  const goal = tableOf(target, table.rows.length);
+  assert(goal !== undefined, 'the rings of a change have the same widths');
+  const all = Array.from({ length: target.partitionCount }, (_, partition) => ({
+    partition,
+    moves: fragmentMovesAt(table, goal, partition),
+  }));
+  return { goal, pending: all.filter(({ moves }) => moves.length > 0) };
+}
+
+/** All fragments of a partition move at once, so each wave ends with a table that is dispersed. */
+function movedFragments(table: FragmentTable, target: Ring, wave: Wave): FragmentTable {
+  const { goal, pending } = pendingFragments(table, target);
+  const lost = ({ moves }: Candidate) =>
+    removedOf(
+      moves.map(({ from }) => from),
+      target,
+    ).length;
+  const chosen = chosenByRank(Map.groupBy(pending, lost), wave);
+  if (chosen.length === 0) return table;
+  const rows = table.rows.map((row) => Uint16Array.from(row));
+  for (const { partition } of chosen)
+    for (const [index, row] of rows.entries())
+      row[partition] = goal.rows[index]?.[partition] as number;
+  return { ...goal, rows };
 }
 
 /** Counts the waves without building them, reading each partition once. */
@@ -55,13 +117,22 @@ export function countWaves(current: Ring, target: Ring, options: WaveOptions): n
     const slots = (current.rows[row]?.length ?? 0) - (target.rows[row]?.length ?? 0);
     waves += Math.ceil(Math.abs(slots) / size);
   }
+  for (const table of current.tables)
+    waves = Math.max(waves, Math.ceil(pendingFragments(table, target).pending.length / size));
   return waves === 0 && movesFragments(current, target) ? 1 : waves;
 }
 
-export function waveSizeOf({ devices }: Ring, { partitionsMax }: WaveOptions): number {
+export function waveSizeOf(
+  { devices, partitionCount }: Ring,
+  { partitionsMax }: WaveOptions,
+): number {
   if (partitionsMax > 0) return partitionsMax;
   const used = devices.filter((device) => (device?.weight ?? 0) > 0);
-  return Math.max(partitionsMin, partitionsPerDevice * used.length);
+  return Math.max(
+    partitionsMin,
+    partitionsPerDevice * used.length,
+    partitionCount * partitionShare,
+  );
 }
 
 function checkPartPower(current: Ring, target: Ring): void {
@@ -117,17 +188,21 @@ function countReplacingWaves(pending: ReadonlyMap<number, number[]>, size: numbe
 function replaced(
   current: Ring,
   target: Ring,
-  size: number,
-  dead: readonly number[],
+  wave: Wave & { readonly pending: ReadonlyMap<number, number[]> },
 ): Uint16Array[] | undefined {
-  const pending = highestFirst(pendingMoves(current, target)).flatMap(([, some]) => some);
-  if (pending.length === 0) return undefined;
+  const candidateOf = (partition: number) => {
+    const move = safestMove(current, target, partition, wave.dead);
+    assert(move !== undefined, 'a pending partition has a replica to move');
+    return { partition, move, moves: [move] };
+  };
+  const byRank = new Map([...wave.pending].map(([rank, some]) => [rank, some.map(candidateOf)]));
+  const chosen = chosenByRank(byRank, wave);
+  if (chosen.length === 0) return undefined;
   const rows = current.rows.map((row) => Uint16Array.from(row));
-  for (const partition of pending.slice(0, size)) {
-    const move = safestMove(current, target, partition, dead);
+  for (const { partition, move } of chosen) {
     // A device that holds two replicas of a partition gives them up one wave at a time.
-    const row = rows.find((one) => one[partition] === move?.from);
-    assert(move !== undefined && row !== undefined, 'a pending partition has a replica to move');
+    const row = rows.find((one) => one[partition] === move.from);
+    assert(row !== undefined, 'the device that a replica leaves has it');
     row[partition] = move.to;
   }
   return rows;

@@ -57,7 +57,7 @@ export function forceRing(
     isBlocked && mayShrink && (isLastMachine || isTooFew)
       ? shrunkRows(survivors)
       : substitutedRows(isBlocked && isTooFew ? withSmallerQuorum(survivors) : survivors);
-  // The weights stay, because they determine where fragments are.
+  // The weights stay, because they determine where the fragments of a code without a table are.
   const devices = view.devices.map((inView, id) => {
     const device = inView && { ...inView, weight: ring.devices[id]?.weight ?? 0 };
     return device !== undefined && away.has(id) ? { ...device, meta: removedMark } : device;

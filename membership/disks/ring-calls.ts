@@ -17,12 +17,14 @@ import {
   type CodeSources,
   checkShrink,
   codesInUse,
+  findGrowth,
   policiesLost,
   weightedDevices,
 } from '../ring/code-width.ts';
 import type { Sites } from '../ring/failure-domains.ts';
 import { type DeviceDisks, drivesOf, surveyDisks } from '../ring/hardware.ts';
 import { newDevice, newWeights, withDevices } from '../ring/new-devices.ts';
+import { findShortage } from '../ring/plan-space.ts';
 import { type RingChange, ringChangeRunning } from '../ring/ring-change.ts';
 import { majorityMachineOf, planRing, targetOf } from '../ring/ring-plan.ts';
 import { findUnhealthy } from '../ring/unhealthy-devices.ts';
@@ -114,7 +116,9 @@ function reachableOrigin({ change, membership }: RingCallsParts): Ring {
   }
   // An undo ends only when the devices without weight are empty.
   const draining = origin.devices.find(
-    (one) => one?.weight === 0 && origin.rows.some((row) => row.includes(one.id)),
+    (one) =>
+      one?.weight === 0 &&
+      [origin, ...origin.tables].some(({ rows }) => rows.some((row) => row.includes(one.id))),
   );
   if (draining !== undefined) {
     const message = `This ring change began while ${draining.device} was partly drained, and cannot be undone. Let it finish, then change the ring again`;
@@ -134,7 +138,11 @@ async function planned(parts: RingCallsParts, request: RingChangeRequest) {
   if (change.isRunning && !removesDead) throw ringChangeRunning();
   const goal = change.finalRing();
   const disks = await surveyDisks(membership);
-  const hardware = { majorityOn: majorityMachineOf(membership.map), driveOf: drivesOf(disks) };
+  const hardware = {
+    majorityOn: majorityMachineOf(membership.map),
+    driveOf: drivesOf(disks),
+    growth: await findGrowth(parts, ofBuckets),
+  };
   const whole = completed(membership, { goal, disks }, request);
   const sites = { nodes: membership.map.nodes, disks };
   const build = (one: RingChangeRequest) => targetOf(goal, one, hardware);
@@ -155,10 +163,15 @@ async function planned(parts: RingCallsParts, request: RingChangeRequest) {
   const { lowers, approve } = judgeChange(judged);
   const isLost = (id: number) => !disks.has(id) || removedDevices(membership.map).includes(id);
   const isAccepted = () => request.force === true || isRepair(judged, isLost, build);
+  const lacks = findShortage(plan, disks);
   return {
-    plan: { ...plan, lowers, ...(obstacle !== undefined && { kept_because: obstacle }) },
+    plan: { ...plan, lowers, lacks, ...(obstacle !== undefined && { kept_because: obstacle }) },
     goal,
-    approve: () => approve(lowers === undefined || isAccepted()),
+    approve: () => {
+      if (lacks === undefined) return approve(lowers === undefined || isAccepted());
+      const message = `The ring change does not fit: ${lacks}. Delete data, or add disks with \`pileus disk add\` first`;
+      throw new Failure('conflict', 'ring-too-small', message);
+    },
   };
 }
 

@@ -9,6 +9,8 @@ const ChangeFile = Type.Object({
   state: Type.Enum(['running', 'undoing', 'done', 'undone']),
   /** A change that is being undone can be paused too. */
   paused: Type.Boolean(),
+  /** An undo has begun, and the change's last wave may still be in the map. */
+  abandonsWave: Type.Optional(Type.Boolean()),
   /** The initial and the target ring file, in base64. */
   from: Type.String(),
   target: Type.String(),

@@ -153,6 +153,7 @@ export class MemberCore {
     shareActivity(this.reports, log);
     this.changes.add(() => noteActivity(log));
     const verdict = () => mesh.verdict();
+    this.membership.peerReleases.push(() => verdict().members.map((one) => one.version));
     const devices = () => this.membership.local.values();
     const reach = new Reach({ clock, reports: this.reports, peers: mesh.others, verdict, devices });
     this.healthChecks.push(() => reach.findProblem());

@@ -11,6 +11,7 @@ import type { ClusterMap, ClusterNode } from '../cluster-map.ts';
 import type { DeviceIds } from '../device-ids.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
 import { deviceName } from '../folder/device-name.ts';
+import { mapMismatch } from '../map-release.ts';
 import type { Membership } from '../membership.ts';
 import { isLoopback } from '../ports.ts';
 import { isRemovedNode } from '../removed-devices.ts';
@@ -19,7 +20,7 @@ import { type RingChange, ringChangeRunning } from '../ring/ring-change.ts';
 import type { CloudStatus } from '../status/cloud-status.ts';
 import { checkMayStop } from '../status/machine-problems.ts';
 import { ensureCa, fingerprintOf, trustedCas } from '../tls/certificates.ts';
-import { acceptsVersion, version } from '../version.ts';
+import { version } from '../version.ts';
 import { JoinTokens } from './join-tokens.ts';
 import type { NodeSessions } from './node-sessions.ts';
 
@@ -142,7 +143,7 @@ export async function admit(socket: TLSSocket, parts: NodeCallsParts): Promise<v
     await client.call('refused', { why });
     throw new Failure('denied', 'not-admitted', why);
   };
-  if (!acceptsVersion(joining.version))
+  if (mapMismatch(membership.map, 'The machine', joining.version) !== undefined)
     return refuse(
       `Version ${joining.version} is not compatible with the controller's ${version}. Install the same version`,
     );

@@ -6,12 +6,13 @@ import { Failure, isFailure, type Logger, messageOf, noteActivity } from '#commo
 import { lastingFingerprint, RpcClient } from '#wire';
 import { NodeClocks } from '../clock/node-clocks.ts';
 import { type ClusterMap, encodeMap, MapFile } from '../cluster-map.ts';
+import { mapMismatch } from '../map-release.ts';
 import type { MapPublisher, Membership } from '../membership.ts';
 import { isLoopback, isWildcard } from '../ports.ts';
 import { ProgramIdentity } from '../program-identity.ts';
 import { withNodeAddresses } from '../ring/node-addresses.ts';
 import { PeerWork } from '../status/peer-work.ts';
-import { releaseMismatch, version } from '../version.ts';
+import { version } from '../version.ts';
 import type { RollbackGuard } from '../witness/rollback-guard.ts';
 import { witnessNode } from './node-witness.ts';
 
@@ -77,7 +78,7 @@ export class NodeSessions implements MapPublisher {
     }
     const { name } = hello;
     this.check(hello, socket);
-    const mismatch = releaseMismatch(`Node ${name}`, hello.version);
+    const mismatch = mapMismatch(this.membership.map, `Node ${name}`, hello.version);
     if (mismatch !== undefined) {
       client.close();
       return await this.refuse(hello, mismatch);
@@ -120,6 +121,14 @@ export class NodeSessions implements MapPublisher {
 
   find(name: string): Pick<NodeSession, 'version' | 'sinceUs' | 'epoch'> | undefined {
     return this.links.get(name);
+  }
+
+  /** Of the connected nodes, and empty for each storage node that is not connected. */
+  releases(): string[] {
+    const { nodes, members = [] } = this.membership.map;
+    const isMember = (node: string) => members.some(({ name }) => name === node);
+    const absent = nodes.filter(({ name }) => !isMember(name) && !this.links.has(name));
+    return [...absent.map(() => ''), ...[...this.links.values()].map((link) => link.version)];
   }
 
   hasConnected(name: string): boolean {

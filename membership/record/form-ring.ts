@@ -4,7 +4,7 @@
  */
 
 import { sumOf } from '#common';
-import { machineOf, type Ring, type RingDevice } from '#ring';
+import { type Growth, machineOf, type Ring, type RingDevice } from '#ring';
 import { deviceName } from '../folder/device-name.ts';
 import { weightedDevices } from '../ring/code-width.ts';
 import type { DriveOf } from '../ring/hardware.ts';
@@ -23,6 +23,7 @@ export interface FormOptions {
   isTooNarrow?(devices: number): boolean;
   portOf(member: MemberEntry): number;
   readonly driveOf?: DriveOf | undefined;
+  readonly growth?: Growth | undefined;
 }
 
 const replicasMin = 3;
@@ -45,8 +46,8 @@ export function formRing(options: FormOptions): Ring | undefined {
   if (used.length < weightedDevices(ring) && options.isTooNarrow?.(used.length)) return undefined;
   const { partPower } = ring;
   const spec = { partPower, replicas, overload: memberOverload, minPartHours: 0, seed: 0, devices };
-  const { driveOf } = options;
-  return buildForHardware(spec, ring, { majorityOn: first.map(machineOf)[0], driveOf });
+  const { driveOf, growth } = options;
+  return buildForHardware(spec, ring, { majorityOn: first.map(machineOf)[0], driveOf, growth });
 }
 
 const owns = (member: MemberEntry | undefined, id: number) =>

@@ -4,7 +4,8 @@ import { Failure } from '#common';
 import type { Census, CodingPolicy } from '#objects';
 import type { Code } from '#quorum';
 import type { Replicator } from '#replicator';
-import type { RingView } from '#ring';
+import type { Growth, RingView } from '#ring';
+import type { Membership } from '../membership.ts';
 
 export interface CodesInUse {
   /** The codes of stored blobs, whether or not the settings still declare them. */
@@ -37,6 +38,27 @@ export function codesInUse(
 /** Before a change is judged. The replicator learns of a bucket's code only from its blobs. */
 export async function bucketCodes({ census }: Pick<CodeSources, 'census'>): Promise<Code[]> {
   return (await census?.listCodes()) ?? [];
+}
+
+/**
+ * What the next ring is built for; undefined while an older release runs. A code that is missed
+ * keeps its formula, by which all its fragments move in the first wave.
+ */
+export async function findGrowth(
+  sources: Omit<CodeSources, 'membership' | 'replicator'> & {
+    readonly membership: Pick<Membership, 'view' | 'devices' | 'mayGrow'>;
+    readonly replicator: Pick<Replicator, 'status' | 'learnCodes'>;
+  },
+  ofBuckets: readonly Code[],
+): Promise<Growth | undefined> {
+  const { membership, replicator, policies } = sources;
+  if (!membership.mayGrow) return undefined;
+  const responsive = [...membership.devices].filter(
+    ([, one]) => one.contact?.isResponsive !== false,
+  );
+  await replicator.learnCodes(responsive.map(([id]) => id));
+  const codes = [...codesInUse(sources), ...ofBuckets, ...policies.map(({ code }) => code)];
+  return { widths: codes.map(widthOf) };
 }
 
 /** Refuses a ring that takes devices away from blobs that need them. */
@@ -84,7 +106,7 @@ function tooWide({ stored, policies }: CodesInUse, devices: number): Code[] {
   );
 }
 
-const widthOf = ({ k, m }: Code): number => k + m;
+export const widthOf = ({ k, m }: Code): number => k + m;
 
 const policiesOf = ({ k, m }: Code, policies: readonly CodingPolicy[]) =>
   policies.filter(({ code }) => code.k === k && code.m === m);

@@ -1,15 +1,17 @@
 /**
  * Moves the cluster from one ring to another in waves, while it serves clients.
  *
- *  1. A wave begins: the map has both rings, and moving partitions have the owners of both.
- *  2. The replicator fills the new owners. When all partitions and fragments of the wave have
+ *  1. The ring gets the partitions and fragment tables of the target, which moves nothing.
+ *  2. A wave begins: the map has both rings, and moving partitions have the owners of both.
+ *  3. The replicator fills the new owners. When all partitions and fragments of the wave have
  *     settled, it copies the fences.
- *  3. The wave ends: only the next ring is in force. Old copies are removed in the background.
- *  4. After the last wave, and when all drained devices are empty, the target ring replaces the
+ *  4. The wave ends: only the next ring is in force. Old copies are removed in the background, or
+ *     before the next wave if a disk is nearly full.
+ *  5. After the last wave, and when all drained devices are empty, the target ring replaces the
  *     ring. Their disks can then be pulled.
  *
- * A pause lets the running wave finish. An undo returns to the initial ring, also in waves. Each
- * step is stored before it is taken, so the change continues after a crash.
+ * A pause lets the running wave finish. An undo abandons it, and returns to the initial ring in
+ * waves. Each step is stored before it is taken, so the change continues after a crash.
  */
 
 import {
@@ -24,20 +26,31 @@ import {
   type Undo,
 } from '#common';
 import type { Replicator } from '#replicator';
-import { countWaves, decodeRingFile, encodeRingFile, nextWave, Ring, removedMark } from '#ring';
+import { alignedWith, countWaves, nextWave, Ring } from '#ring';
 import type { RingProgress } from '../call-types.ts';
-import type { ClusterMap, ClusterNode } from '../cluster-map.ts';
 import type { ChangeFile, RingChangeStore } from '../folder/change-file.ts';
 import { deviceName } from '../folder/device-name.ts';
 import type { Membership } from '../membership.ts';
 import { removedDevices } from '../removed-devices.ts';
+import {
+  base64,
+  originAfterLoss,
+  ringIn,
+  withIdleDevices,
+  withoutLostNodes,
+  withRing,
+} from './change-steps.ts';
 import type { ApprovedRing } from './failure-domains.ts';
+import { surveyDisks } from './hardware.ts';
 import { findDead } from './unhealthy-devices.ts';
 
 export interface RingChangeParts {
   readonly store: RingChangeStore;
   readonly membership: Membership;
-  readonly replicator: Pick<Replicator, 'status' | 'follow' | 'bringFences' | 'holds'>;
+  readonly replicator: Pick<
+    Replicator,
+    'status' | 'follow' | 'bringFences' | 'holds' | 'releaseMoved'
+  >;
   readonly partitionsMax: number;
   readonly log: Logger;
 }
@@ -51,8 +64,8 @@ interface PlannedChange {
 const stepMs = 200;
 const idleMs = 1000;
 const clearedEveryMs = 1000;
-const base64 = (ring: Ring) => encodeRingFile(ring).toString('base64');
-const ringIn = (text: string) => decodeRingFile(Buffer.from(text, 'base64'));
+/** Beyond this share of a disk, a wave's space is released before the next wave begins. */
+const tightShare = 0.8;
 
 export const ringChangeRunning = (code = 'ring-change-running'): Failure =>
   new Failure(
@@ -78,6 +91,8 @@ export class RingChange {
   private lastError: string | undefined;
   /** The drained devices that still have data. */
   private leaving: readonly string[] = [];
+  /** The deletion of the last wave's old copies. */
+  private release: 'due' | 'running' | undefined;
 
   constructor(parts: RingChangeParts) {
     this.parts = parts;
@@ -146,6 +161,18 @@ export class RingChange {
     );
   }
 
+  /** One wave outside any change, for a ring that moves little. Does nothing during a change. */
+  beginWave(nextOf: (ring: Ring) => Ring): Promise<void> {
+    return this.turns.within('step', async () => {
+      if (this.isRunning) return;
+      await this.parts.membership.change((map) => {
+        const next = nextOf(map.ring);
+        return { ...map, ring: alignedWith(map.ring, next), next };
+      }, this.closing.signal);
+      this.endRest();
+    });
+  }
+
   get isRunning(): boolean {
     const state = this.change?.state;
     return (
@@ -175,6 +202,7 @@ export class RingChange {
     const { membership } = this.parts;
     membership.mustLead();
     const { ring, next } = membership.map;
+    const from = alignedWith(next ?? ring, target);
     const { partitionsMax = this.parts.partitionsMax } = planned;
     this.save({
       version: 1,
@@ -183,10 +211,12 @@ export class RingChange {
       wavesDone: 0,
       movedBytes: 0,
       ...planned,
-      from: base64(withIdleDevices(next ?? ring, target)),
+      from: base64(withIdleDevices(from, target)),
       target: base64(target),
       startedAt: this.now(),
-      waves: countWaves(next ?? ring, target, { partitionsMax }) + (next === undefined ? 0 : 1),
+      waves:
+        countWaves(from, alignedWith(target, from), { partitionsMax }) +
+        (next === undefined ? 0 : 1),
     });
     this.countedBytes = this.parts.replicator.status().movedBytes;
   }
@@ -206,19 +236,18 @@ export class RingChange {
 
   undo(): void {
     const change = this.stoppableChange();
-    const { ring, next } = this.parts.membership.map;
     const { partitionsMax = this.parts.partitionsMax } = change;
-    // The running wave finishes first.
-    const waves =
-      countWaves(next ?? ring, ringIn(change.from), { partitionsMax }) +
-      (next === undefined ? 0 : 1);
-    this.save({ ...change, state: 'undoing', paused: false, waves, wavesDone: 0 });
+    const origin = ringIn(change.from);
+    const ring = alignedWith(this.parts.membership.map.ring, origin);
+    const waves = countWaves(ring, alignedWith(origin, ring), { partitionsMax });
+    const abandonsWave = change.state === 'running';
+    this.save({ ...change, state: 'undoing', paused: false, abandonsWave, waves, wavesDone: 0 });
   }
 
   progress(): RingProgress {
     const { membership, replicator } = this.parts;
     const change = this.latest();
-    const { moves, movesWaitFor } = replicator.status();
+    const { moves, movesWaitFor, full } = replicator.status();
     const state = change?.paused === true ? 'paused' : (change?.state ?? 'none');
     return {
       state,
@@ -231,6 +260,7 @@ export class RingChange {
       started_at: change?.startedAt ?? null,
       ended_at: change?.endedAt ?? null,
       waits_for: [...membership.waitsFor, ...movesWaitFor.map(deviceName), ...this.leaving],
+      full: movesWaitFor.filter((id) => full.includes(id)).map(deviceName),
       last_error: this.lastError ?? null,
     };
   }
@@ -266,6 +296,7 @@ export class RingChange {
       this.stepping = stepping;
       try {
         await this.turns.within('step', () => this.step(stepping.signal));
+        if (this.release === 'due') await this.releaseMoved(stepping.signal);
         this.lastError = undefined;
         reportSuccess(this.parts.log, { name: 'ring change' });
       } catch (error) {
@@ -298,20 +329,33 @@ export class RingChange {
     // A new controller first adopts the last one's map.
     if (membership.isMember) await membership.whileUnchanged(async () => undefined);
     const { ring, next } = membership.map;
+    const { change } = this;
+    if (change?.abandonsWave === true) {
+      if (next !== undefined) await this.abandonWave(signal);
+      this.save({ ...(this.change ?? change), abandonsWave: false });
+      return;
+    }
     if (next !== undefined) {
       await this.endWave(next, signal);
       return;
     }
-    const { change } = this;
     if (change === undefined || change.paused) return;
     if (change.state !== 'running' && change.state !== 'undoing') return;
-    const goal = ringIn(change.state === 'running' ? change.target : change.from);
+    const goal = alignedWith(
+      ringIn(change.state === 'running' ? change.target : change.from),
+      ring,
+    );
     // A wave towards a removed device would never end. The change is about to be redirected.
     if (removedDevices(membership.map).some((id) => goal.devices[id] !== undefined)) return;
+    if (alignedWith(ring, goal) !== ring) {
+      await membership.change((map) => withRing(map, alignedWith(map.ring, goal)), signal);
+      return;
+    }
     const { partitionsMax = this.parts.partitionsMax } = change;
     const dead = await this.findDeadLeaving(goal);
+    const space = await surveyDisks(membership);
     if (this.change !== change || membership.map.ring !== ring) return;
-    const wave = nextWave(ring, goal, { partitionsMax, dead });
+    const wave = nextWave(ring, goal, { partitionsMax, dead, space });
     if (wave === undefined) {
       const isCleared = await this.isCleared(ring);
       // It was paused or undone meanwhile.
@@ -346,7 +390,24 @@ export class RingChange {
     await replicator.bringFences();
     await membership.change((map) => withRing(map, next), signal);
     const { change } = this;
-    if (change !== undefined) this.save({ ...change, wavesDone: change.wavesDone + 1 });
+    if (change === undefined || !this.isRunning || change.abandonsWave === true) return;
+    const wavesDone = change.wavesDone + 1;
+    // Waves that leave out moves for lack of room are more than were planned.
+    this.save({ ...change, wavesDone, waves: Math.max(change.waves, wavesDone) });
+    this.release = 'due';
+  }
+
+  /** The next wave would interrupt the passes that delete old copies. */
+  private async releaseMoved(signal: AbortSignal): Promise<void> {
+    const { membership, replicator } = this.parts;
+    this.release = 'running';
+    try {
+      const disks = [...(await surveyDisks(membership)).values()];
+      if (disks.some((one) => one.usedBytes > tightShare * (one.usedBytes + one.freeBytes)))
+        await replicator.releaseMoved(signal);
+    } finally {
+      this.release = undefined;
+    }
   }
 
   private async isCleared({ devices }: Ring): Promise<boolean> {
@@ -388,42 +449,12 @@ export class RingChange {
     this.countedBytes = this.parts.replicator.status().movedBytes;
     this.change = { ...change, movedBytes };
     this.parts.store.save(this.change);
+    // A new target, such as one without a dead disk, does not wait for that.
+    if (this.release === 'running') this.stepping.abort();
     this.endRest();
   }
 
   private now(): string {
     return new Date(this.parts.membership.clock.nowUs() / 1000).toISOString();
   }
-}
-
-/** An undo keeps the added devices if one of the others is lost, since they may now be needed. */
-function originAfterLoss(change: ChangeFile, lost: ReadonlySet<number>): Ring {
-  const origin = ringIn(change.from);
-  if (![...lost].some((id) => origin.devices[id]?.weight)) return origin;
-  const added = ringIn(change.target).devices;
-  const devices = origin.devices.map((one, id) => (one?.weight === 0 ? (added[id] ?? one) : one));
-  return new Ring({ ...origin, devices });
-}
-
-function withRing({ next: _next, ...map }: ClusterMap, ring: Ring): ClusterMap {
-  return { ...map, ring };
-}
-
-/** A storage node whose devices were all given up leaves the map with them. */
-function withoutLostNodes(map: ClusterMap, { devices: staying }: Ring): ClusterMap {
-  const isLost = ({ name, devices }: ClusterNode) =>
-    !map.members?.some((member) => member.name === name) &&
-    devices.some((id) => map.ring.devices[id]?.meta === removedMark) &&
-    devices.every((id) => staying[id] === undefined);
-  return { ...map, nodes: map.nodes.filter((node) => !isLost(node)) };
-}
-
-/** Adds the devices that only `other` has, with no weight. */
-function withIdleDevices(ring: Ring, other: Ring): Ring {
-  const length = Math.max(ring.devices.length, other.devices.length);
-  const devices = Array.from({ length }, (_, id) => {
-    const added = other.devices[id];
-    return ring.devices[id] ?? (added && { ...added, weight: 0 });
-  });
-  return new Ring({ ...ring, devices });
 }

@@ -7,7 +7,7 @@ import {
   ownersOf,
   stayingPrimaries,
 } from '#quorum';
-import type { RingView } from '#ring';
+import { type RingView, tableOf } from '#ring';
 
 type Devices = ReadonlySet<number>;
 
@@ -162,6 +162,11 @@ class RingExposure {
   /** The same for coded data. */
   fragmentShares({ k, m }: Code): ReadonlyMap<number, number> {
     const shares = new Map<number, number>();
+    const table = tableOf(this.view, k + m);
+    const entryShare = 1 / k / this.view.partitionCount;
+    for (const row of table?.rows ?? [])
+      for (const id of row) shares.set(id, (shares.get(id) ?? 0) + entryShare);
+    if (table !== undefined) return shares;
     for (const { owners, fraction } of this.stripesOf(k + m))
       for (const id of owners) shares.set(id, (shares.get(id) ?? 0) + fraction / k);
     return shares;

@@ -21,7 +21,10 @@ function ringOf(first: number) {
 async function neededOf(first: number, remove: string[] = []) {
   const { ring, nodeOf } = ringOf(first);
   const target = targetOf(ring, { weights: {}, remove });
-  const replicator = { measure: async () => new Map<number, number>() };
+  const replicator = {
+    measure: async () => new Map<number, number>(),
+    status: () => ({ fragments: { codes: [] } }) as never,
+  };
   const parts = { ring, target, replicator, nodeOf, unhealthy: new Map() };
   return (await planRing({ ...parts, partitionsMax: 100, bytesPerSecond: 1 })).exposure.needed;
 }

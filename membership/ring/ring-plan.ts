@@ -1,14 +1,18 @@
 /** Turns a requested ring change into a target ring and a plan of moves. */
 
-import { Failure } from '#common';
+import { Failure, sumOf } from '#common';
 import type { Replicator } from '#replicator';
 import {
+  alignedWith,
   buildClusterRing,
   countWaves,
-  type MovePlan,
+  type Growth,
+  growRing,
+  type Moves,
   machineOf,
   measureRing,
   newMark,
+  planFragmentMoves,
   planMoves,
   type Ring,
   type RingDevice,
@@ -17,6 +21,7 @@ import {
 } from '#ring';
 import type { RingChangeRequest, RingPlan } from '../call-types.ts';
 import type { ClusterMap } from '../cluster-map.ts';
+import { widthOf } from './code-width.ts';
 import { withDriveZones } from './drive-zones.ts';
 import type { DriveOf } from './hardware.ts';
 import { exposureOf } from './ring-exposure.ts';
@@ -28,7 +33,7 @@ export const memberOverload = 10;
 export interface PlanParts {
   readonly ring: Ring;
   readonly target: Ring;
-  readonly replicator: Pick<Replicator, 'measure'>;
+  readonly replicator: Pick<Replicator, 'measure' | 'status'>;
   readonly nodeOf: (device: number) => string;
   /** Devices that are unreachable or being refilled. */
   readonly unhealthy: UnhealthyDevices;
@@ -41,6 +46,8 @@ export interface Hardware {
   /** The first member, if there are members: see `buildClusterRing`. */
   readonly majorityOn?: string | undefined;
   readonly driveOf?: DriveOf | undefined;
+  /** Without it, the ring gets no further fragment table or partition. */
+  readonly growth?: Growth | undefined;
 }
 
 export function majorityMachineOf({ members, nodes }: ClusterMap): string | undefined {
@@ -79,22 +86,47 @@ export function targetOf(ring: Ring, request: RingChangeRequest, hardware: Hardw
 
 /** Two replicas share a drive only if there are too few drives, whatever the weights say. */
 export function buildForHardware(spec: RingSpec, old: Ring | undefined, hardware: Hardware): Ring {
-  const { majorityOn, driveOf } = hardware;
+  const { majorityOn, driveOf, growth } = hardware;
   const devices = driveOf && withDriveZones(spec.devices, spec.replicas, driveOf);
-  return devices === undefined
-    ? buildClusterRing(spec, old, { majorityOn, driveOf })
-    : rebalanceFully({ ...spec, devices, overload: Number.POSITIVE_INFINITY }, old);
+  const build = (sized: RingSpec, base: Ring | undefined) =>
+    devices === undefined
+      ? buildClusterRing(sized, base, { majorityOn, driveOf })
+      : rebalanceFully({ ...sized, devices, overload: Number.POSITIVE_INFINITY }, base);
+  return old === undefined ? build(spec, old) : growRing({ spec, old, growth }, build);
+}
+
+/** The moves of the replicas, and then those of each stored code's width. */
+export function movesByTable(
+  replicator: Pick<Replicator, 'status'>,
+  { ring, target }: Pick<PlanParts, 'ring' | 'target'>,
+): (Moves & { readonly width?: number })[] {
+  const before = alignedWith(ring, target);
+  const widths = new Set(replicator.status().fragments.codes.map(widthOf));
+  for (const { rows } of target.tables) widths.add(rows.length);
+  return [
+    planMoves(before, target),
+    ...[...widths].map((width) => ({ ...planFragmentMoves(before, target, width), width })),
+  ];
 }
 
 export async function planRing(parts: PlanParts): Promise<RingPlan> {
-  const { ring, target, partitionsMax, bytesPerSecond } = parts;
+  const { target, replicator, partitionsMax, bytesPerSecond } = parts;
+  const ring = alignedWith(parts.ring, target);
   const moves = planMoves(ring, target);
-  const weights = await parts.replicator.measure([...new Set(moves.partitions)]);
-  const sums = sumMoves(parts, moves, weights);
+  const tables = movesByTable(replicator, { ring, target });
+  const sums: Sums = { bytes: 0, arriving: new Map(), leaving: new Map(), links: new Map() };
+  for (const { width, ...table } of tables) {
+    const what = { partitions: [...new Set(table.partitions)], partPower: ring.partPower, width };
+    addMoves(sums, { ...parts, ring }, { ...table, width, sizes: await replicator.measure(what) });
+  }
+  const shareOf = (one: Ring, id: number) =>
+    (exposureOf(one).replicaShares().get(id) ?? 0) / one.replicaCount;
+  const changed = [...new Set([...sums.arriving.keys(), ...sums.leaving.keys()])];
   const owners = Math.ceil(Math.max(ring.replicaCount, target.replicaCount));
   const whileMoving = owners + (ring.replicaCount === target.replicaCount ? 1 : 0);
   return {
     replicas_moved: moves.to.length,
+    fragments_moved: sumOf(tables.map(({ to }) => to.length)) - moves.to.length,
     partitions_touched: moves.partitionsTouched,
     partitions: ring.partitionCount,
     bytes: sums.bytes,
@@ -103,17 +135,22 @@ export async function planRing(parts: PlanParts): Promise<RingPlan> {
     waves: countWaves(ring, target, { partitionsMax }),
     balance_before: measureRing(ring).balance,
     balance_after: measureRing(target).balance,
-    devices: moves.devices.map(({ id, device, shareBefore, shareAfter }) => ({
-      device: device.device,
-      node: parts.nodeOf(id),
-      region: device.region,
-      zone: device.zone,
-      weight: target.devices[id]?.weight ?? 0,
-      share_before: shareBefore,
-      share_after: shareAfter,
-      arriving_bytes: sums.arriving.get(id) ?? 0,
-      leaving_bytes: sums.leaving.get(id) ?? 0,
-    })),
+    devices: changed
+      .sort((one, other) => one - other)
+      .map((id) => {
+        const { device, region, zone } = target.devices[id] ?? ring.device(id);
+        return {
+          device,
+          node: parts.nodeOf(id),
+          region,
+          zone,
+          weight: target.devices[id]?.weight ?? 0,
+          share_before: shareOf(ring, id),
+          share_after: shareOf(target, id),
+          arriving_bytes: sums.arriving.get(id) ?? 0,
+          leaving_bytes: sums.leaving.get(id) ?? 0,
+        };
+      }),
     links: [...sums.links].map(([name, bytes]) => {
       const [from = '', to = ''] = name.split(' ');
       return { from, to, bytes };
@@ -137,27 +174,30 @@ interface Sums {
   readonly links: Map<string, number>;
 }
 
-function sumMoves(
+function addMoves(
+  sums: Sums,
   { ring, nodeOf, unhealthy }: PlanParts,
-  { partitions, from, to }: MovePlan,
-  weights: ReadonlyMap<number, number>,
-): Sums {
-  const sums: Sums = { bytes: 0, arriving: new Map(), leaving: new Map(), links: new Map() };
+  moves: Moves & {
+    readonly width: number | undefined;
+    readonly sizes: ReadonlyMap<number, number>;
+  },
+): void {
   const add = <K>(map: Map<K, number>, key: K, bytes: number) =>
     map.set(key, (map.get(key) ?? 0) + bytes);
-  for (const [at, partition] of partitions.entries()) {
-    const bytes = weights.get(partition) ?? 0;
-    const target = to[at] as number;
-    const leaver = from[at] as number;
+  for (const [at, partition] of moves.partitions.entries()) {
+    const bytes = moves.sizes.get(partition) ?? 0;
+    const target = moves.to[at] as number;
+    const leaver = moves.from[at] as number;
     sums.bytes += bytes;
     add(sums.arriving, target, bytes);
     if (leaver >= 0) add(sums.leaving, leaver, bytes);
-    // Data is copied from the first healthy owner.
-    const source = ring.primaries(partition).find(({ id }) => !unhealthy.has(id));
+    // A replica is copied from the first healthy owner, and a fragment from its former one.
+    const owners = ring.primaries(partition).map(({ id }) => id);
+    const sources = moves.width === undefined ? owners : [leaver, ...owners];
+    const source = sources.find((id) => !unhealthy.has(id));
     if (source !== undefined && bytes > 0)
-      add(sums.links, `${nodeOf(source.id)} ${nodeOf(target)}`, bytes);
+      add(sums.links, `${nodeOf(source)} ${nodeOf(target)}`, bytes);
   }
-  return sums;
 }
 
 function neededNodes(ring: Ring, nodeOf: PlanParts['nodeOf']): RingPlan['exposure']['needed'] {

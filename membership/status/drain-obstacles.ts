@@ -5,6 +5,8 @@ import { renderBytes } from '#common/amounts';
 import type { Code } from '#quorum';
 import {
   buildClusterRing,
+  type Growth,
+  growRing,
   machineOf,
   type Ring,
   type RingDevice,
@@ -20,6 +22,12 @@ import { judgeChange, type RingChangeCase } from './survival.ts';
 /** By ring ID. */
 export type Weights = Readonly<Record<number, number>>;
 
+export interface ChangingRings {
+  readonly ring: Ring;
+  readonly goal: Ring;
+  readonly growth?: Growth | undefined;
+}
+
 const fullPercentMax = 85;
 /** As when members join: spreading over zones comes before balance. */
 const overload = 10;
@@ -28,13 +36,11 @@ const devicesOf = (ring: Ring, weights: Weights): RingDevice[] =>
   ring.devices.flatMap((one) => (one ? { ...one, weight: weights[one.id] ?? one.weight } : []));
 
 /** `goal` with other weights, and with as few moves from `ring` as possible. */
-export function reweigh({ ring, goal }: { ring: Ring; goal: Ring }, weights: Weights): Ring {
+export function reweigh({ ring, goal, growth }: ChangingRings, weights: Weights): Ring {
   const { partPower, replicaCount: replicas } = goal;
   const devices = devicesOf(goal, weights);
-  return buildClusterRing(
-    { partPower, replicas, overload, minPartHours: 0, seed: 0, devices },
-    ring,
-  );
+  const spec = { partPower, replicas, overload, minPartHours: 0, seed: 0, devices };
+  return growRing({ spec, old: ring, growth }, buildClusterRing);
 }
 
 /** With fewer than three machines left, the next join would move the data again. */

@@ -70,7 +70,12 @@ const aclLengthMax = 8_000;
 
 export function bucketAdmin(
   service: ObjectService,
-  parts: { readonly clock: Clock; readonly followsMinio?: boolean },
+  parts: {
+    readonly clock: Clock;
+    readonly followsMinio?: boolean;
+    /** Called before a bucket gets an erasure code, so that the ring has a table for it. */
+    readonly prepareCode?: (code: Code) => Promise<void>;
+  },
 ) {
   const { accounts, containers, shards, conversions } = service;
   const { clock } = parts;
@@ -156,6 +161,7 @@ export function bucketAdmin(
       code?: Code,
     ) => {
       checkBucketName(path.container);
+      if (code !== undefined) await parts.prepareCode?.(code);
       await containers.create({
         account: path.account,
         name: path.container,
@@ -166,8 +172,10 @@ export function bucketAdmin(
         exclusive: true,
       });
     },
-    convert: async ({ account, container }: BucketPath, code: Code) =>
-      await conversions.start(await containers.open(account, container), code),
+    convert: async ({ account, container }: BucketPath, code: Code) => {
+      await parts.prepareCode?.(code);
+      return await conversions.start(await containers.open(account, container), code);
+    },
     cancelConversion: async ({ account, container }: BucketPath) =>
       await conversions.cancel(await containers.open(account, container)),
     delete: ({ account, container }: BucketPath) => containers.delete(account, container),

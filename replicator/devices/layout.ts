@@ -1,5 +1,6 @@
 /** The devices and their partitions under the current ring. */
 
+import { isDeepStrictEqual } from 'node:util';
 import { type Clock, Failure } from '#common';
 import {
   type Code,
@@ -9,7 +10,7 @@ import {
   fragmentPlacementOfRing,
   ownersOf,
 } from '#quorum';
-import { removedMark } from '#ring';
+import { type FragmentTable, removedMark } from '#ring';
 import type { DeviceService } from '#wire';
 import { DeviceClient } from './device-client.ts';
 
@@ -20,7 +21,8 @@ export interface ReplicatorRing {
   /** The old and the new ring of a joint ring, whose `primaries` are the union of both. */
   readonly before?: ReplicatorRing;
   readonly after?: ReplicatorRing;
-  /** The devices that determine fragment placement. */
+  readonly tables?: readonly FragmentTable[];
+  /** They determine the placement of fragments without a table. */
   readonly devices?: readonly ((FragmentDevice & { readonly meta?: string }) | undefined)[];
 }
 
@@ -41,9 +43,6 @@ export interface Move {
 }
 
 export class Layout {
-  readonly partitionCount: number;
-  /** The ring has 2^power partitions. */
-  readonly power: number;
   /** Incremented with every new ring. */
   generation = 0;
   epoch: number;
@@ -61,7 +60,6 @@ export class Layout {
   private formerRing: ReplicatorRing | undefined;
   /** Only the coordinator needs them, and finding them reads the whole ring. */
   private readonly knownMoves = new WeakMap<ReplicatorRing, ReadonlyMap<number, Move>>();
-  private fragmentDevices: string | undefined;
   private following = new AbortController();
   private readonly commits = new Set<Promise<unknown>>();
   private readonly known = new Map<number, readonly number[]>();
@@ -71,35 +69,40 @@ export class Layout {
     this.settledEpoch = epoch;
     this.parts = { clock, timeoutMs };
     this.ring = ring;
-    this.partitionCount = ring.partitionCount;
-    this.power = Math.round(Math.log2(ring.partitionCount));
     this.follow(ring, devices);
   }
 
-  /** The number of partitions never changes. */
+  /** It can double with a new ring, so a partition's number is valid for one generation. */
+  get partitionCount(): number {
+    return this.ring.partitionCount;
+  }
+
+  /** The ring has 2^power partitions. */
+  get power(): number {
+    return 31 - Math.clz32(this.ring.partitionCount);
+  }
+
   follow(ring: ReplicatorRing, devices: ReadonlyMap<number, DeviceService>): void {
     const { clock, timeoutMs } = this.parts;
     if (ring.before === undefined && this.isJoint) this.formerRing = this.ring;
+    if (ring.partitionCount !== this.partitionCount) this.formerRing = undefined;
     this.ring = ring;
     this.generation += 1;
     const before = this.following;
     this.following = new AbortController();
     this.known.clear();
     this.formerFragmentRings.clear();
-    const fragmentDevices = JSON.stringify(ring.devices ?? []);
-    // All waves of a ring change have the same devices, and so the same fragment placement.
-    if (fragmentDevices !== this.fragmentDevices) {
-      this.fragmentDevices = fragmentDevices;
-      this.placeFragments = fragmentPlacementOfRing(ring);
-      this.fragmentRings.clear();
-    }
+    this.placeFragments = fragmentPlacementOfRing(ring);
+    this.fragmentRings.clear();
     this.peers = [...devices].map(([device, service]) => {
       const known = this.byDevice.get(device);
       if (known?.usesService(service) === true) return known;
       return new DeviceClient({ device, service, clock, timeoutMs });
     });
     this.byDevice = new Map(this.peers.map((peer) => [peer.device, peer]));
-    this.fragmentsMove = placesOf(ring.before) !== placesOf(ring.after);
+    this.fragmentsMove =
+      placesOf(ring.before) !== placesOf(ring.after) ||
+      !isDeepStrictEqual(ring.before?.tables, ring.after?.tables);
     before.abort(new Failure('closed', 'ring-changed', 'The ring has changed'));
   }
 
@@ -201,6 +204,14 @@ export class Layout {
     return ownersOf(ring.primariesOf(hash), width);
   }
 
+  /** The fragments whose primary changes in the running wave, by index. */
+  movingFragments(code: Code, hash: number): readonly number[] {
+    if (!this.fragmentsMove) return [];
+    const former = this.formerFragmentOwners(code, hash);
+    const owners = this.fragmentOwners(code, hash);
+    return [...owners.keys()].filter((index) => owners[index]?.device !== former[index]);
+  }
+
   /** How many fragments of a blob these devices can hold: one each, and m in one failure domain. */
   fragmentsOnMax(
     devices: readonly number[],
@@ -243,7 +254,7 @@ function movesOf({ before, after, partitionCount }: ReplicatorRing): Map<number,
   return moves;
 }
 
-/** All that the placement of fragments depends on. */
+/** All that the placement of fragments without a table depends on. */
 function placesOf(ring: ReplicatorRing | undefined): string {
   return (ring?.devices ?? [])
     .flatMap((device) => (device && device.weight > 0 ? device : []))

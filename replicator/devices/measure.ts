@@ -3,6 +3,7 @@
  * since each may be missing some.
  */
 import { Failure, isFailure } from '#common';
+import { codeOfId, fragmentOf, isFragmentId } from '#quorum';
 import { type BlobInfo, deviceScanEntriesMax, type ScannedPartition } from '#wire';
 import { blobPages, compareBlobs } from './compare/blob-differences.ts';
 import { merged, paged } from './compare/merge.ts';
@@ -13,24 +14,67 @@ import type { Layout } from './layout.ts';
 /** Each partition takes several round trips, which add up between regions. */
 const partitionsAtOnce = 32;
 
-export async function measureMoves(
+export interface Measured {
+  readonly partitions: readonly number[];
+  /** Of the ring that they belong to, which may be a doubling of the present one. */
+  readonly partPower: number;
+  /** Measures the fragments of the codes with this width, instead of the replicas. */
+  readonly width?: number | undefined;
+}
+
+type Range = readonly [from: number, until: number];
+
+export async function measure(
   layout: Layout,
-  partitions: readonly number[],
+  { partitions, partPower, width }: Measured,
   signal: AbortSignal,
 ): Promise<ReadonlyMap<number, number>> {
   const bytes = new Map<number, number>();
-  const measure = async (partition: number) =>
-    bytes.set(partition, await weightOf(layout, partition));
+  const hashes = 2 ** (32 - partPower);
+  const measureOne = async (partition: number) => {
+    const range = [partition * hashes, (partition + 1) * hashes] as const;
+    const weight =
+      width === undefined ? weightOf(layout, range) : fragmentWeight(layout, width, range);
+    bytes.set(partition, await weight);
+  };
   for (let at = 0; at < partitions.length; at += partitionsAtOnce) {
     signal.throwIfAborted();
-    await Promise.all(partitions.slice(at, at + partitionsAtOnce).map(measure));
+    await Promise.all(partitions.slice(at, at + partitionsAtOnce).map(measureOne));
   }
   return bytes;
 }
 
-async function weightOf(layout: Layout, partition: number): Promise<number> {
+/** The larger of what two primaries have, since a full or replaced one lacks some. */
+async function fragmentWeight(layout: Layout, width: number, range: Range): Promise<number> {
+  const sums: number[] = [];
+  for (const owner of new Set(layout.fragmentOwners({ k: width, m: 0 }, range[0]))) {
+    if (owner === undefined || owner.isSilent || sums.length === 2) continue;
+    try {
+      sums.push(await fragmentBytes(owner, width, range));
+    } catch (error) {
+      // The next primary is asked instead.
+      if (!isFailure(error)) throw error;
+    }
+  }
+  return Math.max(0, ...sums);
+}
+
+async function fragmentBytes(owner: DeviceClient, width: number, range: Range): Promise<number> {
+  let [sum, last] = [0, ''];
+  for await (const { id, length } of paged<BlobInfo>(blobPages(owner, range))) {
+    const code = isFragmentId(id) ? codeOfId(id) : undefined;
+    if (code === undefined || code.k + code.m !== width) continue;
+    // A device may have several fragments of a blob.
+    const { blobId } = fragmentOf(id);
+    if (blobId !== last) sum += length;
+    last = blobId;
+  }
+  return sum;
+}
+
+async function weightOf(layout: Layout, range: Range): Promise<number> {
+  const partition = layout.partitionOfHash(range[0]);
   const owners = layout.peersOf(layout.primariesOf(partition)).filter(({ isSilent }) => !isSilent);
-  const range = layout.hashesOf(partition);
   let failed: unknown;
   let rows: number | undefined;
   const awake: DeviceClient[] = [];
@@ -53,7 +97,7 @@ async function weightOf(layout: Layout, partition: number): Promise<number> {
   return rows + (await blobBytes(awake, range));
 }
 
-async function rowBytes(owner: DeviceClient, range: readonly [number, number]): Promise<number> {
+async function rowBytes(owner: DeviceClient, range: Range): Promise<number> {
   let sum = 0;
   for await (const of of paged<ScannedPartition>(partitionPages(owner, range))) {
     let after: string | undefined;
@@ -67,13 +111,12 @@ async function rowBytes(owner: DeviceClient, range: readonly [number, number]): 
   return sum;
 }
 
-async function blobBytes(
-  owners: readonly DeviceClient[],
-  range: readonly [number, number],
-): Promise<number> {
+async function blobBytes(owners: readonly DeviceClient[], range: Range): Promise<number> {
   let sum = 0;
   const lists = owners.map((owner) => paged<BlobInfo>(blobPages(owner, range)));
-  for await (const found of merged(lists, compareBlobs))
-    sum += found.find((one) => one !== undefined)?.length ?? 0;
+  for await (const found of merged(lists, compareBlobs)) {
+    const blob = found.find((one) => one !== undefined);
+    if (blob !== undefined && !isFragmentId(blob.id)) sum += blob.length;
+  }
   return sum;
 }

@@ -39,7 +39,7 @@ import { Machines } from './machines/machines.ts';
 import type { RepairMachine, RepairService } from './machines/protocol.ts';
 import { Scheduler } from './machines/scheduler.ts';
 import { Throttle } from './machines/throttle.ts';
-import { measureMoves } from './measure.ts';
+import { type Measured, measure } from './measure.ts';
 import { declareMetrics } from './metrics.ts';
 import { RepairCounters } from './repair-counters.ts';
 
@@ -127,6 +127,8 @@ export interface Replicator {
   repairOnce(signal?: AbortSignal): Promise<void>;
   /** One complete pass that checks and repairs fragments. */
   rebuildOnce(signal?: AbortSignal): Promise<void>;
+  /** Deletes the copies that a wave has left on former primaries, without the usual pauses. */
+  releaseMoved(signal: AbortSignal): Promise<void>;
   /** One complete scrub of every device, all at the same time. */
   scrubOnce(signal?: AbortSignal): Promise<void>;
   /**
@@ -153,11 +155,8 @@ export interface Replicator {
   learnCodes(devices: readonly number[]): Promise<readonly number[] | undefined>;
   /** Copies all fences to the new primaries. Call before the old ones are released. */
   bringFences(): Promise<void>;
-  /** The bytes of rows and blobs in each of these partitions, measured on its primaries. */
-  measure(
-    partitions: readonly number[],
-    signal?: AbortSignal,
-  ): Promise<ReadonlyMap<number, number>>;
+  /** The bytes of one replica or fragment of each partition, measured on its primaries. */
+  measure(what: Measured, signal?: AbortSignal): Promise<ReadonlyMap<number, number>>;
   close(): Promise<void>;
 }
 
@@ -272,7 +271,7 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
       freedBytes: tally.freedBytes,
       forgottenRows: tally.forgottenRows,
       moves: moves.progress,
-      movesWaitFor: moves.waitsFor,
+      movesWaitFor: [...new Set([...moves.waitsFor, ...rebuild.progress().waitsFor])],
       movedBytes: sum.movedBytes,
       fragments: { ...rebuild.progress(), rebuilt: sum.rebuilt },
     };
@@ -350,6 +349,10 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
     },
     acceptLoss: (devices) => repair.acceptLoss(devices),
     rebuildOnce: (signal = closing.signal) => rebuild.passes.once(signal),
+    releaseMoved: async (signal) => {
+      await repair.passes.onceNow(signal);
+      if (rebuild.progress().codes.length > 0) await rebuild.passes.onceNow(signal);
+    },
     reclaimOnce: (signal = new AbortController().signal) => reclaim.pass(signal),
     runOnce: async (signal = closing.signal) => {
       if (isCoordinator()) await repair.passes.once(signal);
@@ -368,8 +371,7 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
     storedCodes: () => rebuild.storedCodes(closing.signal),
     learnCodes: (devices) => rebuild.learnCodes(devices, closing.signal),
     bringFences: () => moves.bringFences(),
-    measure: (partitions, signal = new AbortController().signal) =>
-      measureMoves(layout, partitions, signal),
+    measure: (what, signal = new AbortController().signal) => measure(layout, what, signal),
     close: async () => {
       closing.abort();
       await Promise.all([...running.map((job) => job.stop()), scrubs.close()]);

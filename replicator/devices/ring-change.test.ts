@@ -153,7 +153,7 @@ describe('a ring change', () => {
     );
     expect(moved.length).toBeGreaterThan(0);
     await replicator.repairOnce();
-    const measured = await replicator.measure(moved);
+    const measured = await replicator.measure({ partitions: moved, partPower: 4 });
     await move(first, next, { cluster, replicator, world, during: async () => undefined });
     const sum = [...measured.values()].reduce((all, one) => all + one, 0);
     expect(replicator.status().movedBytes).toBe(sum);

@@ -6,6 +6,7 @@
 import type { HistoryRecorder } from '#cloud/dashboard/history/history-recorder';
 import type { Metrics, Undo } from '#common';
 import { ringCalls } from '#membership/disks/ring-calls';
+import { ensureTable } from '#membership/ring/first-table';
 import { type ListenersTls, openPublicTls } from '#membership/tls/public-tls';
 import { containerTable, newBucketFields } from '#objects';
 import { suspectS3Documents } from '#proxy';
@@ -155,6 +156,7 @@ function forControlPlane(
       secret: plane.salt,
       changes: plane.iamChanges,
       followsMinio: settings.s3.followsMinio,
+      prepareCode: (code) => ensureTable(plane, code),
       clock,
       random,
     }),

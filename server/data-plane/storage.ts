@@ -55,6 +55,8 @@ export async function openStorage(
     log,
     partitionsMax: settings.cloud.waveMovesMax,
   });
+  const links = new NodeSessions(membership, log, parts.guard);
+  membership.peerReleases.push(() => links.releases());
   const renew = () => ensureNbdCertificate(folder, context);
   return {
     certificates: keepRenewed(await renew(), { renew, log, clock }, opened),
@@ -63,7 +65,7 @@ export async function openStorage(
     replicator,
     change,
     isPaused,
-    links: new NodeSessions(membership, log, parts.guard),
+    links,
     deviceIds: new DeviceIds(folder),
     policies: settings.proxy.erasurePolicies,
   };

@@ -23,7 +23,7 @@ import {
   mayReadObject,
   type ObjectReader,
 } from '#proxy';
-import type { Rows, Tables } from '#quorum';
+import type { Code, Rows, Tables } from '#quorum';
 import { auditOutboxRows } from './audit-rows.ts';
 import type { Gateway } from './gateway.ts';
 
@@ -51,6 +51,7 @@ export function objectCalls(
   rules: Omit<AccessParts, 'objects'> & {
     readonly changes?: Int32Array;
     readonly followsMinio?: boolean;
+    readonly prepareCode?: (code: Code) => Promise<void>;
   },
 ) {
   const { accounts, containers, workIndex, objects, keys } = service;

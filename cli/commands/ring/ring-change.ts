@@ -56,7 +56,8 @@ export function ringChangeCommands(): Command[] {
     .addOption(forceOption())
     .action(async (options: ChangeOptions) => {
       const plan = await call(folderOf(options), 'ring-apply', requestOf(options));
-      if (options.json !== true && plan.replicas_moved === 0 && plan.lowers === undefined)
+      const moved = plan.replicas_moved + (plan.fragments_moved ?? 0);
+      if (options.json !== true && moved === 0 && plan.lowers === undefined)
         print('No replica has to move.');
       else show(options, plan);
       if (options.wait === true)

@@ -4,12 +4,16 @@ import { renderBytes } from '#common/amounts';
 import type { RingPlan, RingProgress } from '#membership/call-types';
 
 export function renderRingPlan(plan: RingPlan): string {
-  const warning = plan.lowers === undefined ? [] : [`Warning: ${plan.lowers}`];
-  if (plan.replicas_moved === 0) return warning[0] ?? 'Nothing would move.';
+  const { lowers, lacks, fragments_moved: fragments = 0 } = plan;
+  const warning = [
+    ...(lowers === undefined ? [] : [`Warning: ${lowers}`]),
+    ...(lacks === undefined ? [] : [`The change does not fit: ${lacks}`]),
+  ];
+  if (plan.replicas_moved + fragments === 0) return warning[0] ?? 'Nothing would move.';
   const { exposure } = plan;
   const rate = `${renderBytes(plan.bytes_per_second)}/s`;
   const lines = [
-    `${plan.replicas_moved} replicas of ${plan.partitions_touched} of ${plan.partitions} partitions move: ${renderBytes(plan.bytes)}, ${renderTime(plan.seconds)} at ${rate}, in ${plan.waves} waves`,
+    `${plan.replicas_moved} replicas of ${plan.partitions_touched} of ${plan.partitions} partitions${fragments > 0 ? ` and ${fragments} entries of fragment tables` : ''} move: ${renderBytes(plan.bytes)}, ${renderTime(plan.seconds)} at ${rate}, in ${plan.waves} waves`,
     `balance ${plan.balance_before.toFixed(2)} % → ${plan.balance_after.toFixed(2)} %`,
     `${exposure.in_motion_max} replica of a partition moves at a time; meanwhile it needs ${exposure.majority_while_moving} of its ${exposure.owners_while_moving} owners`,
     ...warning,
@@ -59,9 +63,14 @@ export function renderRingProgress(now: RingProgress): string {
       ? ''
       : `, ${now.settled} of ${now.partitions} partitions of this one settled`;
   const waits = now.waits_for.length === 0 ? '' : `; waits for ${now.waits_for.join(', ')}`;
+  const { full = [] } = now;
+  const remedy =
+    full.length === 0
+      ? ''
+      : `; no room on ${full.join(', ')}: free space there, or run \`pileus ring undo\``;
   const failed = now.last_error === null ? '' : `; ${now.last_error}`;
   if (now.state === 'none') return `ring    epoch ${now.epoch}, no change in progress`;
-  return `ring    epoch ${now.epoch}, change ${now.state}: ${now.wave} of ${now.waves} waves${wave}, ${moved}${waits}${failed}`;
+  return `ring    epoch ${now.epoch}, change ${now.state}: ${now.wave} of ${now.waves} waves${wave}, ${moved}${waits}${remedy}${failed}`;
 }
 
 const percent = (share: number): string => `${(share * 100).toFixed(2)} %`;

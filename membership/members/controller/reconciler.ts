@@ -10,8 +10,15 @@
  *  4. Members and devices that have left the ring are dropped from the record.
  */
 
-import { Gate } from '#common';
-import { machineOf, planMoves, type Ring, redundantDomainsMin, waveSizeOf } from '#ring';
+import { Gate, sumOf } from '#common';
+import {
+  alignedWith,
+  type Growth,
+  machineOf,
+  type Ring,
+  redundantDomainsMin,
+  waveSizeOf,
+} from '#ring';
 import type { ClusterMap, ClusterNode } from '../../cluster-map.ts';
 import { addressOf } from '../../ports.ts';
 import {
@@ -23,11 +30,12 @@ import {
 } from '../../record/cluster-record.ts';
 import { formRing, keptDevices } from '../../record/form-ring.ts';
 import { removedDevices, removedNodeName } from '../../removed-devices.ts';
-import { bucketCodes, codesInUse, widthProblems } from '../../ring/code-width.ts';
+import { bucketCodes, codesInUse, findGrowth, widthProblems } from '../../ring/code-width.ts';
 import type { ApprovedRing } from '../../ring/failure-domains.ts';
-import { type DeviceDisks, type DriveOf, drivesOf, surveyDisks } from '../../ring/hardware.ts';
+import { type DeviceDisks, drivesOf, surveyDisks } from '../../ring/hardware.ts';
 import { isMisplaced, withNodeAddresses } from '../../ring/node-addresses.ts';
-import { findSpaceObstacle } from '../../status/drain-obstacles.ts';
+import { type Hardware, movesByTable } from '../../ring/ring-plan.ts';
+import { type ChangingRings, findSpaceObstacle } from '../../status/drain-obstacles.ts';
 import { type RingChangeCase, withoutAsking } from '../../status/survival.ts';
 import type { MemberCore } from '../member-core.ts';
 import type { Member } from '../member-interfaces.ts';
@@ -90,7 +98,10 @@ export class Reconciler {
   }
 
   /** The ring for this record; undefined if its members have too few devices. */
-  private plan(record: ClusterRecord, driveOf?: DriveOf): Ring | undefined {
+  private plan(
+    record: ClusterRecord,
+    hardware: Pick<Hardware, 'driveOf' | 'growth'> = {},
+  ): Ring | undefined {
     const { members } = record;
     const { ring, next } = this.core.membership.map;
     const stored = this.data.replicator.status().fragments.codes;
@@ -102,8 +113,15 @@ export class Reconciler {
       members: members.filter(({ state }) => state === 'active'),
       leaving: new Set(this.leavingOf(record)),
       portOf: (member) => addressOf(member, 'storage').port,
-      driveOf,
+      ...hardware,
     });
+  }
+
+  private async findGrowth(): Promise<Growth | undefined> {
+    const { core, data } = this;
+    const sources = { ...data, membership: core.membership, policies: data.objects.codingPolicies };
+    // A census that lists all buckets could wait for the machine that is being removed.
+    return await findGrowth(sources, []);
   }
 
   /** The change to the ring for this record; undefined if there is no such ring. */
@@ -112,7 +130,7 @@ export class Reconciler {
     const { change, objects } = this.data;
     const ofBuckets = await bucketCodes(this.data);
     const disks = await surveyDisks(membership);
-    const after = this.plan(record, drivesOf(disks));
+    const after = this.plan(record, { driveOf: drivesOf(disks), growth: await this.findGrowth() });
     if (after === undefined) return undefined;
     const { nodes } = membership.map;
     const sources = { ...this.data, membership, policies: objects.codingPolicies };
@@ -125,18 +143,22 @@ export class Reconciler {
    * devices is abandoned.
    */
   retarget(
-    plan: (rings: { ring: Ring; goal: Ring }) => ApprovedRing,
+    plan: (rings: ChangingRings) => ApprovedRing,
     dead: readonly number[],
     signal: AbortSignal,
   ): Promise<void> {
     const { membership } = this.core;
     const { change } = this.data;
     return this.turns.within(async () => {
+      const growth = await this.findGrowth();
       await change.redirect(async () => {
         if (dead.some((id) => (membership.map.next?.devices[id]?.weight ?? 0) > 0))
           await change.abandonWave(signal);
         const { ring, next } = membership.map;
-        return this.measured(plan({ ring: next ?? ring, goal: change.finalRing() }), signal);
+        return this.measured(
+          plan({ ring: next ?? ring, goal: change.finalRing(), growth }),
+          signal,
+        );
       });
       await this.core.commit();
     });
@@ -253,14 +275,14 @@ export class Reconciler {
       if (nowMs < this.replacementDueMs) return;
     }
     this.isUnbalanced = false;
-    const driveOf = drivesOf(disks);
+    const hardware = { driveOf: drivesOf(disks), growth: await this.findGrowth() };
     await data.change.redirect(async () => {
       // A wave cannot end while one of its owners is dead.
       const { next } = core.membership.map;
       if (dead.some((id) => (next?.devices[id]?.weight ?? 0) > 0))
         await data.change.abandonWave(signal);
       // Joins and removals were judged before they entered the record.
-      return this.measured(withoutAsking(this.plan(core.record.value, driveOf) ?? goal), signal);
+      return this.measured(withoutAsking(this.plan(core.record.value, hardware) ?? goal), signal);
     });
     await core.commit((record) =>
       unplaced.reduce((all, { id }) => withMember(all, id, { isPlaced: true }), record),
@@ -288,13 +310,20 @@ export class Reconciler {
 
   private async measured<Target extends Ring>(target: Target, signal: AbortSignal) {
     const { membership, settings } = this.core;
-    const moving = [...planMoves(membership.map.ring, target).partitions];
-    const stride = Math.ceil(moving.length / sampledMax);
-    const sample = new Set(moving.filter((_, at) => at % stride === 0));
-    const sizes = await this.data.replicator.measure([...sample], signal);
-    const sampleBytes = [...sizes.values()].reduce((sum, bytes) => sum + bytes, 0);
-    const plannedBytes = Math.round((sampleBytes / Math.max(1, sizes.size)) * moving.length);
-    const fitting = Math.floor((waveBytes * moving.length) / Math.max(1, plannedBytes));
+    const { replicator } = this.data;
+    const rings = { ring: membership.map.ring, target: alignedWith(target, membership.map.ring) };
+    let [plannedBytes, moveCount] = [0, 0];
+    for (const { partitions: moving, width } of movesByTable(replicator, rings)) {
+      const stride = Math.ceil(moving.length / sampledMax);
+      const partitions = [...new Set(moving.filter((_, at) => at % stride === 0))];
+      const { partPower } = rings.target;
+      const sizes = await replicator.measure({ partitions, partPower, width }, signal);
+      plannedBytes += Math.round(
+        (sumOf([...sizes.values()]) / Math.max(1, sizes.size)) * moving.length,
+      );
+      moveCount = Math.max(moveCount, new Set(moving).size);
+    }
+    const fitting = Math.floor((waveBytes * moveCount) / Math.max(1, plannedBytes));
     const partitionsMax = Math.max(
       waveSizeOf(target, { partitionsMax: settings.waveMovesMax }),
       Math.min(fitting, target.partitionCount),

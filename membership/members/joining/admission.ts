@@ -4,10 +4,11 @@
  */
 
 import { advice } from '../../advice/advice.ts';
+import { mapMismatch } from '../../map-release.ts';
 import { encodeRecord, type MemberEntry, processNameFor } from '../../record/cluster-record.ts';
 import { removedDevices } from '../../removed-devices.ts';
 import { judgeChange } from '../../status/survival.ts';
-import { acceptsVersion, version } from '../../version.ts';
+import { version } from '../../version.ts';
 import type { Reconciler } from '../controller/reconciler.ts';
 import type { MemberCore } from '../member-core.ts';
 import type { JoiningMember, Member } from '../member-interfaces.ts';
@@ -35,7 +36,7 @@ export async function admit(parts: AdmissionParts, application: JoinRequest): Pr
   const { id, secret, host, portBase, region, zone, facts } = application;
   const address = joinAddress(application);
   secrets.check(secret, address);
-  if (!acceptsVersion(application.version))
+  if (mapMismatch(core.membership.map, 'The machine', application.version) !== undefined)
     throw refuse(
       `Version ${application.version} is not compatible with the controller's ${version}. Install the same version`,
     );

@@ -7,6 +7,7 @@ import { type Static, Type } from 'typebox';
 import { type Clock, type Random, randomHex } from '#common';
 import { deviceName } from '../../folder/device-name.ts';
 import { staleText } from '../../folder/link-device.ts';
+import { mapMismatch } from '../../map-release.ts';
 import { hashOf, isTokenValid, tokenLifeUs } from '../../nodes/join-tokens.ts';
 import { isSameBaseAddress } from '../../ports.ts';
 import {
@@ -16,7 +17,7 @@ import {
   isCurrentDisk,
   type MemberEntry,
 } from '../../record/cluster-record.ts';
-import { acceptsVersion, version } from '../../version.ts';
+import { version } from '../../version.ts';
 import { stateIn } from '../liveness/verdict.ts';
 import type { MemberCore } from '../member-core.ts';
 import { refuse } from './admit-node.ts';
@@ -104,7 +105,7 @@ export class ReturningMembers {
 
   private check({ version: theirs, clusterId, disks }: ReturnRequest): void {
     const { value } = this.core.record;
-    if (!acceptsVersion(theirs))
+    if (mapMismatch(this.core.membership.map, 'The machine', theirs) !== undefined)
       throw refuse(
         `Version ${theirs} is not compatible with the cluster's ${version}. Install the same version`,
       );

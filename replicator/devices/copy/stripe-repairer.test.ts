@@ -157,11 +157,11 @@ test.each(['statBlob', 'putBlob'])('a failed %s leaves the primary behind', asyn
   expect(stripe.tally).toMatchObject({ rebuilt: 0, blobs: 0 });
 });
 
-test('a full device gets no second fragment', async () => {
+test('a full device gets no second fragment, and holds up no wave in which it stays', async () => {
   const stripe = await Stripe.of('0 1 2');
   await stripe.addTwin();
   stripe.fail(`statBlob ${stripe.device(3)}`, failures.full);
-  expect(await stripe.repair()).toMatchObject({ lacking: 2, unsettled: 2 });
+  expect(await stripe.repair()).toMatchObject({ lacking: 2, unsettled: 0 });
   expect(stripe.count('statBlob')).toBe(1);
 });
 

@@ -126,6 +126,7 @@ export class StripeRepairer {
     const owners = layout.fragmentOwners(stripe.code, stripe.hash);
     const { lacking, strange } = stripeDefects(layout, stripe);
     const ownerOf = (index: number) => peers.find((peer) => peer === owners[index]);
+    const moving = layout.movingFragments(stripe.code, stripe.hash);
     let isSettled = true;
     let isIrreparable: boolean | undefined;
     for (const index of lacking) {
@@ -153,7 +154,8 @@ export class StripeRepairer {
         findings.behind.add(owner.device);
       } else if (outcome !== undefined) findings.failed([owner.device], outcome.error);
       findings.lacking += 1;
-      isSettled = false;
+      // A wave changes nothing for a full primary that stays: its fragment remains on a handoff.
+      if (moving.includes(index) || !findings.isFull(owner.device)) isSettled = false;
     }
     if (!isSettled && isIrreparable !== true) findings.unsettled += 1;
     if (layout.isJoint) return 'done';
@@ -199,7 +201,8 @@ export class StripeRepairer {
       outcome = await this.make(stripe, index, owner, signal);
     if (outcome.outcome !== 'copied') return outcome;
     tally.copied('blob', outcome.bytes);
-    if (layout.fragmentsMove) tally.movedBytes += outcome.bytes;
+    if (layout.movingFragments(stripe.code, stripe.hash).includes(index))
+      tally.movedBytes += outcome.bytes;
     return outcome;
   }
 

@@ -27,6 +27,10 @@ export class TaskResultBuilder {
     return this.full.has(device) || (this.unreachable.get(device) ?? 0) >= unreachableMax;
   }
 
+  isFull(device: number): boolean {
+    return this.full.has(device);
+  }
+
   copied(device: number): void {
     if (!this.isGivenUp(device)) this.unreachable.delete(device);
   }

@@ -2,6 +2,9 @@
  * Tracks moving partitions. One is settled when a comparison after the ring change, with a quorum
  * of its old primaries, finds everything on the new ones. That quorum holds all earlier
  * acknowledged writes, and later writes go to both sets (`JointRing`).
+ *
+ * A full primary that stays need not be complete. A write is on a majority of the old primaries,
+ * and the one that arrives takes the place of the one that leaves, so it stays on a majority.
  */
 import { Failure } from '#common';
 import { raiseFences, readFences } from '../copy/fence-copy.ts';
@@ -43,6 +46,8 @@ export class Moves {
       readonly reachable: ReadonlySet<number>;
       readonly refilling: ReadonlySet<number>;
       readonly behind: ReadonlySet<number>;
+      /** Those of `behind` that refused a copy. They were still read. */
+      readonly full: ReadonlySet<number>;
       /** Their machine may still use the previous ring, and treat a new primary as a handoff. */
       readonly unconfirmed: ReadonlySet<number>;
     },
@@ -50,10 +55,15 @@ export class Moves {
     this.forgetOthers();
     const move = this.layout.moves.get(partition);
     if (move === undefined || comparison.generation !== this.generation) return;
+    // With fewer replicas nothing arrives, so those that stay must have everything.
+    const mayLack = (device: number) =>
+      comparison.full.has(device) &&
+      move.before.includes(device) &&
+      (move.after.length >= move.before.length || !move.after.includes(device));
     const tookPart = (device: number) =>
       comparison.reachable.has(device) &&
       !comparison.refilling.has(device) &&
-      !comparison.behind.has(device) &&
+      (!comparison.behind.has(device) || mayLack(device)) &&
       (move.before.includes(device) || !comparison.unconfirmed.has(device));
     const hasOld = this.hasOldQuorum(move, tookPart);
     const receivers = this.receiversOf(move);

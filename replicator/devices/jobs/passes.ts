@@ -68,6 +68,8 @@ export interface Pass {
   readonly returns: ReconnectCounts;
   /** A device lacks more than the writes in flight, so the usual waits and pauses are skipped. */
   readonly isFilling: boolean;
+  /** A ring change waits for its end, so the tasks of full devices do not pause either. */
+  readonly isAwaited: boolean;
   /** Devices that have responded to every scan so far. The others are skipped. */
   readonly reachable: Set<number>;
   readonly away: Set<number>;
@@ -123,6 +125,7 @@ export class Passes {
   private steppedMs = 0;
   private statesPolledMs = 0;
   private restarts = 0;
+  private isAwaited = false;
   /** The change marks with which all replicas were last found equal. */
   private agreedMarks: string | undefined;
   private running: Promise<unknown> = Promise.resolve();
@@ -151,6 +154,15 @@ export class Passes {
       this.hurry();
       await this.step(signal);
     }
+  }
+
+  /** Runs a new pass at full speed. */
+  async onceNow(signal: AbortSignal): Promise<void> {
+    this.isAwaited = true;
+    this.isOutdated = true;
+    await this.once(signal).finally(() => {
+      this.isAwaited = false;
+    });
   }
 
   step(signal: AbortSignal): Promise<StepOutcome> {
@@ -281,7 +293,8 @@ export class Passes {
       new Set([...statuses].flatMap(([device, status]) => (test(status) ? [device] : [])));
     const refilling = those((status) => status.refilling === true);
     const rebuilding = those((one) => one.lacksFragments === true && one.refilling !== true);
-    const isFilling = refilling.size > 0 || isUrgent || this.strategy.isBehind(rebuilding);
+    const isFilling =
+      this.isAwaited || refilling.size > 0 || isUrgent || this.strategy.isBehind(rebuilding);
     const cursor = isFilling ? 0 : Number((await cursors.load(this.strategy.name)) ?? 0);
     const next = Number.isSafeInteger(cursor) ? Math.max(0, cursor) % layout.partitionCount : 0;
     signal.throwIfAborted();
@@ -293,6 +306,7 @@ export class Passes {
       rebuilding,
       returns,
       isFilling,
+      isAwaited: isFilling && (this.isAwaited || layout.isJoint),
       reachable: new Set(statuses.keys()),
       away: new Set(layout.peers.map(({ device }) => device).filter((one) => !statuses.has(one))),
       behind: new Set(),

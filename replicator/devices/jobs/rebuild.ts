@@ -24,15 +24,18 @@ export interface RebuildProgress {
   /** Returned or refilled devices whose fragments have not been checked yet. */
   readonly catchingUp: readonly number[];
   readonly passes: number;
-  /** All acknowledged fragments are on their current primaries. Valid only while fragments move. */
+  /** All acknowledged fragments that the running wave moves are on their new primaries. */
   readonly settled: boolean;
+  /** The devices that kept the last pass from settling them: unreachable, or refusing copies. */
+  readonly waitsFor: readonly number[];
 }
 
 interface Counts {
   stripes: number;
   lacking: number;
-  /** Not zero if a blob may be incomplete on its primaries. */
+  /** Not zero if a blob of a moving partition may be incomplete on its primaries. */
   unsettled: number;
+  readonly waitsFor: Set<number>;
   readonly codes: Map<string, Code>;
 }
 
@@ -42,7 +45,13 @@ interface Surveyed {
   readonly away: number[];
 }
 
-const noCounts = (): Counts => ({ stripes: 0, lacking: 0, unsettled: 0, codes: new Map() });
+const noCounts = (): Counts => ({
+  stripes: 0,
+  lacking: 0,
+  unsettled: 0,
+  waitsFor: new Set(),
+  codes: new Map(),
+});
 
 export class Rebuild implements PassStrategy {
   readonly name = 'rebuild';
@@ -78,6 +87,7 @@ export class Rebuild implements PassStrategy {
       isPartial: this.isPartial,
       passes: passes.count,
       settled: this.isSettled,
+      waitsFor: this.isSettled ? [] : [...last.waitsFor],
       catchingUp: [...passes.catchUp.devices, ...[...this.marked.keys()].map((one) => one.device)],
     };
   }
@@ -211,8 +221,13 @@ export class Rebuild implements PassStrategy {
       const missing = owners.filter((one) => pass.away.has(one) || emptied.includes(one));
       if (missing.length <= code.m || !owners.some((one) => away.includes(one))) continue;
       for (const device of emptied) pass.behind.add(device);
-      this.now.unsettled += emptied.length;
+      if (emptied.length > 0) this.holdWave(owners.filter((one) => away.includes(one)));
     }
+  }
+
+  private holdWave(devices: readonly number[], counts = this.now): void {
+    counts.unsettled += 1;
+    for (const device of devices) counts.waitsFor.add(device);
   }
 
   private jobOf(pass: Pass, { partition, groups, away }: Surveyed): Job[] {
@@ -224,15 +239,23 @@ export class Rebuild implements PassStrategy {
       now.stripes += stripes;
     }
     if (away.length > 0) for (const group of groups) this.judgeSources(pass, group);
-    if (layout.fragmentsMove) this.judgeFormerSources(pass, { partition, groups, away });
+    const [hash] = layout.hashesOf(partition);
+    const moving = groups.filter(({ code }) => layout.movingFragments(code, hash).length > 0);
+    if (moving.length > 0) this.judgeFormerSources(pass, { partition, groups, away });
     const owners = all((group) => group.owners);
     const targets = all((group) => group.targets);
     const holders = all((group) => group.holders);
     const strangers = all((group) => group.strangers);
     const isIncomplete = groups.some((group) => group.isIncomplete);
-    if (owners.some((device) => this.unconfirmed.has(device))) now.unsettled += 1;
+    const unconfirmed = moving
+      .flatMap((one) => one.owners)
+      .filter((one) => this.unconfirmed.has(one));
+    if (unconfirmed.length > 0) this.holdWave(unconfirmed);
+    const absent = moving
+      .flatMap(({ code }) => layout.fragmentOwners(code, hash))
+      .flatMap((peer) => (peer === undefined || owners.includes(peer.device) ? [] : peer.device));
     if (targets.length === 0 && (strangers.length === 0 || layout.isJoint)) {
-      now.unsettled += Number(isIncomplete);
+      if (moving.some((group) => group.isIncomplete)) this.holdWave(absent);
       return [];
     }
     const lacking = groups.reduce((sum, group) => sum + group.lacking, 0);
@@ -241,7 +264,7 @@ export class Rebuild implements PassStrategy {
     const isLarge =
       groups.some((group) => group.lacking >= group.stripes) ||
       (strangers.length > 0 && !isIncomplete);
-    const isUrgent = (pass.isFilling || isLarge) && !isFull;
+    const isUrgent = pass.isAwaited || ((pass.isFilling || isLarge) && !isFull);
     const intact = holders.filter((device) => !targets.includes(device));
     // Otherwise the leftover of a write or deletion would wait for a removed member for ever.
     const removed = away.length > 0 ? this.removedDevices() : [];
@@ -261,7 +284,10 @@ export class Rebuild implements PassStrategy {
         restRatio: isUrgent ? settings.refillRestRatio : settings.restRatio,
         done: (result) => {
           now.lacking += result.lacking - lacking;
-          now.unsettled += result.unsettled;
+          if (moving.length === 0 || result.unsettled === 0) return;
+          // Without a full or absent primary, the missing fragments are on devices that are away.
+          const blocking = [...absent, ...result.full];
+          this.holdWave(blocking.length > 0 ? blocking : [...away, ...result.behind], now);
         },
       },
     ];

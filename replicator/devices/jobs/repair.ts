@@ -11,7 +11,7 @@
  */
 import { type Difference, differencesIn, emptyDigest } from '../compare/ring-digests.ts';
 import { copyFences } from '../copy/fence-copy.ts';
-import type { DeviceScan, PartitionRange } from '../machines/protocol.ts';
+import type { DeviceScan, PartitionRange, TaskResult } from '../machines/protocol.ts';
 import type { Job } from '../machines/scheduler.ts';
 import type { Moves } from './moves.ts';
 import { type Pass, Passes, type PassesParts, type PassStrategy } from './passes.ts';
@@ -206,22 +206,24 @@ export class Repair implements PassStrategy {
     );
     const isMajority = agreeing.length > intact.length / 2;
     const targets = isMajority ? owners.filter((device) => !agreeing.includes(device)) : owners;
-    const done = (behind: readonly number[]) => {
-      this.noteComparison(pass, partition, { reachable: new Set(owners), behind: new Set(behind) });
+    const done = ({ behind, full }: Pick<TaskResult, 'behind' | 'full'>) => {
+      const lacking = { behind: new Set(behind), full: new Set(full) };
+      this.noteComparison(pass, partition, { reachable: new Set(owners), ...lacking });
     };
     const isFull = (device: number) => pass.full.has(device);
     const isRefused = (device: number) => isFull(device) && digests.get(device) === emptyDigest;
     if (targets.length > 0 && strangers.length === 0 && targets.every(isRefused)) {
       for (const device of targets) pass.behind.add(device);
       for (const device of targets) pass.refused.add(device);
-      done(targets);
+      done({ behind: targets, full: targets });
       return [];
     }
     // A handoff can be emptied only when every primary responds and has space.
     const canFinish =
       owners.length === layout.primariesOf(partition).length && !owners.some(isFull);
     const isLarge = canFinish && (strangers.length > 0 || intact.length < owners.length);
-    const isUrgent = (pass.isFilling || isLarge) && !(targets.length > 0 && targets.every(isFull));
+    const isBlocked = targets.length > 0 && targets.every(isFull);
+    const isUrgent = pass.isAwaited || ((pass.isFilling || isLarge) && !isBlocked);
     return [
       {
         task: { kind: 'replicas', ...difference, strangers: [...strangers], owners },
@@ -230,7 +232,7 @@ export class Repair implements PassStrategy {
         targets,
         isUrgent,
         restRatio: isUrgent ? settings.refillRestRatio : settings.restRatio,
-        done: ({ behind }) => done(behind),
+        done,
       },
     ];
   }
@@ -242,7 +244,11 @@ export class Repair implements PassStrategy {
   ): void {
     if (this.parts.layout.moves.size + this.refills.size === 0) return;
     const differing = new Set(differences.map(({ partition }) => partition));
-    const comparison = { reachable: pass.reachable, behind: new Set<number>() };
+    const comparison = {
+      reachable: pass.reachable,
+      behind: new Set<number>(),
+      full: new Set<number>(),
+    };
     for (const partition of partitions)
       if (!differing.has(partition)) this.noteComparison(pass, partition, comparison);
   }
@@ -250,7 +256,7 @@ export class Repair implements PassStrategy {
   private noteComparison(
     { generation, refilling }: Pass,
     partition: number,
-    comparison: { readonly reachable: ReadonlySet<number>; readonly behind: ReadonlySet<number> },
+    comparison: Readonly<Record<'reachable' | 'behind' | 'full', ReadonlySet<number>>>,
   ): void {
     const { layout, moves } = this.parts;
     moves.note(partition, { generation, refilling, unconfirmed: this.unconfirmed, ...comparison });

@@ -19,12 +19,14 @@ export class Copies {
   }
 
   isComplete(ring: Ring): boolean {
-    return ownersOf(ring).every((ids, at) => ids.every((id) => this.holders[at]?.includes(id)));
+    return this.ownersIn(ring).every((ids, at) =>
+      ids.every((id) => this.holders[at]?.includes(id)),
+    );
   }
 
   /** Deletes the copies on devices that are no longer owners. */
   prune({ ring, next = ring }: ClusterMap): void {
-    const [now, then] = [ownersOf(ring), ownersOf(next)];
+    const [now, then] = [this.ownersIn(ring), this.ownersIn(next)];
     this.holders = this.holders.map((ids, at) =>
       ids.filter((id) => now[at]?.includes(id) || then[at]?.includes(id)),
     );
@@ -38,24 +40,35 @@ export class Copies {
         const status: ModelledStatus = {
           moves: { settled: 0, partitions },
           movesWaitFor: [],
+          full: [],
           movedBytes: 0,
           catchingUp: [],
           fragments: { settled: true, codes: [] },
         };
         return status as ReplicatorStatus;
       },
-      measure: async (partitions) => new Map([...partitions].map((one) => [one, partitionBytes])),
+      measure: async ({ partitions }) => new Map(partitions.map((one) => [one, partitionBytes])),
       holds: async (device) => this.holders.some((ids) => ids.includes(device)),
       follow: async () => {},
       learnCodes: async () => undefined,
       bringFences: async () => {},
+      releaseMoved: async () => {},
     };
+  }
+
+  /** By the partitions of the largest ring so far. The halves of a partition have its copies. */
+  private ownersIn(ring: Ring): number[][] {
+    const halves = (all: number[][]) => all.flatMap((ids) => [[...ids], [...ids]]);
+    let owners = ownersOf(ring);
+    while (this.holders.length < owners.length) this.holders = halves(this.holders);
+    while (owners.length < this.holders.length) owners = halves(owners);
+    return owners;
   }
 
   /** Returns the number of copies that were missing. */
   private copy({ next }: ClusterMap, isReachable: (device: number) => boolean): number {
     let missing = 0;
-    for (const [at, owners] of (next === undefined ? [] : ownersOf(next)).entries()) {
+    for (const [at, owners] of (next === undefined ? [] : this.ownersIn(next)).entries()) {
       const holders = this.holders[at] ?? [];
       const added = owners.filter((id) => !holders.includes(id));
       missing += added.length;
@@ -67,13 +80,13 @@ export class Copies {
 
 type SimReplicator = Pick<
   Replicator,
-  'status' | 'measure' | 'holds' | 'follow' | 'bringFences' | 'learnCodes'
+  'status' | 'measure' | 'holds' | 'follow' | 'bringFences' | 'learnCodes' | 'releaseMoved'
 >;
 
 /** The fields that membership reads. */
 type ModelledStatus = Pick<
   ReplicatorStatus,
-  'moves' | 'movesWaitFor' | 'movedBytes' | 'catchingUp'
+  'moves' | 'movesWaitFor' | 'movedBytes' | 'catchingUp' | 'full'
 > & {
   readonly fragments: Pick<ReplicatorStatus['fragments'], 'settled' | 'codes'>;
 };

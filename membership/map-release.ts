@@ -1,0 +1,19 @@
+/** Which releases can run with a cluster map. */
+import { Failure } from '#common';
+import { type ClusterMap, hasGrown } from './cluster-map.ts';
+import { isOlder, releaseMismatch, version } from './version.ts';
+
+/** Whether a release follows a ring with fragment tables or doubled partitions. */
+export const readsGrownRings = (release: string): boolean => !isOlder(release, '0.7.0');
+
+/** The refusal of a machine whose release cannot run in this cluster; undefined if it can. */
+export function mapMismatch(
+  map: ClusterMap,
+  machine: string,
+  release: string,
+): Failure | undefined {
+  const mismatch = releaseMismatch(machine, release);
+  if (mismatch !== undefined || readsGrownRings(release) || !hasGrown(map)) return mismatch;
+  const message = `${machine} runs release ${release}, which cannot read the ring of this cluster. Install ${version} on it`;
+  return new Failure('denied', 'other-version', message);
+}

@@ -1,0 +1,69 @@
+/** Chooses the moves of a wave: first from the fullest devices, and towards those with room. */
+import { sumOf } from '#common';
+import type { Ring } from './placement.ts';
+
+export interface DeviceSpace {
+  readonly usedBytes: number;
+  readonly freeBytes: number;
+}
+
+/** What moves in one partition. */
+export interface Candidate {
+  readonly moves: readonly { readonly from: number; readonly to: number }[];
+}
+
+export class Relief {
+  private readonly space: ReadonlyMap<number, DeviceSpace>;
+  /** The estimated size of an entry of any table. */
+  private readonly entryBytes: number;
+  private readonly arriving = new Map<number, number>();
+  private readonly leaving = new Map<number, number>();
+
+  constructor({ rows, tables }: Ring, space: ReadonlyMap<number, DeviceSpace> = new Map()) {
+    const entries = [rows, ...tables.map((table) => table.rows)].flat().map(({ length }) => length);
+    this.space = space;
+    this.entryBytes = sumOf([...space.values()].map((one) => one.usedBytes)) / sumOf(entries);
+  }
+
+  /** Up to `count` of them. Those that lack room wait for a later wave, which may have it. */
+  choose<T extends Candidate>(candidates: readonly T[], count: number): T[] {
+    const fullestOf = ({ moves }: T) =>
+      moves.reduce((a, b) => (this.fullness(b.from) > this.fullness(a.from) ? b : a)).from;
+    const queues = Map.groupBy(candidates.toReversed(), fullestOf);
+    const chosen: T[] = [];
+    while (chosen.length < count && queues.size > 0) {
+      let [source, most] = [0, Number.NEGATIVE_INFINITY];
+      for (const id of queues.keys()) {
+        const fullness = this.fullness(id);
+        if (fullness > most) [source, most] = [id, fullness];
+      }
+      const candidate = queues.get(source)?.pop();
+      if (candidate === undefined) queues.delete(source);
+      else if (this.take(candidate)) chosen.push(candidate);
+    }
+    return chosen;
+  }
+
+  private take({ moves }: Candidate): boolean {
+    if (!moves.every(({ to }) => this.hasRoom(to))) return false;
+    for (const { from, to } of moves) {
+      this.leaving.set(from, (this.leaving.get(from) ?? 0) + 1);
+      this.arriving.set(to, (this.arriving.get(to) ?? 0) + 1);
+    }
+    return true;
+  }
+
+  /** What leaves is released only after the wave, and so makes no room in it. */
+  private hasRoom(id: number): boolean {
+    const freeBytes = this.space.get(id)?.freeBytes ?? Number.POSITIVE_INFINITY;
+    return freeBytes > ((this.arriving.get(id) ?? 0) + 1) * this.entryBytes;
+  }
+
+  /** After the moves so far. Devices of unknown size take turns. */
+  private fullness(id: number): number {
+    const left = this.leaving.get(id) ?? 0;
+    const { usedBytes = 0, freeBytes = 0 } = this.space.get(id) ?? {};
+    if (usedBytes === 0) return -left;
+    return (usedBytes - left * this.entryBytes) / (usedBytes + freeBytes);
+  }
+}
