@@ -19,7 +19,7 @@ function entriesOf(rows: readonly Uint16Array[], length: number) {
   return entries;
 }
 
-/** The data at which the first disk is full, if no machine has more than its even part of a blob. */
+/** The data at which the first disk is full, if no machine exceeds its even part of a blob. */
 function bestCapacity(layout: Layout, width: number) {
   // Of two machines, the first has the majority of the replicas.
   const limitOf = (at: number) =>

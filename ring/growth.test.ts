@@ -108,3 +108,13 @@ test('a larger ring takes no more waves', () => {
   });
   expect(large).toBeLessThanOrEqual((small ?? 0) + 1);
 });
+
+test.each([0, 4])('a doubling adds no waves of %i partitions', (partitionsMax) => {
+  const old = buildClusterRing(specOf(equal(3, 2), 4));
+  const plain = buildClusterRing(specOf(equal(4, 2), 4), old);
+  const doubled = grow(old, equal(4, 2), []);
+  expect(doubled.doublings).toBe(5);
+  expect(countWaves(alignedWith(old, doubled), doubled, { partitionsMax })).toBe(
+    countWaves(old, plain, { partitionsMax }),
+  );
+});

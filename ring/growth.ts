@@ -5,7 +5,7 @@
  * 2. All tables are doubled until every device would have enough entries.
  * 3. The replicas and each table are rebalanced.
  *
- * Invariant: the first two steps move no data, so a cluster takes them without a wave (`alignedWith`).
+ * Invariant: the first two steps move no data, so they need no wave (`alignedWith`).
  */
 import { sumOf } from '#common';
 import { Ring } from './placement.ts';

@@ -129,7 +129,7 @@ export class Ring {
     }
   }
 
-  /** Visits the slots of the ring in the order in which handoffs are sought. A doubling keeps it. */
+  /** Visits the slots in the order in which handoffs are sought, which a doubling keeps. */
   private *walk(partition: number): Generator<RingDevice, void, undefined> {
     const { doublings } = this;
     const digest = createHash('md5')

@@ -62,6 +62,16 @@ describe.each<ByteOrder>(['little', 'big'])("Swift's golden file, %s-endian", (o
   });
 });
 
+test('the golden file with a fragment table and a doubling is read, and written again', () => {
+  const file = readFileSync(new URL('golden/pileus-tables.ring.gz', import.meta.url));
+  const ring = decodeRingFile(file);
+  expect([ring.partPower, ring.doublings, ring.tables[0]?.devices]).toEqual([3, 1, [0, 1, 2, 3]]);
+  expect(ring.tables.map(({ rows }) => rows.map((row) => row.join('')))).toEqual([
+    ['30112200', '11220011', '22001122'],
+  ]);
+  expect(gunzipSync(encodeRingFile(ring, 'little')).equals(gunzipSync(file))).toBe(true);
+});
+
 /** Swift 2.38 converted the little-endian file above into this one. */
 const sections = readFileSync(new URL('golden/swift-sections.ring.gz', import.meta.url));
 

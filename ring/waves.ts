@@ -12,7 +12,10 @@ import { type Candidate, type DeviceSpace, Relief } from './relief.ts';
 import { fragmentMovesAt } from './tables.ts';
 
 export interface WaveOptions {
-  /** How many partitions a wave may touch; 0 for a number that grows with the ring. */
+  /**
+   * How many partitions a wave may touch; 0 for a number that grows with the ring. The parts of a
+   * doubled partition count as one, so that a doubling adds no waves.
+   */
   readonly partitionsMax: number;
   /** These leave first, because a wave waits for every device that stays. */
   readonly dead?: readonly number[];
@@ -123,13 +126,13 @@ export function countWaves(current: Ring, target: Ring, options: WaveOptions): n
 }
 
 export function waveSizeOf(
-  { devices, partitionCount }: Ring,
+  { devices, partitionCount, doublings }: Ring,
   { partitionsMax }: WaveOptions,
 ): number {
-  if (partitionsMax > 0) return partitionsMax;
+  if (partitionsMax > 0) return partitionsMax * 2 ** doublings;
   const used = devices.filter((device) => (device?.weight ?? 0) > 0);
   return Math.max(
-    partitionsMin,
+    partitionsMin * 2 ** doublings,
     partitionsPerDevice * used.length,
     partitionCount * partitionShare,
   );

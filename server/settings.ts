@@ -79,7 +79,8 @@ const cloudSettings = declareSettings({
     default: 10,
     min: 1,
     max: 24,
-    about: 'The ring has 2^partPower partitions; set at first start.',
+    about:
+      'The first ring has 2^partPower partitions. A ring change doubles them when the disks need more.',
   },
   waveMovesMax: {
     type: 'integer',
@@ -87,7 +88,7 @@ const cloudSettings = declareSettings({
     min: 0,
     max: 65_536,
     about:
-      'Maximum number of partitions that move in one wave of a ring change. 0 means four per device, and at least 64.',
+      'Maximum number of partitions that move in one wave of a ring change; the parts of a doubled partition count as one. 0 means a sixteenth of the ring, and at least 64 and four per device.',
   },
   processes: {
     type: 'choice',

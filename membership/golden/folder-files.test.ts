@@ -1,10 +1,10 @@
-/** Small files of the data folder, as 88e80482 wrote them. */
+/** Small files of the data folder, as the releases wrote them. */
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { decodeRingFile } from '#ring';
-import { loadMap } from '../cluster-map.ts';
+import { encodeMap, loadMap } from '../cluster-map.ts';
 import { ringChangeStore } from '../folder/change-file.ts';
 import { type DataFolder, dataFolder } from '../folder/data-folder.ts';
 import { scrubFiles } from '../folder/file-copies.ts';
@@ -31,6 +31,22 @@ test('a cluster map of version 1, while replicas move to a storage node', () => 
     },
   ]);
   expect([map?.ring.devices.length, map?.next?.devices.length]).toEqual([2, 3]);
+});
+
+test('a cluster map of version 2, while fragments move in a doubled ring', () => {
+  const map = loadMap(folderWith('cluster-map-2.json', 'ring/map.json'));
+  expect(map).toMatchObject({ epoch: 3, ring: { partPower: 3, doublings: 1 } });
+  const firstRows = [map?.ring, map?.next].map((ring) => [...(ring?.tables[0]?.rows[0] ?? [])]);
+  expect(firstRows).toEqual([
+    [0, 0, 1, 1, 2, 2, 0, 0],
+    [3, 0, 1, 1, 2, 2, 0, 0],
+  ]);
+  expect(map && encodeMap(map).version).toBe(2);
+});
+
+test('a ring change of version 1 whose undo abandons a wave', () => {
+  const store = ringChangeStore(folderWith('ring-change-1-undoing.json', 'ring/change.json'));
+  expect(store.load()).toMatchObject({ state: 'undoing', abandonsWave: true });
 });
 
 test('a ring change of version 1', () => {

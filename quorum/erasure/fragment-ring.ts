@@ -1,4 +1,4 @@
-/** The primaries and handoffs of fragments: from the ring's table for their width, or its formula. */
+/** The primaries and handoffs of fragments, by the ring's table for their width or its formula. */
 import {
   type FragmentDevice,
   type FragmentTable,

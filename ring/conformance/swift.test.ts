@@ -14,6 +14,7 @@ import {
   parseRingSpec,
   type Ring,
 } from '../index.ts';
+import { equal, grow, partitionsOf, specOf } from '../testing/layouts.ts';
 import { type Step, type SwiftFigures, swiftBuild, swiftRead } from './swift.ts';
 import { topologies } from './topologies.ts';
 
@@ -125,6 +126,18 @@ test("over all topologies, moves are fewer and dispersion is no worse than Swift
 });
 
 describe.each<ByteOrder>(['little', 'big'])('a %s-endian ring file', (byteOrder) => {
+  test('with fragment tables and doublings is read by Swift with the same primaries', () => {
+    const ring = grow(buildRing(specOf(equal(3, 4), 4)).ring, equal(4, 4));
+    expect([ring.doublings, ring.tables.length]).toEqual([6, 2]);
+    const file = join(folder, `grown-${byteOrder}.ring.gz`);
+    writeFileSync(file, encodeRingFile(ring, byteOrder));
+    const view = swiftRead(file, partitionsOf(ring));
+    expect([view.part_power, view.replicas]).toEqual([ring.partPower, 3]);
+    expect(view.seen.map(({ primaries }) => primaries)).toEqual(
+      partitionsOf(ring).map((at) => ring.primaries(at).map(({ id }) => id)),
+    );
+  });
+
   test.each(['two regions', 'fractional replicas', 'nodes across zones', 'five devices'])(
     'is read by Swift with the same primaries and handoffs: %s',
     (name) => {

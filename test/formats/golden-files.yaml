@@ -39,6 +39,7 @@ ring-file:
 cluster-map:
   test: membership/golden/folder-files.test.ts
   1: membership/golden/cluster-map-1.json
+  2: membership/golden/cluster-map-2.json
 cluster-record:
   test: membership/golden/cluster-record.test.ts
   1: membership/golden/cluster-record-1

@@ -324,11 +324,11 @@ export class Reconciler {
       moveCount = Math.max(moveCount, new Set(moving).size);
     }
     const fitting = Math.floor((waveBytes * moveCount) / Math.max(1, plannedBytes));
-    const partitionsMax = Math.max(
-      waveSizeOf(target, { partitionsMax: settings.waveMovesMax }),
-      Math.min(fitting, target.partitionCount),
+    const size = Math.max(
+      waveSizeOf(rings.target, { partitionsMax: settings.waveMovesMax }),
+      Math.min(fitting, rings.target.partitionCount),
     );
-    return { target, plannedBytes, partitionsMax };
+    return { target, plannedBytes, partitionsMax: Math.ceil(size / 2 ** rings.target.doublings) };
   }
 
   private async dropDeparted(signal: AbortSignal): Promise<void> {
