@@ -161,7 +161,7 @@ export const bugs: readonly Bug[] = [
   {
     name: 'a ring change lets old owners go before new ones are filled',
     file: 'membership/ring/ring-change.ts',
-    from: 'const wave = nextWave(ring, goal, { partitionsMax, dead });',
+    from: 'const wave = nextWave(ring, goal, { partitionsMax, dead, space });',
     to: 'const wave = undefined as Ring | undefined;',
   },
   {

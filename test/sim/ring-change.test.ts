@@ -1,104 +1,211 @@
 /** A ring change must move all data before it reports `done`, since operators then pull disks. */
 
-import { expect, test } from 'vitest';
-import { type Clock, silentLogger, systemClock, Undo } from '#common';
-import type { RingChangeRequest } from '#membership/call-types';
-import type { ChangeFile } from '#membership/folder/change-file';
-import { Membership } from '#membership/membership';
-import { RingChange } from '#membership/ring/ring-change';
+import { describe, expect, test } from 'vitest';
+import { Undo } from '#common';
+import { withCode } from '#common/testing/failures';
+import { until } from '#common/testing/until';
+import { encodeMap } from '#membership/cluster-map';
+import { mapMismatch } from '#membership/map-release';
+import { ensureTable } from '#membership/ring/first-table';
 import { targetOf } from '#membership/ring/ring-plan';
 import { withoutAsking } from '#membership/status/survival';
-import { buildRing, parseRingSpec } from '#ring';
-import { ReplicatorFixture } from '../../replicator/devices/testing/world.ts';
+import { version } from '#membership/version';
+import { Ring } from '#ring';
+import { ChangingCluster, code } from './changing-cluster.ts';
 
-const quickClock: Clock = {
-  ...systemClock,
-  sleep: (ms, signal) => systemClock.sleep(ms / 50, signal),
-};
+const equal = (count: number) => Array.from({ length: count }, () => 1);
+const widthsOf = ({ membership }: ChangingCluster) =>
+  membership.map.ring.tables.map(({ rows }) => rows.length);
 
-const code = { k: 4, m: 2 };
-
-/** Changes a ring of nine zones under erasure-coded traffic, then drops the named devices. */
-async function changed(world: ReplicatorFixture, wish: RingChangeRequest): Promise<void> {
-  let file: ChangeFile | undefined;
-  const devices = Array.from({ length: 9 }, (_, id) => ({
-    id,
-    region: 1,
-    zone: id,
-    ip: `10.0.0.${id}`,
-    port: 1,
-    device: `d${id + 1}`,
-    weight: 1,
-  }));
-  const { ring } = buildRing(parseRingSpec({ part_power: 4, replicas: 3, overload: 0, devices }));
-  world.ring = ring;
-  const [cluster, replicator] = [world.cluster(), world.replicator()];
-  const membership = new Membership({
-    map: { clusterId: 'some-cluster', epoch: 1, ring, nodes: [] },
-    saveMap: () => undefined,
-    local: new Map(world.devices),
-    clock: quickClock,
-    log: silentLogger,
-    connect: () => {
-      throw new Error('there are no nodes');
-    },
-  });
-  membership.followedBy([cluster, replicator]);
-  const store = {
-    load: () => file,
-    save: (change: ChangeFile) => {
-      file = change;
-    },
-  };
-  const data = world.random.bytes(50_000);
-  const put = async () => (await cluster.blobs.put([data], { code })).id;
-  const check = async (id = '') =>
-    expect((await cluster.blobs.read(id, 0, data.length)).equals(data)).toBe(true);
-  const ids = await Promise.all(Array.from({ length: 40 }, put));
-  const slow = await cluster.blobs.open({ code });
-  await slow.append([data.subarray(0, 20_000)]);
-  const change = new RingChange({
-    store,
-    membership,
-    replicator,
-    partitionsMax: 16,
-    log: silentLogger,
-  });
-  change.begin(withoutAsking(targetOf(ring, wish)), 0);
-  const opened = new Undo();
-  change.start(opened);
-  while (file?.state === 'running') {
-    for (let times = 0; times < 5; times++) await check(ids[world.random.below(ids.length)]);
-    if (world.random.below(4) === 0) ids.push(await put());
-    await replicator.repairOnce();
-    await replicator.rebuildOnce();
-    // In-memory devices reply without yielding to timers.
-    await systemClock.sleep(1);
-  }
-  await opened.run();
-  // This write began before the change, and goes to devices that have left.
-  await slow.append([data.subarray(20_000)]);
-  ids.push((await slow.commit()).id);
-  for (const name of [...wish.remove, ...Object.keys(wish.weights)])
-    if (wish.weights[name] === undefined || wish.weights[name] === 0)
-      world.away.add(Number(name.slice(1)) - 1);
-  for (const id of ids) await check(id);
+async function filled(weights: readonly number[], full?: number): Promise<ChangingCluster> {
+  const store = new ChangingCluster(weights);
+  if (full !== undefined) store.world.memory(full).setState('full');
+  await store.write(20);
+  return store;
 }
 
-test('fragments have left the devices that are removed', async () => {
-  await changed(new ReplicatorFixture({ devices: 9 }), { weights: {}, remove: ['d1', 'd4', 'd5'] });
-});
-
-test('fragments have left the devices that are drained', async () => {
-  await changed(new ReplicatorFixture({ devices: 9 }), {
-    weights: { d1: 0, d4: 0, d5: 0 },
-    remove: [],
+describe.each([
+  ['the formula, beside release 0.6', '0.6.0', []],
+  ['a table, in a ring that doubles', version, [6]],
+])('fragments that are placed by %s', (_, release, widths) => {
+  test.each([
+    ['have left the devices that are removed', { remove: ['d1', 'd4', 'd5'] }, [0, 3, 4]],
+    ['have left the devices that are drained', { weights: { d1: 0, d4: 0, d5: 0 } }, [0, 3, 4]],
+    ['stay readable while new weights move them', { weights: { d1: 3, d2: 2, d9: 5 } }, []],
+  ])('%s', async (_title, request, pulled) => {
+    const store = await filled(equal(9));
+    store.releases = [release];
+    const slow = await store.cluster.blobs.open({ code });
+    await slow.append([store.data.subarray(0, 2_000)]);
+    await store.apply(request);
+    await store.runUntil();
+    // This write began before the change, and goes to devices that have left.
+    await slow.append([store.data.subarray(2_000)]);
+    store.ids.push((await slow.commit()).id);
+    for (const device of pulled) store.world.away.add(device);
+    await store.expectReadable();
+    expect(widthsOf(store)).toEqual(widths);
+    expect(store.membership.map.ring.doublings > 0).toBe(widths.length > 0);
   });
 });
 
-test('fragments stay readable while new weights move them to other devices', async () => {
-  await changed(new ReplicatorFixture({ devices: 9 }), {
-    weights: { d1: 3, d2: 2, d9: 5 },
-    remove: [],
+describe('a full device', () => {
+  test.each([
+    ['a device is added', []],
+    ['a dead device is removed', ['d3']],
+  ])('that lacks replicas and fragments holds up no wave while %s', async (_, remove) => {
+    const store = await filled([...equal(8), 0], 0);
+    if (remove.length > 0) store.world.away.add(2);
+    // With a smaller share, nothing arrives on it.
+    await store.apply({ weights: { d1: 0.5, d9: 1 }, remove });
+    await store.runUntil();
+    expect(store.change.progress().state).toBe('done');
+    expect((await store.holdings())[0]).toEqual([]);
+    await store.expectReadable();
   });
+
+  test('holds up a reduction of the replicas, in which nothing arrives to replace it', async () => {
+    const store = await filled(equal(6), 0);
+    await store.apply({ replicas: 2 });
+    await store.runUntil(() => store.change.progress().full?.includes('d1') === true);
+    const { wave } = store.change.progress();
+    for (let pass = 0; pass < 10; pass++) await store.repair();
+    expect(store.change.progress()).toMatchObject({ state: 'running', wave, waits_for: ['d1'] });
+    store.world.memory(0).setState('ok');
+    await store.runUntil();
+    await store.expectReadable();
+  });
+
+  test('that is to receive data is named, and an undo abandons its wave', async () => {
+    const store = await filled([...equal(7), 0], 7);
+    await store.apply({ weights: { d8: 1 } });
+    await store.runUntil(() => store.change.progress().full?.includes('d8') === true);
+    expect(store.change.progress()).toMatchObject({ wave: 0, waits_for: ['d8'], full: ['d8'] });
+    await store.undo();
+    await store.runUntil();
+    expect(store.change.progress()).toMatchObject({ state: 'undone', waits_for: [] });
+    expect(store.membership.map.ring.devices[7]?.weight).toBe(0);
+    await store.expectReadable();
+  });
+});
+
+test('a wave that moves only fragments names the absent device that it waits for', async () => {
+  const store = await filled([...equal(7), 0]);
+  const weights = { weights: { d8: 1 }, remove: [] };
+  const { ring } = store.membership.map;
+  const { devices } = targetOf(ring, weights);
+  store.world.away.add(7);
+  await store.change.beginWave(() => new Ring({ ...ring, devices }));
+  await store.repair();
+  expect(store.change.progress()).toMatchObject({ partitions: 0, waits_for: ['d8'], full: [] });
+});
+
+test('nearly full devices release the space of a wave before the next begins', async () => {
+  const store = await filled([...equal(7), 0]);
+  for (let device = 0; device < 7; device++) store.reportFree(device, 10_000);
+  const { membership, change } = store;
+  const countCopies = async () => (await store.holdings()).flat().length;
+  const counts = [await countCopies()];
+  await store.apply({ weights: { d8: 4 } });
+  // Between the waves, no pass runs but those of the change itself.
+  for (let epoch = 0; ; ) {
+    await until(() => !change.isRunning || (membership.map.epoch > epoch && !!membership.map.next));
+    if (!change.isRunning) break;
+    epoch = membership.map.epoch;
+    counts.push(await countCopies());
+    await store.repair();
+  }
+  expect(counts.length).toBeGreaterThan(2);
+  expect(new Set(counts).size).toBe(1);
+  expect((await store.holdings())[7]).not.toEqual([]);
+});
+
+test('a plan counts fragments, and a change that does not fit is refused', async () => {
+  const store = await filled([...equal(7), 0]);
+  const request = { weights: { d8: 1 }, remove: [] };
+  const plan = await store.plan(request);
+  const arriving = plan.devices.find(({ device }) => device === 'd8')?.arriving_bytes ?? 0;
+  expect([plan.lacks, (plan.fragments_moved ?? 0) > 0]).toEqual([undefined, true]);
+  store.reportFree(7, arriving - 100);
+  await expect(store.apply(request)).rejects.toThrow(
+    withCode('ring-too-small', 'it lacks 100 B on d8'),
+  );
+  expect(store.change.isRunning).toBe(false);
+  store.reportFree(7, arriving);
+  await store.apply(request);
+  while (store.change.isRunning) await store.repair();
+  expect((await store.world.memory(7).status()).usedBytes).toBe(arriving);
+});
+
+describe('a code that is about to be used', () => {
+  const prepare = async (store: ChangingCluster) => {
+    const prepared = ensureTable(store.parts, code);
+    await Promise.race([prepared, until(() => store.change.isRunning)]);
+    while (store.change.isRunning) await store.repair();
+    await prepared;
+    return widthsOf(store);
+  };
+
+  test('gets a balanced table, and the replicas stay', async () => {
+    const store = new ChangingCluster(equal(8));
+    const { rows } = store.membership.map.ring;
+    expect(await prepare(store)).toEqual([6]);
+    const { ring } = store.membership.map;
+    const entries = ring.tables.flatMap((table) => table.rows.flatMap((row) => [...row]));
+    const counts = [...Map.groupBy(entries, (id) => id).values()].map(({ length }) => length);
+    expect(counts).toEqual(equal(8).map(() => 12));
+    expect(ring.rows).toEqual(rows);
+  });
+
+  test('keeps the formula if fragments are stored, or an older release runs', async () => {
+    const [stored, mixed] = [await filled(equal(8)), new ChangingCluster(equal(8))];
+    mixed.releases = ['0.6.0'];
+    expect([await prepare(stored), await prepare(mixed)]).toEqual([[], []]);
+  });
+});
+
+describe('release 0.6', () => {
+  test.each(['0.6.0', ''])('can follow a change while a machine reports %j', async (release) => {
+    const store = await filled([...equal(7), 0]);
+    const mismatchOf = (theirs: string) => mapMismatch(store.membership.map, 'Node n', theirs);
+    store.releases = [version, release];
+    await store.apply({ weights: { d8: 1 } });
+    await store.runUntil();
+    expect([encodeMap(store.membership.map).version, mismatchOf('0.6.0')]).toEqual([1, undefined]);
+
+    store.releases = [version, version];
+    await store.apply({});
+    await store.runUntil();
+    expect([encodeMap(store.membership.map).version, mismatchOf(version)]).toEqual([2, undefined]);
+    expect(mismatchOf('0.6.0')).toMatchObject({ code: 'other-version' });
+    await store.expectReadable();
+  });
+
+  test.each(['continued', 'redirected', 'undone'])(
+    'may leave fragments in the middle of a wave, which is then %s',
+    async (sequel) => {
+      const store = await filled([...equal(7), 0, 0]);
+      const { change, membership } = store;
+      store.releases = ['0.6.0'];
+      await store.apply({ weights: { d8: 1 } });
+      await until(() => membership.map.next !== undefined);
+      await change.stop();
+      // These are on the next primaries only, and the earlier ones on the former.
+      await store.write(10);
+
+      store.releases = [version];
+      if (sequel === 'undone') change.undo();
+      if (sequel === 'redirected') {
+        const request = { weights: { d9: 1 }, remove: [] };
+        const target = targetOf(change.finalRing(), request, { growth: { widths: [6] } });
+        await change.redirect(async () => ({ target: withoutAsking(target), plannedBytes: 0 }));
+      }
+      change.start(new Undo());
+      await store.runUntil();
+      await store.repair();
+      store.world.away.add(0).add(sequel === 'undone' ? 7 : 1);
+      await store.expectReadable(store.ids.filter((_, at) => at % 2 === 1));
+      expect(widthsOf(store)).toEqual(sequel === 'redirected' ? [6] : []);
+    },
+  );
 });

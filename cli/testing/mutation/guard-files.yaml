@@ -193,6 +193,14 @@
     - replicator/devices/copy/purged-rows
 - subject: deletion
   files:
+    - replicator/devices/jobs/moves.ts
+    - replicator/devices/jobs/rebuild.ts
+  tests:
+    - replicator/devices/ring-change
+    - replicator/devices/jobs/rebuild
+    - test/sim/ring-change
+- subject: deletion
+  files:
     - storage-node/store/compaction/live-records.ts
   tests:
     - storage-node/store/compaction/cuts

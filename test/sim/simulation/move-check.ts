@@ -34,7 +34,7 @@ export class MoveCheck {
     for (const [register, changes] of touched) {
       const hash = this.hasher.ofPartition('object', register.partition);
       const partition = ring.partitionOf(hash);
-      const old = before.primaries(partition).map(({ id }) => id);
+      const old = before.primaries(before.partitionOf(hash)).map(({ id }) => id);
       const now = ring.primaries(partition).map(({ id }) => id);
       const key = { ...register.ref, hash };
       const newest = await this.newestOn([...new Set([...old, ...now])], key);

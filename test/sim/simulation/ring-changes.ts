@@ -8,7 +8,7 @@ import type { MapPublisher } from '#membership/membership';
 import { RingChange } from '#membership/ring/ring-change';
 import { targetOf } from '#membership/ring/ring-plan';
 import { withoutAsking } from '#membership/status/survival';
-import { Ring, type RingDevice, type RingView } from '#ring';
+import { type Growth, Ring, type RingDevice, type RingView } from '#ring';
 import type { ApiNode } from './api-node.ts';
 import type { Machine } from './machine.ts';
 import { MoveCheck, type MoveCheckParts } from './move-check.ts';
@@ -20,6 +20,8 @@ export interface RingChangesParts extends MoveCheckParts {
   readonly others: readonly ApiNode[];
   /** The minimum number of devices with a weight. */
   readonly devicesMin: number;
+  /** Without it, the changes are those of a cluster in which release 0.6 still runs. */
+  readonly growth?: Growth | undefined;
   /** Whether the machine may lose data. A removed device may be off, and is wiped. */
   readonly mayForget: (machine: Machine) => boolean;
   readonly note: (what: string) => void;
@@ -85,13 +87,13 @@ export class RingChanges implements MapPublisher {
   /** Runs one change to its end, unless another is running. */
   async one(): Promise<void> {
     if (this.working || this.change === undefined) return;
-    const { time, random, note, controller } = this.parts;
+    const { time, random, note, controller, growth } = this.parts;
     const request = this.request();
     this.working = true;
     controller.isMoving = true;
     this.moves.begin(this.ring());
     note(`ring change ${JSON.stringify(request)}`);
-    this.change.ring.begin(withoutAsking(targetOf(this.ring(), request)), 0);
+    this.change.ring.begin(withoutAsking(targetOf(this.ring(), request, { growth })), 0);
     this.start();
     const undoMs = random.below(4) === 0 ? time.monotonicMs() + random.unit() * 120_000 : Infinity;
     while (this.isRunning()) {

@@ -151,6 +151,7 @@ class Simulation {
       machines,
       registers,
       devicesMin: active.length,
+      growth: options.seed % 2 === 0 ? { widths: possible.map(({ k, m }) => k + m) } : undefined,
       report,
       note,
       mayForget: (machine) => this.faults.mayLoseData(machine),

@@ -1,0 +1,130 @@
+/** Memory devices under the real ring calls, ring change and replicator, with checked data. */
+
+import { expect, onTestFinished } from 'vitest';
+import { type Clock, silentLogger, systemClock, Undo } from '#common';
+import type { RingChangeRequest } from '#membership/call-types';
+import { type RingCallsParts, ringCalls } from '#membership/disks/ring-calls';
+import type { ChangeFile } from '#membership/folder/change-file';
+import { Membership } from '#membership/membership';
+import { RingChange } from '#membership/ring/ring-change';
+import type { Cluster } from '#quorum';
+import type { Replicator } from '#replicator';
+import { buildRing, parseRingSpec } from '#ring';
+import { ReplicatorFixture } from '../../replicator/devices/testing/world.ts';
+
+const quickClock: Clock = {
+  ...systemClock,
+  sleep: (ms, signal) => systemClock.sleep(ms / 50, signal),
+};
+
+export const code = { k: 4, m: 2 };
+const partitionsMax = 8;
+
+export class ChangingCluster {
+  readonly world: ReplicatorFixture;
+  readonly cluster: Cluster;
+  readonly replicator: Replicator;
+  readonly membership: Membership;
+  readonly change: RingChange;
+  readonly data: Buffer;
+  readonly ids: string[] = [];
+  /** The releases of the other machines. */
+  releases: string[] = [];
+
+  /** Each device is a zone and a machine. */
+  constructor(weights: readonly number[]) {
+    const devices = weights.map((weight, id) => ({
+      ...{ id, weight, device: `d${id + 1}` },
+      ...{ region: 1, zone: id, ip: `10.0.0.${id}`, port: 1 },
+    }));
+    const { ring } = buildRing(parseRingSpec({ part_power: 4, replicas: 3, overload: 0, devices }));
+    this.world = new ReplicatorFixture({ devices: weights.length, ring });
+    this.data = this.world.random.bytes(5_000);
+    [this.cluster, this.replicator] = [this.world.cluster(), this.world.replicator()];
+    this.membership = new Membership({
+      map: { clusterId: 'some-cluster', epoch: 1, ring, nodes: [] },
+      saveMap: () => undefined,
+      local: new Map(this.world.devices),
+      clock: quickClock,
+      log: silentLogger,
+      connect: () => {
+        throw new Error('there are no nodes');
+      },
+    });
+    const { membership, replicator } = this;
+    membership.followedBy([this.cluster, replicator]);
+    membership.peerReleases.push(() => this.releases);
+    let file: ChangeFile | undefined;
+    const store = { load: () => file, save: (change: ChangeFile) => (file = change) };
+    const log = silentLogger;
+    this.change = new RingChange({ store, membership, replicator, partitionsMax, log });
+    this.change.start(new Undo());
+    onTestFinished(() => this.change.stop());
+  }
+
+  get parts(): RingCallsParts {
+    const { membership, replicator, change } = this;
+    const parts: Omit<RingCallsParts, 'folder' | 'deviceIds' | 'openDevice'> = {
+      ...{ membership, replicator, change },
+      ...{ policies: [], partitionsMax, bytesPerSecond: 1 },
+    };
+    // The others serve only the addition of a device.
+    return parts as RingCallsParts;
+  }
+
+  plan(request: RingChangeRequest) {
+    return ringCalls(this.parts)['ring-plan'](request, () => {});
+  }
+
+  undo() {
+    return ringCalls(this.parts)['ring-undo']({ force: true }, () => {});
+  }
+
+  apply(request: Partial<RingChangeRequest>) {
+    const whole = { weights: {}, remove: [], force: true, ...request };
+    return ringCalls(this.parts)['ring-apply'](whole, () => {});
+  }
+
+  /** Each round stores a blob in replicas and one in fragments. */
+  async write(rounds: number): Promise<void> {
+    for (let round = 0; round < rounds; round++)
+      for (const options of [{}, { code }])
+        this.ids.push((await this.cluster.blobs.put([this.data], options)).id);
+  }
+
+  async expectReadable(ids: readonly string[] = this.ids): Promise<void> {
+    for (const id of ids)
+      expect((await this.cluster.blobs.read(id, 0, this.data.length)).equals(this.data)).toBe(true);
+  }
+
+  async repair(): Promise<void> {
+    await this.replicator.repairOnce();
+    await this.replicator.rebuildOnce();
+    // Memory devices reply without yielding to timers.
+    await systemClock.sleep(1);
+  }
+
+  /** Repairs, reads and writes until the condition holds; by default, until the change has ended. */
+  async runUntil(holds = () => !this.change.isRunning): Promise<void> {
+    const { random } = this.world;
+    for (let round = 0; !holds(); round++) {
+      if (round === 1000) throw new Error(`stuck at ${JSON.stringify(this.change.progress())}`);
+      await this.expectReadable(this.ids.filter(() => random.below(16) === 0));
+      if (random.below(4) === 0) await this.write(1);
+      await this.repair();
+    }
+  }
+
+  /** The names of the blobs and fragments on each device. */
+  holdings(): Promise<string[][]> {
+    const list = async (device: number) =>
+      (await this.world.memory(device).listBlobs({ limit: 10_000 })).map(({ id }) => id);
+    return Promise.all([...this.world.memories.keys()].map(list));
+  }
+
+  reportFree(device: number, freeBytes: number): void {
+    const memory = this.world.memory(device);
+    const status = memory.status.bind(memory);
+    memory.status = async () => ({ ...(await status()), freeBytes });
+  }
+}
