@@ -19,6 +19,7 @@ import { dataFolder, findRunningPid, writePrivate } from '#membership/folder/dat
 import { deviceName } from '#membership/folder/device-name';
 import { prepareCluster } from '#membership/nodes/prepare';
 import { call } from '#server/operator/client';
+import { settingsOf } from '#server/settings';
 import {
   createDiskImage,
   diskOf,
@@ -106,8 +107,9 @@ async function writeCluster(
   });
   const { replicas, partPower, settings } = options;
   const front = { host: addressAt(these, 2), port: frontPort };
+  const policies = settingsOf(settings ?? {}).proxy.erasurePolicies;
   const files = await prepareCluster(
-    { folder, machines, replicas, partPower, front, sockets: false, settings },
+    { folder, machines, replicas, partPower, front, sockets: false, settings, policies },
     systemRandom,
   );
   const cluster: ClusterFile = {

@@ -4,12 +4,14 @@ import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
 import { stringify } from 'yaml';
 import { Failure, type Random, randomHex, randomUuid, systemFiles } from '#common';
+import type { CodingPolicy } from '#objects';
 import { buildClusterRing, encodeRingFile, parseRingSpec } from '#ring';
 import { createCa, issueCertificate } from '#wire';
 import { writePrivate } from '../folder/data-folder.ts';
 import { deviceName } from '../folder/device-name.ts';
 import { machineClock } from '../folder/machine-clock.ts';
 import { portOf } from '../ports.ts';
+import { withPolicyTables } from '../ring/first-table.ts';
 import { nodeSocketName } from './node-socket.ts';
 
 export interface PreparedMachine {
@@ -31,6 +33,8 @@ export interface PrepareOptions {
   readonly sockets: boolean;
   /** Copied into every settings file. */
   readonly settings?: unknown;
+  /** The storage policies that `settings` declares. */
+  readonly policies?: readonly CodingPolicy[];
 }
 
 export interface PreparedFile {
@@ -113,11 +117,8 @@ function writeRingOf(options: PrepareOptions, nodes: readonly StorageNode[], fol
   );
   const replicas = Math.min(options.replicas, devices.length);
   const spec = { part_power: options.partPower, replicas, overload: 0, devices };
-  writePrivate(
-    systemFiles,
-    join(folder, 'storage.ring.gz'),
-    encodeRingFile(buildClusterRing(parseRingSpec(spec))),
-  );
+  const ring = withPolicyTables(buildClusterRing(parseRingSpec(spec)), options.policies ?? []);
+  writePrivate(systemFiles, join(folder, 'storage.ring.gz'), encodeRingFile(ring));
 }
 
 interface CertificatesFor {

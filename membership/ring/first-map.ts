@@ -1,15 +1,18 @@
 /** The cluster map of a first start on one machine. */
 import { sumOf } from '#common';
+import type { ObjectSettings } from '#objects';
 import { decodeRingFile, parseRingSpec, type Ring } from '#ring';
 import { type ClusterMap, loadMap, saveMap } from '../cluster-map.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
 import { deviceName } from '../folder/device-name.ts';
+import { withPolicyTables } from './first-table.ts';
 import { type DeviceDisks, drivesOf, sizesOf } from './hardware.ts';
 import { roundWeight } from './new-devices.ts';
 import { buildForHardware } from './ring-plan.ts';
 
 interface RingSettings {
   readonly cloud: Readonly<Record<'devices' | 'replicas' | 'partPower', number>>;
+  readonly proxy: Pick<ObjectSettings, 'erasurePolicies'>;
 }
 
 /** The options of a first start. */
@@ -48,7 +51,8 @@ async function firstRing(
     overload: 0,
     devices,
   });
-  return buildForHardware(spec, undefined, { driveOf: drivesOf(disks) });
+  const ring = buildForHardware(spec, undefined, { driveOf: drivesOf(disks) });
+  return withPolicyTables(ring, settings.proxy.erasurePolicies);
 }
 
 /** Loads or creates the map. A data folder of an early release has only a ring file. */

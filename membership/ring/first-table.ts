@@ -1,8 +1,9 @@
 /** Gives an erasure code a balanced table before its first blob, when that moves nothing. */
 import { pollUntil } from '#common';
+import type { CodingPolicy } from '#objects';
 import type { Code } from '#quorum';
 import type { Replicator } from '#replicator';
-import { tableOf, withBalancedTable } from '#ring';
+import { type Ring, tableOf, withBalancedTable } from '#ring';
 import type { Membership } from '../membership.ts';
 import { type CodeSources, findGrowth, weightedDevices, widthOf } from './code-width.ts';
 import type { RingChange } from './ring-change.ts';
@@ -15,15 +16,27 @@ interface TableParts extends CodeSources {
 
 const waitMsMax = 30_000;
 
+/** With one device for each fragment, the formula is balanced. */
+const lacksTable = (ring: Ring, width: number): boolean =>
+  tableOf(ring, width) === undefined && weightedDevices(ring) > width;
+
+/** For the first ring of a cloud. */
+export function withPolicyTables(first: Ring, policies: readonly CodingPolicy[]): Ring {
+  return policies
+    .map(({ code }) => widthOf(code))
+    .reduce(
+      (ring, width) => (lacksTable(ring, width) ? withBalancedTable(ring, width) : ring),
+      first,
+    );
+}
+
 /** Does nothing during a ring change or an upgrade. The next change then adds the table. */
 export async function ensureTable(parts: TableParts, code: Code): Promise<void> {
   const { membership, replicator, change } = parts;
   const width = widthOf(code);
   const isNeeded = () => {
-    const { ring } = membership.map;
     const isStored = replicator.status().fragments.codes.some((one) => widthOf(one) === width);
-    // With one device for each fragment, the formula is balanced.
-    return !isStored && tableOf(ring, width) === undefined && weightedDevices(ring) > width;
+    return !isStored && lacksTable(membership.map.ring, width);
   };
   if (membership.isFollower || change.isRunning || !isNeeded()) return;
   if ((await findGrowth(parts, [])) === undefined || !isNeeded()) return;

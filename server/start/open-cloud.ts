@@ -127,7 +127,7 @@ export async function openCloud(
     const map = await ensureMap(
       folder,
       cluster.clusterId,
-      { cloud },
+      { cloud, proxy: settings.proxy },
       {
         ...choice,
         examineDisks: (ids) => examineDisks(folder, ids, { ...machine, ...settings.storage }),

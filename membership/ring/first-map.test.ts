@@ -1,0 +1,39 @@
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { systemRandom } from '#common';
+import { parseCodingPolicies } from '#objects';
+import { decodeRingFile, type Ring } from '#ring';
+import { dataFolder } from '../folder/data-folder.ts';
+import { machinesAt, prepareCluster } from '../nodes/prepare.ts';
+import { ensureMap } from './first-map.ts';
+
+const policies = parseCodingPolicies('cold=4+2 wide=8+3');
+
+async function ofOneMachine(root: string): Promise<Ring> {
+  const cloud = { devices: 8, replicas: 3, partPower: 6 };
+  const settings = { cloud, proxy: { erasurePolicies: policies } };
+  return (await ensureMap(dataFolder(root), 'some-cluster', settings)).ring;
+}
+
+async function ofNodes(folder: string): Promise<Ring> {
+  const front = { host: '127.0.0.1', port: 8000 };
+  const machines = machinesAt(front.host, front.port, 8);
+  const options = { folder, machines, front, replicas: 3, partPower: 6, sockets: false, policies };
+  await prepareCluster(options, systemRandom);
+  return decodeRingFile(fs.readFileSync(join(folder, 'storage.ring.gz')));
+}
+
+test.each([
+  ['one machine', ofOneMachine],
+  ['storage nodes', ofNodes],
+])('the first ring of %s has a balanced table for each policy that fits', async (_, firstRing) => {
+  const root = fs.mkdtempSync(join(tmpdir(), 'pileus-first-ring-'));
+  onTestFinished(() => fs.rmSync(root, { recursive: true }));
+  const counts = (await firstRing(root)).tables.map(({ rows }) => {
+    const ids = rows.flatMap((row) => [...row]);
+    return [...Map.groupBy(ids, (id) => id).values()].map(({ length }) => length);
+  });
+  expect(counts).toEqual([Array.from({ length: 8 }, () => 48)]);
+});
