@@ -66,7 +66,7 @@ test('two machines join at once, and no request to the first fails', async () =>
   expect([...statuses].sort()).toEqual([200, 201]);
   expect(new Set((await b.call('node-list')).map(({ name }) => name)).size).toBe(3);
   const ring = loadMap(c.folder)?.ring;
-  for (let partition = 0; partition < 16; partition++)
+  for (let partition = 0; partition < (ring?.partitionCount ?? 1); partition++)
     expect(new Set(ring?.primaries(partition).map(({ zone }) => zone)).size).toBe(3);
   await expect((await a.sibling('d')).join(token)).rejects.toThrow(withMessage('used up'));
 });

@@ -104,7 +104,7 @@ export class ChangingCluster {
     await systemClock.sleep(1);
   }
 
-  /** Repairs, reads and writes until the condition holds; by default, until the change has ended. */
+  /** Repairs, reads and writes until the condition holds, or by default the change has ended. */
   async runUntil(holds = () => !this.change.isRunning): Promise<void> {
     const { random } = this.world;
     for (let round = 0; !holds(); round++) {

@@ -38,8 +38,8 @@ export function testDisasters(trial: Trial): void {
       ({ pending }) => pending.join().includes('quorum'),
     );
     await expect(witness.pileus(['recover'])).rejects.toThrow('add --accept-loss');
-    expect(await witness.pileus(['recover', '--accept-loss'])).toContain(
-      '64 of 64 ring partitions',
+    expect(await witness.pileus(['recover', '--accept-loss'])).toMatch(
+      /\b(\d+) of \1 ring partitions/,
     );
     expect(await trial.object(witness, 'before')).toBe(body);
     expect(await trial.write(witness)).toBe(201);

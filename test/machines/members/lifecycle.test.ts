@@ -122,7 +122,9 @@ test('a storage node renews its certificate', async () => {
     (due) => !due,
   );
   const plan = await call(folder(3), 'ring-plan', { weights: {}, remove: [] });
-  expect(plan.replicas_moved, 'the new region gets a replica of each partition').toBe(64);
+  expect(plan.replicas_moved, 'the new region gets a replica of each partition').toBe(
+    plan.partitions,
+  );
 });
 
 test('the controller is lost with its disks: tokens, sessions and the storage node follow its successor', async () => {

@@ -20,7 +20,7 @@ const trial = new Trial('new-addresses');
 const m = (number: number) => trial.machines.get(`m${number}`);
 const ringOf = (number: number) => loadMap(dataFolder(m(number).data))?.ring;
 const placement = () =>
-  Array.from({ length: 64 }, (_, at) =>
+  Array.from({ length: ringOf(1)?.partitionCount ?? 0 }, (_, at) =>
     ringOf(1)
       ?.primaries(at)
       .map(({ id }) => id),

@@ -30,7 +30,7 @@ function layout() {
   const ring = loadMap(dataFolder(m(1).data))?.ring;
   return {
     devices: ring?.devices.map((one) => [one?.id, one?.zone, one?.region, one?.weight]),
-    owners: Array.from({ length: 64 }, (_, at) => ring?.primaries(at).map(({ id }) => id)),
+    owners: ring?.rows,
   };
 }
 let firstLayout: ReturnType<typeof layout>;

@@ -29,9 +29,10 @@ test('the controller is destroyed, and a disk of another member is replaced', as
   await second.pileus(['up']);
   const status = await cluster.statusWith(third, 'too few replicas are left to finish');
   expect(status).not.toMatch(/(refilled|missed): \d+ %/);
-  expect(await cluster.refusal(third, 'recover')).toContain('32 of 64 ring partitions');
+  const half = 'ring partitions (50 %)';
+  expect(await cluster.refusal(third, 'recover')).toContain(half);
   const report = await followAdvice('recover', status, cluster.shell(third));
-  expect(report).toContain('32 of 64 ring partitions');
+  expect(report).toContain(half);
   await cluster.expectObjects(second);
   expect(JSON.stringify(await third.status())).not.toContain('-removed-');
   await cluster.replace(controller, third, report);
