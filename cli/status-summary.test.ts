@@ -67,6 +67,23 @@ test('status of a healthy new cloud has no partitions or device names', () => {
   ]);
 });
 
+test('status shows the fill, the forecast, the largest consumers and the warning', () => {
+  const fill = {
+    ...{ percent: 84, devices: ['d2'], otherBytes: 40 * gib, warning: 'Nearly full' },
+    ...{ rawGrowthBytesPerDay: gib, fullInSeconds: 9, fullAt: '2027-03-01T10:00:00.000Z' },
+  };
+  const largestBuckets = [{ name: 'lo\ngs', bytes: gib }];
+  const space = { otherBytes: 2 * gib };
+  const status = statusOf({ space, capacity: { ...capacity, fill, largestBuckets } });
+  expect(renderStatus(status).split('\n').slice(0, 5)).toEqual([
+    'healthy, version 0.5.0, up for 2 h, low on space',
+    'capacity: 1 GiB used, 3 GiB free of 4 GiB (3 replicas on 12 GiB raw)',
+    'filled: 84 % on the fullest disk (d2); full on about 2027-03-01, at 1 GiB raw a day',
+    'used by: volumes, images and metadata 2 GiB; bucket lo\\ngs 1 GiB; other programs and file systems 40 GiB',
+    'warning: Nearly full',
+  ]);
+});
+
 test('status --verbose also has the internals', () => {
   const text = renderStatus(statusOf(), { verbose: true });
   for (const part of [note, 'until d1/d2/d3/d4 is full', 'scrub: ', 'its only machine'])

@@ -2,6 +2,7 @@
 import { renderBytes } from '#common/amounts';
 import { advice } from '#membership/advice/advice';
 import type { CloudStatus } from '#membership/status/cloud-status';
+import type { FillStatus } from '#membership/status/machine-types';
 import type { BackupRecord, LastBackup } from './backup/last-backup.ts';
 import { renderSpan } from './commands/disks/job-text.ts';
 import { printableLine } from './commands/printable.ts';
@@ -17,6 +18,42 @@ export function capacityText({ capacity, replicas }: Reported): string | undefin
   const { usedBytes, freeBytes, rawUsedBytes, rawFreeBytes } = capacity;
   const raw = `${replicas} replica${replicas === 1 ? '' : 's'} on ${renderBytes(rawUsedBytes + rawFreeBytes)} raw`;
   return `${renderBytes(usedBytes)} used, ${renderBytes(freeBytes)} free of ${renderBytes(usedBytes + freeBytes)} (${raw})`;
+}
+
+/** The fullest disk is named only if there are several. */
+export function fillText({ capacity, devices = [] }: Reported): string | undefined {
+  const fill = capacity?.fill;
+  if (fill === undefined) return undefined;
+  const there = devices.some(({ node }) => node !== fill.node) ? ` on ${fill.node}` : '';
+  const which = devices.some(({ name }) => !fill.devices.includes(name))
+    ? ` on the fullest disk (${fill.devices.join(', ')}${there})`
+    : '';
+  return `${fill.percent} %${which}; ${forecastText(fill)}`;
+}
+
+function forecastText({ fullAt, fullInSeconds, rawGrowthBytesPerDay: growth }: FillStatus): string {
+  if (fullInSeconds === 0) return 'full now';
+  if (growth === null) return 'a forecast needs a day of history';
+  if (growth <= 0) return 'not growing';
+  const when = fullAt === null ? 'in over five years' : `on about ${fullAt.slice(0, 10)}`;
+  return `full ${when}, at ${renderBytes(growth)} raw a day`;
+}
+
+/** Volumes and images are one item, because only the control plane knows their names. */
+export function consumersText({ capacity, space }: Reported): string | undefined {
+  if (capacity?.fill === undefined) return undefined;
+  const own = [
+    ...(capacity.largestBuckets ?? []).map(({ name, bytes }) => ({
+      name: `bucket ${name}`,
+      bytes,
+    })),
+    { name: 'volumes, images and metadata', bytes: space?.otherBytes ?? 0 },
+  ].sort((one, other) => other.bytes - one.bytes);
+  const others = { name: 'other programs and file systems', bytes: capacity.fill.otherBytes };
+  const parts = [...own, others].flatMap(({ name, bytes }) =>
+    bytes === 0 ? [] : `${printableLine(name)} ${renderBytes(bytes)}`,
+  );
+  return parts.length === 0 ? undefined : parts.join('; ');
 }
 
 /** A failed device holds nothing that could be read, and its disk may be unknown. */

@@ -63,6 +63,7 @@ function renderSummary(status: ServiceStatus, backup: LastBackup | undefined): s
   return [
     ...field('Health', status.healthy === true ? 'healthy' : unhealthy),
     ...field('Capacity', capacityText(status)),
+    ...field('', status.capacity?.fill?.warning ?? undefined),
     ...survivalLines(status).flatMap((line, at) => field(at === 0 ? 'Resilience' : '', line)),
     ...field('Backup', protectionText(status.backup, Date.now()) ?? backupText(backup, Date.now())),
   ].map(runnable);

@@ -6,7 +6,14 @@ import { call } from '#server/operator/client';
 import { findLastBackup, type LastBackup } from '../backup/last-backup.ts';
 import { renderMachines } from '../doctor/machines.ts';
 import { runnable } from '../hints.ts';
-import { backupText, capacityText, isOnOneDisk, survivalLines } from '../status-summary.ts';
+import {
+  backupText,
+  capacityText,
+  consumersText,
+  fillText,
+  isOnOneDisk,
+  survivalLines,
+} from '../status-summary.ts';
 import { renderMissing } from '../welcome.ts';
 import { protectionText } from './backup/backup-text.ts';
 import { renderShards } from './buckets/shards.ts';
@@ -111,7 +118,8 @@ function renderHealth(status: CloudStatus, isVerbose: boolean): string {
   const facts = isVerbose
     ? [`up for ${Math.round(uptimeSeconds)} s`, `pid ${pid}`, version]
     : [version, `up for ${renderSpan(uptimeSeconds * 1000)}`];
-  return [healthy ? 'healthy' : 'NOT HEALTHY', ...facts].join(', ');
+  const space = !isVerbose && status.capacity?.fill?.warning ? ['low on space'] : [];
+  return [healthy ? 'healthy' : 'NOT HEALTHY', ...facts, ...space].join(', ');
 }
 
 const isInSummary = (note: string, status: CloudStatus): boolean =>
@@ -128,10 +136,16 @@ function renderCapacity(status: Partial<CloudStatus>, isVerbose: boolean): strin
     return `${renderBytes(freeBytes)} as ${code ?? 'replicas'}${limit}`;
   });
   return [
-    ...(text === undefined ? [] : [`capacity: ${text}`]),
+    ...labelled('capacity', text),
     ...(parts.length > (isVerbose ? 0 : 1) ? [`still fits: ${parts.join('; ')}`] : []),
+    ...labelled('filled', fillText(status)),
+    ...labelled('used by', consumersText(status)),
+    ...labelled('warning', status.capacity?.fill?.warning),
   ];
 }
+
+const labelled = (label: string, text: string | null | undefined): string[] =>
+  text ? [`${label}: ${text}`] : [];
 
 const spaceParts = [
   ['objectBytes', 'objects'],

@@ -17,7 +17,7 @@ import { readSettings } from '#server/settings';
 import { checkStart } from '#server/start/start-check';
 import { lastStartFailure } from '#server/start/start-steps';
 import { renderVersion } from '../commands/version.ts';
-import { keyExportLines } from '../status-summary.ts';
+import { consumersText, fillText, keyExportLines } from '../status-summary.ts';
 import { documentFindings, documentWarnings, mayHaveOldDocuments } from './documents.ts';
 import {
   checksumNotes,
@@ -161,6 +161,11 @@ async function runningFindings(folder: DataFolder, warn?: Warn): Promise<Finding
   }
   for (const warning of runtimeWarnings(ownRuntime())) warn?.(warning);
   for (const note of checksumNotes(status)) warn?.(note, 'note');
+  const lowSpace = status.capacity?.fill?.warning;
+  if (lowSpace) {
+    warn?.(lowSpace);
+    warn?.(`Filled: ${fillText(status)}. Used by: ${consumersText(status) ?? 'unknown'}.`, 'note');
+  }
   const uploadBytes = status.space?.uploadBytes ?? 0;
   if (uploadBytes > 0 && readSettings(folder).s3.staleUploadMs === 0)
     warn?.(

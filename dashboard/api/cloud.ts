@@ -86,6 +86,15 @@ export interface Health {
     Record<'rawUsedBytes' | 'rawFreeBytes' | 'usedBytes' | 'freeBytes', number>
   > & {
     readonly sharedFileSystems: readonly (readonly string[])[];
+    /** Absent while no device responds, or the controller runs release 0.6. */
+    readonly fill?: {
+      readonly percent: number;
+      readonly devices: readonly string[];
+      readonly otherBytes: number;
+      readonly rawGrowthBytesPerDay: number | null;
+      readonly fullInSeconds: number | null;
+      readonly warning: string | null;
+    };
     readonly policies?: readonly {
       readonly code: string | null;
       readonly freeBytes: number;

@@ -65,6 +65,8 @@ export interface RingDeviceStatus {
   /** The index and the reserve, beside `usedBytes`. */
   readonly overheadBytes?: number;
   readonly freeBytes: number;
+  /** The size of its file system. Absent for a failed device, and before release 0.7. */
+  readonly totalBytes?: number;
   readonly rows: number;
   readonly blobs: number;
   readonly quarantined: number;

@@ -36,6 +36,12 @@ interface Setting extends DeviceProblemContext {
   readonly replace: string;
 }
 
+type Located = Pick<RingDeviceStatus, 'node'>;
+
+interface Place extends Pick<Setting, 'there'> {
+  readonly machines: readonly Pick<ClusterMachineStatus, 'name' | 'kind'>[];
+}
+
 /** A machine that is down is one problem, not one for each of its devices. */
 export function deviceProblems(
   devices: readonly RingDeviceStatus[],
@@ -191,7 +197,7 @@ function replacement({ name }: RingDeviceStatus, { replicas, replace, recovery }
   return replicas > 1 ? replace : advice('drain-disk', { device: name });
 }
 
-const isOnStorageNode = ({ node }: RingDeviceStatus, { machines }: Setting): boolean =>
+const isOnStorageNode = ({ node }: Located, { machines }: Place): boolean =>
   machines.some((one) => one.name === node && one.kind === 'storage');
 
 const restartOf = (device: RingDeviceStatus, setting: Setting): string =>
@@ -210,8 +216,11 @@ function tolerated(what: string, remedy: string): DeviceProblem {
 }
 
 function fullProblem(device: RingDeviceStatus, setting: Setting): DeviceProblem {
-  const add = isOnStorageNode(device, setting)
+  return severe('is full', `delete data, or ${addDiskRemedy(device, setting)}`);
+}
+
+export function addDiskRemedy(device: Located, place: Place): string {
+  return isOnStorageNode(device, place)
     ? 'add a storage node: docs/operator/separate-roles.md'
-    : advice('add-disk', { there: setting.there });
-  return severe('is full', `delete data, or ${add}`);
+    : advice('add-disk', { there: place.there });
 }

@@ -79,13 +79,14 @@ async function examine(
         : { ...failed, offline: true, error: 'its machine does not respond' };
     if (status.state === 'closed') return { ...failed, stopped: true };
     const { state, usedBytes, freeBytes, rows, blobs, quarantined, healed = 0, notice } = status;
-    const { deadBytes, indexBytes = 0, ballastBytes = 0 } = status;
+    const { totalBytes, deadBytes, indexBytes = 0, ballastBytes = 0 } = status;
     return {
       state,
       usedBytes,
       deadBytes,
       overheadBytes: indexBytes + ballastBytes,
       freeBytes,
+      totalBytes,
       rows,
       blobs,
       quarantined,

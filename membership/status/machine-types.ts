@@ -117,6 +117,24 @@ export interface PolicyCapacity {
   readonly limitedBy: readonly string[];
 }
 
+/** A disk is a file system here. Those of failed devices are not counted. */
+export interface FillStatus {
+  /** Of the fullest disk that takes data: what Pileus uses, out of that and the free space. */
+  readonly percent: number;
+  /** The devices on that disk, and their machine. */
+  readonly devices: readonly string[];
+  readonly node: string;
+  /** On all disks: what is neither free nor in a device. */
+  readonly otherBytes: number;
+  /** On all disks, over the last week. Null without a day of history. */
+  readonly rawGrowthBytesPerDay: number | null;
+  /** Until the first disk is full. Null if the growth is unknown, or would take over five years. */
+  readonly fullInSeconds: number | null;
+  readonly fullAt: string | null;
+  /** With its remedy. It does not affect health. */
+  readonly warning: string | null;
+}
+
 /** Failed devices are not counted. */
 export interface CapacityStatus {
   readonly rawUsedBytes: number;
@@ -131,6 +149,14 @@ export interface CapacityStatus {
   readonly sharedDrives?: readonly (readonly string[])[];
   /** The names of the devices on each file system that has several. */
   readonly sharedFileSystems: readonly (readonly string[])[];
+  /** Absent while no device responds. Releases before 0.7 omit it, and `largestBuckets`. */
+  readonly fill?: FillStatus | undefined;
+  /** Of all projects, with versions and unfinished uploads, counting one replica. */
+  readonly largestBuckets?: readonly {
+    readonly name: string;
+    readonly projectId: string;
+    readonly bytes: number;
+  }[];
 }
 
 /** The parts, less `savedBytes`, add up to `totalBytes`, which all devices' files take together. */

@@ -11,6 +11,7 @@ import { type OperatorCall, serveControl } from '../operator/server.ts';
 import type { ServerContext } from '../process/context.ts';
 import { listenAdmin } from './admin-listener.ts';
 import type { OpenedDataPlane } from './data-plane.ts';
+import { meterFill } from './overview/fill-metrics.ts';
 
 /** S3 and Swift, at their own ports. */
 export function listenForObjects(plane: OpenedDataPlane, opened: Undo): Promise<ObjectApi> {
@@ -51,11 +52,13 @@ export async function listenForMonitors(
     census,
     listenersTls,
   }: OpenedDataPlane,
-  { settings, clock, random, metrics, net }: ServerContext,
+  { settings, clock, random, metrics, net, log }: ServerContext,
   opened: Undo,
 ): Promise<void> {
+  const status = () => members?.hooks()?.status() ?? data.status();
+  const refreshFill = meterFill(status, { metrics, clock, log });
   const ofBothPlanes = async () => {
-    await census.refresh();
+    await Promise.all([census.refresh(), refreshFill()]);
     return (await Promise.all([(await allMetrics()).metrics(), control.metrics()])).join('\n');
   };
   const firstToken = ensureSecret(folder, metricsTokenFile, () => randomHex(random, 24));
@@ -63,7 +66,7 @@ export async function listenForMonitors(
   const listener = await listenAdmin(addressOf(baseAddress, 'admin'), net, {
     clock,
     metrics: { contentType: metrics.contentType, metrics: ofBothPlanes },
-    status: () => members?.hooks()?.status() ?? data.status(),
+    status,
     member: () => members?.hooks(),
     answerPeer: async (nonce) => members?.answerPeer(nonce),
     get metricsToken() {

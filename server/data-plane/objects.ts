@@ -24,6 +24,8 @@ export interface Objects {
   readonly objects: ObjectService;
   readonly imports: LazyImports;
   readonly census: Census;
+  /** The growth of stored data. The overview supplies it once it has loaded the history. */
+  readonly growth: { bytesPerSecond(): number | undefined };
   readonly identity: ObjectIdentity;
   readonly authenticator: Authenticator;
   readonly iamChanges: Int32Array;
@@ -75,6 +77,7 @@ export function openObjects(
   return {
     objects,
     census,
+    growth: { bytesPerSecond: () => undefined },
     imports,
     identity: follower.identity,
     authenticator,

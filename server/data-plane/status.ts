@@ -4,12 +4,14 @@ import type { Endpoints } from '#membership/endpoints';
 import { restoredFiles } from '#membership/folder/file-copies';
 import { restoredCopyProblems } from '#membership/folder/restored-copy';
 import type { CloudStatus } from '#membership/status/cloud-status';
+import { fillOf } from '#membership/status/fill';
 import { watchFileSystems } from '#membership/status/shared-file-systems';
 import { spaceOf } from '#membership/status/space';
 import { joinStatus } from '#membership/status/status-parts';
 import { watchStatus } from '#membership/status/watch-status';
 import type { ListenersTls } from '#membership/tls/public-tls';
 import { guardStatus } from '#membership/witness/guard-status';
+import type { Count } from '#objects';
 import type { Finding, Verifier } from '#replicator/verify/index';
 import { publishedEndpoints } from '../interfaces/endpoints.ts';
 import type { Gateway } from '../interfaces/gateway.ts';
@@ -21,6 +23,7 @@ import type { Certificates } from './certificates.ts';
 import { meterClocks } from './clock-metrics.ts';
 import type { Objects } from './objects.ts';
 import type { Disks } from './open-disks.ts';
+import { projectOf } from './overview/usage-metrics.ts';
 import type { DataPlaneParts } from './parts.ts';
 import type { LazyRegions } from './regions/lazy-regions.ts';
 import type { Storage } from './storage.ts';
@@ -38,6 +41,8 @@ interface StatusParts extends DataPlaneParts, Storage, Objects {
   readonly regions: LazyRegions;
   readonly backups: Backups;
 }
+
+const largestShown = 3;
 
 export async function openStatus(
   parts: StatusParts,
@@ -98,6 +103,11 @@ export async function openStatus(
       lostLogs(),
     ]);
     const { suspectBytes } = parts.replicator.status().reclaim;
+    const fill = fillOf(status, {
+      nowMs: context.clock.nowUs() / 1000,
+      reserveBytes: context.settings.storage.reserveBytes,
+      growthBytesPerSecond: parts.growth.bytesPerSecond(),
+    });
     return {
       ...status,
       ...withFindings(status, lost),
@@ -109,12 +119,19 @@ export async function openStatus(
         ...(backup?.problems ?? []),
       ],
       notes: [...status.notes, ...(backup?.notes ?? [])],
+      capacity: { ...status.capacity, fill, largestBuckets: largestOf(count) },
       space: count && spaceOf(status, count.total, suspectBytes),
       joinedRegions: regions.status()?.regions ?? [],
       warnings: [...warnings, ...(tls?.report().outages ?? [])],
     };
   };
 }
+
+const largestOf = (count: Count | undefined) =>
+  (count?.containers ?? [])
+    .slice(0, largestShown)
+    .filter(({ bytes }) => bytes > 0)
+    .map((one) => ({ name: one.container, projectId: projectOf(one), bytes: one.bytes }));
 
 function withFindings(
   { verification }: Pick<CloudStatus, 'verification'>,

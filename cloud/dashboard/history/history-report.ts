@@ -74,7 +74,7 @@ function percentile({ counts }: Sample, share: number): number | null {
 }
 
 /** A least-squares line through the samples of the last week. */
-function growthOf({ week: samples }: History): HistoryReport['growth'] {
+export function growthOf({ week: samples }: History): HistoryReport['growth'] {
   const observedS = samples.reduce((sum, { seconds }) => sum + seconds, 0);
   if (samples.length < 2 || observedS < trendSecondsMin) return null;
   const mean = (of: (sample: Sample) => number) =>

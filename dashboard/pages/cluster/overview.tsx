@@ -16,9 +16,8 @@ import { MachineStrip } from './machine-summary.tsx';
 import { JoinedRegions } from './regions.tsx';
 import { Repair, RingChange } from './ring-change.tsx';
 import { Space } from './space.tsx';
+import { StatusText } from './status-text.tsx';
 import { chosenSpan, Traffic } from './traffic.tsx';
-
-const horizonS = 5 * 365 * 86_400;
 
 export function Overview({ children }: { readonly children: ComponentChildren }) {
   const cloud = usePolled(health, 2_000)?.[0];
@@ -30,6 +29,11 @@ export function Overview({ children }: { readonly children: ComponentChildren })
       <Incident />
       {cloud && (
         <Figures>
+          {cloud.capacity.fill?.warning && (
+            <p class="notice">
+              <StatusText of={cloud.capacity.fill.warning} />
+            </p>
+          )}
           {!cloud.isWithoutController && !isStorageOnly() && <FiringAlarms />}
           <Totals cloud={cloud} growth={history?.growth} />
           <MachineStrip cloud={cloud} />
@@ -99,12 +103,14 @@ function Totals({
           failed > 0 ? p.cluster.withoutFailed(failed) : p.cluster.free(size(capacity.rawFreeBytes))
         }
       />
-      <Tile
-        label={p.cluster.fullIn}
-        icon="history"
-        value={timeUntilFull(capacity.freeBytes, growth)}
-      >
+      <Tile label={p.cluster.fullIn} icon="history" value={timeUntilFull(capacity)}>
         <small>
+          {capacity.fill && (
+            <>
+              {p.cluster.fullest(integer(capacity.fill.percent))}
+              <br />
+            </>
+          )}
           {growth
             ? p.cluster.trend(
                 `${growth.bytes_per_second < 0 ? '−' : '+'}${size(Math.abs(growth.bytes_per_second) * 86_400)}`,
@@ -184,15 +190,13 @@ const CapacityTile = ({ label, icon, used, free, note }: CapacityProps) => (
   </Tile>
 );
 
-function timeUntilFull(
-  freeBytes: number,
-  growth: History['growth'] | undefined,
-): string | undefined {
-  if (freeBytes === 0) return p.cluster.fullNow;
-  if (!growth) return undefined;
-  if (growth.bytes_per_second <= 0) return p.cluster.notGrowing;
-  const seconds = freeBytes / growth.bytes_per_second;
-  return seconds > horizonS ? p.cluster.overFiveYears : duration(seconds);
+function timeUntilFull({ fill }: Health['capacity']): string | undefined {
+  if (fill === undefined) return undefined;
+  const { fullInSeconds, rawGrowthBytesPerDay } = fill;
+  if (fullInSeconds === 0) return p.cluster.fullNow;
+  if (fullInSeconds !== null) return duration(fullInSeconds);
+  if (rawGrowthBytesPerDay === null) return undefined;
+  return rawGrowthBytesPerDay > 0 ? p.cluster.overFiveYears : p.cluster.notGrowing;
 }
 
 function FiringAlarms() {

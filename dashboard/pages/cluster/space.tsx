@@ -10,6 +10,7 @@ export function Space({ cloud: { space, capacity } }: { readonly cloud: Health }
   const parts = spaceParts.map((part) => [words[part], size(space[part])]);
   for (const { code, freeBytes, limitedBy } of capacity.policies ?? [])
     parts.push([words.fits(code), words.until(size(freeBytes), limitedBy.join(', '))]);
+  if (capacity.fill) parts.push([words.otherPrograms, size(capacity.fill.otherBytes)]);
   const hint = space.savedBytes > 0 && { hint: words.saved(size(space.savedBytes)) };
   return (
     <Card title={`${words.title}: ${size(space.totalBytes)}`} {...hint}>

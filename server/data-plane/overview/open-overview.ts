@@ -3,7 +3,7 @@
 import { readCounters } from '#cloud/dashboard/history/counters';
 import { spans } from '#cloud/dashboard/history/history';
 import { HistoryRecorder } from '#cloud/dashboard/history/history-recorder';
-import { reportOf } from '#cloud/dashboard/history/history-report';
+import { growthOf, reportOf } from '#cloud/dashboard/history/history-report';
 import { readRecentLog } from '#cloud/dashboard/recent-log';
 import { Counter, type Metrics, noteActivity, startJob, type Undo } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
@@ -17,6 +17,7 @@ import type { TrafficCounts } from '#proxy/traffic';
 import { expectedBytesPerSecond, type Replicator } from '#replicator';
 import type { Handlers } from '../../operator/call-table.ts';
 import type { ServerContext } from '../../process/context.ts';
+import type { Objects } from '../objects.ts';
 import { replicationBacklog } from './replication-backlog.ts';
 import { largestBuckets } from './usage-metrics.ts';
 
@@ -27,6 +28,7 @@ export interface OverviewParts {
   readonly replicator: Replicator;
   readonly objects: ObjectService;
   readonly census: Census;
+  readonly growth: Objects['growth'];
   readonly policies: readonly CodingPolicy[];
   readonly traffic: TrafficCounts;
   status(): Promise<CloudStatus>;
@@ -70,6 +72,7 @@ export async function openOverview(
     usedBytes: async () => capacityOf(membership.map.ring, await deviceStatuses(parts)).usedBytes,
   });
   await recorder.load();
+  parts.growth.bytesPerSecond = () => growthOf(recorder.history)?.bytes_per_second;
   const job = startJob(
     { name: 'metrics history', step: () => recorder.sample().then(() => 'idle') },
     { clock, log, restRatio: 0, idleMs: spans.minutes.stepS * 1_000, isPoll: true },

@@ -11,7 +11,7 @@ const figures = [
 ] as const;
 
 const bucketsMax = 100;
-const projectOf = ({ account }: Consumer) => account.slice(accountOf('').length);
+export const projectOf = ({ account }: Consumer) => account.slice(accountOf('').length);
 
 /** Someone is looking at the list, so it is counted again sooner than for the metrics. */
 export async function largestBuckets(census: Census, limit: number): Promise<LargestBuckets> {

@@ -51,6 +51,7 @@ export async function fillRounds({ diskBytes, workers, rounds, report }: FillOpt
     expect(keptBytes / usableBytes).toBeGreaterThan(0.6);
     if (round === 0) await expectSwiftRefusal(cloud);
     if (round % 3 === 0) await disk.fill();
+    if (round === 0) await expectWarning(cloud);
     const restart = async () => {
       if (round % 4 < 2) await cloud.down();
       else cloud.killNine();
@@ -90,6 +91,19 @@ async function keptBytesOf(cloud: TestCloud): Promise<number> {
     (sum, [, name, value]) => sum + Number(value) * (name === 'used' ? 1 : -1),
     0,
   );
+}
+
+async function expectWarning(cloud: TestCloud): Promise<void> {
+  const machine = new LoopbackMember(cloud);
+  await until(async () => {
+    const { fill, largestBuckets } = (await machine.call('status')).capacity;
+    expect(fill?.warning).toMatch(/is 100 % full.*pileus disk add/);
+    expect(largestBuckets).toMatchObject([{ name: 'filled' }]);
+  });
+  await until(async () => {
+    const metrics = await (await fetch(cloud.info.endpoints.metrics)).text();
+    expect(metrics).toMatch(/^pileus_capacity_warning 1$/m);
+  });
 }
 
 async function expectSwiftRefusal(cloud: TestCloud): Promise<void> {
