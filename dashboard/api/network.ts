@@ -2,6 +2,7 @@
 
 import { Collection, type Named } from '../live/collection.ts';
 import { call } from './http.ts';
+import { compareNetworks } from './network-order.ts';
 import { sessionIdOf, unlessStorageOnly } from './session.ts';
 
 export const networkApi = '/api/network/v2.0';
@@ -71,10 +72,7 @@ export const networks = new Collection<Network>(async () =>
         network.shared ||
         network['router:external'],
     )
-    .toSorted(
-      (a, b) =>
-        Number(a['router:external']) - Number(b['router:external']) || a.name.localeCompare(b.name),
-    ),
+    .toSorted(compareNetworks),
 );
 
 export const securityGroups = new Collection<SecurityGroup>(

@@ -2,6 +2,7 @@
 
 import { afterEach, expect, test, vi } from 'vitest';
 import { parse } from 'yaml';
+import { compareNetworks } from '../../dashboard/api/network-order.ts';
 import { keepingNumbers } from '../../dashboard/api/written-number.ts';
 import { operands, option } from '../../dashboard/command-arguments.ts';
 import { amountOf, currencyIn, groupsIn, monthsUntil } from '../../dashboard/pages/costs/sums.ts';
@@ -159,4 +160,14 @@ test('a name that begins with a dash is not parsed as an option in a shown comma
   expect([...option('--flavor', '-x'), ...operands('web', '--all')]).toEqual([
     ...['--flavor=-x', '--', 'web', '--all'],
   ]);
+});
+
+test('the default external network comes before those that other projects offer', () => {
+  const networks = [
+    { name: 'internet', 'router:external': true },
+    { name: 'public', 'router:external': true, is_default: true },
+    { name: 'web', 'router:external': false },
+  ];
+  const names = networks.toSorted(compareNetworks).map(({ name }) => name);
+  expect(names).toEqual(['web', 'public', 'internet']);
 });

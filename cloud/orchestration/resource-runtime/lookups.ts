@@ -170,7 +170,8 @@ export const nearestTo = (projectId: string, matches: readonly ValueMap[]): read
     (item) => at(item, 'visibility') === 'public' || isDefaultExternal(item),
   ]);
 
-const isDefaultExternal = (item: ValueMap): boolean =>
+/** Any project can offer its network to another as external, but not as the default. */
+export const isDefaultExternal = (item: ValueMap): boolean =>
   at(item, 'router:external') === true && at(item, 'is_default') === true;
 
 /** A service that refuses a malformed id is treated as if it had found nothing. */

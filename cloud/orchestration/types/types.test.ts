@@ -220,6 +220,29 @@ test('AWS::EC2 instances, volumes and addresses are created, updated and deleted
   expect(left).toEqual([expect.stringMatching(/^\/backups\//)]);
 });
 
+test("EC2's types take the default external network, whatever others offer", async () => {
+  const { resources } = cloud.services;
+  const ids = ['offered', 'default'];
+  for (const id of ids)
+    resources.set(`/v2.0/networks/${id}`, {
+      id,
+      'router:external': true,
+      is_default: id === 'default',
+    });
+  const Resources = {
+    Vpc: { Type: 'AWS::EC2::VPC', Properties: { CidrBlock: '10.9.0.0/16' } },
+    Out: { Type: 'AWS::EC2::VPCGatewayAttachment', Properties: { VpcId: { Ref: 'Vpc' } } },
+    Address: { Type: 'AWS::EC2::EIP' },
+  };
+  await create('outside', { template: { AWSTemplateFormatVersion: '2010-09-09', Resources } });
+  expect((await cloud.settled('outside')).stack_status_reason).toMatch(/successfully/);
+  expect([...resources.values()]).toContainEqual(
+    expect.objectContaining({ floating_network_id: 'default' }),
+  );
+  await goes('outside');
+  for (const id of ids) resources.delete(`/v2.0/networks/${id}`);
+});
+
 const head = 'heat_template_version: 2021-04-16\n';
 
 test('groups are created and updated in batches', async () => {

@@ -30,6 +30,7 @@ import {
 } from '../schema.ts';
 import { done, type Resource, type ResourceAction, type ResourceType } from '../type.ts';
 import { volume, volumeAttachment } from '../volume/volumes.ts';
+import { externalNetworks } from './neutron.ts';
 
 interface Renamed {
   readonly name: string;
@@ -303,7 +304,7 @@ export const ec2Address: ResourceType = {
   properties: { Domain: text(), InstanceId: text(inPlace) },
   attributes: { AllocationId: 'ID that AWS assigns to represent the allocation of the address.' },
   create: async (resource) => {
-    const outside = await first(resource, 'networks', 'router:external=true');
+    const [outside] = await externalNetworks(resource);
     if (outside === undefined)
       throw new Failure(
         'missing',

@@ -1,4 +1,6 @@
 /** Requests to the network service for the types of a VPC. */
+import { bestRanked } from '#common/input/only-match';
+import { isDefaultExternal } from '../../resource-runtime/lookups.ts';
 import { isMap, mapsIn, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { idOf, resourceNotFoundFailure, whileInUse } from '../entity.ts';
 import { list, mandatory, map, text } from '../schema.ts';
@@ -16,6 +18,10 @@ export async function listed(resource: Resource, entity: Entity, filters: Record
   const path = `/v2.0/${entity}s?${new URLSearchParams(filters)}`;
   return mapsIn((await resource.get(service, path))?.[`${entity}s`]);
 }
+
+/** The default external network, or else all that the project may use. */
+export const externalNetworks = async (resource: Resource) =>
+  bestRanked(await listed(resource, 'network', { 'router:external': 'true' }), [isDefaultExternal]);
 
 export async function find(resource: Resource, entity: Entity, id: Value | undefined) {
   const shown = (await resource.get(service, pathOf(entity, id)))?.[entity];

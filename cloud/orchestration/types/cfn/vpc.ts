@@ -9,6 +9,7 @@ import { noEquivalent, withoutUndefined } from './ec2.ts';
 import {
   create,
   entityActions,
+  externalNetworks,
   find,
   get,
   listed,
@@ -197,7 +198,7 @@ const gatewayAttachment: ResourceType = {
   },
   attributes: {},
   create: async (resource) => {
-    const external = await listed(resource, 'network', { 'router:external': 'true' });
+    const external = await externalNetworks(resource);
     if (external.length !== 1)
       throw problem(`An internet gateway needs one external network; there are ${external.length}`);
     const physicalId = `${textOf(resource.properties.VpcId ?? '')}:gateway`;
