@@ -1,4 +1,5 @@
 /** The first use of an image as a disk, by the services and by the operator. */
+import { Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { withCode } from '#common/testing/failures';
@@ -37,6 +38,14 @@ it("the operator's use starts the conversion too", async () => {
   await expect(world.local.volumeOf(id)).rejects.toMatchObject({ kind: 'busy' });
   await world.settled();
   expect(remains.volumes.get((await world.local.volumeOf(id)).volumeId)).toEqual(disk);
+});
+
+it("the operator's name never passes over an image for a public one", async () => {
+  const { world, id } = await imported(disk, { name: 'base' });
+  const image = { name: 'base', owner: null, visibility: 'public', diskFormat: 'raw' } as const;
+  await world.local.create(image, Readable.from([Buffer.alloc(4_096, 'other')]));
+  await world.settled();
+  await expect(world.local.volumeOf('base')).rejects.toThrow(id);
 });
 
 it('a compressed file is not taken for the disk in it', async () => {

@@ -128,12 +128,7 @@ async function volumeOf(core: ImageCore, idOrName: string): Promise<ImageVolume>
     .execute();
   const image = findOnlyMatch(
     matches.map((row) => ({ ...row, name: row.name ?? '' })),
-    {
-      kind: 'image',
-      idOrName,
-      describe: ({ visibility }) => visibility,
-      ranks: [({ visibility }) => visibility === 'public'],
-    },
+    { kind: 'image', idOrName, describe: ({ visibility }) => visibility },
   );
   if (image === undefined)
     throw refused(
