@@ -12,16 +12,18 @@ import { prepareNetworkHost } from '#cloud/network/machine/requirements';
 import { guestResolvers } from '#cloud/network/machine/resolvers';
 import { type Clock, ifThere } from '#common';
 import { installPackages } from '#common/system/packages';
+import { virtualIpKey } from '#failover/address/virtual-ip';
 import type { Greeting } from '#hosts/greeting';
 import { ipOf } from '#hosts/members/member-addresses';
 import { metadataRelay } from '#hosts/metadata-relay';
 import { clusterTag, uplinkOf } from '#hosts/registry';
 import type { Peers } from '#membership/members/member-interfaces';
+import { findSharedAddress } from '#membership/members/shared-address';
 import { guestPortsOf } from '../host/guest-ports.ts';
 import type { RoleMember } from './role-member.ts';
 
 export function openNetworkOf(
-  { folder, baseAddress, peers, context }: RoleMember,
+  { folder, baseAddress, peers, context, shared }: RoleMember,
   { name, tag, tunnel }: NonNullable<Greeting['identity']>,
   connectForMetadata: () => Promise<Duplex>,
 ): NetworkHost {
@@ -50,6 +52,10 @@ export function openNetworkOf(
     guestPorts: guestPortsOf(context.settings, baseAddress.portBase),
     guestRanges: settings.guestRanges,
     resolvers: () => guestResolvers(settings.dnsServers),
+    sharedAddresses: () =>
+      [shared.get(virtualIpKey) ?? findSharedAddress(shared)].filter(
+        (one) => typeof one === 'string',
+      ),
     outsideAccess: settings.outsideAccess,
     member: {
       publicBridge,

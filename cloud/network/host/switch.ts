@@ -45,6 +45,8 @@ export interface SwitchOptions {
   readonly guestRanges?: readonly string[];
   /** Guests may query these wherever they are. */
   readonly resolvers?: () => readonly string[];
+  /** The cluster's shared address, at which guests may reach `guestPorts` too. */
+  readonly sharedAddresses?: () => readonly string[];
   /** Whether the machine masquerades what guests send beyond that address. */
   readonly outsideAccess?: boolean;
   /** Use the userspace datapath even if the kernel has its own. */
@@ -97,6 +99,7 @@ export class HostSwitch {
       ports: options.guestPorts ?? [],
       ranges: options.guestRanges,
       resolvers: options.resolvers,
+      shared: options.sharedAddresses,
       outsideAccess: options.outsideAccess === true,
       members: async () => (await options.member?.endpoints())?.remote ?? [],
     });

@@ -26,6 +26,7 @@ const firewall = (outsideAccess: boolean) =>
     ports: [81, 84],
     ranges: ['10.30.0.0/16', 'fd00:30::/64'],
     resolvers: () => ['10.0.0.53'],
+    shared: () => ['192.0.2.100', 'cloud.example.com'],
     members: async () => ['192.0.2.3'],
   });
 
@@ -35,12 +36,14 @@ const paths = {
   'the resolver': ['guest', '10.0.0.53:53'],
   "the host's API": ['guest', '172.24.4.1:81'],
   "a member's API": ['guest', '192.0.2.3:81'],
+  'the API at the shared address': ['guest', '192.0.2.100:81'],
   'an admitted published port': ['guest', '192.0.2.1:84'],
   "a published port with the API's number inside": ['guest', '192.0.2.1:83'],
   'the gateway': ['guest', '172.24.4.1:80'],
   "the host's other address": ['guest', '192.0.2.1:80'],
   'a published port': ['guest', '192.0.2.1:82'],
   'a member': ['guest', '192.0.2.3:80'],
+  "the shared address's other port": ['guest', '192.0.2.100:80'],
   'a container': ['guest', '172.17.0.2:80'],
   "the resolver's other port": ['guest', '10.0.0.53:80'],
   'a neighbour with a public address': ['guest', '192.0.2.2:80'],
@@ -55,6 +58,7 @@ const allowed = [
   'the resolver',
   "the host's API",
   "a member's API",
+  'the API at the shared address',
   'an admitted published port',
 ];
 
@@ -99,7 +103,7 @@ beforeAll(async () => {
   }
   await shell(
     'outside',
-    `for one in 192.0.2.3 169.254.7.7 203.0.113.2 10.30.0.2 10.0.0.53 192.168.7.7 100.64.7.7; do
+    `for one in 192.0.2.3 192.0.2.100 169.254.7.7 203.0.113.2 10.30.0.2 10.0.0.53 192.168.7.7 100.64.7.7; do
       ip address add $one dev wire
     done`,
   );

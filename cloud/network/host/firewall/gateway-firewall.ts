@@ -28,6 +28,8 @@ export interface GatewayOptions {
   /** The local CIDR ranges that guests may reach. */
   readonly ranges?: readonly string[] | undefined;
   readonly resolvers?: (() => readonly string[]) | undefined;
+  /** The cluster's shared address. A host name is ignored. */
+  readonly shared?: (() => readonly string[]) | undefined;
   /** The addresses of the cluster's other members. */
   members(): Promise<readonly string[]>;
 }
@@ -114,11 +116,12 @@ export class GatewayFirewall {
   }
 
   private async destinations(): Promise<Destinations> {
-    const { ranges = [], resolvers, members } = this.options;
+    const { ranges = [], resolvers, members, shared } = this.options;
     const listed = await run('ip', ['-oneline', 'address', 'show', 'scope', 'global'], this.where);
     const isPlain = (address: string) => isIP(address) !== 0 && !address.includes('%');
     return {
       members: (await members()).filter(isPlain),
+      shared: (shared?.() ?? []).filter(isPlain),
       resolvers: (resolvers?.() ?? []).filter(isPlain),
       attached: listed.match(/(?<= (?:inet6?|peer) )[\da-f.:]+\/\d+/g) ?? [],
       opened: ranges,

@@ -7,6 +7,8 @@ export type GuestPorts = readonly number[] | 'all';
 export interface Destinations {
   /** The other members, which see a guest's packets as this host's. */
   readonly members: readonly string[];
+  /** The cluster's shared address, which the catalog names. */
+  readonly shared: readonly string[];
   readonly resolvers: readonly string[];
   /** The networks of the host's interfaces, which are local even if their addresses are public. */
   readonly attached: readonly string[];
@@ -64,7 +66,8 @@ export const inputChain = (device: string, ports: GuestPorts): string =>
 
 /** Also without outside access, since other programs make the host forward. */
 export function localNetworksChain(device: string, ports: GuestPorts, known: Destinations): string {
-  const { members, resolvers, attached, opened } = known;
+  const { members, shared, resolvers, attached, opened } = known;
+  const services = admitted(ports).filter((rule) => rule !== 'drop');
   return chain('lan', 'filter hook forward priority -11', [
     ...onlyNewFrom(device),
     `oifname "${device}" accept`,
@@ -72,6 +75,7 @@ export function localNetworksChain(device: string, ports: GuestPorts, known: Des
     // Docker and Kubernetes publish the host's ports by DNAT, which bypasses the input chain.
     ...admitted(ports, toDialledPorts).map((rule) => `ct status dnat ${rule}`),
     ...members.flatMap((member) => admitted(ports).map((rule) => `${to(member)} ${rule}`)),
+    ...shared.flatMap((address) => services.map((rule) => `${to(address)} ${rule}`)),
     ...resolvers.map((address) => `${to(address)} meta l4proto { tcp, udp } th dport 53 accept`),
     ...opened.map((range) => `${to(range)} accept`),
     ...[...notPublic, ...attached.map(to)].map((local) => `${local} drop`),
