@@ -26,7 +26,7 @@ const notes: Readonly<Record<string, string>> = {
   'POST /vpn/ipsec-site-connections':
     'ESP in UDP only; a `peer_address` that is a host name or an IPv6 address answers 501',
   'POST /vpn/remote-users': 'an extension: [WireGuard](user/vpn.md#remote-users)',
-  'POST /rbac-policies': '`access_as_external` is for administrators only',
+  'POST /rbac-policies': 'only administrators share with all projects',
   'GET /networks/:id/dhcp-agents': 'always empty: OVN answers DHCP on each host',
   'GET /service-providers': 'always empty: OVN is the only provider',
 };
