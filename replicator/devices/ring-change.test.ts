@@ -195,6 +195,22 @@ describe('a ring change', () => {
     expect(replicator.status().movesWaitFor).toEqual([3]);
   });
 
+  test('is not held up by a row that two full primaries lack', async () => {
+    const first = ringOf([100, 100, 100, 0]);
+    const target = ringOf([0, 100, 100, 100], 3, first);
+    const world = new ReplicatorFixture({ devices: 4, ring: first });
+    for (const device of [1, 2]) world.memory(device).setState('full');
+    // These writes are refused, and remain on the device that had room.
+    await new Written(world.cluster(), world.random).more(20);
+    expect((await world.memory(0).status()).rows).toBeGreaterThan(0);
+    const replicator = world.replicator();
+    const joint = new JointRing(first, nextWave(first, target, { partitionsMax: 16 }) ?? target);
+    await replicator.follow(joint, world.devices);
+    await replicator.repairOnce();
+    expect(replicator.status().moves).toEqual({ settled: 16, partitions: 16 });
+    expect((await world.memory(3).status()).rows).toBe((await world.memory(0).status()).rows);
+  });
+
   test.each([
     [removedMark, 0],
     ['', 1],

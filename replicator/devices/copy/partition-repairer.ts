@@ -100,16 +100,23 @@ export class PartitionRepairer {
       const isSuspect = await purged.isSuspect(difference);
       await window.run(async () => {
         if (isSuspect && (await purged.settle(difference, signal))) return;
-        const targets = behind.filter(({ device }) => !findings.isGivenUp(device));
-        if (targets.length > 0) {
+        for (;;) {
+          const targets = behind.filter(({ device }) => !findings.isGivenUp(device));
+          if (targets.length === 0) break;
           const outcome = await copyRow(key, holders, targets, {
             wait,
             held: stillFresh(sent, targets),
             renew: this.parts.renew ?? leaveRenewal,
             isNewcomer: ({ device }) => this.isNewcomer(device, key.hash),
           });
+          // A wave must know which devices are full, and that the others have the row.
+          if (outcome.outcome === 'failed' && outcome.full !== undefined) {
+            for (const device of outcome.full) findings.failed([device], outcome.error);
+            continue;
+          }
           this.settle('row', rowName(key), key.hash, { targets, outcome, findings });
           if (outcome.outcome !== 'copied') return;
+          break;
         }
         if (handoffRows.length > 0) await this.handBackRow(key, handoffRows, signal);
       });

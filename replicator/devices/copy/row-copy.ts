@@ -13,8 +13,8 @@ import type { DeviceClient } from '../device-client.ts';
 export type CopyOutcome =
   /** `written` counts the targets that accepted the row; the others have a newer version. */
   | { readonly outcome: 'copied'; readonly bytes: number; readonly written: number }
-  /** A device was unreachable. The next pass retries. */
-  | { readonly outcome: 'failed'; readonly error: unknown }
+  /** The next pass retries. `full` are the targets of a row that had no room for it. */
+  | { readonly outcome: 'failed'; readonly error: unknown; readonly full?: readonly number[] }
   /** No device has an intact replica. */
   | { readonly outcome: 'irreparable'; readonly reason: string };
 
@@ -48,8 +48,11 @@ export async function copyRow(
     behind.map((peer) => peer.call((service) => service.acceptRow(write))),
   );
   for (const peer of behind) peer.writtenBytes += size;
-  const refused = outcomes.find((outcome) => outcome.status === 'rejected');
-  if (refused !== undefined) return { outcome: 'failed', error: refused.reason };
+  const full = behind.filter((_, at) => isFullAnswer(outcomes[at])).map(({ device }) => device);
+  const rejected = outcomes.filter((outcome) => outcome.status === 'rejected');
+  const refused = rejected.find(isFullAnswer) ?? rejected[0];
+  if (refused !== undefined)
+    return { outcome: 'failed', error: refused.reason, ...(full.length > 0 && { full }) };
   const isTaken = (at: number) => {
     const outcome = outcomes[at];
     return outcome?.status === 'fulfilled' && outcome.value.outcome === 'ok';
@@ -71,6 +74,9 @@ export async function copyRow(
   const written = behind.length - refusing.length;
   return { outcome: 'copied', bytes: size * written, written };
 }
+
+const isFullAnswer = (answer: PromiseSettledResult<AcceptOutcome> | undefined): boolean =>
+  answer?.status === 'rejected' && isFailure(answer.reason) && answer.reason.code === 'device-full';
 
 /** A majority may accept a ballot whose epoch is too low for the one device with a promise. */
 function refusingEpoch(answer: PromiseSettledResult<AcceptOutcome>): number {
