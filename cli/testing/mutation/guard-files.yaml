@@ -191,14 +191,7 @@
     - replicator/devices/copy/stripe-repairer.ts
   tests:
     - replicator/devices/copy/purged-rows
-- subject: deletion
-  files:
-    - replicator/devices/jobs/moves.ts
-    - replicator/devices/jobs/rebuild.ts
-  tests:
-    - replicator/devices/ring-change
-    - replicator/devices/jobs/rebuild
-    - test/sim/ring-change
+    - test/sweep/fragment-release
 - subject: deletion
   files:
     - storage-node/store/compaction/live-records.ts
