@@ -128,18 +128,14 @@ test('removing the export disconnects its client', async () => {
 
 test('a late failure appears with its cause, also after a reload, until it is dismissed', async () => {
   await person.show('volumes');
-  // Cinder's action is accepted for a volume without attachments, and fails when it finds a client.
-  await person.page.route('**/action', (route) => {
-    const revert = route.request().postDataJSON()['pileus-revert'];
-    return route.continue({ postData: { revert } });
-  });
+  // A revert to a time is accepted, and fails when the gateway finds no history of it.
+  const postData = { 'pileus-revert': { as_of: '2020-01-01T00:00:00Z' } };
+  await person.page.route('**/action', (route) => route.continue({ postData }));
   await person.button('Revert to snapshot monday').click();
-  const { nbd_unix = '' } = await call(dataFolder(cloud.data), 'volume-show', {
-    volume: path.slice('volumes/'.length),
-  });
-  client = await Client.open(nbd_unix);
   await person.submit();
-  const failure = person.page.getByRole('alert').filter({ hasText: /Revert volume.*in use/s });
+  const failure = person.page
+    .getByRole('alert')
+    .filter({ hasText: /Revert volume.*(history|retention)/s });
   await failure.waitFor();
   await person.page.unrouteAll();
   await person.page.reload();
@@ -153,7 +149,6 @@ test('a late failure appears with its cause, also after a reload, until it is di
   await person.page.reload();
   await tile('Used', '4 MiB');
   expect(await failure.count()).toBe(0);
-  client.socket.destroy();
 });
 
 test('the timeline clones a snapshot and a point in time', async () => {
