@@ -93,7 +93,7 @@ export interface OpenId {
 export interface NameDirectory {
   /** Of all domains, enabled or not, and also by the name before a join of regions. */
   find(
-    kind: 'user' | 'project',
+    kind: 'user' | 'project' | 'role',
     name: string,
   ): Promise<readonly { readonly id: string; readonly domainId: string }[]>;
   /** Afterwards `find` knows the changes that other API nodes have made. */

@@ -81,7 +81,7 @@ export class CopiedIdentity implements Facts {
   }
 
   /** By the present name, or the one before a join of regions, in all domains. */
-  async findNamed(kind: 'user' | 'project', name: string) {
+  async findNamed(kind: 'user' | 'project' | 'role', name: string) {
     const all = () => [...(this.rows.get(kind)?.values() ?? [])].flat() as Fact<typeof kind>[];
     const named = this.named.get(kind) ?? Map.groupBy(all(), (row) => row.name);
     this.named.set(kind, named);

@@ -113,7 +113,7 @@ export class IdentityFollower implements ObjectIdentity {
     return (await this.lookUp((copy) => copy.findUserIn(projectId, name))) !== undefined;
   }
 
-  async findNamed(kind: 'user' | 'project', name: string) {
+  async findNamed(kind: 'user' | 'project' | 'role', name: string) {
     return (await this.lookUp((copy) => copy.findNamed(kind, name))) ?? [];
   }
 

@@ -63,7 +63,8 @@ export async function bindNames(
  */
 export async function shownText(sources: NameSources, stored: StoredNames): Promise<string> {
   const ended = await findEnded(sources, stored);
-  return ended.size === 0 ? stored.text : stored.kind.without(stored.text, ended);
+  if (ended.size === 0) return stored.text;
+  return stored.kind.without(stored.text, ended, await findRoles(sources, ended));
 }
 
 /** The row's system fields, with each document as clients get it. */
@@ -86,4 +87,13 @@ async function findEnded(sources: NameSources, stored: StoredNames): Promise<Hol
     if (present.length > 0 && !present.some((id) => ids.includes(id))) ended.set(name, ids);
   }
   return ended;
+}
+
+/** The names that nobody had, and that a role has. An ACL's entry matches a role in any case. */
+async function findRoles({ authenticator }: NameSources, ended: Holders): Promise<Set<string>> {
+  const roles = new Set<string>();
+  for (const [name, ids] of ended)
+    for (const word of ids.length === 0 ? new Set([name, name.toLowerCase()]) : [])
+      if ((await authenticator.names?.find('role', word))?.length) roles.add(name);
+  return roles;
 }

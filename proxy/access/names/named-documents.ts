@@ -8,8 +8,11 @@ import type { Holders } from './holders.ts';
 export interface NamedDocument {
   readonly findHolders: FindHolders;
   namesIn(text: string): string[];
-  /** The text without grants to the names in `ended`, which has their former holders. */
-  without(text: string, ended: Holders): string;
+  /**
+   * The text without grants to the names in `ended`, which has their former holders. `roles` are
+   * those of them that were meant as the name of a role.
+   */
+  without(text: string, ended: Holders, roles: ReadonlySet<string>): string;
 }
 
 /** A bucket's policy, or a role's trust policy. */
@@ -43,10 +46,10 @@ function favoredIn(document: unknown): { AWS?: unknown }[] {
 export const containerAclNames: NamedDocument = {
   findHolders: findAclHolders,
   namesIn: (text) => text.split(',').map(decodedEntry).flatMap(namesOfEntry),
-  without: (text, ended) =>
+  without: (text, ended, roles) =>
     text
       .split(',')
-      .filter((entry) => !hasEnded(decodedEntry(entry), ended))
+      .filter((entry) => roles.has(decodedEntry(entry)) || !hasEnded(decodedEntry(entry), ended))
       .join(),
 };
 
@@ -74,11 +77,8 @@ function namesOfEntry(entry: string): string[] {
   return [...(isName(project) ? [project] : []), ...(isName(user) ? [entry] : [])];
 }
 
-/** A single word that no project had may be a role, which still applies. */
 const hasEnded = (entry: string, ended: Holders): boolean =>
-  entry.includes(':')
-    ? namesOfEntry(entry).some((name) => ended.has(name))
-    : (ended.get(entry)?.length ?? 0) > 0;
+  namesOfEntry(entry).some((name) => ended.has(name));
 
 /** An empty ACL, or a malformed trust policy of an earlier release, names nobody. */
 function parseJson(text: string): unknown {

@@ -14,6 +14,11 @@ import { bindStoredNames } from './bind-stored.ts';
 const users = new Map<string, string>();
 let shop = 'red';
 let created = 0;
+const projects = new Map<string, string>();
+const others = () => ({
+  project: new Map([...projects, ['shop', shop]]),
+  role: new Map([['audit', 'id-audit']]),
+});
 const createUser = (name: string) => users.set(name, `id-${++created}`);
 
 function identityOf(name: string) {
@@ -31,7 +36,7 @@ const authenticator: Partial<Authenticator> = {
   },
   names: {
     find: async (kind, name) => {
-      const id = kind === 'user' ? users.get(name) : name === 'shop' ? shop : undefined;
+      const id = kind === 'user' ? users.get(name) : others()[kind].get(name);
       return id === undefined ? [] : [{ id, domainId: 'default' }];
     },
     catchUp: async () => {},
@@ -188,6 +193,13 @@ test.each([
   await swift('POST', '/acl', { 'x-container-read': acl });
   expect(await tried()).toEqual([200, 200, 403]);
   shop = 'red';
+});
+
+test('a word that no project had is hidden once one has it, unless it is a role', async () => {
+  await createBucket('words');
+  await swift('POST', '/words', { 'x-container-read': 'agency,Audit,Audit:*' });
+  projects.set('agency', 'green').set('Audit', 'yellow');
+  expect((await swift('HEAD', '/words')).headers.get('x-container-read')).toBe('Audit');
 });
 
 test.each(['user', 'project'] as const)('an account ACL ends with its %s', async (kind) => {
