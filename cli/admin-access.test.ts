@@ -95,6 +95,18 @@ test('a rotation replaces the password and the S3 key, in identity and in the fi
   }
 });
 
+test('a rotation finds a renamed administrator, and spares the new holder of its name', async () => {
+  const { identity } = cloud;
+  const { accessKey } = cloud.admin;
+  await identity.renameUser('admin', 'root');
+  await identity.createUser({ project: 'team', name: 'admin', password: 'own' });
+  await access.rotate('fourth');
+  expect(await identity.hasPassword('root', 'fourth')).toBe(true);
+  expect(await identity.hasPassword('admin', 'own')).toBe(true);
+  expect(await identity.s3Secret(accessKey)).toBeUndefined();
+  expect((await access.info()).admin).toMatchObject({ username: 'root', password: 'fourth' });
+});
+
 test('openrc selects the data folder for pileus commands', () => {
   const script = '. "$0"; printf %s "$PILEUS_DATA"';
   const named = execFileSync('/bin/sh', ['-c', script, folder.path('openrc')]).toString();

@@ -105,9 +105,14 @@ export class AdminAccess {
 
   /** The password goes first: it fails, with nothing changed, if the user no longer exists. */
   async rotate(password: string): Promise<void> {
-    const { username, project, accessKey } = this.admin;
-    await this.setPassword(username, password);
-    await this.store(await this.parts.identity.replaceS3Key(project, username, accessKey));
+    const { identity } = this.parts;
+    const { project, accessKey } = this.admin;
+    // The key still finds a renamed user, whose former name may be somebody else's by now.
+    const holder = await identity.s3Secret(accessKey);
+    const username = holder?.formerUserName ?? holder?.user.name ?? this.admin.username;
+    await identity.setPassword(username, password);
+    await this.store({ username, password });
+    await this.store(await identity.replaceS3Key(project, username, accessKey));
   }
 
   /** Applies what differs from the stored credentials, so a change through the API lasts. */
