@@ -186,7 +186,7 @@ export interface CaReport {
   readonly waitingFor: readonly { readonly name: string; readonly reason: string }[];
   /** Why the last step, which replaces the token keys, has failed so far. */
   readonly tokenKeysError?: string;
-  /** Of `ca show`: a removed member's secrets are not all replaced yet. */
+  /** A removed member's secrets are not all replaced yet. */
   readonly isRemovalPending?: boolean;
   /** Of `ca show`: each joined region that still accepts the former link key, with the remedy. */
   readonly openRegions?: readonly string[];

@@ -99,6 +99,8 @@ test('a rotation waits for the operator, and for a machine until it is left out'
   node.isDown = true;
   for (let round = 0; round < 2; round++) await rotation.advance();
   expect(describeRotation(await rotation.report())).toContain('ca rotate --without shelf`');
+  const afterRemoval = { ...(await rotation.report()), isRemovalPending: true };
+  expect(describeRotation(afterRemoval)).toContain("the administrator's credentials");
   await rotation.start({ without: ['shelf'] });
   await rotation.advance();
   expect(await rotation.report()).toMatchObject({ phase: null, rotations: 1, without: ['shelf'] });

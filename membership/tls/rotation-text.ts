@@ -11,11 +11,15 @@ const phaseTexts = {
 const pendingText =
   'the secrets of a removed member are still to be replaced. The controller continues, and `pileus ca show` reports the progress';
 
+const thenText =
+  ", and after it the administrator's credentials, which a removed member can use until then";
+
 /** Undefined while no rotation runs. */
 export function describeRotation(report: CaReport): string | undefined {
   const { phase, held, waitingFor, tokenKeysError } = report;
   if (phase === null) return report.isRemovalPending === true ? pendingText : undefined;
-  const head = `the cluster's CA is being replaced: ${phaseTexts[phase]}`;
+  const then = report.isRemovalPending === true ? thenText : '';
+  const head = `the cluster's CA is being replaced${then}: ${phaseTexts[phase]}`;
   if (held) return `${head}. It is held after this phase: ${advice('resume-ca-rotation', {})}`;
   if (waitingFor.length === 0 && tokenKeysError !== undefined)
     return `${head}. The token keys cannot be replaced yet (${tokenKeysError}). The rotation ends by itself when the control plane runs and, in a joined region, identity's home answers`;

@@ -95,8 +95,8 @@ export function openCertificates(
     },
   });
   const notes = async () => {
-    const isShown = isController() && rotation.isRunning;
-    const line = isShown ? describeRotation(await rotation.report()) : undefined;
+    const isShown = isController() && (rotation.isRunning || isRemovalPending(parts));
+    const line = isShown ? describeRotation(await reportOf(rotation, parts)) : undefined;
     const machine = membership.member ?? context.name;
     const expiring = expiryNotes(expiriesOf(loadedCertificates(clock)), machine, clock);
     return [...expiring, ...(line === undefined ? [] : [line])];
@@ -106,6 +106,11 @@ export function openCertificates(
 
 const isRemovalPending = ({ members }: CertificateParts): boolean =>
   (members?.hooks()?.removalMarks.list().length ?? 0) > 0;
+
+const reportOf = async (rotation: CaRotation, parts: CertificateParts) => ({
+  ...(await rotation.report()),
+  isRemovalPending: isRemovalPending(parts),
+});
 
 /** Clients must get the new CA before the public listeners show a certificate of it. */
 const firstHold = ({ listenersTls }: CertificateParts) =>
@@ -140,8 +145,7 @@ function rotationCalls(
   const { folder, membership, regions, tls: prepared } = parts;
   return {
     'ca-show': async () => ({
-      ...(await rotation.report()),
-      isRemovalPending: isRemovalPending(parts),
+      ...(await reportOf(rotation, parts)),
       openRegions: regions.linkKeyProblems(),
     }),
     'ca-rotate': async ({ holdBefore, without }) => {
@@ -155,7 +159,7 @@ function rotationCalls(
         without,
         holdBefore: holdBefore ?? (rotation.isRunning ? undefined : firstHold(parts)),
       });
-      return rotation.report();
+      return reportOf(rotation, parts);
     },
     'ca-rotate-metrics-token': async () => {
       membership.mustLead();
