@@ -38,6 +38,22 @@ test('a key outlives its volume, also during a backup, until the last backup is 
   expect(await hasKey()).toBe(false);
 });
 
+test('deleting the backups on one disk keeps the key for another disk at the same path', async () => {
+  const { backUp, objects, releaseVolume, remove, hasKey, clock } = await encryptedVolume();
+  const [first, second] = [await backUp(), await backUp()];
+  const shelved = [...objects];
+  objects.clear();
+  await clock.advance(1000);
+  const other = await backUp();
+  await releaseVolume();
+  await remove(other.prefix);
+  expect(await hasKey()).toBe(true);
+  for (const [name, object] of shelved) objects.set(name, object);
+  await remove(first.prefix);
+  await remove(second.prefix);
+  expect(await hasKey()).toBe(false);
+});
+
 test('a backup that fails, or has a passphrase, keeps no key', async () => {
   const { backUp, hooked, place, releaseVolume, hasKey } = await encryptedVolume();
   const broken = hooked(() => Promise.reject(new Failure('denied', 'read-only', 'Read-only')));

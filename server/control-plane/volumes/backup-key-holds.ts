@@ -1,12 +1,12 @@
 /**
  * Keeps the keys that the backups of `pileus volume backup` need. The database does not know these
- * backups, so a volume's backups in one place are one holder of each key that they use.
+ * backups, so in each place the newest one that needs a key holds it for all of them.
  *
  *  1. A running backup holds the volume's key, because the volume may be deleted meanwhile.
- *  2. A finished one holds the keys of all that the place lists for the volume.
- *  3. A deletion releases the keys that no remaining backup needs.
+ *  2. After a backup or a deletion, the newest backups that the place lists take over the holds.
  *
- * A place that is not mounted looks empty, so only a deletion ends the holds of step 2.
+ * A hold ends only where its backup is seen. A place that is not mounted looks empty, and disks may
+ * take turns at one path.
  */
 import { hash } from 'node:crypto';
 import {
@@ -30,59 +30,62 @@ export type HoldingBackups = Pick<BackupCalls, 'create' | 'delete'>;
 
 export function holdingBackups({ backups, keys, machine, keyIdOf }: KeyHoldParts): HoldingBackups {
   // The key's project can read its holders, so the place appears only as a digest.
-  const holderOf = (place: BackupPlace, volume: string, suffix = ''): KeyHolder => ({
+  const holderOf = (place: BackupPlace, volume: string, backup: string): KeyHolder => ({
     kind: 'operator-backups',
-    id: `${volume}/${hash('sha256', nameOf(place, machine())).slice(0, 12)}${suffix}`,
+    id: `${volume}/${hash('sha256', nameOf(place, machine())).slice(0, 12)}/${backup}`,
   });
   const locks = new KeyedLocks();
-  const holdListed = (place: BackupPlace, volume: string) =>
+  const moveHolds = (place: BackupPlace, volume: string, before: readonly ListedBackup[]) =>
     locks.within(volume, async () => {
-      for (const id of neededKeys(await backups.list(place, volume)))
-        await keys.hold(id, holderOf(place, volume));
+      const listed = await backups.list(place, volume);
+      const holders = holdersOf(listed);
+      for (const [keyId, id] of holders) await keys.hold(keyId, holderOf(place, volume, id));
+      const has = (wanted: ListedBackup['state']) => listed.some(({ state }) => state === wanted);
+      // Of two backups that ran at once, the older one keeps its hold until it is deleted.
+      const gone = before.filter(({ id }) => !listed.some((one) => one.id === id));
+      for (const [keyId, id] of [...holdersOf(before), ...needsOf(gone)]) {
+        const heir = holders.get(keyId);
+        // A manifest that is damaged names no key, and may be repaired from a copy.
+        if (heir === id || (heir === undefined && has('damaged'))) continue;
+        if (heir === undefined && !has('unfinished'))
+          await keys.release(keyId, holderOf(place, volume, 'running'));
+        await keys.release(keyId, holderOf(place, volume, id));
+      }
     });
   return {
     async create(place, request) {
       const { volume } = request;
       const keyId = await keyIdOf(volume);
       if (keyId === undefined) return await backups.create(place, request);
-      const running = holderOf(place, volume, '/running');
+      const running = holderOf(place, volume, 'running');
       await keys.hold(keyId, running);
-      const created = await backups.create(place, request).catch(async (error: unknown) => {
+      const backUp = async () =>
+        [await backups.list(place, volume), await backups.create(place, request)] as const;
+      const [before, created] = await backUp().catch(async (error: unknown) => {
         await keys.release(keyId, running);
         throw error;
       });
-      await holdListed(place, volume);
+      await moveHolds(place, volume, before);
       await keys.release(keyId, running);
       return created;
     },
     async delete(place, request) {
-      const { volume } = request;
-      const before = neededKeys(await backups.list(place, volume));
+      const before = await backups.list(place, request.volume);
       const freed = await backups.delete(place, request);
-      if (before.size === 0) return freed;
-      await locks.within(volume, async () => {
-        const left = await backups.list(place, volume);
-        // A manifest that is damaged names no key, and may be repaired from a copy.
-        if (left.some(({ state }) => state === 'damaged')) return;
-        const isRunning = left.some(({ state }) => state === 'unfinished');
-        const needed = neededKeys(left);
-        for (const id of [...before].filter((one) => !needed.has(one))) {
-          if (!isRunning) await keys.release(id, holderOf(place, volume, '/running'));
-          await keys.release(id, holderOf(place, volume));
-        }
-      });
+      if (holdersOf(before).size > 0) await moveHolds(place, request.volume, before);
       return freed;
     },
   };
 }
 
 /** Cinder's backups are holders themselves, and a passphrase opens a backup without the key. */
-const neededKeys = (listed: readonly ListedBackup[]): Set<string> =>
-  new Set(
-    listed
-      .filter(({ backup, hasPassphrase }) => !isOfCinder(backup) && hasPassphrase !== true)
-      .flatMap(({ keyId }) => keyId ?? []),
-  );
+const needsOf = (listed: readonly ListedBackup[]): (readonly [keyId: string, id: string])[] =>
+  listed
+    .filter(({ backup, hasPassphrase }) => !isOfCinder(backup) && hasPassphrase !== true)
+    .flatMap(({ keyId, id }) => (keyId === undefined ? [] : [[keyId, id] as const]));
+
+/** By key, the ID of the newest backup that needs it. */
+const holdersOf = (listed: readonly ListedBackup[]) => new Map(needsOf(listed));
 
 function nameOf(place: BackupPlace, machine: string): string {
   if ('store' in place) return place.id;
