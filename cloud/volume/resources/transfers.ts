@@ -197,7 +197,7 @@ async function offer(
 async function refuseScheduled(transaction: Tx, volumeId: string): Promise<void> {
   if ((await scheduledSnapshots(transaction, volumeId)).length === 0) return;
   throw volumeFailure('invalid-volume', {
-    why: `Volume ${volumeId} has scheduled snapshots, from which the recipient could read data that you have erased. Use --no-snapshots (API version 3.55) to have them deleted at the acceptance, or set "pileus:scheduled_snapshots": true to hand them over.`,
+    why: `Volume ${volumeId} has scheduled snapshots, from which the recipient could read data that you have erased. Delete them and end the schedule; or, if it has no other snapshots, use --no-snapshots (API version 3.55) to have them deleted at the acceptance; or set "pileus:scheduled_snapshots": true to hand them over.`,
   });
 }
 
