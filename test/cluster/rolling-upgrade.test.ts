@@ -5,6 +5,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { controllerOf, say } from '../machines/failover/cluster-state.ts';
+import { findMarks } from '../support/upgrade/checked-load.ts';
 import {
   expectUpgraded,
   installClones,
@@ -20,6 +21,9 @@ test('no request fails, and an upgrade that stops continues with the command tha
     installClones(all, ['m1', 'm1', 'm3']),
   );
   const [m1, m2] = [machines.get('m1'), machines.get('m2')];
+  await load.storeMarked();
+  const marks = await findMarks(machines.all);
+  expect(marks.size).toBeGreaterThan(300);
   const lock = join(machines.folder, 'm3-clone/.git/index.lock');
   fs.writeFileSync(lock, '');
   const stopped = await m1.pileus(printedCommand('A git clone'), patience).catch(String);
@@ -36,4 +40,5 @@ test('no request fails, and an upgrade that stops continues with the command tha
   expect(await m1.pileus(remedy, patience)).toContain('upgrade is complete');
   expect(pidOfUpgraded()).toBe(pid);
   await expectUpgraded(machines, load);
+  expect(await findMarks(machines.all), 'no fragment has moved').toEqual(marks);
 });

@@ -18,6 +18,17 @@ interface Stored {
 const bodyOf = (n: number) => Buffer.alloc(n % 2 === 0 ? 200_000 : 3_000, `${n} `);
 const blockOf = (n: number) => `-P ${1 + (n % 255)} ${4096 * n} 4k`;
 
+/** Which device has which mark. Data fragments hold an object's bytes as they are. */
+export async function findMarks(machines: readonly TestMachine[]): Promise<Set<string>> {
+  const found = await Promise.all(
+    machines.map((one) =>
+      one.sh(`cd ${one.data}/devices; grep -RaoE 'fragment-mark-[0-9-]+\\.' *`),
+    ),
+  );
+  const lines = found.flatMap((text) => text.trim().split('\n'));
+  return new Set(lines.map((line) => line.replace(/\/.*:/, ' ')));
+}
+
 export class CheckedLoad {
   private readonly failures: string[] = [];
   /** The number of each body, or undefined after a deletion. */
@@ -75,6 +86,15 @@ export class CheckedLoad {
     });
     const create = ['volume', 'create', '--name', 'disk', '--size', '64MiB', '--export', '--json'];
     return new CheckedLoad(s3, new URL(JSON.parse(await machine.pileus(create)).nbd));
+  }
+
+  /** Stores coded objects in which every 10 kB begin with a text that `findMarks` looks for. */
+  async storeMarked(): Promise<void> {
+    for (let n = 0; n < 16; n++) {
+      const Body = Buffer.alloc(200_000);
+      for (let at = 0; at < Body.length; at += 10_000) Body.write(`fragment-mark-${n}-${at}.`, at);
+      await this.s3.putObject({ Bucket: 'coded', Key: `marked-${n}`, Body });
+    }
   }
 
   /** Returns when each client has written. */
