@@ -2,7 +2,7 @@ import { duplexPair } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { expect, test } from 'vitest';
 import { silentLogger, systemClock } from '#common';
-import { buildRing, parseRingSpec } from '#ring';
+import { buildRing, parseRingSpec, withBalancedTable } from '#ring';
 import { serveCalls } from '#wire';
 import type { Membership } from '../membership.ts';
 import { version } from '../version.ts';
@@ -55,6 +55,24 @@ test('a node of the previous release is accepted', async () => {
   const { links, connect } = controller();
   await connect('disks', 'storage', { version: '0.6.0' });
   expect(links.find('disks')).toBeDefined();
+  links.close();
+});
+
+test('the release of a storage node is unknown until it connects', async () => {
+  const { links, connect } = controller();
+  expect(links.releases()).toEqual(['']);
+  await connect('disks', 'storage', { version: '0.6.0' });
+  await connect('api-2', 'front', { version });
+  expect(links.releases()).toEqual(['0.6.0', version]);
+  links.close();
+});
+
+test('a node of release 0.6 is refused once the ring has a fragment table', async () => {
+  const { map, links, connect } = controller();
+  map.ring = withBalancedTable(ring, 6);
+  await connect('disks', 'storage', { version: '0.6.0' });
+  expect(links.find('disks')).toBeUndefined();
+  expect(links.whyRefused('disks')).toContain(`cannot read the ring of this cluster. Install`);
   links.close();
 });
 
