@@ -44,6 +44,7 @@ const release = [
     'engine-upgrade',
     'fault-storm',
     'full-disk/fill-and-empty',
+    'full-disk/fill-and-grow',
     'worker-crashes',
     'mounted-database',
     'oversized-requests',

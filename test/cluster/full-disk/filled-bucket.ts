@@ -24,9 +24,11 @@ export class FilledBucket {
   /** Each body is a range of these bytes. */
   private readonly source: Buffer;
   private readonly bodies = new Map<string, Buffer>();
+  private readonly name: string;
   private count = 0;
 
-  constructor({ endpoints, s3 }: CloudInfo, random: Random) {
+  constructor({ endpoints, s3 }: CloudInfo, random: Random, name = 'filled') {
+    this.name = name;
     this.client = new S3Client(endpoints.s3, s3);
     this.random = random;
     this.source = Buffer.from(random.bytes(2 * sizeBytesMax));
@@ -36,8 +38,10 @@ export class FilledBucket {
     return [...this.bodies.values()].reduce((sum, { length }) => sum + length, 0);
   }
 
-  async create(): Promise<void> {
-    expect((await this.send('PUT', '')).status).toBe(200);
+  async create(policy?: string): Promise<void> {
+    const body = `<CreateBucketConfiguration><LocationConstraint>:${policy}</LocationConstraint></CreateBucketConfiguration>`;
+    const reply = await this.send('PUT', '', policy === undefined ? undefined : Buffer.from(body));
+    expect(reply.status).toBe(200);
   }
 
   /** Stores objects until each client was refused, and returns the refusals. */
@@ -71,11 +75,15 @@ export class FilledBucket {
     });
   }
 
-  async untilWritable(): Promise<void> {
+  async untilWritable(sizeBytes = sizeBytesMax): Promise<void> {
     await until(
-      () => this.put(sizeBytesMax),
+      () => this.put(sizeBytes),
       ({ status }) => status === 200,
     );
+  }
+
+  async expectWritable(count: number, sizeBytes: number): Promise<void> {
+    for (let at = 0; at < count; at++) expect((await this.put(sizeBytes)).status).toBe(200);
   }
 
   private async put(sizeBytes: number): Promise<S3ClientResponse> {
@@ -88,6 +96,11 @@ export class FilledBucket {
 
   private send(method: string, key: string, body?: Buffer): Promise<S3ClientResponse> {
     const headers = { 'x-amz-content-sha256': 'UNSIGNED-PAYLOAD' };
-    return this.client.send({ method, path: `/filled/${key}`, headers, ...(body && { body }) });
+    return this.client.send({
+      method,
+      path: `/${this.name}/${key}`,
+      headers,
+      ...(body && { body }),
+    });
   }
 }

@@ -1,0 +1,13 @@
+/** A full store gets a disk or a machine. `grow-once.test.ts` has the remaining combination. */
+// @needs root e2fsprogs
+
+import { test } from 'vitest';
+import { type GrowOptions, growFullStore } from './grow-store.ts';
+
+test.for<GrowOptions>([
+  { data: 'replicas', added: 'disk' },
+  { data: '4+2', added: 'disk' },
+  { data: 'replicas', added: 'machine' },
+  { data: '4+2', added: 'machine' },
+  { data: 'both', added: 'machine' },
+])('a full store with $data takes a further $added', { timeout: 900_000 }, growFullStore);

@@ -1,0 +1,9 @@
+/** The short form of `fill-and-grow.test.ts`. */
+// @needs root e2fsprogs
+
+import { test } from 'vitest';
+import { growFullStore } from './grow-store.ts';
+
+test('a full store with replicas and fragments takes a further disk', { timeout: 600_000 }, () =>
+  growFullStore({ data: 'both', added: 'disk' }),
+);
