@@ -270,6 +270,23 @@ test('--empty-disks uses the new disks of a single machine where it had the old 
   expect(fs.readlinkSync(target.path('devices/d2'))).toBe(disk);
 });
 
+test.each([false, true])(
+  "a copy does not take a single machine's disks (--empty-disks: %s)",
+  async (emptyDisks) => {
+    const { disk, target, packed } = await lostMember(`beside-${emptyDisks}`);
+    fs.mkdirSync(disk);
+    fs.writeFileSync(join(disk, 'device.json'), '{}');
+    const restore = (takeOver: boolean) =>
+      restoreFolder(target, of(packed), { emptyDisks, takeOver });
+    await expect(restore(false)).rejects.toThrow(withCode('restored-copy', disk));
+    expect(fs.existsSync(target.path('devices'))).toBe(false);
+    await restore(true);
+    // A folder that has the disk already is the original's own.
+    await restore(false);
+    expect(fs.readlinkSync(target.path('devices/d2'))).toBe(disk);
+  },
+);
+
 test.each([
   [
     'state.url',

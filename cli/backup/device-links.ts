@@ -41,6 +41,18 @@ export function restoreDeviceLinks(folder: DataFolder, restored: DataFolder): vo
   fs.rmSync(file);
 }
 
+/** A disk with data that the restore would link by itself, only because the original had it. */
+export const findOriginalDisk = (folder: DataFolder, restored: DataFolder): string | undefined =>
+  Object.entries(readLinks(restored)).find(
+    ([device, path]) => entryAt(folder.path('devices', device)) === undefined && isDisk(path),
+  )?.[1];
+
+const namesIn = (path: string) =>
+  (ifThere(() => fs.readdirSync(path)) ?? []).filter((name) => name !== 'lost+found');
+
+const isDisk = (path: string) =>
+  namesIn(path).some((name) => ['device.json', 'ring.json'].includes(name));
+
 function readLinks(restored: DataFolder): Record<string, string> {
   const file = restored.path(deviceLinksFile);
   if (!fs.existsSync(file)) return {};
@@ -58,13 +70,11 @@ export async function findUsedDisk(
   restored: DataFolder,
   clusterId: string,
 ): Promise<string | undefined> {
-  const namesIn = (path: string) =>
-    (ifThere(() => fs.readdirSync(path)) ?? []).filter((name) => name !== 'lost+found');
   for (const parent of ['devices', 'mounted'])
     for (const name of namesIn(folder.path(parent)))
       if (namesIn(folder.path(parent, name)).length > 0) return folder.path(parent, name);
   for (const path of Object.values(readLinks(restored))) {
-    if (!namesIn(path).some((name) => ['device.json', 'ring.json'].includes(name))) continue;
+    if (!isDisk(path)) continue;
     if (((await findDisk(folder, path))?.clusterId ?? clusterId) === clusterId) return path;
   }
   return undefined;

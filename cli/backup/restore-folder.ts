@@ -11,7 +11,7 @@ import { withScratch } from '#server/operator/scratch';
 import { findUsedDisk, hasReplacedDisks, settleEmptyDevices } from './device-links.ts';
 import { prepareNewSite } from './new-site.ts';
 import { getCluster, replaceDataFolder, staysMember } from './replace.ts';
-import { markAsCopy, takeOver } from './take-over.ts';
+import { markAsCopy, refuseOriginalDisks, takeOver } from './take-over.ts';
 import { unpackInto } from './unpack.ts';
 
 export interface RestoreOptions {
@@ -41,7 +41,10 @@ export async function restoreFolder(
     }
     if (isNewSite) notes.push(...prepareNewSite(folder, restored, getCluster(restored)));
     else if (emptyDisks) notes.push(...(await dropLostSite(folder, restored)));
-    if (!takesOver && !staysMember(folder, restored)) markAsCopy(restored, source);
+    if (!takesOver && !staysMember(folder, restored)) {
+      markAsCopy(restored, source);
+      refuseOriginalDisks(folder, restored);
+    }
     const aside = replaceDataFolder(folder, restored);
     if (takesOver) takeOver(folder);
     if (aside !== undefined)

@@ -11,6 +11,7 @@ import { placeOf } from '#replicator/backup/repository/file-store';
 import { listBackupIds } from '#replicator/backup/repository/manifests';
 import { Access } from '#replicator/backup/schemas';
 import { findSystems } from '#server/original-systems';
+import { findOriginalDisk } from './device-links.ts';
 import { repositoryOf } from './open-repository.ts';
 
 /** A copy that kept the ring of a cluster would join the original's machines, and lead them. */
@@ -27,6 +28,14 @@ export function markAsCopy(restored: DataFolder, source: RestoredCopy['source'])
     ...(source && { source }),
   };
   writePrivate(systemFiles, restored.path(restoredCopyFile), JSON.stringify(copy));
+}
+
+/** The original may only be stopped, and would find its data changed. */
+export function refuseOriginalDisks(folder: DataFolder, restored: DataFolder): void {
+  const disk = findOriginalDisk(folder, restored);
+  if (disk === undefined) return;
+  const message = `The restored cloud would use and change the original's disk ${disk}. If it replaces the original, add --take-over. To rehearse, restore with --empty-disks on a machine without its disks`;
+  throw new Failure('conflict', 'restored-copy', message);
 }
 
 export const newestBackupId = async (access: Access): Promise<string> =>
