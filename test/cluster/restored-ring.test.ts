@@ -112,6 +112,14 @@ test('the restored cloud sends nothing until it takes over, and then all that ha
     await expect(
       cloud.pileus(['backup', command, 's3://far/cloud'], { ...passphrase, env }),
     ).rejects.toThrow('backup take-over');
+  const share = join(cloud.data, '..');
+  await cloud.pileus(['volume', 'create', 'disk', '--size', '1GiB']);
+  for (const words of [
+    ['backup', 'create', join(share, 'backup')],
+    ['volume', 'backup', 'disk', '--to', share],
+  ])
+    await expect(cloud.pileus(words, passphrase)).rejects.toThrow('backup take-over');
+  await cloud.pileus(['backup', 'create', join(share, 'another')], passphrase);
   expect((await status()).problems.join()).toContain('pileus backup take-over');
   expect(received).toEqual([]);
 

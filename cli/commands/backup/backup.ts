@@ -52,9 +52,12 @@ function createCommand(): Command {
       const cluster = findCluster(folder);
       if (cluster === undefined) throw noCloud(folder);
       const to = openBackupLocation(address);
-      if (address.startsWith('s3://')) {
-        const { outgoingGateOf } = await import('#membership/folder/restored-copy');
+      const isInStore = address.startsWith('s3://');
+      const { outgoingGateOf } = await import('#membership/folder/restored-copy');
+      // A file that exists may be the original's backup.
+      if (isInStore || fs.existsSync(address))
         passGate(outgoingGateOf(folder), `write to ${address}`);
+      if (isInStore) {
         const { refuseOwnEndpoint } = await import('../../backup/own-endpoint.ts');
         await refuseOwnEndpoint(endpointFrom(process.env).endpoint, folder, cluster);
       }

@@ -37,8 +37,7 @@ export function volumeBackupCalls(
   return {
     'volume-backup': async (args, report) => {
       const { name, full, passphrase } = args;
-      if (args.s3 !== undefined)
-        passGate(outgoingGateOf(parts.folder), 'write backups to other stores');
+      checkMayChange(parts, args);
       const { id: volume, name: volumeName } = await findVolume(parts, args.volume);
       const keyId = await keyIdOf(volume);
       const onProgress = counting('Backing up changed blocks', report);
@@ -72,7 +71,7 @@ export function volumeBackupCalls(
       return verified;
     },
     'volume-backup-delete': async (args) => {
-      checkMayDelete(parts, args);
+      checkMayChange(parts, args);
       const place = await placeOf(parts, args);
       const { volume, backup } = await getBackup(backups, place, {
         given: args.backup,
@@ -116,9 +115,9 @@ async function placeOf(
 }
 
 /** A folder may be a share that the original writes to. */
-function checkMayDelete(parts: VolumeCallParts, place: CallArguments<'volume-backup-list'>): void {
+function checkMayChange(parts: VolumeCallParts, place: CallArguments<'volume-backup-list'>): void {
   if ((place.s3 ?? place.folder ?? place.memberFolder) !== undefined)
-    passGate(outgoingGateOf(parts.folder), 'delete backups outside itself');
+    passGate(outgoingGateOf(parts.folder), 'write or delete backups outside itself');
 }
 
 async function prune(
@@ -127,7 +126,7 @@ async function prune(
   args: CallArguments<'volume-backup-prune'>,
 ): Promise<DeletedBackups> {
   const { backups } = parts.gateway;
-  if (args.dryRun !== true) checkMayDelete(parts, args);
+  if (args.dryRun !== true) checkMayChange(parts, args);
   const place = await placeOf(parts, args);
   const own = (await findBackups(backups, place, args.volume)).filter(
     ({ backup }) => !isOfCinder(backup),
