@@ -185,6 +185,11 @@ export function upCommand(
         readMigrationVariables(process.env);
         const supervisor = takeSupervisor();
         refuseMinioData(folder.root);
+        // Only root may be able to read the file, and a restart must not need it.
+        const key =
+          options.masterKey === undefined || supervisor !== undefined
+            ? undefined
+            : (await import('#server/start/returning-folder')).readMasterKey(options.masterKey);
         if (supervisor === undefined) {
           const lines = [
             ...environmentWarnings(process.env),
@@ -202,10 +207,11 @@ export function upCommand(
             const { freePortBaseOf } = await import('../free-ports.ts');
             choice.portBase = await freePortBaseOf(folder, options.host);
           }
-          await takeUsedDisks(folder, options, choice);
-          const only = await checkStart(folder, choice);
           const isBare = (name: string) => !fs.existsSync(folder.path(name));
-          if (firstSettings !== undefined && ['pileus.json', 'settings.yaml'].every(isBare)) {
+          const isNew = isBare('pileus.json');
+          await takeUsedDisks(folder, { ...options, key }, choice);
+          const only = await checkStart(folder, choice);
+          if (firstSettings !== undefined && isNew && isBare('settings.yaml')) {
             fs.mkdirSync(folder.root, { recursive: true, mode: 0o700 });
             fs.writeFileSync(folder.path('settings.yaml'), firstSettings);
           }
@@ -244,14 +250,13 @@ export function upCommand(
 
 async function takeUsedDisks(
   folder: DataFolder,
-  { masterKey, withoutMasterKey, device }: UpOptions,
+  { key, withoutMasterKey, device }: UpOptions & { readonly key: Buffer | undefined },
   choice: CloudStartOptions,
 ): Promise<void> {
-  const isReturn = masterKey !== undefined || withoutMasterKey === true;
+  const isReturn = key !== undefined || withoutMasterKey === true;
   if (!isReturn && (device === undefined || fs.existsSync(folder.path('pileus.json')))) return;
   const returning = await import('#server/start/returning-folder');
   if (!isReturn) return await returning.refuseUsedDisks(folder, choice);
-  const key = masterKey === undefined ? undefined : returning.readMasterKey(masterKey);
   await returning.writeFolderFromDisks(folder, key, choice);
 }
 

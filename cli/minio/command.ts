@@ -34,6 +34,13 @@ export function minioCommand(loadHints?: () => Promise<void>): Command {
     .option('-S, --certs-dir <dir>', 'has public.crt and private.key (default: ~/.minio/certs)')
     .option('--quiet', 'print no summary at the start')
     .option('--json', 'print the summary as one line of JSON, like the log')
+    .option('--master-key <file>', 'bring everything back after the loss of the first disk')
+    .addOption(
+      new Option(
+        '--without-master-key',
+        'the same if the key is lost: all unencrypted data returns, but only the root user',
+      ).conflicts('masterKey'),
+    )
     .addHelpText('after', environmentHelp);
   for (const flag of [...outputFlags, ...unsupported]) {
     command.addOption(new Option(unsupported.includes(flag) ? `${flag} <value>` : flag).hideHelp());

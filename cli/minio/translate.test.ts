@@ -176,6 +176,14 @@ test("a drive's folders become buckets, and one with MinIO's data is refused", (
   });
 });
 
+test('the options that bring back a lost first disk reach the start', () => {
+  expect(started({}, { masterKey: '/key' })).toMatchObject({
+    args: expect.arrayContaining(['--master-key', '/key']),
+    warnings: [expect.stringContaining('the stored root user and password stay')],
+  });
+  expect(started(root, { withoutMasterKey: true }).args).toContain('--without-master-key');
+});
+
 test("a drive with MinIO's data is the source of a migration, which creates its buckets", () => {
   const drive = folderWith({ '.minio.sys/': '', 'photos/': '', 'photos/a/': '' });
   expect(started(root, {}, drive)).toMatchObject({

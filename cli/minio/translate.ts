@@ -12,6 +12,8 @@ export interface ServerOptions {
   readonly certsDir?: string;
   readonly quiet?: boolean;
   readonly json?: boolean;
+  readonly masterKey?: string;
+  readonly withoutMasterKey?: boolean;
 }
 
 export interface UpCommand {
@@ -46,7 +48,8 @@ export function translateServer(
   );
   const isFirstStart = !fs.existsSync(join(drives.data, 'pileus.json'));
   const firstKind = drives.minio === undefined ? 'new' : 'minio';
-  const { variables, warnings } = translateVariables(minio, isFirstStart ? firstKind : 'stored');
+  const hasRoot = !isFirstStart || options.masterKey !== undefined;
+  const { variables, warnings } = translateVariables(minio, hasRoot ? 'stored' : firstKind);
   // Every listener has the same host, and the dashboard must not be more exposed than was asked.
   const isNarrower = !isWildcard(dashboard.host) && dashboard.host !== s3.host;
   const all = {
@@ -73,6 +76,8 @@ export function translateServer(
     args: [
       ...['up', '--foreground', '--data', drives.data],
       ...drives.devices.flatMap((path) => ['--device', path]),
+      ...(options.masterKey === undefined ? [] : ['--master-key', options.masterKey]),
+      ...(options.withoutMasterKey === true ? ['--without-master-key'] : []),
       ...(options.quiet || options.json ? ['--summary', options.quiet ? 'none' : 'json'] : []),
     ],
     variables: Object.fromEntries(Object.entries(all).filter(isNew)),

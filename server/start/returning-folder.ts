@@ -5,7 +5,6 @@
 import { dirname } from 'node:path';
 import { Failure, silentLogger } from '#common';
 import { readOperatorFile } from '#common/documents/operator-file';
-import { commandName, shellWord } from '#common/system/environment';
 import { decodeMap, saveMap } from '#membership/cluster-map';
 import { type FoundDisk, findDisks } from '#membership/disks/disk-identity';
 import { markMissing } from '#membership/disks/expected-mounts';
@@ -23,14 +22,14 @@ import { deviceName } from '#membership/folder/device-name';
 import { writeDevicesInUse } from '#membership/folder/devices-in-use';
 import { linkDevices, setLink, staleText } from '#membership/folder/link-device';
 import { findMemberId, saveMemberId } from '#membership/folder/member-id';
-import { findMapOfDisks, type MapOfDisks } from '#membership/map-copies';
+import { findMapOfDisks } from '#membership/map-copies';
 import { chooseMember } from '#membership/members/joining/returning-member';
 import { SharedFiles } from '#membership/members/shared-files';
 import type { BaseAddress } from '#membership/ports';
 import { activeMembers, isCurrentDisk, saveRecord } from '#membership/record/cluster-record';
 import { firstGuardState, openGuardStore } from '#membership/witness/guard-store';
 import { readSettings } from '../settings.ts';
-import { writeReturningMachine } from './returning-machine.ts';
+import { findNewDisk, isAlone, writeReturningMachine } from './returning-machine.ts';
 import { type CloudStartOptions, makeFolder } from './start-check.ts';
 
 export interface ReturningFolder extends RecordCopy, BaseAddress {
@@ -72,7 +71,9 @@ export async function writeFolderFromDisks(
     findMemberId(folder) !== undefined || folder.files.existsSync(fromDisksMarkerPath(folder));
   if (!isResumed && !devices.some((path) => dirname(path) === folder.path('devices')))
     findCluster(folder);
-  const disks = await findBroughtDisks(folder, devices);
+  const newDisk = await findNewDisk(folder, choice);
+  const used = devices.filter((path) => path !== newDisk?.path);
+  const disks = await findBroughtDisks(folder, used);
   const copies = await readRecordCopies(folder, devices);
   const copy = masterKey && newestCopy(copies.map((bytes) => decodeRecordCopy(bytes, masterKey)));
   const ring = disks[0] && (await findMapOfDisks(folder, disks[0].clusterId, devices));
@@ -83,7 +84,11 @@ export async function writeFolderFromDisks(
       throw noCopy(disks.length, copies.length);
     if (masterKey === undefined && copies.length === 0)
       for (const { path } of disks) await keepFormerCopy(folder, path, Buffer.alloc(0));
-    return await writeReturningMachine(folder, { ...ring, disks, masterKey, copy }, choice);
+    return await writeReturningMachine(
+      folder,
+      { ...ring, disks, newDisk, masterKey, copy },
+      choice,
+    );
   }
   if (masterKey === undefined && ring !== undefined) {
     const message =
@@ -101,24 +106,12 @@ export async function writeFolderFromDisks(
   await writeReturningFolder(folder, { ...copy, id: member.id, host, portBase, disks });
 }
 
-const isAlone = ({ map }: MapOfDisks): boolean => map.nodes.length === 0;
-
 /** A first start must not take a single machine's disks for new ones. */
-export async function refuseUsedDisks(folder: DataFolder, choice: CloudStartOptions) {
-  const { devices = [], only, host, portBase } = choice;
-  const disks = await findDisks(folder, devices);
-  const paths = disks.map(({ path }) => path);
-  const ring = disks[0] && (await findMapOfDisks(folder, disks[0].clusterId, paths));
-  if (ring === undefined || !isAlone(ring)) return;
-  const options = [
-    ['--data', folder.root],
-    ...Object.entries({ '--only': only, '--host': host, '--port-base': portBase }).flatMap(
-      ([name, value]) => (value === undefined ? [] : [name, String(value)]),
-    ),
-    ...paths.map((path) => ['--device', path]),
-  ];
-  const command = `${commandName} up ${options.flat().map(shellWord).join(' ')}`;
-  const message = `${paths[0]} is not empty: it holds a device of a cloud. If that has lost its data folder, bring everything back with \`${command} --master-key FILE\`. If the key is lost too, \`${command} --without-master-key\` brings back all unencrypted data, under a new administrator`;
+export async function refuseUsedDisks(folder: DataFolder, { devices = [] }: CloudStartOptions) {
+  const [disk] = await findDisks(folder, devices);
+  const ring = disk && (await findMapOfDisks(folder, disk.clusterId, devices));
+  if (disk === undefined || ring === undefined || !isAlone(ring)) return;
+  const message = `${disk.path} is not empty: it holds a device of a cloud, whose data folder is not at ${folder.root}. Check that the disk of that folder is mounted. If it is lost, repeat this command with \`--master-key FILE\`, which brings everything back. If the key is lost too, \`--without-master-key\` brings back all unencrypted data, under a new administrator`;
   throw new Failure('conflict', 'folder-not-empty', message);
 }
 

@@ -6,9 +6,11 @@
 import { dirname } from 'node:path';
 import { Failure } from '#common';
 import { ownDevices, saveMap } from '#membership/cluster-map';
-import type { FoundDisk } from '#membership/disks/disk-identity';
+import { examineFolder } from '#membership/disks/device-folder';
+import { type FoundDisk, findDisks } from '#membership/disks/disk-identity';
 import { markMissing } from '#membership/disks/expected-mounts';
 import { machineOf } from '#membership/disks/machine-record';
+import { checkUnshared } from '#membership/disks/new-disks';
 import type { RecordCopy } from '#membership/disks/record-copies';
 import { type ClusterFile, dataFormatVersion } from '#membership/folder/cluster-file';
 import { fromDisksMarkerPath, noteKeyExported } from '#membership/folder/data-disk-markers';
@@ -16,19 +18,45 @@ import { type DataFolder, writePrivate } from '#membership/folder/data-folder';
 import { deviceName } from '#membership/folder/device-name';
 import { writeDevicesInUse } from '#membership/folder/devices-in-use';
 import { setLink, staleText } from '#membership/folder/link-device';
-import type { MapOfDisks } from '#membership/map-copies';
+import { findMapOfDisks, type MapOfDisks } from '#membership/map-copies';
 import { portBaseDefault } from '#membership/ports';
 import { type CloudStartOptions, makeFolder } from './start-check.ts';
 
 export interface ReturningMachine extends MapOfDisks {
   readonly disks: readonly FoundDisk[];
+  readonly newDisk: Pick<FoundDisk, 'id' | 'path'> | undefined;
   readonly masterKey: Buffer | undefined;
   readonly copy: RecordCopy | undefined;
 }
 
+export const isAlone = ({ map }: MapOfDisks): boolean => map.nodes.length === 0;
+
+/**
+ * The one empty folder that takes the place of a single machine's one missing device. A data
+ * folder on a data disk is lost together with a device.
+ */
+export async function findNewDisk(
+  folder: DataFolder,
+  { devices = [], allowShared }: CloudStartOptions,
+): Promise<ReturningMachine['newDisk']> {
+  const disks = await findDisks(folder, devices);
+  const ring = disks[0] && (await findMapOfDisks(folder, disks[0].clusterId, devices));
+  if (ring === undefined || !isAlone(ring) || ring.map.ring.replicaCount < 2) return undefined;
+  const [id, ...moreIds] = ownDevices(ring.map).filter(
+    (one) => !disks.some(({ id }) => id === one),
+  );
+  const [path, ...morePaths] = devices.filter((one) => !disks.some(({ path }) => path === one));
+  if (id === undefined || path === undefined || moreIds.length + morePaths.length > 0)
+    return undefined;
+  const folders = await Promise.all(devices.map((one) => examineFolder(one, folder)));
+  if (folders[devices.indexOf(path)]?.holds !== 'nothing') return undefined;
+  if (allowShared !== true) checkUnshared(folders, { home: undefined });
+  return { id, path };
+}
+
 export async function writeReturningMachine(
   folder: DataFolder,
-  { map, marks, disks, masterKey, copy }: ReturningMachine,
+  { map, marks, disks, newDisk, masterKey, copy }: ReturningMachine,
   choice: CloudStartOptions,
 ): Promise<void> {
   const own = ownDevices(map);
@@ -56,7 +84,7 @@ export async function writeReturningMachine(
   await writeDevicesInUse(folder, marks);
   saveMap(folder, map);
   for (const id of own) {
-    const [name, disk] = [deviceName(id), disks.find((one) => one.id === id)];
+    const [name, disk] = [deviceName(id), [...disks, newDisk].find((one) => one?.id === id)];
     if (disk === undefined) await markMissing(folder, name);
     else if (dirname(disk.path) !== folder.path('devices')) setLink(folder, name, disk.path);
   }

@@ -82,7 +82,7 @@ test('a machine that gets disks advises to export the key, and stores no secret 
 
 test('disks that have data are refused for a first start, and for another key', async () => {
   await loseFolder();
-  await expect(up([])).rejects.toThrow(`--device ${near('c')} --master-key FILE`);
+  await expect(up([])).rejects.toThrow('repeat this command with `--master-key FILE`');
   fs.writeFileSync(near('wrong'), '07'.repeat(24));
   await expect(up(['--master-key', near('wrong')])).rejects.toThrow('does not decrypt the disks');
 });
@@ -120,4 +120,14 @@ test('the key still brings everything back, also without one data disk', async (
     expect([name, await isIntact(cloud.info.s3, `/papers/${name}`)]).toEqual([name, true]);
   expect((await machine.call('info')).admin).toEqual(cloud.info.admin);
   await expectVolume('db');
+});
+
+test('an empty disk replaces one that was lost together with the data folder', async () => {
+  await loseFolder();
+  fs.rmSync(near('a'), { recursive: true });
+  fs.mkdirSync(near('a'));
+  await up(withKey());
+  expect(await isIntact(cloud.info.s3, '/papers/secret')).toBe(true);
+  await until(async () => expect(await machine.call('status')).toMatchObject({ healthy: true }));
+  expect(fs.readlinkSync(machine.folder.path('devices', 'd4'))).toBe(near('a'));
 });
