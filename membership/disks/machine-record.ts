@@ -4,7 +4,7 @@
  */
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
-import { ifThere } from '#common';
+import { systemCodeOf } from '#common';
 import { encodeMap } from '../cluster-map.ts';
 import { findCluster } from '../folder/cluster-file.ts';
 import { isKeyExported } from '../folder/data-disk-markers.ts';
@@ -44,6 +44,7 @@ export class MachineRecord {
   private readonly copies: RecordCopies;
   private serial: number;
   private copied = '';
+  private files: CopiedFiles = {};
   private isCopied = false;
 
   constructor(parts: MachineRecordParts) {
@@ -73,13 +74,15 @@ export class MachineRecord {
   private present(): RecordCopy | undefined {
     const { folder, membership } = this.parts;
     const cluster = findCluster(folder);
-    if (cluster === undefined) return undefined;
+    const files = cluster && readCopiedFiles(folder, this.files);
+    if (cluster === undefined || files === undefined) return undefined;
+    this.files = files;
     const { host, portBase, firstFormatVersion, only = 'all' } = cluster;
     const value = {
       members: [],
       removed: [],
       map: encodeMap(membership.map),
-      files: readFiles(folder),
+      files,
       values: { machine: { host, portBase, firstFormatVersion } },
     };
     const text = JSON.stringify([only, value]);
@@ -92,17 +95,32 @@ export class MachineRecord {
   }
 }
 
-function readFiles(folder: DataFolder): Record<string, string> {
+type CopiedFiles = Readonly<Record<string, string>>;
+
+/**
+ * A file of another user stays as it was `before`. Undefined without the master key: a folder that
+ * is being lost must not replace the good copy.
+ */
+export function readCopiedFiles(folder: DataFolder, before: CopiedFiles): CopiedFiles | undefined {
   const { files } = folder;
   const names = ['', 'secrets/', 'monitors/', 'ring/']
     .flatMap((prefix) => entriesOf(files, folder.path(prefix)).map((name) => `${prefix}${name}`))
     .filter((name) => copiedFiles.test(name) || holds.includes(name));
-  const read = (path: string) =>
-    files.statSync(path).isFile() ? files.readFileSync(path, 'base64') : undefined;
-  return Object.fromEntries(
+  const read = (name: string) => {
+    const path = folder.path(name);
+    try {
+      return files.statSync(path).isFile() ? files.readFileSync(path, 'base64') : undefined;
+    } catch (error) {
+      if (systemCodeOf(error) === 'EACCES') return before[name];
+      if (systemCodeOf(error) === 'ENOENT') return undefined;
+      throw error;
+    }
+  };
+  const copied = Object.fromEntries(
     names.flatMap((name) => {
-      const content = ifThere(() => read(folder.path(name)));
+      const content = read(name);
       return content === undefined ? [] : [[name, content]];
     }),
   );
+  return 'secrets/salt' in copied ? copied : undefined;
 }
