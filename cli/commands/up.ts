@@ -16,6 +16,7 @@ import { commandName, shellWord } from '#common/system/environment';
 import { processorMsOfTree, recordProcess, startTimeOf } from '#common/system/processes';
 import type { MemberInvitation } from '#membership/call-table';
 import type { ServiceSet } from '#membership/endpoints';
+import { formerHashesPath } from '#membership/folder/data-disk-markers';
 import {
   claimDataFolder,
   type DataFolder,
@@ -275,7 +276,7 @@ async function invitationFor(folder: DataFolder, options: UpOptions) {
   const isAddress = host !== undefined && !['0.0.0.0', '::'].includes(host);
   const isDue =
     findMemberId(folder) === undefined
-      ? isAddress
+      ? isAddress && !fs.existsSync(formerHashesPath(folder))
       : (masterKey !== undefined || fs.existsSync(restoreMarkerPath(folder))) &&
         (await call(folder, 'status')).redundancy.unavailable > 0;
   if (!isDue || foreground === true) return undefined;

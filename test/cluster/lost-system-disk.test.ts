@@ -88,7 +88,7 @@ test('disks that have data are refused for a first start, and for another key', 
 });
 
 test('without the key, a new administrator reads and writes what is not encrypted', async () => {
-  await up(['--without-master-key']);
+  expect(await up(['--without-master-key', '--host', '127.0.0.1'])).not.toContain(' join ');
   const { s3 } = await machine.call('info');
   expect(await isIntact(cloud.info.s3, '/papers/plain')).toBe(false);
   expect(await isIntact(s3, '/papers/plain')).toBe(true);
