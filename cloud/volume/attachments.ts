@@ -86,10 +86,12 @@ export async function reserve(
 export const isMultiattach = async (core: VolumeCore, id: string): Promise<boolean> =>
   (await findRow(core.db, 'volume', id))?.multiattach === 1;
 
+/** `creator` is the user of the API who receives the credentials. */
 export async function connect(
   core: VolumeCore,
   row: AttachmentRow,
   connector: Connector,
+  creator?: string,
 ): Promise<AttachmentRow> {
   if (isExport(row))
     throw volumeFailure('refused', {
@@ -120,7 +122,11 @@ export async function connect(
     // The attachment may have been completed meanwhile.
     const now = await findRow(transaction, 'volume_attachment', row.id);
     if (now === undefined) return undefined;
-    const changes = { ...connection, stage: now.stage === 'reserved' ? 'attaching' : now.stage };
+    const changes = {
+      ...connection,
+      stage: now.stage === 'reserved' ? 'attaching' : now.stage,
+      export_creator: now.export_creator ?? creator ?? null,
+    };
     await updateRows(transaction, 'volume_attachment', { id: row.id }, changes);
     return { ...now, ...changes };
   });

@@ -105,7 +105,7 @@ export type AttachmentRow = {
   readonly export_protocol?: ExportProtocol | null | undefined;
   /** The snapshot that an export serves in place of the volume. */
   readonly export_snapshot?: string | null | undefined;
-  /** `operator`, or a creator of `Users`. Unknown for the exports of releases to 0.6. */
+  /** `operator`, or a creator of `Users`, also for a connector's attachment. Unknown up to 0.6. */
   readonly export_creator?: string | null | undefined;
   readonly created_at_us: number;
   readonly attached_at_us: number | null;

@@ -80,6 +80,20 @@ test.each([
   expect(messages).toHaveLength(stays ? 0 : 1);
 });
 
+test.each([
+  ['a host', {}, 0],
+  ['a server', { instance_uuid: '0b8f7a52-6c1e-4d3a-9f20-5e4c3b2a1d00' }, 1],
+])('the attachment of %s, when its creator is gone', async (_what, server, left) => {
+  const [one, old] = [await newVolume(), await newVolume()];
+  const connector = { host: 'kvm' };
+  const attachment = { volume_uuid: one.id, connector, ...server };
+  await ask(200, 'POST', '/attachments', { attachment });
+  await ask(200, 'POST', `/volumes/${old.id}/action`, { 'os-initialize_connection': { connector } });
+  Object.assign(users, lastingUsers, { rolesOf: async () => undefined });
+  await cloud.exportCreators.step();
+  expect([one.credentials().length, old.credentials().length]).toEqual([left, 0]);
+});
+
 test('an export of an earlier release stays and is reported, until it gets a creator', async () => {
   const { id, add, credentials } = await newVolume();
   await add(201, { name: 'old' });

@@ -1,13 +1,15 @@
 /**
- * Deletes an export when its creator is deleted or disabled, or may no longer create it. That is
- * checked after each change of identity, and periodically, since memberships also expire.
+ * Deletes an export, or a host's Cinder attachment, when its creator is deleted or disabled, or may
+ * no longer create it. That is checked after each change of identity, and periodically, since
+ * memberships also expire. A server's attachment stays, as the server does.
  */
 import { type StepOutcome, startJob, type Undo } from '#common';
 import { disconnect } from '../attachments.ts';
 import type { VolumeCore } from '../core.ts';
 import { operatorUser } from '../operator/parts.ts';
 import { addUserMessage } from '../status/messages.ts';
-import { type ExportRow, isExport } from './export-rows.ts';
+import type { AttachmentRow } from '../tables.ts';
+import { engineIdOf, isExport } from './export-rows.ts';
 
 const roundMs = 300_000;
 
@@ -29,14 +31,15 @@ export class ExportCreators {
   }
 
   async step(): Promise<StepOutcome> {
-    const rows = await this.exports().where('export_creator', '<>', operatorUser).execute();
-    for (const row of rows.filter(isExport)) if (await this.hasEnded(row)) await this.end(row);
+    const rows = await this.ofHosts().where('export_creator', '<>', operatorUser).execute();
+    for (const row of rows) if (await this.hasEnded(row)) await this.end(row);
     return 'idle';
   }
 
   /** For `status`. Ending these on a guess would cut off disks that are rightly in use. */
   async notes(): Promise<string[]> {
-    const rows = await this.exports()
+    const rows = await this.ofHosts()
+      .where('export_name', 'is not', null)
       .where('export_creator', 'is', null)
       .where('volume_id', 'in', (query) =>
         query.selectFrom('volume').select('id').where('user_id', '<>', operatorUser),
@@ -51,13 +54,13 @@ export class ExportCreators {
     ];
   }
 
-  private exports() {
+  private ofHosts() {
     const all = this.core.db.selectFrom('volume_attachment').selectAll();
-    return all.where('export_name', 'is not', null).orderBy('created_at_us');
+    return all.where('server_id', 'is', null).orderBy('created_at_us');
   }
 
   /** The gateway suspends the exports of a disabled project, which return with it. */
-  private async hasEnded({ export_creator: creator, project_id }: ExportRow): Promise<boolean> {
+  private async hasEnded({ export_creator: creator, project_id }: AttachmentRow): Promise<boolean> {
     const { users } = this.core;
     if (creator == null) return false;
     const now = await users.rolesOf(creator);
@@ -67,16 +70,17 @@ export class ExportCreators {
     return await users.isProjectOpen(project_id);
   }
 
-  private async end(row: ExportRow): Promise<void> {
+  private async end(row: AttachmentRow): Promise<void> {
     const { core } = this;
-    const { volume_id: id, export_name: name } = row;
+    const [id, name] = [row.volume_id, engineIdOf(row)];
+    const kind = isExport(row) ? 'export' : 'attachment';
     await core.change((transaction) =>
       addUserMessage(core, transaction, {
         id: row.id,
         projectId: row.project_id,
         resource: { type: 'VOLUME', id },
         event: 'VOLUME_VOLUME_EXPORT_ENDED',
-        text: `The export ${name} of volume ${id} was deleted, because the user who created it has lost access to the project. Create a new export for its host.`,
+        text: `The ${kind} ${name} of volume ${id} was deleted, because the user who created it has lost access to the project. Create a new ${kind} for its host.`,
         requestId: '',
       }),
     );

@@ -1,5 +1,5 @@
 /** The attachments API, as compute services use it since 3.27. */
-import Type from 'typebox';
+import Type, { type Static } from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
 import { sortedRows } from '#cloud/state';
 import {
@@ -10,7 +10,7 @@ import {
   reserve,
   setStage,
 } from '../attachments.ts';
-import { parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
+import { callerOf, parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
 import type { VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
@@ -103,7 +103,7 @@ export function attachmentRoutes(core: VolumeCore): Route<VolumeCaller>[] {
           await disconnect(core, row, { force: true });
           throw error;
         };
-        const after = from ? await connect(core, row, connectorOf(from)).catch(undo) : row;
+        const after = from ? await connectCaller(core, request, row, from).catch(undo) : row;
         return { body: { attachment: await detail(request, after) } };
       },
     }),
@@ -119,7 +119,7 @@ export function attachmentRoutes(core: VolumeCore): Route<VolumeCaller>[] {
           throw volumeFailure('refused', {
             why: `Invalid attachment: ${row.id} is already connected to host ${row.host}. Create a new attachment for another host.`,
           });
-        const after = await connect(core, row, connectorOf(spec));
+        const after = await connectCaller(core, request, row, spec);
         return { body: { attachment: await detail(request, after) } };
       },
     }),
@@ -158,16 +158,14 @@ function flat({ data, ...kind }: ConnectionInfo): View {
   return { ...data, ...kind };
 }
 
-export function connectorOf(spec: {
-  readonly host?: string | null;
-  readonly mountpoint?: string | null;
-  readonly mode?: 'rw' | 'ro' | null;
-}) {
-  return {
-    ...spec,
-    host: spec.host ?? undefined,
-    mountpoint: spec.mountpoint ?? undefined,
-  };
+export async function connectCaller(
+  core: VolumeCore,
+  request: Request,
+  row: AttachmentRow,
+  spec: Static<typeof connector>,
+): Promise<AttachmentRow> {
+  const from = { ...spec, host: spec.host ?? undefined, mountpoint: spec.mountpoint ?? undefined };
+  return await connect(core, row, from, await core.users.creatorOf(callerOf(request).token));
 }
 
 function refuseSharedBoot(request: Request, volume: { readonly project_id: string }): void {

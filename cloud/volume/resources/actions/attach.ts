@@ -2,7 +2,7 @@
 
 import Type from 'typebox';
 import { sortedRows, updateRows } from '#cloud/state';
-import { connect, connectionInfo, disconnect, endConnection, reserve } from '../../attachments.ts';
+import { connectionInfo, disconnect, endConnection, reserve } from '../../attachments.ts';
 import type { Request } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import { isExport } from '../../exports/export-rows.ts';
@@ -12,7 +12,7 @@ import { type Reader, visibleRow } from '../../rows.ts';
 import type { AttachmentRow, VolumeRow } from '../../tables.ts';
 import { volumeDetailsOf } from '../../volume-details.ts';
 import { refuseOtherClient } from '../../writers.ts';
-import { connector, connectorOf } from '../attachments.ts';
+import { connectCaller, connector } from '../attachments.ts';
 import { type Action, accepted, action } from './action.ts';
 import { recheckVolume } from './administration.ts';
 
@@ -91,7 +91,7 @@ export function attachActions(core: VolumeCore): readonly Action[] {
           named,
           async (transaction, volume, rows) => rows.at(-1) ?? (await take(transaction, volume)),
         );
-        const connected = await connect(core, row, connectorOf(input));
+        const connected = await connectCaller(core, request, row, input);
         return { body: { connection_info: await connectionInfo(core, connected) } };
       },
     }),
