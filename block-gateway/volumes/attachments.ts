@@ -27,7 +27,6 @@ interface AttachmentRow extends Attachment {
   readonly next?: string;
   /** Absent in the rows of releases to 0.5.0. */
   readonly multiattach?: boolean | undefined;
-  readonly exclusive?: boolean | undefined;
   /** Its clients that have lost the volume to another (`sole-writer.ts`). */
   readonly fenced?: readonly { readonly address: string; readonly untilUs?: number }[] | undefined;
 }
@@ -51,7 +50,7 @@ export class Attachments {
   async attach(request: AttachRequest): Promise<AttachmentCredentials> {
     const { tables, clock, random } = this.options;
     const { volume, mode = 'rw', note = '', id = randomUuid(random), multiattach } = request;
-    const { snapshot, exclusive } = request;
+    const { snapshot } = request;
     if (!idPattern.test(id) || note.length > 1024) {
       const message = 'An attachment ID may contain only letters, digits, - and _';
       throw new Failure('invalid', 'bad-attachment', message);
@@ -64,7 +63,6 @@ export class Attachments {
       createdUs: clock.nowUs(),
       nonce: randomHex(random, 16),
       multiattach: multiattach ?? false,
-      ...(exclusive === true && { exclusive }),
     };
     let stored = row;
     await tables.update(
@@ -243,8 +241,7 @@ function withoutNonces({ id, volume, mode, note, createdUs, snapshot }: Attachme
 }
 
 function authenticated(row: AttachmentRow, nonce: string): AuthenticatedAttachment {
-  const { multiattach, exclusive, fenced } = row;
-  return { ...withoutNonces(row), nonce, multiattach, exclusive, fenced };
+  return { ...withoutNonces(row), nonce, multiattach: row.multiattach, fenced: row.fenced };
 }
 
 function refOf(volume: string, id: string): RowRef {
@@ -276,7 +273,6 @@ function decodeRow(meta: Buffer): AttachmentRow {
     ...(next === undefined ? {} : { next }),
     ...(version === 2 && { snapshot: fields.text('snapshot') }),
     ...(typeof json.multiattach === 'boolean' && { multiattach: json.multiattach }),
-    ...(json.exclusive === true && { exclusive: true }),
     ...(Array.isArray(json.fenced) && { fenced: json.fenced.map(Object) }),
   };
 }

@@ -67,7 +67,6 @@ interface Granted {
   readonly attachment?: string;
   readonly nonce?: string;
   readonly multiattach?: boolean | undefined;
-  readonly exclusive?: boolean | undefined;
   readonly fenced?: AuthenticatedAttachment['fenced'];
   /** Set if the connection ends when this project loses its access. */
   readonly project?: string;
@@ -346,7 +345,6 @@ class VolumeExports implements NbdExports {
       address,
       isRemote: remote === true,
       isShared: granted.multiattach !== false,
-      isExclusive: granted.exclusive === true,
     });
   }
 
@@ -404,18 +402,9 @@ class VolumeExports implements NbdExports {
 }
 
 function grantOf(known: AuthenticatedAttachment): Granted {
-  const { volume, id, nonce, mode, multiattach, exclusive, fenced, snapshot } = known;
+  const { volume, id, nonce, mode, multiattach, fenced, snapshot } = known;
   const point = snapshot !== undefined && { snapshot };
-  return {
-    volume,
-    attachment: id,
-    nonce,
-    multiattach,
-    exclusive,
-    fenced,
-    ...point,
-    readOnly: mode === 'ro',
-  };
+  return { volume, attachment: id, nonce, multiattach, fenced, ...point, readOnly: mode === 'ro' };
 }
 
 /** Any other read-only export shows each connection the volume as it was when that opened. */

@@ -174,8 +174,6 @@ export interface AttachRequest {
   readonly note?: string;
   /** It may write beside other clients. If given, it also changes an existing attachment. */
   readonly multiattach?: boolean;
-  /** It is for one host, which stays fenced once another has written through it. */
-  readonly exclusive?: boolean;
 }
 
 /** A client other than a guest that may write, and has not closed the volume. */

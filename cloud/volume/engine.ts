@@ -248,8 +248,6 @@ export interface VolumeEngine {
     readonly mode?: 'rw' | 'ro';
     readonly note?: string;
     readonly multiattach?: boolean;
-    /** It is for one host, which stays fenced once another has written through it. */
-    readonly exclusive?: boolean;
     /** Serves this snapshot, read-only. */
     readonly snapshot?: string;
   }): Promise<EngineCredentials>;

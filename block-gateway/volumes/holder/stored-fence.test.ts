@@ -13,7 +13,7 @@ import { MemoryStore } from '../../testing/memory-store.ts';
 import { volumeExports } from '../nbd-exports.ts';
 import { createVolumes } from '../volumes.ts';
 
-async function twoHosts({ sharesExport = false, canStore = true, exclusive = false } = {}) {
+async function twoHosts({ sharesExport = false, canStore = true, prefix = '' } = {}) {
   const [{ tables, blobs }, disk, random] = [new MemoryStore(), new MemoryDisk(), seededRandom(1)];
   let clock = new VirtualClock();
   const start = () =>
@@ -35,7 +35,7 @@ async function twoHosts({ sharesExport = false, canStore = true, exclusive = fal
   if (!canStore)
     vi.spyOn(volumes.attachments, 'setFenced').mockRejectedValue(new Failure('busy', 'full', ''));
   const { id: volume } = await volumes.create({ name: 'v', project: 'p', sizeBytes: 4096 });
-  const nameOf = async (id: string) => (await volumes.attach({ volume, id, exclusive })).exportName;
+  const nameOf = async (id: string) => (await volumes.attach({ volume, id: prefix + id })).exportName;
   const names = { a: await nameOf('a'), b: await nameOf(sharesExport ? 'a' : 'b') };
   let exports = volumeExports(volumes);
   const pass = (ms: number) => clock.advance(ms);
@@ -128,7 +128,7 @@ test('a release spares a connected writer, and a detach does not', async () => {
 
 test.each([
   ['another export', {}, 'other-writer'],
-  ['the same export of a mount', { sharesExport: true, exclusive: true }, 'other-writer'],
+  ['the same export of a mount', { sharesExport: true, prefix: 'mount-' }, 'other-writer'],
   ['the same export, as after a change of its address', { sharesExport: true }, 'applied'],
 ])('an idle writer returns after a write through %s', async (_what, options, outcome) => {
   const { connect, restart, writers } = await twoHosts(options);

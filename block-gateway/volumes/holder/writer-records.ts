@@ -17,10 +17,7 @@ import {
   type StoredWriter,
 } from './writer-rows.ts';
 
-export interface NewWriter extends Pick<StoredWriter, keyof Origin | 'isRemote' | 'isShared'> {
-  /** Its export is for one host, so another address is another client. */
-  readonly isExclusive: boolean;
-}
+export type NewWriter = Pick<StoredWriter, keyof Origin | 'isRemote' | 'isShared'>;
 
 export interface ConnectionEnd {
   /** Also if its writes were refused. */
@@ -84,11 +81,10 @@ export class WriterRecords {
   join(volume: string, writer: NewWriter): Promise<WriterRecord> {
     return this.locks.within(volume, async () => {
       const { tables, gateway } = this.context;
-      const { isExclusive: _, ...fields } = writer;
       const isOwn = (one: Origin) => isSameOrigin(one, writer);
       const before = await changeWriters(tables, volume, (all) => [
         ...all.filter((one) => !isOwn(one)),
-        { ...fields, isFenced: all.find(isOwn)?.isFenced ?? false, gateway },
+        { ...writer, isFenced: all.find(isOwn)?.isFenced ?? false, gateway },
       ]);
       const key = keyOf(volume, writer);
       const earlier = before.find(isOwn);
@@ -161,6 +157,9 @@ function noteEnd(present: Present, number: number, { hasWritten, how }: Connecti
   else if (hasWritten) Object.assign(present, { mustStay: false, replacedUntil: number });
 }
 
-/** A client on a member has another address whenever that member holds the shared one. */
+/**
+ * A mount's export is for one host, so another address is another client. But a client on a member
+ * has another address whenever that member holds the shared one.
+ */
 const isOtherClient = (one: StoredWriter, writer: NewWriter): boolean =>
-  one.attachment !== writer.attachment || (writer.isExclusive && one.isRemote && writer.isRemote);
+  one.attachment !== writer.attachment || (writer.attachment.startsWith('mount-') && one.isRemote && writer.isRemote);

@@ -110,7 +110,7 @@ async function issueCredentials(core: VolumeCore, row: ExportRow): Promise<void>
   const note = noteOf(protocol);
   const snapshot = row.export_snapshot ?? undefined;
   const request = { id, volume, mode, note, multiattach, ...(snapshot && { snapshot }) } as const;
-  const credentials = await core.engine.attach({ ...request, exclusive: isMount(row) });
+  const credentials = await core.engine.attach(request);
   // Credentials that existed before the row, as the volume's own address does, keep their mode.
   if ((mode === 'ro' && credentials.mode === 'rw') || credentials.snapshot !== snapshot)
     throw nameTaken(volume, id);
