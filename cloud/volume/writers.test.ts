@@ -8,7 +8,10 @@ let cloud: VolumeCloud;
 const serversOf = vi.fn(async (): Promise<{ id: string; state: string }[]> => []);
 const users = { ...lastingUsers };
 beforeAll(async () => {
-  cloud = await startVolumeCloud({ volumesPerProject: 50 }, 'sqlite', { serversOf, users });
+  cloud = await startVolumeCloud({ volumesPerProject: 50, snapshotsPerProject: 50 }, 'sqlite', {
+    serversOf,
+    users,
+  });
 });
 afterAll(() => cloud.close());
 
@@ -58,6 +61,37 @@ test.each([
   expect(credentials()).toEqual([first, name]);
 });
 
+const idle = [{ attachment: 'kvm', address: '192.0.2.7', isConnected: false }];
+
+test('a volume with an idle writer is not reimaged', async () => {
+  const { id } = await newVolume();
+  const image = { id: '11111111-2222-3333-4444-555555555555', name: 'os', checksum: null };
+  const sizes = { virtualBytes: 512, sizeBytes: 512, minDiskGib: 0, minRamMib: 0 };
+  const formats = { containerFormat: 'bare', diskFormat: 'raw', properties: {} };
+  cloud.images.set(image.id, { ...image, ...sizes, ...formats });
+  vi.spyOn(cloud.engine, 'writers').mockResolvedValueOnce(idle);
+  const reimage = { 'os-reimage': { image_id: image.id } };
+  expect((await ask(400, 'POST', `/volumes/${id}/action`, reimage)).text).toContain(
+    'may only be idle',
+  );
+});
+
+test('a writer that appears after the request stops the revert', async () => {
+  const { id, revert } = await newVolume();
+  const reverts = vi.spyOn(cloud.engine, 'revert');
+  const writers = vi
+    .spyOn(cloud.engine, 'writers')
+    .mockResolvedValueOnce([])
+    .mockResolvedValue(idle);
+  await revert(202);
+  writers.mockRestore();
+  expect(reverts).not.toHaveBeenCalled();
+  expect((await ask(200, 'GET', `/messages?resource_uuid=${id}`)).text).toContain(
+    'may only be idle',
+  );
+  expect((await ask(200, 'GET', `/volumes/${id}`)).body.volume.status).toBe('available');
+});
+
 const roles = (projectId: string, ...names: string[]) => ({
   projectId,
   names,
@@ -88,7 +122,9 @@ test.each([
   const connector = { host: 'kvm' };
   const attachment = { volume_uuid: one.id, connector, ...server };
   await ask(200, 'POST', '/attachments', { attachment });
-  await ask(200, 'POST', `/volumes/${old.id}/action`, { 'os-initialize_connection': { connector } });
+  await ask(200, 'POST', `/volumes/${old.id}/action`, {
+    'os-initialize_connection': { connector },
+  });
   Object.assign(users, lastingUsers, { rolesOf: async () => undefined });
   await cloud.exportCreators.step();
   expect([one.credentials().length, old.credentials().length]).toEqual([left, 0]);

@@ -35,7 +35,8 @@ async function twoHosts({ sharesExport = false, canStore = true, prefix = '' } =
   if (!canStore)
     vi.spyOn(volumes.attachments, 'setFenced').mockRejectedValue(new Failure('busy', 'full', ''));
   const { id: volume } = await volumes.create({ name: 'v', project: 'p', sizeBytes: 4096 });
-  const nameOf = async (id: string) => (await volumes.attach({ volume, id: prefix + id })).exportName;
+  const nameOf = async (id: string) =>
+    (await volumes.attach({ volume, id: prefix + id })).exportName;
   const names = { a: await nameOf('a'), b: await nameOf(sharesExport ? 'a' : 'b') };
   let exports = volumeExports(volumes);
   const pass = (ms: number) => clock.advance(ms);

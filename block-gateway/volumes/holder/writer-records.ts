@@ -162,4 +162,5 @@ function noteEnd(present: Present, number: number, { hasWritten, how }: Connecti
  * has another address whenever that member holds the shared one.
  */
 const isOtherClient = (one: StoredWriter, writer: NewWriter): boolean =>
-  one.attachment !== writer.attachment || (writer.attachment.startsWith('mount-') && one.isRemote && writer.isRemote);
+  one.attachment !== writer.attachment ||
+  (writer.attachment.startsWith('mount-') && one.isRemote && writer.isRemote);
