@@ -265,6 +265,29 @@ scenario(
   },
 );
 
+scenario('a group with a writer fails over only if attached volumes are allowed', async () => {
+  await paris.ok('POST', '/group_types', {
+    group_type: {
+      name: 'written',
+      group_specs: { consistent_group_replication_enabled: '<is> True' },
+    },
+  });
+  const { group } = await paris.ok('POST', '/groups', {
+    group: { group_type: 'written', volume_types: ['mirrored'] },
+  });
+  const act = (body: object) => paris.ok('POST', `/groups/${group.id}/action`, body);
+  const id = await create({ group_id: group.id });
+  await act({ enable_replication: {} });
+  await paris.synced();
+  const writer = await paris.connect(id);
+  const request = { secondary_backend_id: 'oslo' };
+  await expect(act({ failover_replication: request })).rejects.toThrow('cannot be failed over');
+  expect(writer.isCut).toBe(false);
+  await act({ failover_replication: { ...request, allow_attached_volume: true } });
+  await paris.reaches(id, 'maintenance failed-over');
+  expect(writer.isCut).toBe(true);
+});
+
 scenario('a mirror stays equal while the cleaners of both regions move its data', async () => {
   const id = await create();
   const random = seededRandom(seed);
