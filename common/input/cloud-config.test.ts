@@ -12,6 +12,8 @@ test.each([
   'runcmd:\n  - "echo one\ntwo"\n',
   'runcmd:\n  - [echo,\none]\n',
   'package_update: true\npackage_update: true\n',
+  'users:\n  - &user {name: ann, shell: /bin/sh}\n  - <<: *user\n    name: bob\n',
+  'runcmd:\n  - [tar, -xf, -]\n  - [su, -, ann]\n',
 ])('cloud-init reads the cloud-config %j', (text) => {
   expect(problemOf(text)).toBeUndefined();
 });
@@ -36,11 +38,14 @@ test.each([
 test.each([
   [Buffer.from('\ufeff#cloud-config\n'), 'byte order mark'],
   [Buffer.from('\ufeff#!/bin/sh\n', 'utf16le'), 'byte order mark'],
-  [Buffer.from('#!/bin/sh\r\nid\r\n'), 'carriage return'],
   [gzipSync('#cloud-config\n\ta: b'), 'line 2 has a tab'],
   [gzipSync('#cloud-config\n').subarray(0, 15), 'gzip data is damaged'],
 ])('data that cloud-init cannot run is refused (%#)', (data, problem) => {
   expect(findUserDataProblem(data)).toContain(problem);
+});
+
+test('a script may have Windows line ends, which cloud-init converts', () => {
+  expect(findUserDataProblem(Buffer.from('#!/bin/sh\r\nid\r\n'))).toBeUndefined();
 });
 
 test.each(['{"ignition":\t{}}', '\ufeff#ps1\r\n', '## template: jinja\n#cloud-config\n{% if %}'])(

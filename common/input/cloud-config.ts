@@ -3,7 +3,7 @@
  * for other readers is not judged.
  */
 import { gunzipSync } from 'node:zlib';
-import { CST, type Document, isMap, isScalar, Lexer, parseDocument, visit } from 'yaml';
+import { CST, type Document, isMap, isNode, isScalar, Lexer, parseDocument, visit } from 'yaml';
 import { typingHint } from '../documents/typing-hints.ts';
 import { messageOf, systemCodeOf } from '../failure.ts';
 
@@ -28,8 +28,6 @@ export function findUserDataProblem(data: Buffer): string | undefined {
   const text = bytes.toString(bytes[0] === 0xff ? 'utf16le' : 'utf8');
   if (text.startsWith('\ufeff') && cloudInitStart.test(text.trimStart()))
     return 'it begins with a byte order mark. Save it as UTF-8 without one';
-  if (/^\s*#![^\r\n]*\r/.test(text))
-    return 'its first line ends with a carriage return. Save it with Unix line ends';
   return /^\s*#cloud-config(?!-)/i.test(text) ? findYamlProblem(text) : undefined;
 }
 
@@ -37,11 +35,12 @@ export function findUserDataProblem(data: Buffer): string | undefined {
 type Fault = readonly [at: number, what: string];
 
 function findYamlProblem(source: string): string | undefined {
-  const text = source.replace(/\r\n?/g, '\n');
+  // Only our parser takes the last argument of [tar, -xf, -] for the start of a list.
+  const text = source.replace(/\r\n?/g, '\n').replace(/-(?=[,\]}])/g, '_');
   const options = { version: '1.1', uniqueKeys: false, prettyErrors: false } as const;
   const document = parseDocument(text, options);
   if (continuesOutdented(document, text)) return undefined;
-  const fault = findTab(text) ?? findSyntaxFault(document, text) ?? findKeyFault(document);
+  const fault = findTab(text) ?? findSyntaxFault(document, text) ?? findKeyFault(document, text);
   if (fault === undefined) return undefined;
   const [at, what] = fault;
   return `line ${text.slice(0, at).split('\n').length} ${what}`;
@@ -98,7 +97,7 @@ function findSyntaxFault(document: Document, text: string): Fault | undefined {
   ];
 }
 
-function findKeyFault(document: Document): Fault | undefined {
+function findKeyFault(document: Document, text: string): Fault | undefined {
   const { contents } = document;
   if (contents === null || (isScalar(contents) && contents.value === null)) return undefined;
   if (!isMap(contents))
@@ -112,9 +111,11 @@ function findKeyFault(document: Document): Fault | undefined {
     const at = key.range?.[0] ?? 0;
     if (/[\u00a0\u2007\u202f\u200b\u2060\ufeff]/.test(String(key.value)))
       return [at, 'has a no-break space or an invisible character. Retype the line'];
-    if ((values.get(key.value) ?? String(value)) !== String(value))
+    const [start, end] = (isNode(value) && value.range) || [0, 0];
+    const written = text.slice(start, end).trim();
+    if ((values.get(key.source) ?? written) !== written)
       return [at, 'repeats a key, whose first value would be lost. Merge the two'];
-    values.set(key.value, String(value));
+    values.set(key.source, written);
   }
   return undefined;
 }
