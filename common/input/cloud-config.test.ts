@@ -44,6 +44,13 @@ test.each([
   expect(findUserDataProblem(data)).toContain(problem);
 });
 
+test('the aliases of a cloud-config are checked in one pass', () => {
+  const before = process.cpuUsage();
+  expect(problemOf(`a: &a 1\nb: [${'*a,'.repeat(20_000)}]\nc: *c`)).toContain('line 4');
+  // A search for each alias takes most of a minute.
+  expect(process.cpuUsage(before).user).toBeLessThan(5_000_000);
+});
+
 test('a script may have Windows line ends, which cloud-init converts', () => {
   expect(findUserDataProblem(Buffer.from('#!/bin/sh\r\nid\r\n'))).toBeUndefined();
 });

@@ -8,7 +8,7 @@ import { typingHint } from '../documents/typing-hints.ts';
 import { messageOf, systemCodeOf } from '../failure.ts';
 
 /** Larger data is not checked, because its parser would hold up other requests. */
-const unpackedBytesMax = 256 * 1024;
+const unpackedBytesMax = 64 * 1024;
 
 /** What cloud-init runs. It ignores text that starts otherwise, even with a byte order mark. */
 export const cloudInitStart =
@@ -84,9 +84,12 @@ function findSyntaxFault(document: Document, text: string): Fault | undefined {
   const errors = document.errors.filter(({ pos }) => text[pos[0]] !== '#');
   const [error] = [...errors, ...tags];
   let at = error?.pos[0];
+  // `Alias.resolve` would search the whole document for each alias.
+  const anchors = new Set<string | undefined>();
   visit(document, {
-    Alias: (_, alias) => {
-      if (alias.resolve(document) === undefined) at ??= alias.range?.[0];
+    Value: (_, { anchor }) => void anchors.add(anchor),
+    Alias: (_, { source, range }) => {
+      if (!anchors.has(source)) at ??= range?.[0];
     },
   });
   if (at === undefined) return undefined;
