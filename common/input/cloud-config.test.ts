@@ -13,6 +13,7 @@ test.each([
   'runcmd:\n  - [echo,\none]\n',
   'package_update: true\npackage_update: true\n',
   'users:\n  - &user {name: ann, shell: /bin/sh}\n  - <<: *user\n    name: bob\n',
+  'runcmd:\n  - curl http://example.org/?a=1\n  - [curl, "http://example.org/?a=1"]\n',
   'runcmd:\n  - [tar, -xf, -]\n  - [su, -, ann]\n',
 ])('cloud-init reads the cloud-config %j', (text) => {
   expect(problemOf(text)).toBeUndefined();
@@ -26,6 +27,8 @@ test.each([
   ['users:\n\u00a0\u00a0- name: ann\n', 'line 3 has a no-break space'],
   ['hostname: "shop\n', 'is not valid YAML'],
   ['runcmd:\n  - *.sh\n', 'line 3 is not valid YAML'],
+  ['runcmd:\n  - [curl, http://example.org/?a=1]\n', 'line 3 is not valid YAML'],
+  ['hostname: {{ name }}\n', 'line 2 is not valid YAML'],
   ['password: !secret\n', 'line 2 is not valid YAML'],
   ['a: 1\n---\nb: 2\n', 'line 3 is not valid YAML'],
   ['a: \x1b[0m\n', 'line 2 has a control character'],

@@ -3,7 +3,18 @@
  * for other readers is not judged.
  */
 import { gunzipSync } from 'node:zlib';
-import { CST, type Document, isMap, isNode, isScalar, Lexer, parseDocument, visit } from 'yaml';
+import {
+  CST,
+  type Document,
+  isCollection,
+  isMap,
+  isNode,
+  isScalar,
+  Lexer,
+  type Node,
+  parseDocument,
+  visit,
+} from 'yaml';
 import { typingHint } from '../documents/typing-hints.ts';
 import { messageOf, systemCodeOf } from '../failure.ts';
 
@@ -87,7 +98,10 @@ function findSyntaxFault(document: Document, text: string): Fault | undefined {
   // `Alias.resolve` would search the whole document for each alias.
   const anchors = new Set<string | undefined>();
   visit(document, {
-    Value: (_, { anchor }) => void anchors.add(anchor),
+    Value: (key, node, path) => {
+      anchors.add(node.anchor);
+      if (needsQuotes(node, key === 'key', path)) at ??= node.range?.[0];
+    },
     Alias: (_, { source, range }) => {
       if (!anchors.has(source)) at ??= range?.[0];
     },
@@ -98,6 +112,13 @@ function findSyntaxFault(document: Document, text: string): Fault | undefined {
     at,
     `is not valid YAML${hint || '. Check its indentation, and quote special characters'}`,
   ];
+}
+
+/** cloud-init's parser fails at `[curl, URL?QUERY]`, and at `{{ NAME }}`, whose key is a mapping. */
+function needsQuotes(node: Node, isKey: boolean, path: readonly unknown[]): boolean {
+  if (!isScalar(node)) return isKey;
+  const hasMark = node.type === 'PLAIN' && node.source?.includes('?', 1) === true;
+  return hasMark && path.findLast(isCollection)?.flow === true;
 }
 
 function findKeyFault(document: Document, text: string): Fault | undefined {
