@@ -26,10 +26,15 @@ test.each([0, 1, 3, 600])(
 );
 
 test.each([
-  ['other data', Buffer.from('other data')],
+  ['much other data', Buffer.alloc(70_000, 'other data')],
   ['half a member', second.subarray(0, 100)],
 ])('gzip data with %s after zeros is rejected', async (_, end) => {
   await expect(unpack([first, Buffer.alloc(9), end])).rejects.toThrow(withCode('image-refused'));
+});
+
+test("a publisher's metadata after zeros is ignored", async () => {
+  const trailer = [Buffer.alloc(8), Buffer.from('{ "metadata_version"'), Buffer.from(': "1.1" }')];
+  expect((await unpack([first, ...trailer])).equals(one)).toBe(true);
 });
 
 test("a source's error is reported, also after a whole member", async () => {

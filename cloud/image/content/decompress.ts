@@ -58,8 +58,23 @@ async function* gunzipped(packed: Readable): AsyncGenerator<Buffer> {
   const next = async () => (await chunks.next()).value;
   for (let rest = await next(); rest !== undefined; ) {
     const start = rest.findIndex((byte) => byte !== 0);
+    if (start >= 0 && rest[start] !== gzipFirstByte)
+      return await skipTrailer(rest.length - start, next);
     rest = start < 0 ? await next() : yield* gunzipRun(rest.subarray(start), next);
   }
+}
+
+const gzipFirstByte = 0x1f;
+const trailerBytesMax = 64 * 1024;
+
+/** Publishers append metadata or a signature, which gzip ignores. More may be a damaged member. */
+async function skipTrailer(seenBytes: number, next: () => Promise<Buffer | undefined>) {
+  for (let bytes = seenBytes; bytes <= trailerBytesMax; ) {
+    const chunk = await next();
+    if (chunk === undefined) return;
+    bytes += chunk.length;
+  }
+  throw damaged('gzip', 'other data follows its end');
 }
 
 /** Returns the unused part of the last chunk, or undefined at the end of the input. */
