@@ -9,7 +9,7 @@ const protectiveType = 0xee;
 export function refuseTruncatedDisk(head: Buffer, sizeBytes: number): void {
   const [part, endBytes] = statedEnd(head);
   if (endBytes <= sizeBytes) return;
-  const reason = `The disk is truncated: it has ${sizeBytes} bytes, and its ${part} needs ${endBytes}. Copy or download it again. If it was shortened on purpose, extend it with: truncate -s ${endBytes} FILE`;
+  const reason = `The disk is truncated: it has ${sizeBytes} bytes, and its ${part} needs ${endBytes}. Copy or download it again. If it was shortened on purpose, extend the uncompressed disk with: truncate -s ${endBytes} FILE`;
   throw new Failure('invalid', 'image-refused', reason, { facts: { reason }, worded: true });
 }
 
