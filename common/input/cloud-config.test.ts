@@ -48,10 +48,10 @@ test.each([
 });
 
 test('the aliases of a cloud-config are checked in one pass', () => {
-  const before = process.cpuUsage();
+  const before = process.threadCpuUsage();
   expect(problemOf(`a: &a 1\nb: [${'*a,'.repeat(20_000)}]\nc: *c`)).toContain('line 4');
   // A search for each alias takes most of a minute.
-  expect(process.cpuUsage(before).user).toBeLessThan(5_000_000);
+  expect(process.threadCpuUsage(before).user).toBeLessThan(5_000_000);
 });
 
 test('a script may have Windows line ends, which cloud-init converts', () => {
@@ -62,3 +62,7 @@ test.each(['{"ignition":\t{}}', '\ufeff#ps1\r\n', '## template: jinja\n#cloud-co
   'data for another reader passes: %j',
   (text) => expect(findUserDataProblem(Buffer.from(text))).toBeUndefined(),
 );
+
+test('a large compressed script passes', () => {
+  expect(findUserDataProblem(gzipSync(`#!/bin/sh\n${'id\n'.repeat(100_000)}`))).toBeUndefined();
+});

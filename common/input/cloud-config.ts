@@ -16,7 +16,7 @@ import {
   visit,
 } from 'yaml';
 import { typingHint } from '../documents/typing-hints.ts';
-import { messageOf, systemCodeOf } from '../failure.ts';
+import { messageOf } from '../failure.ts';
 
 /** Larger data is not checked, because its parser would hold up other requests. */
 const unpackedBytesMax = 64 * 1024;
@@ -33,7 +33,7 @@ export function findUserDataProblem(data: Buffer): string | undefined {
   try {
     if (isGzip(data)) bytes = gunzipSync(data, { maxOutputLength: unpackedBytesMax });
   } catch (error) {
-    if (systemCodeOf(error) === 'ERR_BUFFER_TOO_LARGE') return undefined;
+    if (error instanceof RangeError) return undefined;
     return `its gzip data is damaged (${messageOf(error)}). Compress it again`;
   }
   const text = bytes.toString(bytes[0] === 0xff ? 'utf16le' : 'utf8');
