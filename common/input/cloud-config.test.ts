@@ -1,5 +1,6 @@
 import { gzipSync } from 'node:zlib';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { Alias } from 'yaml';
 import { findUserDataProblem } from './cloud-config.ts';
 
 const problemOf = (text: string) => findUserDataProblem(Buffer.from(`#cloud-config\n${text}`));
@@ -48,10 +49,10 @@ test.each([
 });
 
 test('the aliases of a cloud-config are checked in one pass', () => {
-  const before = process.threadCpuUsage();
-  expect(problemOf(`a: &a 1\nb: [${'*a,'.repeat(20_000)}]\nc: *c`)).toContain('line 4');
-  // A search for each alias takes most of a minute.
-  expect(process.threadCpuUsage(before).user).toBeLessThan(5_000_000);
+  const search = vi.spyOn(Alias.prototype, 'resolve');
+  onTestFinished(() => search.mockRestore());
+  expect(problemOf(`a: &a 1\nb: [${'*a,'.repeat(100)}]\nc: *c`)).toContain('line 4');
+  expect(search).not.toHaveBeenCalled();
 });
 
 test('a script may have Windows line ends, which cloud-init converts', () => {

@@ -114,7 +114,7 @@ function findSyntaxFault(document: Document, text: string): Fault | undefined {
   ];
 }
 
-/** cloud-init's parser fails at `[curl, URL?QUERY]`, and at `{{ NAME }}`, whose key is a mapping. */
+/** cloud-init fails at `[curl, URL?QUERY]`, and at `{{ NAME }}`, whose key is a mapping. */
 function needsQuotes(node: Node, isKey: boolean, path: readonly unknown[]): boolean {
   if (!isScalar(node)) return isKey;
   const hasMark = node.type === 'PLAIN' && node.source?.includes('?', 1) === true;
