@@ -16,3 +16,24 @@ test('a missing project admin is an outage until it exists again', async () => {
   projects.set('admin', 'id');
   expect(await access.outages()).toEqual([]);
 });
+
+test.each([
+  [true, []],
+  [false, ['password', 'key']],
+])('with keepsChosen %s, a rotation replaces %j of the environment', async (keeps, expected) => {
+  const replaced: string[] = [];
+  const identity = {
+    s3Secret: async () => undefined,
+    setPassword: async () => void replaced.push('password'),
+    replaceS3Key: async () => {
+      replaced.push('key');
+      return {};
+    },
+  };
+  const admin = { username: 'root', password: 'chosen', accessKey: 'root', secretKey: 'chosen' };
+  const access = new AdminAccess(partial({ identity, admin }));
+  Object.assign(access, { store() {} });
+  await access.apply({ ...admin });
+  await access.rotate('new', keeps);
+  expect(replaced).toEqual(expected);
+});

@@ -34,6 +34,8 @@ export class AdminAccess {
   private writing: Promise<void> = Promise.resolve();
   private following: Promise<void> | undefined;
   private isProjectMissing = false;
+  /** What the environment sets at every start. */
+  private chosen: Partial<AdminCredentials> = {};
 
   constructor(parts: AdminAccessParts) {
     this.parts = parts;
@@ -103,21 +105,29 @@ export class AdminAccess {
     await this.store({ password });
   }
 
-  /** The password goes first: it fails, with nothing changed, if the user no longer exists. */
-  async rotate(password: string): Promise<void> {
+  /**
+   * The password goes first: it fails, with nothing changed, if the user no longer exists.
+   * `keepsChosen` spares what the next start would bring back, since applications rely on it.
+   */
+  async rotate(password: string, keepsChosen = false): Promise<void> {
     const { identity } = this.parts;
+    const kept = keepsChosen ? this.chosen : {};
     const { project, accessKey } = this.admin;
     // The key still finds a renamed user, whose former name may be somebody else's by now.
     const holder = await identity.s3Secret(accessKey);
     const username = holder?.formerUserName ?? holder?.user.name ?? this.admin.username;
-    await identity.setPassword(username, password);
-    await this.store({ username, password });
-    await this.store(await identity.replaceS3Key(project, username, accessKey));
+    if (kept.password === undefined) {
+      await identity.setPassword(username, password);
+      await this.store({ username, password });
+    }
+    if (kept.secretKey === undefined)
+      await this.store(await identity.replaceS3Key(project, username, accessKey));
   }
 
   /** Applies what differs from the stored credentials, so a change through the API lasts. */
   async apply(chosen: Partial<AdminCredentials>): Promise<void> {
     const { identity } = this.parts;
+    this.chosen = chosen;
     const { username, password, project, accessKey, secretKey } = { ...this.admin, ...chosen };
     if (username !== this.admin.username) {
       await identity.renameUser(this.admin.username, username);

@@ -103,6 +103,9 @@ function printOutcome(folder: DataFolder, outcome: Outcome): void {
   if (isAfterRemoval) {
     const [openrc, token] = [folder.path('openrc'), folder.path('secrets', metricsTokenFile)];
     print(`The administrator has a new password and S3 key: give its clients those in ${openrc}.`);
+    print(
+      'Credentials that variables such as MINIO_ROOT_PASSWORD set were kept: change them there.',
+    );
     print(`The metrics token is new: give Prometheus the one in ${token}.`);
   }
   print('A removed member still holds:');
