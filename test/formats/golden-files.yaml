@@ -128,6 +128,12 @@ database-plan:
 positions:
   test: membership/witness/rollback-guard.test.ts
   1: membership/witness/golden/positions-1
+former-hashes:
+  test: quorum/former-hashes.test.ts
+  1: quorum/golden/former-hashes-1.bin
+volume-writers:
+  test: block-gateway/golden/volume-attachment.test.ts
+  1: block-gateway/golden/volume-writers-1.bin
 host-lease:
   test: compute-hooks/availability/golden/golden.test.ts
   1: compute-hooks/availability/golden/host-lease-1.bin

@@ -36,8 +36,14 @@ export const jobStarts: Readonly<Record<string, readonly (JobName | { exempt: st
   'objects/walker/bucket-walker.ts': [{ exempt: 'Each job is listed where it starts its walker.' }],
   'block-gateway/iscsi/iscsi.ts': [storesNothing],
   'cloud/volume/deleted-parents.ts': ['deletedParents'],
+  'cloud/volume/exports/export-creators.ts': [
+    { exempt: 'It deletes an export as the API does, and that operation is swept.' },
+  ],
   'cloud/volume/mirrors/mirror-jobs.ts': [ofRegions],
   'cloud/volume/schedules/scheduler.ts': ['snapshotSchedules'],
+  'proxy/access/names/bind-stored.ts': [
+    { exempt: 'It changes one row at a time, and only in documents of release 0.6 or earlier.' },
+  ],
   'proxy/s3/iam/regions/peer-sender.ts': [ofRegions],
   'proxy/s3/iam/regions/shared-iam.ts': [ofRegions, ofRegions],
   'proxy/s3/notify/create-notifier.ts': [storesNothing],
@@ -60,6 +66,9 @@ export const jobStarts: Readonly<Record<string, readonly (JobName | { exempt: st
   'server/data-plane/overview/open-overview.ts': [storesNothing],
   'server/data-plane/verifier.ts': [ofDevices],
   'server/data-plane/volumes/expiry-jobs.ts': [inVolumeExpiry, inVolumeExpiry],
+  'server/data-plane/volumes/lost-logs.ts': [
+    { exempt: 'It runs only in a new data folder, and stores one record for each lost log.' },
+  ],
 };
 
 const rule = (actions: string, changes: string, filter?: string): Operation<ObjectCloud> => ({
