@@ -92,14 +92,14 @@ export async function writeFolderFromDisks(
   }
   if (masterKey === undefined && ring !== undefined) {
     const message =
-      'The disks are of a cluster, which needs its master key. Use --master-key FILE, or restore a backup with `pileus backup restore PLACE`';
+      'The disks are of a cluster, which needs its master key. Use --master-key FILE, or restore a backup with `pileus backup restore PLACE --take-over`';
     throw new Failure('conflict', 'backup-needed', message);
   }
   const { member } = chooseMember(members, { ...address, disks }) ?? {};
   if (copy === undefined || member === undefined) throw noCopy(disks.length, copies.length);
   if (copy.only !== 'storage') {
     const message =
-      'The cluster runs all services, and their database was on the system disks. Restore it with `pileus backup restore PLACE`, start with the same --device options, and join the other machines with theirs';
+      'The cluster runs all services, and their database was on the system disks. Restore it with `pileus backup restore PLACE --take-over`, start with the same --device options, and join the other machines with theirs';
     throw new Failure('conflict', 'backup-needed', message);
   }
   const { host = member.host, portBase = member.portBase } = address;
@@ -148,7 +148,7 @@ function noCopy(disks: number, copies: number): Failure {
       'The master key does not decrypt the disks. Use the key of their cluster',
     );
   const message =
-    'The disks have no copy of the cluster record: they were last used by an earlier release. Restore a backup with `pileus backup restore PLACE`';
+    'The disks have no copy of the cluster record: they were last used by an earlier release. Restore a backup with `pileus backup restore PLACE --take-over`';
   return new Failure('missing', 'backup-needed', message);
 }
 
