@@ -19,7 +19,9 @@ export interface LinkEnding {
 export const signingKeyNames: readonly string[] = ['temp-url-key', 'temp-url-key-2'];
 
 const endedField = 'links-ended';
-const Ended = Type.Object({ atMs: Type.Number(), accountKeys: Type.Array(Type.String()) });
+const Ended = Type.Object({ atMs: Type.Number(), keys: Type.Array(Type.String()) });
+/** Every request may read the row, so the oldest keys are forgotten. */
+const endedKeysMax = 32;
 
 function endedOf({ [endedField]: text }: Fields) {
   return text === undefined ? undefined : Value.Parse(Ended, JSON.parse(text));
@@ -29,10 +31,12 @@ export function withLinksEnded(
   { metadata, system }: BucketFields,
   { atMs, ofAccount }: LinkEnding,
 ): BucketFields {
-  const keys = signingKeyNames.flatMap((name) => ofAccount[name] || []);
+  const before = endedOf(system);
+  const keys = signingKeyNames.flatMap((name) => [metadata[name] || [], ofAccount[name] || []]);
+  const newestFirst = [...keys.flat().map((key) => hash('sha256', key)), ...(before?.keys ?? [])];
   const ended = {
-    atMs: Math.max(atMs, endedOf(system)?.atMs ?? 0),
-    accountKeys: keys.map((key) => hash('sha256', key)),
+    atMs: Math.max(atMs, before?.atMs ?? 0),
+    keys: [...new Set(newestFirst)].slice(0, endedKeysMax),
   };
   const kept = Object.entries(metadata).filter(([name]) => !signingKeyNames.includes(name));
   return {
@@ -44,12 +48,15 @@ export function withLinksEnded(
 /** What was signed with an access key up to this time is void. */
 export const linksEndedMs = ({ system }: BucketFields): number | undefined => endedOf(system)?.atMs;
 
+/** Whether the key has signed links that were ended, and that would work again with it. */
+export const isEndedKey = ({ system }: BucketFields, key: string): boolean =>
+  endedOf(system)?.keys.includes(hash('sha256', key)) === true;
+
 /** The keys of the account that sign for this bucket, by their names. */
 export function accountKeysFor(bucket: BucketFields | undefined, ofAccount: Fields): Fields {
-  const ended = (bucket && endedOf(bucket.system)?.accountKeys) ?? [];
   const keys = signingKeyNames.flatMap((name) => {
     const key = ofAccount[name];
-    return key && !ended.includes(hash('sha256', key)) ? [[name, key]] : [];
+    return key && !(bucket && isEndedKey(bucket, key)) ? [[name, key]] : [];
   });
   return Object.fromEntries(keys);
 }

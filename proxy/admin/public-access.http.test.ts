@@ -119,6 +119,19 @@ test('ending links closes only links, and only those that exist for this bucket'
   expect(await isServed(temporaryUrl('shared', 'next'))).toBe(true);
 });
 
+test('a key that is set again revives no ended link', async () => {
+  const ways = await openBucket('again');
+  const end = () => admin().endLinks({ account, container: 'again' });
+  await end();
+  await post('', { 'x-account-meta-temp-url-key': 'between' });
+  await end();
+  await post('', { 'x-account-meta-temp-url-key': 'again' });
+  const headers = { 'x-auth-token': 'token-blue', 'x-container-meta-temp-url-key': 'own' };
+  const answer = await fetch(`${world.swift}/${account}/again`, { method: 'POST', headers });
+  expect([answer.status, await answer.text()]).toEqual([409, expect.stringContaining('a new key')]);
+  expect(await ways()).toEqual(['acl', 'policy', 'site', 'referrer']);
+});
+
 test('a bucket is called private only while nothing admits a stranger', async () => {
   const path = { account, container: 'site' };
   await put('/site');

@@ -4,10 +4,11 @@ import { hash } from 'node:crypto';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { isFailure } from '#common';
-import { accountKeysFor, type Container, type Fields, signingKeyNames } from '#objects';
+import { accountKeysFor, type Container, type Fields, isEndedKey, signingKeyNames } from '#objects';
 import { type AccessRules, type Grant, isOwner, type Signer } from '../../access/caller.ts';
 import { type Authenticator, type Identity, memberOf } from '../../authenticator.ts';
 import type { MetadataChange } from '../metadata.ts';
+import { refusal } from '../refusal.ts';
 import type { SwiftServices } from '../swift-request.ts';
 
 export interface SigningKey {
@@ -99,6 +100,11 @@ async function hasRole(
 ): Promise<boolean> {
   const identity = await authenticator.findUser?.(id, project);
   return isOwner({ identity, referer: undefined, rules }, account);
+}
+
+export function refuseEndedKeys(container: Container, { set }: MetadataChange): void {
+  if (signingKeyNames.some((name) => isEndedKey(container, set.get(name) ?? '')))
+    throw refusal('conflict', 'Links signed with this key were ended. Choose a new key.');
 }
 
 /** The caller, if the change sets a key. */

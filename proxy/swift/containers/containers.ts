@@ -3,7 +3,12 @@
 import { isFailure } from '#common';
 import { type Container, findBuiltInPolicy, type ObjectListEntry, regionsOf } from '#objects';
 import { withBound } from '../../access/names/holders.ts';
-import { findKeySetter, withoutEndedKeys, withSigners } from '../access/signing-keys.ts';
+import {
+  findKeySetter,
+  refuseEndedKeys,
+  withoutEndedKeys,
+  withSigners,
+} from '../access/signing-keys.ts';
 import { declaredName } from '../dispatch/declarations.ts';
 import type { Deletion, Settings } from '../dispatch/targets.ts';
 import { applyChange, readMetadata, writeMetadata } from '../metadata.ts';
@@ -181,16 +186,19 @@ async function changeContainer(
     { identity: caller.identity, account: path.account },
     change,
   );
-  await settings.change((present) => ({
-    metadata: applyChange(present.metadata, change),
-    system: withSigners(
-      withBound(applyFields(exchange, present.system, services), bound),
-      change,
-      setter,
-    ),
-    setsVersioning: hasVersioningHeader(exchange),
-    isBinding: Object.keys(exchange.headers).some((name) => binding.test(declaredName(name))),
-  }));
+  await settings.change((present) => {
+    refuseEndedKeys(present, change);
+    return {
+      metadata: applyChange(present.metadata, change),
+      system: withSigners(
+        withBound(applyFields(exchange, present.system, services), bound),
+        change,
+        setter,
+      ),
+      setsVersioning: hasVersioningHeader(exchange),
+      isBinding: Object.keys(exchange.headers).some((name) => binding.test(declaredName(name))),
+    };
+  });
 }
 
 export const postContainer: Operation<ContainerRequest, Settings> = async (
