@@ -67,6 +67,8 @@ export interface PasswordSession {
 export interface AccessKey {
   /** Of an IAM key. It differs from that of an earlier key with the same name and secret. */
   readonly id?: string;
+  /** When IAM generated the secret. A secret that somebody chose may be older than its key. */
+  readonly generatedMs?: number;
   readonly secret: string;
   readonly identity: Identity;
 }

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { systemClock } from '#common';
 import { fetch } from '#common/testing/http';
 import { formCall } from '../s3/testing/credentials.ts';
-import { policyOf } from '../s3/testing/iam-client.ts';
+import { createIamUser, policyOf } from '../s3/testing/iam-client.ts';
 import { blueKey, type S3TestServer, startS3TestServer } from '../s3/testing/s3-test-server.ts';
 import { type Call, send, signCall } from '../s3/testing/signed-client.ts';
 import { bucketAdmin } from './bucket-admin.ts';
@@ -41,11 +41,9 @@ function temporaryUrl(bucket: string, key: string): string {
 const presigned = (bucket: string): string =>
   world.endpoint + signCall(world, { path: `/${bucket}/a`, presign: true }).path;
 
-function presignedV2(bucket: string): string {
-  const Signature = sign('sha1', blueKey.secret, `GET\n\n\n${expires}\n/${bucket}/a`).digest(
-    'base64',
-  );
-  const query = { AWSAccessKeyId: blueKey.accessKey, Expires: String(expires), Signature };
+function presignedV2(bucket: string, key = blueKey): string {
+  const Signature = sign('sha1', key.secret, `GET\n\n\n${expires}\n/${bucket}/a`).digest('base64');
+  const query = { AWSAccessKeyId: key.accessKey, Expires: String(expires), Signature };
   return `${world.endpoint}/${bucket}/a?${new URLSearchParams(query)}`;
 }
 
@@ -117,6 +115,22 @@ test('ending links closes only links, and only those that exist for this bucket'
   for (const url of [...others, fresh]) expect(await isServed(url), url).toBe(true);
   await post('', { 'x-account-meta-temp-url-key': 'next' });
   expect(await isServed(temporaryUrl('shared', 'next'))).toBe(true);
+});
+
+test('a link of Version 2 works if IAM generated its key after the links were ended', async () => {
+  const end = () => admin().endLinks({ account, container: 'legacy' });
+  await put('/legacy');
+  await put('/legacy/a');
+  await end();
+  const { key } = await createIamUser(world, 'app', {
+    Effect: 'Allow',
+    Action: 's3:*',
+    Resource: '*',
+  });
+  const link = presignedV2('legacy', key);
+  expect(await isServed(link)).toBe(true);
+  await end();
+  expect(await isServed(link)).toBe(false);
 });
 
 test('a key that is set again revives no ended link', async () => {

@@ -221,7 +221,8 @@ export class Accounts implements AccountKeys {
     const identity = await this.identityOf(account, user, ofCredentials);
     // Release 0.4 did not mark these policies, which all came through MinIO's admin API.
     const limits = policy === undefined ? {} : { sessionPolicy: asMinioPolicy(policy) };
-    return identity && { id, secret, identity: { ...identity, ...limits, expiresMs } };
+    const age = stored.chosen === undefined && { generatedMs: key.createdMs };
+    return identity && { id, secret, ...age, identity: { ...identity, ...limits, expiresMs } };
   }
 
   /** A Keystone user's service accounts work only while that user's key owns the account. */

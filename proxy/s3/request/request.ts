@@ -16,6 +16,8 @@ export interface Caller {
   readonly account: string;
   /** Set for temporary keys. */
   readonly session?: Session;
+  /** Nothing that the key has signed is older than this. */
+  readonly generatedMs?: number | undefined;
 }
 
 export interface S3Request extends Pick<AccessCaller, 'rules' | 'accountStates'> {

@@ -58,7 +58,8 @@ async function loadKey(
   const known = (await pending) ?? (await accounts?.findUserKey(accessKey));
   if (known === undefined)
     throw new S3Failure('InvalidAccessKeyId', { details: { AWSAccessKeyId: accessKey } });
-  return { secret: known.secret, caller: callerOf(accessKey, known.identity) };
+  const { secret, identity, generatedMs } = known;
+  return { secret, caller: { ...callerOf(accessKey, identity), generatedMs } };
 }
 
 function callerOf(accessKey: string, identity: Caller['identity']): Caller {
