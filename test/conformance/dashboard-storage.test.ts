@@ -165,6 +165,7 @@ test('a link ends by its button and with Private, and the badge tells of a new o
   const badge = (text: string) => person.page.locator('.state', { hasText: text }).waitFor();
   const first = await share();
   await person.page.getByRole('radio', { name: 'Private' }).check();
+  await person.page.getByText('Signature Version 4').waitFor();
   await person.button('Save').click();
   await badge('Private');
   expect(await first()).toBe(401);

@@ -264,6 +264,7 @@ describe("the operator's commands", () => {
       name: container,
       public: 'list',
     });
+    expect(await cloud.pileus(['bucket', 'public', container, 'off'])).toContain('Version 4');
   });
 
   test("a project's quota applies to its buckets, and its change is audited", async () => {

@@ -41,6 +41,9 @@ Examples:
   pileus bucket du photos                    shows what uses the space
   pileus user create ann --bucket photos     prints an S3 key for this bucket only`;
 
+const newLinks = `New presigned URLs need Signature Version 4 (in boto3, signature_version='s3v4') or a new IAM access key.
+New temporary URLs need a new Temp-URL-Key.`;
+
 const ofBucket = (name: string, about: string): Command => byName(cloudCommand(name, about));
 const named = ({ bucket, project }: BucketInput) => ({ container: bucket, project });
 
@@ -48,7 +51,10 @@ const named = ({ bucket, project }: BucketInput) => ({ container: bucket, projec
 const showing = (act: (input: Input) => Promise<BucketDetails>) =>
   withInput(async (input: Input) => {
     const bucket = await act(input);
-    print(input.json === true ? bucket : renderBucket(bucket));
+    const isClosed = (input.state ?? input.website) === 'off' && bucket.public === 'off';
+    print(
+      input.json === true ? bucket : renderBucket(bucket) + (isClosed ? `\n\n${newLinks}` : ''),
+    );
   });
 
 export function bucketCommand(): Command {
@@ -185,14 +191,12 @@ function publicCommand(): Command {
   );
 }
 
-const newLinks = 'New links need Signature Version 4, or a new key for temporary URLs.';
-
 function endLinksCommand(): Command {
   const about = "end all of a bucket's share links, presigned URLs, temporary URLs and forms";
   return ofBucket('end-links', about).action(
     withInput(async (input: Input) => {
       const state = await call(folderOf(input), 'bucket-links-end', named(input));
-      const ended = `Ended the links to bucket ${input.bucket}. ${newLinks}`;
+      const ended = `Ended the links to bucket ${input.bucket}.\n${newLinks}`;
       const rest =
         state.level === 'off' ? '' : `\nIt is not private yet: see \`pileus bucket show\`.`;
       print(input.json ? { name: input.bucket, public: state.level } : ended + rest);

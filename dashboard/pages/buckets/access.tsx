@@ -92,6 +92,7 @@ export function AccessLevel({ bucket, access }: AccessProps) {
         }))}
         {...bind('level')}
       />
+      {level === 'off' && access.level !== 'off' && <p class="notice">{p.buckets.endLinksWhy}</p>}
       {access.level === 'custom' && <p class="notice">{p.buckets.customWhy}</p>}
     </Form>
   );
