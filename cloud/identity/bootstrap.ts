@@ -15,7 +15,7 @@ import {
   replaceWhole,
 } from '#common';
 import type { IdentityCore, Tx } from './core.ts';
-import type { ProjectSummary } from './project-owners.ts';
+import type { ProjectSummary } from './project-summaries.ts';
 import { insertUser } from './resources/actors/users.ts';
 import { insertKeyPair, newKeyPair } from './resources/credentials/credentials.ts';
 import { defaultDomainId, findDomain, insertDomain } from './resources/projects/domain-rows.ts';

@@ -24,13 +24,8 @@ import { FederatedLogIns, type SignOnClients } from './federation/federated-log-
 import { OpenIdProviders, type SignOnTokens } from './federation/openid.ts';
 import { startKeyUsePruning } from './key-use-pruning.ts';
 import { OperatorIdentity } from './operator-identity.ts';
-import {
-  findProject,
-  type ProjectOwner,
-  type ProjectSummary,
-  projectIds,
-  projectSummaries,
-} from './project-owners.ts';
+import { findProject, type ProjectOwner, projectIds } from './project-owners.ts';
+import { type ProjectSummary, projectSummaries } from './project-summaries.ts';
 import { discardNotes } from './regions/history.ts';
 import type { RegionLink } from './regions/region-link.ts';
 import type { IdentityReplication } from './regions/replication.ts';

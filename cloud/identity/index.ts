@@ -14,7 +14,7 @@ export { authenticatorFor } from './for-services.ts';
 export { createIdentity, type Identity } from './identity.ts';
 export { identityMigrations } from './migrations/index.ts';
 export type { Named, UserKey } from './operator-identity.ts';
-export type { ProjectSummary } from './project-owners.ts';
+export type { ProjectSummary } from './project-summaries.ts';
 export { regionId } from './regions/former-names.ts';
 export type { RegionLink, RegionView } from './regions/region-link.ts';
 export type { IdentityReplication } from './regions/replication.ts';
