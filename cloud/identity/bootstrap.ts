@@ -37,6 +37,8 @@ const AdminFile = Type.Object({
   domain: Text,
   accessKey: Text,
   secretKey: Text,
+  /** The SHA-256 of each password and secret key that a removed member knew. */
+  exposed: Type.Optional(Type.Array(Text)),
 });
 export type AdminCredentials = Readonly<Omit<Static<typeof AdminFile>, 'format' | 'version'>>;
 
@@ -110,8 +112,8 @@ function parseAdmin(content: Buffer, path: string): AdminCredentials {
     throw refuse('not JSON', error);
   }
   if (!Value.Check(AdminFile, value)) throw refuse('unknown format, or a field is missing');
-  const { username, password, project, domain, accessKey, secretKey } = value;
-  return { username, password, project, domain, accessKey, secretKey };
+  const { username, password, project, domain, accessKey, secretKey, exposed } = value;
+  return { username, password, project, domain, accessKey, secretKey, ...(exposed && { exposed }) };
 }
 
 /**

@@ -49,11 +49,6 @@ export const clientSecrets: readonly Exposure[] = [
 /** What a removed member's files still give access to after its removal, and what helps. */
 export const remainingExposure: readonly Exposure[] = [
   {
-    secret:
-      "the administrator's credentials, if the environment sets them at every start, as MINIO_ROOT_PASSWORD and the Helm chart do",
-    remedy: 'change them there, and restart the members',
-  },
-  {
     secret: "other users' S3 keys and password hashes, IAM access keys, and temporary URL keys",
     remedy:
       'their owners replace them, as with `pileus user password USER` and `openstack ec2 credentials create` and `delete`',

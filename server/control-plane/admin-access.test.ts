@@ -17,23 +17,22 @@ test('a missing project admin is an outage until it exists again', async () => {
   expect(await access.outages()).toEqual([]);
 });
 
-test.each([
-  [true, []],
-  [false, ['password', 'key']],
-])('with keepsChosen %s, a rotation replaces %j of the environment', async (keeps, expected) => {
-  const replaced: string[] = [];
+test('credentials that a removed member knew do not return from the environment', async () => {
   const identity = {
     s3Secret: async () => undefined,
-    setPassword: async () => void replaced.push('password'),
-    replaceS3Key: async () => {
-      replaced.push('key');
-      return {};
-    },
+    setPassword: async () => {},
+    replaceS3Key: async (...call: unknown[]) => call[3] ?? { accessKey: 'new', secretKey: 'new' },
   };
-  const admin = { username: 'root', password: 'chosen', accessKey: 'root', secretKey: 'chosen' };
-  const access = new AdminAccess(partial({ identity, admin }));
-  Object.assign(access, { store() {} });
-  await access.apply({ ...admin });
-  await access.rotate('new', keeps);
-  expect(replaced).toEqual(expected);
+  const chosen = { password: 'old', accessKey: 'root', secretKey: 'old' };
+  const admin = { username: 'root', ...chosen };
+  const access = new AdminAccess(partial({ identity, admin, log: { warn() {} } }));
+  Object.assign(access, { store: (changed: object) => Object.assign(admin, changed) });
+
+  await access.rotate('random', true);
+  await access.apply(chosen);
+  expect(admin).toMatchObject({ password: 'random', accessKey: 'new', secretKey: 'new' });
+
+  const changed = { password: 'next', accessKey: 'root', secretKey: 'next' };
+  await access.apply(changed);
+  expect(admin).toMatchObject(changed);
 });

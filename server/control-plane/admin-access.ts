@@ -2,6 +2,7 @@
  * The administrator's credentials for `up`, `openrc` and `clouds.yaml`. Credentials that were
  * replaced through the API are omitted, and the files are rewritten after each change.
  */
+import { hash } from 'node:crypto';
 import { type AdminCredentials, type Identity, writeAdminCredentials } from '#cloud/identity';
 import { type Logger, messageOf } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
@@ -26,6 +27,8 @@ export interface AdminAccessParts {
   readonly log: Logger;
 }
 
+const digestOf = (secret: string) => hash('sha256', secret);
+
 export class AdminAccess {
   private readonly parts: AdminAccessParts;
   /** Changed in place, because commands find the admin project by its S3 key. */
@@ -34,8 +37,6 @@ export class AdminAccess {
   private writing: Promise<void> = Promise.resolve();
   private following: Promise<void> | undefined;
   private isProjectMissing = false;
-  /** What the environment sets at every start. */
-  private chosen: Partial<AdminCredentials> = {};
 
   constructor(parts: AdminAccessParts) {
     this.parts = parts;
@@ -105,30 +106,31 @@ export class AdminAccess {
     await this.store({ password });
   }
 
-  /**
-   * The password goes first: it fails, with nothing changed, if the user no longer exists.
-   * `keepsChosen` spares what the next start would bring back, since applications rely on it.
-   */
-  async rotate(password: string, keepsChosen = false): Promise<void> {
+  /** The password goes first: it fails, with nothing changed, if the user no longer exists. */
+  async rotate(password: string, areExposed = false): Promise<void> {
     const { identity } = this.parts;
-    const kept = keepsChosen ? this.chosen : {};
+    if (areExposed) {
+      const { exposed = [], password: former, secretKey } = this.admin;
+      await this.store({
+        exposed: [...new Set([...exposed, digestOf(former), digestOf(secretKey)])],
+      });
+    }
     const { project, accessKey } = this.admin;
     // The key still finds a renamed user, whose former name may be somebody else's by now.
     const holder = await identity.s3Secret(accessKey);
     const username = holder?.formerUserName ?? holder?.user.name ?? this.admin.username;
-    if (kept.password === undefined) {
-      await identity.setPassword(username, password);
-      await this.store({ username, password });
-    }
-    if (kept.secretKey === undefined)
-      await this.store(await identity.replaceS3Key(project, username, accessKey));
+    await identity.setPassword(username, password);
+    await this.store({ username, password });
+    await this.store(await identity.replaceS3Key(project, username, accessKey));
   }
 
   /** Applies what differs from the stored credentials, so a change through the API lasts. */
   async apply(chosen: Partial<AdminCredentials>): Promise<void> {
     const { identity } = this.parts;
-    this.chosen = chosen;
-    const { username, password, project, accessKey, secretKey } = { ...this.admin, ...chosen };
+    const { username, password, project, accessKey, secretKey } = {
+      ...this.admin,
+      ...this.withoutExposed(chosen),
+    };
     if (username !== this.admin.username) {
       await identity.renameUser(this.admin.username, username);
       await this.store({ username });
@@ -140,6 +142,23 @@ export class AdminAccess {
       `The administrator's S3 key differs from that of the last start, and replaces it. Applications that still have the former key ${this.admin.accessKey} or its secret are refused`,
     );
     await this.store(await identity.replaceS3Key(project, username, this.admin.accessKey, pair));
+  }
+
+  /** Invariant: a secret that a removed member knew never returns, whichever member has it set. */
+  private withoutExposed(chosen: Partial<AdminCredentials>): Partial<AdminCredentials> {
+    const { password, accessKey, secretKey, exposed = [] } = this.admin;
+    const [hasOldPassword, hasOldKey] = [chosen.password, chosen.secretKey].map(
+      (secret) => secret !== undefined && exposed.includes(digestOf(secret)),
+    );
+    if (hasOldPassword || hasOldKey)
+      this.parts.log.warn(
+        "The administrator's credentials in the environment are ignored, because a removed member knew them. Set new ones there, or use those in openrc",
+      );
+    return {
+      ...chosen,
+      ...(hasOldPassword && { password }),
+      ...(hasOldKey && { accessKey, secretKey }),
+    };
   }
 
   private async store(changed: Partial<AdminCredentials>): Promise<void> {

@@ -128,7 +128,7 @@ async function replaceMetricsToken(
 async function replaceCredentials(parts: CertificateParts, context: ServerContext): Promise<void> {
   const password = randomSecret(context.random, 18);
   try {
-    await parts.control.call('user-rotate-admin', { password, keepsChosen: true }, () => undefined);
+    await parts.control.call('user-rotate-admin', { password, areExposed: true }, () => undefined);
   } catch (err) {
     if (!isFailure(err, 'missing')) throw err;
     context.log.warn({ err }, 'the generated administrator is gone, and gets no new credentials');

@@ -240,7 +240,7 @@ export const callTable = {
   'user-key-delete': takes({ name, key: name }).returns<void>(),
   // From the controller's data plane, at the end of a rotation of the CA.
   'user-replace-token-keys': takes({}).returns<void>(),
-  'user-rotate-admin': takes({ password, keepsChosen: flag }).returns<void>(),
+  'user-rotate-admin': takes({ password, areExposed: flag }).returns<void>(),
   'user-password': takes({ name, password }).returns<void>(),
   'image-list': takes({}).returns<answers.ImageSummary[]>(),
   'image-create': takes({

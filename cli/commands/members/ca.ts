@@ -102,9 +102,7 @@ function printOutcome(folder: DataFolder, outcome: Outcome): void {
   print("If the cluster has virtual networks, OVN's databases get a new CA within a minute.");
   if (isAfterRemoval) {
     const [openrc, token] = [folder.path('openrc'), folder.path('secrets', metricsTokenFile)];
-    print(
-      `Unless the environment sets them at every start, the administrator has a new password and S3 key: give its clients those in ${openrc}.`,
-    );
+    print(`The administrator has a new password and S3 key: give its clients those in ${openrc}.`);
     print(`The metrics token is new: give Prometheus the one in ${token}.`);
   }
   print('A removed member still holds:');

@@ -158,7 +158,7 @@ export const cluster: PageWords['cluster'] = {
   removeWhy:
     'Die Maschine verlässt den Cluster endgültig. Läuft sie, wird sie zuerst evakuiert; sonst werden ihre Replikate neu aufgebaut, wo Platz ist.',
   removeSecrets:
-    'Danach ersetzt Pileus die Geheimnisse, die sie kannte. Alle Sitzungen enden. Der Administrator erhält ein neues Passwort und einen neuen S3-Schlüssel, die auf jedem Mitglied in openrc stehen, und das Metrik-Token ändert sich. Zugangsdaten, die die Umgebung bei jedem Start setzt, bleiben gültig und müssen dort geändert werden.',
+    'Danach ersetzt Pileus die Geheimnisse, die sie kannte. Alle Sitzungen enden. Der Administrator erhält ein neues Passwort und einen neuen S3-Schlüssel, die auf jedem Mitglied in openrc stehen, und das Metrik-Token ändert sich.',
   keepSecrets: 'Geheimnisse behalten, weil ihre Datenträger gelöscht oder zerstört sind',
   checkPlan: 'Datenbewegung prüfen',
   deviceCount: 'Anzahl der Geräte',

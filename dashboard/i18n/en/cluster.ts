@@ -150,7 +150,7 @@ export const cluster = {
   removeWhy:
     'The machine leaves the cluster permanently. One that is up is drained first; the replicas of one that is down are rebuilt where there is room.',
   removeSecrets:
-    'Pileus then replaces the secrets that it knew. All sessions end. The administrator gets a new password and S3 key, which are in openrc on each member, and the metrics token changes. Credentials that the environment sets at every start stay valid: change them there.',
+    'Pileus then replaces the secrets that it knew. All sessions end. The administrator gets a new password and S3 key, which are in openrc on each member, and the metrics token changes.',
   keepSecrets: 'Keep the secrets, because its disks are erased or destroyed',
   checkPlan: 'Check what would move',
   deviceCount: 'Number of devices',

@@ -21,7 +21,7 @@ export function userCalls(
       await access.setPassword(name, password);
     },
     'user-replace-token-keys': () => identity.replaceTokenKeys(),
-    'user-rotate-admin': ({ password, keepsChosen }) => access.rotate(password, keepsChosen),
+    'user-rotate-admin': ({ password, areExposed }) => access.rotate(password, areExposed),
     'user-create': async ({ newProject, ...request }) => {
       if (newProject === true && (await operator.find('project', request.project)) !== undefined) {
         const message = `Project ${request.project} exists already. To give a new user access to its data, add --project and --role; for another key, see \`pileus user key create --help\``;

@@ -233,9 +233,7 @@ test('the removal of a member ends its key of the CA and its credentials', async
   expect(await admits(1, 'storage', signed)).toBe(true);
   await m(3).powerOff();
   await until(async () => (await call(folder(1), 'node-list')).some(({ joined }) => !joined));
-  const printed = await m(2).pileus(['node', 'remove', 'm3']);
-  expect(printed).toContain('a new password and S3 key');
-  expect(printed).toMatch(/still holds:\n.*if the environment sets them/);
+  expect(await m(2).pileus(['node', 'remove', 'm3'])).toContain('a new password and S3 key');
   info = await call(folder(1), 'info', {});
   const list = { method: 'GET', path: '/papers' };
   for (const at of [1, 2]) {
