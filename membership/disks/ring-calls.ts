@@ -23,8 +23,7 @@ import {
 } from '../ring/code-width.ts';
 import type { Sites } from '../ring/failure-domains.ts';
 import { type DeviceDisks, drivesOf, surveyDisks } from '../ring/hardware.ts';
-import { newDevice, newWeights, withDevices } from '../ring/new-devices.ts';
-import { findShortage } from '../ring/plan-space.ts';
+import { isNewDevice, newDevice, newWeights } from '../ring/new-devices.ts';
 import { type RingChange, ringChangeRunning } from '../ring/ring-change.ts';
 import { majorityMachineOf, planRing, targetOf } from '../ring/ring-plan.ts';
 import { findUnhealthy } from '../ring/unhealthy-devices.ts';
@@ -51,18 +50,18 @@ export function ringCalls(parts: RingCallsParts): MembershipHandlers<'ring-'> {
   return {
     'ring-plan': async (args) => (await planned(parts, args)).plan,
     'ring-apply': async (args) => {
-      const { plan, goal, approve } = await planned(parts, args);
+      const { plan, goal, takesOver, approve } = await planned(parts, args);
       const target = approve();
       const leaving = parts.membership.view.devices.flatMap((one) =>
         one !== undefined && (target.devices[one.id]?.weight ?? 0) === 0 ? one.id : [],
       );
       await checkMayRemove(parts, leaving);
       checkUnchanged(goal, change.finalRing());
-      if (change.isRunning && args.remove.length > 0)
+      if (change.isRunning && takesOver)
         await change.redirect(async () => {
           // Another request may have had its turn first.
           checkUnchanged(goal, change.finalRing());
-          // The running wave may wait for one of the dead devices.
+          // The running wave may wait for a dead or full device.
           await change.abandonWave(new AbortController().signal);
           return { target, plannedBytes: plan.bytes };
         });
@@ -135,8 +134,10 @@ async function planned(parts: RingCallsParts, request: RingChangeRequest) {
   // A change that waits for dead devices would otherwise keep them from being removed.
   const isDead = (name: string) => [...unhealthy.keys()].some((id) => deviceName(id) === name);
   const removesDead = request.remove.length > 0 && request.remove.every(isDead);
-  if (change.isRunning && !removesDead) throw ringChangeRunning();
   const goal = change.finalRing();
+  // And one that waits for room would keep the new disks from providing it.
+  const takesOver = removesDead || (isPlain(request) && goal.devices.some(isNewDevice));
+  if (change.isRunning && !takesOver) throw ringChangeRunning();
   const disks = await surveyDisks(membership);
   const hardware = {
     majorityOn: majorityMachineOf(membership.map),
@@ -145,7 +146,7 @@ async function planned(parts: RingCallsParts, request: RingChangeRequest) {
   };
   const whole = completed(membership, { goal, disks }, request);
   const sites = { nodes: membership.map.nodes, disks };
-  const build = (one: RingChangeRequest) => targetOf(goal, one, hardware);
+  const build = (one: RingChangeRequest) => targetOf(goal, one, hardware, ring);
   const { target, obstacle } = withRetirement({ ...parts, sites, build }, whole, ofBuckets);
   const policiesUnusable = await checkWidth(parts, target);
   const plan = await planRing({
@@ -157,16 +158,18 @@ async function planned(parts: RingCallsParts, request: RingChangeRequest) {
     bytesPerSecond: request.bytesPerSecond ?? parts.bytesPerSecond,
     nodeOf: (device) => nodeName(membership, device),
     unhealthy,
+    disks,
   });
   const codes = codesInUse(parts, target, ofBuckets);
   const judged = { before: goal, after: target, sites, codes };
   const { lowers, approve } = judgeChange(judged);
   const isLost = (id: number) => !disks.has(id) || removedDevices(membership.map).includes(id);
   const isAccepted = () => request.force === true || isRepair(judged, isLost, build);
-  const lacks = findShortage(plan, disks);
+  const { lacks } = plan;
   return {
-    plan: { ...plan, lowers, lacks, ...(obstacle !== undefined && { kept_because: obstacle }) },
+    plan: { ...plan, lowers, ...(obstacle !== undefined && { kept_because: obstacle }) },
     goal,
+    takesOver,
     approve: () => {
       if (lacks === undefined) return approve(lowers === undefined || isAccepted());
       const message = `The ring change does not fit: ${lacks}. Delete data, or add disks with \`pileus disk add\` first`;
@@ -217,18 +220,22 @@ function withRetirement(
   return obstacle === undefined ? { target } : { target: kept, obstacle };
 }
 
+const isPlain = ({ weights, remove }: RingChangeRequest): boolean =>
+  Object.keys(weights).length + remove.length === 0;
+
 /** Every change drops the removed devices. One that names no device also takes in the new ones. */
 function completed(
   membership: Membership,
   { goal, disks }: { readonly goal: Ring; readonly disks: DeviceDisks },
   request: RingChangeRequest,
 ): RingChangeRequest {
-  const { weights, remove } = request;
-  const isPlain = Object.keys(weights).length + remove.length === 0;
+  const { weights, remove, retire = [] } = request;
   const removed = removedDevices(membership.map).filter((id) => goal.devices[id] !== undefined);
   return {
     ...request,
-    weights: isPlain ? newWeights(membership.map.ring, disks) : weights,
+    weights: isPlain(request) ? newWeights(goal, disks) : weights,
+    // A running change may retire them already.
+    retire: retire.filter((name) => goal.devices.some((one) => one?.device === name)),
     remove: [...remove, ...removed.map(deviceName)],
   };
 }
@@ -255,7 +262,6 @@ async function addDevice(
       'no-devices-here',
       'This controller has no local devices. Add a storage node with pileus node add',
     );
-  if (change.isRunning) throw ringChangeRunning();
   const { clusterId, ring } = membership.map;
   // Checked first, so that a refused path consumes no ID.
   if (path !== undefined) await checkAddedFolders(parts, { ...request, paths: [path] });
@@ -268,9 +274,6 @@ async function addDevice(
   const unusedZone = Math.max(...ring.devices.map((one) => one?.zone ?? 0)) + 1;
   const { zone = unusedZone, region = like?.region ?? 1 } = request;
   const added = { id, region, zone, ip, port, device };
-  await membership.change(
-    (map) => ({ ...map, ring: withDevices(map.ring, [newDevice(added)]) }),
-    new AbortController().signal,
-  );
+  await change.addDevice(newDevice(added), new AbortController().signal);
   return { device };
 }

@@ -15,6 +15,12 @@ export function originAfterLoss(change: ChangeFile, lost: ReadonlySet<number>): 
   return new Ring({ ...origin, devices });
 }
 
+/** Edits both the initial ring and the target. */
+export function withBothRings(change: ChangeFile, edit: (ring: Ring) => Ring): ChangeFile {
+  const edited = (text: string) => base64(edit(ringIn(text)));
+  return { ...change, from: edited(change.from), target: edited(change.target) };
+}
+
 export function withRing({ next: _next, ...map }: ClusterMap, ring: Ring): ClusterMap {
   return { ...map, ring };
 }

@@ -1,22 +1,39 @@
 /** Whether the disks have room for what a plan moves to them. Pure. */
 import { sumOf } from '#common';
 import { renderBytes } from '#common/amounts';
-import type { RingPlan } from '../call-types.ts';
 import { deviceName } from '../folder/device-name.ts';
-import { type DeviceDisks, fileSystemOf } from './hardware.ts';
+import { type DeviceDisk, type DeviceDisks, fileSystemOf } from './hardware.ts';
 
 const namedMax = 8;
 
-/** Waves release what leaves a disk, so only the difference must fit. */
-export function findShortage(plan: RingPlan, disks: DeviceDisks): string | undefined {
-  const planned = new Map(plan.devices.map((one) => [one.device, one]));
+/** In bytes, by ring ID. */
+export interface DeviceBytes {
+  /** An estimate of what the present ring assigns to it. Only the ratios matter. */
+  readonly assigned: ReadonlyMap<number, number>;
+  readonly arriving: ReadonlyMap<number, number>;
+  readonly leaving: ReadonlyMap<number, number>;
+}
+
+/**
+ * Waves release what leaves a disk, so only the difference must fit. What it stores beyond its
+ * assignment needs no further room: handoffs go back, and a running wave's copies have arrived.
+ */
+export function findShortage(bytes: DeviceBytes, disks: DeviceDisks): string | undefined {
+  const { assigned, arriving, leaving } = bytes;
+  const owners = [...disks].filter(([id]) => assigned.get(id));
+  const scale =
+    sumOf(owners.map(([, { usedBytes }]) => usedBytes)) /
+    Math.max(1, sumOf(owners.map(([id]) => assigned.get(id) ?? 0)));
+  const growthOf = ([id, { usedBytes }]: [number, DeviceDisk]) => {
+    const surplus = Math.max(0, Math.round(usedBytes - scale * (assigned.get(id) ?? 0)));
+    return (arriving.get(id) ?? 0) - (leaving.get(id) ?? 0) - surplus;
+  };
   const sized = [...disks].filter(([, { usedBytes, freeBytes }]) => usedBytes + freeBytes > 0);
   const short = [...Map.groupBy(sized, ([id, one]) => fileSystemOf(id, one)).values()]
     .map((group) => {
-      const own = group.flatMap(([id]) => planned.get(deviceName(id)) ?? []);
-      const growth = sumOf(own.map((one) => one.arriving_bytes - one.leaving_bytes));
+      const names = group.flatMap(([id]) => (arriving.has(id) ? deviceName(id) : []));
       const free = Math.min(...group.map(([, { freeBytes }]) => freeBytes));
-      return { names: own.map(({ device }) => device).join(' and '), bytes: growth - free };
+      return { names: names.join(' and '), bytes: sumOf(group.map(growthOf)) - free };
     })
     .filter(({ bytes }) => bytes > 0);
   if (short.length === 0) return undefined;

@@ -26,7 +26,7 @@ import {
   type Undo,
 } from '#common';
 import type { Replicator } from '#replicator';
-import { alignedWith, countWaves, nextWave, Ring } from '#ring';
+import { alignedWith, countWaves, nextWave, Ring, type RingDevice } from '#ring';
 import type { RingProgress } from '../call-types.ts';
 import type { ChangeFile, RingChangeStore } from '../folder/change-file.ts';
 import { deviceName } from '../folder/device-name.ts';
@@ -36,12 +36,14 @@ import {
   base64,
   originAfterLoss,
   ringIn,
+  withBothRings,
   withIdleDevices,
   withoutLostNodes,
   withRing,
 } from './change-steps.ts';
 import type { ApprovedRing } from './failure-domains.ts';
 import { surveyDisks } from './hardware.ts';
+import { withDevices } from './new-devices.ts';
 import { findDead } from './unhealthy-devices.ts';
 
 export interface RingChangeParts {
@@ -93,6 +95,8 @@ export class RingChange {
   private leaving: readonly string[] = [];
   /** The deletion of the last wave's old copies. */
   private release: 'due' | 'running' | undefined;
+  /** The devices that have had no room for a wave, since the last one that ended. */
+  private readonly overfilled = new Set<number>();
 
   constructor(parts: RingChangeParts) {
     this.parts = parts;
@@ -153,7 +157,10 @@ export class RingChange {
     });
   }
 
-  /** Returns to the ring before the wave. Its owners have taken part in every write. */
+  /**
+   * Returns to the ring before the wave. Its owners have taken part in every write of replicas.
+   * The fragments of that time are on handoffs then.
+   */
   async abandonWave(signal: AbortSignal): Promise<void> {
     await this.parts.membership.change(
       (map) => withRing(map, withIdleDevices(map.ring, map.next ?? map.ring)),
@@ -170,6 +177,21 @@ export class RingChange {
         return { ...map, ring: alignedWith(map.ring, next), next };
       }, this.closing.signal);
       this.endRest();
+    });
+  }
+
+  /** Adds a device that holds nothing to every ring that is in force, or that a change leads to. */
+  addDevice(device: RingDevice, signal: AbortSignal): Promise<void> {
+    const added = (ring: Ring) => withDevices(ring, [device]);
+    return this.turns.within('step', async () => {
+      this.parts.membership.mustLead();
+      const { change } = this;
+      if (change?.state === 'running' || change?.state === 'undoing')
+        this.save(withBothRings(change, added));
+      await this.parts.membership.change(
+        (map) => ({ ...map, ring: added(map.ring), ...(map.next && { next: added(map.next) }) }),
+        signal,
+      );
     });
   }
 
@@ -201,6 +223,7 @@ export class RingChange {
   private record({ target, ...planned }: PlannedChange): void {
     const { membership } = this.parts;
     membership.mustLead();
+    this.overfilled.clear();
     const { ring, next } = membership.map;
     const from = alignedWith(next ?? ring, target);
     const { partitionsMax = this.parts.partitionsMax } = planned;
@@ -240,7 +263,7 @@ export class RingChange {
     const origin = ringIn(change.from);
     const ring = alignedWith(this.parts.membership.map.ring, origin);
     const waves = countWaves(ring, alignedWith(origin, ring), { partitionsMax });
-    const abandonsWave = change.state === 'running';
+    const abandonsWave = change.state === 'running' || change.abandonsWave === true;
     this.save({ ...change, state: 'undoing', paused: false, abandonsWave, waves, wavesDone: 0 });
   }
 
@@ -353,7 +376,9 @@ export class RingChange {
     }
     const { partitionsMax = this.parts.partitionsMax } = change;
     const dead = await this.findDeadLeaving(goal);
-    const space = await surveyDisks(membership);
+    const space = new Map(await surveyDisks(membership));
+    for (const [id, one] of space)
+      if (this.overfilled.has(id)) space.set(id, { ...one, freeBytes: 0 });
     if (this.change !== change || membership.map.ring !== ring) return;
     const wave = nextWave(ring, goal, { partitionsMax, dead, space });
     if (wave === undefined) {
@@ -386,15 +411,26 @@ export class RingChange {
       this.confirmedEpoch = epoch;
     }
     const { moves, fragments } = replicator.status();
-    if (moves.settled < moves.partitions || !fragments.settled) return;
+    if (moves.settled < moves.partitions || !fragments.settled) return this.avoidFull(signal);
     await replicator.bringFences();
     await membership.change((map) => withRing(map, next), signal);
+    this.overfilled.clear();
     const { change } = this;
     if (change === undefined || !this.isRunning || change.abandonsWave === true) return;
     const wavesDone = change.wavesDone + 1;
     // Waves that leave out moves for lack of room are more than were planned.
     this.save({ ...change, wavesDone, waves: Math.max(change.waves, wavesDone) });
     this.release = 'due';
+  }
+
+  /** A wave's size is an estimate. If it fills a device, the other moves may relieve that one. */
+  private async avoidFull(signal: AbortSignal): Promise<void> {
+    const { movesWaitFor, full } = this.parts.replicator.status();
+    const filled = movesWaitFor.filter((id) => full.includes(id) && !this.overfilled.has(id));
+    const state = this.change?.paused ? 'paused' : this.change?.state;
+    if (filled.length === 0 || (state !== 'running' && state !== 'undoing')) return;
+    for (const id of filled) this.overfilled.add(id);
+    await this.abandonWave(signal);
   }
 
   /** The next wave would interrupt the passes that delete old copies. */

@@ -23,7 +23,8 @@ import type { RingChangeRequest, RingPlan } from '../call-types.ts';
 import type { ClusterMap } from '../cluster-map.ts';
 import { widthOf } from './code-width.ts';
 import { withDriveZones } from './drive-zones.ts';
-import type { DriveOf } from './hardware.ts';
+import type { DeviceDisks, DriveOf } from './hardware.ts';
+import { findShortage } from './plan-space.ts';
 import { exposureOf } from './ring-exposure.ts';
 import type { UnhealthyDevices } from './unhealthy-devices.ts';
 
@@ -37,6 +38,8 @@ export interface PlanParts {
   readonly nodeOf: (device: number) => string;
   /** Devices that are unreachable or being refilled. */
   readonly unhealthy: UnhealthyDevices;
+  /** Without them, the plan does not say whether it fits. */
+  readonly disks?: DeviceDisks;
   readonly policiesUnusable?: readonly string[];
   readonly partitionsMax: number;
   readonly bytesPerSecond: number;
@@ -55,8 +58,13 @@ export function majorityMachineOf({ members, nodes }: ClusterMap): string | unde
   return first && machineOf({ ip: first.host, port: first.port });
 }
 
-/** The requested ring, with as few moves as possible. */
-export function targetOf(ring: Ring, request: RingChangeRequest, hardware: Hardware = {}): Ring {
+/** The requested ring, with as few moves as possible from the one that a change has `reached`. */
+export function targetOf(
+  ring: Ring,
+  request: RingChangeRequest,
+  hardware: Hardware = {},
+  reached = ring,
+): Ring {
   const present = ring.devices.filter((device) => device !== undefined);
   for (const name of [...Object.keys(request.weights), ...request.remove])
     if (!present.some(({ device }) => device === name)) {
@@ -81,7 +89,7 @@ export function targetOf(ring: Ring, request: RingChangeRequest, hardware: Hardw
   const { partPower } = ring;
   const { overload = hardware.majorityOn === undefined ? 0 : memberOverload } = request;
   const spec = { partPower, replicas, overload, minPartHours: 0, seed: 0, devices };
-  return buildForHardware(spec, ring, hardware);
+  return buildForHardware(spec, alignedWith(reached, ring), hardware);
 }
 
 /** Two replicas share a drive only if there are too few drives, whatever the weights say. */
@@ -114,7 +122,13 @@ export async function planRing(parts: PlanParts): Promise<RingPlan> {
   const ring = alignedWith(parts.ring, target);
   const moves = planMoves(ring, target);
   const tables = movesByTable(replicator, { ring, target });
-  const sums: Sums = { bytes: 0, arriving: new Map(), leaving: new Map(), links: new Map() };
+  const sums: Sums = {
+    bytes: 0,
+    assigned: new Map(),
+    arriving: new Map(),
+    leaving: new Map(),
+    links: new Map(),
+  };
   for (const { width, ...table } of tables) {
     const what = { partitions: [...new Set(table.partitions)], partPower: ring.partPower, width };
     addMoves(sums, { ...parts, ring }, { ...table, width, sizes: await replicator.measure(what) });
@@ -130,6 +144,7 @@ export async function planRing(parts: PlanParts): Promise<RingPlan> {
     partitions_touched: moves.partitionsTouched,
     partitions: ring.partitionCount,
     bytes: sums.bytes,
+    lacks: parts.disks && findShortage(sums, parts.disks),
     bytes_per_second: bytesPerSecond,
     seconds: Math.ceil(sums.bytes / bytesPerSecond),
     waves: countWaves(ring, target, { partitionsMax }),
@@ -169,6 +184,7 @@ export async function planRing(parts: PlanParts): Promise<RingPlan> {
 
 interface Sums {
   bytes: number;
+  readonly assigned: Map<number, number>;
   readonly arriving: Map<number, number>;
   readonly leaving: Map<number, number>;
   readonly links: Map<string, number>;
@@ -184,8 +200,16 @@ function addMoves(
 ): void {
   const add = <K>(map: Map<K, number>, key: K, bytes: number) =>
     map.set(key, (map.get(key) ?? 0) + bytes);
+  const { width, sizes } = moves;
+  const exposure = exposureOf(ring);
+  const shares =
+    width === undefined
+      ? exposure.replicaShares()
+      : exposure.fragmentShares({ k: 1, m: width - 1 });
+  const rowBytes = (sumOf([...sizes.values()]) / Math.max(1, sizes.size)) * ring.partitionCount;
+  for (const [id, share] of shares) add(sums.assigned, id, share * rowBytes);
   for (const [at, partition] of moves.partitions.entries()) {
-    const bytes = moves.sizes.get(partition) ?? 0;
+    const bytes = sizes.get(partition) ?? 0;
     const target = moves.to[at] as number;
     const leaver = moves.from[at] as number;
     sums.bytes += bytes;
@@ -193,7 +217,7 @@ function addMoves(
     if (leaver >= 0) add(sums.leaving, leaver, bytes);
     // A replica is copied from the first healthy owner, and a fragment from its former one.
     const owners = ring.primaries(partition).map(({ id }) => id);
-    const sources = moves.width === undefined ? owners : [leaver, ...owners];
+    const sources = width === undefined ? owners : [leaver, ...owners];
     const source = sources.find((id) => !unhealthy.has(id));
     if (source !== undefined && bytes > 0)
       add(sums.links, `${nodeOf(source)} ${nodeOf(target)}`, bytes);

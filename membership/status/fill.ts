@@ -131,7 +131,7 @@ const titleOf = (cloud: Cloud, disk: FileSystem): string =>
   `The disk of ${disk.devices.map(({ name }) => name).join(', ')}${thereOf(cloud, disk)}`;
 
 function remedyOf(cloud: Cloud, disk: FileSystem): string {
-  // A disk cannot be added during a ring change, which may be the remedy at work.
+  // The ring change may be the remedy at work.
   if (cloud.ring.state === 'running')
     return 'Remedy: delete data, or wait for the ring change that is moving data';
   const ownBytes = sumOf(disk.devices.map(({ usedBytes }) => usedBytes));

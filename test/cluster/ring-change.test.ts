@@ -155,3 +155,15 @@ test('a change resumes after a kill, and a dead device is removed', async () => 
   expect((await done()).state).toBe('done');
   await expectAllStored();
 });
+
+test('a new device takes over a running change', async () => {
+  await control('apply', { weights: { d1: 100 }, remove: [] });
+  await control('pause');
+  expect((await cloud.pileus(['ring', 'add-device', '--zone', '6'])).trim()).toBe('d6');
+  await ring<Plan>('apply');
+  expect((await done()).state).toBe('done');
+  const { devices } = await cloudStatus(cloud);
+  expect(devices[0]).toMatchObject({ name: 'd1', weight: 100 });
+  expect(devices.at(-1)?.weight).toBeGreaterThan(0);
+  await expectAllStored();
+});

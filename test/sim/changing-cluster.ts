@@ -1,7 +1,7 @@
 /** Memory devices under the real ring calls, ring change and replicator, with checked data. */
 
 import { expect, onTestFinished } from 'vitest';
-import { type Clock, silentLogger, systemClock, Undo } from '#common';
+import { type Clock, isFailure, silentLogger, systemClock, Undo } from '#common';
 import type { RingChangeRequest } from '#membership/call-types';
 import { type RingCallsParts, ringCalls } from '#membership/disks/ring-calls';
 import type { ChangeFile } from '#membership/folder/change-file';
@@ -120,6 +120,40 @@ export class ChangingCluster {
     const list = async (device: number) =>
       (await this.world.memory(device).listBlobs({ limit: 10_000 })).map(({ id }) => id);
     return Promise.all([...this.world.memories.keys()].map(list));
+  }
+
+  /** The devices are full while they store this much. */
+  limit(bytes: number): void {
+    for (const memory of this.world.memories) {
+      const [status, putBlob] = [memory.status.bind(memory), memory.putBlob.bind(memory)];
+      const openBlob = memory.openBlob.bind(memory);
+      memory.status = async () => {
+        const freeBytes = Math.max(0, bytes - (await status()).usedBytes);
+        memory.setState(freeBytes === 0 ? 'full' : 'ok');
+        return { ...(await status()), freeBytes };
+      };
+      memory.putBlob = (...given) => memory.status().then(() => putBlob(...given));
+      memory.openBlob = (...given) => memory.status().then(() => openBlob(...given));
+    }
+  }
+
+  /** Stores coded blobs until the third is refused. */
+  async fill(): Promise<void> {
+    for (let refused = 0; refused < 3; )
+      try {
+        this.ids.push((await this.cluster.blobs.put([this.data], { code })).id);
+      } catch (error) {
+        if (!isFailure(error)) throw error;
+        refused += 1;
+      }
+  }
+
+  /** Like `runUntil`, without clients. */
+  async repairUntil(holds = () => !this.change.isRunning): Promise<void> {
+    for (let round = 0; !holds(); round++) {
+      if (round === 200) throw new Error(`stuck at ${JSON.stringify(this.change.progress())}`);
+      await this.repair();
+    }
   }
 
   reportFree(device: number, freeBytes: number): void {

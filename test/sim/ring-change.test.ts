@@ -7,6 +7,7 @@ import { until } from '#common/testing/until';
 import { encodeMap } from '#membership/cluster-map';
 import { mapMismatch } from '#membership/map-release';
 import { ensureTable } from '#membership/ring/first-table';
+import { newDevice } from '#membership/ring/new-devices';
 import { targetOf } from '#membership/ring/ring-plan';
 import { withoutAsking } from '#membership/status/survival';
 import { version } from '#membership/version';
@@ -82,11 +83,79 @@ describe('a full device', () => {
     await store.runUntil(() => store.change.progress().full?.includes('d8') === true);
     expect(store.change.progress()).toMatchObject({ wave: 0, waits_for: ['d8'], full: ['d8'] });
     await store.undo();
+    // A repeated undo changes nothing.
+    store.change.undo();
     await store.runUntil();
     expect(store.change.progress()).toMatchObject({ state: 'undone', waits_for: [] });
     expect(store.membership.map.ring.devices[7]?.weight).toBe(0);
     await store.expectReadable();
   });
+});
+
+describe('a store that is filled until it refuses writes', () => {
+  async function full(weights: readonly number[], bytes: number): Promise<ChangingCluster> {
+    const store = new ChangingCluster(weights);
+    store.limit(bytes);
+    await store.fill();
+    await store.repair();
+    return store;
+  }
+
+  test('takes a disk, although handoffs have filled those that are to receive fragments', async () => {
+    const store = await full([...equal(12), 0], 300_000);
+    await store.apply({ weights: { d13: 1 } });
+    await store.repairUntil();
+    await store.expectReadable();
+  });
+
+  test('loses a dead disk once it has got new ones, as the refusal advises', async () => {
+    const store = await full([...equal(8), 0, 0, 0], 150_000);
+    store.world.away.add(2);
+    await expect(store.apply({ remove: ['d3'] })).rejects.toThrow(withCode('ring-too-small'));
+    await store.apply({ weights: { d9: 1, d10: 1, d11: 1 } });
+    await store.repairUntil(() => store.change.progress().waits_for.length > 0);
+    await store.repair();
+    expect(store.change.progress()).toMatchObject({ waits_for: ['d3'], full: [] });
+    await store.apply({ remove: ['d3'] });
+    await store.repairUntil();
+    await store.expectReadable();
+  });
+
+  test('takes disks during an undo that has no room', async () => {
+    const store = await full([...equal(6), 0, 0, 0], 150_000);
+    const { change, membership } = store;
+    await store.apply({ weights: { d7: 1 } });
+    await store.repairUntil(() => change.progress().wave > 0);
+    change.pause();
+    await store.repairUntil(() => membership.map.next === undefined);
+    await store.repair();
+    await store.fill();
+    await store.undo();
+    for (let pass = 0; pass < 20; pass++) await store.repair();
+    expect(change.progress().state).toBe('undoing');
+    await expect(store.apply({})).rejects.toThrow(withCode('ring-change-running'));
+
+    const { signal } = new AbortController();
+    for (const id of [6, 7, 8])
+      await change.addDevice(newDevice(change.origin().device(id)), signal);
+    await store.apply({});
+    await store.repairUntil();
+    expect(membership.map.ring.devices.map((one) => one?.weight)).not.toContain(0);
+    await store.expectReadable();
+  });
+});
+
+test('a device that is added during a change outlasts it', async () => {
+  const store = await filled([...equal(7), 0]);
+  const { change, membership } = store;
+  await store.apply({ weights: { d8: 1 } });
+  await until(() => membership.map.next !== undefined);
+  const added = newDevice({ ...membership.map.ring.device(0), id: 8, device: 'd9' });
+  await change.addDevice(added, new AbortController().signal);
+  await store.runUntil(() => change.progress().wave > 0);
+  expect(membership.map.ring.devices[8]).toMatchObject({ weight: 0, meta: added.meta });
+  await store.runUntil();
+  expect(membership.map.ring.devices[8]).toMatchObject({ weight: 0, meta: added.meta });
 });
 
 test('a wave that moves only fragments names the absent device that it waits for', async () => {

@@ -64,10 +64,11 @@ export function renderRingProgress(now: RingProgress): string {
       : `, ${now.settled} of ${now.partitions} partitions of this one settled`;
   const waits = now.waits_for.length === 0 ? '' : `; waits for ${now.waits_for.join(', ')}`;
   const { full = [] } = now;
+  const undo = now.state === 'running' ? ', or run `pileus ring undo`' : '';
   const remedy =
     full.length === 0
       ? ''
-      : `; no room on ${full.join(', ')}: free space there, or run \`pileus ring undo\``;
+      : `; no room on ${full.join(', ')}: free space there, or add a disk with \`pileus disk add\`${undo}`;
   const failed = now.last_error === null ? '' : `; ${now.last_error}`;
   if (now.state === 'none') return `ring    epoch ${now.epoch}, no change in progress`;
   return `ring    epoch ${now.epoch}, change ${now.state}: ${now.wave} of ${now.waves} waves${wave}, ${moved}${waits}${remedy}${failed}`;

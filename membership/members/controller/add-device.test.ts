@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { buildRing, parseRingSpec } from '#ring';
+import { buildRing, parseRingSpec, type RingDevice } from '#ring';
 import { isNewDevice } from '../../ring/new-devices.ts';
 import { addDeviceCalls } from './add-device.ts';
 
@@ -17,15 +17,17 @@ test.each([
   const offered = Promise.withResolvers<Calls>();
   const core = {
     record: { value: { members: [{ ...member, devices, isPlaced: false }] } },
-    membership: { map, change: (edit: (old: object) => object) => Object.assign(map, edit(map)) },
+    membership: { map },
     mesh: { offer: (_: string, calls: Calls) => offered.resolve(calls), list: () => ({ length }) },
     commit: async () => {},
     closing: new AbortController(),
   };
   const turns = { within: (work: () => unknown) => work() };
   const reconciler = { isBlocked, turns, updateMap: async () => {} };
-  const data = { change: { isRunning: false }, deviceIds: { allocate: () => [1] } };
+  const added: RingDevice[] = [];
+  const change = { addDevice: async (device: RingDevice) => added.push(device) };
+  const data = { change, deviceIds: { allocate: () => [1] } };
   addDeviceCalls({ core, reconciler, data } as never);
   await (await offered.promise).add('m1', {}, async () => []);
-  expect(isNewDevice(map.ring.devices[1])).toBe(isInRing);
+  expect(isNewDevice(added[0])).toBe(isInRing);
 });

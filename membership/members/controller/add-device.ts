@@ -9,7 +9,7 @@ import { deviceName } from '../../folder/device-name.ts';
 import { linkDevice } from '../../folder/link-device.ts';
 import { addressOf } from '../../ports.ts';
 import { type MemberDevice, type MemberEntry, withMember } from '../../record/cluster-record.ts';
-import { newDevice, withDevices } from '../../ring/new-devices.ts';
+import { newDevice } from '../../ring/new-devices.ts';
 import { ringChangeRunning } from '../../ring/ring-change.ts';
 import { measureDevices } from '../member-storage.ts';
 import type { ControllerClient } from './controller-client.ts';
@@ -70,7 +70,7 @@ async function addToRing(
   open: (id: number) => Promise<MemberDevice[]>,
 ): Promise<number> {
   const { membership, closing } = core;
-  if (member?.state !== 'active' || data.change.isRunning) throw ringChangeRunning();
+  if (member?.state !== 'active') throw ringChangeRunning();
   const [id = 0] = data.deviceIds.allocate(membership.map, 1);
   await core.commit();
   const devices = [...member.devices, ...(await open(id))];
@@ -83,9 +83,6 @@ async function addToRing(
   const { host: ip, port } = addressOf(member, 'storage');
   const { zone, region } = member;
   const added = newDevice({ id, region, zone, ip, port, device: deviceName(id) });
-  await membership.change(
-    (map) => ({ ...map, ring: withDevices(map.ring, [added]) }),
-    closing.signal,
-  );
+  await data.change.addDevice(added, closing.signal);
   return id;
 }

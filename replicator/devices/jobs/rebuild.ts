@@ -63,6 +63,7 @@ export class Rebuild implements PassStrategy {
   /** The devices of which the last pass listed every partition. */
   private scanned: ReadonlySet<number> = new Set();
   private last = noCounts();
+  private lastGeneration = -1;
   private now = noCounts();
   private unconfirmed: ReadonlySet<number> = new Set();
   /** The devices that lack fragments, with their reconnections at the start of the pass. */
@@ -79,6 +80,7 @@ export class Rebuild implements PassStrategy {
   progress(): RebuildProgress {
     const { wholeSinceMs, last, now, passes } = this;
     const nowMs = this.parts.clock.monotonicMs();
+    const { generation } = this.parts.layout;
     return {
       lagMs: wholeSinceMs === undefined ? undefined : nowMs - wholeSinceMs,
       stripes: Math.max(last.stripes, now.stripes),
@@ -87,7 +89,7 @@ export class Rebuild implements PassStrategy {
       isPartial: this.isPartial,
       passes: passes.count,
       settled: this.isSettled,
-      waitsFor: this.isSettled ? [] : [...last.waitsFor],
+      waitsFor: this.isSettled || this.lastGeneration !== generation ? [] : [...last.waitsFor],
       catchingUp: [...passes.catchUp.devices, ...[...this.marked.keys()].map((one) => one.device)],
     };
   }
@@ -155,7 +157,7 @@ export class Rebuild implements PassStrategy {
 
   async end(pass: Pass, signal: AbortSignal): Promise<boolean> {
     const { now } = this;
-    if (pass.whole) this.last = now;
+    if (pass.whole) [this.last, this.lastGeneration] = [now, pass.generation];
     if (pass.whole) this.isPartial = pass.away.size > 0;
     if (pass.whole && now.unsettled === 0) this.settledGeneration = pass.generation;
     if (pass.whole && pass.away.size === 0) this.wholeSinceMs = pass.startedMs;
@@ -254,6 +256,9 @@ export class Rebuild implements PassStrategy {
     const absent = moving
       .flatMap(({ code }) => layout.fragmentOwners(code, hash))
       .flatMap((peer) => (peer === undefined || owners.includes(peer.device) ? [] : peer.device));
+    const receivers = moving.flatMap(({ code }) =>
+      layout.movingFragments(code, hash).map((at) => layout.fragmentOwners(code, hash)[at]?.device),
+    );
     if (targets.length === 0 && (strangers.length === 0 || layout.isJoint)) {
       if (moving.some((group) => group.isIncomplete)) this.holdWave(absent);
       return [];
@@ -286,8 +291,9 @@ export class Rebuild implements PassStrategy {
           now.lacking += result.lacking - lacking;
           if (moving.length === 0 || result.unsettled === 0) return;
           // Without a full or absent primary, the missing fragments are on devices that are away.
-          const blocking = [...absent, ...result.full];
-          this.holdWave(blocking.length > 0 ? blocking : [...away, ...result.behind], now);
+          const failing = result.behind.filter((one) => !result.full.includes(one));
+          const blocking = [...absent, ...result.full.filter((one) => receivers.includes(one))];
+          this.holdWave(blocking.length > 0 ? blocking : [...away, ...failing], now);
         },
       },
     ];
