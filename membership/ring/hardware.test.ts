@@ -57,6 +57,12 @@ test('devices share the size of their file system, but not of their drive', () =
   expect([...sizes.values()]).toEqual([60, 60, 100]);
 });
 
+test('a disk in use is as large as an empty one of its kind', () => {
+  const used = on('a1', ['a'], { usedBytes: 90, overheadBytes: 10, freeBytes: 0 });
+  const empty = on('b1', ['b'], { usedBytes: 0, freeBytes: 100 });
+  expect([...sizesOf(disksOf(used, empty)).values()]).toEqual([100, 100]);
+});
+
 describe('disks that are added to four folders on one disk', () => {
   const trial = buildClusterRing(specOf([{}, {}, {}, {}]));
   const grown = (count: number, zone?: number) => {

@@ -11,6 +11,8 @@ export interface DeviceDisk {
   readonly machine: string;
   readonly disk?: Pick<DiskStatus, 'mountPoint' | 'blockDevice' | 'drives'> | undefined;
   readonly usedBytes: number;
+  /** The index and the reserve, which a new disk has yet to grow. */
+  readonly overheadBytes?: number | undefined;
   /** Of the whole file system. */
   readonly freeBytes: number;
 }
@@ -36,7 +38,8 @@ export async function surveyDisks({
     try {
       const status = await unlessLate(clock, answerMsMax, service.status());
       if (status === undefined || ['failed', 'closed'].includes(status.state)) return [];
-      return [[device.id, { ...status, machine: machineOf(device) }] as const];
+      const overheadBytes = (status.indexBytes ?? 0) + (status.ballastBytes ?? 0);
+      return [[device.id, { ...status, overheadBytes, machine: machineOf(device) }] as const];
     } catch (error) {
       if (!isFailure(error)) throw error;
       return [];
@@ -67,7 +70,8 @@ export function sizesOf(disks: DeviceDisks): Map<number, number> {
   return new Map(
     [...groups.values()].flatMap((group) => {
       const freeBytes = Math.min(...group.map(([, one]) => one.freeBytes));
-      const bytes = sumOf(group.map(([, one]) => one.usedBytes)) + freeBytes;
+      const bytes =
+        sumOf(group.map(([, one]) => one.usedBytes + (one.overheadBytes ?? 0))) + freeBytes;
       return group.map(([id]) => [id, bytes / group.length] as const);
     }),
   );
