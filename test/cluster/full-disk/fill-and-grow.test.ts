@@ -1,4 +1,4 @@
-/** A full store gets a disk or a machine. `grow-once.test.ts` has the remaining combination. */
+/** A full store gets a disk of the same size, or a machine. */
 // @needs root e2fsprogs
 
 import { test } from 'vitest';
@@ -7,6 +7,7 @@ import { type GrowOptions, growFullStore } from './grow-store.ts';
 test.for<GrowOptions>([
   { data: 'replicas', added: 'disk' },
   { data: '4+2', added: 'disk' },
+  { data: 'both', added: 'disk' },
   { data: 'replicas', added: 'machine' },
   { data: '4+2', added: 'machine' },
   { data: 'both', added: 'machine' },

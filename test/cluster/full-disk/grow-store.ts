@@ -21,11 +21,13 @@ import { SmallDisk } from './small-disk.ts';
 export interface GrowOptions {
   readonly data: 'replicas' | '4+2' | 'both';
   /** A disk is added to one machine with six, and a machine to three with two disks each. */
-  readonly added: 'disk' | 'machine';
+  readonly added: 'disk' | 'larger disk' | 'machine';
 }
 
 /** Of which the reserve takes 512 MiB. */
 const diskBytes = 620 * 2 ** 20;
+/** It has twice as much for data. */
+const largerDiskBytes = 728 * 2 ** 20;
 const objectBytes = 128 * 1024;
 const sizeOf = (random: Random) => objectBytes + random.below(objectBytes);
 const settings = JSON.stringify({
@@ -34,7 +36,7 @@ const settings = JSON.stringify({
 });
 
 export async function growFullStore({ data, added }: GrowOptions): Promise<void> {
-  const store = await Store.start(added === 'disk' ? 1 : 3);
+  const store = await Store.start(added === 'machine' ? 3 : 1);
   const { cloud, first } = store;
   const random = seededRandom(seed);
   // The load uses both buckets.
@@ -51,7 +53,8 @@ export async function growFullStore({ data, added }: GrowOptions): Promise<void>
   onTestFinished(() => stop.abort());
   const readSome = () => Promise.all(buckets.map((bucket) => bucket.expectReadable(1 / 16)));
   const change = () => store.change();
-  await (added === 'disk' ? store.addDisk() : store.addMachine());
+  if (added === 'machine') await store.addMachine();
+  else await store.addDisk(added === 'disk' ? diskBytes : largerDiskBytes);
   await store.killAndStart();
   await until(() => change()?.wavesDone !== 0 && loadMap(first.folder)?.next === undefined);
   await store.killAndStart();
@@ -108,8 +111,8 @@ class Store {
   }
 
   /** Runs the remedy that `status` prints. The pause ends its wait. */
-  async addDisk(): Promise<void> {
-    const values = { MOUNT_POINT: await mountDisk() };
+  async addDisk(bytes: number): Promise<void> {
+    const values = { MOUNT_POINT: await mountDisk(bytes) };
     const status = () => pileus(['status', '--data', this.cloud.data]);
     const [remedy] = await until(async () =>
       printedCommands('add-disk', (await status()).stdout, values),
@@ -147,13 +150,13 @@ class Store {
   }
 }
 
-async function mountDisk(): Promise<string> {
-  const disk = await SmallDisk.mount(diskBytes);
+async function mountDisk(bytes: number): Promise<string> {
+  const disk = await SmallDisk.mount(bytes);
   onTestFinished(() => disk.remove());
   return disk.path;
 }
 
 async function deviceOptions(count: number): Promise<string[]> {
-  const paths = await Promise.all(Array.from({ length: count }, mountDisk));
+  const paths = await Promise.all(Array.from({ length: count }, () => mountDisk(diskBytes)));
   return paths.flatMap((path) => ['--device', path]);
 }
