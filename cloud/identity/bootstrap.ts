@@ -37,7 +37,9 @@ const AdminFile = Type.Object({
   domain: Text,
   accessKey: Text,
   secretKey: Text,
-  /** The SHA-256 of each password and secret key that a removed member knew. */
+  /** The SHA-256 of each password and secret key that a member's environment has set. */
+  applied: Type.Optional(Type.Array(Text)),
+  /** And of each that a removed member knew. */
   exposed: Type.Optional(Type.Array(Text)),
 });
 export type AdminCredentials = Readonly<Omit<Static<typeof AdminFile>, 'format' | 'version'>>;
@@ -112,8 +114,9 @@ function parseAdmin(content: Buffer, path: string): AdminCredentials {
     throw refuse('not JSON', error);
   }
   if (!Value.Check(AdminFile, value)) throw refuse('unknown format, or a field is missing');
-  const { username, password, project, domain, accessKey, secretKey, exposed } = value;
-  return { username, password, project, domain, accessKey, secretKey, ...(exposed && { exposed }) };
+  const { username, password, project, domain, accessKey, secretKey, applied, exposed } = value;
+  const digests = { ...(applied && { applied }), ...(exposed && { exposed }) };
+  return { username, password, project, domain, accessKey, secretKey, ...digests };
 }
 
 /**

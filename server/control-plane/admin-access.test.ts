@@ -35,4 +35,10 @@ test('credentials that a removed member knew do not return from the environment'
   const changed = { password: 'next', accessKey: 'root', secretKey: 'next' };
   await access.apply(changed);
   expect(admin).toMatchObject(changed);
+
+  // Also if they were replaced before the removal.
+  await access.rotate('by hand');
+  await access.rotate('random', true);
+  await access.apply(changed);
+  expect(admin).toMatchObject({ password: 'random', accessKey: 'new', secretKey: 'new' });
 });

@@ -110,9 +110,10 @@ export class AdminAccess {
   async rotate(password: string, areExposed = false): Promise<void> {
     const { identity } = this.parts;
     if (areExposed) {
-      const { exposed = [], password: former, secretKey } = this.admin;
+      // The environment's may have been replaced already, and would return at the next start.
+      const { exposed = [], applied = [], password: former, secretKey } = this.admin;
       await this.store({
-        exposed: [...new Set([...exposed, digestOf(former), digestOf(secretKey)])],
+        exposed: [...new Set([...exposed, ...applied, digestOf(former), digestOf(secretKey)])],
       });
     }
     const { project, accessKey } = this.admin;
@@ -127,6 +128,12 @@ export class AdminAccess {
   /** Applies what differs from the stored credentials, so a change through the API lasts. */
   async apply(chosen: Partial<AdminCredentials>): Promise<void> {
     const { identity } = this.parts;
+    const { applied = [] } = this.admin;
+    const digests = [chosen.password, chosen.secretKey].flatMap((one) =>
+      one ? digestOf(one) : [],
+    );
+    if (digests.some((one) => !applied.includes(one)))
+      await this.store({ applied: [...new Set([...applied, ...digests])] });
     const { username, password, project, accessKey, secretKey } = {
       ...this.admin,
       ...this.withoutExposed(chosen),
