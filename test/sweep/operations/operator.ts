@@ -4,12 +4,14 @@ import { accountOf } from '#proxy/authenticator';
 import type { CallName, CommandArguments } from '../../../server/operator/call-table.ts';
 import type { Cloud } from '../fixture/cloud.ts';
 import type { Subject } from '../fixture/kinds.ts';
-import { s3 } from '../fixture/requests.ts';
+import { s3, swift } from '../fixture/requests.ts';
 import { type Entry, type Operation, ofRegions, readsOnly } from './operation.ts';
 
 /** The calls with these prefixes need an entry. */
 export const storageCall =
   /^(verify|(backup|bucket|access|refusal|quota|container|import|migration|key|policy|conflict|image|volume)-)/;
+
+const linkKey = 'x-container-meta-temp-url-key';
 
 const bucketOf = ({ bucket: container, project }: Subject) => ({ container, project });
 const containerOf = (cloud: Cloud, { bucket: container, project }: Subject) => ({
@@ -141,7 +143,12 @@ export const operatorTable: Readonly<Partial<Record<CallName, Entry>>> = {
   },
   'bucket-public': setting('bucket-public', { access: 'list' }, 'public'),
   'bucket-website': setting('bucket-website', { isOn: true }, 'public'),
-  'bucket-links-end': setting('bucket-links-end', {}),
+  'bucket-links-end': {
+    ...setting('bucket-links-end', {}),
+    prepare: (cloud, { bucket }) =>
+      swift(cloud, `POST /${bucket}`, { headers: { [linkKey]: 'secret' } }),
+    shows: async (cloud, { bucket }) => (await swift(cloud, `HEAD /${bucket}`)).headers[linkKey],
+  },
   'bucket-grant': grant,
   'bucket-revoke': after(grant, setting('bucket-revoke', { user: 'guest' }, 'grants')),
   'bucket-restore-start': {
