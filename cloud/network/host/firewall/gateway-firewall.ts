@@ -118,12 +118,14 @@ export class GatewayFirewall {
   private async destinations(): Promise<Destinations> {
     const { ranges = [], resolvers, members, shared } = this.options;
     const listed = await run('ip', ['-oneline', 'address', 'show', 'scope', 'global'], this.where);
+    // The gateway's own subnet holds the floating addresses, and comes after its first rules.
+    const others = listed.replaceAll(new RegExp(`^\\d+: ${this.options.device} .*`, 'gm'), '');
     const isPlain = (address: string) => isIP(address) !== 0 && !address.includes('%');
     return {
       members: (await members()).filter(isPlain),
       shared: (shared?.() ?? []).filter(isPlain),
       resolvers: (resolvers?.() ?? []).filter(isPlain),
-      attached: listed.match(/(?<= (?:inet6?|peer) )[\da-f.:]+\/\d+/g) ?? [],
+      attached: others.match(/(?<= (?:inet6?|peer) )[\da-f.:]+\/\d+/g) ?? [],
       opened: ranges,
     };
   }
