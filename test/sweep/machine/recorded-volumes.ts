@@ -71,7 +71,10 @@ export function recordedVolumes(cloud: MemoryCloud, api: VolumeApi): Omit<CloudV
       await leaveGroups(api);
       await cancelTransfers(api);
       if (isBackup(name)) await deleteBackup(api, name);
-      else await cloud.operator('volume-delete', { volume: name, cascade: true });
+      else {
+        await cloud.operator('volume-release', { volume: name });
+        await cloud.operator('volume-delete', { volume: name, cascade: true });
+      }
       await api.settled();
     },
   };

@@ -1,4 +1,5 @@
 /** An entry for each workflow of the volume API, and for the operator's calls that run them. */
+import { changeWriters, readWriters } from '#block-gateway/volumes/holder/writer-rows';
 import type { CallName, CommandArguments } from '../../../server/operator/call-table.ts';
 import type { Subject } from '../fixture/kinds.ts';
 import { Refusal } from '../fixture/requests.ts';
@@ -50,6 +51,12 @@ const calling =
   };
 
 const exporting = calling('volume-export', {});
+/** The record of a client that has crashed. */
+const leavingWriter: Step = ({ cloud, id }) => {
+  const flags = { isRemote: false, isShared: false, isFenced: false };
+  const writer = { attachment: '', address: '', gateway: '', ...flags };
+  return changeWriters(cloud.machine.stores.tables, id, () => [writer]);
+};
 /** Snapshots may have equal names, so a client that lost the answer looks before it repeats. */
 const snapshotting: Step = async (scene) => {
   if ((await idByName(scene.api, 'snapshots', 'new')) === 'none')
@@ -119,7 +126,10 @@ export const volumeCallTable: Readonly<Partial<Record<CallName, Entry<MemoryClou
       },
     },
   },
-  'volume-release': recorded(source, calling('volume-release', {}), exporting),
+  'volume-release': {
+    ...recorded([], calling('volume-release', {}), leavingWriter),
+    shows: (cloud, { volume }) => readWriters(cloud.machine.stores.tables, idOf(volume)),
+  },
   'volume-detach': recorded(source, calling('volume-detach', { attachment: 'nbd' }), exporting),
 };
 
