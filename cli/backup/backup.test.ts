@@ -209,7 +209,7 @@ api: { tls: true, certificateFile: ${disk}/a.pem, keyFile: /dev/null, publicHost
   const target = dataFolder(join(scratch, `${name}-new`));
   const restore = (emptyDisks: boolean, takeOver = !emptyDisks) =>
     restoreFolder(target, of(packed), { emptyDisks, files, takeOver });
-  return { disk, target, packed, restore };
+  return { folder, disk, target, packed, restore };
 }
 
 test('on empty disks, a restore keeps the keys and nothing of the lost hardware', async () => {
@@ -286,6 +286,17 @@ test.each([false, true])(
     expect(fs.readlinkSync(target.path('devices/d2'))).toBe(disk);
   },
 );
+
+test('a lost data folder gets its disks back at its own path, and still holds its effects', async () => {
+  const { folder, disk, packed } = await lostMember('in-place');
+  fs.mkdirSync(disk);
+  fs.writeFileSync(join(disk, 'device.json'), '{}');
+  fs.rmSync(folder.root, { recursive: true });
+  await restoreFolder(folder, of(packed), {});
+  expect(fs.readlinkSync(folder.path('devices/d2'))).toBe(disk);
+  expect(fs.readdirSync(folder.path('ring'))).not.toContain('data-folder');
+  expect(outgoingGateOf(folder).isClosed()).toBe(true);
+});
 
 test.each([
   [

@@ -15,7 +15,7 @@ import { readDevicesInUse, writeDevicesInUse } from '#membership/folder/devices-
 import { linkedDevices } from '#membership/folder/link-device';
 import { findMemberId } from '#membership/folder/member-id';
 import { isMounted } from '#membership/folder/mounts';
-import { deviceLinksFile, ringDevices } from '#server/operator/control-archive';
+import { deviceLinksFile, linkingFolderFile, ringDevices } from '#server/operator/control-archive';
 
 const DeviceLinks = Type.Record(
   Type.String({ pattern: '^d[0-9]+$' }),
@@ -39,13 +39,20 @@ export function restoreDeviceLinks(folder: DataFolder, restored: DataFolder): vo
   for (const [device, target] of absent) fs.symlinkSync(target, pathOf(device));
   syncFolder(systemFiles, folder.path('devices'));
   fs.rmSync(file);
+  fs.rmSync(restored.path(linkingFolderFile), { force: true });
 }
 
-/** A disk with data that the restore would link by itself, only because the original had it. */
-export const findOriginalDisk = (folder: DataFolder, restored: DataFolder): string | undefined =>
-  Object.entries(readLinks(restored)).find(
+/**
+ * A disk with data that the restore would link by itself, only because the original had it. At the
+ * original's own path there is none, since no original can be left to use it.
+ */
+export function findOriginalDisk(folder: DataFolder, restored: DataFolder): string | undefined {
+  const original = ifThere(() => fs.readFileSync(restored.path(linkingFolderFile), 'utf8'));
+  if (original === folder.root) return undefined;
+  return Object.entries(readLinks(restored)).find(
     ([device, path]) => entryAt(folder.path('devices', device)) === undefined && isDisk(path),
   )?.[1];
+}
 
 const namesIn = (path: string) =>
   (ifThere(() => fs.readdirSync(path)) ?? []).filter((name) => name !== 'lost+found');

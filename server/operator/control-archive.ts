@@ -20,6 +20,8 @@ export const excludedFromBackup =
   /^(devices|mounted|gateway|run|log|kept|guests(-\d+)?|replicator|positions(\.new)?|openrc|restored-copy\.json|expiry-hold|clouds\.yaml|lost\+found|before-restore-\d+)$/;
 /** Exists only in the archive. */
 export const deviceLinksFile = 'ring/device-links.json';
+/** Beside it: the path of the data folder that had those links. */
+export const linkingFolderFile = 'ring/data-folder';
 /** The keys, the ring and the settings. Other symbolic links may lead to anything, of any size. */
 const followedLinks = /^((secrets|ring)(\/.+)?|[^/]+\.(yaml|json))$/;
 const database = 'state/pileus.sqlite';
@@ -67,11 +69,12 @@ export async function* packFolder(
     .filter((one) => one !== 'state' && !excludedFromBackup.test(one));
   for (const name of others) files.push(...filesBelow(folder, folder.path(name)));
   const links = findDeviceLinks(folder);
-  if (Object.keys(links).length > 0) {
-    const path = join(scratch, 'device-links.json');
+  const added = { [deviceLinksFile]: JSON.stringify(links), [linkingFolderFile]: folder.root };
+  for (const [name, text] of Object.keys(links).length > 0 ? Object.entries(added) : []) {
+    const path = join(scratch, basename(name));
     // Root must not follow a link that the folder's owner has placed there.
-    fs.writeFileSync(path, JSON.stringify(links), { flag: 'wx' });
-    files.push({ name: deviceLinksFile, path });
+    fs.writeFileSync(path, text, { flag: 'wx' });
+    files.push({ name, path });
   }
   const tar = pack();
   const zipped = createGzip();
