@@ -292,6 +292,8 @@ test('a lost data folder gets its disks back at its own path, and still holds it
   fs.mkdirSync(disk);
   fs.writeFileSync(join(disk, 'device.json'), '{}');
   fs.rmSync(folder.root, { recursive: true });
+  const rehearsal = restoreFolder(folder, of(packed), { emptyDisks: true });
+  await expect(rehearsal).rejects.toThrow(withCode('restored-copy', disk));
   await restoreFolder(folder, of(packed), {});
   expect(fs.readlinkSync(folder.path('devices/d2'))).toBe(disk);
   expect(fs.readdirSync(folder.path('ring'))).not.toContain('data-folder');

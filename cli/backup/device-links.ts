@@ -42,17 +42,15 @@ export function restoreDeviceLinks(folder: DataFolder, restored: DataFolder): vo
   fs.rmSync(restored.path(linkingFolderFile), { force: true });
 }
 
-/**
- * A disk with data that the restore would link by itself, only because the original had it. At the
- * original's own path there is none, since no original can be left to use it.
- */
-export function findOriginalDisk(folder: DataFolder, restored: DataFolder): string | undefined {
-  const original = ifThere(() => fs.readFileSync(restored.path(linkingFolderFile), 'utf8'));
-  if (original === folder.root) return undefined;
-  return Object.entries(readLinks(restored)).find(
+/** A disk with data that the restore would link by itself, only because the original had it. */
+export const findOriginalDisk = (folder: DataFolder, restored: DataFolder): string | undefined =>
+  Object.entries(readLinks(restored)).find(
     ([device, path]) => entryAt(folder.path('devices', device)) === undefined && isDisk(path),
   )?.[1];
-}
+
+/** False for a backup that does not record the path of its data folder. */
+export const isOriginalPath = (folder: DataFolder, restored: DataFolder): boolean =>
+  ifThere(() => fs.readFileSync(restored.path(linkingFolderFile), 'utf8')) === folder.root;
 
 const namesIn = (path: string) =>
   (ifThere(() => fs.readdirSync(path)) ?? []).filter((name) => name !== 'lost+found');

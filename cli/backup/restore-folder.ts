@@ -8,7 +8,12 @@ import { findMemberId } from '#membership/folder/member-id';
 import { restoreMarkerPath } from '#membership/folder/restore-marker';
 import type { RestoredCopy } from '#membership/folder/restored-copy';
 import { withScratch } from '#server/operator/scratch';
-import { findUsedDisk, hasReplacedDisks, settleEmptyDevices } from './device-links.ts';
+import {
+  findUsedDisk,
+  hasReplacedDisks,
+  isOriginalPath,
+  settleEmptyDevices,
+} from './device-links.ts';
 import { prepareNewSite } from './new-site.ts';
 import { getCluster, replaceDataFolder, staysMember } from './replace.ts';
 import { markAsCopy, refuseOriginalDisks, takeOver } from './take-over.ts';
@@ -43,7 +48,9 @@ export async function restoreFolder(
     else if (emptyDisks) notes.push(...(await dropLostSite(folder, restored)));
     if (!takesOver && !staysMember(folder, restored)) {
       markAsCopy(restored, source);
-      refuseOriginalDisks(folder, restored);
+      // Like a restore in place, this asks for the original's disks. A rehearsal never does.
+      const isInPlace = !emptyDisks && isOriginalPath(folder, restored);
+      if (!isInPlace) refuseOriginalDisks(folder, restored);
     }
     const aside = replaceDataFolder(folder, restored);
     if (takesOver) takeOver(folder);
