@@ -125,15 +125,20 @@ export class AdminAccess {
     await this.store(await identity.replaceS3Key(project, username, accessKey));
   }
 
-  /** Applies what differs from the stored credentials, so a change through the API lasts. */
-  async apply(chosen: Partial<AdminCredentials>): Promise<void> {
-    const { identity } = this.parts;
+  /** Also for credentials that this start does not apply, since a later one may. */
+  async remember(chosen: Partial<AdminCredentials>): Promise<void> {
     const { applied = [] } = this.admin;
     const digests = [chosen.password, chosen.secretKey].flatMap((one) =>
       one ? digestOf(one) : [],
     );
     if (digests.some((one) => !applied.includes(one)))
       await this.store({ applied: [...new Set([...applied, ...digests])] });
+  }
+
+  /** Applies what differs from the stored credentials, so a change through the API lasts. */
+  async apply(chosen: Partial<AdminCredentials>): Promise<void> {
+    const { identity } = this.parts;
+    await this.remember(chosen);
     const { username, password, project, accessKey, secretKey } = {
       ...this.admin,
       ...this.withoutExposed(chosen),
@@ -151,7 +156,7 @@ export class AdminAccess {
     await this.store(await identity.replaceS3Key(project, username, this.admin.accessKey, pair));
   }
 
-  /** Invariant: a secret that a removed member knew never returns, whichever member has it set. */
+  /** Invariant: a secret that a controller has had, and a removed member knew, never returns. */
   private withoutExposed(chosen: Partial<AdminCredentials>): Partial<AdminCredentials> {
     const { password, accessKey, secretKey, exposed = [] } = this.admin;
     const [hasOldPassword, hasOldKey] = [chosen.password, chosen.secretKey].map(

@@ -156,6 +156,7 @@ export async function openIdentity(parts: IdentityParts, opened: Undo): Promise<
     },
   });
   if (first?.isEveryStart === true) await access.apply(first.admin);
+  else if (first !== undefined) await access.remember(first.admin);
   return { ...parts, core, traffic, access, soleLog };
 }
 
