@@ -1,5 +1,5 @@
 /** An entry for each workflow of the volume API, and for the operator's calls that run them. */
-import { changeWriters, readWriters } from '#block-gateway/volumes/holder/writer-rows';
+import { changeWriters, readWriters } from '../../../block-gateway/volumes/holder/writer-rows.ts';
 import type { CallName, CommandArguments } from '../../../server/operator/call-table.ts';
 import type { Subject } from '../fixture/kinds.ts';
 import { Refusal } from '../fixture/requests.ts';
