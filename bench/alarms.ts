@@ -8,22 +8,12 @@ import { alarmMigrations } from '../cloud/alarm/migrations/index.ts';
 import { alarmSettings } from '../cloud/alarm/settings.ts';
 import type { AlarmRow } from '../cloud/alarm/tables.ts';
 import { thresholdAlarmEvaluator } from '../cloud/alarm/watch/thresholds.ts';
-import { Policy } from '../cloud/api/index.ts';
-import { memoryDelegations } from '../cloud/api/testing/memory-delegations.ts';
-import { Events, journalMigrations } from '../cloud/journal/index.ts';
 import { MeteringCore } from '../cloud/metering/core.ts';
 import { meteringMigrations } from '../cloud/metering/migrations/index.ts';
 import { Recorder } from '../cloud/metering/monitors/recorder.ts';
 import { meteringRules } from '../cloud/metering/policies.ts';
 import { Readings } from '../cloud/metering/readings.ts';
 import { meteringSettings } from '../cloud/metering/settings.ts';
-import {
-  createOperations,
-  operationMigrations,
-  operationSettings,
-} from '../cloud/operations/index.ts';
-import { createQuotas, quotaMigrations } from '../cloud/quotas/index.ts';
-import { openState, stateSettings } from '../cloud/state/index.ts';
 import {
   createMetrics,
   defaultsOf,
@@ -33,6 +23,16 @@ import {
   systemRandom,
   threadPool,
 } from '../common/index.ts';
+import { Policy } from '../core/api/index.ts';
+import { memoryDelegations } from '../core/api/testing/memory-delegations.ts';
+import { Events, journalMigrations } from '../core/journal/index.ts';
+import {
+  createOperations,
+  operationMigrations,
+  operationSettings,
+} from '../core/operations/index.ts';
+import { createQuotas, quotaMigrations } from '../core/quotas/index.ts';
+import { openState, stateSettings } from '../core/state/index.ts';
 import { createMemoryCluster } from '../objects/testing/memory-cluster.ts';
 
 const alarms = Number(process.argv[2] ?? 10_000);

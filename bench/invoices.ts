@@ -14,8 +14,6 @@ import {
   pricesOf,
   simulateMonth,
 } from '../cloud/billing/testing/simulated-month.ts';
-import { openState, type State, stateSettings } from '../cloud/state/index.ts';
-import { listUsage, type UsageSpan, usageMigrations } from '../cloud/usage/index.ts';
 import {
   defaultsOf,
   silentLogger,
@@ -24,6 +22,8 @@ import {
   systemRandom,
   threadPool,
 } from '../common/index.ts';
+import { openState, type State, stateSettings } from '../core/state/index.ts';
+import { listUsage, type UsageSpan, usageMigrations } from '../core/usage/index.ts';
 
 const servers = Number(process.argv[2] ?? 10_000);
 const seed = Number(process.argv[3] ?? 1);

@@ -11,7 +11,7 @@ import { type DataFolder, dataFolder } from '#membership/folder/data-folder';
 import { AdminAccess } from '#server/control-plane/admin-access';
 import { endpointsAt } from '#server/interfaces/endpoints';
 import { settingsOf } from '#server/settings';
-import { startTestCloud, type TestCloud } from '../cloud/identity/testing/cloud.ts';
+import { startTestCloud, type TestCloud } from '../core/identity/testing/cloud.ts';
 import { dataOption } from './commands/options.ts';
 import { renderWelcome } from './welcome.ts';
 

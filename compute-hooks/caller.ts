@@ -13,10 +13,10 @@ import {
   routesFor,
   shorthandsOf,
   type VersionRange,
-} from '#cloud/api';
+} from '#core/api';
 import { computeFailure, refused } from './failures.ts';
 
-export { callerOf, parameter, projectOf } from '#cloud/api';
+export { callerOf, parameter, projectOf } from '#core/api';
 
 export interface ComputeCaller extends Caller {
   readonly token: string;

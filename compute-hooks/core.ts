@@ -1,10 +1,10 @@
 /** The state and dependencies shared by the compute service. */
 import type { Kysely, Transaction } from 'kysely';
-import { ServiceCore, type ServiceParts } from '#cloud/api';
-import type { Operations } from '#cloud/operations';
-import type { Quotas } from '#cloud/quotas';
-import { type UsageSpan, usageOf } from '#cloud/usage';
 import { Failure, KeyedLocks } from '#common';
+import { ServiceCore, type ServiceParts } from '#core/api';
+import type { Operations } from '#core/operations';
+import type { Quotas } from '#core/quotas';
+import { type UsageSpan, usageOf } from '#core/usage';
 import type { Hypervisor, MoveProgress } from './drivers/driver.ts';
 import { refused } from './failures.ts';
 import type { DeploymentSource, SignalHandler } from './metadata/signals.ts';

@@ -1,6 +1,6 @@
 /** Which disks a host may open: those of its servers, including migrating ones. */
 import type { Kysely } from 'kysely';
-import { type AnyTransaction, type State, tablesOf } from '#cloud/state';
+import { type AnyTransaction, type State, tablesOf } from '#core/state';
 import type { ComputeTables } from './tables.ts';
 
 /** Reads only the database, so it also works while the compute service is stopped. */

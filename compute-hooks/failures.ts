@@ -1,12 +1,13 @@
 /** The compute API's errors, with Nova's messages and status codes. */
+
+import type { Failure } from '#common';
 import {
   entryWithMessage,
   type FailureTable,
   failureFactory,
   faultDialect,
   frameworkFailures,
-} from '#cloud/api';
-import type { Failure } from '#common';
+} from '#core/api';
 
 export const computeFailures = {
   ...frameworkFailures,

@@ -1,7 +1,7 @@
 /** Schemas for common request fields, with Nova's limits. */
 import { isIP } from 'node:net';
 import Type from 'typebox';
-import { closedObject, uuidPattern } from '#cloud/api';
+import { closedObject, uuidPattern } from '#core/api';
 import { refused } from './failures.ts';
 
 export {
@@ -12,7 +12,7 @@ export {
   parseList,
   parseMap,
   uuid,
-} from '#cloud/api';
+} from '#core/api';
 
 export const text = Type.String({ maxLength: 255 });
 export const name = Type.String({ minLength: 1, maxLength: 255, pattern: '\\S' });

@@ -1,6 +1,6 @@
 /** Nova's migration records. Each has its operation's ID, and is written in its transactions. */
 
-import { findRow, insertRows, updateRows } from '#cloud/state';
+import { findRow, insertRows, updateRows } from '#core/state';
 import type { ComputeCore, Tx } from './core.ts';
 import type { MigrationRow } from './tables.ts';
 

@@ -1,9 +1,9 @@
 /** The compute service's interfaces to other modules. Calls are idempotent for the same IDs. */
 
-import type { ImageSource, NewImage } from '#cloud/api';
-import type { AnyTransaction } from '#cloud/state';
+import type { ImageSource, NewImage } from '#core/api';
+import type { AnyTransaction } from '#core/state';
 
-export type { ServerVolumes } from '#cloud/api';
+export type { ServerVolumes } from '#core/api';
 
 /** The block gateway. A server's disk is a volume with the ID of the disk's row. */
 export interface DiskEngine {

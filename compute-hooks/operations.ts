@@ -1,9 +1,9 @@
 /** Starts and ends server operations, which lock and unlock the row in their own transactions. */
 
 import type { ExpressionBuilder } from 'kysely';
-import type { Operation } from '#cloud/operations';
-import { insertRows, updateRows } from '#cloud/state';
 import type { Failure, FailureKind } from '#common';
+import type { Operation } from '#core/operations';
+import { insertRows, updateRows } from '#core/state';
 import { type ComputeCaller, callerOf, type Request } from './caller.ts';
 import type { ComputeCore, Tx } from './core.ts';
 import type { Capability } from './drivers/capabilities.ts';

@@ -1,5 +1,5 @@
 /** Nova's default policy rules for readers, members and administrators. */
-import type { PolicyRules } from '#cloud/api';
+import type { PolicyRules } from '#core/api';
 
 const reader = 'role:admin or (role:reader and project_id:%(project_id)s)';
 const member = 'role:admin or (role:member and project_id:%(project_id)s)';

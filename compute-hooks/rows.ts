@@ -1,6 +1,6 @@
 /** Looks up rows for requests. Rows that the caller may not see are not found. */
 
-import { findRows, sortedRows } from '#cloud/state';
+import { findRows, sortedRows } from '#core/state';
 import { callerOf, parameter, type Request } from './caller.ts';
 import type { ComputeCore, Db, Tx } from './core.ts';
 import { missing } from './failures.ts';

@@ -1,8 +1,8 @@
 /** Requests that arrive while a device of their server is being changed. */
 import { afterAll, expect, test, vi } from 'vitest';
-import { tablesOf, updateRows } from '#cloud/state';
 import { type Clock, Failure, systemClock } from '#common';
 import { until } from '#common/testing/until';
+import { tablesOf, updateRows } from '#core/state';
 import { imageId, startComputeCloud } from './testing/cloud.ts';
 import { memoryVolumes } from './testing/memory-volumes.ts';
 

@@ -1,6 +1,6 @@
 /** All writes of server rows. A billable change updates usage in the same transaction. */
 import type { Expression, ExpressionBuilder, SqlBool } from 'kysely';
-import type { State } from '#cloud/state';
+import type { State } from '#core/state';
 import {
   endUsage,
   type Labels,
@@ -9,7 +9,7 @@ import {
   relabelUsage,
   setUsage,
   type UsageFacts,
-} from '#cloud/usage';
+} from '#core/usage';
 import type { ComputeCore, Db, Tx } from './core.ts';
 import { withoutEnvironment } from './guests/container-environment.ts';
 import { parseFlavor } from './guests/flavor-spec.ts';

@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Failure } from '#common';
 import { until } from '#common/testing/until';
-import { engines } from '../cloud/state/testing/engines.ts';
+import { engines } from '../core/state/testing/engines.ts';
 import { type ComputeCloud, imageId, startComputeCloud } from './testing/cloud.ts';
 
 const server = (name: string, more: object = {}) => ({

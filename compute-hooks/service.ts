@@ -1,12 +1,6 @@
 /** The compute service's HTTP API: routes, policy and error format. */
 
-import {
-  apiService,
-  type MountableService,
-  Policy,
-  type RequestLine,
-  type Route,
-} from '#cloud/api';
+import { apiService, type MountableService, Policy, type RequestLine, type Route } from '#core/api';
 import type { ComputeCaller } from './caller.ts';
 import type { ComputeCore } from './core.ts';
 import { computeDialect } from './failures.ts';

@@ -1,7 +1,7 @@
 /** A server's revert to its snapshot can be undone for a day. */
 import { afterAll, expect, test, vi } from 'vitest';
-import { updateRows } from '#cloud/state';
 import { Failure, systemClock } from '#common';
+import { updateRows } from '#core/state';
 import { serverDisksOf } from './disk-access.ts';
 import type { ComputeTables } from './tables.ts';
 import { imageId, startComputeCloud } from './testing/cloud.ts';

@@ -2,8 +2,8 @@
  * A rebuild from one of the server's own snapshots is a revert, and keeps the boot disk that it
  * replaces as an *undo point*. Undoing it is a rebuild from that disk, and so a revert itself.
  */
-import { surplusUndoPoints, undoPeriodS } from '#cloud/api';
-import { deleteRows, findRows, sortedRows, updateRows } from '#cloud/state';
+import { surplusUndoPoints, undoPeriodS } from '#core/api';
+import { deleteRows, findRows, sortedRows, updateRows } from '#core/state';
 import type { ComputeCore, Db, Tx } from './core.ts';
 import type { ServerRow, UndoPointRow } from './tables.ts';
 import { ignoreMissing } from './workflows/missing.ts';

@@ -1,6 +1,6 @@
 /** A server's usage records through its life cycle, and `openstack usage`. */
 import { expect, test } from 'vitest';
-import { listUsage, withLabels } from '#cloud/usage';
+import { listUsage, withLabels } from '#core/usage';
 import { type ComputeCloud, imageId, startComputeCloud } from './testing/cloud.ts';
 
 const hourUs = 3_600_000_000;

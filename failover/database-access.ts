@@ -1,6 +1,7 @@
 /** The database options of a control plane: a PostgreSQL URL, or the SQLite log. */
-import type { StateOptions } from '#cloud/state';
+
 import { Failure, type Undo } from '#common';
+import type { StateOptions } from '#core/state';
 import { hasDataDisks } from '#membership/disks/data-disks';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { restoreMarkerPath } from '#membership/folder/restore-marker';

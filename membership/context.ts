@@ -1,7 +1,7 @@
 /** The process's components, and the settings that this module reads. */
 
-import type { ApiSettings } from '#cloud/api/settings';
 import type { ProcessContext } from '#common';
+import type { ApiSettings } from '#core/api/settings';
 import type { ObjectSettings } from '#objects/settings';
 import type { ReplicatorSettings } from '#replicator/settings';
 import type { WireSettings } from '#wire/settings';

@@ -6,19 +6,12 @@
 import { totalmem } from 'node:os';
 import { blockGatewaySettings } from '#block-gateway/settings';
 import { alarmSettings } from '#cloud/alarm/settings';
-import { apiSettings, checkApiSettings } from '#cloud/api/settings';
 import { balancerSettings } from '#cloud/balancer/settings';
 import { bareMetalSettings } from '#cloud/baremetal/settings';
-import { identitySettings } from '#cloud/identity/settings';
 import { imageSettings } from '#cloud/image/settings';
-import { journalSettings } from '#cloud/journal/settings';
 import { meteringSettings } from '#cloud/metering/settings';
 import { networkSettings } from '#cloud/network/settings';
-import { operationSettings } from '#cloud/operations/settings';
 import { orchestrationSettings } from '#cloud/orchestration/settings';
-import { secretSettings } from '#cloud/secret/settings';
-import { stateSettings } from '#cloud/state/settings';
-import { volumeSettings } from '#cloud/volume/settings';
 import { declareSettings, Failure, isFailure, parseSettings } from '#common';
 import { readYamlFile } from '#common/documents/yaml-file';
 import { listOf, matching } from '#common/setting-parsers';
@@ -30,6 +23,13 @@ import {
   type Written,
 } from '#common/settings';
 import { computeSettings } from '#compute-hooks/settings';
+import { apiSettings, checkApiSettings } from '#core/api/settings';
+import { identitySettings } from '#core/identity/settings';
+import { journalSettings } from '#core/journal/settings';
+import { operationSettings } from '#core/operations/settings';
+import { secretSettings } from '#core/secret/settings';
+import { stateSettings } from '#core/state/settings';
+import { volumeSettings } from '#core/volume/settings';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { s3Settings } from '#proxy/s3/settings';
 import { proxySettings } from '#proxy/settings';

@@ -3,20 +3,20 @@
 
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { Events, journalMigrations } from '#cloud/journal';
-import type { StepContext } from '#cloud/operations';
 import { type Clock, defaultsOf, Failure, systemClock } from '#common';
 import { passGate } from '#common/outgoing-gate';
 import { withCode } from '#common/testing/failures';
 import { until } from '#common/testing/until';
-import { memoryDelegations } from '../api/testing/memory-delegations.ts';
+import { Events, journalMigrations } from '#core/journal';
+import type { StepContext } from '#core/operations';
+import { memoryDelegations } from '../../core/api/testing/memory-delegations.ts';
 import {
   projects,
   type ServiceCloud,
   startServiceCloud,
   testUserOf,
-} from '../api/testing/service-cloud.ts';
-import { engines } from '../state/testing/engines.ts';
+} from '../../core/api/testing/service-cloud.ts';
+import { engines } from '../../core/state/testing/engines.ts';
 import { type ActionCall, AlarmCore } from './core.ts';
 import { alarmMigrations } from './migrations/index.ts';
 import { invalidStoredAlarms } from './rule-problems.ts';

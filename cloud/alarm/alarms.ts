@@ -1,6 +1,7 @@
 /** Opens the alarm service. */
-import type { MountableService } from '#cloud/api';
+
 import { type BackgroundWork, type SuspectDocumentSource, startJob } from '#common';
+import type { MountableService } from '#core/api';
 import { AlarmCore, type AlarmCoreOptions } from './core.ts';
 import { invalidStoredAlarms } from './rule-problems.ts';
 import { type Authenticate, alarmService } from './service.ts';

@@ -1,7 +1,7 @@
 /** The alarm service's caller type and route declarations. */
-import { type ApiRequest, type Caller, callerOf, routesFor } from '#cloud/api';
+import { type ApiRequest, type Caller, callerOf, routesFor } from '#core/api';
 
-export { parameter } from '#cloud/api';
+export { parameter } from '#core/api';
 
 export interface AlarmCaller extends Caller {
   /** The source of the delegation for `trust+` actions. */

@@ -1,10 +1,10 @@
 /** The dependencies that all parts of the alarm service share. */
 import type { Kysely, Transaction } from 'kysely';
-import { ServiceCore, type ServiceParts } from '#cloud/api';
-import type { CloudEvent, EventFilter, NewEvent } from '#cloud/journal';
-import type { Operations } from '#cloud/operations';
-import type { Quotas } from '#cloud/quotas';
-import type { AnyTransaction } from '#cloud/state';
+import { ServiceCore, type ServiceParts } from '#core/api';
+import type { CloudEvent, EventFilter, NewEvent } from '#core/journal';
+import type { Operations } from '#core/operations';
+import type { Quotas } from '#core/quotas';
+import type { AnyTransaction } from '#core/state';
 import type { MeasureQuery, PeriodValue } from './rules/measure-query.ts';
 import type { AlarmSettings } from './settings.ts';
 import type { AlarmTables } from './tables.ts';

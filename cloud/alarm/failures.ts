@@ -1,14 +1,15 @@
 /** The alarm service's errors, in Aodh's format. */
+
+import type { Failure } from '#common';
 import {
   type Dialect,
   type FailureTable,
   failureFactory,
   frameworkFailures,
   genericFailures,
-} from '#cloud/api';
-import type { Failure } from '#common';
+} from '#core/api';
 
-export { invalid, missing } from '#cloud/api';
+export { invalid, missing } from '#core/api';
 
 export const alarmFailures = {
   ...frameworkFailures,

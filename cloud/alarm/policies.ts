@@ -1,5 +1,5 @@
 /** Policy rules, as in Aodh. */
-import type { PolicyRules } from '#cloud/api';
+import type { PolicyRules } from '#core/api';
 
 const mayRead = 'rule:project_reader_or_admin';
 const mayChange = 'rule:project_member_or_admin';

@@ -1,11 +1,5 @@
 /** The alarm service's HTTP API: routes, policy and error format. */
-import {
-  apiService,
-  type MountableService,
-  Policy,
-  type RequestLine,
-  type Route,
-} from '#cloud/api';
+import { apiService, type MountableService, Policy, type RequestLine, type Route } from '#core/api';
 import type { AlarmCaller } from './caller.ts';
 import type { AlarmCore } from './core.ts';
 import { alarmDialect } from './failures.ts';

@@ -1,10 +1,14 @@
 /** Several processes evaluate the same alarms. */
 
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { Events, journalMigrations } from '#cloud/journal';
 import { type Clock, defaultsOf, systemClock } from '#common';
-import { memoryDelegations } from '../api/testing/memory-delegations.ts';
-import { type ServiceCloud, startServiceCloud, testUserOf } from '../api/testing/service-cloud.ts';
+import { Events, journalMigrations } from '#core/journal';
+import { memoryDelegations } from '../../core/api/testing/memory-delegations.ts';
+import {
+  type ServiceCloud,
+  startServiceCloud,
+  testUserOf,
+} from '../../core/api/testing/service-cloud.ts';
 import { AlarmCore } from './core.ts';
 import { alarmMigrations } from './migrations/index.ts';
 import { alarmService } from './service.ts';

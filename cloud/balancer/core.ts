@@ -1,5 +1,6 @@
 /** The types and dependencies shared by the load balancer service. */
 import type { Kysely, Transaction } from 'kysely';
+import type { Cipher, Networks } from '#cloud/network';
 import {
   type ApiRequest,
   type Caller,
@@ -7,11 +8,10 @@ import {
   routesFor,
   ServiceCore,
   type ServiceParts,
-} from '#cloud/api';
-import type { NewEvent } from '#cloud/journal';
-import type { Cipher, Networks } from '#cloud/network';
-import type { Quotas } from '#cloud/quotas';
-import type { AnyTransaction } from '#cloud/state';
+} from '#core/api';
+import type { NewEvent } from '#core/journal';
+import type { Quotas } from '#core/quotas';
+import type { AnyTransaction } from '#core/state';
 import type { BalancerTables } from './migrations.ts';
 import { Traffic } from './traffic.ts';
 

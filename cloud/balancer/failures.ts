@@ -1,4 +1,7 @@
 /** The load balancer API's errors, in Octavia's form. */
+
+import { networkFailures } from '#cloud/network';
+import type { Failure } from '#common';
 import {
   type Dialect,
   type FailureTable,
@@ -7,9 +10,7 @@ import {
   genericFailures,
   invalid,
   missing,
-} from '#cloud/api';
-import { networkFailures } from '#cloud/network';
-import type { Failure } from '#common';
+} from '#core/api';
 
 const balancerFailures = {
   // Allocating addresses fails with the network's codes.

@@ -1,5 +1,5 @@
 /** The load balancer service's tables. */
-import { createTable, type MigrationDb, type ModuleMigrations } from '#cloud/state';
+import { createTable, type MigrationDb, type ModuleMigrations } from '#core/state';
 
 export type ObjectRow = {
   readonly id: string;

@@ -1,5 +1,5 @@
 /** Octavia's policy rules. They accept Keystone's default roles as well as Octavia's own. */
-import type { PolicyRules } from '#cloud/api';
+import type { PolicyRules } from '#core/api';
 
 export const ruleOf = (resource: string, action: string): string =>
   `os_load-balancer_api:${resource}:${action}`;

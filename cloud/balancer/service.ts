@@ -1,4 +1,6 @@
 /** The public interface of the load balancer service. */
+
+import { proxyKind } from '#cloud/network';
 import {
   type ApiService,
   apiService,
@@ -7,9 +9,8 @@ import {
   Policy,
   type Route,
   type ServiceParts,
-} from '#cloud/api';
-import { proxyKind } from '#cloud/network';
-import { unlimited } from '#cloud/quotas';
+} from '#core/api';
+import { unlimited } from '#core/quotas';
 import { BalancerCore, type BalancerDependencies } from './core.ts';
 import { balancerDialect } from './failures.ts';
 import { proxyHooks } from './forwarding/declaration.ts';

@@ -1,8 +1,9 @@
 /** Listener statistics, summed in memory. A crash loses at most one storage period. */
-import type { ServiceCore } from '#cloud/api';
+
 import type { ProxyTraffic } from '#cloud/network';
-import { findRow } from '#cloud/state';
 import { messageOf, type Timer } from '#common';
+import type { ServiceCore } from '#core/api';
+import { findRow } from '#core/state';
 import type { BalancerTables, Counters } from './migrations.ts';
 
 const storeMs = 30_000;

@@ -2,11 +2,15 @@
 
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { RawHandler } from '#cloud/api';
-import { updateRows } from '#cloud/state';
 import { defaultsOf } from '#common';
 import { until } from '#common/testing/until';
-import { type ServiceCloud, startServiceCloud, testUserOf } from '../api/testing/service-cloud.ts';
+import type { RawHandler } from '#core/api';
+import { updateRows } from '#core/state';
+import {
+  type ServiceCloud,
+  startServiceCloud,
+  testUserOf,
+} from '../../core/api/testing/service-cloud.ts';
 import { type BareMetal, createBareMetal } from './index.ts';
 import { bareMetalMigrations } from './migrations/index.ts';
 import { bareMetalSettings } from './settings.ts';

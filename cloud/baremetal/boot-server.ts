@@ -11,8 +11,8 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
-import { findRow, updateRows } from '#cloud/state';
 import { isValidHost, messageOf } from '#common';
+import { findRow, updateRows } from '#core/state';
 import { type BareMetalCore, getNode, type ImageDisk } from './core.ts';
 import { chunkBytes, type Job, renderJob } from './jobs.ts';
 

@@ -1,12 +1,12 @@
 /** The bare-metal service's shared state, and its interfaces to other services. */
 
 import type { Kysely, Transaction } from 'kysely';
-import { missing, ServiceCore, type ServiceParts } from '#cloud/api';
-import type { Operations } from '#cloud/operations';
-import { findRow, sortedRows, updateRows } from '#cloud/state';
 import { KeyedLocks } from '#common';
 import type { OutgoingGate } from '#common/outgoing-gate';
 import type { SparseBytes } from '#common/system/sparse';
+import { missing, ServiceCore, type ServiceParts } from '#core/api';
+import type { Operations } from '#core/operations';
+import { findRow, sortedRows, updateRows } from '#core/state';
 import type { BareMetalSettings } from './settings.ts';
 import type { BareMetalTables, NodeRow, PortRow } from './tables.ts';
 

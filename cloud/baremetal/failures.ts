@@ -6,7 +6,7 @@ import {
   failureFactory,
   frameworkFailures,
   genericFailures,
-} from '#cloud/api';
+} from '#core/api';
 
 const failures = {
   ...frameworkFailures,

@@ -1,6 +1,6 @@
 /** Nodes as the compute service uses them. All calls are idempotent. */
-import { conflict } from '#cloud/api';
-import { findRows, updateRows } from '#cloud/state';
+import { conflict } from '#core/api';
+import { findRows, updateRows } from '#core/state';
 import { type BareMetalCore, getNode, labelOf, portsOf, type Tx } from './core.ts';
 import { columnsOf, fieldsOf } from './node-fields.ts';
 import type { NodeRow } from './tables.ts';

@@ -1,5 +1,5 @@
 /** Jobs and reports of the ramdisk (`tools/deploy-ramdisk/init`), as `name=value` lines. */
-import { conflict } from '#cloud/api';
+import { conflict } from '#core/api';
 import { type ImageDisk, labelOf } from './core.ts';
 import { columnsOf, fieldsOf } from './node-fields.ts';
 import type { NodeRow } from './tables.ts';

@@ -1,7 +1,7 @@
 /** A node's writable fields. Errors never quote a value, because it may be a password. */
 import Type, { type Static, type TSchema } from 'typebox';
 import { Value } from 'typebox/value';
-import { invalid } from '#cloud/api';
+import { invalid } from '#core/api';
 import { uuidPattern } from './core.ts';
 import type { NodeRow } from './tables.ts';
 

@@ -1,11 +1,5 @@
 /** The bare-metal HTTP API. */
-import {
-  type ApiService,
-  apiService,
-  type Caller,
-  type MountableService,
-  Policy,
-} from '#cloud/api';
+import { type ApiService, apiService, type Caller, type MountableService, Policy } from '#core/api';
 import type { BareMetalCore } from './core.ts';
 import { bareMetalDialect } from './failures.ts';
 import { absentRoutes, discoveryRoutes, versions } from './resources/discovery.ts';

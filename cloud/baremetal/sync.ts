@@ -1,6 +1,7 @@
 /** Periodically records power states, without changing them, and reconnects active nodes' ports. */
-import { findRow, findRows } from '#cloud/state';
+
 import { type BackgroundWork, isFailure } from '#common';
+import { findRow, findRows } from '#core/state';
 import type { BareMetalCore } from './core.ts';
 import { Bmc } from './redfish.ts';
 import type { NodeRow } from './tables.ts';

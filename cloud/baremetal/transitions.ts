@@ -1,6 +1,6 @@
 /** Ironic's state machine. One transaction locks the node and starts the operation. */
-import { conflict, invalid } from '#cloud/api';
-import type { NewOperation } from '#cloud/operations';
+import { conflict, invalid } from '#core/api';
+import type { NewOperation } from '#core/operations';
 import { type BareMetalCore, type Db, labelOf, portsOf, type Tx } from './core.ts';
 import { bareMetalFailure } from './failures.ts';
 import { fieldsOf, isTrue } from './node-fields.ts';

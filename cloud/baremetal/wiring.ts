@@ -1,5 +1,5 @@
 /** Connects a node's NICs to the provisioning network or to tenant ports, but never to both. */
-import { updateRows } from '#cloud/state';
+import { updateRows } from '#core/state';
 import { type BareMetalCore, getNode, type NodeLink, portsOf } from './core.ts';
 import type { NodeRow, PortRow } from './tables.ts';
 

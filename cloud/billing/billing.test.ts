@@ -5,17 +5,6 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { type ApiServer, startApiServer } from '#cloud/api';
-import type { NewEvent } from '#cloud/journal';
-import type { State } from '#cloud/state';
-import {
-  endUsage,
-  relabelUsage,
-  setUsage,
-  type UsageFacts,
-  type UsageKind,
-  usageMigrations,
-} from '#cloud/usage';
 import {
   createMetrics,
   seededRandom,
@@ -26,7 +15,18 @@ import {
 } from '#common';
 import { withCode } from '#common/testing/failures';
 import { fetch } from '#common/testing/http';
-import { engines, TestDatabase } from '../state/testing/engines.ts';
+import { type ApiServer, startApiServer } from '#core/api';
+import type { NewEvent } from '#core/journal';
+import type { State } from '#core/state';
+import {
+  endUsage,
+  relabelUsage,
+  setUsage,
+  type UsageFacts,
+  type UsageKind,
+  usageMigrations,
+} from '#core/usage';
+import { engines, TestDatabase } from '../../core/state/testing/engines.ts';
 import { budgetWatch } from './budgets.ts';
 import type { BillingCaller } from './caller.ts';
 import { BillingCore } from './core.ts';

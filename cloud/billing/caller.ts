@@ -1,7 +1,7 @@
 /** The caller type and route builder of the billing service. */
-import { type ApiRequest, type Caller, routesFor } from '#cloud/api';
+import { type ApiRequest, type Caller, routesFor } from '#core/api';
 
-export { parameter } from '#cloud/api';
+export { parameter } from '#core/api';
 
 export type BillingCaller = Caller;
 

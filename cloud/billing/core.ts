@@ -1,11 +1,11 @@
 /** The core of the billing service: loads price books and rates usage. */
 import { createHash } from 'node:crypto';
 import type { Kysely, Transaction } from 'kysely';
-import { ServiceCore, type ServiceParts } from '#cloud/api';
-import type { Events, NewEvent } from '#cloud/journal';
-import { tablesOf } from '#cloud/state';
-import { listUsage, type UsageSpan, withLabels } from '#cloud/usage';
 import type { TaskPool } from '#common';
+import { ServiceCore, type ServiceParts } from '#core/api';
+import type { Events, NewEvent } from '#core/journal';
+import { tablesOf } from '#core/state';
+import { listUsage, type UsageSpan, withLabels } from '#core/usage';
 import { Bill, type Charge, type Period } from './money/charge.ts';
 import { type PriceBook, parsePriceBook } from './money/price-book.ts';
 import type { LabelledSpan } from './money/report-thread.ts';

@@ -5,9 +5,9 @@ import {
   failureFactory,
   frameworkFailures,
   genericFailures,
-} from '#cloud/api';
+} from '#core/api';
 
-export { conflict, invalid, missing } from '#cloud/api';
+export { conflict, invalid, missing } from '#core/api';
 
 export const billingFailures = {
   ...frameworkFailures,

@@ -1,6 +1,6 @@
 /** The hourly cost of existing resources at current prices. */
 
-import { listOpenUsage } from '#cloud/usage';
+import { listOpenUsage } from '#core/usage';
 import type { BillingCore } from './core.ts';
 import { estimateOf } from './money/estimate.ts';
 

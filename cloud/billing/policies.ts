@@ -1,5 +1,5 @@
 /** Policy rules: CloudKitty's for reports. Only operators set prices and issue invoices. */
-import type { PolicyRules } from '#cloud/api';
+import type { PolicyRules } from '#core/api';
 
 const mayRead = 'rule:project_reader_or_admin';
 

@@ -1,6 +1,7 @@
 /** Computes a report's charges under a request budget, in a pool thread if there are many. */
-import { callerOf, tenantOf } from '#cloud/api';
+
 import { Budget, type RepeatableTask, runInlineFirst } from '#common';
+import { callerOf, tenantOf } from '#core/api';
 import type { Request } from './caller.ts';
 import type { BillingCore, CostQuery, Grouping } from './core.ts';
 import type { Charge } from './money/charge.ts';

@@ -1,11 +1,5 @@
 /** The billing service's HTTP API: routes, policy and error format. */
-import {
-  apiService,
-  type MountableService,
-  Policy,
-  type RequestLine,
-  type Route,
-} from '#cloud/api';
+import { apiService, type MountableService, Policy, type RequestLine, type Route } from '#core/api';
 import type { BillingCaller } from './caller.ts';
 import type { BillingCore } from './core.ts';
 import { billingDialect } from './failures.ts';

@@ -1,7 +1,7 @@
 /** The caller of the image API, and the function that declares its routes. */
-import { type ApiRequest, type Caller, callerOf, routesFor } from '#cloud/api';
+import { type ApiRequest, type Caller, callerOf, routesFor } from '#core/api';
 
-export { callerOf, parameter } from '#cloud/api';
+export { callerOf, parameter } from '#core/api';
 
 export type ImageCaller = Caller;
 

@@ -1,10 +1,10 @@
 /** The image service's shared state and dependencies. */
 
 import type { Kysely, Transaction } from 'kysely';
-import { ServiceCore, type ServiceParts } from '#cloud/api';
-import type { Events } from '#cloud/journal';
-import type { Operations } from '#cloud/operations';
-import type { Quotas } from '#cloud/quotas';
+import { ServiceCore, type ServiceParts } from '#core/api';
+import type { Events } from '#core/journal';
+import type { Operations } from '#core/operations';
+import type { Quotas } from '#core/quotas';
 import { Digests } from './content/digests.ts';
 import type { ContentStore, ImageVolumes, UserObjects } from './content/interfaces.ts';
 import { ScratchSpace } from './content/scratch-space.ts';

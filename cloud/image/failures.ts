@@ -1,14 +1,15 @@
 /** The image API's failures, with Glance's messages and status codes. */
+
+import type { Failure } from '#common';
 import {
   entryWithMessage,
   type FailureTable,
   failureFactory,
   frameworkFailures,
   genericFailures,
-} from '#cloud/api';
-import type { Failure } from '#common';
+} from '#core/api';
 
-export { conflict, invalid, missing } from '#cloud/api';
+export { conflict, invalid, missing } from '#core/api';
 
 export const imageFailures = {
   ...frameworkFailures,

@@ -3,8 +3,8 @@
  * from snapshots are clones, so no data is copied except for formats other than raw.
  */
 
-import type { ImageSource, NewImage, Policy } from '#cloud/api';
 import { Failure } from '#common';
+import type { ImageSource, NewImage, Policy } from '#core/api';
 import { type FillOptions, fillFromVolume, type VolumeSnapshot } from './content/from-volume.ts';
 import { type Converter, qemuFormats } from './content/qemu-img.ts';
 import type { ImageCore } from './core.ts';

@@ -5,12 +5,12 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import Type from 'typebox';
-import { declareWorkflow, hasEnded, type Operations, type Workflow } from '#cloud/operations';
 import { Failure } from '#common';
 import { distribution } from '#common/system/distribution';
 import { buildCacheFolder } from '#common/system/environment';
 import { installPackages, isInstalled, packagesFor } from '#common/system/packages';
 import { lastErrorLine, tryTool } from '#common/system/tools';
+import { declareWorkflow, hasEnded, type Operations, type Workflow } from '#core/operations';
 import type { LocalImages } from './local.ts';
 
 export const guestName = 'pileus-guest';

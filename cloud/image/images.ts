@@ -1,6 +1,6 @@
 /** The entry point of the image service. */
-import { type MountableService, Policy, type PolicyRules } from '#cloud/api';
-import type { Differences } from '#cloud/operations';
+import { type MountableService, Policy, type PolicyRules } from '#core/api';
+import type { Differences } from '#core/operations';
 import { compareImages, type ImageComparison } from './content/compare.ts';
 import { ownersOf } from './content/contents.ts';
 import { qemuImgConverter } from './content/qemu-img.ts';

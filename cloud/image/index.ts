@@ -1,5 +1,5 @@
 /** The image service (Glance v2). */
-export type { SourceObject, SourceReader } from '#cloud/api';
+export type { SourceObject, SourceReader } from '#core/api';
 export type {
   ContentStore,
   ImageVolumes,

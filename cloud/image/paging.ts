@@ -1,5 +1,5 @@
 /** Glance's paging: limits, sort parameters, and the links beside a listing. */
-import type { Direction, Sort, SortColumn } from '#cloud/api';
+import type { Direction, Sort, SortColumn } from '#core/api';
 import type { ImageCore } from './core.ts';
 import { invalid } from './failures.ts';
 

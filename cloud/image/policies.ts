@@ -1,5 +1,5 @@
 /** Glance's secure RBAC defaults. The role `admin` on any project administers all images. */
-import type { PolicyRules } from '#cloud/api';
+import type { PolicyRules } from '#core/api';
 
 const admin = 'role:admin';
 const ofProject = 'project_id:%(project_id)s';

@@ -7,7 +7,7 @@ import { sql } from 'kysely';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { Failure } from '#common';
 import { until } from '#common/testing/until';
-import { crashTestWorkflow } from '../operations/testing/crash-test.ts';
+import { crashTestWorkflow } from '../../core/operations/testing/crash-test.ts';
 import { newImage, patch, textOf } from './testing/client.ts';
 import {
   type ImageTestService,

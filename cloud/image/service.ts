@@ -6,7 +6,7 @@ import {
   type Policy,
   type RequestLine,
   type Route,
-} from '#cloud/api';
+} from '#core/api';
 import type { ImageCaller } from './caller.ts';
 import type { ImageCore } from './core.ts';
 import { imageFailures } from './failures.ts';

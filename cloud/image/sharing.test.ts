@@ -3,9 +3,9 @@
 import { hash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { updateRows } from '#cloud/state';
 import { Failure } from '#common';
 import { until } from '#common/testing/until';
+import { updateRows } from '#core/state';
 import type { ImageTables } from './tables.ts';
 import { newImage, patch } from './testing/client.ts';
 import {

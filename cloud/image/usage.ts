@@ -1,10 +1,5 @@
 /** Usage records of images: the bytes that they store, from the upload until the deletion. */
-import {
-  type ExistingResource,
-  endUsage,
-  type ListExistingResources,
-  setUsage,
-} from '#cloud/usage';
+import { type ExistingResource, endUsage, type ListExistingResources, setUsage } from '#core/usage';
 import type { Db, ImageCore, Tx } from './core.ts';
 import { storedBytesOf } from './images/quotas.ts';
 import type { ImageTables } from './tables.ts';

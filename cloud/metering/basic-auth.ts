@@ -1,7 +1,7 @@
 /** HTTP authentication by bearer token, or by an application credential as user and password. */
 import { createHash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
-import type { CallForClient } from '#cloud/api';
+import type { CallForClient } from '#core/api';
 
 const tokensMax = 1_000;
 /** How long a token is cached. It is still validated on every request. */

@@ -7,9 +7,9 @@ import {
   parseFlag,
   projectOf,
   routesFor,
-} from '#cloud/api';
+} from '#core/api';
 
-export { parameter } from '#cloud/api';
+export { parameter } from '#core/api';
 
 export type MeteringCaller = Caller;
 

@@ -1,11 +1,11 @@
 /** The core of the metering service: its tables, measure store and quotas. */
 
 import type { Kysely, Transaction } from 'kysely';
-import { ServiceCore, type ServiceParts } from '#cloud/api';
-import type { Quotas } from '#cloud/quotas';
-import { isPostgres } from '#cloud/state';
 import type { TaskPool } from '#common';
 import type { OutgoingGate } from '#common/outgoing-gate';
+import { ServiceCore, type ServiceParts } from '#core/api';
+import type { Quotas } from '#core/quotas';
+import { isPostgres } from '#core/state';
 import type { Rows } from '#quorum';
 import { keepUsOfGroup } from './resources/archive-rows.ts';
 import type { MeteringSettings } from './settings.ts';

@@ -1,6 +1,7 @@
 /** Error bodies in Gnocchi's format. */
-import { type Dialect, pointerParts } from '#cloud/api';
+
 import type { Facts } from '#common';
+import { type Dialect, pointerParts } from '#core/api';
 import { type Explanation, inputProblem, meteringFailures } from './failures.ts';
 
 export const meteringDialect: Dialect = {

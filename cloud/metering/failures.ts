@@ -1,13 +1,14 @@
 /** Error responses of the metering service, with Gnocchi's messages and status codes. */
+
+import { Failure } from '#common';
 import {
   type FailureTable,
   failureFactory,
   frameworkFailures,
   genericFailures,
-} from '#cloud/api/failures';
-import { Failure } from '#common';
+} from '#core/api/failures';
 
-export { conflict, invalid, missing } from '#cloud/api/failures';
+export { conflict, invalid, missing } from '#core/api/failures';
 
 export const meteringFailures = {
   ...frameworkFailures,

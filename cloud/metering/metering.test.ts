@@ -2,9 +2,9 @@
 // @also postgresql
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Policy } from '#cloud/api';
 import { withCode } from '#common/testing/failures';
-import { engines } from '../state/testing/engines.ts';
+import { Policy } from '#core/api';
+import { engines } from '../../core/state/testing/engines.ts';
 import { meteringRules } from './policies.ts';
 import { purgeNextGroup } from './purge.ts';
 import { Readings } from './readings.ts';

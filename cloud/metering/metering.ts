@@ -1,5 +1,5 @@
 /** Opens the metering service. */
-import { type MountableService, Policy } from '#cloud/api';
+import { type MountableService, Policy } from '#core/api';
 import { MeteringCore, type MeteringCoreOptions } from './core.ts';
 import type { Monitor } from './monitors/monitor.ts';
 import { startMonitors } from './monitors/sweeps.ts';

@@ -1,5 +1,5 @@
 /** Gnocchi's policy rules, except that writes need the role `member`. */
-import type { PolicyRules } from '#cloud/api';
+import type { PolicyRules } from '#core/api';
 
 const mayRead = 'rule:admin_or_service or rule:creator or rule:resource_owner';
 const mayReadMetric = 'rule:admin_or_service or rule:creator or rule:metric_owner';

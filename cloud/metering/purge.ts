@@ -1,7 +1,7 @@
 /** Purges measures of deleted metrics, which the deleting transaction queues for crash safety. */
 
-import { deleteRows } from '#cloud/state';
 import { type RunningJob, startJob } from '#common';
+import { deleteRows } from '#core/state';
 import type { MeteringCore } from './core.ts';
 import { hasMetric } from './resources/metric-rows.ts';
 

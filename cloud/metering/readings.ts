@@ -1,7 +1,7 @@
 /** In-process reads of measures for the alarm service, with a project's permissions. */
 import { LRUCache } from 'lru-cache';
-import type { Policy } from '#cloud/api';
 import { isFailure } from '#common';
+import type { Policy } from '#core/api';
 import type { ReadRequest } from './caller.ts';
 import type { MeteringCore } from './core.ts';
 import { aggregates } from './resources/aggregates.ts';

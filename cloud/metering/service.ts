@@ -6,7 +6,7 @@ import {
   Policy,
   type RequestLine,
   type Route,
-} from '#cloud/api';
+} from '#core/api';
 import type { MeteringCaller } from './caller.ts';
 import type { MeteringCore } from './core.ts';
 import { meteringDialect } from './dialect.ts';

@@ -1,5 +1,5 @@
 /** The identity on whose behalf a network operation runs. */
-import { type ApiRequest, type Caller, routesFor } from '#cloud/api';
+import { type ApiRequest, type Caller, routesFor } from '#core/api';
 import { fail } from './failures.ts';
 
 export const route = routesFor<Caller>();

@@ -1,10 +1,10 @@
 /** The state and dependencies shared by the network service. */
 
-import { ServiceCore, type ServiceParts } from '#cloud/api';
-import type { NewEvent } from '#cloud/journal';
-import type { Quotas } from '#cloud/quotas';
-import type { AnyTransaction } from '#cloud/state';
 import type { OutgoingGate } from '#common/outgoing-gate';
+import { ServiceCore, type ServiceParts } from '#core/api';
+import type { NewEvent } from '#core/journal';
+import type { Quotas } from '#core/quotas';
+import type { AnyTransaction } from '#core/state';
 import { Declarations } from './functions/declarations.ts';
 import type { NetworkTables } from './migrations.ts';
 import type { Document, Kind, Kinds, NewDocument } from './model/documents.ts';

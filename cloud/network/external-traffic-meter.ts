@@ -3,9 +3,9 @@
  * the last poll before a restart and the first poll after it is not billed.
  */
 
-import type { State } from '#cloud/state';
-import { addUsage } from '#cloud/usage';
 import { type Clock, isFailure, type Logger, startJob, type Undo } from '#common';
+import type { State } from '#core/state';
+import { addUsage } from '#core/usage';
 import type { ExternalTraffic } from './external-traffic.ts';
 import type { Networks } from './networks.ts';
 

@@ -1,12 +1,13 @@
 /** The network API's errors: Neutron's exception names and their status codes. */
+
+import type { Facts, Failure, FailureKind } from '#common';
 import {
   entryWithMessage,
   type FailureEntry,
   type FailureTable,
   failureOf,
   frameworkFailures,
-} from '#cloud/api';
-import type { Facts, Failure, FailureKind } from '#common';
+} from '#core/api';
 
 const kinds: Readonly<Record<number, FailureKind>> = {
   400: 'invalid',

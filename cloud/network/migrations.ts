@@ -1,5 +1,5 @@
 /** The network service's tables: documents, an index of some of their values, and claims. */
-import { createTable, type MigrationDb, type ModuleMigrations } from '#cloud/state';
+import { createTable, type MigrationDb, type ModuleMigrations } from '#core/state';
 
 export type NetworkTables = {
   network_object: {

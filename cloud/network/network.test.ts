@@ -1,7 +1,7 @@
 /** The network API's guarantees, on both database engines. */
 // @also postgresql
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { engines } from '../state/testing/engines.ts';
+import { engines } from '../../core/state/testing/engines.ts';
 import {
   admin,
   alice,

@@ -2,8 +2,8 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
-import type { MountableService } from '#cloud/api';
 import { Failure, type Net } from '#common';
+import type { MountableService } from '#core/api';
 import { balancingOf } from './balancing/balancing.ts';
 import type { Balancing } from './balancing/interface.ts';
 import { prepareVipPorts } from './balancing/vip-ports.ts';

@@ -1,6 +1,6 @@
 /** Neutron's secure default policy. `admin` on any project administers all networks. */
 
-import type { PolicyRules } from '#cloud/api';
+import type { PolicyRules } from '#core/api';
 import { firewallKinds } from './firewalls/documents.ts';
 import { vpnKinds } from './resources/vpn/documents.ts';
 

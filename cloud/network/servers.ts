@@ -1,8 +1,8 @@
 /** Port operations for the compute service: create, adopt, bind, await and release. */
 
-import { type AnyTransaction, tablesOf } from '#cloud/state';
 import { Failure } from '#common';
 import { bestRanked } from '#common/input/only-match';
+import { type AnyTransaction, tablesOf } from '#core/state';
 import type { NetworkCore, Tx } from './core.ts';
 import { fail } from './failures.ts';
 import type { PortStatusWatch } from './host/port-status-watch.ts';

@@ -7,7 +7,7 @@ import {
   Policy,
   type RequestLine,
   type Route,
-} from '#cloud/api';
+} from '#core/api';
 import type { NetworkCore } from './core.ts';
 import { exceptionNameOf, networkFailures } from './failures.ts';
 import { firewallGroups } from './firewalls/groups.ts';

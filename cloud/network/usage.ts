@@ -1,10 +1,5 @@
 /** Usage records of floating IPs, which are charged from creation to deletion. */
-import {
-  type ExistingResource,
-  endUsage,
-  type ListExistingResources,
-  setUsage,
-} from '#cloud/usage';
+import { type ExistingResource, endUsage, type ListExistingResources, setUsage } from '#core/usage';
 import type { NetworkCore } from './core.ts';
 import type { NetworkTables } from './migrations.ts';
 import type { FloatingIp } from './model/documents.ts';

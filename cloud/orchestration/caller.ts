@@ -10,11 +10,11 @@ import {
   type RouteOptions,
   routesFor,
   shorthandsOf,
-} from '#cloud/api';
+} from '#core/api';
 import { stackFailure } from './failures.ts';
 import { withBudget } from './jobs/compute.ts';
 
-export { callerOf, parameter } from '#cloud/api';
+export { callerOf, parameter } from '#core/api';
 
 export interface StackCaller extends Caller {
   readonly token: string;

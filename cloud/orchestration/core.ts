@@ -1,9 +1,9 @@
 /** The dependencies and caches that all parts of the orchestration service share. */
 import type { Kysely, Transaction } from 'kysely';
 import { LRUCache } from 'lru-cache';
-import { ServiceCore, type ServiceParts } from '#cloud/api';
-import type { Operations } from '#cloud/operations';
 import type { TaskPool } from '#common';
+import { ServiceCore, type ServiceParts } from '#core/api';
+import type { Operations } from '#core/operations';
 import type { HiddenParameters } from './jobs/mask.ts';
 import type { StackContext } from './resource-runtime/live-resource.ts';
 import type { ResourceRecord } from './resource-runtime/state.ts';

@@ -2,9 +2,9 @@
 // @slow
 
 import { describe, expect, it } from 'vitest';
-import type { Operation } from '#cloud/operations';
-import { crashTestWorkflow } from '../operations/testing/crash-test.ts';
-import { TestDatabase } from '../state/testing/engines.ts';
+import type { Operation } from '#core/operations';
+import { crashTestWorkflow } from '../../core/operations/testing/crash-test.ts';
+import { TestDatabase } from '../../core/state/testing/engines.ts';
 import type { StackTables } from './tables.ts';
 import { openOrchestration, stackMigrations } from './testing/cloud.ts';
 import { memoryServices } from './testing/memory-services.ts';

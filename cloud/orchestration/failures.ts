@@ -1,12 +1,13 @@
 /** The service's errors, with Heat's messages, types and status codes. Clients print them. */
+
+import { type Failure, isFailure } from '#common';
 import {
   type Dialect,
   entryWithMessage,
   type FailureTable,
   failureFactory,
   frameworkFailures,
-} from '#cloud/api';
-import { type Failure, isFailure } from '#common';
+} from '#core/api';
 import type { ProblemCode } from './template/problem.ts';
 
 const refused = entryWithMessage('invalid', 400);

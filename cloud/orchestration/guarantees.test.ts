@@ -1,12 +1,12 @@
 /** Guarantees for every stack: it terminates, encrypts its input and acts as its author. */
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type ApiServer, startApiServer } from '#cloud/api';
-import type { State } from '#cloud/state';
 import { createMetrics, Failure, silentLogger, systemClock, systemRandom } from '#common';
 import { until } from '#common/testing/until';
-import { callerAt } from '../api/testing/service-cloud.ts';
-import { TestDatabase } from '../state/testing/engines.ts';
+import { type ApiServer, startApiServer } from '#core/api';
+import type { State } from '#core/state';
+import { callerAt } from '../../core/api/testing/service-cloud.ts';
+import { TestDatabase } from '../../core/state/testing/engines.ts';
 import type { StackTables } from './tables.ts';
 import { openOrchestration, stackMigrations } from './testing/cloud.ts';
 import { memoryServices } from './testing/memory-services.ts';

@@ -1,6 +1,7 @@
 /** Creates the orchestration service, to be mounted on an API server. */
-import type { MountableService } from '#cloud/api';
+
 import type { BackgroundWork, SuspectDocumentSource } from '#common';
+import type { MountableService } from '#core/api';
 import { type CoreOptions, StackCore } from './core.ts';
 import { type Guest, guestDeploymentDocument } from './deployments/guests.ts';
 import { type StackOperators, stackOperators } from './operators.ts';

@@ -1,5 +1,5 @@
 /** Policy rules, as Heat's secure defaults: members change their project's stacks, readers read. */
-import type { PolicyRules } from '#cloud/api';
+import type { PolicyRules } from '#core/api';
 
 const member = 'role:member and project_id:%(project_id)s';
 const reader = 'role:reader and project_id:%(project_id)s';

@@ -1,11 +1,5 @@
 /** The orchestration service's HTTP API: routes, policy and error format. */
-import {
-  apiService,
-  type MountableService,
-  Policy,
-  type RequestLine,
-  type Route,
-} from '#cloud/api';
+import { apiService, type MountableService, Policy, type RequestLine, type Route } from '#core/api';
 import type { StackCaller } from './caller.ts';
 import type { StackCore } from './core.ts';
 import { stackDialect } from './failures.ts';

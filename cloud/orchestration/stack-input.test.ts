@@ -2,10 +2,10 @@
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { tablesOf, updateRows } from '#cloud/state';
 import { Failure } from '#common';
 import { withCode } from '#common/testing/failures';
 import { until } from '#common/testing/until';
+import { tablesOf, updateRows } from '#core/state';
 import { collectLocalFiles } from './stack-model/local-files.ts';
 import type { StackTables } from './tables.ts';
 import { noEnvironment } from './template/environment.ts';

@@ -1,6 +1,7 @@
 /** Evacuates the servers of fenced hosts, and records why some must wait. */
-import { findRow } from '#cloud/state';
+
 import { isFailure, isRecent, messageOf } from '#common';
+import { findRow } from '#core/state';
 import type { ComputeCore, Tx } from '../core.ts';
 import { parseFlavor } from '../guests/flavor-spec.ts';
 import { beginEvacuation, reschedule } from '../resources/actions/moves.ts';

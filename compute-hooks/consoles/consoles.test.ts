@@ -4,7 +4,7 @@ import { get } from 'node:http';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { fetch } from '#common/testing/http';
-import { shiftedClock } from '../../cloud/identity/testing/shifted-clock.ts';
+import { shiftedClock } from '../../core/identity/testing/shifted-clock.ts';
 import { type ComputeCloud, imageId, startComputeCloud } from '../testing/cloud.ts';
 
 const clock = shiftedClock();

@@ -1,7 +1,7 @@
 /** Console tokens: short-lived, valid for one connection, and stored only as hashes. */
 import { createHash } from 'node:crypto';
-import { insertRows } from '#cloud/state';
 import { randomUuid, toleratedSkewUs } from '#common';
+import { insertRows } from '#core/state';
 import type { ComputeCore } from '../core.ts';
 import type { ConsoleRow } from '../tables.ts';
 

@@ -1,5 +1,5 @@
 /** Reads servers' ports from the network service, where users may have deleted some. */
-import { unlessMissing } from '#cloud/operations';
+import { unlessMissing } from '#core/operations';
 import type { ComputeCore } from '../core.ts';
 import type { ServerPort } from '../neighbours.ts';
 import { portsOf } from '../rows.ts';

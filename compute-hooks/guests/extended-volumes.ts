@@ -1,7 +1,7 @@
 /** Propagates the extension of an attached volume to its guests. */
 
-import { insertRows, updateRows } from '#cloud/state';
 import { messageOf } from '#common';
+import { insertRows, updateRows } from '#core/state';
 import type { ComputeCore } from '../core.ts';
 import { findServer } from '../rows.ts';
 

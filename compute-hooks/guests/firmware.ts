@@ -3,7 +3,7 @@
  * gets a copy whenever the guest leaves the host, from which the next host starts.
  */
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { findRow } from '#cloud/state';
+import { findRow } from '#core/state';
 import type { ComputeCore } from '../core.ts';
 import type { GuestSpec } from '../drivers/driver.ts';
 import { refused } from '../failures.ts';

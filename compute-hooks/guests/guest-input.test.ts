@@ -1,6 +1,6 @@
 /** What a guest gets from the keys and user data that people send. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { updateRows } from '#cloud/state';
+import { updateRows } from '#core/state';
 import { ec2MetaData, metaData } from '../metadata/documents.ts';
 import type { ComputeTables } from '../tables.ts';
 import { type ComputeCloud, imageId, startComputeCloud } from '../testing/cloud.ts';

@@ -3,7 +3,7 @@
  * them from the config drive or metadata service; the host never writes into the guest's disk.
  */
 import Type from 'typebox';
-import { closedObject } from '#cloud/api';
+import { closedObject } from '#core/api';
 import { computeFailure } from '../failures.ts';
 
 export const injectedFilesMax = 5;

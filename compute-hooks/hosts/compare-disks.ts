@@ -1,7 +1,8 @@
 /** Compares a server's disks with the storage, after a restore of the database. */
-import { unlessMissing } from '#cloud/operations';
-import { deleteRows, insertRows, updateRows } from '#cloud/state';
+
 import { Failure } from '#common';
+import { unlessMissing } from '#core/operations';
+import { deleteRows, insertRows, updateRows } from '#core/state';
 import type { ComputeCore, Tx } from '../core.ts';
 import { diskNames } from '../drivers/device-limits.ts';
 import { attachmentOf, disksOf, findServer, noSwapColumns } from '../rows.ts';

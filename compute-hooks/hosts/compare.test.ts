@@ -1,10 +1,10 @@
 /** Servers and guests after a restore of the database. */
 import { afterAll, expect, test } from 'vitest';
-import type { Difference } from '#cloud/operations';
-import { AwaitedVolumes } from '#cloud/recovery/awaited-volumes';
-import { tablesOf } from '#cloud/state';
 import { Failure, systemClock } from '#common';
 import { withCode } from '#common/testing/failures';
+import type { Difference } from '#core/operations';
+import { AwaitedVolumes } from '#core/recovery/awaited-volumes';
+import { tablesOf } from '#core/state';
 import { changeServers } from '../server-rows.ts';
 import type { ComputeTables, ServerRow } from '../tables.ts';
 import { imageId, startComputeCloud } from '../testing/cloud.ts';

@@ -1,8 +1,8 @@
 /** Compares servers with the storage and the hosts, after a restore of the database. */
 
-import { type Difference, type Differences, inPages, orUnchecked } from '#cloud/operations';
-import { updateRows } from '#cloud/state';
 import { isFailure, messageOf } from '#common';
+import { type Difference, type Differences, inPages, orUnchecked } from '#core/operations';
+import { updateRows } from '#core/state';
 import { ownerOf } from '../availability/eligibility.ts';
 import type { ComputeCore } from '../core.ts';
 import { undoPointOf } from '../disk-access.ts';

@@ -1,8 +1,8 @@
 /** The public interface of the compute service. */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { MountableService, RawHandler, UpgradeHandler } from '#cloud/api';
-import type { Differences } from '#cloud/operations';
+import type { MountableService, RawHandler, UpgradeHandler } from '#core/api';
+import type { Differences } from '#core/operations';
 import { Evacuations } from '../availability/evacuations.ts';
 import { forecastHosts, type HostForecast } from '../availability/forecast.ts';
 import { servePage } from '../consoles/pages.ts';

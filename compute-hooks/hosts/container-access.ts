@@ -1,5 +1,5 @@
 /** Who may run containers. They share the host's kernel, so the operator decides. */
-import { findRow } from '#cloud/state';
+import { findRow } from '#core/state';
 import type { Request } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
 import { containerDriver } from '../drivers/capabilities.ts';

@@ -1,7 +1,7 @@
 /** Drains a host. A preview runs the scheduler in a transaction that is rolled back. */
 
-import { findRow } from '#cloud/state';
 import { isFailure } from '#common';
+import { findRow } from '#core/state';
 import { memoryOf, serversByAge } from '../availability/eligibility.ts';
 import type { ComputeCore, Tx } from '../core.ts';
 import { missing } from '../failures.ts';

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { ServiceCore } from '#cloud/api';
 import { defaultsOf, silentLogger, systemClock, systemRandom } from '#common';
+import { ServiceCore } from '#core/api';
 import { containerDriver, type DriverDetails } from '../drivers/capabilities.ts';
 import { openDriverSet } from '../drivers/driver-set.ts';
 import { FakeHypervisor } from '../drivers/fake.ts';

@@ -1,5 +1,5 @@
 /** Selects a host's driver for a server, and rejects actions that the driver cannot perform. */
-import { findRow } from '#cloud/state';
+import { findRow } from '#core/state';
 import type { Db, Tx } from '../core.ts';
 import {
   type Capability,

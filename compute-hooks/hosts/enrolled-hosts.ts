@@ -1,5 +1,5 @@
 /** Enrolled remote hosts: their names, tunnel addresses and certificate fingerprints. */
-import { deleteRows, insertRows, type State, tablesOf } from '#cloud/state';
+import { deleteRows, insertRows, type State, tablesOf } from '#core/state';
 import type { ComputeTables, EnrolledHostRow } from '../tables.ts';
 
 export type EnrolledHost = Omit<EnrolledHostRow, 'created_at_us'>;

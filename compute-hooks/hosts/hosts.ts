@@ -1,8 +1,8 @@
 /** Host registration and heartbeats, and reconciliation of servers with their guests. */
 
-import { unlessMissing } from '#cloud/operations';
-import { findRow, type State } from '#cloud/state';
 import { messageOf, reportFailure, reportSuccess, type Timer } from '#common';
+import { unlessMissing } from '#core/operations';
+import { findRow, type State } from '#core/state';
 import { isPoweredOn } from '../availability/eligibility.ts';
 import { restartLostGuest } from '../availability/restarts.ts';
 import type { ComputeCore, ComputeHost } from '../core.ts';

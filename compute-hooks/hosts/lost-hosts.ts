@@ -1,6 +1,6 @@
 /** After a restore onto other hardware, moves all servers to this machine and forgets the rest. */
 
-import { deleteRows } from '#cloud/state';
+import { deleteRows } from '#core/state';
 import { serversByAge } from '../availability/eligibility.ts';
 import type { ComputeCore } from '../core.ts';
 import { removeHost } from '../resources/hosts.ts';

@@ -1,7 +1,8 @@
 /** Delivers the signals of guests and alarms to their stacks, or else to the journal. */
-import type { Events } from '#cloud/journal';
-import type { State } from '#cloud/state';
+
 import { Failure } from '#common';
+import type { Events } from '#core/journal';
+import type { State } from '#core/state';
 import type { GuestSignal, SignalHandler } from './signals.ts';
 
 export interface SignalRouterParts {

@@ -1,5 +1,5 @@
 /** Servers with their disks and ports, flavors, key pairs, hosts, placement and server history. */
-import { createIndex, createTable, type MigrationDb } from '#cloud/state';
+import { createIndex, createTable, type MigrationDb } from '#core/state';
 
 export async function createComputeTables(db: MigrationDb): Promise<void> {
   await createServers(db);

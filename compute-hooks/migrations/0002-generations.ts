@@ -1,5 +1,5 @@
 /** A generation that counts changes to a host's allocations, and unique migration numbers. */
-import { addColumns, createIndex, type MigrationDb } from '#cloud/state';
+import { addColumns, createIndex, type MigrationDb } from '#core/state';
 
 export async function addGenerations(db: MigrationDb): Promise<void> {
   await addColumns(db, 'compute_host').bigint('generation', { default: 0 }).execute();

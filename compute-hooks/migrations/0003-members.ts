@@ -1,5 +1,5 @@
 /** Compute hosts in other processes, recorded for all controllers. */
-import { createTable, type MigrationDb } from '#cloud/state';
+import { createTable, type MigrationDb } from '#core/state';
 
 export async function addMembers(db: MigrationDb): Promise<void> {
   await createTable(db, 'compute_member')

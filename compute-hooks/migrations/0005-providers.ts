@@ -1,5 +1,5 @@
 /** Placement's resource providers, inventories, traits, classes, aggregates and consumers. */
-import { addColumns, createTable, type MigrationDb } from '#cloud/state';
+import { addColumns, createTable, type MigrationDb } from '#core/state';
 
 export async function addProviders(db: MigrationDb): Promise<void> {
   await createTable(db, 'compute_provider')

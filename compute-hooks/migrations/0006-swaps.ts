@@ -1,5 +1,5 @@
 /** During a volume swap, a server's disk has two volumes and two attachments. */
-import { addColumns, type MigrationDb } from '#cloud/state';
+import { addColumns, type MigrationDb } from '#core/state';
 
 export async function addSwaps(db: MigrationDb): Promise<void> {
   await addColumns(db, 'compute_disk')

@@ -1,5 +1,5 @@
 /** The files injected into a server at creation. */
-import { addColumns, type MigrationDb } from '#cloud/state';
+import { addColumns, type MigrationDb } from '#core/state';
 
 export async function addFiles(db: MigrationDb): Promise<void> {
   await addColumns(db, 'compute_server').text('files_json?').execute();

@@ -1,5 +1,5 @@
 /** The driver of a server that does not run on QEMU. */
-import { addColumns, type MigrationDb } from '#cloud/state';
+import { addColumns, type MigrationDb } from '#core/state';
 
 export async function addDrivers(db: MigrationDb): Promise<void> {
   await addColumns(db, 'compute_server').text('driver?').execute();

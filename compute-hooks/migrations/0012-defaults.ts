@@ -1,5 +1,5 @@
 /** Defaults that depend on what the cloud had when it was upgraded. */
-import { createTable, type MigrationDb } from '#cloud/state';
+import { createTable, type MigrationDb } from '#core/state';
 
 export async function addDefaults(db: MigrationDb): Promise<void> {
   await createTable(db, 'compute_default')

@@ -1,5 +1,5 @@
 /** The disks that reverts of servers have replaced. */
-import { createTable, type MigrationDb } from '#cloud/state';
+import { createTable, type MigrationDb } from '#core/state';
 
 export async function createUndoPoints(db: MigrationDb): Promise<void> {
   await createTable(db, 'compute_undo_point')

@@ -1,5 +1,5 @@
 /** How a server boots, and its UEFI variables. Existing servers keep their BIOS. */
-import { addColumns, createTable, type MigrationDb } from '#cloud/state';
+import { addColumns, createTable, type MigrationDb } from '#core/state';
 
 export async function addFirmware(db: MigrationDb): Promise<void> {
   await addColumns(db, 'compute_server').text('firmware? rescue_firmware?').execute();

@@ -1,5 +1,5 @@
 /** The compute service's migrations in order. */
-import type { ModuleMigrations } from '#cloud/state';
+import type { ModuleMigrations } from '#core/state';
 import { createComputeTables } from './0001-compute.ts';
 import { addGenerations } from './0002-generations.ts';
 import { addMembers } from './0003-members.ts';

@@ -1,6 +1,6 @@
 /** Placement's `/allocations`, `/reshaper` and `/usages`. */
-import type { Route } from '#cloud/api';
-import { findRows } from '#cloud/state';
+import type { Route } from '#core/api';
+import { findRows } from '#core/state';
 import { setAllocations } from '../allocations.ts';
 import { type ComputeCaller, parameter, placement, type Request } from '../caller.ts';
 import type { ComputeCore, Tx } from '../core.ts';

@@ -1,6 +1,7 @@
 /** Placement's error bodies: a list of one error, with title, detail and code. */
-import { type Dialect, entryWithMessage, type FailureTable, failureOf } from '#cloud/api';
+
 import type { Failure } from '#common';
+import { type Dialect, entryWithMessage, type FailureTable, failureOf } from '#core/api';
 import { computeFailures } from '../failures.ts';
 import { placementMax, placementMin } from './versions.ts';
 

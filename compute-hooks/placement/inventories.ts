@@ -1,5 +1,5 @@
 /** Provider inventories. Changes of a host's `reserved` and ratios survive its next report. */
-import type { ApiReply, Route } from '#cloud/api';
+import type { ApiReply, Route } from '#core/api';
 import { bumpGenerations } from '../allocations.ts';
 import { type ComputeCaller, parameter, placement, type Request } from '../caller.ts';
 import type { ComputeCore, Tx } from '../core.ts';

@@ -1,6 +1,6 @@
 /** Traits and resource classes: the standard ones, and those that begin with `CUSTOM_`. */
-import type { Route } from '#cloud/api';
-import { deleteRows, updateRows } from '#cloud/state';
+import type { Route } from '#core/api';
+import { deleteRows, updateRows } from '#core/state';
 import { type ComputeCaller, parameter, placement, type Request } from '../caller.ts';
 import type { ComputeCore, Tx } from '../core.ts';
 import { conflicting, missing, refused } from '../failures.ts';

@@ -1,5 +1,5 @@
 /** Placement's policy rules. All are for administrators, except a project's own usage. */
-import type { PolicyRules } from '#cloud/api';
+import type { PolicyRules } from '#core/api';
 
 const names = `
   resource_providers:list resource_providers:create resource_providers:show resource_providers:update resource_providers:delete

@@ -1,6 +1,6 @@
 /** `/resource_providers`: hosts, and providers created through the API. */
-import type { ApiReply, Route } from '#cloud/api';
-import { deleteRows, insertRows, updateRows } from '#cloud/state';
+import type { ApiReply, Route } from '#core/api';
+import { deleteRows, insertRows, updateRows } from '#core/state';
 import { type ComputeCaller, parameter, placement, type Request } from '../caller.ts';
 import type { ComputeCore, Tx } from '../core.ts';
 import { conflicting, refused } from '../failures.ts';

@@ -1,6 +1,6 @@
 /** Helpers for Placement's responses and path parameters. */
 
-import type { ApiReply } from '#cloud/api';
+import type { ApiReply } from '#core/api';
 import { parameter, type Request } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
 import { missing } from '../failures.ts';

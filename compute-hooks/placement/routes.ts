@@ -1,5 +1,5 @@
 /** The routes of the Placement API. */
-import type { Route } from '#cloud/api';
+import type { Route } from '#core/api';
 import { type ComputeCaller, placement } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
 import { allocationRoutes } from './allocations.ts';

@@ -1,5 +1,5 @@
 /** Placement as a service of its own, in the catalog as `placement`. */
-import { apiService, type MountableService, Policy } from '#cloud/api';
+import { apiService, type MountableService, Policy } from '#core/api';
 import type { ComputeCaller } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
 import type { Authenticate } from '../service.ts';

@@ -1,6 +1,6 @@
 /** A provider's traits and aggregates. Those that a host reports itself cannot be removed. */
-import type { Route } from '#cloud/api';
-import { deleteRows, insertRows } from '#cloud/state';
+import type { Route } from '#core/api';
+import { deleteRows, insertRows } from '#core/state';
 import { bumpGenerations } from '../allocations.ts';
 import { type ComputeCaller, parameter, placement, type Request } from '../caller.ts';
 import type { ComputeCore, Tx } from '../core.ts';

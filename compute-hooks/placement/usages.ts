@@ -1,6 +1,6 @@
 /** Resource usage by provider and by project. */
-import type { Route } from '#cloud/api';
-import { findRows } from '#cloud/state';
+import type { Route } from '#core/api';
+import { findRows } from '#core/state';
 import { type ComputeCaller, placement, type Request } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
 import { refused } from '../failures.ts';

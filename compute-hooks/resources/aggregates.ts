@@ -1,7 +1,7 @@
 /** Host aggregates: groups of hosts with metadata, some of which are availability zones. */
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
-import { deleteRows, findRow, insertRows, updateRows } from '#cloud/state';
+import type { Route } from '#core/api';
+import { deleteRows, findRow, insertRows, updateRows } from '#core/state';
 import {
   type ComputeCaller,
   collection,

@@ -1,5 +1,5 @@
 /** Version discovery for the compute API. */
-import { type ApiReply, type ApiRequest, type Route, versionDocument } from '#cloud/api';
+import { type ApiReply, type ApiRequest, type Route, versionDocument } from '#core/api';
 import { type ComputeCaller, unscoped } from '../caller.ts';
 import { versionMax, versionMin } from '../versions.ts';
 

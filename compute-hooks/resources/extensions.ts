@@ -1,5 +1,5 @@
 /** Nova's legacy extension list, which older clients check. Unimplemented ones are omitted. */
-import type { Route } from '#cloud/api';
+import type { Route } from '#core/api';
 import { type ComputeCaller, compute, parameter } from '../caller.ts';
 import { missing } from '../failures.ts';
 import type { View } from './servers/server-views.ts';

@@ -1,6 +1,6 @@
 /** External events of servers. Nothing is cached, so only two event types need action. */
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
+import type { Route } from '#core/api';
 import { type ComputeCaller, compute, type Request } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
 import { missing, schemaInvalid } from '../failures.ts';

@@ -1,9 +1,9 @@
 /** Flavors, with their extra specs and access lists. */
 
 import Type from 'typebox';
-import { propertyRoutes, type Route, type Sort } from '#cloud/api';
-import { unlessMissing } from '#cloud/operations';
-import { deleteRows, findRow, findRows, updateRows } from '#cloud/state';
+import { propertyRoutes, type Route, type Sort } from '#core/api';
+import { unlessMissing } from '#core/operations';
+import { deleteRows, findRow, findRows, updateRows } from '#core/state';
 import {
   type ComputeCaller,
   callerOf,

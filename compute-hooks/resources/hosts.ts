@@ -1,8 +1,8 @@
 /** Administrative views of hosts: hypervisors, compute services and availability zones. */
 
 import Type from 'typebox';
-import { nextLinks, nextQuery, type Route } from '#cloud/api';
-import { deleteRows, updateRows } from '#cloud/state';
+import { nextLinks, nextQuery, type Route } from '#core/api';
+import { deleteRows, updateRows } from '#core/state';
 import { type ComputeCaller, compute, parameter, type Request } from '../caller.ts';
 import type { ComputeCore, Tx } from '../core.ts';
 import { conflicting, missing, refused } from '../failures.ts';

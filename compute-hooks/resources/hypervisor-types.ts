@@ -1,5 +1,5 @@
 /** `GET /os-hypervisor-types` (not in Nova): the caller's server types, without host names. */
-import type { Route } from '#cloud/api';
+import type { Route } from '#core/api';
 import { type ComputeCaller, compute } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
 import { containerDriver, driversOf } from '../drivers/capabilities.ts';

@@ -1,7 +1,7 @@
 /** `os-interface`: attaching, listing and detaching a server's ports. */
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
-import { unlessMissing } from '#cloud/operations';
+import type { Route } from '#core/api';
+import { unlessMissing } from '#core/operations';
 import { type ComputeCaller, compute, parameter, type Request } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
 import { computeFailure, missing, refused } from '../failures.ts';

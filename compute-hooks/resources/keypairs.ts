@@ -1,8 +1,8 @@
 /** Key pairs: a user's generated or imported public keys. */
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
-import { deleteRows, findRow } from '#cloud/state';
 import { currentTenant, FairGate } from '#common';
+import type { Route } from '#core/api';
+import { deleteRows, findRow } from '#core/state';
 import { type ComputeCaller, callerOf, compute, parameter, type Request } from '../caller.ts';
 import type { ComputeCore, Db } from '../core.ts';
 import { conflicting, missing, refused, schemaInvalid } from '../failures.ts';

@@ -1,7 +1,7 @@
 /** Server migrations: listing them, and aborting or force-completing a live migration. */
 import { createHash } from 'node:crypto';
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
+import type { Route } from '#core/api';
 import { type ComputeCaller, callerOf, compute, parameter, type Request } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
 import { missing, refused } from '../failures.ts';

@@ -1,6 +1,6 @@
 /** Nova's paging: its limits, its errors, and the link to the next page. */
 import type { SelectQueryBuilder } from 'kysely';
-import { nextLinks, type Paging, readPage, wholeNumber } from '#cloud/api';
+import { nextLinks, type Paging, readPage, wholeNumber } from '#core/api';
 import type { Request } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
 import { refused } from '../failures.ts';

@@ -1,6 +1,6 @@
 /** Quotas and limits. */
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
+import type { Route } from '#core/api';
 import {
   type ComputeCaller,
   callerOf,

@@ -1,7 +1,7 @@
 /** `POST /servers/{id}/remote-consoles`: issues a single-use console URL. */
 
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
+import type { Route } from '#core/api';
 import { type ComputeCaller, callerOf, compute, parameter, type Request } from '../caller.ts';
 import { consoleDevice, consoleKinds } from '../consoles/kinds.ts';
 import { createConsoleToken, findConsole } from '../consoles/tokens.ts';

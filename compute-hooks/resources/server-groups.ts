@@ -1,7 +1,7 @@
 /** Server groups, with affinity and anti-affinity policies. */
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
-import { deleteRows, findRow, insertRows } from '#cloud/state';
+import type { Route } from '#core/api';
+import { deleteRows, findRow, insertRows } from '#core/state';
 import {
   type ComputeCaller,
   callerOf,

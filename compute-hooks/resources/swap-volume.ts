@@ -1,9 +1,9 @@
 /** `PUT …/os-volume_attachments/{id}`: volume swap, and from 2.85 `delete_on_termination`. */
 
 import Type, { type Static } from 'typebox';
-import type { Route } from '#cloud/api';
-import { updateRows } from '#cloud/state';
 import { isFailure } from '#common';
+import type { Route } from '#core/api';
+import { updateRows } from '#core/state';
 import { type ComputeCaller, compute, flagOf, type Request, requirePolicy } from '../caller.ts';
 import type { ComputeCore, Tx } from '../core.ts';
 import { refused } from '../failures.ts';

@@ -1,7 +1,8 @@
 /** `os-simple-tenant-usage`: resource hours by project and server. */
-import { type Route, wholeNumber } from '#cloud/api';
-import type { UsageSpan } from '#cloud/usage';
+
 import { parseIsoTime } from '#common';
+import { type Route, wholeNumber } from '#core/api';
+import type { UsageSpan } from '#core/usage';
 import { type ComputeCaller, compute, parameter, type Request } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
 import { refused } from '../failures.ts';

@@ -1,7 +1,7 @@
 /** `os-volume_attachments`: attaching, listing and detaching a server's volumes. */
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
 import { assert } from '#common';
+import type { Route } from '#core/api';
 import { type ComputeCaller, compute, flagOf, type Request } from '../caller.ts';
 import type { ComputeCore, Tx } from '../core.ts';
 import { diskNames } from '../drivers/device-limits.ts';

@@ -1,18 +1,18 @@
 /** The compute API on a temporary database, with fake hypervisors and disks. */
 
-import type { Operations } from '#cloud/operations';
-import type { State } from '#cloud/state';
-import { usageMigrations } from '#cloud/usage';
 import { type Clock, Failure, systemClock } from '#common';
 import { type Overrides, settingsWith } from '#common/testing/settings';
+import type { Operations } from '#core/operations';
+import type { State } from '#core/state';
+import { usageMigrations } from '#core/usage';
 import {
   projects,
   type ServiceResponse,
   startServiceCloud,
   testUserOf,
-} from '../../cloud/api/testing/service-cloud.ts';
-import type { EngineName } from '../../cloud/state/testing/engines.ts';
-import { checkUsage } from '../../cloud/usage/testing/check-usage.ts';
+} from '../../core/api/testing/service-cloud.ts';
+import type { EngineName } from '../../core/state/testing/engines.ts';
+import { checkUsage } from '../../core/usage/testing/check-usage.ts';
 import { serverDisksOf } from '../disk-access.ts';
 import { FakeHypervisor } from '../drivers/fake.ts';
 import { type Compute, createCompute } from '../hosts/compute-service.ts';

@@ -3,15 +3,15 @@
  * returns the new row. A second step deletes what it replaced, once it can no longer fail.
  */
 import Type, { type Static } from 'typebox';
+import { Failure, isFailure } from '#common';
 import {
   declareWorkflow,
   type Operation,
   rerunLater,
   type SavedState,
   type Workflow,
-} from '#cloud/operations';
-import { tablesOf } from '#cloud/state';
-import { Failure, isFailure } from '#common';
+} from '#core/operations';
+import { tablesOf } from '#core/state';
 import type { ComputeCore, Tx } from '../core.ts';
 import { endMigration } from '../moves.ts';
 import { change, failureOf, finish } from '../operations.ts';

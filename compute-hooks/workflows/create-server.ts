@@ -1,7 +1,7 @@
 /** The workflow that creates a server's disks, ports and guest. */
 import Type from 'typebox';
-import { declareWorkflow, rerunLater, type Workflow } from '#cloud/operations';
-import { tablesOf } from '#cloud/state';
+import { declareWorkflow, rerunLater, type Workflow } from '#core/operations';
+import { tablesOf } from '#core/state';
 import type { ComputeCore } from '../core.ts';
 import { change, failureOf, finish } from '../operations.ts';
 import { disksOf, findServer } from '../rows.ts';

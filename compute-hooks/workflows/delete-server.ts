@@ -1,7 +1,7 @@
 /** The workflow that preempts any operation and deletes a server's guest, ports and disks. */
 import Type from 'typebox';
-import { declareWorkflow, hasEnded, rerunLater, type Workflow } from '#cloud/operations';
-import { findRow, tablesOf } from '#cloud/state';
+import { declareWorkflow, hasEnded, rerunLater, type Workflow } from '#core/operations';
+import { findRow, tablesOf } from '#core/state';
 import type { ComputeCore } from '../core.ts';
 import { finish } from '../operations.ts';
 import { attachmentOf, disksOf } from '../rows.ts';

@@ -1,7 +1,7 @@
 /** Idempotent workflow steps that create and remove a server's disks, ports and guest. */
 
-import { updateRows } from '#cloud/state';
 import { Failure } from '#common';
+import { updateRows } from '#core/state';
 import type { ComputeCore } from '../core.ts';
 import { isContainer } from '../drivers/capabilities.ts';
 import { existingPorts } from '../guests/existing-ports.ts';

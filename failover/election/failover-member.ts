@@ -1,6 +1,7 @@
 /** The parts of a cluster member that failover uses. */
-import type { StateSettings } from '#cloud/state/settings';
+
 import type { ProcessContext } from '#common';
+import type { StateSettings } from '#core/state/settings';
 import type { Leadership, MemberContext } from '#membership/members/member-interfaces';
 import type { RollbackGuard } from '#membership/witness/rollback-guard';
 

@@ -1,7 +1,7 @@
 /** The controller lease in an external PostgreSQL. */
 // @needs postgresql
 import { expect, onTestFinished, test } from 'vitest';
-import { postgresServer } from '../../cloud/state/testing/engines.ts';
+import { postgresServer } from '../../core/state/testing/engines.ts';
 import { SqlSession } from '../database/sql-session.ts';
 import { ControllerLease } from './controller-lease.ts';
 

@@ -5,8 +5,8 @@
  */
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
-import type { CommitLog, Exclusively, LoggedStatement } from '#cloud/state';
 import { isFailure, startJob, type Undo } from '#common';
+import type { CommitLog, Exclusively, LoggedStatement } from '#core/state';
 import { LogRows } from './log-rows.ts';
 import { RingLog } from './ring-log.ts';
 import { encodeEntry, type SqliteLogParts, sqliteCopy } from './sqlite-log.ts';

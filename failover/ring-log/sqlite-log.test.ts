@@ -1,7 +1,7 @@
 import * as fs from 'node:fs';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { withCode } from '#common/testing/failures';
-import { rowOf } from '../../cloud/state/testing/fruits.ts';
+import { rowOf } from '../../core/state/testing/fruits.ts';
 import { removeSqlite, snapshotSqlite } from '../database/sqlite-file.ts';
 import { loggedDatabases, logPartition } from '../testing/logged-databases.ts';
 import { salvageLog, takeLogTerm } from './ring-log.ts';

@@ -3,13 +3,6 @@
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import {
-  type CommitLog,
-  type LoggedStatement,
-  type OpenSqlite,
-  readLogPosition,
-  replayLog,
-} from '#cloud/state';
-import {
   type Clock,
   Failure,
   isFailure,
@@ -18,6 +11,13 @@ import {
   systemFiles,
   type Undo,
 } from '#common';
+import {
+  type CommitLog,
+  type LoggedStatement,
+  type OpenSqlite,
+  readLogPosition,
+  replayLog,
+} from '#core/state';
 import { syncFolder } from '#membership/folder/data-folder';
 import { removeSqlite, retireSqlite } from '../database/sqlite-file.ts';
 import { LogRows, type LogRowsParts } from './log-rows.ts';

@@ -1,5 +1,5 @@
 /** Members in one process and on one virtual clock. Their calls to each other are direct. */
-import { stateSettings } from '#cloud/state/settings';
+
 import {
   createMetrics,
   defaultsOf,
@@ -8,6 +8,7 @@ import {
   silentLogger,
   VirtualClock,
 } from '#common';
+import { stateSettings } from '#core/state/settings';
 import { decideVerdict } from '#membership/members/liveness/verdict';
 import type { Member, Peers } from '#membership/members/member-interfaces';
 import type { FailoverContext, FailoverMember } from '../election/failover-member.ts';

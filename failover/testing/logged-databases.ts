@@ -2,7 +2,6 @@
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type CommitLog, openState, stateSettings } from '#cloud/state';
 import {
   createMetrics,
   defaultsOf,
@@ -12,9 +11,10 @@ import {
   systemRandom,
   Undo,
 } from '#common';
+import { type CommitLog, openState, stateSettings } from '#core/state';
 import { clusterSettings, createCluster, fixedPlacement } from '#quorum';
 import { createMemoryDevice } from '#storage-node';
-import { fruits, rowOf, type Tables } from '../../cloud/state/testing/fruits.ts';
+import { fruits, rowOf, type Tables } from '../../core/state/testing/fruits.ts';
 import { LogRows } from '../ring-log/log-rows.ts';
 import { SoleLog } from '../ring-log/sole-log.ts';
 import { openSqliteLog } from '../ring-log/sqlite-log.ts';

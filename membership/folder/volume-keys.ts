@@ -5,9 +5,9 @@
  * ciphertext.
  */
 import type { KeyStore } from '#block-gateway';
-import type { Differences } from '#cloud/operations';
-import type { StoredKeys } from '#cloud/secret/stored-keys';
 import { decryptGcm, encryptGcm, Failure, gcmNonceBytes, type Random, randomHex } from '#common';
+import type { Differences } from '#core/operations';
+import type { StoredKeys } from '#core/secret/stored-keys';
 import { type DataFolder, ensureSecret } from './data-folder.ts';
 
 const keyBytes = 32;

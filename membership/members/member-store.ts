@@ -1,7 +1,7 @@
 /** What `MemberCore` stores, and its implementation in the data folder. */
 
-import { CopyTransfer } from '#cloud/identity/follower';
 import { Failure, ifThere, type Logger, replaceWhole } from '#common';
+import { CopyTransfer } from '#core/identity/follower';
 import { advice } from '../advice/advice.ts';
 import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
 import { identityFiles } from '../folder/identity-files.ts';

@@ -12,7 +12,6 @@ import * as fs from 'node:fs';
 import { createServer } from 'node:http';
 import { isIP } from 'node:net';
 import { type Static, Type } from 'typebox';
-import { type ApiSettings, publicNamesOf } from '#cloud/api/settings';
 import {
   backoffMs,
   type Clock,
@@ -28,6 +27,7 @@ import {
 } from '#common';
 import { AcmeClient, parseAs, type ServeChallenge } from '#common/http/acme-client';
 import { passGate } from '#common/outgoing-gate';
+import { type ApiSettings, publicNamesOf } from '#core/api/settings';
 import { type CertificateAndKey, requestCertificate } from '#wire';
 import { type DataFolder, ensureSecret, writePrivate } from '../folder/data-folder.ts';
 import { outgoingGateOf } from '../folder/restored-copy.ts';

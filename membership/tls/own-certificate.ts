@@ -3,9 +3,9 @@
  * `pileus tls on` makes a copy that the members share, and those without the files use that.
  */
 import { hash, X509Certificate } from 'node:crypto';
-import type { ApiSettings } from '#cloud/api/settings';
 import { Failure, isFailure } from '#common';
 import { readCertificates, readPrivateKey } from '#common/documents/pem-file';
+import type { ApiSettings } from '#core/api/settings';
 import type { CertificateAndKey } from '#wire';
 import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
 

@@ -7,7 +7,6 @@ import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
-import { type ApiSettings, publicNamesOf } from '#cloud/api/settings';
 import {
   type Clock,
   type Logger,
@@ -19,6 +18,7 @@ import {
   type Undo,
   unlessLate,
 } from '#common';
+import { type ApiSettings, publicNamesOf } from '#core/api/settings';
 import { type CertificateAndKey, issueCertificate } from '#wire';
 import type { MembershipContext } from '../context.ts';
 import { type DataFolder, writeIfChanged } from '../folder/data-folder.ts';

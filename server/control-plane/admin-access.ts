@@ -3,8 +3,8 @@
  * replaced through the API are omitted, and the files are rewritten after each change.
  */
 import { hash } from 'node:crypto';
-import { type AdminCredentials, type Identity, writeAdminCredentials } from '#cloud/identity';
 import { type Logger, messageOf } from '#common';
+import { type AdminCredentials, type Identity, writeAdminCredentials } from '#core/identity';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { writeClientFiles } from '../interfaces/client-files.ts';
 import type { CloudInfo } from '../operator/call-results.ts';

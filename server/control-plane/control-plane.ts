@@ -1,8 +1,8 @@
 /** Opens the control plane: the database, identity, the OpenStack services and the dashboard. */
 
-import type { ApiServer } from '#cloud/identity';
-import { followStoredBytes } from '#cloud/usage';
 import type { Undo } from '#common';
+import type { ApiServer } from '#core/identity';
+import { followStoredBytes } from '#core/usage';
 import { databaseAccess, openSoleLog } from '#failover/database-access';
 import type { SoleLog } from '#failover/ring-log/sole-log';
 import type { HostingMember } from '#hosts/members/member-hosts';

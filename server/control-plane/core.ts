@@ -1,5 +1,7 @@
 /** The core that all services share: the database, identity, operations and the API server. */
 
+import type { Logger, Undo } from '#common';
+import type { OutboxRows } from '#common/audit/outbox-row';
 import {
   type AuditRecord,
   type Caller,
@@ -7,9 +9,9 @@ import {
   type InProcessCall,
   type Policy,
   type PolicyRules,
-} from '#cloud/api';
-import { type ControlParts, controlService } from '#cloud/control';
-import { followSignOns, type SignOns } from '#cloud/dashboard/sign-ons';
+} from '#core/api';
+import { type ControlParts, controlService } from '#core/control';
+import { followSignOns, type SignOns } from '#core/dashboard/sign-ons';
 import {
   type AdminCredentials,
   type ApiServer,
@@ -23,7 +25,7 @@ import {
   type Identity,
   type ProjectSummary,
   startApiServer,
-} from '#cloud/identity';
+} from '#core/identity';
 import {
   AuditTrail,
   Events,
@@ -31,19 +33,17 @@ import {
   type NewEvent,
   type ResourceRef,
   startJournalPruning,
-} from '#cloud/journal';
+} from '#core/journal';
 import {
   createOperations,
   loadWaker,
   type Operation,
   type Operations,
   type Waker,
-} from '#cloud/operations';
-import { createQuotas, type Quotas } from '#cloud/quotas';
-import { openState, type State, type StateOptions } from '#cloud/state';
-import { listUsage, withLabels } from '#cloud/usage';
-import type { Logger, Undo } from '#common';
-import type { OutboxRows } from '#common/audit/outbox-row';
+} from '#core/operations';
+import { createQuotas, type Quotas } from '#core/quotas';
+import { openState, type State, type StateOptions } from '#core/state';
+import { listUsage, withLabels } from '#core/usage';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { identityFiles } from '#membership/folder/identity-files';
 import { secretFilePath } from '#membership/folder/secret-files';

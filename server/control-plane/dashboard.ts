@@ -1,17 +1,17 @@
 /** Opens the dashboard's listener, which calls the API within this process. */
 
 import type { IncomingMessage } from 'node:http';
-import { trustedProxiesOf } from '#cloud/api/settings';
-import { Bundler } from '#cloud/dashboard/bundle';
-import { Downloads } from '#cloud/dashboard/downloads';
-import { type DashboardListener, listenDashboard } from '#cloud/dashboard/listener';
-import type { LiveUpdates } from '#cloud/dashboard/live';
-import { SessionCookies, sessionCipher } from '#cloud/dashboard/session';
-import { followSignOns } from '#cloud/dashboard/sign-ons';
-import { SingleSignOn } from '#cloud/dashboard/single-sign-on';
-import type { ApiServer } from '#cloud/identity';
 import { type Address, clientOf, originOf, type ServerTls } from '#common';
 import { absoluteCommandName } from '#common/system/environment';
+import { trustedProxiesOf } from '#core/api/settings';
+import { Bundler } from '#core/dashboard/bundle';
+import { Downloads } from '#core/dashboard/downloads';
+import { type DashboardListener, listenDashboard } from '#core/dashboard/listener';
+import type { LiveUpdates } from '#core/dashboard/live';
+import { SessionCookies, sessionCipher } from '#core/dashboard/session';
+import { followSignOns } from '#core/dashboard/sign-ons';
+import { SingleSignOn } from '#core/dashboard/single-sign-on';
+import type { ApiServer } from '#core/identity';
 import type { ServiceSet } from '#membership/endpoints';
 import { isWildcard } from '#membership/ports';
 import { versionText } from '#membership/version';

@@ -2,9 +2,9 @@
 import * as fs from 'node:fs';
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
-import type { PolicyRules } from '#cloud/api';
 import { Failure } from '#common';
 import { readYamlFile } from '#common/documents/yaml-file';
+import type { PolicyRules } from '#core/api';
 
 const Policies = Type.Record(Type.String(), Type.Record(Type.String(), Type.String()));
 

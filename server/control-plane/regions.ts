@@ -1,8 +1,9 @@
 /** The control plane's side of the region link, which it reaches through the data plane. */
-import type { Identity, IdentityReplication } from '#cloud/identity';
-import type { VolumeMirrors } from '#cloud/volume';
+
 import type { Undo } from '#common';
 import { onceSuccessful } from '#common/work/once-successful';
+import type { Identity, IdentityReplication } from '#core/identity';
+import type { VolumeMirrors } from '#core/volume';
 import { invoke, remoteCalls } from '#replicator/regions/link/remote-calls';
 import type { DataPlane } from '../interfaces/plane-interfaces.ts';
 import type { LinkCalls, PeerCalls, ProjectCalls } from '../interfaces/region-calls.ts';

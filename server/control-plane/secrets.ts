@@ -2,14 +2,14 @@
  * Opens the key manager. It encrypts with the object store's master keys, which are stored outside
  * the database.
  */
-import { authenticatorFor } from '#cloud/identity';
+import { authenticatorFor } from '#core/identity';
 import {
   createSecrets,
   type KeyCopies,
   type KeyUsers,
   type MasterKeys,
   type Secrets,
-} from '#cloud/secret';
+} from '#core/secret';
 import type { ServerContext } from '../process/context.ts';
 import type { ControlCore } from './core.ts';
 

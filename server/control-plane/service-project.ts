@@ -1,6 +1,7 @@
 /** The project that owns the cloud's internal data, such as images. */
-import type { Identity } from '#cloud/identity';
+
 import { Failure } from '#common';
+import type { Identity } from '#core/identity';
 
 export async function serviceProject(identity: Pick<Identity, 'projectId'>): Promise<string> {
   const project = await identity.projectId('service');

@@ -2,7 +2,7 @@
 
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
-import { type ApiSettings, publicUrlsOf } from '#cloud/api/settings';
+import { type ApiSettings, publicUrlsOf } from '#core/api/settings';
 import { isLoopback } from '#membership/ports';
 
 export async function addressWarnings(

@@ -3,8 +3,8 @@
  * data plane imports nothing of the control plane, and reaches it only through `ControlPlane`.
  */
 
-import type { HistoryRecorder } from '#cloud/dashboard/history/history-recorder';
 import type { Metrics, Undo } from '#common';
+import type { HistoryRecorder } from '#core/dashboard/history/history-recorder';
 import { ringCalls } from '#membership/disks/ring-calls';
 import { ensureTable } from '#membership/ring/first-table';
 import { type ListenersTls, openPublicTls } from '#membership/tls/public-tls';

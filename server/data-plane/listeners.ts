@@ -1,5 +1,5 @@
-import { trustedProxiesOf } from '#cloud/api/settings';
 import { randomHex, type Undo } from '#common';
+import { trustedProxiesOf } from '#core/api/settings';
 import { ensureSecret } from '#membership/folder/data-folder';
 import { followSecret, metricsTokenFile } from '#membership/folder/replaceable-secret';
 import { addressOf } from '#membership/ports';

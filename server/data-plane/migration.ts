@@ -1,8 +1,8 @@
 /** Wires the migration from MinIO: its calls, its job, and the start by `PILEUS_MIGRATE_FROM`. */
 
-import type { AdminCredentials } from '#cloud/identity';
 import { Failure, isFailure, messageOf, retry, startJob, type Undo } from '#common';
 import { passGate } from '#common/outgoing-gate';
+import type { AdminCredentials } from '#core/identity';
 import { writePrivate } from '#membership/folder/data-folder';
 import { outgoingGateOf } from '#membership/folder/restored-copy';
 import { migrationSourceFile } from '#membership/members/shared-paths';

@@ -1,7 +1,7 @@
 /** The object service, with the copy of identity that S3 and Swift authenticate against. */
 
-import type { ObjectIdentity } from '#cloud/identity/follower';
 import type { Undo } from '#common';
+import type { ObjectIdentity } from '#core/identity/follower';
 import {
   type Census,
   type ObjectService,

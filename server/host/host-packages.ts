@@ -1,8 +1,8 @@
 /** Installs the packages that servers need, in the background of a running cloud. */
 import Type from 'typebox';
-import { declareWorkflow, hasEnded, type Operations, type Workflow } from '#cloud/operations';
 import { type Logger, messageOf } from '#common';
 import { installServerPackages, mayInstall } from '#common/system/packages';
+import { declareWorkflow, hasEnded, type Operations, type Workflow } from '#core/operations';
 import type { Settings } from '../settings.ts';
 import { lacksServerPackages } from './hypervisor.ts';
 

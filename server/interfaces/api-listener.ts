@@ -6,7 +6,6 @@
 
 import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { apiBounds, isBelow } from '#cloud/api/bounds';
 import type { Clock } from '#common';
 import {
   type Address,
@@ -23,6 +22,7 @@ import {
   type HttpRoute,
   type HttpTarget,
 } from '#common/http/forwarding';
+import { apiBounds, isBelow } from '#core/api/bounds';
 import type { ObjectApi } from './plane-interfaces.ts';
 
 export interface ApiListenerParts {

@@ -1,7 +1,7 @@
 /** The cloud's endpoints and its service catalog. */
 
-import type { ApiSettings } from '#cloud/api/settings';
-import type { CatalogEntry } from '#cloud/identity';
+import type { ApiSettings } from '#core/api/settings';
+import type { CatalogEntry } from '#core/identity';
 import {
   type Endpoints,
   nonStorageEndpoints,

@@ -5,9 +5,9 @@
  */
 
 import type { VolumeExportsOptions } from '#block-gateway';
-import type { RawHandler } from '#cloud/api';
-import type { IdentitySource } from '#cloud/identity/follower';
 import type { SuspectDocument } from '#common';
+import type { RawHandler } from '#core/api';
+import type { IdentitySource } from '#core/identity/follower';
 import type { HostSessions } from '#membership/cluster-port';
 import type { Endpoints } from '#membership/endpoints';
 import type { CloudStatus } from '#membership/status/cloud-status';

@@ -2,7 +2,7 @@
  * The region link is in the data plane, and identity and volumes are in the control plane. The
  * calls `to-control-plane` and `to-regions` carry the services declared here between them.
  */
-import type { IdentityReplication } from '#cloud/identity';
+import type { IdentityReplication } from '#core/identity';
 import type { ControlPlanePeer } from '#replicator/regions/control-plane-relay';
 import { type Invocation, remoteCalls } from '#replicator/regions/link/remote-calls';
 import type { Protection } from '#replicator/regions/protection/protection-interfaces';

@@ -2,7 +2,7 @@
  * The process that copies the database between SQLite and PostgreSQL. In the data plane that would
  * stall requests, and keep every migration in memory.
  */
-import { loadCopier, openState, stateSettings } from '#cloud/state';
+
 import {
   defaultsOf,
   dieWithParent,
@@ -11,6 +11,7 @@ import {
   systemClock,
   systemDisk,
 } from '#common';
+import { loadCopier, openState, stateSettings } from '#core/state';
 import type { CopierReply, CopierRequest } from '#failover/open-failover';
 import { allMigrations } from '../control-plane/services/migrations.ts';
 

@@ -8,11 +8,11 @@
  *    requests would take them all.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { Bundler } from '#cloud/dashboard/bundle';
-import { refuse, send, sendPage, setSecurityHeaders } from '#cloud/dashboard/responses';
-import { findAnySession, sessionCipher } from '#cloud/dashboard/session';
 import { Failure, isFailure } from '#common';
 import type { HttpRoute, HttpTarget } from '#common/http/forwarding';
+import { Bundler } from '#core/dashboard/bundle';
+import { refuse, send, sendPage, setSecurityHeaders } from '#core/dashboard/responses';
+import { findAnySession, sessionCipher } from '#core/dashboard/session';
 import { adaptIdentity } from '../workers/authenticator.ts';
 import type { MemberParts, RunningMember } from './running-member.ts';
 

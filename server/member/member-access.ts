@@ -2,8 +2,9 @@
  * The endpoints and the administrator's credentials as a member shows them, in `up`, `openrc` and
  * `clouds.yaml`. They need no controller.
  */
-import type { AdminCredentials } from '#cloud/identity';
+
 import { isFailure } from '#common';
+import type { AdminCredentials } from '#core/identity';
 import type { Endpoints, ServiceSet } from '#membership/endpoints';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { ControllerClient } from '#membership/members/controller/controller-client';

@@ -1,7 +1,7 @@
 /** The member role that exchanges metric histories, and reports this machine's details. */
 
-import type { HistoryPeer } from '#cloud/dashboard/history/history-recorder';
 import { isFailure, unlessLate } from '#common';
+import type { HistoryPeer } from '#core/dashboard/history/history-recorder';
 import type { MemberRole } from '#membership/members/member-interfaces';
 import { movedAddressOf } from '#membership/ports';
 import { watchFileSystems } from '#membership/status/shared-file-systems';

@@ -2,19 +2,19 @@
 
 import type { AttachmentCredentials } from '#block-gateway';
 import type { Freed } from '#block-gateway/backups';
-import type { auditView, eventView, operationView } from '#cloud/control';
+import type { SuspectDocument } from '#common';
+import type { auditView, eventView, operationView } from '#core/control';
 import type {
   ExportConnection,
   OperatorAttachment,
   OperatorSnapshot,
   ScheduleView,
-} from '#cloud/volume';
-import type { SuspectDocument } from '#common';
+} from '#core/volume';
 import type { PublishedEndpoints, ServiceSet } from '#membership/endpoints';
 import type { ShardState } from '#objects';
 import type { IamUserState } from '#proxy';
 
-export type { ClearExport } from '#cloud/volume';
+export type { ClearExport } from '#core/volume';
 
 /** The invalid stored documents of one kind, for `doctor`. */
 export interface InvalidDocumentReport {
@@ -182,7 +182,7 @@ export type AuditSummary = ReturnType<typeof auditView>;
 export type SnapshotSummary = OperatorSnapshot;
 export type AttachmentSummary = OperatorAttachment & Partial<AttachmentCredentials>;
 
-export type { UserKey } from '#cloud/identity';
+export type { UserKey } from '#core/identity';
 
 export interface UserSummary {
   readonly id: string;

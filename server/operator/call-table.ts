@@ -7,11 +7,11 @@ import type {
   OpenPlace,
   VerifiedBackup,
 } from '#block-gateway/backups';
-import type { BucketTrafficReport } from '#cloud/dashboard/history/bucket-traffic';
-import type { HistoryReport } from '#cloud/dashboard/history/history-report';
-import type { MachineLoadReport } from '#cloud/dashboard/history/machine-load';
-import type { LogEntry } from '#cloud/dashboard/recent-log';
-import type { ActionResult, DifferenceEntry, RecoveryReport } from '#cloud/recovery/report';
+import type { BucketTrafficReport } from '#core/dashboard/history/bucket-traffic';
+import type { HistoryReport } from '#core/dashboard/history/history-report';
+import type { MachineLoadReport } from '#core/dashboard/history/machine-load';
+import type { LogEntry } from '#core/dashboard/recent-log';
+import type { ActionResult, DifferenceEntry, RecoveryReport } from '#core/recovery/report';
 import { failoverCallTable } from '#failover/call-table';
 import { machine, membershipCallTable } from '#membership/call-table';
 import type { RingPlan } from '#membership/call-types';

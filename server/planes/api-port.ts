@@ -1,7 +1,7 @@
 /** The ports at which the data plane listens on behalf of the control plane. */
 import { createServer } from 'node:http';
-import { trustedProxiesOf } from '#cloud/api/settings';
 import { acceptForwarded, type HttpRoute, Undo } from '#common';
+import { trustedProxiesOf } from '#core/api/settings';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { socketsOf } from '#membership/folder/sockets';
 import { addressOf, type BaseAddress, movedAddressOf } from '#membership/ports';

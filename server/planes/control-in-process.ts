@@ -1,8 +1,9 @@
 /** One instance of the control plane, in the data plane's process. */
-import type { ApiServer } from '#cloud/identity';
-import { prepareSqliteThread } from '#cloud/state/sqlite/client';
+
 import { createMetrics, pollUntil, Undo } from '#common';
 import type { HttpTarget } from '#common/http/forwarding';
+import type { ApiServer } from '#core/identity';
+import { prepareSqliteThread } from '#core/state/sqlite/client';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { socketsOf } from '#membership/folder/sockets';
 import type { OpenedControlPlane } from '../control-plane/control-plane.ts';

@@ -2,7 +2,7 @@
  * Everything that a process takes from the machine that it runs on. `workers/system-machine.ts` is
  * the real one, and the simulator passes its own (test/sim/product/DESIGN.md).
  */
-import type { MachineLoad } from '#cloud/dashboard/history/machine-load';
+
 import type {
   Address,
   KeptMemory,
@@ -18,6 +18,7 @@ import type { Mapping } from '#common/memory/aligned-region';
 import type { MachineTime } from '#common/system/machine-time';
 import type { ThreadTransport } from '#common/threads/thread-calls';
 import type { CheckedTime } from '#common/time/timeline';
+import type { MachineLoad } from '#core/dashboard/history/machine-load';
 import type { SqliteAccess } from '#failover/ring-log/sqlite-log';
 import type { InventoryParts } from '#membership/disks/disk-inventory';
 import type { FolderAccess } from '#membership/folder/data-folder';

@@ -1,7 +1,7 @@
 /** The data plane's authenticator. */
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import type { ObjectIdentity } from '#cloud/identity/follower';
+import type { ObjectIdentity } from '#core/identity/follower';
 import { adaptIdentity } from './authenticator.ts';
 
 test('loads no library of the control plane', () => {
@@ -13,7 +13,7 @@ test('loads no library of the control plane', () => {
   expect(loaded).toContain('identity-follower.ts');
   expect(
     loaded.match(
-      /node_modules\/(fastify|ajv|kysely|ldapts|typebox|jose|pg)\/|cloud\/(api|state)\//g,
+      /node_modules\/(fastify|ajv|kysely|ldapts|typebox|jose|pg)\/|core\/(api|state)\//g,
     ),
   ).toBeNull();
 });

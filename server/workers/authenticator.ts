@@ -1,15 +1,15 @@
 /** Adapts the copy of identity to the authenticator of S3 and Swift. */
 
-import type { SignOns } from '#cloud/dashboard/sign-ons';
-import type { OpenIdProviders } from '#cloud/identity/federation/openid';
+import { isFailure, type Undo } from '#common';
+import type { SignOns } from '#core/dashboard/sign-ons';
+import type { OpenIdProviders } from '#core/identity/federation/openid';
 import {
   type Context,
   IdentityFollower,
   type IdentitySource,
   mayRequest,
   type ObjectIdentity,
-} from '#cloud/identity/follower';
-import { isFailure, type Undo } from '#common';
+} from '#core/identity/follower';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { identityFiles } from '#membership/folder/identity-files';
 import { secretFilePath } from '#membership/folder/secret-files';
@@ -83,7 +83,7 @@ function openIdOf(
   let signOns: (() => SignOns) | undefined;
   return {
     verify: async (token, clients) => {
-      const module = await import('#cloud/identity/federation/openid');
+      const module = await import('#core/identity/federation/openid');
       providers ??= new module.OpenIdProviders(clock, random);
       return providers.verifyFor(token, clients).catch((err: unknown) => {
         if (isFailure(err, 'unreachable')) log.warn({ err }, 'a web identity cannot be verified');
@@ -91,7 +91,7 @@ function openIdOf(
       });
     },
     signOnClients: async () => {
-      const { followSignOns } = await import('#cloud/dashboard/sign-ons');
+      const { followSignOns } = await import('#core/dashboard/sign-ons');
       signOns ??= followSignOns(secretFilePath(folder, settings, 'single-sign-on.yaml'), log);
       return Object.entries(signOns()).map(([name, { issuer, clientId }]) => ({
         name,

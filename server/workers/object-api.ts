@@ -1,7 +1,7 @@
 /** Opens what each worker runs: a cluster client, the object service, and its listeners. */
 
-import { trustedProxiesOf } from '#cloud/api/settings';
 import { type ServerTls, soleThread, type Undo } from '#common';
+import { trustedProxiesOf } from '#core/api/settings';
 import { loadFormerHashes } from '#membership/disks/former-placement';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { followSecret, sessionKeyFile } from '#membership/folder/replaceable-secret';

@@ -1,8 +1,8 @@
 /** The object API in a worker thread. To the cluster it is an API node without background work. */
 
-import { trustedProxiesOf } from '#cloud/api/settings';
 import { assert, ServerTls, startJob, Undo } from '#common';
 import { Forwarder } from '#common/http/forwarding';
+import { trustedProxiesOf } from '#core/api/settings';
 import { decodeMap } from '#membership/cluster-map';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { Membership } from '#membership/membership';

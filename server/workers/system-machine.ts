@@ -1,6 +1,5 @@
 /** The machine on which this process really runs. */
 import { availableParallelism, hostname, totalmem } from 'node:os';
-import { readMachineLoad } from '#cloud/dashboard/history/machine-load';
 import {
   createLogger,
   createMetrics,
@@ -16,6 +15,7 @@ import { applyInstallSetting } from '#common/system/environment';
 import { machineTime } from '#common/system/machine-time';
 import { watchDescriptors } from '#common/system/open-files';
 import { processTime } from '#common/time/timeline';
+import { readMachineLoad } from '#core/dashboard/history/machine-load';
 import { findBlockDevices } from '#membership/disks/block-devices';
 import type { Machine } from '../process/machine.ts';
 import { prepareChecksums } from '../process/prepare-checksums.ts';

@@ -10,7 +10,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest';
 import { messageOf, type Random, seededRandom } from '#common';
-import { TestPostgres } from '../../cloud/state/testing/postgres.ts';
+import { TestPostgres } from '../../core/state/testing/postgres.ts';
 import { launcher, runOk, scratchFolder } from '../support/cloud.ts';
 import { keepLogs } from '../support/kept-logs.ts';
 import { checkDatabase } from './database/check-database.ts';

@@ -4,9 +4,9 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { ActionResult, RecoveryReport } from '#cloud/recovery/report';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
+import type { ActionResult, RecoveryReport } from '#core/recovery/report';
 import { dataFolder } from '#membership/folder/data-folder';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import type { CallName } from '#server/operator/call-table';

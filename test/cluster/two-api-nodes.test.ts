@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import { TestPostgres } from '../../cloud/state/testing/postgres.ts';
+import { TestPostgres } from '../../core/state/testing/postgres.ts';
 import { type CloudInfo, freePortBase } from '../support/cloud.ts';
 import { SplitCloud } from '../support/split-cloud.ts';
 

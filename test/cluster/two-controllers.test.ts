@@ -21,8 +21,8 @@ import { dataFolder } from '#membership/folder/data-folder';
 import { type ControlCore, openControlCore } from '#server/control-plane/core';
 import { settingsSections } from '#server/settings';
 import { systemMachine } from '#server/workers/system-machine';
-import { childWorkflow, sampleWorkflow } from '../../cloud/operations/testing/sample.ts';
-import { TestDatabase } from '../../cloud/state/testing/engines.ts';
+import { childWorkflow, sampleWorkflow } from '../../core/operations/testing/sample.ts';
+import { TestDatabase } from '../../core/state/testing/engines.ts';
 
 let root: string;
 let database: TestDatabase;

@@ -9,8 +9,8 @@ import { userObjects } from '#server/control-plane/images/image-objects';
 import { storedBytes } from '#server/control-plane/volumes/volume-objects';
 import { type ObjectStore, objectCalls } from '#server/interfaces/storage-calls';
 import { adaptIdentity } from '#server/workers/authenticator';
-import { adminToken, call, inProject, logIn, textAt } from '../../cloud/identity/testing/client.ts';
-import { startTestCloud, type TestCloud } from '../../cloud/identity/testing/cloud.ts';
+import { adminToken, call, inProject, logIn, textAt } from '../../core/identity/testing/client.ts';
+import { startTestCloud, type TestCloud } from '../../core/identity/testing/cloud.ts';
 import { createMemoryCluster } from '../../objects/testing/memory-cluster.ts';
 
 const image = { account: '', container: 'images' };

@@ -126,7 +126,7 @@ describe('in the foreground, with a key and buckets from the environment', () =>
     expect(ran.output + fs.readFileSync(join(data, 'log/pileus.log'), 'utf8')).not.toContain(
       secret,
     );
-    expect(ran.sources).toContain('cloud/volume/service.ts');
+    expect(ran.sources).toContain('core/volume/service.ts');
     expect(ofOtherServices(ran.sources)).toEqual([]);
   });
 
@@ -148,7 +148,7 @@ describe('in the foreground, with a key and buckets from the environment', () =>
     expect(ran.output).toMatch(/^warning: PILEUS_BUCKETS .* were not created: cache\./m);
     expect(ran.output).toMatch(/^warning: --replicas .* this cloud keeps 1\./m);
     expect(ran.output).not.toContain('another-one');
-    expect(ran.sources).toContain('cloud/volume/service.ts');
+    expect(ran.sources).toContain('core/volume/service.ts');
     expect(ofOtherServices(ran.sources)).toEqual([]);
   });
 });

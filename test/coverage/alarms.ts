@@ -1,6 +1,6 @@
 /** API coverage of the alarm service (Aodh). */
 import type { AlarmCaller } from '../../cloud/alarm/caller.ts';
-import type { Route } from '../../cloud/api/index.ts';
+import type { Route } from '../../core/api/index.ts';
 
 export function alarmRows(routes: readonly Route<AlarmCaller>[]): string[][] {
   const works = routes

@@ -1,5 +1,5 @@
 /** API coverage of the load balancer service (Octavia). */
-import type { Caller, Route } from '../../cloud/api/index.ts';
+import type { Caller, Route } from '../../core/api/index.ts';
 
 export function balancerRows(routes: readonly Route<Caller>[]): string[][] {
   const operations = routes.map(({ method, path, policy }) => [

@@ -1,6 +1,7 @@
 /** API coverage of the billing service: CloudKitty's operations and our own. */
-import type { Route } from '../../cloud/api/index.ts';
+
 import type { BillingCaller } from '../../cloud/billing/caller.ts';
+import type { Route } from '../../core/api/index.ts';
 
 const refused = /module_config|^(PUT .*modules|POST \/v2\/dataframes)/;
 const own = /price_books|invoices|estimates|budgets|customers|credits/;

@@ -1,5 +1,5 @@
 /** API coverage of Nova 2.1 to 2.93, from the route table and the server actions. */
-import type { Route } from '#cloud/api';
+import type { Route } from '#core/api';
 import type { ComputeCaller } from '../../compute-hooks/caller.ts';
 import { serverActions } from '../../compute-hooks/resources/actions/index.ts';
 import { unimplementedApis } from '../../compute-hooks/resources/older/unimplemented.ts';

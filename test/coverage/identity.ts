@@ -1,6 +1,6 @@
 /** All operations of Keystone's v3 API, from its route tables. Each GET includes HEAD. */
-import { refusedOperations } from '../../cloud/identity/resources/not-implemented.ts';
-import { identityRoutes } from '../../cloud/identity/service.ts';
+import { refusedOperations } from '../../core/identity/resources/not-implemented.ts';
+import { identityRoutes } from '../../core/identity/service.ts';
 
 export interface IdentityOperation {
   readonly name: string;

@@ -1,6 +1,7 @@
 /** API coverage of Gnocchi v1. */
-import type { Route } from '../../cloud/api/index.ts';
+
 import type { MeteringCaller } from '../../cloud/metering/caller.ts';
+import type { Route } from '../../core/api/index.ts';
 
 const notes: Readonly<Record<string, string>> = {
   'POST /v1/aggregates': '501 for `use_history`',

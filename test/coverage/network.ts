@@ -1,7 +1,8 @@
 /** API coverage of Neutron 2.0, from the route table and the list of absent features. */
-import type { Caller, Route } from '../../cloud/api/index.ts';
+
 import { unsupportedRules } from '../../cloud/network/resources/qos.ts';
 import { unimplemented } from '../../cloud/network/resources/unimplemented.ts';
+import type { Caller, Route } from '../../core/api/index.ts';
 
 const notes: Readonly<Record<string, string>> = {
   'POST /networks': 'flat, vlan, geneve, vxlan, gre; one segment (`segments` is refused)',

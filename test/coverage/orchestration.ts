@@ -1,8 +1,8 @@
 /** API coverage of Heat v1 and its resource types. */
 import { readFileSync } from 'node:fs';
-import type { Route } from '../../cloud/api/index.ts';
 import type { StackCaller } from '../../cloud/orchestration/caller.ts';
 import { resourceTypes } from '../../cloud/orchestration/types/all.ts';
+import type { Route } from '../../core/api/index.ts';
 
 const notes: Readonly<Record<string, string>> = {
   'POST /stacks':

@@ -1,5 +1,5 @@
 /** API coverage of Placement up to 1.39, with the policy rule of each operation. */
-import type { Route } from '#cloud/api';
+import type { Route } from '#core/api';
 import type { ComputeCaller } from '../../compute-hooks/caller.ts';
 
 const notes: Readonly<Record<string, string>> = {

@@ -1,6 +1,6 @@
 /** API coverage of Barbican 1.0 to 1.1. */
-import type { Route } from '../../cloud/api/index.ts';
-import type { SecretCaller } from '../../cloud/secret/caller.ts';
+import type { Route } from '../../core/api/index.ts';
+import type { SecretCaller } from '../../core/secret/caller.ts';
 
 const notes: Readonly<Record<string, string>> = {
   'POST /v1/secrets': 'payload of 20,000 bytes at most; `transport_key_needed` is refused: 400',

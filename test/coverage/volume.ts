@@ -1,8 +1,8 @@
 /** API coverage of Cinder 3.0 to 3.70, from the route table and the list of absent features. */
 
-import type { Route } from '../../cloud/api/index.ts';
-import type { VolumeCaller } from '../../cloud/volume/caller.ts';
-import { unimplementedVolumePaths } from '../../cloud/volume/resources/unimplemented.ts';
+import type { Route } from '../../core/api/index.ts';
+import type { VolumeCaller } from '../../core/volume/caller.ts';
+import { unimplementedVolumePaths } from '../../core/volume/resources/unimplemented.ts';
 
 /** Actions that share one route and are selected by the body. */
 const actions: Readonly<Record<string, readonly string[]>> = {

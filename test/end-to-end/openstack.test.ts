@@ -1,5 +1,5 @@
 /** The OpenStack APIs on two simulated hosts, without OVN or ports. The tests run in order. */
-// @covers cloud compute-hooks dashboard hosts server/control-plane server/planes
+// @covers cloud core compute-hooks dashboard hosts server/control-plane server/planes
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { withMessage } from '#common/testing/failures';

@@ -3,7 +3,7 @@
  * it is connected, after a restart, and after the failure of its member or of the controller. The
  * tests run in order.
  */
-// @covers cloud/volume block-gateway/volumes
+// @covers core/volume block-gateway/volumes
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { withMessage } from '#common/testing/failures';
 import { fetch } from '#common/testing/http';

@@ -5,9 +5,9 @@ import * as fs from 'node:fs';
 import { createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { systemNet } from '#common';
-import { Connection } from '../../cloud/identity/directory/connection.ts';
-import { Options } from '../../cloud/identity/directory/options.ts';
 import { findTestProgram } from '../../common/testing/programs.ts';
+import { Connection } from '../../core/identity/directory/connection.ts';
+import { Options } from '../../core/identity/directory/options.ts';
 import { freePortBase } from '../support/cloud.ts';
 import { daemonFolder, host, relayTo, startDaemon } from './daemon.ts';
 

@@ -1,13 +1,13 @@
-/** Replication, TLS and PgBouncer. See also cloud/state/postgres/outages.test.ts. */
+/** Replication, TLS and PgBouncer. See also core/state/postgres/outages.test.ts. */
 // @needs postgresql pgbouncer openssl
 
 import * as fs from 'node:fs';
 import { sql } from 'kysely';
 import { expect, onTestFinished, test } from 'vitest';
 import { messageOf } from '#common';
-import { TestDatabase } from '../../cloud/state/testing/engines.ts';
-import { fruits } from '../../cloud/state/testing/fruits.ts';
-import { TestPostgres } from '../../cloud/state/testing/postgres.ts';
+import { TestDatabase } from '../../core/state/testing/engines.ts';
+import { fruits } from '../../core/state/testing/fruits.ts';
+import { TestPostgres } from '../../core/state/testing/postgres.ts';
 import { freePortBase, runOk } from '../support/cloud.ts';
 import { daemonFolder, host, relayTo, startDaemon } from './daemon.ts';
 

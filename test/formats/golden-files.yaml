@@ -28,8 +28,8 @@ replication:
   test: replicator/regions/buckets/golden/replication.test.ts
   1: replicator/regions/buckets/golden/replication-v1.json
 metrics-history:
-  test: cloud/dashboard/history/golden/metrics-history.test.ts
-  1: cloud/dashboard/history/golden/metrics-history-1.json
+  test: core/dashboard/history/golden/metrics-history.test.ts
+  1: core/dashboard/history/golden/metrics-history-1.json
 import:
   test: objects/import/golden/import.test.ts
   1: objects/import/golden/import-v1.json
@@ -98,18 +98,18 @@ container-disk:
   test: compute-hooks/drivers/container/golden/golden.test.ts
   1: compute-hooks/drivers/container/golden/config.json
 secret-payload:
-  test: cloud/secret/encryption.test.ts
-  1: cloud/secret/golden/secret-payload-v1.bin
+  test: core/secret/encryption.test.ts
+  1: core/secret/golden/secret-payload-v1.bin
 token:
-  test: cloud/identity/tokens/claims.test.ts
-  1: cloud/identity/golden/token-v1.json
-  2: cloud/identity/golden/token-v2.json
+  test: core/identity/tokens/claims.test.ts
+  1: core/identity/golden/token-v1.json
+  2: core/identity/golden/token-v2.json
 identity-history:
-  test: cloud/identity/regions/golden/identity-history.test.ts
-  1: cloud/identity/regions/golden/identity-history-1.json
+  test: core/identity/regions/golden/identity-history.test.ts
+  1: core/identity/regions/golden/identity-history-1.json
 identity-copy:
-  test: cloud/identity/copy/golden/golden.test.ts
-  1: cloud/identity/copy/golden/identity-copy-1.bin
+  test: core/identity/copy/golden/golden.test.ts
+  1: core/identity/copy/golden/identity-copy-1.bin
 control-backup:
   test: cli/backup/golden/golden.test.ts
   1: cli/backup/golden/control-backup-1.bin

@@ -11,7 +11,7 @@ import {
   SqliteIntrospector,
   SqliteQueryCompiler,
 } from 'kysely';
-import type { Migration } from '#cloud/state';
+import type { Migration } from '#core/state';
 
 // The driver runs nothing, and answers each query with no rows.
 const dialects: readonly Dialect[] = [

@@ -5,7 +5,7 @@
 import * as fs from 'node:fs';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import type { Migration } from '#cloud/state';
+import type { Migration } from '#core/state';
 import { allMigrations } from '#server/control-plane/services/migrations';
 import { migrationDigest } from './migration-digest.ts';
 
@@ -15,7 +15,7 @@ const released: Record<string, string[]> = parse(
 
 const remedy =
   'A released migration was changed or removed. Restore its SQL, and make the change in a new ' +
-  'migration with the next number: see "Migrations" in cloud/state/DESIGN.md';
+  'migration with the next number: see "Migrations" in core/state/DESIGN.md';
 
 test.each(Object.entries(released))('the migrations of %s are unchanged', async (name, digests) => {
   const steps = allMigrations.find(({ room }) => room === name)?.steps ?? [];

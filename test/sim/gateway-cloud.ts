@@ -2,8 +2,8 @@
 import type { KeyStore } from '#block-gateway';
 import { checkBackup, deleteBackup } from '#block-gateway/backups';
 import { snapshotBytes } from '#block-gateway/volume-bytes';
-import type { VolumeEngine } from '#cloud/volume';
 import { createMetrics, MemoryDisk, silentLogger, systemClock, systemRandom } from '#common';
+import type { VolumeEngine } from '#core/volume';
 import { compressSync, smallSettings } from '../../block-gateway/testing/engine-fixture.ts';
 import type { MemoryStore } from '../../block-gateway/testing/memory-store.ts';
 import { createVolumes, type VolumesOfGateway } from '../../block-gateway/volumes/volumes.ts';

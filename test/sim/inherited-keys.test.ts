@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { withCode } from '#common/testing/failures';
 import { MemoryStore } from '../../block-gateway/testing/memory-store.ts';
 import { testKeys } from '../../block-gateway/testing/volumes-fixture.ts';
-import { projects, startSecretCloud } from '../../cloud/secret/testing/cloud.ts';
+import { projects, startSecretCloud } from '../../core/secret/testing/cloud.ts';
 import { keepingUsedKeys, listKeyUsers } from '../../server/control-plane/volumes/key-users.ts';
 import { gatewayOver } from './gateway-cloud.ts';
 

@@ -1,11 +1,11 @@
 /** The adoption of what `pileus volume` has left in the real gateway, and the commands on it. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { OperatorVolumes } from '#cloud/volume';
 import { withCode } from '#common/testing/failures';
+import type { OperatorVolumes } from '#core/volume';
 import { MemoryStore } from '../../block-gateway/testing/memory-store.ts';
 import type { VolumesOfGateway } from '../../block-gateway/volumes/volumes.ts';
-import type { VolumeTables } from '../../cloud/volume/tables.ts';
-import { projects, startVolumeCloud, type VolumeCloud } from '../../cloud/volume/testing/cloud.ts';
+import type { VolumeTables } from '../../core/volume/tables.ts';
+import { projects, startVolumeCloud, type VolumeCloud } from '../../core/volume/testing/cloud.ts';
 import { gatewayOver } from './gateway-cloud.ts';
 
 const mib = 2 ** 20;

@@ -1,7 +1,7 @@
 /** Deletions of volumes and backups over the real gateway recheck their conditions, and finish. */
 import { describe, expect, it } from 'vitest';
 import { Failure, randomUuid, systemClock, systemRandom } from '#common';
-import { projects } from '../../cloud/volume/testing/cloud.ts';
+import { projects } from '../../core/volume/testing/cloud.ts';
 import { bytes, VolumeFixture } from './volume-fixture.ts';
 
 it('a volume that is restored just as its restore period ends is not deleted', async () => {

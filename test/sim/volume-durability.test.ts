@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { changeHead } from '../../block-gateway/engine/head/head-row.ts';
 import { MemoryStore } from '../../block-gateway/testing/memory-store.ts';
-import { newVolumeTestStorage, startVolumeCloud } from '../../cloud/volume/testing/cloud.ts';
+import { newVolumeTestStorage, startVolumeCloud } from '../../core/volume/testing/cloud.ts';
 import { gatewayOver } from './gateway-cloud.ts';
 
 test("an older release's volume is marked as explicitly `local` if its type specifies that", async () => {

@@ -1,7 +1,7 @@
 /** A test fixture: a volume with a backup and newer data, and an image. */
 import { expect } from 'vitest';
-import type { VolumeEngine } from '#cloud/volume';
 import { Failure, randomUuid, systemRandom } from '#common';
+import type { VolumeEngine } from '#core/volume';
 import { MemoryStore } from '../../block-gateway/testing/memory-store.ts';
 import type { VolumesOfGateway } from '../../block-gateway/volumes/volumes.ts';
 import {
@@ -9,7 +9,7 @@ import {
   projects,
   startVolumeCloud,
   type VolumeCloud,
-} from '../../cloud/volume/testing/cloud.ts';
+} from '../../core/volume/testing/cloud.ts';
 import { gatewayOver } from './gateway-cloud.ts';
 
 /** The byte that each content is filled with. */

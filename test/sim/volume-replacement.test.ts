@@ -4,9 +4,9 @@ import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import { Failure, randomUuid, systemRandom } from '#common';
 import { casesOf } from '#common/testing/cases';
-import type { OperationRow } from '../../cloud/operations/record.ts';
-import { crashTestWorkflow } from '../../cloud/operations/testing/crash-test.ts';
-import { projects } from '../../cloud/volume/testing/cloud.ts';
+import type { OperationRow } from '../../core/operations/record.ts';
+import { crashTestWorkflow } from '../../core/operations/testing/crash-test.ts';
+import { projects } from '../../core/volume/testing/cloud.ts';
 import { bytes, VolumeFixture } from './volume-fixture.ts';
 
 const act = (scene: VolumeFixture, action: object) =>

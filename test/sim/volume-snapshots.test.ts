@@ -10,7 +10,7 @@ import {
   newVolumeTestStorage,
   projects,
   startVolumeCloud,
-} from '../../cloud/volume/testing/cloud.ts';
+} from '../../core/volume/testing/cloud.ts';
 import { gatewayOver } from './gateway-cloud.ts';
 
 const hourUs = 3_600_000_000;

@@ -4,7 +4,7 @@ import { seededRandom, systemClock } from '#common';
 import type { AuditRecord } from '#common/audit/audit-record';
 import { audited, describeCall, isReadingCall } from '#server/operator/audit-calls';
 import { type CallName, callTable } from '#server/operator/call-table';
-import { auditSubjectOf, claimedBy, resourceOf } from '../../cloud/api/audit/subject.ts';
+import { auditSubjectOf, claimedBy, resourceOf } from '../../core/api/audit/subject.ts';
 import { tables } from '../conformance/guards/openstack.ts';
 
 const routes = Object.values(tables).flatMap(([, all]) =>

@@ -69,7 +69,7 @@ test("a file that writes a bucket's settings checks them", () => {
     'tools/verify-bench.ts',
   ]);
   // Only what another region, or the cloud of a backup, has accepted is exempt.
-  expect(matching(/\bisAdopted: true/).filter((path) => !path.startsWith('cloud/'))).toEqual([
+  expect(matching(/\bisAdopted: true/).filter((path) => !/^(cloud|core)\//.test(path))).toEqual([
     'replicator/backup/restoring/restore-bucket.ts',
     'replicator/regions/buckets/bucket-settings.ts',
   ]);

@@ -46,7 +46,7 @@ test('no source file is in a run-time import cycle', () => {
 
 test('identity has no import cycle, even through types', () => {
   const identity = sources().filter(
-    ({ path, isTest }) => !isTest && path.startsWith('cloud/identity/'),
+    ({ path, isTest }) => !isTest && path.startsWith('core/identity/'),
   );
   const imported = (source: Source) =>
     importsOf(source).flatMap((name) => fileOf(source, name) ?? []);

@@ -13,20 +13,20 @@ const layerOf: Readonly<Record<string, number>> = {
   proxy: 3,
   'block-gateway': 3,
   'compute-hooks': 3,
-  'cloud/identity': 3,
+  'core/identity': 3,
   'cloud/image': 3,
   'cloud/network': 3,
-  'cloud/volume': 3,
-  'cloud/secret': 3,
+  'core/volume': 3,
+  'core/secret': 3,
   'cloud/baremetal': 3,
   'cloud/orchestration': 3,
   'cloud/metering': 3,
   'cloud/alarm': 3,
   'cloud/balancer': 3,
   'cloud/billing': 3,
-  'cloud/control': 3,
-  'cloud/recovery': 3,
-  'cloud/dashboard': 3,
+  'core/control': 3,
+  'core/recovery': 3,
+  'core/dashboard': 3,
   membership: 4,
   failover: 5,
   hosts: 5,
@@ -39,7 +39,7 @@ const buildsOn: Readonly<Record<string, string>> = {
   proxy: 'objects',
   replicator: 'objects',
   'cloud/balancer': 'cloud/network',
-  'cloud/dashboard': 'cloud/identity',
+  'core/dashboard': 'core/identity',
 };
 
 /** The storage cluster carries the cloud, so it knows nothing of servers and their networks. */
@@ -50,12 +50,12 @@ const neverImports: Readonly<Record<string, readonly string[]>> = {
 
 /** Shared by the services and the layers above them. Each may import `common` and lower ones. */
 const sharedLayerOf: Readonly<Record<string, number>> = {
-  'cloud/state': 0,
-  'cloud/api': 1,
-  'cloud/quotas': 1,
-  'cloud/usage': 1,
-  'cloud/operations': 2,
-  'cloud/journal': 2,
+  'core/state': 0,
+  'core/api': 1,
+  'core/quotas': 1,
+  'core/usage': 1,
+  'core/operations': 2,
+  'core/journal': 2,
 };
 
 /**
@@ -65,20 +65,20 @@ const sharedLayerOf: Readonly<Record<string, number>> = {
 const publicFiles: Readonly<Record<string, readonly string[]>> = {
   'block-gateway': ['backup-stores/', 'backups', 'iscsi/iscsi', 'volume-bytes'],
   'cloud/alarm': ['migrations/index'],
-  'cloud/api': ['bounds', 'failures'],
+  'core/api': ['bounds', 'failures'],
   'cloud/balancer': ['migrations'],
   'cloud/baremetal': ['deploy-ramdisk', 'migrations/index'],
   'cloud/billing': ['migrations/index'],
-  'cloud/dashboard': [''],
-  'cloud/identity': ['federation/openid', 'follower'],
+  'core/dashboard': [''],
+  'core/identity': ['federation/openid', 'follower'],
   'cloud/image': ['disk-files', 'guest-image', 'migrations/index'],
   'cloud/metering': ['migrations/index', 'referrers'],
   'cloud/network': ['host/members/index', 'machine/', 'migrations'],
   'cloud/orchestration': ['migrations/index'],
-  'cloud/recovery': [''],
-  'cloud/secret': ['migrations/index', 'stored-keys'],
-  'cloud/state': ['sqlite/client'],
-  'cloud/volume': ['migrations/index'],
+  'core/recovery': [''],
+  'core/secret': ['migrations/index', 'stored-keys'],
+  'core/state': ['sqlite/client'],
+  'core/volume': ['migrations/index'],
   common: [''],
   'compute-hooks': [
     'availability/index',
@@ -119,12 +119,12 @@ export function isPublic(path: string): boolean {
 
 export const unrestricted: ReadonlySet<string> = new Set(['test', 'bench', 'tools']);
 
-const isService = (module: string) => module === 'compute-hooks' || module.startsWith('cloud/');
+const isService = (module: string) => module === 'compute-hooks' || /^(cloud|core)\//.test(module);
 
-/** Each service of `cloud/` is a module. */
+/** Each folder of `cloud/` and `core/` is a module. */
 export function moduleOf(path: string): string {
   const [first = '', second = ''] = path.split('/');
-  return first === 'cloud' ? `cloud/${second}` : first;
+  return first === 'cloud' || first === 'core' ? `${first}/${second}` : first;
 }
 
 /** Why `module` may not import `other`, or undefined when it may. */

@@ -12,13 +12,13 @@ const onlyReads = '';
 const gates: Record<string, string> = {
   'block-gateway/backup-stores/': 'block-gateway/backup-stores/s3-backups.ts',
   'cloud/baremetal/redfish-connection.ts': 'cloud/baremetal/redfish-connection.ts',
-  'cloud/identity/directory/': onlyReads,
-  'cloud/identity/federation/': onlyReads,
+  'core/identity/directory/': onlyReads,
+  'core/identity/federation/': onlyReads,
   'cloud/image/content/web-download.ts': 'server/control-plane/metering/alarms.ts',
   'cloud/metering/prometheus/remote-writer.ts': 'cloud/metering/prometheus/remote-writer.ts',
   // Its messages only make a control plane poll early.
-  'cloud/operations/redis-waker.ts': onlyReads,
-  'cloud/state/': start,
+  'core/operations/redis-waker.ts': onlyReads,
+  'core/state/': start,
   'common/http/acme-client.ts': 'membership/tls/acme-certificate.ts',
   'compute-hooks/drivers/libvirt/esx-libvirt.ts': start,
   'failover/database/sql-session.ts': start,

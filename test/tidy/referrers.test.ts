@@ -19,6 +19,7 @@ const modules = [
   'quorum',
   'compute-hooks',
   'cloud',
+  'core',
   'cli',
   'replicator',
   'membership',

@@ -2,15 +2,15 @@
 
 import { expect, test } from 'vitest';
 import { alarmApiRoutes } from '../../cloud/alarm/service.ts';
-import { compileSchema } from '../../cloud/api/index.ts';
 import { balancerApiRoutes } from '../../cloud/balancer/service.ts';
 import { billingApiRoutes } from '../../cloud/billing/service.ts';
-import { identityRoutes } from '../../cloud/identity/service.ts';
 import { imageApiRoutes } from '../../cloud/image/service.ts';
 import { meteringApiRoutes } from '../../cloud/metering/service.ts';
 import { stackApiRoutes } from '../../cloud/orchestration/service.ts';
-import { secretApiRoutes } from '../../cloud/secret/service.ts';
-import { volumeApiRoutes } from '../../cloud/volume/service.ts';
+import { compileSchema } from '../../core/api/index.ts';
+import { identityRoutes } from '../../core/identity/service.ts';
+import { secretApiRoutes } from '../../core/secret/service.ts';
+import { volumeApiRoutes } from '../../core/volume/service.ts';
 import { universalStub } from '../coverage/render.ts';
 
 test('every schema of every route compiles', () => {

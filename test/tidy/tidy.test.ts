@@ -38,7 +38,7 @@ describe('layers', () => {
   test('the layer table refuses upward and sideways imports', () => {
     const may = (module: string, other: string) =>
       refusal(module, other, { test: false }) === undefined;
-    expect([may('proxy', 'quorum'), may('cloud/image', 'cloud/api')]).toEqual([true, true]);
+    expect([may('proxy', 'quorum'), may('cloud/image', 'core/api')]).toEqual([true, true]);
     const wrong = [
       ['ring', 'quorum'],
       ['membership', 'failover'],
@@ -48,11 +48,11 @@ describe('layers', () => {
       ['replicator', 'membership'],
       ['objects', 'replicator'],
       ['proxy', 'storage-node'],
-      ['proxy', 'cloud/state'],
-      ['cloud/volume', 'cloud/image'],
+      ['proxy', 'core/state'],
+      ['core/volume', 'cloud/image'],
       ['compute-hooks', 'cloud/network'],
-      ['cloud/api', 'cloud/operations'],
-      ['cloud/state', 'quorum'],
+      ['core/api', 'core/operations'],
+      ['core/state', 'quorum'],
     ] as const;
     expect(wrong.filter(([module, other]) => may(module, other))).toEqual([]);
   });
@@ -60,7 +60,7 @@ describe('layers', () => {
 
 /** The control API is given the operator's calls, and knows them only by their types. */
 const takesCallTypes = ({ path, text }: Source, specifier: string): boolean =>
-  moduleOf(path) === 'cloud/control' &&
+  moduleOf(path) === 'core/control' &&
   specifier === '#server/operator/call-table' &&
   !/^import (?!type )[^;]*'#server\//m.test(text);
 
@@ -281,9 +281,7 @@ describe('documents', () => {
   });
 
   test('every module has a design page', () => {
-    const modules = new Set(
-      product.filter((source) => source.module !== 'cloud').map((source) => source.module),
-    );
+    const modules = new Set(product.map(({ path }) => moduleOf(path)));
     const silent = [...modules].filter((module) => !fs.existsSync(join(root, module, 'DESIGN.md')));
     expect(silent).toEqual([]);
   });

@@ -24,7 +24,7 @@ const entries = [
   'cloud/image/content/digest-thread.ts',
   'cloud/metering/work/thread.ts',
   'cloud/orchestration/jobs/thread.ts',
-  'cloud/state/sqlite/thread.ts',
+  'core/state/sqlite/thread.ts',
   'common/work/task-thread.ts',
   'server/member/copier-main.ts',
   'server/planes/control-plane-main.ts',

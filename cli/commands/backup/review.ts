@@ -1,14 +1,14 @@
 /** `pileus backup review …`: review a restored control plane before it may delete anything. */
 
 import type { Command } from 'commander';
+import { Failure } from '#common/failure';
+import { commandName } from '#common/system/environment';
 import type {
   ActionResult,
   DifferenceEntry,
   HeldOperation,
   RecoveryReport,
-} from '#cloud/recovery/report';
-import { Failure } from '#common/failure';
-import { commandName } from '#common/system/environment';
+} from '#core/recovery/report';
 import { call } from '#server/operator/client';
 import { runnable } from '../../hints.ts';
 import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';

@@ -26,9 +26,9 @@ const testCode =
 
 export const isTestCode = (path: string): boolean => testCode.test(path);
 
-/** A service of `cloud/` and a folder of `test/` count as modules. */
+/** Each folder of `cloud/`, `core/` and `test/` counts as a module. */
 export const moduleOf = (path: string): string =>
-  /^(cloud|test)\/[^/]+(?=\/)|^[^/]+/.exec(path)?.[0] ?? path;
+  /^(cloud|core|test)\/[^/]+(?=\/)|^[^/]+/.exec(path)?.[0] ?? path;
 
 export function findAffectedTests(files: readonly TestFile[], change: Change): AffectedTests {
   const changed = change.changed.filter((path) => isEffective(path, change));

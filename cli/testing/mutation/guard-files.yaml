@@ -230,7 +230,7 @@
     - block-gateway/golden/backup-folders
 - subject: deletion
   files:
-    - cloud/volume/schedules/schedule.ts
+    - core/volume/schedules/schedule.ts
     - server/control-plane/calls/choose-backups.ts
   tests: []
 - subject: deletion

@@ -1,5 +1,5 @@
 /** Alarms, their history, and the position in the event feed. */
-import { createTable, type MigrationDb } from '#cloud/state';
+import { createTable, type MigrationDb } from '#core/state';
 
 export async function createAlarmTables(db: MigrationDb): Promise<void> {
   await createTable(db, 'alarm')

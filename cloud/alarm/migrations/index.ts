@@ -1,4 +1,4 @@
-import type { ModuleMigrations } from '#cloud/state';
+import type { ModuleMigrations } from '#core/state';
 import { createAlarmTables } from './0001-alarms.ts';
 
 export const alarmMigrations: ModuleMigrations = {

@@ -1,7 +1,7 @@
 /** Alarm routes: create, list, update, delete and set state. */
 
-import { type Route, readPage } from '#cloud/api';
-import { deleteRows, findRow, insertRows, updateRows } from '#cloud/state';
+import { type Route, readPage } from '#core/api';
+import { deleteRows, findRow, insertRows, updateRows } from '#core/state';
 import {
   type AlarmCaller,
   alarmUserOf,

@@ -1,5 +1,5 @@
 /** Routes for version discovery and capabilities. */
-import type { Route } from '#cloud/api';
+import type { Route } from '#core/api';
 import { type AlarmCaller, route } from '../caller.ts';
 
 const types = ['json', 'xml'].map((kind) => ({

@@ -1,6 +1,6 @@
 /** Alarm history routes: for one alarm, or by complex query. */
 
-import { type Route, readPage } from '#cloud/api';
+import { type Route, readPage } from '#core/api';
 import { type AlarmCaller, alarmUserOf, isAdmin, json, type Request, route } from '../caller.ts';
 import type { AlarmCore } from '../core.ts';
 import type { AlarmChangeRow } from '../tables.ts';

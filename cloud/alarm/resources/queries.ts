@@ -1,14 +1,14 @@
 /** Filters (`q.field=…` or JSON), sorting and paging for alarms and their history. */
 import { type RawBuilder, sql } from 'kysely';
 import Type, { type Static } from 'typebox';
+import { parseIsoTime } from '#common';
 import {
   closedObject,
   type ListingRules,
   parseFlag,
   parseListing,
   refuseUnknownArguments,
-} from '#cloud/api';
-import { parseIsoTime } from '#common';
+} from '#core/api';
 import type { Request } from '../caller.ts';
 import { invalid, notImplemented } from '../failures.ts';
 

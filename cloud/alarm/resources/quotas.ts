@@ -1,7 +1,7 @@
 /** Routes for the alarm quota of a project. */
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
-import { unlimited } from '#cloud/quotas';
+import type { Route } from '#core/api';
+import { unlimited } from '#core/quotas';
 import { type AlarmCaller, alarmUserOf, json, parameter, type Request, route } from '../caller.ts';
 import { type AlarmCore, alarmQuota } from '../core.ts';
 

@@ -1,8 +1,8 @@
 /** Matches events against event rules, by their native and their OpenStack names. */
 
-import { parseFlag } from '#cloud/api';
-import type { CloudEvent } from '#cloud/journal';
 import { parseIsoTime } from '#common';
+import { parseFlag } from '#core/api';
+import type { CloudEvent } from '#core/journal';
 import { compare } from './evaluate.ts';
 import type { Condition, EventRule } from './rule.ts';
 

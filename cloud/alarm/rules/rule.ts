@@ -1,7 +1,7 @@
 /** Schemas and validation of alarm rules. A rule is stored in its API form. */
 import Type, { type Static, type TSchema } from 'typebox';
 import { Value } from 'typebox/value';
-import { closedObject } from '#cloud/api';
+import { closedObject } from '#core/api';
 import { invalid, notImplemented } from '../failures.ts';
 import type { MetricSelector } from './measure-query.ts';
 

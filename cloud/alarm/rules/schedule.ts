@@ -2,8 +2,8 @@
 import { Cron } from 'croner';
 import { LRUCache } from 'lru-cache';
 import Type, { type Static } from 'typebox';
-import { closedObject } from '#cloud/api';
 import { upToEntries } from '#common/memory/cache-limit';
+import { closedObject } from '#core/api';
 import { invalid } from '../failures.ts';
 
 const secondsMax = 31_536_000;

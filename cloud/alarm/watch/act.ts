@@ -1,9 +1,9 @@
 /** Calls one action URL, with retries. The URL may hold secrets, so it is not in the input. */
 
 import Type from 'typebox';
-import { declareWorkflow, type Workflow } from '#cloud/operations';
-import { findRow } from '#cloud/state';
 import { isClosedGate } from '#common/outgoing-gate';
+import { declareWorkflow, type Workflow } from '#core/operations';
+import { findRow } from '#core/state';
 import type { AlarmCore } from '../core.ts';
 
 export const actionWorkflowName = 'alarm.act';

@@ -1,6 +1,6 @@
 /** Changes an alarm's state, writes its history and starts its actions in one transaction. */
 
-import { insertRows } from '#cloud/state';
+import { insertRows } from '#core/state';
 import type { AlarmCore, Tx } from '../core.ts';
 import type { AlarmState, StateTransition } from '../rules/evaluate.ts';
 import type { AlarmRow } from '../tables.ts';

@@ -1,6 +1,7 @@
 /** Evaluates event alarms. Each event counts once, in the transaction that moves the cursor. */
-import type { CloudEvent } from '#cloud/journal';
+
 import { type BackgroundWork, isFailure, Pacer } from '#common';
+import type { CloudEvent } from '#core/journal';
 import type { AlarmCore, Tx } from '../core.ts';
 import { eventView, matchesEventRule } from '../rules/events.ts';
 import type { EventRule } from '../rules/rule.ts';

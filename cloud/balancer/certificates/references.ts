@@ -2,8 +2,9 @@
  * Reads certificates from the key manager with the caller's token, and stores encrypted copies. A
  * secret that is deleted or expires later therefore breaks neither a change nor a failover.
  */
-import { callerOf, invalid } from '#cloud/api';
+
 import { Failure, isFailure, messageOf } from '#common';
+import { callerOf, invalid } from '#core/api';
 import type { BalancerCore, Request } from '../core.ts';
 import { ensureValid } from '../failures.ts';
 import type { Certificate, Tree } from '../model/tree.ts';

@@ -7,9 +7,10 @@
  *
  * Certificates are costly to parse, so they are read before it, and only after a dry run.
  */
-import { callerOf } from '#cloud/api';
+
 import type { Tenant } from '#cloud/network';
-import { endUsage, setUsage } from '#cloud/usage';
+import { callerOf } from '#core/api';
+import { endUsage, setUsage } from '#core/usage';
 import {
   fetchCertificates,
   namesCertificates,

@@ -1,6 +1,7 @@
 /** Creates, updates and deletes the objects of a tree. `validation.ts` checks the result. */
-import { conflict } from '#cloud/api';
+
 import { canonicalIp } from '#cloud/network';
+import { conflict } from '#core/api';
 import { ensureValid } from '../failures.ts';
 import { immutableFields, mutableFields } from './attributes.ts';
 import { type Input, listOf, nullable, object, readAll, readChanges, uuid } from './fields.ts';

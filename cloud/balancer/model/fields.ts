@@ -1,7 +1,8 @@
 /** Parses request attributes. As in Octavia, values may be strings and null means the default. */
-import { invalid, readFlag } from '#cloud/api';
+
 import { parseCidr, parseIp, renderCidr } from '#cloud/network';
 import type { Failure } from '#common';
+import { invalid, readFlag } from '#core/api';
 
 export type Input = Readonly<Record<string, unknown>>;
 /** Gets undefined for an attribute that is absent. */

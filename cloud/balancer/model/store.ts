@@ -1,5 +1,5 @@
 /** Reads a balancer's rows as a tree, and writes back what has changed. */
-import { deleteRows, insertRows, sortedRows, updateRows } from '#cloud/state';
+import { deleteRows, insertRows, sortedRows, updateRows } from '#core/state';
 import type { Db, Tx } from '../core.ts';
 import type { ObjectRow } from '../migrations.ts';
 import { type ObjectStamps, type Objects, Tree } from './tree.ts';

@@ -1,6 +1,7 @@
 /** Validates a whole tree after each change, and fills in dependent defaults. */
-import { conflict } from '#cloud/api';
+
 import { canonicalIp, containsIp, versionOf } from '#cloud/network';
+import { conflict } from '#core/api';
 import { ensureValid, notImplemented } from '../failures.ts';
 import { socketOf } from './editor.ts';
 import { checkPolicy, checkRule } from './l7-validation.ts';

@@ -1,7 +1,8 @@
 /** HAProxy instances, shown to operators as amphorae. They have no server, image or certificate. */
-import { type Caller, parameter, type Route, type View } from '#cloud/api';
+
 import { proxyKind } from '#cloud/network';
-import { sortedRows } from '#cloud/state';
+import { type Caller, parameter, type Route, type View } from '#core/api';
+import { sortedRows } from '#core/state';
 import { type BalancerCore, type Request, route } from '../core.ts';
 import { notFound } from '../failures.ts';
 import type { Balancer } from '../model/tree.ts';

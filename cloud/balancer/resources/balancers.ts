@@ -1,6 +1,7 @@
 /** Load balancers, with their status trees, statistics and failover. */
-import { type ApiReply, type Caller, projectOf, type Route } from '#cloud/api';
+
 import { canonicalIp } from '#cloud/network';
+import { type ApiReply, type Caller, projectOf, type Route } from '#core/api';
 import { type BalancerCore, type Request, route } from '../core.ts';
 import { ensureValid } from '../failures.ts';
 import { proxyOf } from '../forwarding/declaration.ts';

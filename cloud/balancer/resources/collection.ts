@@ -12,8 +12,8 @@ import {
   type Route,
   readPage,
   type View,
-} from '#cloud/api';
-import { findRow } from '#cloud/state';
+} from '#core/api';
+import { findRow } from '#core/state';
 import { type BalancerCore, type Request, route, type Tx } from '../core.ts';
 import { notFound } from '../failures.ts';
 import { type BalancerRef, changeTree } from '../model/change.ts';

@@ -1,5 +1,5 @@
 /** Discovery routes: versions, providers, capabilities and availability zones. */
-import type { Caller, Method, Route, View } from '#cloud/api';
+import type { Caller, Method, Route, View } from '#core/api';
 import { route } from '../core.ts';
 import { notImplemented } from '../failures.ts';
 import { providerName } from '../model/attributes.ts';

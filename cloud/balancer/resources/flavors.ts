@@ -1,6 +1,6 @@
 /** Flavors and flavor profiles, which select one HAProxy instance or two. */
-import { type Caller, conflict, invalid, pickFields, type Route } from '#cloud/api';
-import { deleteRows, insertRows, sortedRows, updateRows } from '#cloud/state';
+import { type Caller, conflict, invalid, pickFields, type Route } from '#core/api';
+import { deleteRows, insertRows, sortedRows, updateRows } from '#core/state';
 import { type BalancerCore, type Db, route, type Tx } from '../core.ts';
 import { ensureValid, notFound } from '../failures.ts';
 import { providerName } from '../model/attributes.ts';

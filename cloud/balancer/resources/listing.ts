@@ -1,5 +1,5 @@
 /** Octavia's query syntax. Filtering and sorting work on views, to cover derived statuses. */
-import { type ApiReply, invalid, nextLinks, nextQuery, pickFields, type View } from '#cloud/api';
+import { type ApiReply, invalid, nextLinks, nextQuery, pickFields, type View } from '#core/api';
 import type { Request } from '../core.ts';
 import { isInput } from '../model/fields.ts';
 

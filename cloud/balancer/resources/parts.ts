@@ -1,6 +1,6 @@
 /** Listeners, pools, members, health monitors, L7 policies and L7 rules. */
 import Type from 'typebox';
-import type { Caller, Route } from '#cloud/api';
+import type { Caller, Route } from '#core/api';
 import { type BalancerCore, route } from '../core.ts';
 import { ensureValid } from '../failures.ts';
 import { changeTree } from '../model/change.ts';

@@ -1,5 +1,5 @@
 /** Quotas. Octavia accepts and shows two spellings of two of them. */
-import { type Caller, callerOf, parameter, type Route, type View } from '#cloud/api';
+import { type Caller, callerOf, parameter, type Route, type View } from '#core/api';
 import { type BalancerCore, type Request, route } from '../core.ts';
 import { integer, nullable, readChanges } from '../model/fields.ts';
 import { kinds } from '../model/tree.ts';

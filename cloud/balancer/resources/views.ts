@@ -1,7 +1,8 @@
 /** API views of a tree. Provisioning and operating status derive from the network's state. */
-import type { View } from '#cloud/api';
+
 import type { VipStatus } from '#cloud/network';
 import { isoSeconds } from '#common';
+import type { View } from '#core/api';
 import type { BalancerCore } from '../core.ts';
 import type { ObjectRow } from '../migrations.ts';
 import { immutableFields, mutableFields } from '../model/attributes.ts';

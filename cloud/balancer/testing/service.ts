@@ -1,17 +1,18 @@
 /** The load balancer service and the key manager on the database of a test's network service. */
-import { type ApiServer, startApiServer } from '#cloud/api';
-import { createOperations, operationSettings } from '#cloud/operations';
-import { createQuotas } from '#cloud/quotas';
-import { createSecrets, secretMigrations, secretSettings } from '#cloud/secret';
+
 import { createMetrics, defaultsOf, silentLogger, systemClock, systemRandom } from '#common';
+import { type ApiServer, startApiServer } from '#core/api';
+import { createOperations, operationSettings } from '#core/operations';
+import { createQuotas } from '#core/quotas';
+import { createSecrets, secretMigrations, secretSettings } from '#core/secret';
 import {
   type Call,
   callerAt,
   parseTestToken,
   type ServiceResponse,
-} from '../../api/testing/service-cloud.ts';
+} from '../../../core/api/testing/service-cloud.ts';
+import { memoryCopies, memoryKeys } from '../../../core/secret/testing/cloud.ts';
 import { alice, type TestNetwork } from '../../network/testing/test-network.ts';
-import { memoryCopies, memoryKeys } from '../../secret/testing/cloud.ts';
 import { balancerMigrations } from '../migrations.ts';
 import { createBalancers } from '../service.ts';
 import { balancerSettings } from '../settings.ts';

@@ -1,5 +1,5 @@
 /** The bare-metal service's tables. */
-import { createTable, type MigrationDb, type ModuleMigrations } from '#cloud/state';
+import { createTable, type MigrationDb, type ModuleMigrations } from '#core/state';
 
 export const bareMetalMigrations: ModuleMigrations = {
   room: 'baremetal',

@@ -1,5 +1,5 @@
 /** Versions, the driver, and the parts of Ironic that are not implemented. */
-import { type Method, missing, parameter } from '#cloud/api';
+import { type Method, missing, parameter } from '#core/api';
 import { bareMetalFailure } from '../failures.ts';
 import { driverProperties, interfaces } from '../node-fields.ts';
 import { linksTo, type Request, type Routes, route } from './requests.ts';

@@ -1,7 +1,7 @@
 /** Enrolling, listing, changing and deleting nodes. */
 import { sql } from 'kysely';
-import { conflict, invalid } from '#cloud/api';
-import { deleteRows, findRow, insertRows } from '#cloud/state';
+import { conflict, invalid } from '#core/api';
+import { deleteRows, findRow, insertRows } from '#core/state';
 import { type BareMetalCore, getNode, labelOf, type Tx, uuidPattern } from '../core.ts';
 import {
   columnsOf,

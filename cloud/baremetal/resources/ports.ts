@@ -1,7 +1,7 @@
 /** A node's NICs, and the interfaces of compute hosts that they are cabled to. */
 import Type from 'typebox';
-import { conflict, invalid, missing, parameter } from '#cloud/api';
-import { deleteRows, findRow, insertRows, updateRows } from '#cloud/state';
+import { conflict, invalid, missing, parameter } from '#core/api';
+import { deleteRows, findRow, insertRows, updateRows } from '#core/state';
 import { type BareMetalCore, type Db, getNode, portsOf, type Tx } from '../core.ts';
 import { Dictionary, Flag, isTrue, noExtraFields, parseFields, Uuid } from '../node-fields.ts';
 import type { PortRow } from '../tables.ts';

@@ -1,6 +1,7 @@
 /** Ironic's listings, field selection and JSON Patch, shared by all routes. */
 import { type RawBuilder, type SelectQueryBuilder, sql } from 'kysely';
 import Type, { type Static } from 'typebox';
+import { isoSeconds } from '#common';
 import {
   type ApiRequest,
   type Caller,
@@ -12,8 +13,7 @@ import {
   readFlag,
   readPage,
   routesFor,
-} from '#cloud/api';
-import { isoSeconds } from '#common';
+} from '#core/api';
 import { type BareMetalCore, type Db, getNode, type Tx } from '../core.ts';
 import type { NodeRow } from '../tables.ts';
 import type { Requester } from '../transitions.ts';

@@ -1,6 +1,6 @@
 /** A node's provision state, power, maintenance mode and boot device. */
 import Type, { type Static } from 'typebox';
-import { invalid } from '#cloud/api';
+import { invalid } from '#core/api';
 import type { BareMetalCore } from '../core.ts';
 import { bareMetalFailure } from '../failures.ts';
 import { Flag, fieldsOf, isTrue, noExtraFields } from '../node-fields.ts';

@@ -1,6 +1,6 @@
 /** A node's traits, which become those of its resource provider. */
 import Type from 'typebox';
-import { invalid, missing, parameter } from '#cloud/api';
+import { invalid, missing, parameter } from '#core/api';
 import type { BareMetalCore } from '../core.ts';
 import { changeNode, nodeOf, type Request, type Routes, route } from './requests.ts';
 

@@ -1,7 +1,7 @@
 /** The network ports (VIFs) of a node that is deployed without the compute service. */
 import Type from 'typebox';
-import { conflict, invalid, parameter } from '#cloud/api';
-import { findRow, updateRows } from '#cloud/state';
+import { conflict, invalid, parameter } from '#core/api';
+import { findRow, updateRows } from '#core/state';
 import { type BareMetalCore, labelOf, portsOf } from '../core.ts';
 import { noExtraFields } from '../node-fields.ts';
 import { requireUnlocked } from '../transitions.ts';

@@ -1,8 +1,8 @@
 /** Changes a node's power state. */
 import Type, { type Static } from 'typebox';
-import { conflict } from '#cloud/api';
-import { declareWorkflow, type Operation, type Workflow } from '#cloud/operations';
-import { findRow, tablesOf } from '#cloud/state';
+import { conflict } from '#core/api';
+import { declareWorkflow, type Operation, type Workflow } from '#core/operations';
+import { findRow, tablesOf } from '#core/state';
 import { type BareMetalCore, getNode, labelOf, type Tx } from '../core.ts';
 import { Bmc } from '../redfish.ts';
 import type { BareMetalTables, PowerState } from '../tables.ts';

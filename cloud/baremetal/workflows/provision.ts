@@ -11,7 +11,8 @@
  * 6. `start`: after a deployment, connect the tenant's ports and boot from disk.
  */
 import Type, { type Static } from 'typebox';
-import { conflict } from '#cloud/api';
+import { isFailure, isRecent } from '#common';
+import { conflict } from '#core/api';
 import {
   declareWorkflow,
   hasEnded,
@@ -21,9 +22,8 @@ import {
   type StepContext,
   type StepResult,
   type Workflow,
-} from '#cloud/operations';
-import { findRow, tablesOf } from '#cloud/state';
-import { isFailure, isRecent } from '#common';
+} from '#core/operations';
+import { findRow, tablesOf } from '#core/state';
 import { type BareMetalCore, getNode, type ImageDisk, labelOf, type Tx } from '../core.ts';
 import { inspectionColumns, type Job, reportedError } from '../jobs.ts';
 import { columnsOf, fieldsOf } from '../node-fields.ts';

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { expect, test } from 'vitest';
-import type { UsageSpan } from '#cloud/usage';
 import { seededRandom } from '#common';
+import type { UsageSpan } from '#core/usage';
 import { Bill } from '../money/charge.ts';
 import { parsePriceBook } from '../money/price-book.ts';
 import { contentOf, monthOf, type Terms } from './content.ts';

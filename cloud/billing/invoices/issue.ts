@@ -3,7 +3,7 @@
  * are stored; the lines are recomputed, byte for byte, from usage, which is never deleted.
  */
 import { createHash } from 'node:crypto';
-import { findRow, insertRows, updateRows } from '#cloud/state';
+import { findRow, insertRows, updateRows } from '#core/state';
 import type { BillingCore, Db, Tx } from '../core.ts';
 import { conflict, missing } from '../failures.ts';
 import { decimalText } from '../money/exact.ts';

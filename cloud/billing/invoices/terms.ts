@@ -1,6 +1,6 @@
 /** The customer of a project's invoices, and the credits that pay them. */
 
-import { findRow, updateRows } from '#cloud/state';
+import { findRow, updateRows } from '#core/state';
 import type { Db, Tx } from '../core.ts';
 import { decimalText } from '../money/exact.ts';
 import { type Content, type Customer, monthOf, type PaidByCredit, unitsOf } from './content.ts';

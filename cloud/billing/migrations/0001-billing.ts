@@ -1,5 +1,5 @@
 /** Price books and invoices. */
-import { createTable, type MigrationDb } from '#cloud/state';
+import { createTable, type MigrationDb } from '#core/state';
 
 export async function createBillingTables(db: MigrationDb): Promise<void> {
   await createTable(db, 'billing_price_book')

@@ -1,5 +1,5 @@
 /** Invoice terms, customers, credits and budgets. */
-import { addColumns, createTable, type MigrationDb } from '#cloud/state';
+import { addColumns, createTable, type MigrationDb } from '#core/state';
 
 export async function addTerms(db: MigrationDb): Promise<void> {
   await addColumns(db, 'billing_invoice').text('terms?').execute();

@@ -1,4 +1,4 @@
-import type { ModuleMigrations } from '#cloud/state';
+import type { ModuleMigrations } from '#core/state';
 import { createBillingTables } from './0001-billing.ts';
 import { addTerms } from './0002-terms.ts';
 

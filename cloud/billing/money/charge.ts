@@ -2,8 +2,9 @@
  * Rates usage spans by the price book in force at each moment. Months are calendar months in UTC.
  * Nothing is rounded here; the caller rounds each line once.
  */
-import type { UsageSpan } from '#cloud/usage';
+
 import { type Budget, isoDate } from '#common';
+import type { UsageSpan } from '#core/usage';
 import { Sum } from './exact.ts';
 import type { PriceBook, PriceLine, Tier } from './price-book.ts';
 

@@ -1,5 +1,5 @@
 /** Cost estimates for planned resources, calculated like invoices. */
-import type { UsageFacts, UsageKind } from '#cloud/usage';
+import type { UsageFacts, UsageKind } from '#core/usage';
 import { Bill, monthStartUs, type Period } from './charge.ts';
 import { Sum } from './exact.ts';
 import type { PriceBook } from './price-book.ts';

@@ -1,5 +1,5 @@
 /** The usage attributes (facts) of each resource kind that price books and estimates may use. */
-import type { UsageKind } from '#cloud/usage';
+import type { UsageKind } from '#core/usage';
 
 type FactType = 'number' | 'text' | 'boolean' | 'id' | readonly string[];
 

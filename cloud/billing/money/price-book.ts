@@ -2,9 +2,9 @@
 import Type, { type Static } from 'typebox';
 import { Value } from 'typebox/value';
 import { parseDocument } from 'yaml';
-import { closedObject } from '#cloud/api';
-import { type UsageKind, usageKinds } from '#cloud/usage';
 import { messageOf, typingHint } from '#common';
+import { closedObject } from '#core/api';
+import { type UsageKind, usageKinds } from '#core/usage';
 import { invalid } from '../failures.ts';
 import { type Decimal, decimalOf, plainText } from './exact.ts';
 

@@ -2,8 +2,9 @@
  * The task that rates usage for a report. It runs in a pool thread, so it imports no API or
  * database.
  */
-import type { UsageSpan } from '#cloud/usage';
+
 import type { TaskContext } from '#common';
+import type { UsageSpan } from '#core/usage';
 import { Bill, type Charge, type Period } from './charge.ts';
 import { Sum, type Terms } from './exact.ts';
 import type { PriceBook } from './price-book.ts';

@@ -1,7 +1,8 @@
 /** CloudKitty's info, module and scope routes, and those that are not implemented. */
-import { type Route, refuseUnknownArguments } from '#cloud/api';
-import { type UsageKind, usageKinds } from '#cloud/usage';
+
 import { isoSeconds } from '#common';
+import { type Route, refuseUnknownArguments } from '#core/api';
+import { type UsageKind, usageKinds } from '#core/usage';
 import { type BillingCaller, parameter, type Request, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
 import { billingFailure, missing } from '../failures.ts';

@@ -1,7 +1,7 @@
 /** Price book routes. All users can read them; one that is in force never changes. */
 import Type from 'typebox';
-import { closedObject, type Route } from '#cloud/api';
 import { isoDate } from '#common';
+import { closedObject, type Route } from '#core/api';
 import { type BillingCaller, parameter, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
 import { conflict, missing } from '../failures.ts';

@@ -1,7 +1,7 @@
 /** Routes of spending budgets, which each project sets for itself. */
 import Type from 'typebox';
-import { closedObject, collectionsFor, type Route, refuseUnknownArguments } from '#cloud/api';
-import { deleteRows, findRow, findRows, insertRows, sortedRows, updateRows } from '#cloud/state';
+import { closedObject, collectionsFor, type Route, refuseUnknownArguments } from '#core/api';
+import { deleteRows, findRow, findRows, insertRows, sortedRows, updateRows } from '#core/state';
 import { type Spending, spendingOf, spendingView } from '../budgets.ts';
 import { type BillingCaller, type Request, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';

@@ -1,8 +1,8 @@
 /** Routes of customers and credits, which operators set and projects can read. */
 import Type from 'typebox';
-import { closedObject, type Route, refuseUnknownArguments } from '#cloud/api';
-import { findRow, insertRows, sortedRows } from '#cloud/state';
 import { isoDate, parseIsoTime } from '#common';
+import { closedObject, type Route, refuseUnknownArguments } from '#core/api';
+import { findRow, insertRows, sortedRows } from '#core/state';
 import { type BillingCaller, parameter, type Request, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
 import { invalid, missing } from '../failures.ts';

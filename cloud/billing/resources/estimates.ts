@@ -1,7 +1,7 @@
 /** Price estimates: CloudKitty's hourly quote, and our own with a currency and a monthly cost. */
 import Type from 'typebox';
-import { closedObject, type Route } from '#cloud/api';
-import { type UsageFacts, usageKinds } from '#cloud/usage';
+import { closedObject, type Route } from '#core/api';
+import { type UsageFacts, usageKinds } from '#core/usage';
 import { type BillingCaller, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
 import { invalid } from '../failures.ts';

@@ -1,7 +1,7 @@
 /** Routes of invoices and credit notes, which operators issue and projects can read. */
 import { Buffer } from 'node:buffer';
 import Type from 'typebox';
-import { type ApiReply, closedObject, type Route, refuseUnknownArguments } from '#cloud/api';
+import { type ApiReply, closedObject, type Route, refuseUnknownArguments } from '#core/api';
 import { type BillingCaller, parameter, type Request, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
 import { invalid, missing } from '../failures.ts';

@@ -1,7 +1,8 @@
 /** Query parameters of reports: periods, pages and filters. */
-import { parseFlag } from '#cloud/api';
-import { usageKinds } from '#cloud/usage';
+
 import { parseIsoTime } from '#common';
+import { parseFlag } from '#core/api';
+import { usageKinds } from '#core/usage';
 import type { Request } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
 import { invalid } from '../failures.ts';

@@ -1,7 +1,8 @@
 /** CloudKitty's v1 and v2 reports: rated usage by project and type. */
-import { type ApiReply, type Route, refuseUnknownArguments } from '#cloud/api';
-import { labelNames } from '#cloud/usage';
+
 import { isoSeconds } from '#common';
+import { type ApiReply, type Route, refuseUnknownArguments } from '#core/api';
+import { labelNames } from '#core/usage';
 import { type BillingCaller, type Request, route } from '../caller.ts';
 import { type BillingCore, byResource, type Grouping } from '../core.ts';
 import { billingFailure, invalid } from '../failures.ts';

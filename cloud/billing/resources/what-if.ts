@@ -1,6 +1,6 @@
 /** Compares each project's costs in a past month with its costs under a draft price book. */
 import Type from 'typebox';
-import { closedObject, type Route } from '#cloud/api';
+import { closedObject, type Route } from '#core/api';
 import { type BillingCaller, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
 import { monthOf } from '../invoices/content.ts';

@@ -3,9 +3,9 @@
  * jumps, and in a simple model whose costs are computed independently.
  */
 
-import type { State } from '#cloud/state';
-import { endUsage, setUsage } from '#cloud/usage';
 import { seededRandom } from '#common';
+import type { State } from '#core/state';
+import { endUsage, setUsage } from '#core/usage';
 import type { Period } from '../money/charge.ts';
 
 export interface ModelSpan {

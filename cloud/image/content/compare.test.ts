@@ -1,8 +1,8 @@
 /** An upload that was unfinished when the database was backed up. */
 
 import { expect, it } from 'vitest';
-import type { Difference } from '#cloud/operations';
 import { until } from '#common/testing/until';
+import type { Difference } from '#core/operations';
 import { newImage } from '../testing/client.ts';
 import {
   newImageTestStorage,

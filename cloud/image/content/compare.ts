@@ -6,8 +6,8 @@ import {
   inPages,
   orUnchecked,
   unlessMissing,
-} from '#cloud/operations';
-import { findRow } from '#cloud/state';
+} from '#core/operations';
+import { findRow } from '#core/state';
 import type { ImageCore } from '../core.ts';
 import { reserve } from '../images/quotas.ts';
 import { localImages } from '../local.ts';

@@ -5,9 +5,9 @@
  * that state after locking the row and finding that no image or transfer refers to it.
  */
 
-import { unlessMissing } from '#cloud/operations';
-import { deleteRows, findRow, insertRows, updateRows } from '#cloud/state';
 import { reportFailure, reportSuccess } from '#common';
+import { unlessMissing } from '#core/operations';
+import { deleteRows, findRow, insertRows, updateRows } from '#core/state';
 import type { Db, ImageCore, Tx } from '../core.ts';
 import type { ContentRow } from '../tables.ts';
 import type { StoredContent } from './interfaces.ts';

@@ -1,6 +1,7 @@
 /** Keeps an upload from being replaced by an identical content that cannot be read back. */
-import { findRow, updateRows } from '#cloud/state';
+
 import { isFailure } from '#common';
+import { findRow, updateRows } from '#core/state';
 import type { ImageCore } from '../core.ts';
 import type { ContentRow } from '../tables.ts';
 import { containerMark, duplicatesIn, hasObject } from './contents.ts';

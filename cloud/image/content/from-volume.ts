@@ -5,9 +5,10 @@
  * MD5 and SHA-512 must read every zero of a raw disk, so a raw image may become active without
  * checksums. Its first complete download records them.
  */
-import { updateRows } from '#cloud/state';
+
 import { Failure } from '#common';
 import { type SparseBytes, withoutHoles, withProgress } from '#common/system/sparse';
+import { updateRows } from '#core/state';
 import type { ImageCore } from '../core.ts';
 import { requireImage } from '../images/records.ts';
 import { storeOrDeduplicate } from './contents.ts';

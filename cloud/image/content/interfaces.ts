@@ -1,7 +1,7 @@
 /** The image service's interfaces to storage. `server/` supplies them. */
 
-import type { SourceObject, SourceReader } from '#cloud/api';
 import type { SparseBytes } from '#common/system/sparse';
+import type { SourceObject, SourceReader } from '#core/api';
 import type { VolumeSnapshot } from './from-volume.ts';
 
 export interface StoredContent {

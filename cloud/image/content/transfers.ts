@@ -8,8 +8,8 @@
  *     to it, and deletes the transfer.
  */
 
-import { findRow, updateRows } from '#cloud/state';
 import { toleratedSkewUs } from '#common';
+import { findRow, updateRows } from '#core/state';
 import type { ImageCore, Tx } from '../core.ts';
 import { conflict, imageFailure } from '../failures.ts';
 import { reserve, storedBytesOf } from '../images/quotas.ts';

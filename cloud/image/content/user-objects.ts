@@ -1,6 +1,7 @@
 /** Resolves the object URIs in requests. */
-import type { SourceObject } from '#cloud/api';
+
 import { isFailure } from '#common';
+import type { SourceObject } from '#core/api';
 import { callerOf, type Request } from '../caller.ts';
 import type { ImageCore } from '../core.ts';
 import { invalid } from '../failures.ts';

@@ -1,5 +1,5 @@
 /** Access checks: an invisible image returns 404, and a visible but forbidden one 403. */
-import type { PolicyTarget } from '#cloud/api';
+import type { PolicyTarget } from '#core/api';
 import { callerOf, parameter, type Request } from '../caller.ts';
 import type { Db, ImageCore } from '../core.ts';
 import { imageFailure, imageMissing } from '../failures.ts';

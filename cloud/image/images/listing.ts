@@ -1,7 +1,7 @@
 /** A page of the images that a caller may see. */
 
 import { type RawBuilder, sql } from 'kysely';
-import { type Page, readPage } from '#cloud/api';
+import { type Page, readPage } from '#core/api';
 import { callerOf, isAdmin, type Request } from '../caller.ts';
 import type { ImageCore } from '../core.ts';
 import { invalid } from '../failures.ts';

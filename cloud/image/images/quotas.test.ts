@@ -2,11 +2,11 @@
 
 import { PassThrough } from 'node:stream';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { tablesOf, updateRows } from '#cloud/state';
-import { setUsage } from '#cloud/usage';
 import { systemClock } from '#common';
 import { withCode, withMessage } from '#common/testing/failures';
 import { until } from '#common/testing/until';
+import { tablesOf, updateRows } from '#core/state';
+import { setUsage } from '#core/usage';
 import type { ImageTables } from '../tables.ts';
 import { newImage } from '../testing/client.ts';
 import { ova, ovf } from '../testing/samples.ts';

@@ -1,6 +1,6 @@
 /** The JSON schema of an image, served under `/v2/schemas/` and used to validate bodies. */
 import type { TSchema } from 'typebox';
-import { compileSchema } from '#cloud/api';
+import { compileSchema } from '#core/api';
 import { imageFailure } from '../failures.ts';
 
 export const containerFormats = ['ami', 'ari', 'aki', 'bare', 'ovf', 'ova', 'docker', 'compressed'];

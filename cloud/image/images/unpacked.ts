@@ -1,7 +1,8 @@
 /** Counts the data of a content's volume for the owners of its images. */
-import { findRows, updateRows } from '#cloud/state';
+
 import { isFailure, reportFailure, reportSuccess } from '#common';
 import type { SparseBytes } from '#common/system/sparse';
+import { findRows, updateRows } from '#core/state';
 import type { ImageCore, Tx } from '../core.ts';
 import { imageFailure } from '../failures.ts';
 import type { ContentRow } from '../tables.ts';

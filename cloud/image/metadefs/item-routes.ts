@@ -1,6 +1,6 @@
 /** The routes for a namespace's objects, properties and tags, built from one pattern. */
-import type { Route } from '#cloud/api';
-import { deleteRows } from '#cloud/state';
+import type { Route } from '#core/api';
+import { deleteRows } from '#core/state';
 import { type ImageCaller, parameter, type Request, route } from '../caller.ts';
 import type { Db, ImageCore } from '../core.ts';
 import { conflict, missing } from '../failures.ts';

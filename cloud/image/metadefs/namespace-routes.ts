@@ -1,6 +1,6 @@
 /** The routes of `/v2/metadefs/namespaces`. */
-import type { Route } from '#cloud/api';
-import { deleteRows, findRow, updateRows } from '#cloud/state';
+import type { Route } from '#core/api';
+import { deleteRows, findRow, updateRows } from '#core/state';
 import { callerOf, type ImageCaller, projectOf, type Request, route } from '../caller.ts';
 import type { ImageCore } from '../core.ts';
 import { conflict, forbidden } from '../failures.ts';

@@ -1,8 +1,8 @@
 /** Namespaces of metadata definitions, which describe properties of images, volumes and flavors. */
 import { sql } from 'kysely';
-import { readPage } from '#cloud/api';
-import { findRow } from '#cloud/state';
 import { isoSeconds } from '#common';
+import { readPage } from '#core/api';
+import { findRow } from '#core/state';
 import { callerOf, isAdmin, parameter, type Request } from '../caller.ts';
 import type { Db, ImageCore, Tx } from '../core.ts';
 import { conflict, forbidden, imageFailure, invalid, missing } from '../failures.ts';

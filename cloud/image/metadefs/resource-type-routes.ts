@@ -1,6 +1,7 @@
 /** The resource types to which a namespace's definitions apply. */
-import type { Route } from '#cloud/api';
+
 import { isoSeconds } from '#common';
+import type { Route } from '#core/api';
 import { callerOf, type ImageCaller, parameter, route } from '../caller.ts';
 import type { ImageCore } from '../core.ts';
 import { missing } from '../failures.ts';

@@ -1,6 +1,6 @@
 /** Images, their contents, properties, tags and members, transfers and tasks. */
 import { sql } from 'kysely';
-import { createIndex, createTable, type MigrationDb } from '#cloud/state';
+import { createIndex, createTable, type MigrationDb } from '#core/state';
 
 export async function createImageTables(db: MigrationDb): Promise<void> {
   await createTable(db, 'image_content')

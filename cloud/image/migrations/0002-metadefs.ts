@@ -1,5 +1,5 @@
 /** Metadata definitions: namespaces and their items. */
-import { createTable, type MigrationDb } from '#cloud/state';
+import { createTable, type MigrationDb } from '#core/state';
 
 export async function createMetadefTables(db: MigrationDb): Promise<void> {
   await createTable(db, 'image_metadef_namespace')

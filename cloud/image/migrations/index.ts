@@ -1,5 +1,5 @@
 /** The image service's migrations in order. */
-import type { ModuleMigrations } from '#cloud/state';
+import type { ModuleMigrations } from '#core/state';
 import { createImageTables } from './0001-image.ts';
 import { createMetadefTables } from './0002-metadefs.ts';
 import { addUnpackedBytes } from './0003-unpacked-bytes.ts';

@@ -1,7 +1,7 @@
 /** Deactivating and reactivating an image, and deleting its data from a store. */
 
-import type { Route } from '#cloud/api';
-import { updateRows } from '#cloud/state';
+import type { Route } from '#core/api';
+import { updateRows } from '#core/state';
 import { type ImageCaller, parameter, route } from '../caller.ts';
 import type { ImageCore } from '../core.ts';
 import { conflict, forbidden, invalid } from '../failures.ts';

@@ -1,5 +1,5 @@
 /** Glance's image cache API. There is no cache, because images are in the cloud's own store. */
-import type { Route } from '#cloud/api';
+import type { Route } from '#core/api';
 import { type ImageCaller, route } from '../caller.ts';
 import { missing } from '../failures.ts';
 

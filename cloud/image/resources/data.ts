@@ -1,7 +1,7 @@
 /** Uploading, staging and downloading image data. */
 
-import type { Route } from '#cloud/api';
 import { lendForeign, parseSingleRange } from '#common';
+import type { Route } from '#core/api';
 import { type ImageCaller, isAdmin, type Request, route } from '../caller.ts';
 import { openContent } from '../content/contents.ts';
 import { recordingChecksums } from '../content/from-volume.ts';

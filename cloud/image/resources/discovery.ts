@@ -1,5 +1,5 @@
 /** Discovery of versions, import methods, stores and a project's usage. */
-import type { Route } from '#cloud/api';
+import type { Route } from '#core/api';
 import { callerOf, type ImageCaller, projectOf, type Request, route } from '../caller.ts';
 import type { ImageCore } from '../core.ts';
 import { usageView } from '../images/quotas.ts';

@@ -1,7 +1,7 @@
 /** The routes that create, list, show, update and delete images. */
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
-import { findRow } from '#cloud/state';
+import type { Route } from '#core/api';
+import { findRow } from '#core/state';
 import { callerOf, type ImageCaller, isAdmin, projectOf, type Request, route } from '../caller.ts';
 import { releaseContent } from '../content/contents.ts';
 import type { ImageCore, Tx } from '../core.ts';

@@ -2,7 +2,7 @@
 
 import type { Static } from 'typebox';
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
+import type { Route } from '#core/api';
 import { callerOf, type ImageCaller, isAdmin, projectOf, type Request, route } from '../caller.ts';
 import { isRegistryUri, parseReference } from '../containers/registry.ts';
 import { objectAt } from '../content/user-objects.ts';

@@ -1,7 +1,7 @@
 /** Image locations: adding an object as image data, and showing the location to services. */
 import type { Static } from 'typebox';
 import Type from 'typebox';
-import { closedObject, type Route } from '#cloud/api';
+import { closedObject, type Route } from '#core/api';
 import { callerOf, type ImageCaller, projectOf, type Request, route } from '../caller.ts';
 import { objectAt } from '../content/user-objects.ts';
 import type { ImageCore } from '../core.ts';

@@ -1,9 +1,9 @@
 /** Image members: the projects with which an image is shared, and their acceptance status. */
 
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
-import { findRows, insertRows, updateRows } from '#cloud/state';
 import { isoSeconds } from '#common';
+import type { Route } from '#core/api';
+import { findRows, insertRows, updateRows } from '#core/state';
 import { callerOf, type ImageCaller, isAdmin, parameter, type Request, route } from '../caller.ts';
 import type { Db, ImageCore } from '../core.ts';
 import { conflict, forbidden, imageFailure, invalid, missing } from '../failures.ts';

@@ -1,5 +1,5 @@
 /** The JSON schemas that clients read before they use the API. */
-import type { Route } from '#cloud/api';
+import type { Route } from '#core/api';
 import { type ImageCaller, route } from '../caller.ts';
 import { imageIdPattern, imageSchema, memberStatuses } from '../images/schema.ts';
 import { collection, metadefSchemas } from '../metadefs/schemas.ts';

@@ -1,6 +1,6 @@
 /** Adding and removing single image tags. */
-import type { Route } from '#cloud/api';
-import { deleteRows, updateRows } from '#cloud/state';
+import type { Route } from '#core/api';
+import { deleteRows, updateRows } from '#core/state';
 import { type ImageCaller, parameter, route } from '../caller.ts';
 import type { ImageCore, Tx } from '../core.ts';
 import { imageFailure } from '../failures.ts';

@@ -1,9 +1,9 @@
 /** The administrators' tasks API: past imports, and the task-based import of older clients. */
 import type { Static } from 'typebox';
 import Type from 'typebox';
-import { type Route, readPage } from '#cloud/api';
-import { findRow } from '#cloud/state';
 import { isoSeconds } from '#common';
+import { type Route, readPage } from '#core/api';
+import { findRow } from '#core/state';
 import {
   callerOf,
   type ImageCaller,

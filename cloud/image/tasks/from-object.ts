@@ -1,6 +1,6 @@
 /** Imports a user's object, by reference if possible. It is read once, to hash and inspect it. */
 
-import type { SourceObject } from '#cloud/api';
+import type { SourceObject } from '#core/api';
 import { decompressed, isCompressed } from '../content/decompress.ts';
 import {
   type IngestedContent,

@@ -6,9 +6,9 @@
  */
 
 import Type, { type Static } from 'typebox';
-import { declareWorkflow, type Operation, type Workflow } from '#cloud/operations';
-import { findRow, tablesOf, updateRows } from '#cloud/state';
 import { Failure, isFailure } from '#common';
+import { declareWorkflow, type Operation, type Workflow } from '#core/operations';
+import { findRow, tablesOf, updateRows } from '#core/state';
 import { isRegistryUri, pull } from '../containers/registry.ts';
 import { openContent, releaseContent } from '../content/contents.ts';
 import { decompressed, isCompressed } from '../content/decompress.ts';

@@ -1,5 +1,5 @@
 /** Tasks, the client's view of imports. An operation does the work and records the result. */
-import type { SourceObject } from '#cloud/api';
+import type { SourceObject } from '#core/api';
 import type { ImageCore, Tx } from '../core.ts';
 import { conflict } from '../failures.ts';
 import { refuseSigned } from '../images/changing.ts';

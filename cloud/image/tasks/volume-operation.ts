@@ -1,8 +1,8 @@
 /** The operation `image.volume`, which creates the one volume of a content. */
 import Type from 'typebox';
-import { declareWorkflow, type Workflow } from '#cloud/operations';
-import { findRow, tablesOf, updateRows } from '#cloud/state';
 import { Failure } from '#common';
+import { declareWorkflow, type Workflow } from '#core/operations';
+import { findRow, tablesOf, updateRows } from '#core/state';
 import { hasObject, openContent } from '../content/contents.ts';
 import { isCompressed } from '../content/decompress.ts';
 import type { Converter } from '../content/qemu-img.ts';

@@ -1,8 +1,8 @@
 /** Creates a content's volume: the disk as a guest sees it, shared by identical images. */
 
-import { findRow } from '#cloud/state';
 import { Failure } from '#common';
 import { type SparseBytes, withProgress } from '#common/system/sparse';
+import { findRow } from '#core/state';
 import { hasObject, openContent } from '../content/contents.ts';
 import type { StoredContent } from '../content/interfaces.ts';
 import { type Converter, qemuFormats } from '../content/qemu-img.ts';

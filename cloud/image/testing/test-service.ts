@@ -3,16 +3,6 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { startApiServer } from '#cloud/api';
-import {
-  createOperations,
-  type Operations,
-  operationMigrations,
-  operationSettings,
-} from '#cloud/operations';
-import { createQuotas, quotaMigrations } from '#cloud/quotas';
-import { openState, type State, stateSettings } from '#cloud/state';
-import { usageMigrations } from '#cloud/usage';
 import {
   createMetrics,
   defaultsOf,
@@ -23,10 +13,20 @@ import {
 } from '#common';
 import { type Overrides, settingsWith } from '#common/testing/settings';
 import { until } from '#common/testing/until';
-import { parseTestToken } from '../../api/testing/service-cloud.ts';
-import { ensureMigratedFile } from '../../state/testing/migrated-file.ts';
-import { openInSameThread } from '../../state/testing/same-thread.ts';
-import { checkUsage } from '../../usage/testing/check-usage.ts';
+import { startApiServer } from '#core/api';
+import {
+  createOperations,
+  type Operations,
+  operationMigrations,
+  operationSettings,
+} from '#core/operations';
+import { createQuotas, quotaMigrations } from '#core/quotas';
+import { openState, type State, stateSettings } from '#core/state';
+import { usageMigrations } from '#core/usage';
+import { parseTestToken } from '../../../core/api/testing/service-cloud.ts';
+import { ensureMigratedFile } from '../../../core/state/testing/migrated-file.ts';
+import { openInSameThread } from '../../../core/state/testing/same-thread.ts';
+import { checkUsage } from '../../../core/usage/testing/check-usage.ts';
 import { createImages, type Images } from '../images.ts';
 import { imageMigrations } from '../migrations/index.ts';
 import { type ImageSettings, imageSettings } from '../settings.ts';

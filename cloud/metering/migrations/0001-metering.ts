@@ -1,5 +1,5 @@
 /** The metering tables, with the archive policies and resource types that clients expect. */
-import { createTable, type MigrationDb } from '#cloud/state';
+import { createTable, type MigrationDb } from '#core/state';
 import type { MeteringTables } from '../tables.ts';
 
 export async function createMeteringTables(db: MigrationDb): Promise<void> {

@@ -1,5 +1,5 @@
 /** The resource type for the label sets of series that Prometheus writes. */
-import type { MigrationDb } from '#cloud/state';
+import type { MigrationDb } from '#core/state';
 import type { MeteringTables } from '../tables.ts';
 
 export async function addLabelledType(db: MigrationDb): Promise<void> {

@@ -1,5 +1,5 @@
 /** Indexes that let a project's queries read only its own resources. */
-import { createIndex, type MigrationDb } from '#cloud/state';
+import { createIndex, type MigrationDb } from '#core/state';
 
 export async function indexByProject(db: MigrationDb): Promise<void> {
   await createIndex(db, 'metering_resource', 'project_id revision', {

@@ -1,4 +1,4 @@
-import type { ModuleMigrations } from '#cloud/state';
+import type { ModuleMigrations } from '#core/state';
 import { createMeteringTables } from './0001-metering.ts';
 import { addLabelledType } from './0002-labels.ts';
 import { indexByProject } from './0003-by-project.ts';

@@ -3,8 +3,8 @@
  * poll writes one row for each; `refresh` detects deletions.
  */
 import { LRUCache } from 'lru-cache';
-import { insertRows } from '#cloud/state';
 import { upToEntries } from '#common/memory/cache-limit';
+import { insertRows } from '#core/state';
 import type { Creator } from '../caller.ts';
 import { inChunks, keysAtOnce } from '../chunks.ts';
 import type { Db, MeteringCore, Tx } from '../core.ts';

@@ -1,6 +1,6 @@
 /** Moves a user's resource to another ID if it has the ID of a monitored resource. */
 
-import { findRow, updateRows } from '#cloud/state';
+import { findRow, updateRows } from '#core/state';
 import type { Creator } from '../caller.ts';
 import type { Tx } from '../core.ts';
 import { creatorOfRow, derivedIdOf, presentResource } from '../resources/resource-rows.ts';

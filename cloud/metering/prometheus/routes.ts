@@ -1,6 +1,7 @@
 /** Routes of the Prometheus query API and the scrape endpoint. */
-import type { ApiReply, Route } from '#cloud/api';
+
 import { decodeText, isFailure } from '#common';
+import type { ApiReply, Route } from '#core/api';
 import { creatorOf, type MeteringCaller, type Request, route } from '../caller.ts';
 import type { MeteringCore } from '../core.ts';
 import { RequestWork } from '../work/request-work.ts';

@@ -1,5 +1,5 @@
 /** Receives remote write. Series with equal labels become the metrics of one resource. */
-import type { Route } from '#cloud/api';
+import type { Route } from '#core/api';
 import {
   type Creator,
   type MeteringCaller,

@@ -1,5 +1,5 @@
 /** Gnocchi's version, capabilities and status routes, and those that are not implemented. */
-import type { Route } from '#cloud/api';
+import type { Route } from '#core/api';
 import { type MeteringCaller, route } from '../caller.ts';
 import { meteringFailure } from '../failures.ts';
 import { methods } from '../series/aggregate.ts';

@@ -1,6 +1,6 @@
 /** Aggregates across metrics, selected by ID or by name at the resources of a search. */
 import Type from 'typebox';
-import { type ApiReply, closedObject, type Route } from '#cloud/api';
+import { type ApiReply, closedObject, type Route } from '#core/api';
 import {
   creatorOf,
   flagOf,

@@ -1,7 +1,7 @@
 /** Archive policies, and the rules that choose one by a metric's name. */
 import Type from 'typebox';
-import { type ApiReply, closedObject, type Route } from '#cloud/api';
-import { deleteRows, findRow, updateRows } from '#cloud/state';
+import { type ApiReply, closedObject, type Route } from '#core/api';
+import { deleteRows, findRow, updateRows } from '#core/state';
 import { json, type MeteringCaller, parameter, type Request, route } from '../caller.ts';
 import type { MeteringCore } from '../core.ts';
 import { conflict, invalid, invalidInput, missing, structuredFailure } from '../failures.ts';

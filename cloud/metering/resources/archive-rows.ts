@@ -1,6 +1,6 @@
 /** Rows of archive policies and archive policy rules. */
 
-import { findRow } from '#cloud/state';
+import { findRow } from '#core/state';
 import type { Db, Tx } from '../core.ts';
 import { invalid } from '../failures.ts';
 import { type ArchivePolicy, keepUsOf } from '../series/archive.ts';

@@ -1,6 +1,6 @@
 /** Lists and searches the resources that a caller may see. */
 import { sql } from 'kysely';
-import { readPage } from '#cloud/api';
+import { readPage } from '#core/api';
 import { creatorOf, flagOf, type ReadRequest, type Request } from '../caller.ts';
 import type { MeteringCore } from '../core.ts';
 import { ResourceFields } from '../search/fields.ts';

@@ -1,7 +1,7 @@
 /** Routes that add measures, singly or in batches, and read them by granularity and method. */
 import Type from 'typebox';
-import { type ApiReply, closedObject, type Route } from '#cloud/api';
-import { findRow, findRows } from '#cloud/state';
+import { type ApiReply, closedObject, type Route } from '#core/api';
+import { findRow, findRows } from '#core/state';
 import {
   creatorOf,
   flagOf,

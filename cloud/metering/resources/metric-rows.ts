@@ -1,5 +1,5 @@
 /** Metrics: their rows, views and policy targets, and their creation and deletion. */
-import type { PolicyTarget } from '#cloud/api';
+import type { PolicyTarget } from '#core/api';
 import {
   type Creator,
   creatorText,

@@ -1,8 +1,8 @@
 /** Routes of metrics, standalone or attached to a resource. */
 import { sql } from 'kysely';
 import Type from 'typebox';
-import { type ApiReply, closedObject, type Route, readPage } from '#cloud/api';
-import { findRow, sortedRows } from '#cloud/state';
+import { type ApiReply, closedObject, type Route, readPage } from '#core/api';
+import { findRow, sortedRows } from '#core/state';
 import {
   creatorOf,
   json,

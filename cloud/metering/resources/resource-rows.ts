@@ -2,8 +2,8 @@
 
 import { Buffer } from 'node:buffer';
 import { createHash } from 'node:crypto';
-import type { PolicyTarget } from '#cloud/api';
-import { findRow } from '#cloud/state';
+import type { PolicyTarget } from '#core/api';
+import { findRow } from '#core/state';
 import {
   type Creator,
   creatorOf,

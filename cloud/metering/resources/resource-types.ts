@@ -1,8 +1,8 @@
 /** Routes of resource types and their attributes. */
 import Type from 'typebox';
-import { type ApiReply, closedObject, type Route } from '#cloud/api';
-import { deleteRows, findRows } from '#cloud/state';
 import { isFailure } from '#common';
+import { type ApiReply, closedObject, type Route } from '#core/api';
+import { deleteRows, findRows } from '#core/state';
 import { json, type MeteringCaller, parameter, type Request, route } from '../caller.ts';
 import type { MeteringCore, Tx } from '../core.ts';
 import { conflict, invalid } from '../failures.ts';

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { sql } from 'kysely';
 import Type from 'typebox';
-import { type ApiReply, closedObject, type Route } from '#cloud/api';
+import { type ApiReply, closedObject, type Route } from '#core/api';
 import {
   creatorOf,
   flagOf,

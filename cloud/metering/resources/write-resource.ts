@@ -1,6 +1,6 @@
 /** Creates, updates and deletes resources. Each update keeps the previous revision as history. */
 
-import { deleteRows, findRow, findRows, insertRows, updateRows } from '#cloud/state';
+import { deleteRows, findRow, findRows, insertRows, updateRows } from '#core/state';
 import { type Creator, uuidOf } from '../caller.ts';
 import type { MeteringCore, Tx } from '../core.ts';
 import { conflict, invalid, invalidInput } from '../failures.ts';

@@ -1,6 +1,6 @@
 /** Translates resource filters such as `{"and": [{"=": {"project_id": "…"}}]}` to SQL. */
 import { type RawBuilder, sql } from 'kysely';
-import { parseFlag } from '#cloud/api';
+import { parseFlag } from '#core/api';
 import { uuidOf } from '../caller.ts';
 import { invalid, invalidInput } from '../failures.ts';
 import { timeOf, timespanOf } from '../series/times.ts';

@@ -1,6 +1,6 @@
 /** Keyset pagination of resources and metrics, sorted by any field. */
 import { sql } from 'kysely';
-import type { Sort } from '#cloud/api';
+import type { Sort } from '#core/api';
 import type { Request } from '../caller.ts';
 import { invalid } from '../failures.ts';
 import type { Field } from './fields.ts';

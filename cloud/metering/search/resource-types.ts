@@ -1,6 +1,6 @@
 /** Attributes of resource types: their validation, stored form and API form. */
 
-import { findRow } from '#cloud/state';
+import { findRow } from '#core/state';
 import { uuidOf } from '../caller.ts';
 import type { Db, Tx } from '../core.ts';
 import { invalidInput, missing } from '../failures.ts';

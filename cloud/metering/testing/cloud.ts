@@ -1,18 +1,18 @@
 /** The metering service on a scratch database, with measures in memory. */
 
-import type { Operations } from '#cloud/operations';
 import { type Clock, defaultsOf, systemClock, type TaskPool, threadPool } from '#common';
 import { fetch } from '#common/testing/http';
-import {
-  createMemoryCluster,
-  type MemoryCluster,
-} from '../../../objects/testing/memory-cluster.ts';
+import type { Operations } from '#core/operations';
 import {
   type ServiceResponse,
   startServiceCloud,
   testUserOf,
-} from '../../api/testing/service-cloud.ts';
-import type { EngineName } from '../../state/testing/engines.ts';
+} from '../../../core/api/testing/service-cloud.ts';
+import type { EngineName } from '../../../core/state/testing/engines.ts';
+import {
+  createMemoryCluster,
+  type MemoryCluster,
+} from '../../../objects/testing/memory-cluster.ts';
 import type { MeteringCaller } from '../caller.ts';
 import { MeteringCore } from '../core.ts';
 import { meteringMigrations } from '../migrations/index.ts';
@@ -20,7 +20,7 @@ import { meteringService } from '../service.ts';
 import { type MeteringSettings, meteringSettings } from '../settings.ts';
 import { type MeteringRequest, prometheusFormRequest } from './oversized.ts';
 
-export { projects, type ServiceResponse } from '../../api/testing/service-cloud.ts';
+export { projects, type ServiceResponse } from '../../../core/api/testing/service-cloud.ts';
 
 export interface MeteringCloud {
   readonly url: string;

@@ -1,7 +1,7 @@
 /** Memory for large bodies and responses, shared by project since slow clients hold it long. */
 import { Readable } from 'node:stream';
-import { type ApiReply, callerOf, tenantOf } from '#cloud/api';
 import { Failure, Shares } from '#common';
+import { type ApiReply, callerOf, tenantOf } from '#core/api';
 import type { ReadRequest } from '../caller.ts';
 
 const unitBytes = 2 ** 18;

@@ -1,5 +1,5 @@
 /** The budget of one request, and the tasks that run under it. */
-import { callerOf, tenantOf } from '#cloud/api';
+
 import {
   Budget,
   Failure,
@@ -8,6 +8,7 @@ import {
   type TaskHost,
   type TaskPool,
 } from '#common';
+import { callerOf, tenantOf } from '#core/api';
 import type { ReadRequest } from '../caller.ts';
 import type { MeteringCore } from '../core.ts';
 

@@ -1,6 +1,6 @@
 /** Stores balancers' VIPs and frontends in the network model. */
 import { isDeepStrictEqual } from 'node:util';
-import { type AnyTransaction, tablesOf } from '#cloud/state';
+import { type AnyTransaction, tablesOf } from '#core/state';
 import type { NetworkCore, Tx } from '../core.ts';
 import type { NetworkTables } from '../migrations.ts';
 import type { Subnet } from '../model/documents.ts';

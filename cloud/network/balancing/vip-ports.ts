@@ -1,6 +1,6 @@
 /** Ports that hold a balancer's VIP or the source address of its health probes. */
 
-import { invalid } from '#cloud/api';
+import { invalid } from '#core/api';
 import { versionOf } from '../addresses/ip.ts';
 import { systemActor } from '../caller.ts';
 import type { NetworkCore, Tx } from '../core.ts';

@@ -1,5 +1,5 @@
 /** Firewall groups: an ingress and an egress policy, applied to routers, servers and VIPs. */
-import { endUsage, setUsage } from '#cloud/usage';
+import { endUsage, setUsage } from '#core/usage';
 import type { Actor } from '../caller.ts';
 import type { NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';

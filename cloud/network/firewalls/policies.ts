@@ -1,6 +1,6 @@
 /** Firewall policies: ordered lists of rules. */
 import Type from 'typebox';
-import type { Caller, Route } from '#cloud/api';
+import type { Caller, Route } from '#core/api';
 import { type Actor, actorOf, route } from '../caller.ts';
 import type { NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';

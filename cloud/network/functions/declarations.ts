@@ -1,6 +1,6 @@
 /** Stores declared functions with their ports. */
 import { isDeepStrictEqual } from 'node:util';
-import { type AnyTransaction, tablesOf } from '#cloud/state';
+import { type AnyTransaction, tablesOf } from '#core/state';
 import type { NetworkCore, Tx } from '../core.ts';
 import type { NetworkTables } from '../migrations.ts';
 import { insertPort } from '../resources/ports/insert-port.ts';

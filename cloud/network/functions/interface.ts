@@ -1,5 +1,5 @@
 /** The controller's interface to network functions. See cloud/network/functions/DESIGN.md. */
-import type { AnyTransaction } from '#cloud/state';
+import type { AnyTransaction } from '#core/state';
 import type { Document, FixedIp, HostRoute } from '../model/documents.ts';
 
 export interface FunctionDeclaration {

@@ -5,7 +5,7 @@
  */
 
 import { sql } from 'kysely';
-import { readPage, type Sort, tagFilter, tagFilters, wholeNumber } from '#cloud/api';
+import { readPage, type Sort, tagFilter, tagFilters, wholeNumber } from '#core/api';
 import type { Actor, Request } from '../caller.ts';
 import type { NetworkCore } from '../core.ts';
 import { badRequest } from '../failures.ts';

@@ -1,7 +1,7 @@
 /** Builds a resource's five standard routes and its tag routes from its declaration. */
 import Type from 'typebox';
-import type { ApiReply, Caller, Route } from '#cloud/api';
 import { isFailure } from '#common';
+import type { ApiReply, Caller, Route } from '#core/api';
 import { type Actor, actorOf, type Request, route } from '../caller.ts';
 import type { NetworkCore } from '../core.ts';
 import { badRequest, fail } from '../failures.ts';

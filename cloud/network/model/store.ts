@@ -1,6 +1,6 @@
 /** The document store: reads by ID or index, and writes of whole documents. */
 import type { Kysely, Transaction } from 'kysely';
-import { deleteRows, findRow, insertRows, updateRows } from '#cloud/state';
+import { deleteRows, findRow, insertRows, updateRows } from '#core/state';
 import type { NetworkTables } from '../migrations.ts';
 import type { Kind, Kinds, NewDocument } from './documents.ts';
 import { type Lookup, lookupsOf } from './lookups.ts';

@@ -1,6 +1,6 @@
 /** Tags, for every type of resource. */
 import Type from 'typebox';
-import type { Caller, Route } from '#cloud/api';
+import type { Caller, Route } from '#core/api';
 import { actorOf, type Request, route } from '../caller.ts';
 import type { NetworkCore } from '../core.ts';
 import { badRequest, fail } from '../failures.ts';

@@ -1,5 +1,5 @@
 /** Address groups: named lists of prefixes that security group rules can refer to. */
-import type { Caller, Route } from '#cloud/api';
+import type { Caller, Route } from '#core/api';
 import { parseCidr, renderCidr } from '../addresses/ip.ts';
 import { actorOf, type Request, route } from '../caller.ts';
 import type { NetworkCore } from '../core.ts';

@@ -1,5 +1,5 @@
 /** Auto-allocated topology: a project's network, subnet and router, created on demand. */
-import type { ApiReply, Caller, Route } from '#cloud/api';
+import type { ApiReply, Caller, Route } from '#core/api';
 import { type Actor, actorOf, type Request, route, systemActor } from '../caller.ts';
 import type { NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';

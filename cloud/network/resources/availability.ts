@@ -1,5 +1,5 @@
 /** Read-only resources: agents, availability zones, IP availability and service providers. */
-import type { Caller, Route } from '#cloud/api';
+import type { Caller, Route } from '#core/api';
 import { scopeOf } from '../addresses/allocation.ts';
 import { parseIp } from '../addresses/ip.ts';
 import { actorOf, route } from '../caller.ts';

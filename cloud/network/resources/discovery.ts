@@ -1,5 +1,5 @@
 /** Version and extension discovery. */
-import type { Caller, Route } from '#cloud/api';
+import type { Caller, Route } from '#core/api';
 import { type Request, route } from '../caller.ts';
 import type { NetworkCore } from '../core.ts';
 import { fail } from '../failures.ts';

@@ -1,5 +1,5 @@
 /** Router flavors and service profiles. OVN is the only driver, so they only gate creation. */
-import type { Caller, Route } from '#cloud/api';
+import type { Caller, Route } from '#core/api';
 import { actorOf, type Request, route } from '../caller.ts';
 import type { NetworkCore, Tx } from '../core.ts';
 import { badRequest, fail } from '../failures.ts';

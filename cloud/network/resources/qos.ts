@@ -1,5 +1,5 @@
 /** QoS policies, with their bandwidth limit and DSCP marking rules. */
-import type { Caller, Route } from '#cloud/api';
+import type { Caller, Route } from '#core/api';
 import { type Actor, route } from '../caller.ts';
 import type { Db, NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';

@@ -1,6 +1,6 @@
 /** Project quotas: limits, usage and reset to the defaults. */
-import type { ApiReply, Caller, Route } from '#cloud/api';
-import { unlimited } from '#cloud/quotas';
+import type { ApiReply, Caller, Route } from '#core/api';
+import { unlimited } from '#core/quotas';
 import { type Actor, actorOf, type Request, route } from '../caller.ts';
 import type { NetworkCore } from '../core.ts';
 import { badRequest, fail } from '../failures.ts';

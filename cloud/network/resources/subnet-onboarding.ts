@@ -1,5 +1,5 @@
 /** `onboard_network_subnets`: moves subnets without a pool into a subnet pool. */
-import type { Caller, Route } from '#cloud/api';
+import type { Caller, Route } from '#core/api';
 import { cidrOf, overlaps } from '../addresses/ip.ts';
 import { actorOf, type Request, route } from '../caller.ts';
 import type { NetworkCore } from '../core.ts';

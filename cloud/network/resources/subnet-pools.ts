@@ -1,5 +1,5 @@
 /** Subnet pools, and address scopes, within which pools cannot overlap. */
-import type { Caller, Route } from '#cloud/api';
+import type { Caller, Route } from '#core/api';
 import { bitsOf, cidrOf, overlaps, versionOf } from '../addresses/ip.ts';
 import { type Actor, actorOf, type Request, route } from '../caller.ts';
 import type { NetworkCore, Tx } from '../core.ts';

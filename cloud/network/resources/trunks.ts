@@ -1,6 +1,6 @@
 /** Trunks: a guest's port that carries other networks as VLANs. */
 
-import type { Caller, Route } from '#cloud/api';
+import type { Caller, Route } from '#core/api';
 import { type Actor, actorOf, type Request, route } from '../caller.ts';
 import type { NetworkCore, Tx } from '../core.ts';
 import { badRequest, fail } from '../failures.ts';

@@ -1,5 +1,5 @@
 /** Unimplemented Neutron resources. They return 501, so clients do not see an empty list. */
-import type { Caller, Route } from '#cloud/api';
+import type { Caller, Route } from '#core/api';
 import { route } from '../caller.ts';
 import { notImplemented } from '../failures.ts';
 

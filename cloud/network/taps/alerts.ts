@@ -1,6 +1,6 @@
 /** Detector alerts. Each is journaled, and the newest of each tap service can be listed. */
 import { Check } from 'typebox/value';
-import { tablesOf } from '#cloud/state';
+import { tablesOf } from '#core/state';
 import { canonicalIp } from '../addresses/ip.ts';
 import type { NetworkCore, Tx } from '../core.ts';
 import type { FunctionHooks } from '../functions/interface.ts';

@@ -1,6 +1,6 @@
 /** The network function of a tap service, which runs on each host with one of its ports. */
 import { hash } from 'node:crypto';
-import { endUsage } from '#cloud/usage';
+import { endUsage } from '#core/usage';
 import type { Db, NetworkCore, Tx } from '../core.ts';
 import type { View } from '../model/resource.ts';
 import type { Signature, TapFlow, TapService } from './documents.ts';

@@ -1,5 +1,5 @@
 /** Tap services, which receive mirrored traffic, and tap flows, which select it. */
-import { setUsage } from '#cloud/usage';
+import { setUsage } from '#core/usage';
 import type { NetworkCore, Tx } from '../core.ts';
 import { fail, invalid, notImplemented } from '../failures.ts';
 import { directions, severities, signatureProtocols } from '../host/functions/taps/shapes.ts';

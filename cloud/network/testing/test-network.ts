@@ -1,13 +1,13 @@
 /** A network service for tests, with tokens of the form `project/role,role/user`. */
 
-import type { NewEvent } from '#cloud/journal';
-import { PayloadCipher } from '#cloud/secret';
-import type { State } from '#cloud/state';
-import { usageMigrations } from '#cloud/usage';
 import { type Overrides, settingsWith } from '#common/testing/settings';
-import { parseTestToken, startServiceCloud } from '../../api/testing/service-cloud.ts';
-import type { EngineName } from '../../state/testing/engines.ts';
-import { checkUsage } from '../../usage/testing/check-usage.ts';
+import type { NewEvent } from '#core/journal';
+import { PayloadCipher } from '#core/secret';
+import type { State } from '#core/state';
+import { usageMigrations } from '#core/usage';
+import { parseTestToken, startServiceCloud } from '../../../core/api/testing/service-cloud.ts';
+import type { EngineName } from '../../../core/state/testing/engines.ts';
+import { checkUsage } from '../../../core/usage/testing/check-usage.ts';
 import { type NetworkTables, networkMigrations } from '../migrations.ts';
 import { createNetworks, type Networks } from '../networks.ts';
 import { type NetworkSettings, networkSettings } from '../settings.ts';

@@ -1,5 +1,5 @@
 /** The deployment of a stack resource. It has the resource's id and its own derived config. */
-import { deleteRows, insertRows } from '#cloud/state';
+import { deleteRows, insertRows } from '#core/state';
 import type { StackCore } from '../core.ts';
 import { configRow } from '../resource-runtime/configs.ts';
 import { rowIdOf } from '../resource-runtime/state.ts';

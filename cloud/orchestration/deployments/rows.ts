@@ -1,6 +1,6 @@
 /** Queries and encryption for software deployment rows. */
 import { sql } from 'kysely';
-import { findRow } from '#cloud/state';
+import { findRow } from '#core/state';
 import type { Db, StackCore, Tx } from '../core.ts';
 import type { DeploymentRow } from '../tables.ts';
 import { parseJson } from '../template/json.ts';

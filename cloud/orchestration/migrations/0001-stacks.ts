@@ -1,5 +1,5 @@
 /** Stacks, their revisions, resources, events and snapshots, and software configurations. */
-import { createTable, type MigrationDb } from '#cloud/state';
+import { createTable, type MigrationDb } from '#core/state';
 
 export async function createStackTables(db: MigrationDb): Promise<void> {
   await createTable(db, 'stack')

@@ -1,5 +1,5 @@
 /** Software deployments: the configurations applied to servers, and their results. */
-import { createIndex, createTable, type MigrationDb } from '#cloud/state';
+import { createIndex, createTable, type MigrationDb } from '#core/state';
 
 export async function createDeployments(db: MigrationDb): Promise<void> {
   await createTable(db, 'stack_deployment')

@@ -3,7 +3,7 @@
  * nested stack may have to wait for that commit.
  */
 import { sql } from 'kysely';
-import { addColumns, type MigrationDb } from '#cloud/state';
+import { addColumns, type MigrationDb } from '#core/state';
 
 export async function addCommits(db: MigrationDb): Promise<void> {
   await addColumns(db, 'stack').bigint('committed has_leftovers', { default: 0 }).execute();

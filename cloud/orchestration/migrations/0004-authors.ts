@@ -4,7 +4,7 @@
  * roles only if it is the creator's, and the creator made the last change or there was no update.
  */
 import type { Transaction } from 'kysely';
-import { addColumns, type MigrationDb } from '#cloud/state';
+import { addColumns, type MigrationDb } from '#core/state';
 
 type Tables = {
   stack: {

@@ -1,4 +1,4 @@
-import type { ModuleMigrations } from '#cloud/state';
+import type { ModuleMigrations } from '#core/state';
 import { createStackTables } from './0001-stacks.ts';
 import { createDeployments } from './0002-deployments.ts';
 import { addCommits } from './0003-commits.ts';

@@ -2,7 +2,7 @@
 // @also postgresql
 import { sql } from 'kysely';
 import { expect, test } from 'vitest';
-import { engines, TestDatabase } from '../../state/testing/engines.ts';
+import { engines, TestDatabase } from '../../../core/state/testing/engines.ts';
 import type { StackTables } from '../tables.ts';
 import { orchestrationMigrations as now } from './index.ts';
 

@@ -1,6 +1,6 @@
 /** Software configs. They are stored encrypted, because scripts contain passwords. */
 
-import { deleteRows, findRow } from '#cloud/state';
+import { deleteRows, findRow } from '#core/state';
 import type { Db, StackCore, Tx } from '../core.ts';
 import type { ConfigRow } from '../tables.ts';
 import { parseJson } from '../template/json.ts';

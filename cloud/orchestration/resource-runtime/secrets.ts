@@ -1,6 +1,6 @@
 /** Collects a stack's secrets. Values pass between nested stacks, so it covers the whole tree. */
 
-import { findRow } from '#cloud/state';
+import { findRow } from '#core/state';
 import type { StackCore } from '../core.ts';
 import { compute } from '../jobs/compute.ts';
 import { type HiddenParameters, hiddenJob } from '../jobs/mask.ts';

@@ -1,6 +1,6 @@
 /** The size of a stack together with its nested stacks. */
 import { sql } from 'kysely';
-import { findRow } from '#cloud/state';
+import { findRow } from '#core/state';
 import type { Db, StackCore, Tx } from '../core.ts';
 import type { StackRow } from '../tables.ts';
 

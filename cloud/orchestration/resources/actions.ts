@@ -1,7 +1,7 @@
 /** Stack action routes: suspend, resume, check and cancel. */
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
-import { updateRows } from '#cloud/state';
+import type { Route } from '#core/api';
+import { updateRows } from '#core/state';
 import { callerOf, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { badRequest, stackFailure } from '../failures.ts';

@@ -1,6 +1,6 @@
 /** Software config routes. */
 import Type from 'typebox';
-import { type Route, readPage } from '#cloud/api';
+import { type Route, readPage } from '#core/api';
 import { parameter, queryCount, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { checkQuota } from '../deployments/quota.ts';

@@ -1,6 +1,6 @@
 /** Software deployment routes. */
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
+import type { Route } from '#core/api';
 import { parameter, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { configsFor } from '../deployments/guests.ts';

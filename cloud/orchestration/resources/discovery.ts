@@ -1,5 +1,5 @@
 /** Routes for API versions, build information and services. */
-import { type Route, routesFor } from '#cloud/api';
+import { type Route, routesFor } from '#core/api';
 import { type Request, route, type StackCaller } from '../caller.ts';
 
 const declare = routesFor<StackCaller>();

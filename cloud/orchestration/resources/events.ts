@@ -1,8 +1,8 @@
 /** Stack event routes. Clients poll them to see when a change has ended. */
 
 import { sql } from 'kysely';
-import { type Route, readPage } from '#cloud/api';
-import { findRow } from '#cloud/state';
+import { type Route, readPage } from '#core/api';
+import { findRow } from '#core/state';
 import { parameter, queryCount, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { stackFailure } from '../failures.ts';

@@ -1,7 +1,7 @@
 /** Routes that export or abandon a stack, and that generate adoption data for a project. */
 
-import type { Route } from '#cloud/api';
-import { deleteRows, findRow, findRows } from '#cloud/state';
+import type { Route } from '#core/api';
+import { deleteRows, findRow, findRows } from '#core/state';
 import { callerOf, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore, Tx } from '../core.ts';
 import { stackFailure } from '../failures.ts';

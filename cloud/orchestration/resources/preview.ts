@@ -1,5 +1,5 @@
 /** The route that previews a new stack, including its nested stacks. */
-import type { Route } from '#cloud/api';
+import type { Route } from '#core/api';
 import { callerOf, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import type { PreparedStack } from '../jobs/prepare.ts';

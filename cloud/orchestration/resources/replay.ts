@@ -1,7 +1,7 @@
 /** The route that simulates a scaling group on the load of the last days. */
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
 import { isoSeconds } from '#common';
+import type { Route } from '#core/api';
 import { parameter, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { prepareStack } from '../jobs/read-stack.ts';

@@ -1,8 +1,8 @@
 /** Stack snapshot routes: create, list, show, restore and delete. */
 
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
-import { findRows } from '#cloud/state';
+import type { Route } from '#core/api';
+import { findRows } from '#core/state';
 import { callerOf, parameter, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { notFound, stackFailure } from '../failures.ts';

@@ -1,7 +1,7 @@
 /** Stack resource routes: list, show, signal and mark unhealthy. */
 
 import Type from 'typebox';
-import { type Route, routesFor } from '#cloud/api';
+import { type Route, routesFor } from '#core/api';
 import {
   callerOf,
   parameter,

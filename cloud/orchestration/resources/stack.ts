@@ -1,6 +1,6 @@
 /** Routes for one stack: show, update, preview an update, delete, template and outputs. */
 
-import type { Route } from '#cloud/api';
+import type { Route } from '#core/api';
 import {
   callerOf,
   parameter,

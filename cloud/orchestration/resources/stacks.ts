@@ -11,7 +11,7 @@ import {
   type SortColumn,
   tagFilter,
   tagFilters,
-} from '#cloud/api';
+} from '#core/api';
 import {
   callerOf,
   parameter,

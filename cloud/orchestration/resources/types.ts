@@ -1,5 +1,5 @@
 /** Routes for resource types, template versions and template validation. */
-import type { Route } from '#cloud/api';
+import type { Route } from '#core/api';
 import { parameter, queryFlag, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { badRequest, notFound } from '../failures.ts';

@@ -1,6 +1,6 @@
 /** Signal tokens. Each one authorizes signals to a single resource, and nothing else. */
 import { timingSafeEqual } from 'node:crypto';
-import { findRow } from '#cloud/state';
+import { findRow } from '#core/state';
 import type { StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { LiveResource, signalPrefix } from '../resource-runtime/live-resource.ts';

@@ -1,6 +1,6 @@
 /** Delivers a signal to its resource, and wakes the stack. */
 
-import { findRow, updateRows } from '#cloud/state';
+import { findRow, updateRows } from '#core/state';
 import type { StackCore } from '../core.ts';
 import { signalDeployment } from '../deployments/signal.ts';
 import { notFound, stackFailure } from '../failures.ts';

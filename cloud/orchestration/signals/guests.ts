@@ -1,6 +1,6 @@
 /** Signals sent to the metadata address, which guests reach from any network. */
 
-import { findRow } from '#cloud/state';
+import { findRow } from '#core/state';
 import type { StackCore } from '../core.ts';
 import { deploymentPrefix, type Guest } from '../deployments/guests.ts';
 import { findDeployment } from '../deployments/rows.ts';

@@ -1,6 +1,6 @@
 /** Clears a hook, as `openstack stack hook clear` does, so that a paused resource continues. */
 
-import { findRow } from '#cloud/state';
+import { findRow } from '#core/state';
 import type { StackCore } from '../core.ts';
 import { badRequest, notFound } from '../failures.ts';
 import {

@@ -1,7 +1,7 @@
 /** Applies a scaling policy by revising the group's nested stack, and records an event. */
 
-import { findRow, updateRows } from '#cloud/state';
 import { isInFuture } from '#common';
+import { findRow, updateRows } from '#core/state';
 import type { StackCore, Tx } from '../core.ts';
 import { notFound } from '../failures.ts';
 import { authorOf, authorOfApplied, commonAuthor } from '../resource-runtime/rights.ts';

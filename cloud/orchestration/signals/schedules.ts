@@ -5,9 +5,9 @@
  * times were missed, only the latest one of each policy is run.
  */
 import { LRUCache } from 'lru-cache';
-import { findRow } from '#cloud/state';
 import { type BackgroundWork, isFailure, isInFuture, messageOf } from '#common';
 import { upToEntries } from '#common/memory/cache-limit';
+import { findRow } from '#core/state';
 import type { StackCore } from '../core.ts';
 import { openResource } from '../resource-runtime/state.ts';
 import { findStack, viewOf } from '../stack-model/view.ts';

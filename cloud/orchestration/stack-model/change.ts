@@ -1,6 +1,6 @@
 /** Starts a change of a stack: writes a revision, and starts or wakes its operation. */
-import type { Operations } from '#cloud/operations';
-import { findRow, insertRows, updateRows } from '#cloud/state';
+import type { Operations } from '#core/operations';
+import { findRow, insertRows, updateRows } from '#core/state';
 import type { StackCore, Tx } from '../core.ts';
 import { stackFailure } from '../failures.ts';
 import type { StackRow } from '../tables.ts';

@@ -1,5 +1,5 @@
 import { afterAll, expect, test } from 'vitest';
-import { TestDatabase } from '../../state/testing/engines.ts';
+import { TestDatabase } from '../../../core/state/testing/engines.ts';
 import type { StackCore } from '../core.ts';
 import { orchestrationMigrations } from '../migrations/index.ts';
 import type { StackTables } from '../tables.ts';

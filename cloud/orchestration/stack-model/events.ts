@@ -1,6 +1,6 @@
 /** Writes stack events in order, and prunes the oldest. */
 
-import { insertRows } from '#cloud/state';
+import { insertRows } from '#core/state';
 import type { StackCore, Tx } from '../core.ts';
 import type { ResourceRow, StackEventRow } from '../tables.ts';
 

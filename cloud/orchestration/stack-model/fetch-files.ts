@@ -1,7 +1,8 @@
 /** Fetches the templates and files that a request names by URL or container. */
-import type { SourceReader } from '#cloud/api';
-import { sourceOfBody } from '#cloud/api';
+
 import { decodeText, isFailure, messageOf } from '#common';
+import type { SourceReader } from '#core/api';
+import { sourceOfBody } from '#core/api';
 import { callerOf, type Request } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { badRequest } from '../failures.ts';

@@ -4,7 +4,7 @@
  * and deleted with it.
  */
 
-import { deleteRows, findRow, insertRows, sortedRows } from '#cloud/state';
+import { deleteRows, findRow, insertRows, sortedRows } from '#core/state';
 import type { StackCore, Tx } from '../core.ts';
 import { sendServiceRequest } from '../resource-runtime/requests.ts';
 import { type ResourceRecord, rowIdOf } from '../resource-runtime/state.ts';

@@ -1,6 +1,6 @@
 /** Loads a stack's row, the definition of its newest revision, and its resources. */
 
-import { findRow, sortedRows } from '#cloud/state';
+import { findRow, sortedRows } from '#core/state';
 import type { Db, StackCore, Tx } from '../core.ts';
 import { loadTemplateTypes, readStoredDefinition } from '../jobs/read-stack.ts';
 import { openResource, type ResourceRecord } from '../resource-runtime/state.ts';

@@ -1,14 +1,6 @@
 /** The orchestration service on a scratch database, with in-memory services. */
 
 import { basename } from 'node:path';
-import { startApiServer } from '#cloud/api';
-import {
-  createOperations,
-  type Operations,
-  operationMigrations,
-  operationSettings,
-} from '#cloud/operations';
-import type { State } from '#cloud/state';
 import {
   createMetrics,
   defaultsOf,
@@ -19,8 +11,16 @@ import {
 } from '#common';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import { type EngineName, TestDatabase } from '../../state/testing/engines.ts';
-import { ensureMigratedFile } from '../../state/testing/migrated-file.ts';
+import { startApiServer } from '#core/api';
+import {
+  createOperations,
+  type Operations,
+  operationMigrations,
+  operationSettings,
+} from '#core/operations';
+import type { State } from '#core/state';
+import { type EngineName, TestDatabase } from '../../../core/state/testing/engines.ts';
+import { ensureMigratedFile } from '../../../core/state/testing/migrated-file.ts';
 import type { StackCaller } from '../caller.ts';
 import { type CoreOptions, type ServiceCall, StackCore } from '../core.ts';
 import { orchestrationMigrations } from '../migrations/index.ts';

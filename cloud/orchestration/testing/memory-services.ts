@@ -1,5 +1,8 @@
 /** In-memory fakes of the services that stacks call, with idempotency keys. */
-import { type MemoryDelegations, memoryDelegations } from '../../api/testing/memory-delegations.ts';
+import {
+  type MemoryDelegations,
+  memoryDelegations,
+} from '../../../core/api/testing/memory-delegations.ts';
 import type { CallService, LoadHistory, ServiceCall, ServiceReply } from '../core.ts';
 import { at, isMap, mapsIn, type Value, type ValueMap } from '../template/value.ts';
 

@@ -1,6 +1,6 @@
 /** Starts a change of the only stack in a scratch database, as a request would. */
-import type { Operations } from '#cloud/operations';
-import { type State, tablesOf } from '#cloud/state';
+import type { Operations } from '#core/operations';
+import { type State, tablesOf } from '#core/state';
 import { createStack, revise } from '../stack-model/change.ts';
 import { normalizedStackRow } from '../stack-model/view.ts';
 import type { StackTables } from '../tables.ts';

@@ -10,15 +10,15 @@
  */
 
 import Type from 'typebox';
+import { isFailure, messageOf } from '#common';
 import {
   declareWorkflow,
   rerunLater,
   type StepContext,
   type StepResult,
   type Workflow,
-} from '#cloud/operations';
-import { tablesOf } from '#cloud/state';
-import { isFailure, messageOf } from '#common';
+} from '#core/operations';
+import { tablesOf } from '#core/state';
 import type { StackCore, Tx } from '../core.ts';
 import { withBudget } from '../jobs/compute.ts';
 import { tokenFor } from '../resource-runtime/rights.ts';

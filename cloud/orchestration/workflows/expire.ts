@@ -1,7 +1,7 @@
 /** Deletes resources kept only for a restore, such as a rebuilt disk's image, when they expire. */
 import Type from 'typebox';
-import { declareWorkflow, type Workflow } from '#cloud/operations';
 import { isFailure, waitMsUntil } from '#common';
+import { declareWorkflow, type Workflow } from '#core/operations';
 import type { StackCore, Tx } from '../core.ts';
 import { isTransientFailure } from '../failures.ts';
 import { sendServiceRequest } from '../resource-runtime/requests.ts';

@@ -1,6 +1,6 @@
 /** Writes the result of a convergence pass, in the transaction of the operation's step. */
 
-import { deleteRows, findRows, insertRows, updateRows } from '#cloud/state';
+import { deleteRows, findRows, insertRows, updateRows } from '#core/state';
 import type { StackCore, Tx } from '../core.ts';
 import { encryptedRow, type ResourceRecord } from '../resource-runtime/state.ts';
 import { canRollBack, revise, rollbackOf, wakeStack } from '../stack-model/change.ts';

@@ -1,6 +1,7 @@
 /** Keeps a compute host, named by UUID, for each bare-metal node with a resource class. */
-import { findRow, findRows } from '#cloud/state';
+
 import { KeyedLocks, messageOf } from '#common';
+import { findRow, findRows } from '#core/state';
 import type { ComputeCore, ComputeHost } from '../../core.ts';
 import { removeHost } from '../../resources/hosts.ts';
 import { type BareMetalNodes, bareMetalType, NodeDriver } from './node-driver.ts';

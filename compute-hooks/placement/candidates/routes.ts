@@ -1,5 +1,5 @@
 /** `GET /allocation_candidates`. */
-import type { Route } from '#cloud/api';
+import type { Route } from '#core/api';
 import { type ComputeCaller, placement, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { refused } from '../../failures.ts';

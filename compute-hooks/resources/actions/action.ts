@@ -1,6 +1,6 @@
 /** The definition of a server action, and the checks that precede its operation. */
 import type { TSchema } from 'typebox';
-import { type ApiReply, compileSchema } from '#cloud/api';
+import { type ApiReply, compileSchema } from '#core/api';
 import type { Request } from '../../caller.ts';
 import type { ComputeCore, Tx } from '../../core.ts';
 import { computeFailure, schemaInvalid } from '../../failures.ts';

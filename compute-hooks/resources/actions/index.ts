@@ -1,6 +1,6 @@
 /** `POST /servers/{id}/action`, where the body's only key names the action. */
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
+import type { Route } from '#core/api';
 import { type ComputeCaller, compute, requirePolicy } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { refused } from '../../failures.ts';

@@ -1,8 +1,8 @@
 /** Server actions for resize, cold and live migration, and evacuation. */
 
 import Type from 'typebox';
-import { closedObject } from '#cloud/api';
-import { findRow } from '#cloud/state';
+import { closedObject } from '#core/api';
+import { findRow } from '#core/state';
 import { flagOf, type Request } from '../../caller.ts';
 import type { ComputeCore, Tx } from '../../core.ts';
 import { qemuDriver } from '../../drivers/capabilities.ts';

@@ -1,8 +1,8 @@
 /** Rebuild, the undo of a revert, and rescue. */
 
 import Type from 'typebox';
-import type { ReimageSource } from '#cloud/api';
 import { isFailure } from '#common';
+import type { ReimageSource } from '#core/api';
 import { callerOf, type Request } from '../../caller.ts';
 import type { ComputeCore, Tx } from '../../core.ts';
 import { computeFailure, refused } from '../../failures.ts';

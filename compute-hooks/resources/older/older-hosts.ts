@@ -1,9 +1,9 @@
 /** Legacy routes: `os-hosts` (before 2.43), hypervisor search (before 2.53) and usage audits. */
 
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
-import { updateRows } from '#cloud/state';
 import { parseIsoTime } from '#common';
+import type { Route } from '#core/api';
+import { updateRows } from '#core/state';
 import { bumpGenerations } from '../../allocations.ts';
 import { type ComputeCaller, compute, parameter, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';

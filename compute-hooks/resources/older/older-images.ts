@@ -1,5 +1,5 @@
 /** Nova's image proxy API (before 2.36). */
-import { type Pairs, propertyRoutes, type Route } from '#cloud/api';
+import { type Pairs, propertyRoutes, type Route } from '#core/api';
 import { type ComputeCaller, compute, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { missing, refused } from '../../failures.ts';

@@ -1,6 +1,6 @@
 /** Nova's security group proxy API (before 2.36), which some clients still use. */
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
+import type { Route } from '#core/api';
 import { type ComputeCaller, compute, parameter, projectOf, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { missing, refused } from '../../failures.ts';

@@ -1,6 +1,6 @@
 /** Nova's proxy APIs for floating IPs, networks, volumes and snapshots (before 2.36). */
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
+import type { Route } from '#core/api';
 import { type ComputeCaller, compute, projectOf, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { missing } from '../../failures.ts';

@@ -1,5 +1,5 @@
 /** Declares Nova's proxy APIs (before 2.36), which call another service with the caller's token. */
-import type { Route } from '#cloud/api';
+import type { Route } from '#core/api';
 import { type ComputeCaller, compute, parameter, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { type ComputeCode, computeFailure, refused } from '../../failures.ts';

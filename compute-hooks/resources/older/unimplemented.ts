@@ -1,5 +1,5 @@
 /** Unimplemented Nova routes, which return 501. `docs/api-coverage.md` lists them. */
-import type { Method, Route } from '#cloud/api';
+import type { Method, Route } from '#core/api';
 import { type ComputeCaller, compute } from '../../caller.ts';
 import { computeFailure } from '../../failures.ts';
 

@@ -1,9 +1,9 @@
 /** `POST /servers`: creates one or more servers from an image or a volume. */
 
 import Type, { type Static } from 'typebox';
-import { closedObject, type Route } from '#cloud/api';
-import { findRow, insertRows } from '#cloud/state';
 import { isFailure } from '#common';
+import { closedObject, type Route } from '#core/api';
+import { findRow, insertRows } from '#core/state';
 import {
   type ComputeCaller,
   callerOf,

@@ -2,8 +2,8 @@
 
 import { sql } from 'kysely';
 import Type from 'typebox';
-import { propertyRoutes, type Route } from '#cloud/api';
-import { findRow } from '#cloud/state';
+import { propertyRoutes, type Route } from '#core/api';
+import { findRow } from '#core/state';
 import { type ComputeCaller, compute, parameter, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import type { Diagnostics } from '../../drivers/driver.ts';

@@ -1,5 +1,5 @@
 /** Lists servers: filters in SQL, then by derived values, and reads only the page in full. */
-import { type Page, readPage, type Sort, tagFilter, wholeNumber } from '#cloud/api';
+import { type Page, readPage, type Sort, tagFilter, wholeNumber } from '#core/api';
 import { callerOf, flagOf, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { computeFailure, refused } from '../../failures.ts';

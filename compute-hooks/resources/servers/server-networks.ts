@@ -1,9 +1,9 @@
 /** Plans a new server's ports from networks, existing ports, `auto` or `none`. */
 
 import Type, { type Static } from 'typebox';
-import { unlessMissing } from '#cloud/operations';
-import { findRow } from '#cloud/state';
 import { isFailure } from '#common';
+import { unlessMissing } from '#core/operations';
+import { findRow } from '#core/state';
 import { callerOf, type Request } from '../../caller.ts';
 import type { ComputeCore, Tx } from '../../core.ts';
 import { computeFailure, conflicting, refused, schemaInvalid } from '../../failures.ts';

@@ -1,5 +1,5 @@
 /** `os-server-password`: the password that a guest posted, encrypted with its key pair. */
-import type { Route } from '#cloud/api';
+import type { Route } from '#core/api';
 import { type ComputeCaller, compute } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { serverInPath, serverTarget } from '../../rows.ts';

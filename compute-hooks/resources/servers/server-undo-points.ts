@@ -1,5 +1,5 @@
 /** `/servers/{id}/undo-points`, an extension: the disks that the server's reverts have replaced. */
-import type { Route } from '#cloud/api';
+import type { Route } from '#core/api';
 import { type ComputeCaller, compute } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { serverInPath, serverTarget } from '../../rows.ts';

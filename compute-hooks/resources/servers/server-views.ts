@@ -1,8 +1,8 @@
 /** API views of servers, by microversion. */
 
 import { createHash } from 'node:crypto';
-import { findRow } from '#cloud/state';
 import { isoSeconds } from '#common';
+import { findRow } from '#core/state';
 import type { Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { microsTimestamp, parseList, parseMap } from '../../fields.ts';

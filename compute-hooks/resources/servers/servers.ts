@@ -6,7 +6,7 @@ import {
   nextLinks,
   type Route,
   requestedSoftDeleteMs,
-} from '#cloud/api';
+} from '#core/api';
 import {
   type ComputeCaller,
   callerOf,

@@ -1,6 +1,6 @@
 /** Attaches and detaches disks and ports: by hot plug, or at the server's next start. */
 
-import { deleteRows, updateRows } from '#cloud/state';
+import { deleteRows, updateRows } from '#core/state';
 import type { ComputeCore } from '../../core.ts';
 import { guestDisk, guestPort } from '../../guests/guest-spec.ts';
 import { attachmentOf, disksOf, portsOf } from '../../rows.ts';

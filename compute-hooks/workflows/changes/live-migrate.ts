@@ -12,8 +12,8 @@
  * the memory was sent but never arrived, the source has the only copy and resumes.
  */
 
-import { findRow } from '#cloud/state';
 import { messageOf } from '#common';
+import { findRow } from '#core/state';
 import type { ComputeCore, Tx } from '../../core.ts';
 import type { GuestSpec, TransferOptions } from '../../drivers/driver.ts';
 import { destinationSpec, unplugPortsAt } from '../../guests/guest-spec.ts';

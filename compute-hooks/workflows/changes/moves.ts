@@ -3,8 +3,8 @@
  * destination. A resize first snapshots the root disk, so that it can be reverted.
  */
 
-import { findRow, updateRows } from '#cloud/state';
 import { isFailure } from '#common';
+import { findRow, updateRows } from '#core/state';
 import type { ComputeCore, Tx } from '../../core.ts';
 import { type FlavorSpec, quotaAmounts } from '../../guests/flavor-spec.ts';
 import { settleMigration } from '../../moves.ts';

@@ -1,9 +1,9 @@
 /** Rebuild, which replaces a server's root disk, and rescue, which boots it from another disk. */
 
-import type { ReimageSource } from '#cloud/api';
-import type { Operation } from '#cloud/operations';
-import { deleteRows, findRow, tablesOf } from '#cloud/state';
 import { Failure } from '#common';
+import type { ReimageSource } from '#core/api';
+import type { Operation } from '#core/operations';
+import { deleteRows, findRow, tablesOf } from '#core/state';
 import type { ComputeCore, Tx } from '../../core.ts';
 import { change } from '../../operations.ts';
 import { disksOf, findServer, noSwapColumns } from '../../rows.ts';

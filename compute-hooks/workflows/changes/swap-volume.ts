@@ -11,7 +11,7 @@
  * that stopped in between starts with the new volume.
  */
 
-import { updateRows } from '#cloud/state';
+import { updateRows } from '#core/state';
 import type { ComputeCore, ComputeHost } from '../../core.ts';
 import { guestDisk } from '../../guests/guest-spec.ts';
 import { attachmentOf, disksOf } from '../../rows.ts';

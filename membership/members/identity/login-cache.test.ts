@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { ObjectIdentity } from '#cloud/identity/follower';
 import { Failure } from '#common';
 import { withCode } from '#common/testing/failures';
+import type { ObjectIdentity } from '#core/identity/follower';
 import { LoginCache } from './login-cache.ts';
 
 async function afterControllerDied() {

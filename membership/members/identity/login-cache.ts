@@ -4,8 +4,8 @@
  * change revokes that token. A few wrong guesses remove the entry, so lockouts cannot be bypassed.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import type { IdentitySource, ObjectIdentity } from '#cloud/identity/follower';
 import { isFailure } from '#common';
+import type { IdentitySource, ObjectIdentity } from '#core/identity/follower';
 
 export interface Login {
   readonly user: string;

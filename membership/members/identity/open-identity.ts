@@ -1,7 +1,7 @@
 /** Connects `IdentityReplica` to the copy's file and to the other members. */
 
-import type { CopyEnd, CopyPart, CopyTransfer } from '#cloud/identity/follower';
 import { type Clock, Failure, type Logger, unlessLate } from '#common';
+import type { CopyEnd, CopyPart, CopyTransfer } from '#core/identity/follower';
 import type { ClusterRecord } from '../../record/cluster-record.ts';
 import type { ReplicatedRecord } from '../../record/replicated-record.ts';
 import type { Mesh } from '../mesh/mesh.ts';

@@ -1,8 +1,8 @@
 /** The calls of `pileus bucket`: resolves the names of projects and users for `bucketAdmin`. */
 
-import type { Identity, Named } from '#cloud/identity';
 import { Failure, isFailure } from '#common';
 import { findOnlyMatch } from '#common/input/only-match';
+import type { Identity, Named } from '#core/identity';
 import type { ControlOperation } from '#proxy';
 import { accountOf, isProjectId } from '#proxy/authenticator';
 import { checkBucketName } from '#proxy/s3/request/bucket-name';

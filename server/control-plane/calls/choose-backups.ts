@@ -5,8 +5,8 @@ import {
   isOfCinder,
   type ListedBackup,
 } from '#block-gateway/backups';
-import { parseSchedule, planPruning } from '#cloud/volume';
 import { Failure } from '#common';
+import { parseSchedule, planPruning } from '#core/volume';
 
 type Lister = Pick<BackupCalls, 'list'>;
 

@@ -1,7 +1,7 @@
 /** Searches a project's containers by name, under the object store's own access rules. */
 
-import type { FindContainers } from '#cloud/control';
-import type { Identity } from '#cloud/identity';
+import type { FindContainers } from '#core/control';
+import type { Identity } from '#core/identity';
 import { accountOf } from '#proxy/authenticator';
 import type { ObjectStore } from '../../interfaces/storage-calls.ts';
 import { adaptIdentity } from '../../workers/authenticator.ts';

@@ -1,6 +1,7 @@
 /** Finds an IAM user by what an operator types: its name, PROJECT:NAME, or its ID. */
-import type { Identity, Named } from '#cloud/identity';
+
 import { Failure, inParallel } from '#common';
+import type { Identity, Named } from '#core/identity';
 import type { IamUserState } from '#proxy';
 import { accountOf } from '#proxy/authenticator';
 import type { ObjectStore } from '../../interfaces/storage-calls.ts';

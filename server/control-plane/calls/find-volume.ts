@@ -1,12 +1,12 @@
 /** Finds volumes by name or ID for `pileus volume`, and formats them. */
 
-import type { AdminCredentials, Identity } from '#cloud/identity';
 import type { LocalImages } from '#cloud/image';
-import { unlessMissing } from '#cloud/operations';
-import { keptBytesOf, type OperatorVolume, type OperatorVolumes } from '#cloud/volume';
 import type { ProcessContext } from '#common';
 import { assert, Failure } from '#common';
 import { findOnlyMatch } from '#common/input/only-match';
+import type { AdminCredentials, Identity } from '#core/identity';
+import { unlessMissing } from '#core/operations';
+import { keptBytesOf, type OperatorVolume, type OperatorVolumes } from '#core/volume';
 import type { Endpoints } from '#membership/endpoints';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { GatewayCalls, ObjectStore } from '../../interfaces/storage-calls.ts';

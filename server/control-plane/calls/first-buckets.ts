@@ -1,6 +1,6 @@
-import type { AdminCredentials, Identity } from '#cloud/identity';
-import { unlessMissing } from '#cloud/operations';
 import { isFailure } from '#common';
+import type { AdminCredentials, Identity } from '#core/identity';
+import { unlessMissing } from '#core/operations';
 import type { ObjectService } from '#objects';
 import { accountOf } from '#proxy/authenticator';
 import type { ObjectStore } from '../../interfaces/storage-calls.ts';

@@ -1,6 +1,7 @@
 /** The calls of `pileus user` for IAM users, whose names are unique only within a project. */
-import type { Named } from '#cloud/identity';
+
 import { Failure } from '#common';
+import type { Named } from '#core/identity';
 import type { IamUserState } from '#proxy';
 import { accountOf } from '#proxy/authenticator';
 import type { UserSummary } from '../../operator/call-results.ts';

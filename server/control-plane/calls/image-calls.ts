@@ -1,10 +1,10 @@
 /** The operator calls of `pileus image`. */
 import * as fs from 'node:fs';
-import type { Identity } from '#cloud/identity';
 import type { LocalImage, LocalImages } from '#cloud/image';
 import { guestName } from '#cloud/image/guest-image';
-import type { Operations } from '#cloud/operations';
 import { Failure } from '#common';
+import type { Identity } from '#core/identity';
+import type { Operations } from '#core/operations';
 import type { Progress } from '#wire/operator/protocol';
 import type { ImageSummary } from '../../operator/call-results.ts';
 import type { Handlers } from '../../operator/call-table.ts';

@@ -1,6 +1,6 @@
-import { auditView, eventView, operationView, timeOf } from '#cloud/control';
 import { Failure } from '#common';
 import { parseDate } from '#common/input/times';
+import { auditView, eventView, operationView, timeOf } from '#core/control';
 import type { Handlers } from '../../operator/call-table.ts';
 import type { ControlCore } from '../core.ts';
 

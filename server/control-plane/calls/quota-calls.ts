@@ -1,7 +1,8 @@
 /** The calls of `pileus quota`: the quotas of the object store and of the services, as one list. */
-import type { Identity, Named } from '#cloud/identity';
-import type { Quotas } from '#cloud/quotas';
+
 import { Failure } from '#common';
+import type { Identity, Named } from '#core/identity';
+import type { Quotas } from '#core/quotas';
 import { accountOf } from '#proxy/authenticator';
 import type { ObjectStore } from '../../interfaces/storage-calls.ts';
 import type { Handlers } from '../../operator/call-table.ts';

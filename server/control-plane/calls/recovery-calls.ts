@@ -1,5 +1,5 @@
-import type { Recovery } from '#cloud/recovery/recovery';
 import { Failure } from '#common';
+import type { Recovery } from '#core/recovery/recovery';
 import type { Handlers } from '../../operator/call-table.ts';
 import type { ControlCore } from '../core.ts';
 

@@ -1,5 +1,5 @@
-import type { Identity } from '#cloud/identity';
 import { Failure } from '#common';
+import type { Identity } from '#core/identity';
 import type { Handlers } from '../../operator/call-table.ts';
 import type { AdminAccess } from '../admin-access.ts';
 

@@ -2,9 +2,9 @@
 
 import { hash } from 'node:crypto';
 import { type BackupPlace, isOfCinder, type ListedBackup } from '#block-gateway/backups';
-import { unlessMissing } from '#cloud/operations';
 import { Failure, isFailure, randomUuid } from '#common';
 import { passGate } from '#common/outgoing-gate';
+import { unlessMissing } from '#core/operations';
 import { findMemberId } from '#membership/folder/member-id';
 import { outgoingGateOf } from '#membership/folder/restored-copy';
 import { accountOf } from '#proxy/authenticator';

@@ -1,7 +1,7 @@
 /** The operator calls for the snapshots, clones, attachments and backups of volumes. */
 
-import { type OperatorVolume, protocolFor } from '#cloud/volume';
 import { Failure } from '#common';
+import { type OperatorVolume, protocolFor } from '#core/volume';
 import type { Progress } from '#wire/operator/protocol';
 import type { RevertedVolume, VolumeExportInfo } from '../../operator/call-results.ts';
 import type { CallArguments, Handlers } from '../../operator/call-table.ts';

@@ -1,7 +1,6 @@
 /** Opens the compute service and this machine's hypervisors. */
 
 import { networkInterfaces } from 'node:os';
-import { authenticatorFor } from '#cloud/identity';
 import type { Images } from '#cloud/image';
 import type { Networks } from '#cloud/network';
 import type { Undo } from '#common';
@@ -15,6 +14,7 @@ import {
   type ServiceCalls,
   type SignalHandler,
 } from '#compute-hooks';
+import { authenticatorFor } from '#core/identity';
 import { type DataFolder, guestsFolder } from '#membership/folder/data-folder';
 import { isWildcard } from '#membership/ports';
 import type { CloudStatus } from '#membership/status/cloud-status';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { Operation } from '#cloud/operations';
+import type { Operation } from '#core/operations';
 import { describePreparation, missingNetworkRequirements } from './server-requirements.ts';
 
 const image = { reason: 'it is not built yet', verb: 'built', possible: true } as const;

@@ -11,11 +11,11 @@ import {
 } from '#cloud/image/guest-image';
 import type { Networks } from '#cloud/network';
 import { findNetworkObstacle, hasNetworkPrograms } from '#cloud/network/machine/requirements';
-import type { Operation, Operations } from '#cloud/operations';
-import type { State } from '#cloud/state';
 import { installAdvice } from '#common/system/distribution';
 import { mayInstall } from '#common/system/packages';
 import { hostSummaries } from '#compute-hooks';
+import type { Operation, Operations } from '#core/operations';
+import type { State } from '#core/state';
 import type { MissingRequirement } from '#membership/status/cloud-status';
 import type { ControlStatus } from '#membership/status/status-parts';
 import { packagesResource } from '../../host/host-packages.ts';

@@ -1,7 +1,8 @@
 /** Compute's calls to the image, volume and network APIs, with the caller's token. */
-import type { InProcessCall } from '#cloud/api';
+
 import { tryParseJson } from '#common';
 import type { ServiceCalls } from '#compute-hooks';
+import type { InProcessCall } from '#core/api';
 import type { Endpoints } from '#membership/endpoints';
 
 export function serviceCalls(

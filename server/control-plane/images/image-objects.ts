@@ -1,9 +1,9 @@
 /** Users' objects as image sources: found by URL, authorized as in the proxy, and not copied. */
 
-import type { Identity } from '#cloud/identity';
 import type { SourceObject, SourceReader, StoredContent, UserObjects } from '#cloud/image';
-import { unlessMissing } from '#cloud/operations';
 import { Failure, isFailure } from '#common';
+import type { Identity } from '#core/identity';
+import { unlessMissing } from '#core/operations';
 import type { Endpoints } from '#membership/endpoints';
 import type { Container, ObjectRef } from '#objects';
 import {

@@ -5,7 +5,7 @@
 
 import { createHash } from 'node:crypto';
 import type { ContentStore } from '#cloud/image';
-import { unlessMissing } from '#cloud/operations';
+import { unlessMissing } from '#core/operations';
 import type { StoredObject } from '#objects';
 import { accountOf } from '#proxy/authenticator';
 import { imageContainer, type ObjectStore } from '../../interfaces/storage-calls.ts';

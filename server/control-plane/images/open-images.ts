@@ -1,11 +1,11 @@
 /** Opens the image service over the object store and the block gateway. */
 
-import { authenticatorFor, type Identity } from '#cloud/identity';
 import { createImages, type Images, type ImageVolumes } from '#cloud/image';
 import { guestWorkflow } from '#cloud/image/guest-image';
 import { Failure, type Undo } from '#common';
 import { ensureFeature } from '#common/system/packages';
 import { withoutHoles } from '#common/system/sparse';
+import { authenticatorFor, type Identity } from '#core/identity';
 import type { Endpoints } from '#membership/endpoints';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { accountOf } from '#proxy/authenticator';

@@ -1,7 +1,6 @@
 /** Opens the alarm service, which reads measures in this process and runs the alarms' actions. */
 
 import { type AlarmMeasures, type Alarms, type CallAction, createAlarms } from '#cloud/alarm';
-import { authenticatorFor } from '#cloud/identity';
 import { postToAllowedHost } from '#cloud/image';
 import type { Readings as Measures } from '#cloud/metering';
 import { metadataAddress } from '#cloud/orchestration';
@@ -9,6 +8,7 @@ import { Failure, isFailure, messageOf, type Undo } from '#common';
 import { isTransientStatus } from '#common/http/retry-after';
 import { type OutgoingGate, passGate } from '#common/outgoing-gate';
 import type { SignalHandler } from '#compute-hooks';
+import { authenticatorFor } from '#core/identity';
 import type { Endpoints } from '#membership/endpoints';
 import type { ServerContext } from '../../process/context.ts';
 import type { ControlCore } from '../core.ts';

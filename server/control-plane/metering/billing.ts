@@ -1,5 +1,5 @@
 /** Opens the billing service and its budget checks. */
-import type { MountableService } from '#cloud/api';
+
 import {
   BillingCore,
   billingService,
@@ -7,10 +7,11 @@ import {
   hourlyPrice,
   invalidPriceBooks,
 } from '#cloud/billing';
-import { authenticatorFor } from '#cloud/identity';
 import type { HourlyPrice } from '#cloud/orchestration';
 import { type SuspectDocumentSource, startJob, threadPool, type Undo } from '#common';
 import { serverNames } from '#compute-hooks';
+import type { MountableService } from '#core/api';
+import { authenticatorFor } from '#core/identity';
 import type { ServerContext } from '../../process/context.ts';
 import type { ControlCore } from '../core.ts';
 

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import type { Monitor, Sample } from '#cloud/metering';
-import { setUsage, usageMigrations } from '#cloud/usage';
 import { VirtualClock } from '#common';
 import type { MeasuredServer } from '#compute-hooks';
-import { TestDatabase } from '../../../cloud/state/testing/engines.ts';
+import { setUsage, usageMigrations } from '#core/usage';
+import { TestDatabase } from '../../../core/state/testing/engines.ts';
 import { cloudMonitors } from './monitors.ts';
 
 async function seenBy(monitor: Monitor | undefined): Promise<Sample[]> {

@@ -1,12 +1,12 @@
 /** The built-in monitors, with Ceilometer's meter names and units. */
 
-import type { Identity } from '#cloud/identity';
 import type { Meter, Monitor, Sample } from '#cloud/metering';
 import type { ExternalTrafficMeter } from '#cloud/network';
-import type { State } from '#cloud/state';
-import { listUsage, type UsageKind, type UsageSpan } from '#cloud/usage';
 import type { Clock } from '#common';
 import type { Compute, MeasuredServer } from '#compute-hooks';
+import type { Identity } from '#core/identity';
+import type { State } from '#core/state';
+import { listUsage, type UsageKind, type UsageSpan } from '#core/usage';
 import { accountOf } from '#proxy/authenticator';
 import type { Traffic } from '#proxy/traffic';
 import type { ObjectStore } from '../../interfaces/storage-calls.ts';

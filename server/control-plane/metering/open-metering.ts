@@ -1,10 +1,10 @@
 /** Opens the metering service, whose measures are stored in the cluster's rows. */
 
-import type { RequestLine } from '#cloud/api';
-import { authenticatorFor, type Identity } from '#cloud/identity';
 import { createMetering, type Metering, type Monitor, tokensByCredential } from '#cloud/metering';
 import { threadPool, type Undo } from '#common';
 import type { OutgoingGate } from '#common/outgoing-gate';
+import type { RequestLine } from '#core/api';
+import { authenticatorFor, type Identity } from '#core/identity';
 import type { Rows } from '#quorum';
 import type { ServerContext } from '../../process/context.ts';
 import type { ControlCore } from '../core.ts';

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { ExternalTrafficMeter } from '#cloud/network';
-import { listUsage, usageMigrations } from '#cloud/usage';
 import { silentLogger, systemClock } from '#common';
+import { listUsage, usageMigrations } from '#core/usage';
 import { TrafficCounts } from '#proxy';
-import { TestDatabase } from '../../../cloud/state/testing/engines.ts';
+import { TestDatabase } from '../../../core/state/testing/engines.ts';
 import { ObjectTraffic } from './traffic.ts';
 
 it('traffic is added to the daily usage of its project, floating IP or router', async () => {

@@ -2,10 +2,11 @@
  * Records S3 and Swift traffic as usage once a minute, and passes the same amounts to metering. An
  * orderly stop writes everything; after a kill the unwritten traffic is not billed.
  */
-import { BucketTraffic } from '#cloud/dashboard/history/bucket-traffic';
-import type { State } from '#cloud/state';
-import { addUsage, type CountedUse } from '#cloud/usage';
+
 import { type Clock, isFailure, type Logger, startJob, type Undo } from '#common';
+import { BucketTraffic } from '#core/dashboard/history/bucket-traffic';
+import type { State } from '#core/state';
+import { addUsage, type CountedUse } from '#core/usage';
 import { accountOf } from '#proxy/authenticator';
 import { type Traffic, type TrafficByContainer, TrafficCounts } from '#proxy/traffic';
 

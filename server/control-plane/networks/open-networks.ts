@@ -1,16 +1,16 @@
 /** Opens the network service, and creates the external network `public` of a new cloud. */
 
-import { authenticatorFor, type Identity } from '#cloud/identity';
 import { createNetworks, firstFreeRange, meshOverhead, type Networks } from '#cloud/network';
 import { chooseRange, rangeTaken, refuseTakenRange } from '#cloud/network/machine/external-range';
 import { linkNamespaces } from '#cloud/network/machine/link-namespaces';
 import { claimRange } from '#cloud/network/machine/range-claims';
 import { findNetworkObstacle, prepareNetworkHost } from '#cloud/network/machine/requirements';
 import { guestResolvers } from '#cloud/network/machine/resolvers';
-import { type MasterKeys, PayloadCipher } from '#cloud/secret';
 import type { Undo } from '#common';
 import { installPackages } from '#common/system/packages';
 import type { EnrolledHosts } from '#compute-hooks';
+import { authenticatorFor, type Identity } from '#core/identity';
+import { type MasterKeys, PayloadCipher } from '#core/secret';
 import { ipOf } from '#hosts/members/member-addresses';
 import type { MemberHosts } from '#hosts/members/member-hosts';
 import { clusterTag, hostNames, localHostTag, tunnelAddress, uplinkOf } from '#hosts/registry';

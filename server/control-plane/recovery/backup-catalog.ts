@@ -1,5 +1,5 @@
 /** The rows of volume backups, copied to the storage. */
-import { type BackupCatalog, cataloguedBackup } from '#cloud/volume';
+import { type BackupCatalog, cataloguedBackup } from '#core/volume';
 import type { Rows } from '#quorum';
 import { ControlRecords } from '#quorum/control-records';
 

@@ -1,13 +1,13 @@
 /** Compares each service with the storage. A comparison may repair what the next one reads. */
 
-import type { Identity } from '#cloud/identity';
 import type { Images } from '#cloud/image';
-import { type Differences, type Operations, orUnchecked, unlessMissing } from '#cloud/operations';
-import type { Secrets } from '#cloud/secret';
-import type { StoredKeys } from '#cloud/secret/stored-keys';
-import type { VolumeRecovery } from '#cloud/volume';
 import { isFailure } from '#common';
 import type { Compute } from '#compute-hooks';
+import type { Identity } from '#core/identity';
+import { type Differences, type Operations, orUnchecked, unlessMissing } from '#core/operations';
+import type { Secrets } from '#core/secret';
+import type { StoredKeys } from '#core/secret/stored-keys';
+import type { VolumeRecovery } from '#core/volume';
 import { accountOf } from '#proxy/authenticator';
 import type { Rows } from '#quorum';
 import {

@@ -1,7 +1,7 @@
 /** The projects that a new database takes over, when a start from the data disks finds none. */
-import type { ProjectSummary } from '#cloud/identity';
-import { unlessMissing } from '#cloud/operations';
-import { StoredProjects } from '#cloud/recovery/stored-projects';
+import type { ProjectSummary } from '#core/identity';
+import { unlessMissing } from '#core/operations';
+import { StoredProjects } from '#core/recovery/stored-projects';
 import { fromDisksMarkerPath } from '#membership/folder/data-disk-markers';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { isInternal } from '#objects';

@@ -1,5 +1,5 @@
 /** The rows of volume mirrors, copied to the storage. */
-import { type MirrorLink, mirrorRecord } from '#cloud/volume';
+import { type MirrorLink, mirrorRecord } from '#core/volume';
 import type { Rows } from '#quorum';
 import { ControlRecords } from '#quorum/control-records';
 

@@ -1,11 +1,11 @@
 /** Detects a restored database at the start, makes safe repairs, and advances the generation. */
 
-import { unlessMissing } from '#cloud/operations';
-import { AwaitedVolumes } from '#cloud/recovery/awaited-volumes';
-import { Generation } from '#cloud/recovery/generation';
-import { Recovery } from '#cloud/recovery/recovery';
-import { StoredProjects } from '#cloud/recovery/stored-projects';
 import { type BackgroundWork, isFailure, noteActivity, startJob, type Undo } from '#common';
+import { unlessMissing } from '#core/operations';
+import { AwaitedVolumes } from '#core/recovery/awaited-volumes';
+import { Generation } from '#core/recovery/generation';
+import { Recovery } from '#core/recovery/recovery';
+import { StoredProjects } from '#core/recovery/stored-projects';
 import { hasDataDisks } from '#membership/disks/data-disks';
 import { fromDisksMarkerPath } from '#membership/folder/data-disk-markers';
 import type { DataFolder } from '#membership/folder/data-folder';

@@ -1,11 +1,11 @@
 /** The bare-metal service (Ironic). */
 
-import { invalid } from '#cloud/api';
 import { createBareMetal } from '#cloud/baremetal';
 import { ensureRamdisk } from '#cloud/baremetal/deploy-ramdisk';
-import { authenticatorFor } from '#cloud/identity';
-import { PayloadCipher } from '#cloud/secret';
 import { isFailure, startJob } from '#common';
+import { invalid } from '#core/api';
+import { authenticatorFor } from '#core/identity';
+import { PayloadCipher } from '#core/secret';
 import { outgoingGateOf } from '#membership/folder/restored-copy';
 import type { OpenService } from './service.ts';
 

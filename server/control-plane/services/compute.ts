@@ -1,6 +1,7 @@
 /** The compute service (Nova and Placement), with the consoles of servers. */
-import { beginUsage } from '#cloud/usage';
+
 import { currentServerUsage } from '#compute-hooks';
+import { beginUsage } from '#core/usage';
 import { startRecovery } from '#hosts/members/recovery-work';
 import { newSiteMarkerPath } from '#membership/folder/restore-marker';
 import { prepareHost } from '../../host/host-packages.ts';

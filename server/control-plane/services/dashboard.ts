@@ -1,6 +1,6 @@
 /** The dashboard's listener. */
 
-import { LiveUpdates } from '#cloud/dashboard/live';
+import { LiveUpdates } from '#core/dashboard/live';
 import { secretFilePath } from '#membership/folder/secret-files';
 import { socketsOf } from '#membership/folder/sockets';
 import { movedAddressOf } from '#membership/ports';

@@ -1,7 +1,7 @@
 /** The image service (Glance), with the guest image that a new cloud starts with. */
 import { currentImageUsage } from '#cloud/image';
 import { registerGuest } from '#cloud/image/guest-image';
-import { beginUsage } from '#cloud/usage';
+import { beginUsage } from '#core/usage';
 import { imageCalls } from '../calls/image-calls.ts';
 import { openImages } from '../images/open-images.ts';
 import type { OpenService } from './service.ts';

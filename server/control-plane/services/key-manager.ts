@@ -1,5 +1,5 @@
 /** The key manager (Barbican). */
-import { StoredKeys } from '#cloud/secret/stored-keys';
+import { StoredKeys } from '#core/secret/stored-keys';
 import { openSecrets } from '../secrets.ts';
 import { listKeyUsers } from '../volumes/key-users.ts';
 import type { OpenService } from './service.ts';

@@ -1,6 +1,6 @@
 /** The load balancer service (Octavia). */
 import { createBalancers } from '#cloud/balancer';
-import { authenticatorFor } from '#cloud/identity';
+import { authenticatorFor } from '#core/identity';
 import type { OpenService } from './service.ts';
 
 export const open: OpenService<'load-balancer'> = async ({ core, services, context, opened }) => {

@@ -1,7 +1,7 @@
 /** The network service (Neutron). */
 import { currentFloatingUsage, ExternalTrafficMeter } from '#cloud/network';
 import { findNetworkObstacle } from '#cloud/network/machine/requirements';
-import { beginUsage } from '#cloud/usage';
+import { beginUsage } from '#core/usage';
 import { networkCalls, networkProblems, networkRepairs } from '../calls/network-calls.ts';
 import { missingNetworkRequirements } from '../compute/server-requirements.ts';
 import { openNetworks } from '../networks/open-networks.ts';

@@ -1,16 +1,17 @@
 /** The parameters and the result of a service's `open` function. */
-import type { MountableService, RawHandler, UpgradeHandler } from '#cloud/api';
+
 import type { BareMetal } from '#cloud/baremetal';
-import type { ApiServer } from '#cloud/identity';
 import type { Images } from '#cloud/image';
 import type { Metering, Monitor } from '#cloud/metering';
 import type { ExternalTrafficMeter, Networks } from '#cloud/network';
 import type { Orchestration } from '#cloud/orchestration';
-import type { Secrets } from '#cloud/secret';
-import type { StoredKeys } from '#cloud/secret/stored-keys';
-import type { BlockStorage } from '#cloud/volume';
 import type { SuspectDocumentSource, Undo } from '#common';
 import type { Compute, EnrolledHosts, ServerDisks } from '#compute-hooks';
+import type { MountableService, RawHandler, UpgradeHandler } from '#core/api';
+import type { ApiServer } from '#core/identity';
+import type { Secrets } from '#core/secret';
+import type { StoredKeys } from '#core/secret/stored-keys';
+import type { BlockStorage } from '#core/volume';
 import type { MemberHosts } from '#hosts/members/member-hosts';
 import type { HostSessions } from '#hosts/sessions';
 import type { ControlStatus } from '#membership/status/status-parts';

@@ -5,9 +5,9 @@
  */
 
 import assert from 'node:assert/strict';
-import type { UnavailableService } from '#cloud/api';
-import type { ApiServer } from '#cloud/identity';
 import { isFailure, messageOf, Undo } from '#common';
+import type { UnavailableService } from '#core/api';
+import type { ApiServer } from '#core/identity';
 import type { CloudServiceStatus } from '#membership/status/cloud-status';
 import { outageText, publicOutageText } from '#membership/status/service-problems';
 import { type ControlStatus, joinStatus } from '#membership/status/status-parts';

@@ -1,16 +1,16 @@
 /** The volume service (Cinder), and the `pileus volume` commands. */
 
 import type { ScratchSpace } from '#cloud/image/disk-files';
-import { beginUsage } from '#cloud/usage';
+import { startJob, type Undo, unlessLate } from '#common';
+import { readBackupTargets } from '#common/http/s3-targets';
+import { beginUsage } from '#core/usage';
 import {
   currentVolumeUsage,
   type MirrorPeer,
   type OperatorVolumes,
   type VolumeImages,
   type VolumeKeys,
-} from '#cloud/volume';
-import { startJob, type Undo, unlessLate } from '#common';
-import { readBackupTargets } from '#common/http/s3-targets';
+} from '#core/volume';
 import { outgoingGateOf } from '#membership/folder/restored-copy';
 import { secretFilePath } from '#membership/folder/secret-files';
 import { adminProjectOf } from '../calls/find-volume.ts';

@@ -5,9 +5,9 @@
 import { createServer, type IncomingMessage, request } from 'node:http';
 import { duplexPair } from 'node:stream';
 import { text as textOf } from 'node:stream/consumers';
-import type { RawHandler } from '#cloud/api';
 import type { CallService } from '#cloud/orchestration';
 import { Failure } from '#common';
+import type { RawHandler } from '#core/api';
 import type { Endpoints } from '#membership/endpoints';
 
 const prefix = '/object-store';

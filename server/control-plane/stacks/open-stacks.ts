@@ -1,7 +1,5 @@
 /** Opens the orchestration service, which calls other services in-process as the stack's author. */
 
-import type { InProcessCall, RawHandler } from '#cloud/api';
-import { authenticatorFor, regionId } from '#cloud/identity';
 import type { Readings } from '#cloud/metering';
 import {
   type CallService,
@@ -10,6 +8,8 @@ import {
   type Orchestration,
 } from '#cloud/orchestration';
 import { startJob, threadPool, tryParseJson, type Undo } from '#common';
+import type { InProcessCall, RawHandler } from '#core/api';
+import { authenticatorFor, regionId } from '#core/identity';
 import type { Endpoints } from '#membership/endpoints';
 import type { ObjectStore } from '../../interfaces/storage-calls.ts';
 import type { ServerContext } from '../../process/context.ts';

@@ -3,7 +3,7 @@ import type { BackupPlace } from '#block-gateway/backups';
 import { Failure } from '#common';
 import { withCode } from '#common/testing/failures';
 import { backupFixture } from '../../../block-gateway/testing/backup-fixture.ts';
-import { projects, startSecretCloud } from '../../../cloud/secret/testing/cloud.ts';
+import { projects, startSecretCloud } from '../../../core/secret/testing/cloud.ts';
 import { holdingBackups } from './backup-key-holds.ts';
 
 const keyId = '9f0b7a64-2a52-4a0e-9b3e-7f2f0d9f4c11';

@@ -15,8 +15,8 @@ import {
   isOfCinder,
   type ListedBackup,
 } from '#block-gateway/backups';
-import type { KeyHolder, VolumeKeys } from '#cloud/api';
 import { KeyedLocks } from '#common';
+import type { KeyHolder, VolumeKeys } from '#core/api';
 
 export interface KeyHoldParts {
   readonly backups: BackupCalls;

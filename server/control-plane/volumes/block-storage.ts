@@ -3,7 +3,9 @@
 import { checkBackupBucket, findBackupBucket } from '#block-gateway/backup-stores/backup-targets';
 import { s3Backups } from '#block-gateway/backup-stores/s3-backups';
 import { checkBackup, deleteBackup } from '#block-gateway/backups';
-import { authenticatorFor } from '#cloud/identity';
+import type { BackupTargets } from '#common/http/s3-targets';
+import type { OutgoingGate } from '#common/outgoing-gate';
+import { authenticatorFor } from '#core/identity';
 import {
   type BackupCatalog,
   type BackupStores,
@@ -13,9 +15,7 @@ import {
   type MirrorLink,
   type VolumeImages,
   type VolumeKeys,
-} from '#cloud/volume';
-import type { BackupTargets } from '#common/http/s3-targets';
-import type { OutgoingGate } from '#common/outgoing-gate';
+} from '#core/volume';
 import type { Endpoints } from '#membership/endpoints';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { accountOf } from '#proxy/authenticator';

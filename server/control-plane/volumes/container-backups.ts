@@ -2,7 +2,7 @@
 import { backupObjectTooLarge } from '#block-gateway/backup-stores/backup-failures';
 import { entriesOf } from '#block-gateway/backup-stores/folder-entries';
 import { type BackupStore, backupObjectBytesMax } from '#block-gateway/backups';
-import { unlessMissing } from '#cloud/operations';
+import { unlessMissing } from '#core/operations';
 import type { ObjectStore } from '../../interfaces/storage-calls.ts';
 import { ensureContainer } from '../images/image-objects.ts';
 

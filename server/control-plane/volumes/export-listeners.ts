@@ -1,5 +1,5 @@
 /** Tells the volume service how the gateways listen. */
-import type { ExportListeners } from '#cloud/volume';
+import type { ExportListeners } from '#core/volume';
 import { isLoopback, isWildcard } from '#membership/ports';
 import { trustedCas } from '#membership/tls/certificates';
 import type { Settings } from '../../settings.ts';

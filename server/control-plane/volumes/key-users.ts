@@ -1,8 +1,9 @@
 /** Finds the projects whose disks and images are encrypted with a key, from the volumes' heads. */
-import type { Identity } from '#cloud/identity';
+
 import type { Images } from '#cloud/image';
-import type { Differences } from '#cloud/operations';
 import { Failure, inParallel, isFailure } from '#common';
+import type { Identity } from '#core/identity';
+import type { Differences } from '#core/operations';
 import type { VolumeCalls } from '../../interfaces/storage-calls.ts';
 
 interface KeyUserParts {

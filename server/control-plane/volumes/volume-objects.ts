@@ -4,7 +4,7 @@
  */
 import type { StoredBytes } from '#block-gateway';
 import type { SourceObject } from '#cloud/image';
-import type { VolumeObjects } from '#cloud/volume';
+import type { VolumeObjects } from '#core/volume';
 import { holdContainer } from '../../interfaces/storage-calls.ts';
 import {
   ensureContainer,

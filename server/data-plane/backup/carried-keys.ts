@@ -2,8 +2,9 @@
  * The keys that a cloud's backup keeps with each volume. A key is deleted with its last volume, and
  * may be newer than the backup's database, so the key manager cannot be relied on at a restore.
  */
-import { StoredKeys } from '#cloud/secret/stored-keys';
+
 import type { Random } from '#common';
+import { StoredKeys } from '#core/secret/stored-keys';
 import type { OpenedDataPlane } from '../data-plane.ts';
 
 export interface CarriedKey {

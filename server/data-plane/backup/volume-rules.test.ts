@@ -1,9 +1,9 @@
 /** Which volumes a cloud's backup takes, prunes and restores over. */
 import { assert, expect, test, vi } from 'vitest';
 import type { BackupCalls } from '#block-gateway/backups';
-import { StoredKeys } from '#cloud/secret/stored-keys';
 import { Failure } from '#common';
 import { withCode } from '#common/testing/failures';
+import { StoredKeys } from '#core/secret/stored-keys';
 import { backupFixture } from '../../../block-gateway/testing/backup-fixture.ts';
 import { adapterOf, salt } from './testing/volume-adapter.ts';
 

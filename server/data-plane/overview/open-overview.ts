@@ -1,11 +1,11 @@
 /** The data plane's part of the dashboard overview: metrics history and forecasts. */
 
-import { readCounters } from '#cloud/dashboard/history/counters';
-import { spans } from '#cloud/dashboard/history/history';
-import { HistoryRecorder } from '#cloud/dashboard/history/history-recorder';
-import { growthOf, reportOf } from '#cloud/dashboard/history/history-report';
-import { readRecentLog } from '#cloud/dashboard/recent-log';
 import { Counter, type Metrics, noteActivity, startJob, type Undo } from '#common';
+import { readCounters } from '#core/dashboard/history/counters';
+import { spans } from '#core/dashboard/history/history';
+import { HistoryRecorder } from '#core/dashboard/history/history-recorder';
+import { growthOf, reportOf } from '#core/dashboard/history/history-report';
+import { readRecentLog } from '#core/dashboard/recent-log';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { Membership } from '#membership/membership';
 import type { RingChange } from '#membership/ring/ring-change';

@@ -1,7 +1,7 @@
 /** The block gateway, with its keys and its holds on the blobs of objects. */
 
-import { StoredKeys, type StoredKeysParts } from '#cloud/secret/stored-keys';
 import { isFailure, type Undo } from '#common';
+import { StoredKeys, type StoredKeysParts } from '#core/secret/stored-keys';
 import type { KeySources } from '#membership/folder/volume-keys';
 import type { Gateway } from '../../interfaces/gateway.ts';
 import type { ControlPlane } from '../../interfaces/plane-interfaces.ts';

@@ -1,6 +1,7 @@
 /** Request bodies that have no schema: actions, and bodies that handlers parse themselves. */
-import { volumeActions } from '../../../cloud/volume/resources/volume-actions.ts';
+
 import { serverActions } from '../../../compute-hooks/resources/actions/index.ts';
+import { volumeActions } from '../../../core/volume/resources/volume-actions.ts';
 import { universalStub } from '../../coverage/render.ts';
 import type { Ids } from './sweep-cloud.ts';
 

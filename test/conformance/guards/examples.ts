@@ -1,6 +1,6 @@
 /** Generates valid bodies from a route's schema, so that a refusal can only be about the caller. */
 import type { TSchema } from 'typebox';
-import { compileSchema } from '../../../cloud/api/index.ts';
+import { compileSchema } from '../../../core/api/index.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 

@@ -1,20 +1,20 @@
 /** The sweep's OpenStack requests, generated from the route tables so that none is missed. */
 
 import { alarmApiRoutes } from '../../../cloud/alarm/service.ts';
-import type { Method, Route } from '../../../cloud/api/index.ts';
 import { balancerApiRoutes } from '../../../cloud/balancer/service.ts';
 import { bareMetalApiRoutes } from '../../../cloud/baremetal/service.ts';
 import { billingApiRoutes } from '../../../cloud/billing/service.ts';
-import { controlRoutes } from '../../../cloud/control/service.ts';
-import { identityRoutes } from '../../../cloud/identity/service.ts';
 import { imageApiRoutes } from '../../../cloud/image/service.ts';
 import { meteringApiRoutes } from '../../../cloud/metering/service.ts';
 import { networkResources, networkRoutes } from '../../../cloud/network/service.ts';
 import { stackApiRoutes } from '../../../cloud/orchestration/service.ts';
-import { secretApiRoutes } from '../../../cloud/secret/service.ts';
-import { volumeApiRoutes } from '../../../cloud/volume/service.ts';
 import { placementRoutes } from '../../../compute-hooks/placement/routes.ts';
 import { computeApiRoutes } from '../../../compute-hooks/service.ts';
+import type { Method, Route } from '../../../core/api/index.ts';
+import { controlRoutes } from '../../../core/control/service.ts';
+import { identityRoutes } from '../../../core/identity/service.ts';
+import { secretApiRoutes } from '../../../core/secret/service.ts';
+import { volumeApiRoutes } from '../../../core/volume/service.ts';
 import { universalStub } from '../../coverage/render.ts';
 import { explicitRequestsAt, type SampleRequest } from './bodies.ts';
 import { examplesOf } from './examples.ts';

@@ -1,7 +1,7 @@
 /** A standalone metering service for Gnocchi's gabbi files: no passwords, and short pages. */
-import { apiService, Policy } from '#cloud/api';
+
 import { defaultsOf, threadPool } from '#common';
-import { startServiceCloud } from '../../../cloud/api/testing/service-cloud.ts';
+import { apiService, Policy } from '#core/api';
 import type { MeteringCaller } from '../../../cloud/metering/caller.ts';
 import { MeteringCore } from '../../../cloud/metering/core.ts';
 import { meteringDialect } from '../../../cloud/metering/dialect.ts';
@@ -9,6 +9,7 @@ import { meteringMigrations } from '../../../cloud/metering/migrations/index.ts'
 import { meteringRules } from '../../../cloud/metering/policies.ts';
 import { meteringApiRoutes } from '../../../cloud/metering/service.ts';
 import { meteringSettings } from '../../../cloud/metering/settings.ts';
+import { startServiceCloud } from '../../../core/api/testing/service-cloud.ts';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
 
 export interface MeasureService {

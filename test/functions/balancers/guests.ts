@@ -3,7 +3,7 @@
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '#common/testing/until';
-import type { ServiceResponse } from '../../../cloud/api/testing/service-cloud.ts';
+import type { ServiceResponse } from '../../../core/api/testing/service-cloud.ts';
 import type { TestCloud } from '../../support/cloud.ts';
 import { ProjectClient } from '../../support/project-client.ts';
 

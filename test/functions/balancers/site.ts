@@ -4,11 +4,11 @@ import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { until } from '#common/testing/until';
-import type { ServiceResponse } from '../../../cloud/api/testing/service-cloud.ts';
 import { startBalancers, type TestBalancers } from '../../../cloud/balancer/testing/service.ts';
 import { sh } from '../../../cloud/network/testing/lab.ts';
 import { alice } from '../../../cloud/network/testing/test-network.ts';
 import { TwoHosts } from '../../../cloud/network/testing/two-hosts.ts';
+import type { ServiceResponse } from '../../../core/api/testing/service-cloud.ts';
 import { run } from '../../support/cloud.ts';
 
 export const addresses = {

@@ -5,7 +5,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { until } from '#common/testing/until';
-import type { ServiceResponse } from '../../../cloud/api/testing/service-cloud.ts';
+import type { ServiceResponse } from '../../../core/api/testing/service-cloud.ts';
 import { TestCloud } from '../../support/cloud.ts';
 import { ProjectClient } from '../../support/project-client.ts';
 

@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { silentLogger, systemClock, systemNet } from '#common';
 import { until } from '#common/testing/until';
-import type { ServiceResponse } from '../../../cloud/api/testing/service-cloud.ts';
 import { startBalancers, type TestBalancers } from '../../../cloud/balancer/testing/service.ts';
 import { run } from '../../../cloud/network/host/commands.ts';
 import type { Port } from '../../../cloud/network/model/documents.ts';
@@ -15,6 +14,7 @@ import {
   openTestNetwork,
   type TestNetwork,
 } from '../../../cloud/network/testing/test-network.ts';
+import type { ServiceResponse } from '../../../core/api/testing/service-cloud.ts';
 import { Tracer } from './tracer.ts';
 
 export type Resource = ServiceResponse['body'];

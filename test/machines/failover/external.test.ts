@@ -3,7 +3,7 @@
 
 import * as fs from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { TestPostgres } from '../../../cloud/state/testing/postgres.ts';
+import { TestPostgres } from '../../../core/state/testing/postgres.ts';
 import { lightCloud } from '../../support/light-clouds.ts';
 import { failoverOf, Trial } from './trial.ts';
 

@@ -2,8 +2,8 @@
 import * as fs from 'node:fs';
 import { expect } from 'vitest';
 import { mirrorCalls, type VolumesOfGateway, volumeExports } from '#block-gateway';
-import type { MirrorLink, VolumeEngine, VolumeMirrors } from '#cloud/volume';
 import { Failure } from '#common';
+import type { MirrorLink, VolumeEngine, VolumeMirrors } from '#core/volume';
 import { invoke, remoteCalls } from '#replicator/regions/link/remote-calls';
 import { mirrorRecords } from '#server/control-plane/recovery/mirror-records';
 import { MemoryStore } from '../../../block-gateway/testing/memory-store.ts';
@@ -12,7 +12,7 @@ import {
   newVolumeTestStorage,
   type ServiceResponse,
   type VolumeCloud,
-} from '../../../cloud/volume/testing/cloud.ts';
+} from '../../../core/volume/testing/cloud.ts';
 import { gatewayOver } from '../gateway-cloud.ts';
 import type { Scheduler } from '../volume-service/scheduler.ts';
 import { startSimulatedCloud } from '../volume-service/simulated-cloud.ts';

@@ -5,18 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createImages, imageMigrations, imageSettings } from '#cloud/image';
 import { createNetworks, networkMigrations, networkSettings } from '#cloud/network';
-import { usageMigrations } from '#cloud/usage';
-import { createBlockStorage, volumeMigrations, volumeSettings } from '#cloud/volume';
 import { defaultsOf } from '#common';
-import {
-  type Call,
-  parseTestToken,
-  type ServiceParts,
-  startServiceCloud,
-} from '../../../cloud/api/testing/service-cloud.ts';
+import { usageMigrations } from '#core/usage';
+import { createBlockStorage, volumeMigrations, volumeSettings } from '#core/volume';
 import { memoryStore, memoryVolumes } from '../../../cloud/image/testing/stores.ts';
-import { lastingUsers } from '../../../cloud/volume/testing/cloud.ts';
-import { type MemoryEngine, memoryEngine } from '../../../cloud/volume/testing/memory-engine.ts';
 import { serverDisksOf } from '../../../compute-hooks/disk-access.ts';
 import { FakeHypervisor } from '../../../compute-hooks/drivers/fake.ts';
 import { createCompute } from '../../../compute-hooks/hosts/compute-service.ts';
@@ -24,6 +16,14 @@ import { computeMigrations } from '../../../compute-hooks/migrations/index.ts';
 import type { HostNetwork, ServiceCalls } from '../../../compute-hooks/neighbours.ts';
 import { computeSettings } from '../../../compute-hooks/settings.ts';
 import { memoryDisks } from '../../../compute-hooks/testing/memory-disks.ts';
+import {
+  type Call,
+  parseTestToken,
+  type ServiceParts,
+  startServiceCloud,
+} from '../../../core/api/testing/service-cloud.ts';
+import { lastingUsers } from '../../../core/volume/testing/cloud.ts';
+import { type MemoryEngine, memoryEngine } from '../../../core/volume/testing/memory-engine.ts';
 import { Interleaver } from './interleaver.ts';
 
 export interface PairCloud {

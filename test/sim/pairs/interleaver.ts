@@ -4,8 +4,8 @@
  * of a transaction.
  */
 import type { KyselyPlugin } from 'kysely';
-import type { State } from '#cloud/state';
 import { pollUntil, systemClock } from '#common';
+import type { State } from '#core/state';
 
 export type Point = 'read' | 'write' | 'transaction' | 'gateway';
 

@@ -1,5 +1,5 @@
 /** Fresh resources in a project of their own, and their state in terms that compare across runs. */
-import type { ServiceResponse } from '../../../cloud/api/testing/service-cloud.ts';
+import type { ServiceResponse } from '../../../core/api/testing/service-cloud.ts';
 import type { PairCloud } from './cloud.ts';
 
 /** A method, a path and a body. `$name` stands for the ID of a fixture or a shared resource. */

@@ -7,7 +7,7 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { vi } from 'vitest';
 import { type Random, seededRandom, VirtualClock } from '#common';
-import { SqliteClient } from '../../../cloud/state/sqlite/client.ts';
+import { SqliteClient } from '../../../core/state/sqlite/client.ts';
 
 const statementMsMax = 0.4;
 /** Virtual time after which a scenario counts as stuck. */

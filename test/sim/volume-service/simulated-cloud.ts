@@ -1,21 +1,21 @@
 /** The volume API on virtual time. Requests bypass sockets, whose order is not deterministic. */
 
-import { type ClientRequest, startApiServer } from '#cloud/api';
-import { createOperations, operationMigrations, operationSettings } from '#cloud/operations';
-import { createQuotas, quotaMigrations } from '#cloud/quotas';
-import { usageMigrations } from '#cloud/usage';
-import type { MirrorLink, VolumeEngine } from '#cloud/volume';
 import { createMetrics, defaultsOf, Failure, silentLogger } from '#common';
+import { type ClientRequest, startApiServer } from '#core/api';
+import { createOperations, operationMigrations, operationSettings } from '#core/operations';
+import { createQuotas, quotaMigrations } from '#core/quotas';
+import { usageMigrations } from '#core/usage';
+import type { MirrorLink, VolumeEngine } from '#core/volume';
 import { MemoryBackups } from '../../../block-gateway/testing/memory-backups.ts';
-import { testUserOf } from '../../../cloud/api/testing/service-cloud.ts';
-import { ensureMigratedFile } from '../../../cloud/state/testing/migrated-file.ts';
-import { checkUsage } from '../../../cloud/usage/testing/check-usage.ts';
-import { volumeMigrations } from '../../../cloud/volume/migrations/index.ts';
-import { volumeSettings } from '../../../cloud/volume/settings.ts';
-import { currentVolumeUsage } from '../../../cloud/volume/status/usage.ts';
-import type { VolumeCloud, VolumeTestStorage } from '../../../cloud/volume/testing/cloud.ts';
-import { lastingUsers } from '../../../cloud/volume/testing/cloud.ts';
-import { createBlockStorage } from '../../../cloud/volume/volume-service.ts';
+import { testUserOf } from '../../../core/api/testing/service-cloud.ts';
+import { ensureMigratedFile } from '../../../core/state/testing/migrated-file.ts';
+import { checkUsage } from '../../../core/usage/testing/check-usage.ts';
+import { volumeMigrations } from '../../../core/volume/migrations/index.ts';
+import { volumeSettings } from '../../../core/volume/settings.ts';
+import { currentVolumeUsage } from '../../../core/volume/status/usage.ts';
+import type { VolumeCloud, VolumeTestStorage } from '../../../core/volume/testing/cloud.ts';
+import { lastingUsers } from '../../../core/volume/testing/cloud.ts';
+import { createBlockStorage } from '../../../core/volume/volume-service.ts';
 import type { Scheduler } from './scheduler.ts';
 
 const listeners = {

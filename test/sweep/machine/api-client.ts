@@ -1,8 +1,8 @@
 /** Calls the handlers of an OpenStack service directly, since a router costs more than a run. */
-import type { MountableService, Route } from '#cloud/api';
-import type { ApiServerParts } from '../../../cloud/api/request-pipeline.ts';
-import type { VolumeCaller } from '../../../cloud/volume/caller.ts';
-import { versionMax } from '../../../cloud/volume/versions.ts';
+import type { MountableService, Route } from '#core/api';
+import type { ApiServerParts } from '../../../core/api/request-pipeline.ts';
+import type { VolumeCaller } from '../../../core/volume/caller.ts';
+import { versionMax } from '../../../core/volume/versions.ts';
 
 /** `line` is such as `POST /volumes`. The caller is an administrator of the project. */
 export type ApiClient = <Answer = unknown>(line: string, body?: unknown) => Promise<Answer>;

@@ -1,9 +1,9 @@
 /** The control plane's SQLite database in memory. Every statement passes by `Faults`. */
 import { DatabaseSync, type StatementSync } from 'node:sqlite';
 import { crc32 } from 'node:zlib';
-import type { OpenSqlite } from '../../../cloud/state/sqlite/client.ts';
-import { sqliteFailure } from '../../../cloud/state/sqlite/failures.ts';
-import type { SqlValue, StatementResult } from '../../../cloud/state/sqlite/protocol.ts';
+import type { OpenSqlite } from '../../../core/state/sqlite/client.ts';
+import { sqliteFailure } from '../../../core/state/sqlite/failures.ts';
+import type { SqlValue, StatementResult } from '../../../core/state/sqlite/protocol.ts';
 import type { Faults } from './faults.ts';
 
 export interface SqlImage {

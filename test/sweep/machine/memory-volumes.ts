@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import type { StoredBytes, Volume, VolumeInfo, VolumeService } from '#block-gateway';
-import { unlessMissing } from '#cloud/operations';
+import { unlessMissing } from '#core/operations';
 import { accountOf } from '#proxy/authenticator';
 import type { CreateVolume } from '../../../block-gateway/volumes/service.ts';
 import {

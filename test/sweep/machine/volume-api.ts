@@ -4,25 +4,25 @@
  */
 
 import { checkBackup, deleteBackup } from '#block-gateway/backups';
+import { type Clock, createMetrics, defaultsOf, MemoryDisk, type Timer } from '#common';
 import {
   createOperations,
   operationMigrations,
   operationSettings,
   unlessMissing,
-} from '#cloud/operations';
-import { createQuotas, quotaMigrations } from '#cloud/quotas';
-import { createSecrets, secretMigrations, secretSettings } from '#cloud/secret';
-import { StoredKeys } from '#cloud/secret/stored-keys';
-import { openState, stateSettings } from '#cloud/state';
-import { usageMigrations } from '#cloud/usage';
+} from '#core/operations';
+import { createQuotas, quotaMigrations } from '#core/quotas';
+import { createSecrets, secretMigrations, secretSettings } from '#core/secret';
+import { StoredKeys } from '#core/secret/stored-keys';
+import { openState, stateSettings } from '#core/state';
+import { usageMigrations } from '#core/usage';
 import {
   createBlockStorage,
   type VolumeImages,
   volumeMigrations,
   volumeSettings,
-} from '#cloud/volume';
-import { type Clock, createMetrics, defaultsOf, MemoryDisk, type Timer } from '#common';
-import { lastingUsers } from '../../../cloud/volume/testing/cloud.ts';
+} from '#core/volume';
+import { lastingUsers } from '../../../core/volume/testing/cloud.ts';
 import { volumeCalls } from '../../../server/control-plane/calls/volume-calls.ts';
 import { backupCatalog } from '../../../server/control-plane/recovery/backup-catalog.ts';
 import type { SourceParts } from '../../../server/control-plane/volumes/volume-sources.ts';

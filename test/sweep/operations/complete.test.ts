@@ -1,5 +1,5 @@
 /** Every route, call and job has an entry. The compiler checks those of Swift and of volumes. */
-// @covers objects proxy replicator block-gateway cloud/volume server/data-plane
+// @covers objects proxy replicator block-gateway core/volume server/data-plane
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

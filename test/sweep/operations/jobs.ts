@@ -10,7 +10,7 @@ import { volumeExpiry } from './volumes.ts';
 
 /** Where the calls of `startJob`, `repeat`, `repeatPoll` and `BucketWalker.start` need an entry. */
 export const jobSources = [
-  '{objects,proxy,replicator,block-gateway,cloud/volume,server/data-plane}/**/*.ts',
+  '{objects,proxy,replicator,block-gateway,core/volume,server/data-plane}/**/*.ts',
   'server/control-plane/{services/volume.ts,volumes/**/*.ts}',
 ];
 
@@ -35,12 +35,12 @@ export const jobStarts: Readonly<Record<string, readonly (JobName | { exempt: st
   'block-gateway/engine/points/releaser.ts': [inVolumeExpiry],
   'objects/walker/bucket-walker.ts': [{ exempt: 'Each job is listed where it starts its walker.' }],
   'block-gateway/iscsi/iscsi.ts': [storesNothing],
-  'cloud/volume/deleted-parents.ts': ['deletedParents'],
-  'cloud/volume/exports/export-creators.ts': [
+  'core/volume/deleted-parents.ts': ['deletedParents'],
+  'core/volume/exports/export-creators.ts': [
     { exempt: 'It deletes an export as the API does, and that operation is swept.' },
   ],
-  'cloud/volume/mirrors/mirror-jobs.ts': [ofRegions],
-  'cloud/volume/schedules/scheduler.ts': ['snapshotSchedules'],
+  'core/volume/mirrors/mirror-jobs.ts': [ofRegions],
+  'core/volume/schedules/scheduler.ts': ['snapshotSchedules'],
   'proxy/access/names/bind-stored.ts': [
     { exempt: 'It changes one row at a time, and only in documents of release 0.6 or earlier.' },
   ],

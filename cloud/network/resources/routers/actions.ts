@@ -1,6 +1,6 @@
 /** Router actions: interfaces and extra routes. */
 
-import type { Caller, Route } from '#cloud/api';
+import type { Caller, Route } from '#core/api';
 import { actorOf, type Request, route } from '../../caller.ts';
 import type { NetworkCore, Tx } from '../../core.ts';
 import { badRequest } from '../../failures.ts';

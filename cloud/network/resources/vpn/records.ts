@@ -1,7 +1,7 @@
 /** Paths, quotas, usage records and reference checks shared by the VPN resources. */
 
-import { endUsage, setUsage } from '#cloud/usage';
 import { isFailure } from '#common';
+import { endUsage, setUsage } from '#core/usage';
 import type { Actor } from '../../caller.ts';
 import type { Db, NetworkCore, Tx } from '../../core.ts';
 import { fail, type NetworkCode } from '../../failures.ts';

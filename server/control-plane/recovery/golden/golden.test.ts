@@ -1,8 +1,8 @@
 /** The control records that a restore relies on. Release 88e80482 wrote all but the mirror's. */
 import { expect, test } from 'vitest';
-import type { RestoreState } from '#cloud/operations';
-import { Generation } from '#cloud/recovery/generation';
-import { StoredProjects } from '#cloud/recovery/stored-projects';
+import type { RestoreState } from '#core/operations';
+import { Generation } from '#core/recovery/generation';
+import { StoredProjects } from '#core/recovery/stored-projects';
 import { table } from '#quorum/control-records';
 import { MemoryStore } from '../../../../block-gateway/testing/memory-store.ts';
 import { backupCatalog } from '../backup-catalog.ts';

@@ -2,11 +2,11 @@
 import * as fs from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import type { OpenSqlite } from '#cloud/state';
 import { Failure } from '#common';
-import { sqliteFailure } from '../../../../cloud/state/sqlite/failures.ts';
-import type { ThreadRequest } from '../../../../cloud/state/sqlite/protocol.ts';
-import { serveSqliteFile } from '../../../../cloud/state/sqlite/sqlite-file.ts';
+import type { OpenSqlite } from '#core/state';
+import { sqliteFailure } from '../../../../core/state/sqlite/failures.ts';
+import type { ThreadRequest } from '../../../../core/state/sqlite/protocol.ts';
+import { serveSqliteFile } from '../../../../core/state/sqlite/sqlite-file.ts';
 import { removeSqlite } from '../../../../failover/database/sqlite-file.ts';
 import type { SqliteImages } from '../../../../failover/ring-log/sqlite-images.ts';
 import type { DiskParts } from './disk.ts';

@@ -1,0 +1,52 @@
+/** The operator's overview: history, load, the log, forecasts and the largest buckets. */
+import Type from 'typebox';
+import { type Caller, closedObject, type Route, routesFor } from '#core/api';
+import { limitIn } from '../views.ts';
+import type { OperatorCall } from './operator-calls.ts';
+
+const route = routesFor<Caller>();
+const Join = closedObject({ device_bytes: Type.Array(Type.Integer()) });
+
+export function overviewRoutes(call: OperatorCall): Route<Caller>[] {
+  const ifLost = (of: 'device' | 'zone') =>
+    route.get(`/v1/cloud/${of}s/:name/if-lost`, {
+      policy: 'cloud:get',
+      handle: async ({ params: { name } }) => ({
+        body: await call('forecast-loss', { of, name }),
+      }),
+    });
+  return [
+    route.get('/v1/cloud/history', {
+      policy: 'cloud:get',
+      handle: async ({ query }) => ({
+        body: { history: await call('history', { span: query.get('span') ?? 'hour' }) },
+      }),
+    }),
+    route.get('/v1/cloud/load', {
+      policy: 'cloud:get',
+      handle: async () => ({ body: { machines: await call('load-list') } }),
+    }),
+    route.get('/v1/cloud/log', {
+      policy: 'log:list',
+      handle: async ({ query }) => ({
+        body: { entries: await call('log-list', { level: query.get('level') ?? 'info' }) },
+      }),
+    }),
+    route.get('/v1/cloud/buckets', {
+      policy: 'usage:list_all',
+      handle: async ({ query }) => ({
+        body: await call('largest-buckets', { limit: limitIn(query, 100, 1_000) }),
+      }),
+    }),
+    route.post('/v1/cloud/ring/plan-join', {
+      policy: 'ring:plan',
+      isQuestion: true,
+      body: Join,
+      handle: async ({ body }) => ({
+        body: { plan: await call('forecast-join', { deviceBytes: body.device_bytes }) },
+      }),
+    }),
+    ifLost('device'),
+    ifLost('zone'),
+  ];
+}

@@ -1,0 +1,361 @@
+/**
+ * The volume service's interfaces to other modules, which `server/` supplies. The block gateway
+ * implements `VolumeEngine`, whose calls are idempotent for the same ID.
+ */
+
+import type { SparseBytes } from '#common/system/sparse';
+import type { ImageSource, NewImage, SourceObject, SourceReader } from '#core/api';
+
+export interface EngineQos {
+  readonly iops?: number;
+  readonly readIops?: number;
+  readonly writeIops?: number;
+  readonly bytesPerS?: number;
+  readonly readBytesPerS?: number;
+  readonly writeBytesPerS?: number;
+  readonly iopsPerGib?: number;
+  readonly bytesPerSPerGib?: number;
+}
+
+/** Data that the gateway shares if it can, and otherwise reads. This service only passes it on. */
+export interface EngineBytes {
+  readonly sizeBytes: number;
+  hold(
+    name: string,
+  ): Promise<readonly { readonly id: string; readonly length: number }[] | undefined>;
+  read(): SparseBytes;
+}
+
+export type EngineSource =
+  | { readonly volume: string }
+  | { readonly volume: string; readonly snapshot: string }
+  | { readonly volume: string; readonly atMs: number }
+  | { readonly bytes: EngineBytes };
+
+/** The settings of a volume type that the gateway enforces. */
+export interface EngineTypeSettings {
+  readonly qos: EngineQos;
+  /** How far back point-in-time reads go. 0 disables them. */
+  readonly retentionS: number;
+  /** What a flush waits for. If absent, the gateway chooses. */
+  readonly durability?: 'local' | 'replicated';
+}
+
+export interface EngineVolume {
+  readonly id: string;
+  readonly name: string;
+  readonly sizeBytes: number;
+  /** `ready`, or the change that is in progress. */
+  readonly state: string;
+  /** The read-only disk of an image. */
+  readonly sealed: boolean;
+  /** A mirror, which clients can only read. */
+  readonly mirror?: boolean;
+  readonly durabilityChosen?: boolean;
+  readonly encryption?: EngineEncryption;
+  /** The oldest readable point in time, in milliseconds since 1970. Absent without retention. */
+  readonly oldestMs?: number;
+}
+
+export type EngineVolumeEntry = Pick<EngineVolume, 'id' | 'name' | 'sizeBytes'>;
+
+export interface EngineSnapshot {
+  readonly id: string;
+  readonly name: string;
+  readonly sizeBytes: number;
+  readonly createdUs: number;
+  /** When the engine deletes it. It does not keep its volume from being deleted. */
+  readonly expiresUs?: number;
+}
+
+export interface EngineCredentials {
+  readonly id: string;
+  readonly volume: string;
+  readonly snapshot?: string;
+  readonly mode: 'rw' | 'ro';
+  readonly exportName: string;
+  /** Valid only over TLS. */
+  readonly tlsExportName: string;
+  readonly pskIdentity: string;
+  readonly pskKey: string;
+}
+
+export interface EngineBackupStore {
+  put(name: string, chunks: readonly Buffer[]): Promise<void>;
+  get(name: string): Promise<Buffer>;
+  has(name: string): Promise<boolean>;
+  delete(name: string): Promise<void>;
+  list(folder: string): Promise<readonly { readonly name: string; readonly bytes?: number }[]>;
+}
+
+export interface EngineBackupRecord {
+  readonly id: string;
+  readonly volume: string;
+  readonly snapshot: string;
+  readonly sizeBytes: number;
+  readonly createdUs: number;
+  readonly prefix: string;
+  readonly chain: readonly string[];
+  readonly objects: number;
+  readonly changedBytes: number;
+  readonly shippedBytes: number;
+}
+
+export interface EngineProgress {
+  readonly doneBytes: number;
+  readonly totalBytes: number;
+}
+
+export interface EngineEncryption {
+  readonly keyId: string;
+  readonly cipher: 'aes-256-xts';
+}
+
+/** New content that is built and then swapped in. Always follow with `settleReplacement`. */
+export interface EngineReplacement {
+  readonly id: string;
+  /** The snapshots that may be deleted with the old content. Any other prevents the swap. */
+  readonly snapshots: readonly string[];
+  /** The snapshot of which the new content is a copy. Later writes prevent the swap. */
+  readonly copyOf?: string;
+}
+
+export interface EngineConnection {
+  readonly attachment: string | undefined;
+  readonly address: string | undefined;
+  readonly isGuest: boolean;
+  readonly readOnly: boolean;
+  readonly sinceUs: number;
+}
+
+/** A client other than a guest that may write, and has not closed the volume. */
+export interface EngineWriter {
+  /** Empty for a client of the local socket. */
+  readonly attachment: string;
+  readonly address: string;
+  readonly isConnected: boolean;
+}
+
+export type EngineIoPoint = { readonly endS: number } & Record<
+  'read' | 'write' | 'flush',
+  { readonly perS: number; readonly bytesPerS: number; readonly latencyMs: number | undefined }
+>;
+
+export interface EngineReport {
+  readonly id: string;
+  readonly sizeBytes: number;
+  readonly durability: 'local' | 'replicated';
+  readonly oldestMs: number | undefined;
+  readonly space:
+    | { readonly liveBytes: number; readonly pinnedBytes: number; readonly storedBytes?: number }
+    | undefined;
+  /** The deleted volumes whose data stays for this clone. Other clones may share them. */
+  readonly deletedParents: readonly {
+    readonly id: string;
+    readonly project: string;
+    readonly keptBytes: number;
+  }[];
+  readonly connections: readonly EngineConnection[];
+  readonly io: readonly EngineIoPoint[];
+}
+
+export interface VolumeEngine {
+  /** Opens no volume, and leaves out those that are not ready. `io` needs a span. */
+  report(
+    ids: readonly string[],
+    span?: 'minutes' | 'hour' | 'day',
+  ): Promise<{
+    readonly volumes: readonly EngineReport[];
+    /** Every gateway answered. */
+    readonly isComplete: boolean;
+    readonly untilS: number;
+    readonly stepS: number;
+  }>;
+  get(id: string): Promise<EngineVolume>;
+  /** One page of a project's volumes, ordered by ID. */
+  list(
+    project: string,
+    page: { readonly marker?: string },
+  ): Promise<{ readonly entries: readonly EngineVolumeEntry[]; readonly next: string | undefined }>;
+  create(spec: {
+    readonly id: string;
+    readonly name: string;
+    readonly project: string;
+    readonly sizeBytes: number;
+    readonly from?: EngineSource;
+    readonly qos?: EngineQos;
+    readonly retentionS?: number;
+    readonly durability?: 'local' | 'replicated';
+    readonly encryption?: EngineEncryption;
+    readonly sealed?: boolean;
+    readonly replace?: EngineReplacement;
+  }): Promise<EngineVolume>;
+  /** `new` deletes the old content; `old` brings it back and deletes the new one. */
+  settleReplacement(volume: string, replacement: string, keep: 'new' | 'old'): Promise<void>;
+  delete(
+    id: string,
+    options?: {
+      readonly force?: boolean;
+      /** With `force`: fails `volume-in-use` for a volume that `connected` reports. */
+      readonly unlessConnected?: boolean;
+      readonly cascade?: boolean;
+    },
+  ): Promise<void>;
+  /** Returns the volumes that have an NBD client other than a guest, or an iSCSI initiator. */
+  connected(ids: readonly string[]): Promise<readonly string[]>;
+  /** They are stored, so they include the clients that an outage has disconnected. */
+  writers(id: string): Promise<readonly EngineWriter[]>;
+  /** Forgets the writers and the fenced clients that have no connection, and returns them. */
+  releaseWriters(id: string): Promise<readonly EngineWriter[]>;
+  extend(id: string, sizeBytes: number): Promise<EngineVolume>;
+  change(
+    id: string,
+    change: Partial<EngineTypeSettings> & {
+      readonly name?: string;
+      readonly project?: string;
+      readonly mirror?: boolean;
+      /** Earlier times can no longer be recovered. */
+      readonly keptSinceUs?: number;
+    },
+  ): Promise<EngineVolume>;
+  /** Rewraps the data keys without rewriting any data. */
+  rekey(id: string, keyId: string): Promise<EngineVolume>;
+  snapshot(
+    volume: string,
+    spec: {
+      readonly id?: string;
+      readonly name?: string;
+      readonly atMs?: number;
+      readonly keepS?: number;
+    },
+  ): Promise<EngineSnapshot>;
+  /** Snapshots several volumes atomically. The map is from volume ID to snapshot ID. */
+  snapshotTogether(snapshotIds: ReadonlyMap<string, string>): Promise<readonly EngineSnapshot[]>;
+  listSnapshots(volume: string): Promise<readonly EngineSnapshot[]>;
+  deleteSnapshot(volume: string, snapshot: string): Promise<void>;
+  /** A snapshot's data, for a volume that must share no blobs with it. */
+  contents(volume: string, snapshot: string): Promise<EngineBytes>;
+  revert(
+    volume: string,
+    to: { readonly snapshot: string } | { readonly atMs: number },
+    id: string,
+    /** Keeps the state before it as a snapshot whose ID begins with `prefix`. */
+    undo?: { readonly prefix: string; readonly name: string; readonly keepS: number },
+  ): Promise<EngineVolume>;
+  attach(request: {
+    readonly id?: string;
+    readonly volume: string;
+    readonly mode?: 'rw' | 'ro';
+    readonly note?: string;
+    readonly multiattach?: boolean;
+    /** Serves this snapshot, read-only. */
+    readonly snapshot?: string;
+  }): Promise<EngineCredentials>;
+  credentials(volume: string, attachment: string): Promise<EngineCredentials>;
+  detach(volume: string, attachment: string, options?: { readonly force?: boolean }): Promise<void>;
+  backup(request: {
+    readonly id: string;
+    readonly volume: string;
+    readonly snapshot: string;
+    readonly name: string | undefined;
+    readonly volumeName: string | undefined;
+    /** If the parent cannot be restored, the backup is a full one, and `onFull` gets the reason. */
+    readonly parent?: EngineBackupRecord;
+    readonly onFull?: (reason: string) => void;
+    /** Called if unchanged data was sent again, because the parent's copy is damaged. */
+    readonly onRepaired?: (bytes: number) => void;
+    readonly store: EngineBackupStore;
+    readonly prefix: string;
+    readonly onProgress?: (progress: EngineProgress) => void;
+    readonly signal?: AbortSignal;
+  }): Promise<EngineBackupRecord>;
+  /** Fails when an object of the backup, or of one that it builds on, is missing. */
+  checkBackup(request: {
+    readonly record: EngineBackupRecord;
+    readonly store: EngineBackupStore;
+    readonly signal?: AbortSignal;
+    /** Checks only the manifests and the first data, so that a request can wait for it. */
+    readonly isBrief?: boolean;
+  }): Promise<void>;
+  /** Also for a backup that did not finish. */
+  deleteBackup(request: {
+    readonly record: Pick<EngineBackupRecord, 'prefix'>;
+    readonly store: EngineBackupStore;
+  }): Promise<void>;
+  restore(request: {
+    readonly record: EngineBackupRecord;
+    readonly store: EngineBackupStore;
+    readonly id?: string;
+    readonly replace?: EngineReplacement;
+    readonly name: string;
+    readonly project: string;
+    readonly sizeBytes?: number;
+    /** The key that the backup must be encrypted with, or null if it must be unencrypted. */
+    readonly keyId: string | null;
+    /** Encrypts the volume with this key instead of the backup's. */
+    readonly newKeyId?: string;
+    readonly onProgress?: (progress: EngineProgress) => void;
+    readonly signal?: AbortSignal;
+  }): Promise<EngineVolume>;
+}
+
+/** Users' objects in this cloud's object store. */
+export interface VolumeObjects {
+  /**
+   * Resolves a URI of this cloud, and returns undefined for any other. Fails with `missing` both
+   * for a missing object and for one that the reader may not read.
+   */
+  find(uri: string, reader: SourceReader): Promise<SourceObject | undefined>;
+  /** `raw`, or the name of the format that the image service detects. */
+  formatOf(source: SourceObject): Promise<string>;
+  bytes(source: SourceObject): EngineBytes;
+}
+
+export interface VolumeImages {
+  /** Fails with `missing` if the caller may not see it, and `conflict` if it is not active. */
+  find(imageId: string, token: string): Promise<ImageSource>;
+  /** The read-only volume with the image's disk. Undefined while it is being created. */
+  volumeOf(imageId: string): Promise<string | undefined>;
+  /** Creates a queued image for `fill`, and returns its ID. */
+  create(image: NewImage, token: string): Promise<string>;
+  /** Gives the image the content of the snapshot, by reference. */
+  fill(
+    imageId: string,
+    source: { readonly volume: string; readonly snapshot: string },
+    options: {
+      readonly checksums: boolean;
+      progress(done: number, total: number, unit: string): void;
+    },
+  ): Promise<void>;
+  /** Deletes an image that will not be filled. */
+  abandon(imageId: string): Promise<void>;
+}
+
+/** Backup destinations: a project's container in the object store, or an external bucket. */
+export interface BackupStores {
+  /** Throws `invalid` if the project may not create or import backups there. */
+  check(project: string, container: string): void;
+  /** Existing backups can be read and deleted even where `check` refuses new ones. */
+  open(project: string, container: string): EngineBackupStore;
+}
+
+export interface Projects {
+  exists(projectId: string): Promise<boolean>;
+}
+
+/** The creators of exports. A `creator` is a text that names a user and a scope. */
+export interface Users {
+  creatorOf(token: string): Promise<string>;
+  /** Undefined once the user is deleted or disabled, or has no role there. */
+  rolesOf(creator: string): Promise<
+    | {
+        readonly projectId: string | undefined;
+        readonly names: readonly string[];
+        readonly areUnchanged: boolean;
+      }
+    | undefined
+  >;
+  isProjectOpen(projectId: string): Promise<boolean>;
+  /** Returns the function that removes the listener. */
+  onChanged(listener: () => void): () => void;
+}

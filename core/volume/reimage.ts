@@ -1,0 +1,81 @@
+/** Reimaging: replacing an existing volume's content with an image's, by reference. */
+
+import { Failure } from '#common';
+import type { ImageSource, ReimageOptions, ReimageSource } from '#core/api';
+import type { Tx, VolumeCore } from './core.ts';
+import { volumeFailure } from './failures.ts';
+import { refuseWhileCloning } from './resources/volumes.ts';
+import { findRow, hasSnapshots } from './rows.ts';
+import { failureMessage } from './status/operation-failure.ts';
+import { lockRowForOperation } from './status/operations.ts';
+import type { VolumeRow } from './tables.ts';
+
+/** The `volume_image_metadata` of a volume that is created from the image. */
+export function imageMetadata(image: ImageSource): Record<string, string> {
+  return {
+    ...image.properties,
+    image_id: image.id,
+    image_name: image.name,
+    checksum: image.checksum ?? '',
+    container_format: image.containerFormat,
+    disk_format: image.diskFormat,
+    min_disk: String(image.minDiskGib),
+    min_ram: String(image.minRamMib),
+    size: String(image.sizeBytes),
+  };
+}
+
+/** Fails with `invalid` if the image cannot replace the volume's content. */
+export async function refuseReimage(
+  transaction: Pick<Tx, 'selectFrom'>,
+  volume: VolumeRow,
+  image: ReimageSource,
+): Promise<void> {
+  if (await hasSnapshots(transaction, volume.id))
+    throw volumeFailure('invalid-volume', {
+      why: `Volume ${volume.id} has snapshots. Delete them before reimaging the volume.`,
+    });
+  await refuseWhileCloning(transaction, 'source_volid', volume.id);
+  if ('copyOf' in image) return;
+  if (Math.max(Math.ceil(image.virtualBytes / 2 ** 30), image.minDiskGib) > volume.size_gib)
+    throw volumeFailure('refused', {
+      why: `Image ${image.id} does not fit into volume ${volume.id}. Extend the volume first.`,
+    });
+}
+
+export const reimageInput = (volumeId: string, image: ReimageSource) =>
+  'copyOf' in image
+    ? { volumeId, copyOf: image.copyOf }
+    : { volumeId, imageId: image.id, imageMetadata: imageMetadata(image) };
+
+/** Reimages a stopped server's volume and waits. A retry waits for the running operation. */
+export async function reimageForServer(
+  core: VolumeCore,
+  { volumeId, image }: { readonly volumeId: string; readonly image: ReimageSource },
+  { signal, check }: ReimageOptions,
+): Promise<void> {
+  const id = await core.change(async (transaction) => {
+    await check(transaction);
+    const volume = await findRow(transaction, 'volume', volumeId);
+    if (volume === undefined) throw volumeFailure('not-found', { what: 'Volume', id: volumeId });
+    if (volume.operation_id !== null && volume.operation_kind === 'volume.reimage')
+      return volume.operation_id;
+    await refuseReimage(transaction, volume, image);
+    const operation = await core.operations.start(
+      {
+        workflow: 'volume.reimage',
+        input: reimageInput(volumeId, image),
+        projectId: volume.project_id,
+        resource: { type: 'volume', id: volumeId },
+      },
+      transaction,
+    );
+    await lockRowForOperation(transaction, 'volume', volumeId, operation.id, 'volume.reimage');
+    return operation.id;
+  });
+  const operation = await core.operations.outcome(id, signal);
+  if (operation.state !== 'succeeded')
+    throw new Failure('conflict', 'not-reimaged', failureMessage(operation), {
+      facts: { volumeId },
+    });
+}

@@ -1,0 +1,336 @@
+/** Snapshots of volumes. */
+import { sql } from 'kysely';
+import Type from 'typebox';
+import { type ApiReply, closedObject, type Route } from '#core/api';
+import { findRows, updateRows } from '#core/state';
+import {
+  callerOf,
+  flagOf,
+  listingRoutes,
+  parameter,
+  type Request,
+  scoped,
+  type VolumeCaller,
+} from '../caller.ts';
+import type { Tx, VolumeCore } from '../core.ts';
+import { volumeFailure } from '../failures.ts';
+import * as fields from '../fields.ts';
+import { asOfName, retainedInstant } from '../instants.ts';
+import { listRows, type Page } from '../listing.ts';
+import { refuseMirror } from '../mirrors/mirror-rules.ts';
+import { reserveVolumeQuota, snapshotAmounts } from '../quotas.ts';
+import { findRow, newRowColumns, type Reader, targetOf, visibleRow } from '../rows.ts';
+import { beginRowOperation, type Requester } from '../status/operations.ts';
+import { snapshotStatus } from '../status/status.ts';
+import { recordVolumeUsage } from '../status/usage.ts';
+import type { SnapshotRow, VolumeRow } from '../tables.ts';
+import { atLeast } from '../versions.ts';
+import { pageReply, type View } from '../views.ts';
+import { volumeDetailsOf } from '../volume-details.ts';
+import { typeNameOf } from '../workflows/change-volume.ts';
+import { requireVolumeRow } from '../workflows/create-volume.ts';
+import { refuseFrozen } from './frozen.ts';
+import { refuseWhileCloning } from './volumes.ts';
+
+const described = {
+  ...fields.described,
+  display_name: fields.optional(fields.text),
+  display_description: fields.optional(fields.text),
+};
+const createBody = closedObject({
+  snapshot: Type.Object({
+    volume_id: fields.nullable(fields.uuid),
+    ...described,
+    force: Type.Optional(fields.flagOrNull),
+    metadata: fields.optional(fields.metadata),
+  }),
+});
+const updateBody = closedObject({
+  snapshot: Type.Object(described, { additionalProperties: false, minProperties: 1 }),
+});
+type Described = { [K in keyof typeof described]?: string | null };
+
+export function snapshotRoutes(core: VolumeCore): Route<VolumeCaller>[] {
+  const { db } = core;
+  const target = targetOf(db, 'volume_snapshot', 'snapshot_id');
+  const theSnapshot = (request: Request, from: typeof db | Tx = db) =>
+    visibleRow(from, request, 'volume_snapshot', parameter(request, 'snapshot_id'));
+  const reply = (request: Request, row: SnapshotRow, status = 200): ApiReply => ({
+    status,
+    body: { snapshot: snapshotView(request, row) },
+  });
+  const list = (full: boolean) => async (request: Request) =>
+    pageReply(request, 'snapshots', await listSnapshots(core, request), (row) =>
+      full ? snapshotDetail(request, row) : snapshotSummary(request, row),
+    );
+  return [
+    ...listingRoutes('/snapshots', { policy: 'volume:get_all_snapshots' }, list),
+    ...scoped.post('/snapshots', {
+      policy: 'volume:create_snapshot',
+      body: createBody,
+      handle: async (request) => {
+        const spec = request.body.snapshot;
+        const row = await core.change(async (transaction) => {
+          const volume = await visibleRow(transaction, request, 'volume', spec.volume_id ?? 'None');
+          await refuseBusy(transaction, request, volume, spec.force);
+          const asOf = spec.metadata?.[asOfName];
+          const atMs =
+            asOf === undefined ? undefined : await retainedInstant(core, volume.id, asOf);
+          const names = {
+            ...namesOf(spec),
+            metadata_json: JSON.stringify(spec.metadata ?? {}),
+            group_snapshot_id: null,
+          };
+          return await beginSnapshot(core, transaction, request, volume, names, atMs);
+        });
+        return reply(request, row, 202);
+      },
+    }),
+    ...scoped.get('/snapshots/:snapshot_id', {
+      policy: 'volume:get_snapshot',
+      target,
+      handle: async (request) => ({
+        body: { snapshot: snapshotDetail(request, await theSnapshot(request)) },
+      }),
+    }),
+    ...scoped.put('/snapshots/:snapshot_id', {
+      policy: 'volume:update_snapshot',
+      target,
+      body: updateBody,
+      handle: async (request) => {
+        const row = await theSnapshot(request);
+        const spec = namesOf(request.body.snapshot);
+        const named = new Set(
+          Object.keys(request.body.snapshot).map((name) => name.replace('display_', '')),
+        );
+        const after = {
+          ...(named.has('name') ? { name: spec.name } : {}),
+          ...(named.has('description') ? { description: spec.description } : {}),
+          updated_at_us: core.clock.nowUs(),
+        };
+        return await core.changeOf(row.project_id, async (transaction) => {
+          const present = await theSnapshot(request, transaction);
+          const isRenamed = named.has('name') && spec.name !== present.name;
+          const own = isRenamed && (await takeFromSchedule(core, transaction, request, present));
+          await updateRows(transaction, 'volume_snapshot', { id: row.id }, after);
+          return reply(request, { ...present, ...own, ...after });
+        });
+      },
+    }),
+    ...scoped.delete('/snapshots/:snapshot_id', {
+      policy: 'volume:delete_snapshot',
+      target,
+      handle: async (request) => {
+        await core.change(async (transaction) =>
+          beginSnapshotDelete(core, transaction, request, await theSnapshot(request, transaction)),
+        );
+        return { status: 202 };
+      },
+    }),
+  ];
+}
+
+/** A scheduled snapshot that is renamed becomes an ordinary one, which stays until deleted. */
+async function takeFromSchedule(
+  core: VolumeCore,
+  transaction: Tx,
+  request: Request,
+  row: SnapshotRow,
+): Promise<Partial<SnapshotRow>> {
+  if (row.scheduled !== 1) return {};
+  const own = { scheduled: 0, user_id: callerOf(request).userId };
+  await updateRows(transaction, 'volume_snapshot', { id: row.id }, own);
+  const volume = await requireVolumeRow({ db: transaction }, row.volume_id);
+  const amounts = snapshotAmounts(await typeNameOf(transaction, volume.type_id), {
+    ...row,
+    ...own,
+  });
+  await reserveVolumeQuota(core, transaction, row.project_id, row.id, amounts);
+  await recordVolumeUsage(core, transaction, 'snapshot', row.id);
+  return own;
+}
+
+const namesOf = (spec: Described) => ({
+  name: fields.trimmed(spec.name ?? spec.display_name),
+  description: fields.trimmed(spec.description ?? spec.display_description),
+});
+
+async function refuseBusy(
+  transaction: Tx,
+  request: Request,
+  volume: VolumeRow,
+  force: unknown,
+): Promise<void> {
+  const newer = request.version.minor >= 66;
+  const forced = force === undefined || force === null ? undefined : flagOf(force, 'force');
+  if (newer && forced === false)
+    throw volumeFailure('refused', {
+      why: "Since microversion 3.66 the 'force' flag is invalid for this request. For backward compatibility, however, when the 'force' flag is passed with a value evaluating to True, it is silently ignored.",
+    });
+  const { status } = await volumeDetailsOf(transaction, volume);
+  if (status === 'available' || (status === 'in-use' && (newer || forced === true))) return;
+  throw volumeFailure('invalid-volume', {
+    why: `Volume ${volume.id} status must be available${newer ? ' or in-use' : ''}, but current status is: ${status}.`,
+  });
+}
+
+type SnapshotFields = Pick<
+  SnapshotRow,
+  'name' | 'description' | 'metadata_json' | 'group_snapshot_id' | 'scheduled'
+>;
+
+/** Reserves the quota, inserts the row and starts the operation. */
+async function beginSnapshot(
+  core: VolumeCore,
+  transaction: Tx,
+  request: Request,
+  volume: VolumeRow,
+  more: SnapshotFields,
+  atMs?: number,
+): Promise<SnapshotRow> {
+  const row = await writeSnapshot(core, transaction, request, volume, more);
+  const kind = 'snapshot.create';
+  const operationId = await beginRowOperation(core, transaction, request, {
+    table: 'volume_snapshot',
+    id: row.id,
+    kind,
+    input: { snapshotId: row.id, volumeId: volume.id, ...(atMs === undefined ? {} : { atMs }) },
+    projectId: volume.project_id,
+  });
+  return { ...row, operation_id: operationId, operation_kind: kind };
+}
+
+/** Reserves the quota and inserts the row. The caller starts the operation. */
+export async function writeSnapshot(
+  core: VolumeCore,
+  transaction: Tx,
+  request: Requester,
+  volume: VolumeRow,
+  more: SnapshotFields,
+): Promise<SnapshotRow> {
+  await refuseFrozen(core, transaction);
+  refuseMirror(volume);
+  const row: SnapshotRow = {
+    id: core.newId(),
+    volume_id: volume.id,
+    project_id: volume.project_id,
+    user_id: callerOf(request).userId,
+    size_gib: volume.size_gib,
+    ...more,
+    ...newRowColumns(core.clock.nowUs(), 0),
+  };
+  const amounts = snapshotAmounts(await typeNameOf(transaction, volume.type_id), row);
+  await reserveVolumeQuota(core, transaction, volume.project_id, row.id, amounts);
+  await transaction.insertInto('volume_snapshot').values(row).execute();
+  await recordVolumeUsage(core, transaction, 'snapshot', row.id);
+  return row;
+}
+
+export async function beginSnapshotDelete(
+  core: VolumeCore,
+  transaction: Tx,
+  request: Requester,
+  row: SnapshotRow,
+  force = false,
+): Promise<string> {
+  await refuseFrozen(core, transaction);
+  const deletable = ['available', 'error', 'error_deleting'].includes(snapshotStatus(row));
+  if (row.operation_id !== null || !(deletable || force))
+    throw volumeFailure('invalid-snapshot', {
+      why: 'Snapshot status must be available or error.',
+    });
+  await refuseWhileCloning(transaction, 'snapshot_id', row.id);
+  await refuseWhileRead(transaction, row);
+  await refuseWhileExported(transaction, row.volume_id, row.id);
+  if (row.group_snapshot_id !== null)
+    throw volumeFailure('invalid-snapshot', {
+      why: `Snapshot is part of group snapshot ${row.group_snapshot_id}. Delete the group snapshot instead.`,
+    });
+  return await beginRowOperation(core, transaction, request, {
+    table: 'volume_snapshot',
+    id: row.id,
+    kind: 'snapshot.delete',
+    input: { snapshotId: row.id, volumeId: row.volume_id },
+    projectId: row.project_id,
+  });
+}
+
+export async function refuseWhileExported(db: Reader, volumeId: string, id: string): Promise<void> {
+  const own = { volume_id: volumeId, export_snapshot: id };
+  const [exported] = await findRows(db, 'volume_attachment', own);
+  if (exported !== undefined)
+    throw volumeFailure('invalid-snapshot', {
+      why: `Snapshot ${id} is exported as ${exported.export_name}. Remove that export of volume ${volumeId} first.`,
+    });
+}
+
+/** A revert and a backup read the snapshot, but their operations hold only the volume's row. */
+async function refuseWhileRead(transaction: Tx, { id, volume_id }: SnapshotRow): Promise<void> {
+  const volume = await findRow(transaction, 'volume', volume_id);
+  if (volume === undefined || volume.operation_id === null) return;
+  const backup = await transaction
+    .selectFrom('volume_backup')
+    .select('id')
+    .where('volume_id', '=', volume_id)
+    .where('snapshot_id', '=', id)
+    .where('operation_id', '=', volume.operation_id)
+    .where('made', '=', 0)
+    .executeTakeFirst();
+  if (backup !== undefined || volume.operation_kind === 'volume.revert')
+    throw volumeFailure('invalid-snapshot', {
+      why: `Snapshot ${id} cannot be deleted during a revert or a backup of volume ${volume_id}. Retry when it has finished.`,
+    });
+}
+
+async function listSnapshots(core: VolumeCore, request: Request): Promise<Page<SnapshotRow>> {
+  const { query } = request;
+  const status = query.get('status');
+  const metadata = request.version.minor >= 22 ? query.get('metadata') : null;
+  const pairs = metadata === null ? [] : Object.entries(fields.parseDictionary(metadata));
+  const none = request.version.minor >= 65 && !flagOf(query.get('consumes_quota'), '', true);
+  return listRows(core, request, 'volume_snapshot', {
+    filters: ['id', 'name', 'volume_id', 'display_name'],
+    sortKeys: ['name', 'display_name', 'size', 'volume_size'],
+    where: none ? [sql<boolean>`1 = 0`] : [],
+    keep: (batch) =>
+      batch.filter((row) => {
+        if (status !== null && snapshotStatus(row) !== status) return false;
+        const present = fields.parseMap(row.metadata_json);
+        return pairs.every(([key, value]) => present[key] === value);
+      }),
+  });
+}
+
+function snapshotSummary(_request: Request, row: SnapshotRow): View {
+  return {
+    id: row.id,
+    name: row.name,
+    description: row.description,
+    volume_id: row.volume_id,
+    status: snapshotStatus(row),
+    size: row.size_gib,
+    metadata: fields.parseMap(row.metadata_json),
+    created_at: fields.timeOf(row.created_at_us),
+    updated_at: fields.timeOf(row.updated_at_us),
+    ...(row.scheduled === 1 && { 'pileus:scheduled': true }),
+  };
+}
+
+function snapshotDetail(request: Request, row: SnapshotRow): View {
+  return {
+    ...snapshotView(request, row),
+    'os-extended-snapshot-attributes:progress':
+      row.said_progress ?? (row.made === 1 ? '100%' : '0%'),
+    'os-extended-snapshot-attributes:project_id': row.project_id,
+  };
+}
+
+/** The response to a create or an update. */
+export function snapshotView(request: Request, row: SnapshotRow): View {
+  return {
+    ...snapshotSummary(request, row),
+    ...(request.version.minor >= 14 ? { group_snapshot_id: row.group_snapshot_id } : {}),
+    ...(atLeast(request, 'snapshotUser') ? { user_id: row.user_id } : {}),
+    ...(atLeast(request, 'consumesQuota') ? { consumes_quota: true } : {}),
+  };
+}

@@ -1,0 +1,144 @@
+/** What the database records about the users of a volume. */
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { updateRows } from '#core/state';
+import type { VolumeTables } from './tables.ts';
+import { lastingUsers, projects, startVolumeCloud, type VolumeCloud } from './testing/cloud.ts';
+
+let cloud: VolumeCloud;
+const serversOf = vi.fn(async (): Promise<{ id: string; state: string }[]> => []);
+const users = { ...lastingUsers };
+beforeAll(async () => {
+  cloud = await startVolumeCloud({ volumesPerProject: 50, snapshotsPerProject: 50 }, 'sqlite', {
+    serversOf,
+    users,
+  });
+});
+afterAll(() => cloud.close());
+
+async function ask(status: number, method: string, path: string, body?: object) {
+  const answer = await cloud.call('member', method, path, body, '3.70');
+  expect(answer.status, answer.text).toBe(status);
+  await cloud.settled();
+  return answer;
+}
+
+async function newVolume() {
+  const { id } = (await ask(202, 'POST', '/volumes', { volume: { size: 1 } })).body.volume;
+  const { snapshot } = (await ask(202, 'POST', '/snapshots', { snapshot: { volume_id: id } })).body;
+  const path = `/volumes/${id}`;
+  return {
+    id,
+    revert: (status: number) =>
+      ask(status, 'POST', `${path}/action`, { 'pileus-revert': { snapshot_id: snapshot.id } }),
+    add: (status: number, spec: object) => ask(status, 'POST', `${path}/exports`, { export: spec }),
+    credentials: () => [...(cloud.engine.volumes.get(id)?.attachments.keys() ?? [])],
+  };
+}
+
+test('an attached volume is reverted only if its server is one of ours, and stopped', async () => {
+  const { id, revert } = await newVolume();
+  const attachment = { attachmentId: 'disk', volumeId: id, projectId: projects.one };
+  await cloud.forServers.reserve({ ...attachment, serverId: 'web' });
+  expect((await revert(409)).text).toContain('attached to server web');
+  for (const state of ['running', 'paused', 'suspended']) {
+    serversOf.mockResolvedValue([{ id: 'web', state }]);
+    expect((await revert(409)).text).toContain(`server web is ${state}`);
+  }
+  serversOf.mockResolvedValue([{ id: 'web', state: 'stopped' }]);
+  await revert(202);
+  serversOf.mockResolvedValue([]);
+});
+
+test.each([
+  ['mount-a', 'mount-b'],
+  ['mount-a', 'kvm'],
+  ['kvm', 'mount-a'],
+])('the export %s excludes a writable %s', async (first, name) => {
+  const { add, credentials } = await newVolume();
+  for (const _ of [1, 2]) await add(201, { name: first });
+  expect((await add(409, { name })).text).toContain(`pileus volume detach`);
+  await add(201, { name, read_only: true });
+  expect(credentials()).toEqual([first, name]);
+});
+
+const idle = [{ attachment: 'kvm', address: '192.0.2.7', isConnected: false }];
+
+test('a volume with an idle writer is not reimaged', async () => {
+  const { id } = await newVolume();
+  const image = { id: '11111111-2222-3333-4444-555555555555', name: 'os', checksum: null };
+  const sizes = { virtualBytes: 512, sizeBytes: 512, minDiskGib: 0, minRamMib: 0 };
+  const formats = { containerFormat: 'bare', diskFormat: 'raw', properties: {} };
+  cloud.images.set(image.id, { ...image, ...sizes, ...formats });
+  vi.spyOn(cloud.engine, 'writers').mockResolvedValueOnce(idle);
+  const reimage = { 'os-reimage': { image_id: image.id } };
+  expect((await ask(400, 'POST', `/volumes/${id}/action`, reimage)).text).toContain(
+    'may only be idle',
+  );
+});
+
+test('a writer that appears after the request stops the revert', async () => {
+  const { id, revert } = await newVolume();
+  const reverts = vi.spyOn(cloud.engine, 'revert');
+  const writers = vi
+    .spyOn(cloud.engine, 'writers')
+    .mockResolvedValueOnce([])
+    .mockResolvedValue(idle);
+  await revert(202);
+  writers.mockRestore();
+  expect(reverts).not.toHaveBeenCalled();
+  expect((await ask(200, 'GET', `/messages?resource_uuid=${id}`)).text).toContain(
+    'may only be idle',
+  );
+  expect((await ask(200, 'GET', `/volumes/${id}`)).body.volume.status).toBe('available');
+});
+
+const roles = (projectId: string, ...names: string[]) => ({
+  projectId,
+  names,
+  areUnchanged: false,
+});
+
+test.each([
+  ['is gone', undefined, true, false],
+  ['is only a reader now', roles(projects.one, 'reader'), true, false],
+  ['was an administrator of another project', roles('other', 'member'), true, false],
+  ['has lost another role', roles(projects.one, 'member'), true, true],
+  ['is in a disabled project', undefined, false, true],
+])('an export whose creator %s', async (_what, now, isOpen, stays) => {
+  const { id, add, credentials } = await newVolume();
+  await add(201, { name: 'kvm' });
+  Object.assign(users, { rolesOf: async () => now, isProjectOpen: async () => isOpen });
+  await cloud.exportCreators.step();
+  expect(credentials()).toEqual(stays ? ['kvm'] : []);
+  const { messages } = (await ask(200, 'GET', `/messages?resource_uuid=${id}`)).body;
+  expect(messages).toHaveLength(stays ? 0 : 1);
+});
+
+test.each([
+  ['a host', {}, 0],
+  ['a server', { instance_uuid: '0b8f7a52-6c1e-4d3a-9f20-5e4c3b2a1d00' }, 1],
+])('the attachment of %s, when its creator is gone', async (_what, server, left) => {
+  const [one, old] = [await newVolume(), await newVolume()];
+  const connector = { host: 'kvm' };
+  const attachment = { volume_uuid: one.id, connector, ...server };
+  await ask(200, 'POST', '/attachments', { attachment });
+  await ask(200, 'POST', `/volumes/${old.id}/action`, {
+    'os-initialize_connection': { connector },
+  });
+  Object.assign(users, lastingUsers, { rolesOf: async () => undefined });
+  await cloud.exportCreators.step();
+  expect([one.credentials().length, old.credentials().length]).toEqual([left, 0]);
+});
+
+test('an export of an earlier release stays and is reported, until it gets a creator', async () => {
+  const { id, add, credentials } = await newVolume();
+  await add(201, { name: 'old' });
+  const db = cloud.state.db.$extendTables<VolumeTables>();
+  await updateRows(db, 'volume_attachment', { volume_id: id }, { export_creator: null });
+  Object.assign(users, lastingUsers, { rolesOf: async () => undefined });
+  await cloud.exportCreators.step();
+  expect(credentials()).toEqual(['old']);
+  expect(await cloud.exportCreators.notes()).toEqual([expect.stringContaining(`${id} --id old`)]);
+  await add(201, { name: 'old' });
+  expect(await cloud.exportCreators.notes()).toEqual([]);
+});
