@@ -2,8 +2,8 @@
 import { systemClock } from '#common/clock';
 import { Failure, isFailure, messageOf, systemCodeOf } from '#common/failure';
 import { retry } from '#common/time/retry';
+import type { CallName, CallResult, CommandArguments } from '#core/control/calls/call-table';
 import { type DataFolder, findRunningPid } from '#membership/folder/data-folder';
-import type { CallName, CallResult, CommandArguments } from '#server/operator/call-table';
 import { call } from '#server/operator/client';
 
 const silenceMsMax = 600_000;

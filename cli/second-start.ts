@@ -1,10 +1,10 @@
 /** `up` on a cloud that runs already: it refuses every option that the cloud does not follow. */
 import * as fs from 'node:fs';
 import { Failure } from '#common/failure';
+import type { CloudInfo } from '#core/control/calls/call-results';
 import type { ServiceSet } from '#membership/endpoints';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { findMemberId } from '#membership/folder/member-id';
-import type { CloudInfo } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
 import type { CloudStartOptions } from '#server/start/start-check';
 

@@ -3,10 +3,10 @@ import * as fs from 'node:fs';
 import { renderBytes } from '#common/amounts';
 import { isFailure } from '#common/failure';
 import { commandName, shellWord } from '#common/system/environment';
+import type { CloudInfo } from '#core/control/calls/call-results';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import type { FirstStartConfig } from '#server/control-plane/first-start';
-import type { CloudInfo } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
 import { minioVariablesIn } from './minio/variables.ts';
 

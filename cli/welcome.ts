@@ -2,12 +2,12 @@
 
 import { distribution } from '#common/system/distribution';
 import { commandName, isInImage, shellWord } from '#common/system/environment';
+import type { CloudInfo } from '#core/control/calls/call-results';
 import type { MemberInvitation } from '#membership/call-table';
 import { isLoopback } from '#membership/ports';
 import type { CloudStatus, MissingRequirement } from '#membership/status/cloud-status';
 import { downServices, outageText } from '#membership/status/service-problems';
 import { catalogAt } from '#server/interfaces/endpoints';
-import type { CloudInfo } from '#server/operator/call-results';
 import type { LastBackup } from './backup/last-backup.ts';
 import { protectionText } from './commands/backup/backup-text.ts';
 import { printableLine } from './commands/printable.ts';

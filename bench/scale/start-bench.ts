@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import aws4 from 'aws4';
 import { Failure, pollUntil, systemClock, systemCodeOf } from '#common';
-import type { CloudInfo } from '#server/operator/call-results';
+import type { CloudInfo } from '#core/control/calls/call-results';
 import { readProcesses, runProgram, withDescendants } from '../processes.ts';
 
 export interface StartBenchOptions {

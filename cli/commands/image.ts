@@ -4,7 +4,7 @@ import * as fs from 'node:fs';
 import { resolve } from 'node:path';
 import { Command } from 'commander';
 import { renderBytes } from '#common/amounts';
-import type { ImageSummary } from '#server/operator/call-results';
+import type { ImageSummary } from '#core/control/calls/call-results';
 import { call } from '#server/operator/client';
 import { progressLine } from '../progress.ts';
 import { distributionNames, distributions, mirrorOption } from '../servers/distributions.ts';

@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
-import type { AuditSummary, EventSummary } from '#server/operator/call-results';
+import type { AuditSummary, EventSummary } from '#core/control/calls/call-results';
 import { call } from '#server/operator/client';
 import {
   dataOption,

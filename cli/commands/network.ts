@@ -1,6 +1,6 @@
 /** `pileus network …`: how networks are connected, and whether OVN is in sync. */
 import type { Command } from 'commander';
-import type { NetworkStatus } from '#server/operator/call-results';
+import type { NetworkStatus } from '#core/control/calls/call-results';
 import { call } from '#server/operator/client';
 import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from './options.ts';
 import { printable } from './printable.ts';

@@ -1,7 +1,7 @@
 /** `pileus operation …`: the long-running operations of a cloud. */
 
 import { Command } from 'commander';
-import type { OperationDetail, OperationSummary } from '#server/operator/call-results';
+import type { OperationDetail, OperationSummary } from '#core/control/calls/call-results';
 import { call } from '#server/operator/client';
 import {
   cloudCommand,

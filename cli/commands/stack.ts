@@ -1,6 +1,10 @@
 /** `pileus stack …`: previews a stack update, and explains what a stack is waiting for. */
 import { Command, Option } from 'commander';
-import type { StackExplanation, StackPlanEntry, StackReplay } from '#server/operator/call-results';
+import type {
+  StackExplanation,
+  StackPlanEntry,
+  StackReplay,
+} from '#core/control/calls/call-results';
 import { call } from '#server/operator/client';
 import { readStackRequest, type StackFileOptions } from '../stack-files.ts';
 import {

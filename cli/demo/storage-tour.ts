@@ -1,7 +1,7 @@
 /** The tour of `pileus demo --only storage`, which needs only curl and no root. */
 import { join } from 'node:path';
 import { Failure } from '#common/failure';
-import type { CloudInfo } from '#server/operator/call-results';
+import type { CloudInfo } from '#core/control/calls/call-results';
 import { Shell } from './shell.ts';
 import type { TourOptions } from './tour.ts';
 

@@ -3,8 +3,8 @@
 import { join } from 'node:path';
 import { Failure } from '#common/failure';
 import { ensurePackages, packagesFor } from '#common/system/packages';
+import type { CloudInfo } from '#core/control/calls/call-results';
 import { dataFolder } from '#membership/folder/data-folder';
-import type { CloudInfo } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
 import { demoFailure, Shell } from './shell.ts';
 

@@ -1,9 +1,9 @@
 /** Findings about stored documents that this version would refuse, or reads differently. */
 import { printable } from '#common/documents/printable';
 import { commandName } from '#common/system/environment';
+import type { InvalidDocumentReport } from '#core/control/calls/call-results';
 import { findCluster } from '#membership/folder/cluster-file';
 import type { DataFolder } from '#membership/folder/data-folder';
-import type { InvalidDocumentReport } from '#server/operator/call-results';
 import type { Finding } from './findings.ts';
 
 const textMax = 1_000;

@@ -3,6 +3,7 @@
 import * as fs from 'node:fs';
 import { isFailure, renderBytes, systemDisk } from '#common';
 import { commandName, shellWord } from '#common/system/environment';
+import type { InvalidDocumentReport } from '#core/control/calls/call-results';
 import { advice } from '#membership/advice/advice';
 import { findCluster } from '#membership/folder/cluster-file';
 import { type DataFolder, findOccupant } from '#membership/folder/data-folder';
@@ -10,7 +11,6 @@ import { findMemberId } from '#membership/folder/member-id';
 import { findRoleFolder, type RoleFolder } from '#membership/folder/role-folder';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { version, versionText } from '#membership/version';
-import type { InvalidDocumentReport } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
 import { isStarting } from '#server/process/pid-files';
 import { readSettings } from '#server/settings';

@@ -1,7 +1,7 @@
 /** Buckets outlive their project, and then no ordinary listing shows them. */
 import { printable } from '#common/documents/printable';
 import { commandName } from '#common/system/environment';
-import type { BucketSummary } from '#server/operator/storage-call-table';
+import type { BucketSummary } from '#core/control/calls/storage-call-table';
 
 const namesMax = 5;
 

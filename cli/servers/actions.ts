@@ -2,8 +2,8 @@
 
 import { Failure, isFailure } from '#common/failure';
 import { shellWord } from '#common/system/environment';
+import type { ImageSummary } from '#core/control/calls/call-results';
 import type { DataFolder } from '#membership/folder/data-folder';
-import type { ImageSummary } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
 import { folderOf, type OutputOptions, print } from '../commands/options.ts';
 import { printableLine } from '../commands/printable.ts';

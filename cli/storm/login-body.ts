@@ -1,4 +1,4 @@
-import type { CloudInfo } from '#server/operator/call-results';
+import type { CloudInfo } from '#core/control/calls/call-results';
 
 /** The body of a password login with a project scope. */
 export function loginBody({ username: name, password, ...login }: CloudInfo['admin']): string {

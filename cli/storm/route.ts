@@ -6,7 +6,7 @@ import * as https from 'node:https';
 import { buffer } from 'node:stream/consumers';
 import aws4 from 'aws4';
 import { Failure, messageOf } from '#common';
-import type { CloudInfo } from '#server/operator/call-results';
+import type { CloudInfo } from '#core/control/calls/call-results';
 
 export interface Call {
   readonly method: string;

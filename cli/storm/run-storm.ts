@@ -7,7 +7,7 @@
  * 4. Stop the clients, and read every key again.
  */
 import { Failure, messageOf, randomHex, seededRandom, systemClock, systemRandom } from '#common';
-import type { CloudInfo } from '#server/operator/call-results';
+import type { CloudInfo } from '#core/control/calls/call-results';
 import { call } from '#server/operator/client';
 import type { ClusterFaults } from '../testbed/cluster-faults.ts';
 import { ApiClients } from './api-clients.ts';

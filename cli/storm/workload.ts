@@ -1,6 +1,6 @@
 /** What the clients of a storm share: their routes, the history, and how they retry. */
 import { type Clock, Failure, type Random, unlessLate } from '#common';
-import type { CloudInfo } from '#server/operator/call-results';
+import type { CloudInfo } from '#core/control/calls/call-results';
 import { type HistoryWriter, timeOf, type Wait, type Write } from './history.ts';
 import { isSuccess, mayTakeEffect, type Reply, type Route } from './route.ts';
 

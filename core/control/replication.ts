@@ -1,6 +1,6 @@
 /** The replication state of a project's buckets and volumes, which S3 and Cinder do not expose. */
 import { type ApiRequest, type Caller, type InProcessCall, type Route, routesFor } from '#core/api';
-import type { CallResult } from '#server/operator/call-table';
+import type { CallResult } from './calls/call-table.ts';
 import type { OperatorCall } from './cloud/operator-calls.ts';
 import { callAsUser, type Json } from './service-calls.ts';
 

@@ -4,10 +4,10 @@
  */
 import { hash } from 'node:crypto';
 import { type Logger, messageOf } from '#common';
+import type { CloudInfo } from '#core/control/calls/call-results';
 import { type AdminCredentials, type Identity, writeAdminCredentials } from '#core/identity';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { writeClientFiles } from '../interfaces/client-files.ts';
-import type { CloudInfo } from '../operator/call-results.ts';
 
 export interface AdminAccessParts {
   readonly folder: DataFolder;

@@ -1,6 +1,7 @@
 /** Opens the control plane: the database, identity, the OpenStack services and the dashboard. */
 
 import type { Undo } from '#common';
+import type { CloudInfo } from '#core/control/calls/call-results';
 import type { ApiServer } from '#core/identity';
 import { followStoredBytes } from '#core/usage';
 import { databaseAccess, openSoleLog } from '#failover/database-access';
@@ -27,7 +28,6 @@ import type {
   DataPlane,
   ObjectApi,
 } from '../interfaces/plane-interfaces.ts';
-import type { CloudInfo } from '../operator/call-results.ts';
 import { dispatch } from '../operator/dispatch.ts';
 import type { ServerContext } from '../process/context.ts';
 import { AdminAccess } from './admin-access.ts';

@@ -2,12 +2,12 @@
 
 import type { Undo } from '#common';
 import { onceSuccessful } from '#common/work/once-successful';
+import type { Handlers } from '#core/control/calls/call-table';
 import type { Identity, IdentityReplication } from '#core/identity';
 import type { VolumeMirrors } from '#core/volume';
 import { invoke, remoteCalls } from '#replicator/regions/link/remote-calls';
 import type { DataPlane } from '../interfaces/plane-interfaces.ts';
 import type { LinkCalls, PeerCalls, ProjectCalls } from '../interfaces/region-calls.ts';
-import type { Handlers } from '../operator/call-table.ts';
 import { dispatch } from '../operator/dispatch.ts';
 
 export interface RegionCallsParts {

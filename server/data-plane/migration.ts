@@ -2,6 +2,7 @@
 
 import { Failure, isFailure, messageOf, retry, startJob, type Undo } from '#common';
 import { passGate } from '#common/outgoing-gate';
+import type { Handlers } from '#core/control/calls/call-table';
 import type { AdminCredentials } from '#core/identity';
 import { writePrivate } from '#membership/folder/data-folder';
 import { outgoingGateOf } from '#membership/folder/restored-copy';
@@ -11,7 +12,6 @@ import { accountOf, type Handler } from '#proxy';
 import type { MigrationSource } from '#replicator/foreign/migration/migration-source';
 import type { Migrations } from '#replicator/foreign/migration/migrations';
 import { readMigrationVariables } from '../interfaces/migration-variables.ts';
-import type { Handlers } from '../operator/call-table.ts';
 import type { ServerContext } from '../process/context.ts';
 import { optionsOf } from './calls/import-calls.ts';
 import type { Objects } from './objects.ts';

@@ -1,6 +1,7 @@
 /** Wires the calls of `pileus disk` and the metrics of disks and background jobs. */
 
 import type { Undo } from '#common';
+import type { Handlers } from '#core/control/calls/call-table';
 import { diskCalls } from '#membership/disks/disk-calls';
 import { registerDiskMetrics, registerJobMetrics } from '#membership/disks/disk-metrics';
 import { soleRecovery } from '#membership/disks/loss-recovery';
@@ -9,7 +10,6 @@ import { deviceStatuses, withRebuilds } from '#membership/status/device-status';
 import type { NodeJob } from '#membership/status/peer-work';
 import type { Verifier } from '#replicator/verify/index';
 import type { ControlCalls } from '../interfaces/plane-interfaces.ts';
-import type { Handlers } from '../operator/call-table.ts';
 import { dispatch } from '../operator/dispatch.ts';
 import type { ServerContext } from '../process/context.ts';
 import { processJobs } from '../workers/worker-threads.ts';

@@ -10,6 +10,8 @@ import {
   unlessLate,
 } from '#common';
 import { noteFailedRead } from '#common/work/failed-reads';
+import type { ImageSummary } from '#core/control/calls/call-results';
+import type { Handlers } from '#core/control/calls/call-table';
 import { loadFormerHashes } from '#membership/disks/former-placement';
 import { openCursors } from '#membership/folder/cursor-files';
 import { corruptRecordsOf } from '#membership/status/lost-data';
@@ -25,8 +27,6 @@ import {
 import { readingWhileHeld } from '#storage-node';
 import type { Gateway } from '../interfaces/gateway.ts';
 import { holdContainer } from '../interfaces/storage-calls.ts';
-import type { ImageSummary } from '../operator/call-results.ts';
-import type { Handlers } from '../operator/call-table.ts';
 import type { ServerContext } from '../process/context.ts';
 import type { Objects } from './objects.ts';
 import type { DataPlaneParts } from './parts.ts';

@@ -1,7 +1,7 @@
 /** Writes `openrc` and `clouds.yaml` into the data folder. */
 import { stringify } from 'yaml';
+import type { CloudInfo } from '#core/control/calls/call-results';
 import { type DataFolder, writeIfChanged } from '#membership/folder/data-folder';
-import type { CloudInfo } from '../operator/call-results.ts';
 
 const region = 'RegionOne';
 

@@ -7,6 +7,7 @@
 import type { VolumeExportsOptions } from '#block-gateway';
 import type { SuspectDocument } from '#common';
 import type { RawHandler } from '#core/api';
+import type { Handlers } from '#core/control/calls/call-table';
 import type { IdentitySource } from '#core/identity/follower';
 import type { HostSessions } from '#membership/cluster-port';
 import type { Endpoints } from '#membership/endpoints';
@@ -17,7 +18,6 @@ import type { ListenersTls } from '#membership/tls/public-tls';
 import type { TrafficByContainer } from '#proxy';
 import type { Rows } from '#quorum';
 import type { ControlHandler } from '#wire/operator/protocol';
-import type { Handlers } from '../operator/call-table.ts';
 import type { GatewayCalls, ObjectStore } from './storage-calls.ts';
 
 export type ControlCalls = Partial<Handlers>;

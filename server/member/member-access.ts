@@ -4,6 +4,7 @@
  */
 
 import { isFailure } from '#common';
+import type { CloudInfo } from '#core/control/calls/call-results';
 import type { AdminCredentials } from '#core/identity';
 import type { Endpoints, ServiceSet } from '#membership/endpoints';
 import type { DataFolder } from '#membership/folder/data-folder';
@@ -15,7 +16,6 @@ import { clientCa } from '#membership/tls/public-tls';
 import { writeClientFiles } from '../interfaces/client-files.ts';
 import { endpointsAt, publishedEndpoints } from '../interfaces/endpoints.ts';
 import type { ControlPlane } from '../interfaces/plane-interfaces.ts';
-import type { CloudInfo } from '../operator/call-results.ts';
 import type { ServerContext } from '../process/context.ts';
 
 export interface AccessParts {

@@ -13,6 +13,7 @@ import {
   hypervisorCalls,
   type MemoryStreams,
 } from '#compute-hooks/availability/index';
+import type { callTable } from '#core/control/calls/call-table';
 import { ControllerSession } from '#hosts/members/controller-session';
 import { openLease } from '#hosts/members/member-lease';
 import { guestsFolder } from '#membership/folder/data-folder';
@@ -20,7 +21,6 @@ import { stateIn } from '#membership/members/liveness/verdict';
 import type { MemberRole } from '#membership/members/member-interfaces';
 import { readLine } from '#wire/rpc/read-line';
 import { isQemuMissing, lacksServerPackages, openHypervisor } from '../host/hypervisor.ts';
-import type { callTable } from '../operator/call-table.ts';
 import { openNetworkOf } from './member-network.ts';
 import type { RoleMember } from './role-member.ts';
 

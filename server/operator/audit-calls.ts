@@ -1,7 +1,7 @@
 /** The audit records of the calls on the control socket, which the `pileus` commands make. */
 import { type Clock, type FailureKind, isFailure, type Random, randomUuid } from '#common';
 import { type AuditSink, inWords } from '#common/audit/audit-record';
-import { type CallName, callTable } from './call-table.ts';
+import { type CallName, callTable } from '#core/control/calls/call-table';
 import type { OperatorCall } from './server.ts';
 
 /** Every other call is recorded, so a new one is too. */

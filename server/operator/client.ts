@@ -4,9 +4,9 @@ import type { IncomingMessage } from 'node:http';
 import { createInterface } from 'node:readline';
 import { Failure, type FailureKind, isFailure, systemCodeOf } from '#common/failure';
 import { commandName, shellWord } from '#common/system/environment';
+import type { CallName, CallResult, CommandArguments } from '#core/control/calls/call-table';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { Progress } from '#wire/operator/protocol';
-import type { CallName, CallResult, CommandArguments } from './call-table.ts';
 
 export interface CallOptions {
   readonly onProgress?: (progress: Progress) => void;

@@ -2,14 +2,14 @@
 import type { TSchema } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure } from '#common';
-import type { Progress } from '#wire/operator/protocol';
 import {
   type CallName,
   type CallResult,
   type CommandArguments,
   callTable,
   type Handlers,
-} from './call-table.ts';
+} from '#core/control/calls/call-table';
+import type { Progress } from '#wire/operator/protocol';
 
 const ofMembers = /^(address-|maintenance-|upgrade-|join-|controller-|recover$|member-find$)/;
 const isCallName = (name: string): name is CallName => Object.hasOwn(callTable, name);

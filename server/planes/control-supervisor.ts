@@ -1,10 +1,10 @@
 /** Supervises the control plane between `start` and `stop`, and tracks its start stage. */
 import { backoffMs, Failure, isFailure, messageOf } from '#common';
 import type { HttpTarget } from '#common/http/forwarding';
+import type { CloudInfo } from '#core/control/calls/call-results';
 import type { ControlPlaneProcess, Stage } from '#membership/members/member-parts';
 import type { ProcessStatus } from '#membership/status/cloud-status';
 import type { DataPlane, ObjectApi } from '../interfaces/plane-interfaces.ts';
-import type { CloudInfo } from '../operator/call-results.ts';
 import type { ChildParts } from './control-child.ts';
 import type { Handover, ServedControlPlane } from './handover.ts';
 

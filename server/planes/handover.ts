@@ -1,10 +1,10 @@
 /** The values that the two planes exchange when the control plane starts. */
 import type { KeyAndCertificate } from '#common';
 import type { Timeline } from '#common/time/timeline';
+import type { CloudInfo } from '#core/control/calls/call-results';
 import type { ControlPlaneParts } from '../control-plane/control-plane.ts';
 import type { ControlPlane, DataPlane } from '../interfaces/plane-interfaces.ts';
 import type { GatewayCalls } from '../interfaces/storage-calls.ts';
-import type { CloudInfo } from '../operator/call-results.ts';
 import type { ServerContext } from '../process/context.ts';
 import type { ServedRows } from './remote-rows.ts';
 

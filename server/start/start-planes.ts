@@ -5,6 +5,7 @@
  */
 
 import type { Undo } from '#common';
+import type { CloudInfo } from '#core/control/calls/call-results';
 import { guestsFolders } from '#membership/folder/data-folder';
 import { socketsOf } from '#membership/folder/sockets';
 import type { CloudStatus } from '#membership/status/cloud-status';
@@ -17,7 +18,6 @@ import {
 } from '../data-plane/listeners.ts';
 import type { DataPlaneParts } from '../data-plane/parts.ts';
 import { searchLostLogs } from '../data-plane/volumes/lost-logs.ts';
-import type { CloudInfo } from '../operator/call-results.ts';
 import { refuseOriginalSystems } from '../original-systems.ts';
 import { listenAtApiPort } from '../planes/api-port.ts';
 import type { LocalControlPlane } from '../planes/local-control-plane.ts';

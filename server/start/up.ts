@@ -3,9 +3,9 @@
 import * as fs from 'node:fs';
 import { dieWithParent, messageOf, systemClock } from '#common';
 import { burstPauseMs, watchIdleMemory } from '#common/system/idle-memory';
+import type { CloudInfo } from '#core/control/calls/call-results';
 import { type DataFolder, releaseDataFolder } from '#membership/folder/data-folder';
 import type { CloudStatus } from '#membership/status/cloud-status';
-import type { CloudInfo } from '../operator/call-results.ts';
 import { writePidFile } from '../process/pid-files.ts';
 import { relaunchStatus, type Supervisor } from '../process/supervisor.ts';
 import { readSettings } from '../settings.ts';

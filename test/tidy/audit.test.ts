@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import { seededRandom, systemClock } from '#common';
 import type { AuditRecord } from '#common/audit/audit-record';
+import { type CallName, callTable } from '#core/control/calls/call-table';
 import { audited, describeCall, isReadingCall } from '#server/operator/audit-calls';
-import { type CallName, callTable } from '#server/operator/call-table';
 import { auditSubjectOf, claimedBy, resourceOf } from '../../core/api/audit/subject.ts';
 import { tables } from '../conformance/guards/openstack.ts';
 

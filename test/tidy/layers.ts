@@ -24,14 +24,14 @@ const layerOf: Readonly<Record<string, number>> = {
   'cloud/alarm': 3,
   'cloud/balancer': 3,
   'cloud/billing': 3,
-  'core/control': 3,
   'core/recovery': 3,
   'core/dashboard': 3,
   membership: 4,
   failover: 5,
   hosts: 5,
-  server: 6,
-  cli: 7,
+  'core/control': 6,
+  server: 7,
+  cli: 8,
 };
 
 /** The imports that are allowed within a layer. */
@@ -69,6 +69,7 @@ const publicFiles: Readonly<Record<string, readonly string[]>> = {
   'cloud/balancer': ['migrations'],
   'cloud/baremetal': ['deploy-ramdisk', 'migrations/index'],
   'cloud/billing': ['migrations/index'],
+  'core/control': ['calls/'],
   'core/dashboard': [''],
   'core/identity': ['federation/openid', 'follower'],
   'cloud/image': ['disk-files', 'guest-image', 'migrations/index'],

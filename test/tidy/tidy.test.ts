@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { folderRefusal, isPublic, moduleOf, refusal } from './layers.ts';
-import { fileOf, importsOf, root, type Source, sources, trackedFiles } from './sources.ts';
+import { fileOf, importsOf, root, sources, trackedFiles } from './sources.ts';
 
 const all = sources();
 const product = all.filter(
@@ -15,7 +15,6 @@ describe('layers', () => {
     const wrong: string[] = [];
     for (const source of all) {
       for (const specifier of importsOf(source)) {
-        if (takesCallTypes(source, specifier)) continue;
         const reason = crossing(source.path, specifier, source.isTest);
         if (reason !== undefined) wrong.push(`${source.path}: ${reason}`);
       }
@@ -57,12 +56,6 @@ describe('layers', () => {
     expect(wrong.filter(([module, other]) => may(module, other))).toEqual([]);
   });
 });
-
-/** The control API is given the operator's calls, and knows them only by their types. */
-const takesCallTypes = ({ path, text }: Source, specifier: string): boolean =>
-  moduleOf(path) === 'core/control' &&
-  specifier === '#server/operator/call-table' &&
-  !/^import (?!type )[^;]*'#server\//m.test(text);
 
 /** Why this import is not allowed. Use `#module` between modules, and a path within one. */
 function crossing(path: string, specifier: string, isTest: boolean): string | undefined {

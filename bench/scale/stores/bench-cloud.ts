@@ -4,8 +4,8 @@ import { join, resolve } from 'node:path';
 import { Failure, pollUntil, systemClock } from '#common';
 import { signalPid } from '#common/system/processes';
 import { type ToolResult, tryTool } from '#common/system/tools';
+import type { CloudInfo } from '#core/control/calls/call-results';
 import { dataFolder, findRunningPid } from '#membership/folder/data-folder';
-import type { CloudInfo } from '#server/operator/call-results';
 import { readProcesses, withDescendants } from '../../processes.ts';
 import type { S3Session } from '../../session.ts';
 

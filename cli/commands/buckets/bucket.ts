@@ -2,9 +2,9 @@
 
 import { Argument, type Command, Option } from 'commander';
 import { renderBytes } from '#common/amounts';
+import type { BucketDetails, BucketSummary, Cursor } from '#core/control/calls/storage-call-table';
 import type { Code } from '#quorum';
 import { call } from '#server/operator/client';
-import type { BucketDetails, BucketSummary, Cursor } from '#server/operator/storage-call-table';
 import { forceOption } from '../disks/risk-options.ts';
 import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
 import { printPages, renderFields } from '../table.ts';

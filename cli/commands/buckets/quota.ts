@@ -1,7 +1,7 @@
 /** `pileus quota …`: what a project may store and run. */
 import { type Command, InvalidArgumentError } from 'commander';
+import type { Cursor, ProjectQuotas } from '#core/control/calls/storage-call-table';
 import { call } from '#server/operator/client';
-import type { Cursor, ProjectQuotas } from '#server/operator/storage-call-table';
 import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
 import { printPages, renderTable } from '../table.ts';
 import { bytesLimit, countLimit, renderLimit, renderUsage } from './limits.ts';

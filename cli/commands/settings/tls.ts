@@ -2,7 +2,7 @@
 import { resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import { shellWord } from '#common/system/environment';
-import type { ClearExport } from '#server/operator/call-results';
+import type { ClearExport } from '#core/control/calls/call-results';
 import { call } from '#server/operator/client';
 import { runnable } from '../../hints.ts';
 import { renderTrust } from '../../welcome.ts';

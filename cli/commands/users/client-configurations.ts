@@ -1,6 +1,6 @@
 /** The commands that set up the common S3 clients for a new key. */
 import { shellWord } from '#common/system/environment';
-import type { CloudInfo } from '#server/operator/call-results';
+import type { CloudInfo } from '#core/control/calls/call-results';
 
 interface NewKey {
   readonly name: string;

@@ -1,6 +1,6 @@
 /** `pileus user key …`: the S3 keys of a user. */
 import type { Command } from 'commander';
-import type { UserKey } from '#server/operator/call-results';
+import type { UserKey } from '#core/control/calls/call-results';
 import { call } from '#server/operator/client';
 import {
   cloudCommand,

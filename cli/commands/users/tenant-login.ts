@@ -3,8 +3,8 @@ import * as fs from 'node:fs';
 import { resolve } from 'node:path';
 import { Failure, messageOf } from '#common/failure';
 import { shellWord } from '#common/system/environment';
+import type { CloudInfo, CreatedUser } from '#core/control/calls/call-results';
 import { renderOpenrc } from '#server/interfaces/client-files';
-import type { CloudInfo, CreatedUser } from '#server/operator/call-results';
 
 interface TenantLogin {
   readonly dashboard: string | undefined;

@@ -3,9 +3,9 @@
 import { Argument, Command, Option } from 'commander';
 import { newPassword } from '#common/input/secrets';
 import { randomSecret, systemRandom } from '#common/random';
-import type { CreatedUser, UserSummary } from '#server/operator/call-results';
+import type { CreatedUser, UserSummary } from '#core/control/calls/call-results';
+import type { Cursor } from '#core/control/calls/storage-call-table';
 import { call } from '#server/operator/client';
-import type { Cursor } from '#server/operator/storage-call-table';
 import { readPassword } from '../../password-input.ts';
 import {
   cloudCommand,

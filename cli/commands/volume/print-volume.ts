@@ -1,7 +1,7 @@
 /** Prints a volume as text or JSON. */
 
 import { renderBytes } from '#common/amounts';
-import type { RevertedVolume, VolumeSummary } from '#server/operator/call-results';
+import type { RevertedVolume, VolumeSummary } from '#core/control/calls/call-results';
 import { runnable } from '../../hints.ts';
 import { print } from '../options.ts';
 import { printableLine } from '../printable.ts';

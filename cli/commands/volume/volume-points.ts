@@ -2,7 +2,7 @@
 
 import { Command, Option } from 'commander';
 import { renderBytes } from '#common/amounts';
-import type { AttachmentSummary, SnapshotSummary } from '#server/operator/call-results';
+import type { AttachmentSummary, SnapshotSummary } from '#core/control/calls/call-results';
 import { call } from '#server/operator/client';
 import {
   bytesArgument,

@@ -1,6 +1,6 @@
 /** Operator calls, as commands make them on the control socket, and their errors over HTTP. */
 import { Failure, type FailureKind, isFailure } from '#common';
-import type { CallName, CallResult, CommandArguments } from '#server/operator/call-table';
+import type { CallName, CallResult, CommandArguments } from '../calls/call-table.ts';
 
 /** Supplied by `server/`, with the same names and validation as on the control socket. */
 export type OperatorCall = <Name extends CallName>(

@@ -1,6 +1,7 @@
 /** The calls of `pileus bucket access`: translates between names and IDs for `bucketAccess`. */
+
+import type { Handlers } from '#core/control/calls/call-table';
 import type { AccessRow } from '#proxy';
-import type { Handlers } from '../../operator/call-table.ts';
 import { type BucketCallParts, findAuthorized, findBucket } from './bucket-calls.ts';
 
 /** One more than `bucketAccess` examines, so that it notices an incomplete list. */

@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest';
 import { Failure } from '#common';
 import { withCode } from '#common/testing/failures';
 import { partial } from '#common/testing/partial';
-import { type Cursor, storageCallTable } from '../../operator/storage-call-table.ts';
+import { type Cursor, storageCallTable } from '#core/control/calls/storage-call-table';
 import { accessCalls } from './access-calls.ts';
 import { type BucketCallParts, bucketCalls } from './bucket-calls.ts';
 

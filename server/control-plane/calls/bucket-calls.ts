@@ -2,14 +2,14 @@
 
 import { Failure, isFailure } from '#common';
 import { findOnlyMatch } from '#common/input/only-match';
+import type { CallArguments, Handlers } from '#core/control/calls/call-table';
+import type { BucketDetails, BucketSummary, Cursor } from '#core/control/calls/storage-call-table';
 import type { Identity, Named } from '#core/identity';
 import type { ControlOperation } from '#proxy';
 import { accountOf, isProjectId } from '#proxy/authenticator';
 import { checkBucketName } from '#proxy/s3/request/bucket-name';
 import type { DataPlane } from '../../interfaces/plane-interfaces.ts';
 import type { ObjectStore } from '../../interfaces/storage-calls.ts';
-import type { CallArguments, Handlers } from '../../operator/call-table.ts';
-import type { BucketDetails, BucketSummary, Cursor } from '../../operator/storage-call-table.ts';
 import { namedGrants, setGrant } from './bucket-grants.ts';
 
 export interface BucketCallParts {

@@ -1,6 +1,6 @@
 /** Grants of one bucket: an ACL entry for a user of another project, a policy for an IAM user. */
 import { Failure } from '#common';
-import type { BucketDetails } from '../../operator/storage-call-table.ts';
+import type { BucketDetails } from '#core/control/calls/storage-call-table';
 import type { Bucket, BucketCallParts } from './bucket-calls.ts';
 import { findIamUser } from './find-iam-user.ts';
 

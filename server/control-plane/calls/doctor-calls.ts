@@ -6,8 +6,8 @@ import {
   type SuspectDocumentSource,
   unlessLate,
 } from '#common';
-import type { InvalidDocumentReport } from '../../operator/call-results.ts';
-import type { Handlers } from '../../operator/call-table.ts';
+import type { InvalidDocumentReport } from '#core/control/calls/call-results';
+import type { Handlers } from '#core/control/calls/call-table';
 
 /** Per source, and as many warnings. */
 export const invalidDocumentsMax = 100;

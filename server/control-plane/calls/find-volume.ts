@@ -4,13 +4,13 @@ import type { LocalImages } from '#cloud/image';
 import type { ProcessContext } from '#common';
 import { assert, Failure } from '#common';
 import { findOnlyMatch } from '#common/input/only-match';
+import type { VolumeSummary } from '#core/control/calls/call-results';
 import type { AdminCredentials, Identity } from '#core/identity';
 import { unlessMissing } from '#core/operations';
 import { keptBytesOf, type OperatorVolume, type OperatorVolumes } from '#core/volume';
 import type { Endpoints } from '#membership/endpoints';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { GatewayCalls, ObjectStore } from '../../interfaces/storage-calls.ts';
-import type { VolumeSummary } from '../../operator/call-results.ts';
 
 /** The command line accepts a name in place of an ID, so names must be unique. */
 export async function checkNameFree(parts: VolumeCallParts, name: string): Promise<void> {

@@ -1,10 +1,10 @@
 import { isFailure } from '#common';
+import type { Handlers } from '#core/control/calls/call-table';
 import type { AdminCredentials, Identity } from '#core/identity';
 import { unlessMissing } from '#core/operations';
 import type { ObjectService } from '#objects';
 import { accountOf } from '#proxy/authenticator';
 import type { ObjectStore } from '../../interfaces/storage-calls.ts';
-import type { Handlers } from '../../operator/call-table.ts';
 import type { FirstStartConfig } from '../first-start.ts';
 
 export interface FirstBucketParts {

@@ -5,6 +5,8 @@ import type { Networks } from '#cloud/network';
 import type { Clock } from '#common';
 import { Failure, type Random } from '#common';
 import type { EnrolledHosts } from '#compute-hooks';
+import type { ComputeHostSummary, HostAdded } from '#core/control/calls/call-results';
+import type { Handlers } from '#core/control/calls/call-table';
 import {
   clusterTag,
   freeTunnel,
@@ -17,8 +19,6 @@ import type { DataFolder } from '#membership/folder/data-folder';
 import { ensureCa, fingerprintOf, trustedCas } from '#membership/tls/certificates';
 import { issueCertificate } from '#wire';
 import type { GatewayCalls } from '../../interfaces/storage-calls.ts';
-import type { ComputeHostSummary, HostAdded } from '../../operator/call-results.ts';
-import type { Handlers } from '../../operator/call-table.ts';
 
 export interface HostCallsParts {
   readonly folder: DataFolder;

@@ -1,12 +1,12 @@
 /** The calls of `pileus user` for IAM users, whose names are unique only within a project. */
 
 import { Failure } from '#common';
+import type { UserSummary } from '#core/control/calls/call-results';
+import type { Handlers } from '#core/control/calls/call-table';
+import type { Cursor } from '#core/control/calls/storage-call-table';
 import type { Named } from '#core/identity';
 import type { IamUserState } from '#proxy';
 import { accountOf } from '#proxy/authenticator';
-import type { UserSummary } from '../../operator/call-results.ts';
-import type { Handlers } from '../../operator/call-table.ts';
-import type { Cursor } from '../../operator/storage-call-table.ts';
 import { type BucketCallParts, findBucket } from './bucket-calls.ts';
 import { type FoundIamUser, findIamUser, projectsPageMax } from './find-iam-user.ts';
 

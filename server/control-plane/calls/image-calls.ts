@@ -3,11 +3,11 @@ import * as fs from 'node:fs';
 import type { LocalImage, LocalImages } from '#cloud/image';
 import { guestName } from '#cloud/image/guest-image';
 import { Failure } from '#common';
+import type { ImageSummary } from '#core/control/calls/call-results';
+import type { Handlers } from '#core/control/calls/call-table';
 import type { Identity } from '#core/identity';
 import type { Operations } from '#core/operations';
 import type { Progress } from '#wire/operator/protocol';
-import type { ImageSummary } from '../../operator/call-results.ts';
-import type { Handlers } from '../../operator/call-table.ts';
 
 export interface ImageCallParts {
   readonly identity: Identity;

@@ -3,8 +3,8 @@ import type { Networks } from '#cloud/network';
 import { findNetworkObstacle } from '#cloud/network/machine/requirements';
 import { Counter, Gauge, type Metrics } from '#common';
 import { installProgress } from '#common/system/packages';
-import type { NetworkStatus } from '../../operator/call-results.ts';
-import type { Handlers } from '../../operator/call-table.ts';
+import type { NetworkStatus } from '#core/control/calls/call-results';
+import type { Handlers } from '#core/control/calls/call-table';
 import type { Settings } from '../../settings.ts';
 
 export function networkCalls(

@@ -1,7 +1,7 @@
 import { Failure } from '#common';
 import { parseDate } from '#common/input/times';
 import { auditView, eventView, operationView, timeOf } from '#core/control';
-import type { Handlers } from '../../operator/call-table.ts';
+import type { Handlers } from '#core/control/calls/call-table';
 import type { ControlCore } from '../core.ts';
 
 const limitDefault = 100;

@@ -1,12 +1,12 @@
 /** The calls of `pileus quota`: the quotas of the object store and of the services, as one list. */
 
 import { Failure } from '#common';
+import type { Handlers } from '#core/control/calls/call-table';
+import type { ProjectQuotas } from '#core/control/calls/storage-call-table';
 import type { Identity, Named } from '#core/identity';
 import type { Quotas } from '#core/quotas';
 import { accountOf } from '#proxy/authenticator';
 import type { ObjectStore } from '../../interfaces/storage-calls.ts';
-import type { Handlers } from '../../operator/call-table.ts';
-import type { ProjectQuotas } from '../../operator/storage-call-table.ts';
 
 export interface QuotaCallParts {
   readonly identity: Pick<Identity, 'operator'>;

@@ -1,6 +1,6 @@
 import { Failure } from '#common';
+import type { Handlers } from '#core/control/calls/call-table';
 import type { Recovery } from '#core/recovery/recovery';
-import type { Handlers } from '../../operator/call-table.ts';
 import type { ControlCore } from '../core.ts';
 
 export function recoveryCalls(

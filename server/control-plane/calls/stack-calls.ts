@@ -1,6 +1,6 @@
 import { dataLossView, type StackOperators } from '#cloud/orchestration';
-import type { StackExplanation } from '../../operator/call-results.ts';
-import type { Handlers } from '../../operator/call-table.ts';
+import type { StackExplanation } from '#core/control/calls/call-results';
+import type { Handlers } from '#core/control/calls/call-table';
 
 export const stackCalls = (stacks: StackOperators): Handlers<'stack-'> => ({
   'stack-plan': async ({ stack, ...request }) => {

@@ -1,6 +1,6 @@
 import { Failure } from '#common';
+import type { Handlers } from '#core/control/calls/call-table';
 import type { Identity } from '#core/identity';
-import type { Handlers } from '../../operator/call-table.ts';
 import type { AdminAccess } from '../admin-access.ts';
 
 export function userCalls(

@@ -1,6 +1,6 @@
 /** The operator calls of `pileus volume`. */
 import { Failure } from '#common';
-import type { Handlers } from '../../operator/call-table.ts';
+import type { Handlers } from '#core/control/calls/call-table';
 import { type SourceParts, withSource } from '../volumes/volume-sources.ts';
 import {
   adminProjectOf,

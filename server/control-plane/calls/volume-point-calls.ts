@@ -1,10 +1,10 @@
 /** The operator calls for the snapshots, clones, attachments and backups of volumes. */
 
 import { Failure } from '#common';
+import type { RevertedVolume, VolumeExportInfo } from '#core/control/calls/call-results';
+import type { CallArguments, Handlers } from '#core/control/calls/call-table';
 import { type OperatorVolume, protocolFor } from '#core/volume';
 import type { Progress } from '#wire/operator/protocol';
-import type { RevertedVolume, VolumeExportInfo } from '../../operator/call-results.ts';
-import type { CallArguments, Handlers } from '../../operator/call-table.ts';
 import {
   adminProjectOf,
   checkNameFree,

@@ -5,9 +5,9 @@ import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { backupCalls } from '#block-gateway';
 import { Failure, isFailure, type Random, randomUuid, tryParseJson } from '#common';
+import type { VolumeSummary } from '#core/control/calls/call-results';
 import type { BackedUpVolume, CloudVolumes, VolumeWork } from '#replicator/backup/cloud-volumes';
 import type { ControlPlane } from '../../interfaces/plane-interfaces.ts';
-import type { VolumeSummary } from '../../operator/call-results.ts';
 import type { ServerContext } from '../../process/context.ts';
 import { carriedKeys, type KeyParts } from './carried-keys.ts';
 

@@ -2,11 +2,11 @@
 
 import { type Disk, startJob, type Undo } from '#common';
 import { LineEncoder, readLineFile } from '#common/work/line-file';
+import type { Handlers } from '#core/control/calls/call-table';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { storedSettingsFile } from '#membership/folder/restore-marker';
 import { hasSettings, type ObjectService } from '#objects';
 import type { Verifier } from '#replicator/verify/index';
-import type { Handlers } from '../../operator/call-table.ts';
 import type { ServerContext } from '../../process/context.ts';
 
 interface BackupParts {

@@ -9,8 +9,8 @@ import {
   startJob,
   type Undo,
 } from '#common';
+import type { Handlers } from '#core/control/calls/call-table';
 import type { ObjectService } from '#objects';
-import type { Handlers } from '../../operator/call-table.ts';
 import { meterReplication } from './replication-metrics.ts';
 
 const splitBy = 4;

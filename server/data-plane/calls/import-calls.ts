@@ -1,7 +1,8 @@
 /** The operator's calls for imports. */
+
+import type { Handlers } from '#core/control/calls/call-table';
 import type { Fields, ImportOptions } from '#objects';
 import type { LazyImports } from '#replicator/foreign/import/lazy-imports';
-import type { Handlers } from '../../operator/call-table.ts';
 
 export const optionsOf = ({
   bytesPerSecond,

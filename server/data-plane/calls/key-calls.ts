@@ -1,6 +1,6 @@
+import type { KeyVersion } from '#core/control/calls/call-results';
+import type { Handlers } from '#core/control/calls/call-table';
 import type { MasterKey, ObjectService } from '#objects';
-import type { KeyVersion } from '../../operator/call-results.ts';
-import type { Handlers } from '../../operator/call-table.ts';
 
 function shown({ name, version, createdUs }: MasterKey): KeyVersion {
   return { name, version, created: new Date(createdUs / 1000).toISOString() };

@@ -1,9 +1,9 @@
 /** The operator's calls about asynchronous buckets. */
 import { Failure, isoSeconds } from '#common';
+import type { Handlers } from '#core/control/calls/call-table';
 import { type ObjectService, regionsOf } from '#objects';
 import type { BucketRegionsStatus } from '#replicator/regions/bucket-status';
 import type { AsyncBuckets } from '#replicator/regions/buckets/async-buckets';
-import type { Handlers } from '../../operator/call-table.ts';
 
 const conflictsMax = 1_000;
 

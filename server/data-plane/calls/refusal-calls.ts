@@ -1,8 +1,8 @@
 /** `pileus bucket access --request`: searches the refusal logs of this machine and the others. */
 import { Failure } from '#common';
+import type { Handlers } from '#core/control/calls/call-table';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { findRefusal, type LoggedRefusal, refusalLog } from '#proxy';
-import type { Handlers } from '../../operator/call-table.ts';
 
 export interface RefusalPeer {
   find(requestId: string): Promise<LoggedRefusal | undefined>;

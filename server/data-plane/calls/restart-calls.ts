@@ -1,8 +1,8 @@
 /** `pileus restart` on a machine that has no other members. */
 import { Failure } from '#common';
+import type { Handlers } from '#core/control/calls/call-table';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { findMemberId } from '#membership/folder/member-id';
-import type { Handlers } from '../../operator/call-table.ts';
 import { findLaunch, relaunch } from '../../process/supervisor.ts';
 import { type CheckContext, checkSettings } from '../../settings-check.ts';
 

@@ -1,7 +1,7 @@
 /** One round of a background job on request, for `pileus bench scale`. */
 import { Failure } from '#common';
+import type { Handlers } from '#core/control/calls/call-table';
 import type { Replicator, ReplicatorSettings } from '#replicator';
-import type { Handlers } from '../../operator/call-table.ts';
 
 export function roundCalls(
   replicator: Replicator,

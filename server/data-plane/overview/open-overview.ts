@@ -1,6 +1,7 @@
 /** The data plane's part of the dashboard overview: metrics history and forecasts. */
 
 import { Counter, type Metrics, noteActivity, startJob, type Undo } from '#common';
+import type { Handlers } from '#core/control/calls/call-table';
 import { readCounters } from '#core/dashboard/history/counters';
 import { spans } from '#core/dashboard/history/history';
 import { HistoryRecorder } from '#core/dashboard/history/history-recorder';
@@ -15,7 +16,6 @@ import { deviceStatuses } from '#membership/status/device-status';
 import type { Census, CodingPolicy, ObjectService } from '#objects';
 import type { TrafficCounts } from '#proxy/traffic';
 import { expectedBytesPerSecond, type Replicator } from '#replicator';
-import type { Handlers } from '../../operator/call-table.ts';
 import type { ServerContext } from '../../process/context.ts';
 import type { Objects } from '../objects.ts';
 import { replicationBacklog } from './replication-backlog.ts';

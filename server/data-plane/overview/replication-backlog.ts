@@ -1,6 +1,7 @@
 /** The backlog of a bucket's S3 replication rules. */
+
+import type { ReplicationBacklog } from '#core/control/calls/call-results';
 import type { ObjectService } from '#objects';
-import type { ReplicationBacklog } from '../../operator/call-results.ts';
 
 const consumer = 'bucket replication';
 

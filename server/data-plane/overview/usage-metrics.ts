@@ -1,8 +1,8 @@
 /** The usage of projects and of the largest buckets, as of the latest census. */
 import { Gauge, type Metrics } from '#common';
+import type { LargestBuckets } from '#core/control/calls/call-results';
 import type { Census, Consumer } from '#objects';
 import { accountOf } from '#proxy/authenticator';
-import type { LargestBuckets } from '../../operator/call-results.ts';
 
 const figures = [
   ['bytes', 'bytes', 'Stored bytes, with versions and unfinished uploads'],

@@ -2,8 +2,8 @@
 import { Type } from 'typebox';
 import { Failure, isFailure, pollAfter, type Timer, Undo, unlessLate } from '#common';
 import { onceSuccessful } from '#common/work/once-successful';
+import type { Handlers } from '#core/control/calls/call-table';
 import { ControlRecords } from '#quorum/control-records';
-import type { Handlers } from '../../operator/call-table.ts';
 import { policyCalls, regionMissing } from '../calls/policy-calls.ts';
 import type { DataPlaneParts } from '../parts.ts';
 import type { OpenedRegions, RegionParts } from './open-regions.ts';

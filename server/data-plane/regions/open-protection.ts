@@ -1,4 +1,6 @@
 /** Connects the reports and the restoration of lost copies to buckets and to the control plane. */
+
+import type { Handlers } from '#core/control/calls/call-table';
 import type { AsyncBuckets } from '#replicator/regions/buckets/async-buckets';
 import type { LinkEndpoint } from '#replicator/regions/link-endpoint';
 import { ProtectionBoard } from '#replicator/regions/protection/protection-board';
@@ -6,7 +8,6 @@ import { protectionCalls } from '#replicator/regions/protection/protection-calls
 import type { Protection } from '#replicator/regions/protection/protection-interfaces';
 import type { JoinedRegionStatus } from '#replicator/regions/region-status';
 import { controlService, type PeerCalls } from '../../interfaces/region-calls.ts';
-import type { Handlers } from '../../operator/call-table.ts';
 import type { RegionContext } from './region-context.ts';
 
 /** With very many buckets, `region remove` prints those that were found by then. */

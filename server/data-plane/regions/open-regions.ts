@@ -2,6 +2,7 @@
 
 import { hostname, networkInterfaces } from 'node:os';
 import { renderAddress, type Undo } from '#common';
+import type { Handlers } from '#core/control/calls/call-table';
 import { outgoingGateOf } from '#membership/folder/restored-copy';
 import { addressOf, type BaseAddress, isWildcard } from '#membership/ports';
 import type { AsyncBuckets } from '#replicator/regions/buckets/async-buckets';
@@ -20,7 +21,6 @@ import {
   type LinkCalls,
   type PeerCalls,
 } from '../../interfaces/region-calls.ts';
-import type { Handlers } from '../../operator/call-table.ts';
 import { openBuckets } from './open-buckets.ts';
 import { type IamParts, openIam } from './open-iam.ts';
 import { openProtection } from './open-protection.ts';

@@ -8,12 +8,12 @@ import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vit
 import { assert, systemClock as clock, systemRandom as random } from '#common';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
+import type { CloudInfo } from '#core/control/calls/call-results';
 import { alpn } from '#membership/cluster-port';
 import { dataFolder } from '#membership/folder/data-folder';
 import { addressOf } from '#membership/ports';
 import { loadRecord } from '#membership/record/cluster-record';
 import { findPair } from '#membership/tls/certificates';
-import type { CloudInfo } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
 import {
   type CertificateAndKey,

@@ -8,9 +8,9 @@ import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vit
 import { assert, systemClock as clock, systemRandom as random } from '#common';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
+import type { CloudInfo } from '#core/control/calls/call-results';
 import { dataFolder } from '#membership/folder/data-folder';
 import { findPair, isRenewalDue } from '#membership/tls/certificates';
-import type { CloudInfo } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
 import { renewCertificate } from '#wire';
 import { launcher } from '../../support/cloud.ts';

@@ -3,9 +3,9 @@
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { callTable } from '../../../core/control/calls/call-table.ts';
+import { storageCallTable } from '../../../core/control/calls/storage-call-table.ts';
 import { controlRoutes, routes } from '../../../proxy/s3/routes.ts';
-import { callTable } from '../../../server/operator/call-table.ts';
-import { storageCallTable } from '../../../server/operator/storage-call-table.ts';
 import { jobs } from '../machine/jobs.ts';
 import { emptyImage, Machine } from '../machine/machine.ts';
 import { MemoryCloud } from '../machine/memory-cloud.ts';

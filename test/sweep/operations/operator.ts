@@ -1,7 +1,7 @@
 /** An entry for each of the operator's calls about buckets, keys, images and volumes. */
 
 import { accountOf } from '#proxy/authenticator';
-import type { CallName, CommandArguments } from '../../../server/operator/call-table.ts';
+import type { CallName, CommandArguments } from '../../../core/control/calls/call-table.ts';
 import type { Cloud } from '../fixture/cloud.ts';
 import type { Subject } from '../fixture/kinds.ts';
 import { s3, swift } from '../fixture/requests.ts';

@@ -1,6 +1,6 @@
 /** An entry for each workflow of the volume API, and for the operator's calls that run them. */
 import { changeWriters, readWriters } from '../../../block-gateway/volumes/holder/writer-rows.ts';
-import type { CallName, CommandArguments } from '../../../server/operator/call-table.ts';
+import type { CallName, CommandArguments } from '../../../core/control/calls/call-table.ts';
 import type { Subject } from '../fixture/kinds.ts';
 import { Refusal } from '../fixture/requests.ts';
 import { jobs } from '../machine/jobs.ts';

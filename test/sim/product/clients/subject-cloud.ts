@@ -1,5 +1,5 @@
 /** A simulated client and the operator, as the sweep's kinds and operations call them. */
-import type { CallArguments, CallName } from '#server/operator/call-table';
+import type { CallArguments, CallName } from '#core/control/calls/call-table';
 import type { Request, Response } from '../../../sweep/fixture/cloud.ts';
 import { type Contents, contentsOf } from '../../../sweep/fixture/contents.ts';
 import { Refusal } from '../../../sweep/fixture/requests.ts';

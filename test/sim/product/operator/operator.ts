@@ -1,8 +1,8 @@
 /** Makes the calls that the commands make, at a member's control socket. */
 import { Failure, type Random } from '#common';
+import type { CallArguments, CallName, CallResult } from '#core/control/calls/call-table';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import type { Finding } from '#replicator/verify/index';
-import type { CallArguments, CallName, CallResult } from '#server/operator/call-table';
 import { HttpClient } from '../clients/http.ts';
 import type { Host } from '../machine/host.ts';
 import { SimulatedNet } from '../machine/sockets.ts';

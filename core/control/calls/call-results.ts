@@ -3,7 +3,6 @@
 import type { AttachmentCredentials } from '#block-gateway';
 import type { Freed } from '#block-gateway/backups';
 import type { SuspectDocument } from '#common';
-import type { auditView, eventView, operationView } from '#core/control';
 import type {
   ExportConnection,
   OperatorAttachment,
@@ -13,6 +12,7 @@ import type {
 import type { PublishedEndpoints, ServiceSet } from '#membership/endpoints';
 import type { ShardState } from '#objects';
 import type { IamUserState } from '#proxy';
+import type { auditView, eventView, operationView } from '../views.ts';
 
 export type { ClearExport } from '#core/volume';
 
