@@ -12,7 +12,8 @@ import type {
 import type { PublishedEndpoints, ServiceSet } from '#membership/endpoints';
 import type { ShardState } from '#objects';
 import type { IamUserState } from '#proxy';
-import type { auditView, eventView, operationView } from '../views.ts';
+import type { auditView, eventView } from '../journal.ts';
+import type { operationView } from '../operations.ts';
 
 export type { ClearExport } from '#core/volume';
 
