@@ -74,6 +74,8 @@ export interface Networks {
   hostAddress(): Promise<string | undefined>;
   /** Resources that reach into other projects; earlier releases allowed them. */
   offenders(): Promise<Offender[]>;
+  /** A one-time step, which precedes `connect`. */
+  prepareVipPorts(): Promise<void>;
   /** Connects the service to OVN, whose daemons start on demand. */
   connect(options: ConnectOptions): Promise<void>;
   outsideTraffic(): Promise<readonly ExternalTraffic[]>;
@@ -140,9 +142,9 @@ export async function createNetworks(options: NetworksOptions): Promise<Networks
       offending = found.length > 0 ? cache : undefined;
       return found;
     },
+    prepareVipPorts: () => prepareVipPorts(core),
     connect: async (connection) => {
       const { clock, log } = core;
-      await prepareVipPorts(core);
       backend = new NetworkBackend({ ...connection, core, clock, log, up });
       backend.handler = handler;
       await backend.open();

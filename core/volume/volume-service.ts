@@ -9,7 +9,7 @@ import { volumesForServers } from './for-servers.ts';
 import type { VolumeMirrors } from './mirrors/mirror-link.ts';
 import { type OperatorVolumes, volumesForOperator } from './operator/for-operator.ts';
 import type { OperatorParts } from './operator/parts.ts';
-import { findLocalVolumes, recordLocalDurability } from './recovery/chosen-durability.ts';
+import { recordLocalDurability } from './recovery/chosen-durability.ts';
 import { type VolumeRecovery, volumeRecovery } from './recovery/volume-recovery.ts';
 import { Scheduler } from './schedules/scheduler.ts';
 import { type Authenticate, volumeService } from './service.ts';
@@ -37,6 +37,8 @@ export interface BlockStorage {
   readonly forServers: ServerVolumes;
   forOperator(parts: OperatorParts): OperatorVolumes;
   readonly recovery: VolumeRecovery;
+  /** A one-time step. */
+  recordLocalDurability(): Promise<void>;
   /** The background jobs, which run once they are started. */
   readonly scheduler: Scheduler;
   readonly deletedParents: DeletedParents;
@@ -77,12 +79,12 @@ export async function createBlockStorage(options: BlockStorageOptions): Promise<
   options.operations.add(workflows.map((workflow) => withStuckMessage(core, workflow)));
   await ensureDefaultType(core);
   await ensureConsistentType(core);
-  void recordLocalDurability(core, await findLocalVolumes(core));
   return {
     service: volumeService(core, options.authenticate),
     forServers: volumesForServers(core),
     forOperator: (parts) => volumesForOperator(core, parts),
     recovery: volumeRecovery(core),
+    recordLocalDurability: () => recordLocalDurability(core),
     scheduler: new Scheduler(core),
     deletedParents: new DeletedParents(core),
     exportCreators: new ExportCreators(core),

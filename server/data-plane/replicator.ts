@@ -13,6 +13,7 @@ import { ContainerRows, OrphanUploads, objectReferrers, sharedBlobCheck } from '
 import { type Cluster, joinReferrers } from '#quorum';
 import { controlReferrers } from '#quorum/control-records';
 import { createReplicator, type Replicator } from '#replicator';
+import { runOneTimeSteps } from '../one-time-steps.ts';
 import type { ServerContext } from '../process/context.ts';
 
 export interface OpenReplicatorParts {
@@ -29,6 +30,7 @@ export async function openReplicator(
   opened: Undo,
 ): Promise<Replicator> {
   const { settings, log, metrics } = context;
+  await runOneTimeSteps('replicator', { folder }, context, opened);
   const failedBefore = failedReads();
   const replicator = createReplicator({
     log,

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { until } from '#common/testing/until';
 import { changeHead } from '../../block-gateway/engine/head/head-row.ts';
 import { MemoryStore } from '../../block-gateway/testing/memory-store.ts';
 import { newVolumeTestStorage, startVolumeCloud } from '../../core/volume/testing/cloud.ts';
@@ -21,9 +20,8 @@ test("an older release's volume is marked as explicitly `local` if its type spec
   await changeHead(store.tables, local, ({ durabilityChosen: _new, ...head }) => head);
 
   const after = await startVolumeCloud({}, 'sqlite', life);
-  await until(async () =>
-    expect(await volumes.get(local)).toMatchObject({ durability: 'local', durabilityChosen: true }),
-  );
+  await after.recordLocalDurability();
+  expect(await volumes.get(local)).toMatchObject({ durability: 'local', durabilityChosen: true });
   expect(await volumes.get(plain)).not.toHaveProperty('durabilityChosen');
   await after.close();
   await volumes.close();

@@ -9,7 +9,7 @@ import { createChangeLog } from './0005-change-log.ts';
 import { createUserCutoffs } from './0006-user-cutoffs.ts';
 import { createRegionTables } from './0007-joined-regions.ts';
 import { createProviderAliases } from './0008-provider-aliases.ts';
-import { ensureAdditions } from './additions.ts';
+import { createHistoryTables } from './0009-history.ts';
 
 export const identityMigrations: ModuleMigrations = {
   room: 'identity',
@@ -22,6 +22,6 @@ export const identityMigrations: ModuleMigrations = {
     { number: 6, name: 'user-cutoffs', apply: createUserCutoffs },
     { number: 7, name: 'joined-regions', apply: createRegionTables },
     { number: 8, name: 'provider-aliases', apply: createProviderAliases },
+    { number: 9, name: 'history', apply: createHistoryTables },
   ],
-  afterSteps: ensureAdditions,
 };

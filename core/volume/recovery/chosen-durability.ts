@@ -8,7 +8,7 @@ import { findRows } from '#core/state';
 import type { VolumeCore } from '../core.ts';
 import { engineTypeSettings } from '../specs.ts';
 
-export async function findLocalVolumes({ db }: VolumeCore): Promise<string[]> {
+async function findLocalVolumes({ db }: VolumeCore): Promise<string[]> {
   const ids: string[] = [];
   for (const type of await db.selectFrom('volume_type').select(['id', 'specs_json']).execute()) {
     if (engineTypeSettings(type.specs_json).durability !== 'local') continue;
@@ -18,11 +18,9 @@ export async function findLocalVolumes({ db }: VolumeCore): Promise<string[]> {
   return ids;
 }
 
-export async function recordLocalDurability(
-  { engine, log }: VolumeCore,
-  ids: readonly string[],
-): Promise<void> {
-  for (const id of ids) {
+export async function recordLocalDurability(core: VolumeCore): Promise<void> {
+  const { engine, log } = core;
+  for (const id of await findLocalVolumes(core)) {
     try {
       if ((await engine.get(id)).durabilityChosen !== true)
         await engine.change(id, { durability: 'local' });

@@ -29,6 +29,7 @@ export interface VolumeCloud {
   readonly engine: MemoryEngine;
   readonly forServers: ServerVolumes;
   readonly forOperator: BlockStorage['forOperator'];
+  readonly recordLocalDurability: BlockStorage['recordLocalDurability'];
   readonly scheduler: BlockStorage['scheduler'];
   readonly deletedParents: BlockStorage['deletedParents'];
   /** A test changes them as a restart with other settings would. */
@@ -210,6 +211,7 @@ export async function startVolumeCloud(
     settled,
     forServers: made.forServers,
     forOperator: made.forOperator,
+    recordLocalDurability: made.recordLocalDurability,
     scheduler: made.scheduler,
     deletedParents: made.deletedParents,
     exportCreators: made.exportCreators,

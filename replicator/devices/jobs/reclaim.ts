@@ -13,14 +13,12 @@ import type { WorkFolder } from '#common/work/line-file';
 import type { Referrers } from '#quorum';
 import type { ReplicatorSettings } from '../../settings.ts';
 import { marksOf } from '../change-marks.ts';
-import type { CursorStore } from '../cursor.ts';
 import { checkDevices, isShortOfSpace, readEpoch } from '../reclaim/devices.ts';
 import { type PassOutcome, type PassParts, type Rest, runPass } from '../reclaim/pass.ts';
 import { Scratch } from '../reclaim/scratch.ts';
-import { hasAnyWaited, importSuspects } from '../reclaim/suspects.ts';
+import { hasAnyWaited } from '../reclaim/suspects.ts';
 
 export interface ReclaimParts extends Omit<PassParts, 'referrers' | 'scratch' | 'rest'> {
-  readonly cursors: CursorStore;
   /** If undefined, nothing is collected. */
   readonly referrers: Referrers | undefined;
   /** For the files of a pass; by default they are kept in memory. */
@@ -172,7 +170,6 @@ export class Reclaim {
 
   private async load(): Promise<void> {
     await this.scratch.load();
-    await importSuspects(this.scratch, this.parts.cursors);
     this.isLoaded = true;
     if (this.scratch.state.pass !== undefined)
       this.nextPassMs = Math.min(this.nextPassMs, this.parts.clock.monotonicMs() + resumeMsMax);

@@ -15,7 +15,6 @@ import {
 import type { MovingRows, RowSweep } from '#quorum';
 import { referenceFenceScope } from '#wire';
 import { type ReplicatorSettings, replicatorSettings } from '../../settings.ts';
-import { memoryCursors } from '../cursor.ts';
 import { Reclaim } from '../jobs/reclaim.ts';
 import { Layout } from '../layout.ts';
 import { RepairCounters } from '../repair-counters.ts';
@@ -37,7 +36,6 @@ const idOf = (n: number) =>
 class Scene {
   readonly world = new ReplicatorFixture();
   readonly clock = new VirtualClock();
-  readonly cursors = memoryCursors();
   readonly tally = new RepairCounters();
   disk = new MemoryDisk();
   folder: { disk: Disk; path: string } | undefined;
@@ -48,7 +46,7 @@ class Scene {
 
   /** Simulates a process restart. */
   start(settings: Partial<ReplicatorSettings> = {}): Reclaim {
-    const { world, clock, cursors, tally, orphanRows } = this;
+    const { world, clock, tally, orphanRows } = this;
     const { ring, devices } = world;
     const t = () => {
       this.rowsRead += 1;
@@ -67,7 +65,7 @@ class Scene {
       movingRows: this.movingRows,
       stillNeeded: async () => false,
       log: silentLogger,
-      ...{ clock, cursors, tally, orphanRows },
+      ...{ clock, tally, orphanRows },
     });
   }
 
@@ -310,17 +308,6 @@ test.each(['the folder', 'the devices'])(
     expect(await other.blobs()).toBe(6);
   },
 );
-
-test('the suspected orphans of an earlier release keep their age', async () => {
-  const scene = await new Scene().fill(5, 2);
-  const { id, hash } = scene.world.blobKey(idOf(5));
-  await scene.cursors.save('reclaim-suspects', `nonsense\n${id} ${hash} ${25 * hourMs} 1`);
-  await scene.cursors.save('reclaim', '123456');
-  const reclaim = scene.start({ orphanGraceMs: 24 * hourMs });
-  await passes(reclaim, 1);
-  expect(reclaim.progress()).toMatchObject({ suspects: 2, condemned: 1 });
-  expect(await scene.cursors.load('reclaim-suspects')).toBe(undefined);
-});
 
 test('all tombstones of a busy partition key are purged in one pass, in batches', async () => {
   const scene = new Scene();

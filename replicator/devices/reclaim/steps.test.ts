@@ -4,7 +4,6 @@ import { describe, expect, test, vi } from 'vitest';
 import { Failure } from '#common';
 import { withCode } from '#common/testing/failures';
 import { confirmedPurgeFenceScope, emptyDeviceScan, type Row, referenceFenceScope } from '#wire';
-import { memoryCursors } from '../cursor.ts';
 import { blobIdOf, CollectorFixture } from '../testing/collector.ts';
 import { beginOrResume } from './begin-pass.ts';
 import {
@@ -19,7 +18,7 @@ import { LineSorter } from './line-sorter.ts';
 import { findDeletedOwners, ownerNotes } from './orphan-rows.ts';
 import { compareReplicas, markReferences, type RootsPage, readRoots } from './roots.ts';
 import { type CollectorState, emptyState, type RowPosition, type ScratchFile } from './state.ts';
-import { findOrphanBlobs, hasAnyWaited, importSuspects } from './suspects.ts';
+import { findOrphanBlobs, hasAnyWaited } from './suspects.ts';
 import { Tombstones } from './tombstones.ts';
 
 const { start } = CollectorFixture;
@@ -213,25 +212,6 @@ describe('suspects', () => {
     ]);
     expect(state.summary).toEqual({ bytes: 27, condemned: 2, condemnedMs: 1, suspectedMs: 91 });
     expect([onRestored.mock.calls, world.rests > 0]).toEqual([[], true]);
-  });
-
-  test('of an earlier release are imported once, and only from valid lines', async () => {
-    const world = await start();
-    const { scratch } = world.parts;
-    const cursors = memoryCursors();
-    const imported = async (text?: string) => {
-      for (const name of text === undefined ? [] : ['reclaim-suspects', 'reclaim'])
-        await cursors.save(name, text);
-      await importSuspects(scratch, cursors);
-      return await linesOf(world, scratch.state.suspects);
-    };
-    const lines = [`${a} 0 0 0`, `${b} 1 0.5 0`, `${c} 1 -1 0`, 'other 1 0 0'];
-    expect(await imported(lines.join('\n'))).toEqual([`${a} 0 since 0 0`]);
-    expect(await cursors.load('reclaim')).toBeUndefined();
-    const save = vi.spyOn(cursors, 'save');
-    expect([(await imported()).length, save.mock.calls]).toEqual([1, []]);
-    scratch.state.epoch = 1;
-    expect(await imported(`${d} 1 0 0`)).toEqual([`${a} 0 since 0 0`]);
   });
 });
 

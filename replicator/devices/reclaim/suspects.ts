@@ -10,7 +10,6 @@
 import { countJournalsOnce } from '#quorum';
 import type { BlobKey } from '#wire';
 import type { ReplicatorSettings } from '../../settings.ts';
-import type { CursorStore } from '../cursor.ts';
 import type { Copy } from './blob-listing.ts';
 import { mergeLines } from './line-sorter.ts';
 import type { Scratch } from './scratch.ts';
@@ -124,27 +123,6 @@ export function parseDue(line: string): DueBlob {
   const [id = '', hash, , , , ...strays] = line.split(' ');
   const copyOf = ([device, copyId = '']: string[]) => ({ device: Number(device), id: copyId });
   return { id, hash: Number(hash), strays: strays.map((text) => copyOf(text.split(':'))) };
-}
-
-/** Imports the suspects, with their ages, from the cursor in which older releases stored them. */
-export async function importSuspects(scratch: Scratch, cursors: CursorStore): Promise<void> {
-  const text = await cursors.load('reclaim-suspects');
-  if (text !== undefined && scratch.state.epoch === 0) {
-    const lines = String(text)
-      .split('\n')
-      .flatMap((line) => {
-        const [id = '', ...fields] = line.split(' ');
-        const [hash = -1, ageMs = -1, confirmations = -1] = fields.map(Number);
-        // An unreadable line only restarts that blob's grace period.
-        const isValid = [hash, ageMs, confirmations].every((n) => Number.isInteger(n) && n >= 0);
-        if (!isValid || !blobIdPattern.test(id)) return [];
-        return lineOf({ id, hash, sinceMs: scratch.runningMs() - ageMs, isCondemned: false });
-      });
-    Object.assign(scratch.state, { suspects: await scratch.write((add) => add(lines.sort())) });
-    await scratch.save();
-  }
-  for (const name of ['reclaim-suspects', 'reclaim'])
-    if ((await cursors.load(name)) !== undefined) await cursors.save(name, undefined);
 }
 
 /** In place of the 0, release 0.4 counted passes, which proved nothing. */

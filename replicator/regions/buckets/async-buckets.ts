@@ -20,6 +20,7 @@ import { changeSettings } from './bucket-settings.ts';
 import { Comparisons } from './comparison/comparisons.ts';
 import { applyPolicy, createContainer } from './copies/apply-policy.ts';
 import { BucketProtection } from './copies/bucket-protection.ts';
+import { findFormerCopies } from './copies/former-copies.ts';
 import { HomeDecisions } from './home-decisions.ts';
 import { regionConsumer } from './region-consumer.ts';
 import { RegionPolicies } from './region-policies.ts';
@@ -44,6 +45,8 @@ const sweepPolls = 600;
 export class AsyncBuckets {
   readonly policies: RegionPolicies;
   readonly protection: BucketProtection;
+  /** A one-time step. */
+  readonly findFormerCopies: (signal?: AbortSignal) => Promise<void>;
   readonly comparisons: Comparisons;
   private readonly site: BucketSite;
   private readonly parts: ServePeerParts;
@@ -62,7 +65,8 @@ export class AsyncBuckets {
     this.site = site;
     this.policies = policies;
     this.comparisons = new Comparisons(site, shipper);
-    this.protection = new BucketProtection({ site, policies, accounts });
+    this.protection = new BucketProtection({ site, policies });
+    this.findFormerCopies = (signal) => findFormerCopies({ site, policies, accounts }, signal);
     this.parts = { site, shipper, home, policies, merges };
     const { pollMs } = site;
     context.regions.joined = {
@@ -83,7 +87,7 @@ export class AsyncBuckets {
     this.jobs = [
       startJob({ name: 'region policies', step: () => this.poll() }, { ...pace, idleMs: pollMs }),
       startJob(
-        { name: 'region protection', step: (signal) => this.protect(signal) },
+        { name: 'region protection', step: () => this.protect() },
         { ...pace, idleMs: pollMs },
       ),
       startJob(
@@ -151,8 +155,8 @@ export class AsyncBuckets {
     return 'idle';
   }
 
-  private async protect(signal: AbortSignal): Promise<StepOutcome> {
-    if (this.sending !== undefined) await this.protection.step(signal);
+  private async protect(): Promise<StepOutcome> {
+    if (this.sending !== undefined) await this.protection.step();
     return 'idle';
   }
 

@@ -150,7 +150,7 @@ scenario('--without accepts the loss, and a deleted bucket is not listed', async
 
 scenario('a bucket that release 0.3 made ordinary is found after the upgrade', async (scene) => {
   const { all, oslo, pass } = scene;
-  const { localContainers, context } = oslo.objects.internals;
+  const { localContainers } = oslo.objects.internals;
   const makeOrdinary = (name: string) =>
     updateNamed({ containers: localContainers }, account, name, ({ system }) => ({
       system: withRegions(system, undefined),
@@ -160,12 +160,7 @@ scenario('a bucket that release 0.3 made ordinary is found after the upgrade', a
   await pass(2);
   await all.lose('paris');
   await makeOrdinary('by-loss');
-  await context.tables.delete({
-    table: 'object-duty',
-    partition: 'note former region copies',
-    sort: '',
-  });
-  await oslo.restart();
+  await oslo.buckets.findFormerCopies();
   await pass(3);
   expect(await oslo.listed()).toEqual(['by-loss paris']);
 });

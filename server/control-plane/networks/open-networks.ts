@@ -19,6 +19,7 @@ import { outgoingGateOf } from '#membership/folder/restored-copy';
 import type { BaseAddress } from '#membership/ports';
 import { completedRotations } from '#membership/tls/rotation-file';
 import { guestPortsOf } from '../../host/guest-ports.ts';
+import { runOneTimeSteps } from '../../one-time-steps.ts';
 import type { ServerContext } from '../../process/context.ts';
 import { meterNetworks } from '../calls/network-calls.ts';
 import type { ControlCore } from '../core.ts';
@@ -70,6 +71,7 @@ export async function openNetworks(
       await claimRange(context.net, { range: firstFreeRange(leg, []), kind: 'chosen' }, claims);
   }
   if (settings.backend === 'none') return networks;
+  await runOneTimeSteps('network', networks, context, opened);
   if (memberHosts === undefined) await connect(networks, parts, context, opened);
   else await connectMembers(networks, memberHosts, parts.folder, context);
   return networks;

@@ -3,6 +3,7 @@ import { enrolledHostsOf, serverDisksOf } from '#compute-hooks';
 import { MemberHosts } from '#hosts/members/member-hosts';
 import { hostNames, importHostList, memberIdOf } from '#hosts/registry';
 import { newSiteMarkerPath } from '#membership/folder/restore-marker';
+import { runOneTimeSteps } from '../../one-time-steps.ts';
 import type { OpenService } from './service.ts';
 
 export const open: OpenService<'host-registry'> = async (parts) => {
@@ -10,7 +11,8 @@ export const open: OpenService<'host-registry'> = async (parts) => {
   const members = enrolledHostsOf(core.state);
   const localHosts = member === undefined ? hostNames(context.settings.compute.hosts) : [];
   for (const name of localHosts) await data.gateway.admit(name);
-  await importHostList(folder, members, context.clock);
+  const registry = { importHostList: () => importHostList(folder, members, context.clock) };
+  await runOneTimeSteps('host-registry', registry, context, parts.opened);
   const memberHosts = member && new MemberHosts(member, members, context);
   if (member !== undefined) await memberHosts?.ensure(member.self.id);
   else {

@@ -13,6 +13,7 @@ import {
 } from '#core/volume';
 import { outgoingGateOf } from '#membership/folder/restored-copy';
 import { secretFilePath } from '#membership/folder/secret-files';
+import { runOneTimeSteps } from '../../one-time-steps.ts';
 import { adminProjectOf } from '../calls/find-volume.ts';
 import { volumeCalls } from '../calls/volume-calls.ts';
 import { backupCatalog } from '../recovery/backup-catalog.ts';
@@ -56,6 +57,7 @@ export const open: OpenService<'volume'> = async (parts) => {
     context,
   );
   parts.opened.add(() => blockStorage.close());
+  await runOneTimeSteps('volume', blockStorage, context, parts.opened);
   blockStorage.onGrown(async (volumeId, sizeGib) => {
     if (await services.find('host-registry')?.disks.hasVolume(volumeId))
       await services.get('compute').diskGrown(volumeId, sizeGib);

@@ -4,6 +4,7 @@ import { accountOf } from '#proxy/authenticator';
 import { AsyncBuckets } from '#replicator/regions/buckets/async-buckets';
 import type { BucketCalls, RegionLink } from '#replicator/regions/buckets/bucket-calls';
 import { controlService, type ProjectCalls } from '../../interfaces/region-calls.ts';
+import { runOneTimeSteps } from '../../one-time-steps.ts';
 import { shareRegions } from '../../workers/region-workers.ts';
 import type { RegionContext } from './region-context.ts';
 
@@ -45,5 +46,6 @@ export async function openBuckets(
     return await buckets.comparisons.compare(request, run);
   });
   await buckets.update(regions.isSender());
+  await runOneTimeSteps('regions', buckets, context, opened);
   return buckets;
 }

@@ -1,11 +1,11 @@
 /** The buckets of pins and images that an earlier release left are protected at the next start. */
 import { expect, onTestFinished, test } from 'vitest';
-import { defaultsOf, Failure, seededRandom, silentLogger, Undo, VirtualClock } from '#common';
+import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
 import { createObjectService, objectSettings } from '#objects';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
 import { markInternalContainers } from './blob-holds.ts';
 
-test('both are marked once the control plane answers', async () => {
+test('both are marked as internal', async () => {
   const context = { clock: new VirtualClock(), log: silentLogger };
   const objects = createObjectService({
     ...{ ...createMemoryCluster(seededRandom(1)), ...context, random: seededRandom(2) },
@@ -14,12 +14,7 @@ test('both are marked once the control plane answers', async () => {
   onTestFinished(() => objects.close());
   await objects.containers.create({ account: 'AUTH_s', name: 'volumes' });
   await objects.containers.create({ account: 'AUTH_s', name: 'images' });
-  const serviceProject = async () => {
-    if (context.clock.monotonicMs() < 5_000) throw new Failure('busy', 'starting', 'Not yet');
-    return 's';
-  };
-  markInternalContainers({ objects, serviceProject }, context, new Undo());
-  await context.clock.advance(60_000);
+  await markInternalContainers({ objects, serviceProject: async () => 's' });
   for (const name of ['volumes', 'images'])
     expect((await objects.containers.open('AUTH_s', name)).system).toHaveProperty('internal');
 });

@@ -5,6 +5,7 @@ import { StoredKeys, type StoredKeysParts } from '#core/secret/stored-keys';
 import type { KeySources } from '#membership/folder/volume-keys';
 import type { Gateway } from '../../interfaces/gateway.ts';
 import type { ControlPlane } from '../../interfaces/plane-interfaces.ts';
+import { runOneTimeSteps } from '../../one-time-steps.ts';
 import type { ServerContext } from '../../process/context.ts';
 import type { Objects } from '../objects.ts';
 import type { DataPlaneParts } from '../parts.ts';
@@ -39,8 +40,9 @@ export async function openVolumes(
   const gateway = await openGateway(gatewayParts, context, opened);
   membership.followedBy([cluster, workers, replicator, gateway]);
   startVolumeExpiry(gateway.volumes, parts, context, opened);
-  const { serviceProject } = control;
-  markInternalContainers({ objects: parts.objects, serviceProject }, context, opened);
+  const service = { objects: parts.objects, serviceProject: control.serviceProject };
+  const steps = { markInternalContainers: () => markInternalContainers(service) };
+  await runOneTimeSteps('gateway', steps, context, opened);
   return gateway;
 }
 

@@ -84,6 +84,7 @@ export async function startSimulatedCloud(
     forServers: storage.forServers,
     forOperator: storage.forOperator,
     mirrors: storage.mirrors,
+    recordLocalDurability: storage.recordLocalDurability,
     scheduler: storage.scheduler,
     exportCreators: storage.exportCreators,
     deletedParents: storage.deletedParents,

@@ -29,7 +29,6 @@ import { consumerName, throughUsOf } from '../bucket-lag.ts';
 import { announce, homeOf, isLost, reviseRegions } from '../bucket-settings.ts';
 import { joinedOf, type RegionPolicies, replaceMissing } from '../region-policies.ts';
 import { policyOf, widened } from './apply-policy.ts';
-import { type FormerCopiesParts, findFormerCopies } from './former-copies.ts';
 import {
   fillingOf,
   type IndexEntry,
@@ -55,17 +54,11 @@ export class BucketProtection implements Required<Protection> {
   private readonly site: BucketSite;
   private readonly policies: RegionPolicies;
   private readonly index: UnderReplicatedIndex;
-  private readonly findFormerCopies: (signal?: AbortSignal) => Promise<void>;
 
-  constructor(parts: FormerCopiesParts) {
+  constructor(parts: { readonly site: BucketSite; readonly policies: RegionPolicies }) {
     this.site = parts.site;
     this.policies = parts.policies;
     this.index = new UnderReplicatedIndex(parts.site);
-    let isDone = false;
-    this.findFormerCopies = async (signal) => {
-      if (!isDone) await findFormerCopies(parts, signal);
-      isDone = true;
-    };
   }
 
   /** It reads one page of the index, and the rows of those buckets. */
@@ -88,7 +81,6 @@ export class BucketProtection implements Required<Protection> {
   }
 
   async survey(): Promise<void> {
-    await this.findFormerCopies();
     const workIndex = createWorkIndex(this.site.context);
     for (let after: ContainerName | undefined; ; ) {
       const { entries, more } = await workIndex.list(replicationWorkKind, after, pageRows);
@@ -126,11 +118,10 @@ export class BucketProtection implements Required<Protection> {
   }
 
   /** The sender's background work. */
-  async step(signal: AbortSignal): Promise<void> {
+  async step(): Promise<void> {
     if (this.site.link.isStale()) return;
     const progress = await this.site.replication.localProgress();
     if (progress !== undefined) await this.finishFills(progress);
-    await this.findFormerCopies(signal);
   }
 
   /** Records which new copies are complete. It reads no row, because the follower has them all. */

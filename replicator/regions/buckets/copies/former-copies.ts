@@ -3,6 +3,7 @@
  * in a region. A bucket that `policy apply` gave its regions, and that was left with one, cannot be
  * told from any other.
  */
+import { Failure } from '#common';
 import {
   type ContainerName,
   createWorkIndex,
@@ -19,7 +20,7 @@ import { setRegions } from '../bucket-copies.ts';
 import type { RegionPolicies } from '../region-policies.ts';
 import { regionNamesOf } from './missing-copies.ts';
 
-export interface FormerCopiesParts {
+interface FormerCopiesParts {
   readonly site: BucketSite;
   readonly policies: RegionPolicies;
   readonly accounts: ObjectService['accounts'];
@@ -34,6 +35,12 @@ export async function findFormerCopies(
 ): Promise<void> {
   const workIndex = createWorkIndex(site.context);
   if ((await workIndex.readCursor(cursor)) !== undefined) return;
+  if (site.link.isStale())
+    throw new Failure(
+      'busy',
+      'region-rolled-back',
+      'This region is being refilled. Retry afterwards',
+    );
   const broken = (await policies.list()).filter(({ missing }) => missing !== undefined);
   if (broken.length > 0) {
     for await (const named of indexedContainers(workIndex, replicationWorkKind)) {

@@ -1,8 +1,5 @@
-/**
- * Schema that release 0.3 ignores. It is no numbered migration, because a member of that release
- * must still be able to open the database during a rolling upgrade.
- */
-import { type Kysely, sql } from 'kysely';
+/** The history of identity. Releases 0.4 to 0.6 created this schema without a migration. */
+import { sql, type Transaction } from 'kysely';
 import { isPostgres } from '#core/state';
 
 const tables = [
@@ -40,7 +37,7 @@ const postgresTrigger = `do $do$ begin
   end if;
 end $do$`;
 
-export async function ensureAdditions(db: Kysely<unknown>): Promise<void> {
+export async function createHistoryTables(db: Transaction<unknown>): Promise<void> {
   for (const statement of [...tables, ...(isPostgres(db) ? [postgresTrigger] : sqliteTriggers)])
     await sql.raw(statement).execute(db);
 }

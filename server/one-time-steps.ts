@@ -1,0 +1,105 @@
+/**
+ * Brings up to date what an earlier release has stored, apart from the SQL schema. A start runs a
+ * step when the part that holds its data has opened. Each step tells from that data whether it is
+ * done, because a restored backup or a returning disk can bring the old state back.
+ * See docs/formats/README.md.
+ */
+import { type Clock, isFailure, type Logger, type Undo } from '#common';
+import { retry } from '#common/time/retry';
+import { openCursors } from '#membership/folder/cursor-files';
+import type { DataFolder } from '#membership/folder/data-folder';
+
+/** The parts, with what they offer to their steps. */
+interface Parts {
+  readonly replicator: { readonly folder: DataFolder };
+  readonly gateway: { markInternalContainers(): Promise<void> };
+  readonly regions: { findFormerCopies(signal: AbortSignal): Promise<void> };
+  readonly 'host-registry': { importHostList(): Promise<void> };
+  readonly network: { prepareVipPorts(): Promise<void> };
+  readonly volume: { recordLocalDurability(): Promise<void> };
+}
+
+interface Context {
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+interface Step<Name extends keyof Parts> {
+  /** Counts from 1, without gaps. A new step comes last. */
+  readonly number: number;
+  readonly name: string;
+  readonly part: Name;
+  /** It needs a quorum or the other plane, so it retries in the background until it succeeds. */
+  readonly inBackground?: true;
+  run(part: Parts[Name], context: Context & { readonly signal: AbortSignal }): Promise<void>;
+}
+
+export const oneTimeSteps: readonly { [Name in keyof Parts]: Step<Name> }[keyof Parts][] = [
+  {
+    number: 1,
+    name: 'Record the durability that a volume type chose',
+    part: 'volume',
+    inBackground: true,
+    run: (volumes) => volumes.recordLocalDurability(),
+  },
+  {
+    number: 2,
+    name: 'Import the list of compute hosts',
+    part: 'host-registry',
+    run: (registry) => registry.importHostList(),
+  },
+  {
+    number: 3,
+    name: 'Remove the default security group from adopted VIP ports',
+    part: 'network',
+    run: (networks) => networks.prepareVipPorts(),
+  },
+  {
+    number: 4,
+    name: 'Remove the former cursors of garbage collection',
+    part: 'replicator',
+    run: async ({ folder }, { log }) => {
+      const cursors = await openCursors(folder, 'replicator', log);
+      for (const name of ['reclaim-suspects', 'reclaim'])
+        if ((await cursors.load(name)) !== undefined) await cursors.save(name, undefined);
+    },
+  },
+  {
+    number: 5,
+    name: 'Find the buckets that lost a copy with a removed region',
+    part: 'regions',
+    inBackground: true,
+    run: (buckets, { signal }) => buckets.findFormerCopies(signal),
+  },
+  {
+    number: 6,
+    name: 'Mark the buckets of volumes and images as internal',
+    part: 'gateway',
+    inBackground: true,
+    run: (gateway) => gateway.markInternalContainers(),
+  },
+];
+
+/** A failed step fails the opening of its part, unless it runs in the background. */
+export async function runOneTimeSteps<Name extends keyof Parts>(
+  name: Name,
+  part: Parts[Name],
+  { clock, log }: Context,
+  opened: Undo,
+): Promise<void> {
+  const closing = new AbortController();
+  opened.add(() => closing.abort());
+  const { signal } = closing;
+  const backoff = { clock, firstMs: 1_000, maxMs: 30_000, attemptsMax: Number.POSITIVE_INFINITY };
+  const isRetryable = (error: unknown) => isFailure(error) && error.kind !== 'bug';
+  for (const step of oneTimeSteps as readonly Step<keyof Parts>[]) {
+    if (step.part !== name) continue;
+    const run = () => step.run(part, { clock, log, signal });
+    if (step.inBackground !== true) await run();
+    else
+      retry({ ...backoff, isRetryable, signal }, run).catch((err: unknown) => {
+        if (!signal.aborted)
+          log.error({ err, step: step.name }, 'an upgrade step failed; the next start repeats it');
+      });
+  }
+}
