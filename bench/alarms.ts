@@ -4,16 +4,12 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { AlarmCore } from '../cloud/alarm/core.ts';
-import { alarmMigrations } from '../cloud/alarm/migrations/index.ts';
-import { alarmSettings } from '../cloud/alarm/settings.ts';
 import type { AlarmRow } from '../cloud/alarm/tables.ts';
 import { thresholdAlarmEvaluator } from '../cloud/alarm/watch/thresholds.ts';
 import { MeteringCore } from '../cloud/metering/core.ts';
-import { meteringMigrations } from '../cloud/metering/migrations/index.ts';
 import { Recorder } from '../cloud/metering/monitors/recorder.ts';
 import { meteringRules } from '../cloud/metering/policies.ts';
 import { Readings } from '../cloud/metering/readings.ts';
-import { meteringSettings } from '../cloud/metering/settings.ts';
 import {
   createMetrics,
   defaultsOf,
@@ -32,6 +28,10 @@ import {
   operationSettings,
 } from '../core/operations/index.ts';
 import { createQuotas, quotaMigrations } from '../core/quotas/index.ts';
+import { alarmMigrations } from '../core/schemas/alarm/migrations/index.ts';
+import { alarmSettings } from '../core/schemas/alarm/settings.ts';
+import { meteringMigrations } from '../core/schemas/metering/migrations/index.ts';
+import { meteringSettings } from '../core/schemas/metering/settings.ts';
 import { openState, stateSettings } from '../core/state/index.ts';
 import { createMemoryCluster } from '../objects/testing/memory-cluster.ts';
 

@@ -4,6 +4,7 @@ import { Failure, KeyedLocks } from '#common';
 import { ServiceCore, type ServiceParts } from '#core/api';
 import type { Operations } from '#core/operations';
 import type { Quotas } from '#core/quotas';
+import type { ComputeSettings } from '#core/schemas/compute/settings';
 import { type UsageSpan, usageOf } from '#core/usage';
 import type { Hypervisor, MoveProgress } from './drivers/driver.ts';
 import { refused } from './failures.ts';
@@ -20,7 +21,6 @@ import type {
 } from './neighbours.ts';
 import { quotaDeclarations } from './quotas.ts';
 import type { DirectMigration } from './remote/direct-migration.ts';
-import type { ComputeSettings } from './settings.ts';
 import type { ComputeTables } from './tables.ts';
 
 export type Db = Kysely<ComputeTables>;

@@ -1,4 +1,7 @@
 /** Servers: the compute API, the scheduler, and the drivers that run guests. */
+
+export { computeMigrations } from '#core/schemas/compute/migrations/index';
+export { type ComputeSettings, computeSettings } from '#core/schemas/compute/settings';
 export type { HostForecast } from './availability/forecast.ts';
 export { type HostLeases, recoverHost } from './availability/host-recovery.ts';
 export { GuestShutdowns } from './availability/shutdowns.ts';
@@ -14,7 +17,6 @@ export { type EnrolledHost, type EnrolledHosts, enrolledHostsOf } from './hosts/
 export { hostSummaries } from './hosts/hosts.ts';
 export type { MeasuredServer } from './hosts/measured-servers.ts';
 export type { DeploymentSource, GuestSignal, SignalHandler } from './metadata/signals.ts';
-export { computeMigrations } from './migrations/index.ts';
 export type {
   HostNetwork,
   ServerPort,
@@ -26,4 +28,3 @@ export { directMigration } from './remote/direct-migration.ts';
 export { RemoteHypervisor } from './remote/remote-hypervisor.ts';
 export { hypervisorCalls } from './remote/serve-hypervisor.ts';
 export { currentServerUsage, serverNames } from './server-rows.ts';
-export { type ComputeSettings, computeSettings } from './settings.ts';

@@ -1,9 +1,9 @@
 /** Quotas of servers, key pairs and server groups, with Nova's error messages. */
 import { type Facts, isFailure } from '#common';
+import type { ComputeSettings } from '#core/schemas/compute/settings';
 import type { ComputeCore, Tx } from './core.ts';
 import { computeFailure } from './failures.ts';
 import { injectedBytesMax, injectedFilesMax, injectedPathMax } from './guests/injected-files.ts';
-import type { ComputeSettings } from './settings.ts';
 import type { GroupRow } from './tables.ts';
 
 export const resourceOf = (name: string): string => `compute.${name}`;

@@ -5,13 +5,6 @@
 
 import { totalmem } from 'node:os';
 import { blockGatewaySettings } from '#block-gateway/settings';
-import { alarmSettings } from '#cloud/alarm/settings';
-import { balancerSettings } from '#cloud/balancer/settings';
-import { bareMetalSettings } from '#cloud/baremetal/settings';
-import { imageSettings } from '#cloud/image/settings';
-import { meteringSettings } from '#cloud/metering/settings';
-import { networkSettings } from '#cloud/network/settings';
-import { orchestrationSettings } from '#cloud/orchestration/settings';
 import { declareSettings, Failure, isFailure, parseSettings } from '#common';
 import { readYamlFile } from '#common/documents/yaml-file';
 import { listOf, matching } from '#common/setting-parsers';
@@ -22,11 +15,18 @@ import {
   overlaid,
   type Written,
 } from '#common/settings';
-import { computeSettings } from '#compute-hooks/settings';
 import { apiSettings, checkApiSettings } from '#core/api/settings';
 import { identitySettings } from '#core/identity/settings';
 import { journalSettings } from '#core/journal/settings';
 import { operationSettings } from '#core/operations/settings';
+import { alarmSettings } from '#core/schemas/alarm/settings';
+import { balancerSettings } from '#core/schemas/balancer/settings';
+import { bareMetalSettings } from '#core/schemas/baremetal/settings';
+import { computeSettings } from '#core/schemas/compute/settings';
+import { imageSettings } from '#core/schemas/image/settings';
+import { meteringSettings } from '#core/schemas/metering/settings';
+import { networkSettings } from '#core/schemas/network/settings';
+import { orchestrationSettings } from '#core/schemas/orchestration/settings';
 import { secretSettings } from '#core/secret/settings';
 import { stateSettings } from '#core/state/settings';
 import { volumeSettings } from '#core/volume/settings';

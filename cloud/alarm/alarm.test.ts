@@ -9,6 +9,8 @@ import { withCode } from '#common/testing/failures';
 import { until } from '#common/testing/until';
 import { Events, journalMigrations } from '#core/journal';
 import type { StepContext } from '#core/operations';
+import { alarmMigrations } from '#core/schemas/alarm/migrations/index';
+import { alarmSettings } from '#core/schemas/alarm/settings';
 import { memoryDelegations } from '../../core/api/testing/memory-delegations.ts';
 import {
   projects,
@@ -18,7 +20,6 @@ import {
 } from '../../core/api/testing/service-cloud.ts';
 import { engines } from '../../core/state/testing/engines.ts';
 import { type ActionCall, AlarmCore } from './core.ts';
-import { alarmMigrations } from './migrations/index.ts';
 import { invalidStoredAlarms } from './rule-problems.ts';
 import { evaluateThreshold, thresholdTransition } from './rules/evaluate.ts';
 import { eventNamesOf, matchesEventRule } from './rules/events.ts';
@@ -26,7 +27,6 @@ import { evaluationWindow, type MeasureQuery, nextEvaluationUs } from './rules/m
 import { ruleOf, type ThresholdRule } from './rules/rule.ts';
 import { isWithinTimeConstraints } from './rules/schedule.ts';
 import { alarmService } from './service.ts';
-import { alarmSettings } from './settings.ts';
 import { alarmActionWorkflow } from './watch/act.ts';
 import { changeState } from './watch/change-state.ts';
 import { eventAlarmEvaluator } from './watch/events.ts';

@@ -4,9 +4,9 @@ import { ServiceCore, type ServiceParts } from '#core/api';
 import type { CloudEvent, EventFilter, NewEvent } from '#core/journal';
 import type { Operations } from '#core/operations';
 import type { Quotas } from '#core/quotas';
+import type { AlarmSettings } from '#core/schemas/alarm/settings';
 import type { AnyTransaction } from '#core/state';
 import type { MeasureQuery, PeriodValue } from './rules/measure-query.ts';
-import type { AlarmSettings } from './settings.ts';
 import type { AlarmTables } from './tables.ts';
 
 export type Db = Kysely<AlarmTables>;

@@ -3,6 +3,8 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { type Clock, defaultsOf, systemClock } from '#common';
 import { Events, journalMigrations } from '#core/journal';
+import { alarmMigrations } from '#core/schemas/alarm/migrations/index';
+import { alarmSettings } from '#core/schemas/alarm/settings';
 import { memoryDelegations } from '../../core/api/testing/memory-delegations.ts';
 import {
   type ServiceCloud,
@@ -10,9 +12,7 @@ import {
   testUserOf,
 } from '../../core/api/testing/service-cloud.ts';
 import { AlarmCore } from './core.ts';
-import { alarmMigrations } from './migrations/index.ts';
 import { alarmService } from './service.ts';
-import { alarmSettings } from './settings.ts';
 import { alarmActionWorkflow } from './watch/act.ts';
 import { thresholdAlarmEvaluator } from './watch/thresholds.ts';
 

@@ -11,8 +11,8 @@ import {
 } from '#core/api';
 import type { NewEvent } from '#core/journal';
 import type { Quotas } from '#core/quotas';
+import type { BalancerTables } from '#core/schemas/balancer/migrations';
 import type { AnyTransaction } from '#core/state';
-import type { BalancerTables } from './migrations.ts';
 import { Traffic } from './traffic.ts';
 
 export type Db = Kysely<BalancerTables>;

@@ -11,6 +11,7 @@ import {
   type ServiceParts,
 } from '#core/api';
 import { unlimited } from '#core/quotas';
+import type { BalancerSettings } from '#core/schemas/balancer/settings';
 import { BalancerCore, type BalancerDependencies } from './core.ts';
 import { balancerDialect } from './failures.ts';
 import { proxyHooks } from './forwarding/declaration.ts';
@@ -22,7 +23,6 @@ import { discoveryRoutes, versionsRoute } from './resources/discovery.ts';
 import { flavorRoutes } from './resources/flavors.ts';
 import { childRoutes } from './resources/parts.ts';
 import { quotaRoutes } from './resources/quotas.ts';
-import type { BalancerSettings } from './settings.ts';
 
 export interface BalancersOptions
   extends ServiceParts,

@@ -3,8 +3,8 @@
 import type { ProxyTraffic } from '#cloud/network';
 import { messageOf, type Timer } from '#common';
 import type { ServiceCore } from '#core/api';
+import type { BalancerTables, Counters } from '#core/schemas/balancer/migrations';
 import { findRow } from '#core/state';
-import type { BalancerTables, Counters } from './migrations.ts';
 
 const storeMs = 30_000;
 const listenersMax = 100_000;

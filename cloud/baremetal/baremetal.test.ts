@@ -5,6 +5,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { defaultsOf } from '#common';
 import { until } from '#common/testing/until';
 import type { RawHandler } from '#core/api';
+import { bareMetalMigrations } from '#core/schemas/baremetal/migrations/index';
+import { bareMetalSettings } from '#core/schemas/baremetal/settings';
 import { updateRows } from '#core/state';
 import {
   type ServiceCloud,
@@ -12,8 +14,6 @@ import {
   testUserOf,
 } from '../../core/api/testing/service-cloud.ts';
 import { type BareMetal, createBareMetal } from './index.ts';
-import { bareMetalMigrations } from './migrations/index.ts';
-import { bareMetalSettings } from './settings.ts';
 import type { BareMetalTables } from './tables.ts';
 
 const password = 'hunter2';

@@ -6,8 +6,8 @@ import type { OutgoingGate } from '#common/outgoing-gate';
 import type { SparseBytes } from '#common/system/sparse';
 import { missing, ServiceCore, type ServiceParts } from '#core/api';
 import type { Operations } from '#core/operations';
+import type { BareMetalSettings } from '#core/schemas/baremetal/settings';
 import { findRow, sortedRows, updateRows } from '#core/state';
-import type { BareMetalSettings } from './settings.ts';
 import type { BareMetalTables, NodeRow, PortRow } from './tables.ts';
 
 export type Tx = Transaction<BareMetalTables>;

@@ -17,6 +17,7 @@ import { withCode } from '#common/testing/failures';
 import { fetch } from '#common/testing/http';
 import { type ApiServer, startApiServer } from '#core/api';
 import type { NewEvent } from '#core/journal';
+import { billingMigrations } from '#core/schemas/billing/migrations/index';
 import type { State } from '#core/state';
 import {
   endUsage,
@@ -31,7 +32,6 @@ import { budgetWatch } from './budgets.ts';
 import type { BillingCaller } from './caller.ts';
 import { BillingCore } from './core.ts';
 import { invalidPriceBooks } from './invalid-price-books.ts';
-import { billingMigrations } from './migrations/index.ts';
 import { Bill } from './money/charge.ts';
 import { decimalOf, Sum } from './money/exact.ts';
 import { parsePriceBook } from './money/price-book.ts';

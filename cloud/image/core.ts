@@ -2,13 +2,13 @@
 
 import type { Kysely, Transaction } from 'kysely';
 import { ServiceCore, type ServiceParts } from '#core/api';
+import { ScratchSpace } from '#core/disk-files/scratch-space';
 import type { Events } from '#core/journal';
 import type { Operations } from '#core/operations';
 import type { Quotas } from '#core/quotas';
+import type { ImageSettings } from '#core/schemas/image/settings';
 import { Digests } from './content/digests.ts';
 import type { ContentStore, ImageVolumes, UserObjects } from './content/interfaces.ts';
-import { ScratchSpace } from './content/scratch-space.ts';
-import type { ImageSettings } from './settings.ts';
 import type { ImageTables } from './tables.ts';
 
 export type Db = Kysely<ImageTables>;

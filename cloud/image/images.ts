@@ -1,9 +1,9 @@
 /** The entry point of the image service. */
 import { type MountableService, Policy, type PolicyRules } from '#core/api';
+import { qemuImgConverter } from '#core/disk-files/qemu-img';
 import type { Differences } from '#core/operations';
 import { compareImages, type ImageComparison } from './content/compare.ts';
 import { ownersOf } from './content/contents.ts';
-import { qemuImgConverter } from './content/qemu-img.ts';
 import { Sweeper } from './content/sweeper.ts';
 import { type CoreOptions, ImageCore } from './core.ts';
 import { type ImagesForVolumes, imagesForVolumes } from './for-volumes.ts';

@@ -3,8 +3,8 @@
 import { gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { Overrides } from '#common/testing/settings';
-import type { ImageSettings } from './settings.ts';
-import { qcow2 } from './testing/samples.ts';
+import type { ImageSettings } from '#core/schemas/image/settings';
+import { qcow2 } from '../../core/disk-files/testing/samples.ts';
 import {
   type ImageTestService,
   type ImageTestStorage,

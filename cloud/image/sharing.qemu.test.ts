@@ -2,8 +2,8 @@
 // @needs images
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { until } from '#common/testing/until';
+import { qcow2 } from '../../core/disk-files/testing/samples.ts';
 import { newImage } from './testing/client.ts';
-import { qcow2 } from './testing/samples.ts';
 import {
   type ImageTestService,
   type ImageTestStorage,

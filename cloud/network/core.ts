@@ -4,14 +4,14 @@ import type { OutgoingGate } from '#common/outgoing-gate';
 import { ServiceCore, type ServiceParts } from '#core/api';
 import type { NewEvent } from '#core/journal';
 import type { Quotas } from '#core/quotas';
+import type { NetworkTables } from '#core/schemas/network/migrations';
+import type { NetworkSettings } from '#core/schemas/network/settings';
 import type { AnyTransaction } from '#core/state';
 import { Declarations } from './functions/declarations.ts';
-import type { NetworkTables } from './migrations.ts';
 import type { Document, Kind, Kinds, NewDocument } from './model/documents.ts';
 import { notFound } from './model/not-found.ts';
 import * as store from './model/store.ts';
 import type { Cipher } from './resources/vpn/documents.ts';
-import type { NetworkSettings } from './settings.ts';
 
 export type { Db, Tx } from './model/store.ts';
 

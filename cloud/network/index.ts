@@ -1,3 +1,5 @@
+export { networkMigrations } from '#core/schemas/network/migrations';
+export { type NetworkSettings, networkSettings } from '#core/schemas/network/settings';
 export { firstFreeRange } from './addresses/free-range.ts';
 export { canonicalIp, parseCidr, parseIp, renderCidr, versionOf } from './addresses/ip.ts';
 export * from './balancing/interface.ts';
@@ -16,11 +18,9 @@ export type { MetadataRequest } from './host/host-shapes.ts';
 export { meshOverhead } from './host/members/mesh.ts';
 export { type NetworkHost, openNetworkHost } from './host/serve-host.ts';
 export { tearDownNetworks } from './host/teardown.ts';
-export { networkMigrations } from './migrations.ts';
 export type { Subnet } from './model/documents.ts';
 export { createNetworks, type Networks } from './networks.ts';
 export type { Cipher, EncryptedKey } from './resources/vpn/documents.ts';
 export type { ServerAddress, ServerPort } from './server-ports.ts';
 export type { ServerPorts } from './servers.ts';
-export { type NetworkSettings, networkSettings } from './settings.ts';
 export { currentFloatingUsage } from './usage.ts';

@@ -2,11 +2,11 @@
 
 import { Failure } from '#common';
 import { bestRanked } from '#common/input/only-match';
+import type { NetworkTables } from '#core/schemas/network/migrations';
 import { type AnyTransaction, tablesOf } from '#core/state';
 import type { NetworkCore, Tx } from './core.ts';
 import { fail } from './failures.ts';
 import type { PortStatusWatch } from './host/port-status-watch.ts';
-import type { NetworkTables } from './migrations.ts';
 import type { FixedIp, Network, Port } from './model/documents.ts';
 import { notFound } from './model/not-found.ts';
 import { sharedWith } from './model/sharing.ts';

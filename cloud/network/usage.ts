@@ -1,7 +1,8 @@
 /** Usage records of floating IPs, which are charged from creation to deletion. */
+
+import type { NetworkTables } from '#core/schemas/network/migrations';
 import { type ExistingResource, endUsage, type ListExistingResources, setUsage } from '#core/usage';
 import type { NetworkCore } from './core.ts';
-import type { NetworkTables } from './migrations.ts';
 import type { FloatingIp } from './model/documents.ts';
 import * as store from './model/store.ts';
 

@@ -1,12 +1,12 @@
 /** Stacks over OpenStack's orchestration API (Heat v1). */
 
+export { orchestrationMigrations } from '#core/schemas/orchestration/migrations/index';
+export { orchestrationSettings } from '#core/schemas/orchestration/settings';
 export type { StackCaller } from './caller.ts';
 export type { CallService, HourlyPrice, LoadHistory } from './core.ts';
 export { metadataAddress } from './deployments/address.ts';
-export { orchestrationMigrations } from './migrations/index.ts';
 export type { StackOperators } from './operators.ts';
 export { createOrchestration, type Orchestration } from './orchestration.ts';
-export { orchestrationSettings } from './settings.ts';
 export type { TemplateReader, TemplateStore } from './stack-model/fetch-files.ts';
 export { collectLocalFiles } from './stack-model/local-files.ts';
 export { dataLossView } from './stack-model/losses.ts';

@@ -1,8 +1,8 @@
 /** Host leases. They are rows in the ring, so a host is alive exactly while it can write disks. */
 
 import { Failure } from '#common';
+import { leaseTable } from '#core/schemas/compute/referrers';
 import type { RowValue, StoredRow, Tables } from '#quorum';
-import { leaseTable } from './referrers.ts';
 
 export interface Lease {
   /** `stopped` after a planned stop. Only a readmission ends `fenced`. */

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { defaultsOf, silentLogger, systemClock, systemRandom } from '#common';
 import { ServiceCore } from '#core/api';
+import { computeSettings } from '#core/schemas/compute/settings';
 import { containerDriver, type DriverDetails } from '../drivers/capabilities.ts';
 import { openDriverSet } from '../drivers/driver-set.ts';
 import { FakeHypervisor } from '../drivers/fake.ts';
-import { computeSettings } from '../settings.ts';
 import type { ComputeTables } from '../tables.ts';
 import { type ComputeCloud, imageId, startComputeCloud } from '../testing/cloud.ts';
 import { ensureContainerDefault } from './container-access.ts';

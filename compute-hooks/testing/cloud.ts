@@ -3,6 +3,8 @@
 import { type Clock, Failure, systemClock } from '#common';
 import { type Overrides, settingsWith } from '#common/testing/settings';
 import type { Operations } from '#core/operations';
+import { computeMigrations } from '#core/schemas/compute/migrations/index';
+import { type ComputeSettings, computeSettings } from '#core/schemas/compute/settings';
 import type { State } from '#core/state';
 import { usageMigrations } from '#core/usage';
 import {
@@ -17,10 +19,8 @@ import { serverDisksOf } from '../disk-access.ts';
 import { FakeHypervisor } from '../drivers/fake.ts';
 import { type Compute, createCompute } from '../hosts/compute-service.ts';
 import type { GuestSignal } from '../metadata/signals.ts';
-import { computeMigrations } from '../migrations/index.ts';
 import type { BootImage, ServerPorts, ServerVolumes, ServiceCalls } from '../neighbours.ts';
 import { currentServerUsage } from '../server-rows.ts';
-import { type ComputeSettings, computeSettings } from '../settings.ts';
 import { type MemoryDisks, memoryDisks } from './memory-disks.ts';
 
 export { projects, type ServiceResponse };

@@ -1,8 +1,8 @@
 /** The compute hosts of members. The registry has a member ID in place of their certificate. */
 import { hostname } from 'node:os';
-import type { NetworkSettings } from '#cloud/network/settings';
 import { Failure, type ProcessContext } from '#common';
 import type { HostLeases, EnrolledHosts as Registry } from '#compute-hooks';
+import type { NetworkSettings } from '#core/schemas/network/settings';
 import type { ControllerMember, Member } from '#membership/members/member-interfaces';
 import { portOf } from '#membership/ports';
 import type { Greeting } from '../greeting.ts';

@@ -209,12 +209,12 @@ export async function openServices(
         return member && { name: member.name, tunnel: member.tunnel };
       },
       takeHost: (connection, socket) => {
-        const sessions = services.find('hosts');
+        const sessions = services.find('host-sessions');
         if (sessions === undefined) socket.destroy();
         else sessions.take(connection, socket);
       },
       metrics: async () => '',
-      failingWork: async () => services.find('hosts')?.work.failing() ?? [],
+      failingWork: async () => services.find('host-sessions')?.work.failing() ?? [],
       ...identity.source,
       findVolumeKey: async (keyId) => services.get('key-manager').forVolumes.find(keyId),
       serviceProject: () => serviceProject(identity),

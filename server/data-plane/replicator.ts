@@ -1,10 +1,10 @@
 /** Opens the replicator for the devices. Its cursors are stored in the data folder. */
 import { volumeReferrers } from '#block-gateway';
-import { measureReferrers } from '#cloud/metering/referrers';
 import type { Undo } from '#common';
 import { clientCalls } from '#common/work/client-calls';
 import { failedReads } from '#common/work/failed-reads';
-import { computeReferrers } from '#compute-hooks/availability/referrers';
+import { computeReferrers } from '#core/schemas/compute/referrers';
+import { measureReferrers } from '#core/schemas/metering/referrers';
 import { openCursors } from '#membership/folder/cursor-files';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { Membership } from '#membership/membership';

@@ -1,7 +1,8 @@
 /** Creating an image from an object must not bypass the object store's authorization. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { SourceObject, StoredContent, UserObjects } from '#cloud/image';
+import type { SourceObject, UserObjects } from '#cloud/image';
 import { defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
+import type { StoredContent } from '#core/disk-files/stored-content';
 import type { Endpoints } from '#membership/endpoints';
 import { createObjectService, type ObjectService } from '#objects';
 import { accountOf, proxySettings, swiftSettings } from '#proxy';

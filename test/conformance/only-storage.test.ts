@@ -20,6 +20,7 @@ import {
 } from '../support/cloud.ts';
 import { S3Client } from '../support/s3-client.ts';
 import { VolumeApi } from '../support/volume-api.ts';
+import { isOptional } from '../tidy/layers.ts';
 
 const scratch = scratchFolder('only-storage');
 afterAll(() => fs.rmSync(scratch, { recursive: true, force: true }));
@@ -69,16 +70,6 @@ function sourcesIn(urls: readonly string[]): string[] {
   );
 }
 
-/** Every cloud loads all schemas and settings, and the replicator needs all tables. */
-const ofOtherServices = (sources: readonly string[]) =>
-  sources
-    .filter((path) =>
-      /^(compute-hooks|cloud\/(image|network|orchestration|metering|alarm|billing|balancer|baremetal))\//.test(
-        path,
-      ),
-    )
-    .filter((path) => !/\/(migrations(\/.*)?|settings|referrers)\.ts$/.test(path));
-
 describe('in the foreground, with a key and buckets from the environment', () => {
   const data = join(scratch, 'data');
   let portBase: number;
@@ -127,7 +118,7 @@ describe('in the foreground, with a key and buckets from the environment', () =>
       secret,
     );
     expect(ran.sources).toContain('core/volume/service.ts');
-    expect(ofOtherServices(ran.sources)).toEqual([]);
+    expect(ran.sources.filter(isOptional)).toEqual([]);
   });
 
   test('a later start keeps the key and buckets with a note, and the sources load no other service', async () => {
@@ -149,7 +140,7 @@ describe('in the foreground, with a key and buckets from the environment', () =>
     expect(ran.output).toMatch(/^warning: --replicas .* this cloud keeps 1\./m);
     expect(ran.output).not.toContain('another-one');
     expect(ran.sources).toContain('core/volume/service.ts');
-    expect(ofOtherServices(ran.sources)).toEqual([]);
+    expect(ran.sources.filter(isOptional)).toEqual([]);
   });
 });
 

@@ -10,10 +10,10 @@ import { statSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { fileContent, ScratchSpace, withRawDisk } from '#cloud/image/disk-files';
 import { ensureGuestImage } from '#cloud/image/guest-image';
 import { systemClock } from '#common';
 import { until } from '#common/testing/until';
+import { fileContent, ScratchSpace, withRawDisk } from '#core/disk-files';
 import {
   startVolumesFixture,
   type VolumesFixture,

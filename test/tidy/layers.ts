@@ -42,11 +42,9 @@ const buildsOn: Readonly<Record<string, string>> = {
   'core/dashboard': 'core/identity',
 };
 
-/** The storage cluster carries the cloud, so it knows nothing of servers and their networks. */
-const neverImports: Readonly<Record<string, readonly string[]>> = {
-  membership: ['compute-hooks', 'cloud/network'],
-  failover: ['compute-hooks', 'cloud/network'],
-};
+/** The optional half. Only `server` and `cli`, which wire both halves, may import it. */
+export const isOptional = (module: string): boolean =>
+  /^(cloud|compute-hooks|hosts)(\/|$)/.test(module);
 
 /** Shared by the services and the layers above them. Each may import `common` and lower ones. */
 const sharedLayerOf: Readonly<Record<string, number>> = {
@@ -54,6 +52,8 @@ const sharedLayerOf: Readonly<Record<string, number>> = {
   'core/api': 1,
   'core/quotas': 1,
   'core/usage': 1,
+  'core/schemas': 1,
+  'core/disk-files': 2,
   'core/operations': 2,
   'core/journal': 2,
 };
@@ -64,30 +64,21 @@ const sharedLayerOf: Readonly<Record<string, number>> = {
  */
 const publicFiles: Readonly<Record<string, readonly string[]>> = {
   'block-gateway': ['backup-stores/', 'backups', 'iscsi/iscsi', 'volume-bytes'],
-  'cloud/alarm': ['migrations/index'],
   'core/api': ['bounds', 'failures'],
-  'cloud/balancer': ['migrations'],
-  'cloud/baremetal': ['deploy-ramdisk', 'migrations/index'],
-  'cloud/billing': ['migrations/index'],
+  'cloud/baremetal': ['deploy-ramdisk'],
   'core/control': ['calls/'],
   'core/dashboard': [''],
+  'core/disk-files': [''],
   'core/identity': ['federation/openid', 'follower'],
-  'cloud/image': ['disk-files', 'guest-image', 'migrations/index'],
-  'cloud/metering': ['migrations/index', 'referrers'],
-  'cloud/network': ['host/members/index', 'machine/', 'migrations'],
-  'cloud/orchestration': ['migrations/index'],
+  'cloud/image': ['guest-image'],
+  'cloud/network': ['host/members/index', 'machine/'],
   'core/recovery': [''],
+  'core/schemas': [''],
   'core/secret': ['migrations/index', 'stored-keys'],
   'core/state': ['sqlite/client'],
   'core/volume': ['migrations/index'],
   common: [''],
-  'compute-hooks': [
-    'availability/index',
-    'availability/referrers',
-    'drivers/container/quiesce',
-    'metadata/signal-router',
-    'migrations/index',
-  ],
+  'compute-hooks': ['availability/index', 'drivers/container/quiesce', 'metadata/signal-router'],
   failover: [''],
   hosts: [''],
   membership: [''],
@@ -141,7 +132,8 @@ export function refusal(
   const theirs = sharedLayerOf[other] ?? layerOf[other];
   if (theirs === undefined || own === undefined)
     return `${other} is in no layer that ${module} may import`;
-  if (neverImports[module]?.includes(other)) return `${module} may not import ${other}`;
+  if (isOptional(other) && !isOptional(module) && !['server', 'cli'].includes(module))
+    return `${module} belongs to the storage half, and may not import ${other}`;
   // A test may run its module on real neighbors.
   if (options.test || buildsOn[module] === other) return undefined;
   const isAllowed =

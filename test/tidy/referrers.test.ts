@@ -3,8 +3,8 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { volumeReferrers } from '#block-gateway';
-import { measureReferrers } from '#cloud/metering/referrers';
-import { computeReferrers } from '#compute-hooks/availability/referrers';
+import { computeReferrers } from '#core/schemas/compute/referrers';
+import { measureReferrers } from '#core/schemas/metering/referrers';
 import { objectReferrers } from '#objects';
 import { type Blobs, joinReferrers, type Tables } from '#quorum';
 import { controlReferrers } from '#quorum/control-records';
@@ -34,7 +34,8 @@ function sourcesIn(module: string): string[] {
     .filter((path) => path.endsWith('.ts') && !/\.(test|contract)\.ts$|testing|bench/.test(path))
     .map((path) => readFileSync(join(root, module, path), 'utf8'))
     .filter(
-      (text) => /objects|proxy|block-gateway|quorum/.test(module) || text.includes("'#quorum'"),
+      (text) =>
+        /objects|proxy|block-gateway|quorum/.test(module) || /'#quorum'|Referrers/.test(text),
     );
 }
 

@@ -43,6 +43,8 @@ describe('layers', () => {
       ['membership', 'failover'],
       ['membership', 'compute-hooks'],
       ['membership', 'cloud/network'],
+      ['core/control', 'hosts'],
+      ['core/control', 'server'],
       ['failover', 'server'],
       ['replicator', 'membership'],
       ['objects', 'replicator'],

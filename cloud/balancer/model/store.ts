@@ -1,7 +1,8 @@
 /** Reads a balancer's rows as a tree, and writes back what has changed. */
+
+import type { ObjectRow } from '#core/schemas/balancer/migrations';
 import { deleteRows, insertRows, sortedRows, updateRows } from '#core/state';
 import type { Db, Tx } from '../core.ts';
-import type { ObjectRow } from '../migrations.ts';
 import { type ObjectStamps, type Objects, Tree } from './tree.ts';
 
 export interface ObjectChange {

@@ -3,8 +3,8 @@
 import type { VipStatus } from '#cloud/network';
 import { isoSeconds } from '#common';
 import type { View } from '#core/api';
+import type { ObjectRow } from '#core/schemas/balancer/migrations';
 import type { BalancerCore } from '../core.ts';
-import type { ObjectRow } from '../migrations.ts';
 import { immutableFields, mutableFields } from '../model/attributes.ts';
 import { readRows, treeOf } from '../model/store.ts';
 import {

@@ -4,6 +4,8 @@ import { createMetrics, defaultsOf, silentLogger, systemClock, systemRandom } fr
 import { type ApiServer, startApiServer } from '#core/api';
 import { createOperations, operationSettings } from '#core/operations';
 import { createQuotas } from '#core/quotas';
+import { balancerMigrations } from '#core/schemas/balancer/migrations';
+import { balancerSettings } from '#core/schemas/balancer/settings';
 import { createSecrets, secretMigrations, secretSettings } from '#core/secret';
 import {
   type Call,
@@ -13,9 +15,7 @@ import {
 } from '../../../core/api/testing/service-cloud.ts';
 import { memoryCopies, memoryKeys } from '../../../core/secret/testing/cloud.ts';
 import { alice, type TestNetwork } from '../../network/testing/test-network.ts';
-import { balancerMigrations } from '../migrations.ts';
 import { createBalancers } from '../service.ts';
-import { balancerSettings } from '../settings.ts';
 
 export interface TestBalancers {
   /** A path without a leading slash is below `/v2/lbaas`. */

@@ -9,7 +9,7 @@ import { Value } from 'typebox/value';
 import { isFailure, unlessLate } from '#common';
 import { asJob, beginJob } from '#common/confinement/cgroups';
 import { runTool, toolEnvironment } from '#common/system/tools';
-import { toolLimits } from '../content/qemu-img.ts';
+import { toolLimits } from '#core/disk-files/qemu-img';
 import type { Download } from '../content/web-download.ts';
 import type { ImageCore } from '../core.ts';
 import { invalid } from '../failures.ts';

@@ -16,9 +16,9 @@ import { bubblewrap } from '#common/confinement/bubblewrap';
 import { asJob } from '#common/confinement/cgroups';
 import type { SparseBytes } from '#common/system/sparse';
 import { runTool } from '#common/system/tools';
-import { readSparse, toolLimits } from '../content/qemu-img.ts';
-import type { ScratchJob } from '../content/scratch-space.ts';
-import type { ImageSettings } from '../settings.ts';
+import { readSparse, toolLimits } from '#core/disk-files/qemu-img';
+import type { ScratchJob } from '#core/disk-files/scratch-space';
+import type { ImageSettings } from '#core/schemas/image/settings';
 
 export interface RootDiskJob extends Omit<ScratchJob, 'close'> {
   readonly archive: AsyncIterable<Buffer>;

@@ -1,4 +1,6 @@
 /** Compares the images with the storage after a database restore. */
+
+import type { StoredContent } from '#core/disk-files/stored-content';
 import {
   type Adoption,
   type Difference,
@@ -14,7 +16,6 @@ import { localImages } from '../local.ts';
 import type { ImageRow } from '../tables.ts';
 import { recordImageUsage } from '../usage.ts';
 import { openContent, releaseContent } from './contents.ts';
-import type { StoredContent } from './interfaces.ts';
 
 export interface ImageComparison {
   /** The names of image data in the storage, as an object or as a volume. */

@@ -6,11 +6,11 @@
  */
 
 import { reportFailure, reportSuccess } from '#common';
+import type { StoredContent } from '#core/disk-files/stored-content';
 import { unlessMissing } from '#core/operations';
 import { deleteRows, findRow, insertRows, updateRows } from '#core/state';
 import type { Db, ImageCore, Tx } from '../core.ts';
 import type { ContentRow } from '../tables.ts';
-import type { StoredContent } from './interfaces.ts';
 
 export async function openContent(core: ImageCore, contentId: string): Promise<StoredContent> {
   const row = await findRow(core.db, 'image_content', { id: contentId }, ['source']);

@@ -8,6 +8,7 @@
 
 import { Failure } from '#common';
 import { type SparseBytes, withoutHoles, withProgress } from '#common/system/sparse';
+import { type Converter, qemuFormats } from '#core/disk-files/qemu-img';
 import { updateRows } from '#core/state';
 import type { ImageCore } from '../core.ts';
 import { requireImage } from '../images/records.ts';
@@ -15,7 +16,6 @@ import { storeOrDeduplicate } from './contents.ts';
 import type { ImageHashes } from './digests.ts';
 import { ingestImageData } from './ingest.ts';
 import type { VolumeContent } from './interfaces.ts';
-import { type Converter, qemuFormats } from './qemu-img.ts';
 import {
   attachContent,
   beginTransfer,

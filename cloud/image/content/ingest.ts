@@ -1,12 +1,12 @@
 /** Hashes, inspects and stores image data in one pass. The caller then adds the reference. */
 import { createHash } from 'node:crypto';
+import { decompressed } from '#core/disk-files/decompress';
+import { findFormatMismatch } from '#core/disk-files/formats/declared';
+import type { Inspection } from '#core/disk-files/formats/inspection';
+import { ImageInspector } from '#core/disk-files/formats/inspector';
 import type { ImageCore } from '../core.ts';
 import { imageFailure, invalid } from '../failures.ts';
-import { findFormatMismatch } from '../formats/declared.ts';
-import type { Inspection } from '../formats/inspection.ts';
-import { ImageInspector } from '../formats/inspector.ts';
 import { growingClaim, quotaLeft, type SizeQuota } from '../images/quotas.ts';
-import { decompressed } from './decompress.ts';
 import { excludeUnfitDuplicates } from './duplicates.ts';
 
 export interface DeclaredFormats {

@@ -2,15 +2,8 @@
 
 import type { SparseBytes } from '#common/system/sparse';
 import type { SourceObject, SourceReader } from '#core/api';
+import type { StoredContent } from '#core/disk-files/stored-content';
 import type { VolumeSnapshot } from './from-volume.ts';
-
-export interface StoredContent {
-  readonly sizeBytes: number;
-  /** It is encrypted with a key that a project can delete. */
-  readonly needsKey?: boolean;
-  /** Leaving the iteration early stops reading. */
-  read(offset: number, length: number): AsyncIterable<Buffer>;
-}
 
 /** Image files by name, stored in a service account. */
 export interface ContentStore {

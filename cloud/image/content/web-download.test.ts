@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { defaultsOf } from '#common';
 import { withCode } from '#common/testing/failures';
 import { settingsWith } from '#common/testing/settings';
-import { imageSettings } from '../settings.ts';
+import { imageSettings } from '#core/schemas/image/settings';
 import { checkUri, download, isNonPublicAddress } from './web-download.ts';
 
 const settings = { ...defaultsOf(imageSettings), webDownloadPorts: ['*'] };

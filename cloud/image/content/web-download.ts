@@ -10,8 +10,8 @@ import type { Readable } from 'node:stream';
 import type { Agent } from 'undici';
 import { type Failure, messageOf, systemTrust } from '#common';
 import { isTransientStatus, parseRetryAfterMs } from '#common/http/retry-after';
+import type { ImageSettings } from '#core/schemas/image/settings';
 import { imageFailure, invalid } from '../failures.ts';
-import type { ImageSettings } from '../settings.ts';
 
 export interface Download {
   readonly body: AsyncIterable<Uint8Array>;

@@ -1,7 +1,8 @@
 /** Writes the rows of an image, its tags and its properties, in the caller's transaction. */
+
+import type { ImageSettings } from '#core/schemas/image/settings';
 import type { ImageCore, Tx } from '../core.ts';
 import { conflict, forbidden, imageFailure, invalid } from '../failures.ts';
-import type { ImageSettings } from '../settings.ts';
 import type { ImageRow } from '../tables.ts';
 import type { Draft } from './patch.ts';
 import type { ImageRecord } from './records.ts';

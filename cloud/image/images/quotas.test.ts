@@ -7,9 +7,9 @@ import { withCode, withMessage } from '#common/testing/failures';
 import { until } from '#common/testing/until';
 import { tablesOf, updateRows } from '#core/state';
 import { setUsage } from '#core/usage';
+import { ova, ovf } from '../../../core/disk-files/testing/samples.ts';
 import type { ImageTables } from '../tables.ts';
 import { newImage } from '../testing/client.ts';
-import { ova, ovf } from '../testing/samples.ts';
 import {
   type ImageTestService,
   type ImageTestStorage,

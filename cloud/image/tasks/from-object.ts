@@ -1,7 +1,7 @@
 /** Imports a user's object, by reference if possible. It is read once, to hash and inspect it. */
 
 import type { SourceObject } from '#core/api';
-import { decompressed, isCompressed } from '../content/decompress.ts';
+import { decompressed, isCompressed } from '#core/disk-files/decompress';
 import {
   type IngestedContent,
   type IngestOptions,

@@ -7,11 +7,12 @@
 
 import Type, { type Static } from 'typebox';
 import { Failure, isFailure } from '#common';
+import { decompressed, isCompressed } from '#core/disk-files/decompress';
+import type { ContentFormat } from '#core/disk-files/formats/inspection';
 import { declareWorkflow, type Operation, type Workflow } from '#core/operations';
 import { findRow, tablesOf, updateRows } from '#core/state';
 import { isRegistryUri, pull } from '../containers/registry.ts';
 import { openContent, releaseContent } from '../content/contents.ts';
-import { decompressed, isCompressed } from '../content/decompress.ts';
 import { checkDeclared, ingestImageData } from '../content/ingest.ts';
 import {
   activate,
@@ -24,7 +25,6 @@ import {
 import { type Download, download } from '../content/web-download.ts';
 import type { ImageCore, Tx } from '../core.ts';
 import { conflict, imageFailure } from '../failures.ts';
-import type { ContentFormat } from '../formats/inspection.ts';
 import { reserve } from '../images/quotas.ts';
 import { findImage, type ImageRecord } from '../images/records.ts';
 import type { ImageTables } from '../tables.ts';

@@ -1,11 +1,11 @@
 /** Properties that the operator injects into every imported image. */
 import { Failure } from '#common';
+import type { ImageSettings } from '#core/schemas/image/settings';
 import type { Request } from '../caller.ts';
 import type { ImageCore, Tx } from '../core.ts';
 import { writeParts } from '../images/changing.ts';
 import type { ImageRecord } from '../images/records.ts';
 import { baseNames, isReservedProperty } from '../images/schema.ts';
-import type { ImageSettings } from '../settings.ts';
 
 /** Fails with `invalid` for a name that users may not set. */
 export function checkInjection({

@@ -1,11 +1,11 @@
 /** The operation `image.volume`, which creates the one volume of a content. */
 import Type from 'typebox';
 import { Failure } from '#common';
+import { isCompressed } from '#core/disk-files/decompress';
+import type { Converter } from '#core/disk-files/qemu-img';
 import { declareWorkflow, type Workflow } from '#core/operations';
 import { findRow, tablesOf, updateRows } from '#core/state';
 import { hasObject, openContent } from '../content/contents.ts';
-import { isCompressed } from '../content/decompress.ts';
-import type { Converter } from '../content/qemu-img.ts';
 import type { Db, ImageCore, Tx } from '../core.ts';
 import type { ImageRecord } from '../images/records.ts';
 import { recordUnpacked } from '../images/unpacked.ts';

@@ -2,13 +2,13 @@
 
 import { Failure } from '#common';
 import { type SparseBytes, withProgress } from '#common/system/sparse';
+import type { ContentFormat } from '#core/disk-files/formats/inspection';
+import { type Disk, diskInside } from '#core/disk-files/formats/ova-disk';
+import { type Converter, qemuFormats } from '#core/disk-files/qemu-img';
+import type { StoredContent } from '#core/disk-files/stored-content';
 import { findRow } from '#core/state';
 import { hasObject, openContent } from '../content/contents.ts';
-import type { StoredContent } from '../content/interfaces.ts';
-import { type Converter, qemuFormats } from '../content/qemu-img.ts';
 import type { ImageCore } from '../core.ts';
-import type { ContentFormat } from '../formats/inspection.ts';
-import { type Disk, diskInside } from '../formats/ova-disk.ts';
 import { replacesFile, underQuota } from '../images/unpacked.ts';
 import type { ContentRow } from '../tables.ts';
 import type { ImportProgress } from './import-progress.ts';

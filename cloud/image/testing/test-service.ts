@@ -21,6 +21,8 @@ import {
   operationSettings,
 } from '#core/operations';
 import { createQuotas, quotaMigrations } from '#core/quotas';
+import { imageMigrations } from '#core/schemas/image/migrations/index';
+import { type ImageSettings, imageSettings } from '#core/schemas/image/settings';
 import { openState, type State, stateSettings } from '#core/state';
 import { usageMigrations } from '#core/usage';
 import { parseTestToken } from '../../../core/api/testing/service-cloud.ts';
@@ -28,8 +30,6 @@ import { ensureMigratedFile } from '../../../core/state/testing/migrated-file.ts
 import { openInSameThread } from '../../../core/state/testing/same-thread.ts';
 import { checkUsage } from '../../../core/usage/testing/check-usage.ts';
 import { createImages, type Images } from '../images.ts';
-import { imageMigrations } from '../migrations/index.ts';
-import { type ImageSettings, imageSettings } from '../settings.ts';
 import { currentImageUsage } from '../usage.ts';
 import { type CallOptions, type ImageApiResponse, send } from './client.ts';
 import { type Hook, memoryObjects, memoryStore, memoryVolumes } from './stores.ts';

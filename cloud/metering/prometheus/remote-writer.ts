@@ -14,9 +14,9 @@ import {
 } from '#common';
 import { isTransientStatus, parseRetryAfterMs } from '#common/http/retry-after';
 import type { OutgoingGate } from '#common/outgoing-gate';
+import type { MeteringSettings } from '#core/schemas/metering/settings';
 import type { Sample } from '../monitors/monitor.ts';
 import { nameLabel } from '../promql/series.ts';
-import type { MeteringSettings } from '../settings.ts';
 import { promName, resourceLabels } from './find.ts';
 import { type WrittenSeries, writeRequest } from './write-request.ts';
 

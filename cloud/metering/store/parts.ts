@@ -1,6 +1,7 @@
 /** Row keys of a group's measures: a day, and a part of that day. */
+
+import { table } from '#core/schemas/metering/referrers';
 import type { RowRef } from '#quorum';
-import { table } from '../referrers.ts';
 import { dayUs } from './block.ts';
 
 export { table };

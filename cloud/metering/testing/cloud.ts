@@ -3,6 +3,8 @@
 import { type Clock, defaultsOf, systemClock, type TaskPool, threadPool } from '#common';
 import { fetch } from '#common/testing/http';
 import type { Operations } from '#core/operations';
+import { meteringMigrations } from '#core/schemas/metering/migrations/index';
+import { type MeteringSettings, meteringSettings } from '#core/schemas/metering/settings';
 import {
   type ServiceResponse,
   startServiceCloud,
@@ -15,9 +17,7 @@ import {
 } from '../../../objects/testing/memory-cluster.ts';
 import type { MeteringCaller } from '../caller.ts';
 import { MeteringCore } from '../core.ts';
-import { meteringMigrations } from '../migrations/index.ts';
 import { meteringService } from '../service.ts';
-import { type MeteringSettings, meteringSettings } from '../settings.ts';
 import { type MeteringRequest, prometheusFormRequest } from './oversized.ts';
 
 export { projects, type ServiceResponse } from '../../../core/api/testing/service-cloud.ts';

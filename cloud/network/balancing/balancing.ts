@@ -1,8 +1,8 @@
 /** Stores balancers' VIPs and frontends in the network model. */
 import { isDeepStrictEqual } from 'node:util';
+import type { NetworkTables } from '#core/schemas/network/migrations';
 import { type AnyTransaction, tablesOf } from '#core/state';
 import type { NetworkCore, Tx } from '../core.ts';
-import type { NetworkTables } from '../migrations.ts';
 import type { Subnet } from '../model/documents.ts';
 import { readStandings } from '../tenancy/standing.ts';
 import type { BalancedVip, Balancing, Forwarding, VipStatus } from './interface.ts';

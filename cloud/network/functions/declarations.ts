@@ -1,8 +1,8 @@
 /** Stores declared functions with their ports. */
 import { isDeepStrictEqual } from 'node:util';
+import type { NetworkTables } from '#core/schemas/network/migrations';
 import { type AnyTransaction, tablesOf } from '#core/state';
 import type { NetworkCore, Tx } from '../core.ts';
-import type { NetworkTables } from '../migrations.ts';
 import { insertPort } from '../resources/ports/insert-port.ts';
 import { removePort } from '../resources/ports/remove-port.ts';
 import type {

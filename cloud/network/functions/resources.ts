@@ -1,5 +1,5 @@
 /** What an instance of each kind may use. Its host enforces it, and the schedulers count it. */
-import { balancerMemoryMib } from '../settings.ts';
+import { balancerMemoryMib } from '#core/schemas/network/settings';
 import type { FunctionResources } from './interface.ts';
 
 const usual: FunctionResources = { memoryMib: 256, vcpus: 1 };

@@ -1,7 +1,7 @@
 /** The document store: reads by ID or index, and writes of whole documents. */
 import type { Kysely, Transaction } from 'kysely';
+import type { NetworkTables } from '#core/schemas/network/migrations';
 import { deleteRows, findRow, insertRows, updateRows } from '#core/state';
-import type { NetworkTables } from '../migrations.ts';
 import type { Kind, Kinds, NewDocument } from './documents.ts';
 import { type Lookup, lookupsOf } from './lookups.ts';
 

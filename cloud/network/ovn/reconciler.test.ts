@@ -8,14 +8,14 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { defaultsOf, silentLogger, systemClock, systemNet, systemRandom } from '#common';
 import { until } from '#common/testing/until';
 import { createQuotas, quotaMigrations } from '#core/quotas';
+import { networkMigrations } from '#core/schemas/network/migrations';
+import { networkSettings } from '#core/schemas/network/settings';
 import { usageMigrations } from '#core/usage';
 import { TestDatabase } from '../../../core/state/testing/engines.ts';
 import { NetworkCore } from '../core.ts';
 import { run } from '../host/commands.ts';
 import { OvsDaemon } from '../host/daemon.ts';
-import { networkMigrations } from '../migrations.ts';
 import { OvsdbClient } from '../ovsdb/client.ts';
-import { networkSettings } from '../settings.ts';
 import { monitoredColumns } from './desired.ts';
 import { Reconciler } from './reconciler.ts';
 

@@ -1,12 +1,12 @@
 /** Project quotas: limits, usage and reset to the defaults. */
 import type { ApiReply, Caller, Route } from '#core/api';
 import { unlimited } from '#core/quotas';
+import type { NetworkSettings } from '#core/schemas/network/settings';
 import { type Actor, actorOf, type Request, route } from '../caller.ts';
 import type { NetworkCore } from '../core.ts';
 import { badRequest, fail } from '../failures.ts';
 import type { Input } from '../model/attributes.ts';
 import { AnyBody, param } from '../model/routes.ts';
-import type { NetworkSettings } from '../settings.ts';
 
 const resources = {
   network: 'networksMax',

@@ -1,11 +1,11 @@
 /** Detector alerts. Each is journaled, and the newest of each tap service can be listed. */
 import { Check } from 'typebox/value';
+import type { NetworkTables } from '#core/schemas/network/migrations';
 import { tablesOf } from '#core/state';
 import { canonicalIp } from '../addresses/ip.ts';
 import type { NetworkCore, Tx } from '../core.ts';
 import type { FunctionHooks } from '../functions/interface.ts';
 import { Detection } from '../host/functions/taps/shapes.ts';
-import type { NetworkTables } from '../migrations.ts';
 import { readOnly } from '../model/attributes.ts';
 import type { Port } from '../model/documents.ts';
 import type { Resource } from '../model/resource.ts';

@@ -2,15 +2,15 @@
 
 import { type Overrides, settingsWith } from '#common/testing/settings';
 import type { NewEvent } from '#core/journal';
+import { type NetworkTables, networkMigrations } from '#core/schemas/network/migrations';
+import { type NetworkSettings, networkSettings } from '#core/schemas/network/settings';
 import { PayloadCipher } from '#core/secret';
 import type { State } from '#core/state';
 import { usageMigrations } from '#core/usage';
 import { parseTestToken, startServiceCloud } from '../../../core/api/testing/service-cloud.ts';
 import type { EngineName } from '../../../core/state/testing/engines.ts';
 import { checkUsage } from '../../../core/usage/testing/check-usage.ts';
-import { type NetworkTables, networkMigrations } from '../migrations.ts';
 import { createNetworks, type Networks } from '../networks.ts';
-import { type NetworkSettings, networkSettings } from '../settings.ts';
 import { currentFloatingUsage } from '../usage.ts';
 
 export interface Json {

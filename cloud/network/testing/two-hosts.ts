@@ -2,10 +2,10 @@
 
 import { join } from 'node:path';
 import { systemNet } from '#common';
+import type { NetworkSettings } from '#core/schemas/network/settings';
 import type { HostPlan } from '../host/backend.ts';
 import type { ServerPort } from '../index.ts';
 import type { ConnectOptions } from '../networks.ts';
-import type { NetworkSettings } from '../settings.ts';
 import { type Guest, Lab, sh } from './lab.ts';
 import { type Json, openTestNetwork, type TestNetwork } from './test-network.ts';
 

@@ -1,7 +1,7 @@
 import { afterAll, expect, test } from 'vitest';
+import { orchestrationMigrations } from '#core/schemas/orchestration/migrations/index';
 import { TestDatabase } from '../../../core/state/testing/engines.ts';
 import type { StackCore } from '../core.ts';
-import { orchestrationMigrations } from '../migrations/index.ts';
 import type { StackTables } from '../tables.ts';
 import { writeEvents } from './events.ts';
 

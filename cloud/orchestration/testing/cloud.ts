@@ -18,15 +18,15 @@ import {
   operationMigrations,
   operationSettings,
 } from '#core/operations';
+import { orchestrationMigrations } from '#core/schemas/orchestration/migrations/index';
+import { orchestrationSettings } from '#core/schemas/orchestration/settings';
 import type { State } from '#core/state';
 import { type EngineName, TestDatabase } from '../../../core/state/testing/engines.ts';
 import { ensureMigratedFile } from '../../../core/state/testing/migrated-file.ts';
 import type { StackCaller } from '../caller.ts';
 import { type CoreOptions, type ServiceCall, StackCore } from '../core.ts';
-import { orchestrationMigrations } from '../migrations/index.ts';
 import { createOrchestration } from '../orchestration.ts';
 import { nestedStacks } from '../resource-runtime/nested.ts';
-import { orchestrationSettings } from '../settings.ts';
 import { statusOf } from '../stack-model/status.ts';
 import type { StackRow } from '../tables.ts';
 import { type MemoryServices, memoryServices } from './memory-services.ts';

@@ -1,6 +1,6 @@
 /** Opens the driver for the hypervisor of `compute.libvirtUri`. */
 import type { Clock, Logger, Net } from '#common';
-import type { ComputeSettings } from '../../settings.ts';
+import type { ComputeSettings } from '#core/schemas/compute/settings';
 import type { Hypervisor } from '../driver.ts';
 import { QemuHost } from '../qemu/host.ts';
 import { schemeOf } from './describe.ts';

@@ -3,7 +3,7 @@
 import { spawn } from 'node:child_process';
 import { Duplex } from 'node:stream';
 import { type Clock, Failure, isFailure } from '#common';
-import { checkCpuSettings } from '../../settings.ts';
+import { checkCpuSettings } from '#core/schemas/compute/settings';
 import type { HostCapabilities } from '../driver.ts';
 import type { Accelerator } from './arguments.ts';
 import { bootCpus, type CpuSettings, fullCpu, readCpu } from './cpu.ts';

@@ -1,7 +1,8 @@
 /** Users' objects as image sources: found by URL, authorized as in the proxy, and not copied. */
 
-import type { SourceObject, SourceReader, StoredContent, UserObjects } from '#cloud/image';
+import type { SourceObject, SourceReader, UserObjects } from '#cloud/image';
 import { Failure, isFailure } from '#common';
+import type { StoredContent } from '#core/disk-files/stored-content';
 import type { Identity } from '#core/identity';
 import { unlessMissing } from '#core/operations';
 import type { Endpoints } from '#membership/endpoints';

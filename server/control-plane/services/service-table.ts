@@ -73,9 +73,9 @@ export const serviceTable: { readonly [Name in ServiceName]: ServiceEntry<Name> 
     paths: ['/baremetal'],
     policies: ['baremetal'],
   },
-  hosts: {
-    load: () => import('./hosts.ts'),
-    inStorage: true,
+  hosts: { load: () => import('./hosts.ts'), inStorage: true },
+  'host-sessions': {
+    load: () => import('./host-sessions.ts'),
     calls: [...named('host', 'certified', 'certificate', 'add', 'list', 'remove'), 'maintain-host'],
   },
   monitors: { load: () => import('./monitors.ts') },

@@ -37,7 +37,8 @@ export interface ServiceExports {
   readonly volume: BlockStorage;
   readonly compute: Compute;
   readonly baremetal: BareMetal;
-  readonly hosts: HostSessions;
+  readonly hosts: undefined;
+  readonly 'host-sessions': HostSessions;
   readonly monitors: readonly Monitor[];
   readonly metric: Metering;
   readonly rating: Billing;

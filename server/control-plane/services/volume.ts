@@ -1,8 +1,8 @@
 /** The volume service (Cinder), and the `pileus volume` commands. */
 
-import type { ScratchSpace } from '#cloud/image/disk-files';
 import { startJob, type Undo, unlessLate } from '#common';
 import { readBackupTargets } from '#common/http/s3-targets';
+import type { ScratchSpace } from '#core/disk-files';
 import { beginUsage } from '#core/usage';
 import {
   currentVolumeUsage,
@@ -65,7 +65,7 @@ export const open: OpenService<'volume'> = async (parts) => {
   const imports = folder.path('run', 'imports');
   let space: Promise<ScratchSpace> | undefined;
   const scratch = () =>
-    (space ??= import('#cloud/image/disk-files').then(
+    (space ??= import('#core/disk-files').then(
       ({ ScratchSpace }) => new ScratchSpace(imports, context.clock),
     ));
   if (folder.files.existsSync(imports)) await (await scratch()).clear();

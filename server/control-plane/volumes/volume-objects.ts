@@ -18,8 +18,7 @@ export function volumeObjects(parts: UserObjectsParts): VolumeObjects {
   const { find, open } = userObjects(parts);
   return {
     find,
-    formatOf: async (source) =>
-      (await import('#cloud/image/disk-files')).detectFormat(await open(source)),
+    formatOf: async (source) => (await import('#core/disk-files')).detectFormat(await open(source)),
     bytes: (source) => storedBytes(parts, source),
   };
 }

@@ -1,11 +1,11 @@
 /** The sources of `pileus volume create --from`: images, files and objects. */
 import { statSync } from 'node:fs';
 import type { StoredBytes } from '#block-gateway';
-import type { StoredContent } from '#cloud/image';
-import type { DiskImport, RawDisk } from '#cloud/image/disk-files';
 import { Failure, ifThere, randomHex } from '#common';
 import type { SparseBytes } from '#common/system/sparse';
 import type { CallArguments } from '#core/control/calls/call-table';
+import type { DiskImport, RawDisk } from '#core/disk-files';
+import type { StoredContent } from '#core/disk-files/stored-content';
 import { accountOf } from '#proxy/authenticator';
 import type { Progress } from '#wire/operator/protocol';
 import { adminProjectOf, type VolumeCallParts } from '../calls/find-volume.ts';
@@ -16,7 +16,7 @@ import { storedBytes } from './volume-objects.ts';
 export type SourceParts = VolumeCallParts & { imports(): Promise<Omit<DiskImport, 'id'>> };
 
 /** Loaded at the first import, since a cloud may run without the image service. */
-const diskFiles = () => import('#cloud/image/disk-files');
+const diskFiles = () => import('#core/disk-files');
 
 interface Source {
   readonly sizeBytes?: number;

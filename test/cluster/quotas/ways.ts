@@ -1,7 +1,7 @@
 /** The ways in which a project can make the devices hold bytes. */
 import fs from 'node:fs';
 import { join } from 'node:path';
-import { tar } from '../../../cloud/image/testing/samples.ts';
+import { tar } from '../../../core/disk-files/testing/samples.ts';
 import { runOk } from '../../support/cloud.ts';
 import type { Answer, Tenant } from './tenant.ts';
 

@@ -13,7 +13,6 @@ import { ensureFeature } from '#common/system/packages';
 import { findProcess, recordProcess, signalProcess } from '#common/system/processes';
 import { until } from '#common/testing/until';
 import { buildRootDisk } from '../../../cloud/image/containers/root-disk.ts';
-import { imageSettings } from '../../../cloud/image/settings.ts';
 import { ProcessGuard } from '../../../compute-hooks/availability/process-guard.ts';
 import { frozenState } from '../../../compute-hooks/drivers/container/cgroups.ts';
 import { Containers } from '../../../compute-hooks/drivers/container/containers.ts';
@@ -22,6 +21,7 @@ import { quiesceContainers } from '../../../compute-hooks/drivers/container/quie
 import { driverContract } from '../../../compute-hooks/drivers/driver.contract.ts';
 import type { GuestDisk, GuestSpec } from '../../../compute-hooks/drivers/driver.ts';
 import { powerOffGuests } from '../../../compute-hooks/drivers/unmanaged-guests.ts';
+import { imageSettings } from '../../../core/schemas/image/settings.ts';
 import { runOk, scratchFolder } from '../../support/cloud.ts';
 import { buildContainerImages } from './container-images.ts';
 

@@ -16,9 +16,9 @@ import { openLibvirt } from '../../../compute-hooks/drivers/libvirt/open-libvirt
 import { runFolderOf } from '../../../compute-hooks/drivers/libvirt/run-folder.ts';
 import { runningGuests } from '../../../compute-hooks/drivers/qemu/processes.ts';
 import { powerOffGuests } from '../../../compute-hooks/drivers/unmanaged-guests.ts';
-import { type ComputeSettings, computeSettings } from '../../../compute-hooks/settings.ts';
 import { Disks, idOf, specOf } from '../../../compute-hooks/testing/nbd-disks.ts';
 import { countsOf, writeUefiDisk } from '../../../compute-hooks/testing/uefi-guest.ts';
+import { type ComputeSettings, computeSettings } from '../../../core/schemas/compute/settings.ts';
 import { runOk, scratchFolder } from '../../support/cloud.ts';
 import { Libvirtd } from './libvirtd.ts';
 import { startVcsim } from './vcsim.ts';

@@ -5,11 +5,11 @@ import { apiService, Policy } from '#core/api';
 import type { MeteringCaller } from '../../../cloud/metering/caller.ts';
 import { MeteringCore } from '../../../cloud/metering/core.ts';
 import { meteringDialect } from '../../../cloud/metering/dialect.ts';
-import { meteringMigrations } from '../../../cloud/metering/migrations/index.ts';
 import { meteringRules } from '../../../cloud/metering/policies.ts';
 import { meteringApiRoutes } from '../../../cloud/metering/service.ts';
-import { meteringSettings } from '../../../cloud/metering/settings.ts';
 import { startServiceCloud } from '../../../core/api/testing/service-cloud.ts';
+import { meteringMigrations } from '../../../core/schemas/metering/migrations/index.ts';
+import { meteringSettings } from '../../../core/schemas/metering/settings.ts';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
 
 export interface MeasureService {

@@ -12,9 +12,7 @@ import { memoryStore, memoryVolumes } from '../../../cloud/image/testing/stores.
 import { serverDisksOf } from '../../../compute-hooks/disk-access.ts';
 import { FakeHypervisor } from '../../../compute-hooks/drivers/fake.ts';
 import { createCompute } from '../../../compute-hooks/hosts/compute-service.ts';
-import { computeMigrations } from '../../../compute-hooks/migrations/index.ts';
 import type { HostNetwork, ServiceCalls } from '../../../compute-hooks/neighbours.ts';
-import { computeSettings } from '../../../compute-hooks/settings.ts';
 import { memoryDisks } from '../../../compute-hooks/testing/memory-disks.ts';
 import {
   type Call,
@@ -22,6 +20,8 @@ import {
   type ServiceParts,
   startServiceCloud,
 } from '../../../core/api/testing/service-cloud.ts';
+import { computeMigrations } from '../../../core/schemas/compute/migrations/index.ts';
+import { computeSettings } from '../../../core/schemas/compute/settings.ts';
 import { lastingUsers } from '../../../core/volume/testing/cloud.ts';
 import { type MemoryEngine, memoryEngine } from '../../../core/volume/testing/memory-engine.ts';
 import { Interleaver } from './interleaver.ts';

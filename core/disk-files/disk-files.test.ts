@@ -9,9 +9,9 @@ import { afterAll, afterEach, expect, onTestFinished, test } from 'vitest';
 import { seededRandom, systemClock } from '#common';
 import { withoutHoles } from '#common/system/sparse';
 import { withCode } from '#common/testing/failures';
-import { writeFile } from './content/qemu-img.ts';
-import { isVhdxWhole } from './content/vhdx-end.ts';
-import { detectFormat, fileContent, ScratchSpace, withRawDisk } from './disk-files.ts';
+import { isVhdxWhole } from './formats/vhdx-end.ts';
+import { detectFormat, fileContent, ScratchSpace, withRawDisk } from './index.ts';
+import { writeFile } from './qemu-img.ts';
 import { ovf, partitioned } from './testing/samples.ts';
 
 const mib = 2 ** 20;

@@ -1,12 +1,6 @@
 /** Finds the truncations of a VHDX. QEMU overlooks some, and lists no extents for this format. */
 import type { FileHandle } from 'node:fs/promises';
-import {
-  fileParameters,
-  guid,
-  metadataRegion,
-  regionTableAt,
-  tableBytes,
-} from '../formats/vhdx.ts';
+import { fileParameters, guid, metadataRegion, regionTableAt, tableBytes } from './vhdx.ts';
 
 const blockTableRegion = '6677c22d23f600429d64115e9bfd4a08';
 const fullyPresent = 6;

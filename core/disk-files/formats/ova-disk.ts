@@ -1,5 +1,5 @@
 /** Finds and inspects an OVA's only disk, because the OVF description is not trusted. */
-import type { StoredContent } from '../content/interfaces.ts';
+import type { StoredContent } from '../stored-content.ts';
 import { type ContentFormat, type InspectionLimits, refuse } from './inspection.ts';
 import { inspect } from './inspector.ts';
 import { OvaChecker } from './ova.ts';

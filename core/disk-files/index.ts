@@ -10,18 +10,18 @@ import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { Failure } from '#common';
 import type { SparseBytes } from '#common/system/sparse';
-import { decompressed, isCompressed, readRange } from './content/decompress.ts';
-import type { StoredContent } from './content/interfaces.ts';
-import { type ConverterSettings, convertFile, qemuFormats, writeFile } from './content/qemu-img.ts';
-import type { ScratchJob, ScratchSpace } from './content/scratch-space.ts';
+import { decompressed, isCompressed, readRange } from './decompress.ts';
 import { foreignFormatOf } from './formats/foreign.ts';
 import { notADisk } from './formats/inspection.ts';
 import { formatsOf, headBytes, inspect } from './formats/inspector.ts';
 import { diskInside } from './formats/ova-disk.ts';
 import { refuseTruncatedDisk } from './formats/raw-end.ts';
 import { isVhdFooter } from './formats/vhd.ts';
+import { type ConverterSettings, convertFile, qemuFormats, writeFile } from './qemu-img.ts';
+import type { ScratchJob, ScratchSpace } from './scratch-space.ts';
+import type { StoredContent } from './stored-content.ts';
 
-export { ScratchSpace } from './content/scratch-space.ts';
+export { ScratchSpace } from './scratch-space.ts';
 
 export interface RawDisk {
   readonly sizeBytes: number;

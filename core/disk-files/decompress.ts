@@ -5,9 +5,9 @@ import { Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { Failure, messageOf } from '#common';
 import { toolEnvironment } from '#common/system/tools';
-import { type Compression, compressionBytes, compressionOf } from '../formats/foreign.ts';
-import type { StoredContent } from './interfaces.ts';
+import { type Compression, compressionBytes, compressionOf } from './formats/foreign.ts';
 import { type ConverterSettings, jailed } from './qemu-img.ts';
+import type { StoredContent } from './stored-content.ts';
 
 /** A copy of a range of the content. */
 export async function readRange(stored: StoredContent, offset: number, bytesMax: number) {

@@ -9,9 +9,9 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { defaultsOf, seededRandom, systemClock } from '#common';
 import { withoutHoles } from '#common/system/sparse';
-import { qemuFormats, qemuImgConverter } from '../content/qemu-img.ts';
-import { ScratchSpace } from '../content/scratch-space.ts';
-import { imageSettings } from '../settings.ts';
+import { imageSettings } from '#core/schemas/image/settings';
+import { qemuFormats, qemuImgConverter } from '../qemu-img.ts';
+import { ScratchSpace } from '../scratch-space.ts';
 import { ImageInspector } from './inspector.ts';
 
 const MiB = 1024 * 1024;

@@ -2,8 +2,7 @@
 // @also postgresql
 import { sql } from 'kysely';
 import { expect, test } from 'vitest';
-import { engines, TestDatabase } from '../../../core/state/testing/engines.ts';
-import type { StackTables } from '../tables.ts';
+import { engines, TestDatabase } from '../../../state/testing/engines.ts';
 import { orchestrationMigrations as now } from './index.ts';
 
 test.each(engines)(
@@ -19,7 +18,11 @@ test.each(engines)(
       );
       await before.close();
       const { db } = await database.open([now]);
-      const rows = await db.$extendTables<StackTables>().selectFrom('stack').selectAll().execute();
+      const rows = await db
+        .$extendTables<Record<string, Record<string, unknown>>>()
+        .selectFrom('stack')
+        .selectAll()
+        .execute();
       expect(rows).toMatchObject([{ committed: 4, has_leftovers: 0 }]);
     } finally {
       await database.remove();
@@ -58,7 +61,9 @@ test.each(engines)('only a proven author keeps all roles, on %s', async (engine)
         );
     }
     await before.close();
-    const db = (await database.open([now])).db.$extendTables<StackTables>();
+    const db = (await database.open([now])).db.$extendTables<
+      Record<string, Record<string, unknown>>
+    >();
     const stacks = await db.selectFrom('stack').selectAll().execute();
     const rows = await db.selectFrom('stack_resource').selectAll().execute();
     const authors = {

@@ -16,11 +16,11 @@ import { asJob, type CgroupLimits } from '#common/confinement/cgroups';
 import { installAdvice } from '#common/system/distribution';
 import { lengthOfRun, type SparseBytes } from '#common/system/sparse';
 import { runTool, tryTool } from '#common/system/tools';
-import type { ImageSettings } from '../settings.ts';
-import { isQcow2Whole } from './qcow2-end.ts';
+import type { ImageSettings } from '#core/schemas/image/settings';
+import { isQcow2Whole } from './formats/qcow2-end.ts';
+import { isVhdxWhole } from './formats/vhdx-end.ts';
+import { isVmdkWhole } from './formats/vmdk-end.ts';
 import type { ScratchSpace } from './scratch-space.ts';
-import { isVhdxWhole } from './vhdx-end.ts';
-import { isVmdkWhole } from './vmdk-end.ts';
 
 export type ConverterSettings = Pick<
   ImageSettings,

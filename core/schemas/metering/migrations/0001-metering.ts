@@ -1,11 +1,10 @@
 /** The metering tables, with the archive policies and resource types that clients expect. */
 import { createTable, type MigrationDb } from '#core/state';
-import type { MeteringTables } from '../tables.ts';
 
 export async function createMeteringTables(db: MigrationDb): Promise<void> {
   await createDefinitions(db);
   await createResources(db);
-  const tables = db.$extendTables<MeteringTables>();
+  const tables = db.$extendTables<Record<string, Record<string, unknown>>>();
   for (const [name, [definition, methods, backWindow = 0]] of Object.entries(policies))
     await tables
       .insertInto('metering_archive_policy')
