@@ -5,6 +5,7 @@ import { deviceName } from '../folder/device-name.ts';
 import { type DeviceDisk, type DeviceDisks, fileSystemOf } from './hardware.ts';
 
 const namedMax = 8;
+const tightShare = 0.8;
 
 /** In bytes, by ring ID. */
 export interface DeviceBytes {
@@ -44,3 +45,7 @@ export function findShortage(bytes: DeviceBytes, disks: DeviceDisks): string | u
   if (short.length === 1) return `it lacks ${each[0]}`;
   return `it lacks ${total} on ${short.length} disks (${each.join(', ')}${short.length > namedMax ? ', …' : ''})`;
 }
+
+/** If so, a wave's space is released before the next wave begins. */
+export const isTight = (disks: DeviceDisks): boolean =>
+  [...disks.values()].some((one) => one.usedBytes > tightShare * (one.usedBytes + one.freeBytes));

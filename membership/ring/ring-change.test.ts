@@ -111,6 +111,7 @@ async function removalWaitingFor(wait: 'device' | 'map' | 'nodes') {
   membership.publishTo([{ publish }]);
   const replicator: Partial<Replicator> = {
     status: () => ({ movedBytes: 0, movesWaitFor: [] }) as never,
+    releaseMoved: async () => undefined,
     holds: () => pass('device').then(() => false),
   };
   let file: ChangeFile | undefined;

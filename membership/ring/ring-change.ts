@@ -7,8 +7,8 @@
  *     settled, it copies the fences.
  *  4. The wave ends: only the next ring is in force. Old copies are removed in the background, or
  *     before the next wave if a disk is nearly full.
- *  5. After the last wave, and when all drained devices are empty, the target ring replaces the
- *     ring. Their disks can then be pulled.
+ *  5. The target replaces the ring once old copies are released and drained devices are empty.
+ *     Their disks can then be pulled, and the next plan finds no data already in place.
  *
  * A pause lets the running wave finish. An undo abandons it, and returns to the initial ring in
  * waves. Each step is stored before it is taken, so the change continues after a crash.
@@ -44,6 +44,7 @@ import {
 import type { ApprovedRing } from './failure-domains.ts';
 import { surveyDisks } from './hardware.ts';
 import { withDevices } from './new-devices.ts';
+import { isTight } from './plan-space.ts';
 import { findDead } from './unhealthy-devices.ts';
 
 export interface RingChangeParts {
@@ -66,8 +67,6 @@ interface PlannedChange {
 const stepMs = 200;
 const idleMs = 1000;
 const clearedEveryMs = 1000;
-/** Beyond this share of a disk, a wave's space is released before the next wave begins. */
-const tightShare = 0.8;
 
 export const ringChangeRunning = (code = 'ring-change-running'): Failure =>
   new Failure(
@@ -93,8 +92,9 @@ export class RingChange {
   private lastError: string | undefined;
   /** The drained devices that still have data. */
   private leaving: readonly string[] = [];
-  /** The deletion of the last wave's old copies. */
+  /** The deletion of old copies, and the epoch under which it was last completed. */
   private release: 'due' | 'running' | undefined;
+  private releasedEpoch = 0;
   /** The devices that have had no room for a wave, since the last one that ended. */
   private readonly overfilled = new Set<number>();
 
@@ -381,7 +381,8 @@ export class RingChange {
       if (this.overfilled.has(id)) space.set(id, { ...one, freeBytes: 0 });
     if (this.change !== change || membership.map.ring !== ring) return;
     const wave = nextWave(ring, goal, { partitionsMax, dead, space });
-    if (wave === undefined) {
+    if (wave === undefined && this.releasedEpoch !== membership.map.epoch) this.release = 'due';
+    else if (wave === undefined) {
       const isCleared = await this.isCleared(ring);
       // It was paused or undone meanwhile.
       if (this.change !== change) return;
@@ -420,7 +421,7 @@ export class RingChange {
     const wavesDone = change.wavesDone + 1;
     // Waves that leave out moves for lack of room are more than were planned.
     this.save({ ...change, wavesDone, waves: Math.max(change.waves, wavesDone) });
-    this.release = 'due';
+    if (isTight(await surveyDisks(membership))) this.release = 'due';
   }
 
   /** A wave's size is an estimate. If it fills a device, the other moves may relieve that one. */
@@ -436,11 +437,11 @@ export class RingChange {
   /** The next wave would interrupt the passes that delete old copies. */
   private async releaseMoved(signal: AbortSignal): Promise<void> {
     const { membership, replicator } = this.parts;
+    const { epoch } = membership.map;
     this.release = 'running';
     try {
-      const disks = [...(await surveyDisks(membership)).values()];
-      if (disks.some((one) => one.usedBytes > tightShare * (one.usedBytes + one.freeBytes)))
-        await replicator.releaseMoved(signal);
+      await replicator.releaseMoved(signal);
+      this.releasedEpoch = epoch;
     } finally {
       this.release = undefined;
     }

@@ -189,6 +189,22 @@ test('nearly full devices release the space of a wave before the next begins', a
   expect((await store.holdings())[7]).not.toEqual([]);
 });
 
+test('a change ends after the release of its copies, so the next plan is exact', async () => {
+  const store = await filled([...equal(7), 0]);
+  const { change, membership } = store;
+  const copies = (await store.holdings()).flat().length;
+  for (const weights of [{ d8: 1 }, { d2: 0.1 }]) {
+    const { bytes } = await store.apply({ weights });
+    // No pass runs between the waves, as on a busy machine.
+    while (await until(() => !change.isRunning || !!membership.map.next)) {
+      if (!change.isRunning) break;
+      await store.repair();
+    }
+    expect((await store.holdings()).flat()).toHaveLength(copies);
+    expect(change.progress().moved_bytes).toBe(bytes);
+  }
+});
+
 test('a plan counts fragments, and a change that does not fit is refused', async () => {
   const store = await filled([...equal(7), 0]);
   const request = { weights: { d8: 1 }, remove: [] };
