@@ -62,3 +62,21 @@ test('a backup that fails, or has a passphrase, keeps no key', async () => {
   await releaseVolume();
   expect(await hasKey()).toBe(false);
 });
+
+test('a backup that fails leaves the key to another that still runs', async () => {
+  const { backUp, hooked, releaseVolume, hasKey } = await encryptedVolume();
+  const broken = hooked(() => Promise.reject(new Failure('denied', 'read-only', 'Read-only')));
+  let meanwhile: Promise<boolean> | undefined;
+  const failAnother = async () => {
+    await expect(backUp(broken)).rejects.toThrow();
+    await releaseVolume();
+    return await hasKey();
+  };
+  await backUp(
+    hooked(async () => {
+      meanwhile ??= failAnother();
+      await meanwhile;
+    }),
+  );
+  expect([await meanwhile, await hasKey()]).toEqual([true, true]);
+});

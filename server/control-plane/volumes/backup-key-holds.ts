@@ -35,6 +35,11 @@ export function holdingBackups({ backups, keys, machine, keyIdOf }: KeyHoldParts
     id: `${volume}/${hash('sha256', nameOf(place, machine())).slice(0, 12)}/${backup}`,
   });
   const locks = new KeyedLocks();
+  /** The backups of a volume to one place share a holder, which is here once for each of them. */
+  const running: string[] = [];
+  const releaseRunning = async (keyId: string, holder: KeyHolder) => {
+    if (!running.includes(holder.id)) await keys.release(keyId, holder);
+  };
   const moveHolds = (place: BackupPlace, volume: string, before: readonly ListedBackup[]) =>
     locks.within(volume, async () => {
       const listed = await backups.list(place, volume);
@@ -48,7 +53,7 @@ export function holdingBackups({ backups, keys, machine, keyIdOf }: KeyHoldParts
         // A manifest that is damaged names no key, and may be repaired from a copy.
         if (heir === id || (heir === undefined && has('damaged'))) continue;
         if (heir === undefined && !has('unfinished'))
-          await keys.release(keyId, holderOf(place, volume, 'running'));
+          await releaseRunning(keyId, holderOf(place, volume, 'running'));
         await keys.release(keyId, holderOf(place, volume, id));
       }
     });
@@ -57,16 +62,21 @@ export function holdingBackups({ backups, keys, machine, keyIdOf }: KeyHoldParts
       const { volume } = request;
       const keyId = await keyIdOf(volume);
       if (keyId === undefined) return await backups.create(place, request);
-      const running = holderOf(place, volume, 'running');
-      await keys.hold(keyId, running);
-      const backUp = async () =>
-        [await backups.list(place, volume), await backups.create(place, request)] as const;
+      const holder = holderOf(place, volume, 'running');
+      const backUp = async () => {
+        await locks.within(volume, () => keys.hold(keyId, holder));
+        return [await backups.list(place, volume), await backups.create(place, request)] as const;
+      };
+      const leave = () => running.splice(running.indexOf(holder.id), 1);
+      const release = () => locks.within(volume, () => releaseRunning(keyId, holder));
+      running.push(holder.id);
       const [before, created] = await backUp().catch(async (error: unknown) => {
-        await keys.release(keyId, running);
+        leave();
+        await release();
         throw error;
       });
-      await moveHolds(place, volume, before);
-      await keys.release(keyId, running);
+      await moveHolds(place, volume, before).finally(leave);
+      await release();
       return created;
     },
     async delete(place, request) {
