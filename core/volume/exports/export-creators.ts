@@ -32,7 +32,10 @@ export class ExportCreators {
 
   async step(): Promise<StepOutcome> {
     const rows = await this.ofHosts().where('export_creator', '<>', operatorUser).execute();
-    for (const row of rows) if (await this.hasEnded(row)) await this.end(row);
+    // An export that cannot be ended must not keep the later ones open.
+    const errors: unknown[] = [];
+    for (const row of rows) await this.endIfDue(row).catch((error: unknown) => errors.push(error));
+    if (errors.length > 0) throw errors[0];
     return 'idle';
   }
 
@@ -70,7 +73,8 @@ export class ExportCreators {
     return await users.isProjectOpen(project_id);
   }
 
-  private async end(row: AttachmentRow): Promise<void> {
+  private async endIfDue(row: AttachmentRow): Promise<void> {
+    if (!(await this.hasEnded(row))) return;
     const { core } = this;
     const [id, name] = [row.volume_id, engineIdOf(row)];
     const kind = isExport(row) ? 'export' : 'attachment';
