@@ -13,7 +13,6 @@ import { allowHandoffs } from './testing/allow-handoffs.ts';
 import { encodeUpload } from './uploads/upload-rows.ts';
 import { withVersioning } from './versions/versioning.ts';
 
-const mode = 'available';
 const colder = (info: ObjectInfo) => ({ ...info, system: { [storageClassField]: 'GLACIER_IR' } });
 
 async function start(devices = 6) {
@@ -31,7 +30,7 @@ async function start(devices = 6) {
   const created = await world.run(service.containers.create({ account: 'a', name: 'c' }));
   const container = await world.run(allowHandoffs(service.internals.context, created.container));
   const ref = { container, name: 'source' };
-  const put = (bytes: number) => service.objects.put({ ...ref, mode, body: Buffer.alloc(bytes) });
+  const put = (bytes: number) => service.objects.put({ ...ref, body: Buffer.alloc(bytes) });
   const setDown = (...ids: number[]) => {
     for (const id of [0, 1, 2, 3]) world.device(id).faults.down = ids.includes(id);
   };
@@ -111,7 +110,7 @@ describe.for(Object.entries(readers))('after a %s that read stale primaries', ([
       missed.push(write);
       return accept(...write);
     };
-    await handOff(world, () => (how === 'deleted' ? objects.delete(ref, { mode }) : put(300_001)));
+    await handOff(world, () => (how === 'deleted' ? objects.delete(ref) : put(300_001)));
     setDown(2);
     await world.run(world.clock.sleep(50));
     expect((await world.run(objects.head(ref))).size).toBe(300_000);
@@ -192,12 +191,12 @@ describe.for([
 test('a handed-off deletion is found behind a page of settled copies', async () => {
   const { world, service, ref, setDown } = await start(4);
   const put = (_: unknown, at: number) =>
-    service.objects.put({ ...ref, name: `${at}`, mode, body: Buffer.alloc(1) });
+    service.objects.put({ ...ref, name: `${at}`, body: Buffer.alloc(1) });
   const accept = vi.spyOn(world.device(2).memory, 'acceptRow');
   await world.run(Promise.all(Array.from({ length: 1_001 }, put)));
   for (const [write] of accept.mock.calls) await world.device(3).memory.acceptRow(write);
   await world.run(service.internals.context.tables.checkHandoffs('object', ref.container.id));
-  await handOff(world, () => service.objects.delete(ref, { mode }));
+  await handOff(world, () => service.objects.delete(ref));
   setDown(2);
   await expect(world.run(enable(service, ref))).rejects.toThrow(
     withCode('no-quorum', 'awaits repair (d4)'),
@@ -207,7 +206,7 @@ test('a handed-off deletion is found behind a page of settled copies', async () 
 test('a new container is changed without asking handoffs', async () => {
   const { world, service } = await start();
   const { container } = await world.run(service.containers.create({ account: 'a', name: 'new' }));
-  await world.run(service.objects.delete({ container, name: 'k' }, { mode }));
+  await world.run(service.objects.delete({ container, name: 'k' }));
   await world.run(enable(service, { container, name: 'k' }));
   await world.run(service.containers.delete('a', 'new'));
   expect(world.device(3).calls.get('aggregate')).toBeUndefined();

@@ -59,13 +59,13 @@ async function deleteOnly(
   target: DeletionTarget,
   options: DeleteOptions,
 ): Promise<DeleteOutcome> {
-  const { mode, conditions, onlyIf, versionId } = options;
+  const { conditions, onlyIf, versionId } = options;
   if (versionId !== undefined && versionId !== 'null') return { existed: false, versionId };
   const ref = objectRef(target.container, target.name);
   const isConditional = conditions !== undefined || onlyIf !== undefined;
   const background = isBackground(options) ? options : undefined;
   if (background && target.container.strictOnly !== true) await checkHandoffs(context, target);
-  const request = { ...target, isConditional, background, ...(mode === undefined ? {} : { mode }) };
+  const request = { ...target, isConditional, background };
   const { previous } = await replaceUnversioned(context, request, ref, (live) => {
     if (conditions !== undefined) checkDeletion(conditions, live?.info, false);
     if (onlyIf !== undefined && (live === undefined || !onlyIf(candidateOf(target, live.info))))

@@ -1,5 +1,5 @@
 /** The interface of the object service, which the S3 and Swift APIs call. */
-import type { BlobRef, RowRef, WriteMode } from '#quorum';
+import type { BlobRef, RowRef } from '#quorum';
 import type { AccountService } from './accounts/account-service.ts';
 import type { Census } from './accounts/census.ts';
 import type { PartitionKey } from './backup/settings-rows.ts';
@@ -136,7 +136,6 @@ export interface PutObject extends ObjectRef, ObjectFields {
   /** Hex. */
   readonly expectedMd5?: string;
   readonly conditions?: WriteConditions;
-  readonly mode?: WriteMode;
   readonly kind?: ObjectKind;
   /** Lets full devices accept it. For an empty object that records a deletion. */
   readonly frees?: boolean;
@@ -188,7 +187,6 @@ export interface CopyObject {
   /** Replaces all of the source's fields; without it they are kept. */
   readonly fields?: ObjectFields;
   readonly conditions?: WriteConditions;
-  readonly mode?: WriteMode;
   readonly encryption?: WriteKey;
 }
 
@@ -256,7 +254,6 @@ export interface DeleteOptions extends VersionChoice {
   readonly newerCountedMax?: number;
   /** Set by an asynchronous bucket: see `regions/stamps/confirmations.ts`. */
   readonly confirmed?: ReadonlySet<string>;
-  readonly mode?: WriteMode;
   readonly conditions?: WriteConditions;
   /** Deletes a version despite a lock in governance mode. The caller must be authorized. */
   readonly bypassGovernance?: boolean;

@@ -218,7 +218,7 @@ function ownFields(system: Fields): Fields {
 }
 
 async function copyObject(context: ObjectContext, request: CopyObject): Promise<PutOutcome> {
-  const { source, target, conditions, mode, encryption } = request;
+  const { source, target, conditions, encryption } = request;
   const { info } = source;
   const kind = info.kind === 'multipart' ? 'plain' : info.kind;
   const fields: ObjectFields = request.fields ?? info;
@@ -238,7 +238,6 @@ async function copyObject(context: ObjectContext, request: CopyObject): Promise<
     checksums: info.kind === 'multipart' ? noFields : (fields.checksums ?? info.checksums),
     ...(deleteAtS === undefined ? {} : { deleteAtS }),
     ...(conditions === undefined ? {} : { conditions }),
-    ...(mode === undefined ? {} : { mode }),
     ...(encryption === undefined ? {} : { encryption }),
   });
 }

@@ -55,10 +55,10 @@ export function createRecords({ tables }: Pick<ObjectContext, 'tables'>): Record
       await tables.update(refOf(key), decide, options);
     },
     put: async (key, text, options) => {
-      await tables.put(refOf(key), jsonRowValue('r', { text }), { ...options, mode: 'strict' });
+      await tables.put(refOf(key), jsonRowValue('r', { text }), options);
     },
     delete: async (key) => {
-      await tables.delete(refOf(key), { mode: 'strict' });
+      await tables.delete(refOf(key));
     },
     count: async (of) => (await tables.totals(table, partitionOf(of))).rows,
     list: async (of, { after, limit }) => {

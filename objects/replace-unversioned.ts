@@ -35,7 +35,7 @@ export async function replaceUnversioned(
   };
   // An unconditional write takes one round trip.
   if (request.isConditional !== true && !isStarting(container)) {
-    const options = { allow: check, frees, mode: request.mode ?? 'strict' };
+    const options = { allow: check, frees };
     const value = decide(undefined);
     return value === 'delete'
       ? await context.tables.delete(ref, options)

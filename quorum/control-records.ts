@@ -39,7 +39,7 @@ export class ControlRecords<S extends TSchema> {
   }
 
   async put(id: string, value: Static<S>): Promise<void> {
-    await this.tables.put(this.refOf(id), encode(value), { mode: 'strict' });
+    await this.tables.put(this.refOf(id), encode(value));
   }
 
   /** Undefined from `change` keeps the record. May use the reserve, as deletions need it. */
@@ -57,8 +57,7 @@ export class ControlRecords<S extends TSchema> {
   /** Leaves no tombstone if the record does not exist. */
   async delete(id: string): Promise<void> {
     const ref = this.refOf(id);
-    if ((await this.tables.get(ref)) !== undefined)
-      await this.tables.delete(ref, { mode: 'strict' });
+    if ((await this.tables.get(ref)) !== undefined) await this.tables.delete(ref);
   }
 
   async *ids(): AsyncIterable<string> {

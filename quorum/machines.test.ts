@@ -64,7 +64,7 @@ async function streamed(blobs: Blobs, options: BlobOptions = {}, chunks = 1): Pr
 /** The distinct outcomes of every kind of write, over several partitions. */
 async function outcomes({ world, tables, blobs }: ReturnType<typeof cloudOf>): Promise<string[]> {
   const writes = several.flatMap((at) => [
-    tables.put(refOf(at), value, { mode: 'available' }),
+    tables.put(refOf(at), value),
     tables.put(refOf(at + 10), value),
     blobs.put([body]),
     streamed(blobs),
@@ -121,7 +121,7 @@ describe('quorums', () => {
     const primaries = world.devices.filter(({ calls }) => calls.has('acceptRow'));
     expect(primaries).toHaveLength(3);
     for (const { faults } of primaries.slice(1)) faults.down = true;
-    const put = world.run(tables.put(refOf(0), value, { mode: 'available' }));
+    const put = world.run(tables.put(refOf(0), value));
     await expect(put).rejects.toMatchObject({ code: 'no-quorum' });
   });
 
@@ -253,9 +253,11 @@ describe('a straggler', () => {
     await world.run(world.cluster(60_000_000).tables.put(refOf(0), value));
     set(2, { hanging: true });
     contact(2, true);
-    expect(await timed(() => tables.put(refOf(0), value, { mode: 'available' }))).toBeLessThan(
-      1100,
-    );
+    // The straggler may have accepted it, so its outcome is unknown.
+    const conflicting = () =>
+      expect(tables.put(refOf(0), value)).rejects.toMatchObject({ code: 'no-quorum' });
+    expect(await timed(conflicting)).toBeLessThan(1100);
+    expect(await timed(() => tables.put(refOf(0), value))).toBeLessThan(200);
     expect(await timed(() => blobs.stat('ab'.repeat(16)))).toBeLessThan(200);
     const released = Promise.withResolvers<ChunkRelease>();
     await world.run(blobs.put([body], { onReleased: released.resolve }));

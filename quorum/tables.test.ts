@@ -136,19 +136,19 @@ describe('rows over three devices', () => {
     });
   });
 
-  it('an available write is not acknowledged by handoffs, which reads do not ask', async () => {
+  it('a write is not acknowledged by handoffs, which reads do not ask', async () => {
     const world = new TestReplicas({ devices: 5, isSpread: true });
     for (const device of [0, 1]) world.device(device).faults.down = true;
-    const put = world.cluster().tables.put(ref('a'), value('x'), { mode: 'available' });
+    const put = world.cluster().tables.put(ref('a'), value('x'));
     expect(await thrownBy(put)).toMatchObject({ code: 'no-quorum' });
   });
 
-  it('an available deletion on one machine fails without a majority of the primaries', async () => {
+  it('a deletion on one machine fails without a majority of the primaries', async () => {
     const world = new TestReplicas({ devices: 4 });
     const { tables } = world.cluster();
     await tables.put(ref('a'), value('x'));
     for (const device of [0, 1]) world.device(device).faults.down = true;
-    const deleted = thrownBy(tables.delete(ref('a'), { mode: 'available' }));
+    const deleted = thrownBy(tables.delete(ref('a')));
     expect(await deleted).toMatchObject({ code: 'no-quorum' });
     expect(world.device(3).calls.size).toBe(0);
   });
@@ -158,7 +158,7 @@ describe('rows over three devices', () => {
     const { tables } = world.cluster();
     world.device(0).faults.down = true;
     world.device(1).faults.delayMsMax = 1000;
-    await world.run(tables.put(ref('a'), value('x'), { mode: 'available' }));
+    await world.run(tables.put(ref('a'), value('x')));
     const held = await Promise.all(world.devices.map(({ memory }) => memory.status()));
     expect(held.map(({ rows }) => rows)).toEqual([0, 1, 1, 0]);
   });
@@ -201,14 +201,13 @@ describe('full devices', () => {
     const { tables } = world.cluster();
     await tables.put(ref('c'), value('all have it'));
     world.device(0).memory.setState('full');
-    await tables.put(ref('a'), value('two have it'), { mode: 'available' });
+    await tables.put(ref('a'), value('two have it'));
     expect(bodyOf(await tables.get(ref('a'), { body: true }))).toBe('two have it');
     world.device(1).memory.setState('full');
-    for (const mode of ['available', 'strict'] as const)
-      expect(await thrownBy(tables.put(ref('b'), value('x'), { mode }))).toMatchObject({
-        kind: 'busy',
-        code: 'device-full',
-      });
+    expect(await thrownBy(tables.put(ref('b'), value('x')))).toMatchObject({
+      kind: 'busy',
+      code: 'device-full',
+    });
     const { entries } = await tables.list({ table: 'objects', partition: 'c', limit: 10 });
     expect(entries.map(({ row }) => row?.sort)).toContain('a');
     // One device accepted the rejected write. Readers must agree on the acknowledged one.
@@ -222,7 +221,7 @@ describe('full devices', () => {
     const again = await tables.list({ table: 'objects', partition: 'c', limit: 10 });
     expect(again.entries.map(({ row }) => row?.sort)).toEqual(['a', 'c']);
     world.device(0).memory.setState('ok');
-    await tables.put(ref('b'), value('room again'), { mode: 'available' });
+    await tables.put(ref('b'), value('room again'));
     expect(bodyOf(await tables.get(ref('b'), { body: true }))).toBe('room again');
   });
 });

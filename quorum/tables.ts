@@ -64,15 +64,6 @@ export interface RowLookup {
   readonly deletedAs: Version | undefined;
 }
 
-/**
- * A write needs a majority of the primaries. Otherwise it fails as `unreachable` no-quorum, and may
- * or may not take effect. The modes differ when it races a write of another process:
- *
- * - `strict`: takes effect at most once, and fails if its outcome is unknown.
- * - `available`: is sent again, so the last writer wins.
- */
-export type WriteMode = 'strict' | 'available';
-
 /** An accept with an unknown outcome, which may still become visible. */
 export interface OpenAttempt {
   readonly ballot: Version;
@@ -96,10 +87,13 @@ export interface RaisedFence {
   readonly isComplete: Promise<boolean>;
 }
 
+/**
+ * A write needs a majority of the primaries, and takes effect at most once. If it fails as
+ * `unreachable` no-quorum, it may or may not take effect.
+ */
 export interface WriteOptions {
   /** Continues an `InterruptedWrite`, also in the row's new shard. */
   readonly resume?: WriteAttempts | undefined;
-  readonly mode?: WriteMode;
   /** Called whenever the write takes a version. An exception ends the write without a change. */
   readonly allow?: (version?: Version) => void;
   /** Part of a deletion or trim, so it may use a full device's reserve. Implied for tombstones. */

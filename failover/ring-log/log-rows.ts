@@ -72,7 +72,7 @@ export class LogRows {
       const sort = `${kind}/${id}/${positionOf(count++)}`;
       const plain = Buffer.concat([Buffer.of(Number(isLast)), bytes]);
       const body = encryptGcm(this.key, plain, { nonce: random.bytes(gcmNonceBytes), aad: sort });
-      return tables.put(refOf(sort), { meta, bytes: 0, body }, { mode: 'strict', frees: true });
+      return tables.put(refOf(sort), { meta, bytes: 0, body }, { frees: true });
     };
     let rest = Buffer.alloc(0);
     for await (const chunk of content)
@@ -117,9 +117,7 @@ export class LogRows {
     { from, to }: { readonly from: string; readonly to: string },
   ): Promise<void> {
     for await (const sorts of this.pages(`${kind}/${from}`, `${kind}/${to}`))
-      await Promise.all(
-        sorts.map((sort) => this.parts.tables.delete(refOf(sort), { mode: 'strict' })),
-      );
+      await Promise.all(sorts.map((sort) => this.parts.tables.delete(refOf(sort))));
   }
 
   private async *pages(start: string, endMarker: string): AsyncIterable<string[]> {

@@ -1,5 +1,5 @@
 /** The container interface that S3 and Swift share. */
-import type { WriteMode, WriteOptions } from '#quorum';
+import type { WriteOptions } from '#quorum';
 import type { Fields, Page } from '../fields.ts';
 
 /** A container's row, from `open` or `resolve`. Object operations take it as their address. */
@@ -192,6 +192,3 @@ export interface ContainerService {
   /** From now on, changes fail `container-internal`, except those of `ObjectRef.isOwner`. */
   makeInternal(container: Container): Promise<void>;
 }
-
-/** S3 writes in `strict` mode, and Swift in `available` mode. */
-export type { WriteMode };

@@ -160,13 +160,13 @@ describe('a deleted container', () => {
 
   test('accepts no object through devices that missed the fence', async () => {
     const { world, stale, put, ref, remove, only } = await open({}, 5);
-    await put(stale, 'first', { mode: 'available' });
+    await put(stale, 'first');
     await stale.objects.delete(await ref(stale));
     only(1, 2);
     await remove();
     only(0, 1, 3, 4);
     world.device(1).faults.delayMsMax = 20;
-    await expect(put(stale, 'late', { mode: 'available' })).rejects.toMatchObject({
+    await expect(put(stale, 'late')).rejects.toMatchObject({
       code: 'container-missing',
     });
   });

@@ -97,7 +97,7 @@ async function apply(
 ): Promise<unknown> {
   const ref = { container, name };
   if (wanted === undefined)
-    return await deleting(ref, () => service.objects.delete(ref, { ifCurrent, mode: 'strict' }));
+    return await deleting(ref, () => service.objects.delete(ref, { ifCurrent }));
   const request = { ...ref, versionId: wanted.versionId ?? 'null', ifCurrent };
   return await withClaim(service.quotas.claim(container, objectOfSize(wanted.size)), () =>
     creating(ref, () => reinstateVersion(context, request)),

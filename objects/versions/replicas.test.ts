@@ -152,7 +152,7 @@ describe('a failed write that one device holds', () => {
       5,
     );
     await allowHandoffs(internals.context, ref().container);
-    await put('old', { mode: 'available' });
+    await put('old');
     await containers.open('a', 'box');
     await handOff(world, () => objects.put({ ...ref(), body: Buffer.from('acknowledged') }));
     only(0, 1, 3, 4);

@@ -118,7 +118,6 @@ export class AccessLog {
         name,
         body,
         contentType: 'text/plain',
-        mode: 'strict',
       });
     } catch (error) {
       if (!isFailure(error)) throw error;

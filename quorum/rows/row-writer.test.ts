@@ -10,8 +10,6 @@ import { InterruptedWrite } from './row-fences.ts';
 import { RowRegister } from './row-register.ts';
 import { RowWriter, unconditionalFailure } from './row-writer.ts';
 
-const available = { mode: 'available' } as const;
-
 /** The fourth device is a handoff on a machine of its own. */
 function start(accepts: string, failuresMax = 100) {
   const world = new ScriptedReplicas({ devices: 4, settings: { failuresMax } }).script(
@@ -41,40 +39,34 @@ test('a rejected write is retried without a Paxos round, the first time at once'
 test.each([
   ['ppp', false],
   ['pp.', true],
-])(
-  'a write that is withdrawn after the replies %s needs a Paxos round: %s',
-  async (accepts, needs) => {
-    const { write, hasPrepared } = start(accepts);
-    let attempts = 0;
-    const allow = () => {
-      if (++attempts > 1) throw new Error('withdrawn');
-    };
-    await thrownBy(write({ ...available, allow }));
-    expect(hasPrepared()).toBe(needs);
-  },
-);
+])('after the replies %s, a write needs a Paxos round: %s', async (accepts, needs) => {
+  const { write, hasPrepared } = start(accepts);
+  let attempts = 0;
+  const allow = () => {
+    if (++attempts > 1) throw new Error('withdrawn');
+  };
+  await thrownBy(write({ allow }));
+  expect(hasPrepared()).toBe(needs);
+});
 
-test.each(['rr..', '.xx.'])(
-  'an available write with the replies %s has no majority',
-  async (accepts) => {
-    const { world, write } = start(accepts);
-    await expect(write(available)).rejects.toThrow(withCode('no-quorum'));
-    expect(world.callsOf('acceptRow')[3]).toBe(0);
-  },
-);
+test.each(['rr..', '.xx.'])('a write with the replies %s has no majority', async (accepts) => {
+  const { world, write } = start(accepts);
+  await expect(write()).rejects.toThrow(withCode('no-quorum'));
+  expect(world.callsOf('acceptRow')[3]).toBe(0);
+});
 
 test('a fenced write that no replica has accepted is neither retried nor resumable', async () => {
   const error = await thrownBy(start('ddp').write());
   expect([error, error instanceof InterruptedWrite]).toEqual([withCode('row-fenced'), false]);
 });
 
-test('an available write neither calls a suspended primary nor waits for a silent one', async () => {
+test('a write neither calls a suspended primary nor waits for a silent one', async () => {
   const { world, write } = start('x...', 1);
-  for (let turn = 0; turn < 2; turn++) await write(available);
+  for (let turn = 0; turn < 2; turn++) await write();
   expect(world.callsOf('acceptRow')[0]).toBe(1);
   const other = start('.h..');
   other.world.silence(1);
-  await other.write(available);
+  await other.write();
   expect(other.world.clock.monotonicMs()).toBe(0);
 });
 

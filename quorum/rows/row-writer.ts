@@ -6,17 +6,15 @@
  * 2. If no replica accepted it because of a newer version, retry with a later one.
  * 3. If a minority may have accepted it, a retry could apply it twice, around another write. The
  *    row's register resolves it with a Paxos round.
- * 4. `available` mode skips that round and retries: the last writer wins.
- * 5. If it was fenced but a minority may have accepted it, the caller resumes it under the new
+ * 4. If it was fenced but a minority may have accepted it, the caller resumes it under the new
  *    fence, as in step 3.
  */
-import { assert, Failure, isFailure, isLent } from '#common';
+import { Failure, isFailure, isLent } from '#common';
 import { type AcceptOutcome, type DeviceService, epochOf, type RowKey, type RowWrite } from '#wire';
 import type { Core } from '../core.ts';
 import { gather, skipSuspended } from '../gather.ts';
 import { Quorum, quorumFailure } from '../quorum.ts';
 import type {
-  OpenAttempt,
   PutAtOptions,
   RowChange,
   RowValue,
@@ -57,34 +55,22 @@ export class RowWriter {
   async write(
     key: WriteKey,
     value: RowValue | undefined,
-    { mode = 'strict', allow, frees = false, resume }: WriteOptions = {},
+    { allow, frees = false, resume }: WriteOptions = {},
   ): Promise<WriteOutcome> {
     if (resume !== undefined)
       return this.resolveOpen(key, unconditionalChange(value, allow), { resume, frees });
-    const open: OpenAttempt[] = [];
     let epoch = key.epoch ?? 0;
     for (let attempt = 0; attempt < this.core.settings.writeAttemptsMax; attempt++) {
       // The first retry needs no backoff: the conflicting write has finished.
       if (attempt > 1) await this.core.backOff(attempt);
-      // Invariant: a strict write is retried only if no replica can have accepted it.
-      assert(mode !== 'strict' || open.length === 0, 'no earlier attempt is open');
       const version = this.core.versions.next(key, epoch);
-      try {
-        allow?.(version);
-      } catch (error) {
-        if (open.length === 0) throw error;
-        // An exception promises that nothing changed, so open attempts are resolved first.
-        return this.resolveOpen(key, unconditionalChange(value, allow), {
-          resume: { open, decisions: 0 },
-          frees,
-        });
-      }
+      allow?.(version);
       const write = withReserve(uncopiedWriteOf(key, version, value), frees);
       const { verdict, quorum } = await this.send(write);
       const previous = replacedBy(quorum);
       if (verdict === 'enough') return { version, previous };
       await checkNotLate(this.core, quorum.failures);
-      if (verdict === 'indeterminate') open.push({ ballot: version, previous });
+      const open = verdict === 'indeterminate' ? [{ ballot: version, previous }] : [];
       if (quorum.isFenced && open.length > 0) {
         const unfenced = quorum.answers.map(({ device }) => device);
         throw new InterruptedWrite({ open, decisions: 0, unfenced });
@@ -92,7 +78,8 @@ export class RowWriter {
       if (quorum.isFenced || quorum.newestRefusal === undefined)
         throw quorumFailure('write', quorum.failures);
       this.core.counters.contended.inc({ what: 'write' });
-      if (verdict === 'indeterminate' && mode === 'strict')
+      // Only a write that no replica can have accepted is sent again.
+      if (open.length > 0)
         return this.resolveOpen(key, unconditionalChange(value, allow), {
           resume: { open, decisions: 0 },
           frees,

@@ -125,12 +125,12 @@ async function writeAt(
   { threads, clock, owner, underLock }: Owner,
   ref: RowRef,
   value: RowValue | undefined,
-  { allow, mode, frees }: WriteOptions = {},
+  { allow, frees }: WriteOptions = {},
 ): Promise<WriteOutcome> {
   const allowedUs = allow && clock.nowUs();
   allow?.(inEpoch({ timeUs: 0, coordinator: 0 }, ref.epoch ?? 0));
   const packed = value && [value.meta, value.bytes, value.body, value.heldSinceUs];
-  const values = [packRef(ref), packed, mode, frees, allowedUs];
+  const values = [packRef(ref), packed, frees, allowedUs];
   const written = await threads.call<Written>(owner, 'put', values);
   if (written[0] === 'ask-again') return await underLock();
   if (written[0] === 'interrupted') throw new InterruptedWrite(written[1]);
@@ -150,13 +150,7 @@ function serveRows(
   );
   threads.offer(
     'put',
-    (
-      packed: PackedRef,
-      value?: PackedValue,
-      mode: WriteOptions['mode'] = 'strict',
-      frees = false,
-      allowedUs?: number,
-    ) => {
+    (packed: PackedRef, value?: PackedValue, frees = false, allowedUs?: number) => {
       const ref = unpackRef(packed);
       const epoch = ref.passage?.epoch ?? ref.epoch ?? 0;
       const allow = (version?: Version) => {
@@ -174,7 +168,7 @@ function serveRows(
         if (row !== undefined) giveBack(row.body);
         return packOutcome(outcome);
       };
-      return write(ref, row, { allow, mode, frees }).then(done, packFailure);
+      return write(ref, row, { allow, frees }).then(done, packFailure);
     },
   );
 }

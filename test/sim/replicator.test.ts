@@ -38,9 +38,8 @@ class Story {
     const content = this.world.random.below(5) === 0 ? '' : `${name}#${++this.written}`;
     known.possible.push(content);
     const value = { meta: Buffer.from(content), bytes: 1, body: Buffer.alloc(0) };
-    const mode = this.world.random.below(2) === 0 ? 'available' : 'strict';
-    if (content === '') await tables.delete(this.ref(name), { mode });
-    else await tables.put(this.ref(name), value, { mode });
+    if (content === '') await tables.delete(this.ref(name));
+    else await tables.put(this.ref(name), value);
     known.settled = content;
     known.possible = [];
   }

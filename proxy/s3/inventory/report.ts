@@ -73,7 +73,6 @@ export async function continueReport(
     name: `${dataPrefix(writing)}${report.files === 0 ? '' : `${report.files}.`}csv.gz`,
     body: await promisify(gzip)(text),
     contentType: 'application/gzip',
-    mode: 'strict',
   });
   if (after !== undefined) return { ...report, files: report.files + 1, after };
   const files = await listFiles(context, target, dataPrefix(writing));
@@ -156,7 +155,6 @@ async function writeManifest(
       name: `${baseOf(writing)}/${stamp}/${name}`,
       body: Buffer.from(text),
       contentType: 'application/json',
-      mode: 'strict',
     });
   await put('manifest.json', manifest);
   await put('manifest.checksum', createHash('md5').update(manifest).digest('hex'));

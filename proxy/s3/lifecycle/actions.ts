@@ -62,10 +62,7 @@ export async function expire(
   try {
     const subject = { by: 'lifecycle', container, key: name, ...version } as const;
     await notifier.deleting(subject, 'LifecycleExpiration', () =>
-      objects.objects.delete(
-        { container, name },
-        { mode: 'strict', onlyIf, newerCountedMax, ...version },
-      ),
+      objects.objects.delete({ container, name }, { onlyIf, newerCountedMax, ...version }),
     );
     return true;
   } catch (error) {

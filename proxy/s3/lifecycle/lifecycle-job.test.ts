@@ -150,7 +150,7 @@ test('a handoff device that is down holds up only the deletions that must ask it
     const container = await allowHandoffs(objects.internals.context, created.container);
     const ref = { container, name: 'k' };
     await objects.workIndex.ensure('lifecycle', container);
-    await objects.objects.put({ ...ref, mode: 'available', body: Buffer.alloc(1) });
+    await objects.objects.put({ ...ref, body: Buffer.alloc(1) });
     await objects.uploads.create(ref, {});
     await world.clock.sleep(3_000);
     world.device(3).faults.down = true;

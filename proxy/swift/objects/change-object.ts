@@ -94,7 +94,6 @@ export const deleteObject: Operation<ObjectRequest, Container> = async (
   };
   await noteDeletion(services, ref, timeUs);
   const outcome = await services.objects.objects.delete(ref, {
-    mode: 'available',
     ...(Object.keys(conditions).length === 0 ? {} : { conditions }),
     // Adds a delete marker only while versioning is enabled. No older version becomes current.
     ...(versionId === undefined && versioningOfName(container, ref.name) === 'enabled'

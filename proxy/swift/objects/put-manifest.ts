@@ -81,7 +81,6 @@ async function storeManifest(
     kind: 'slo',
     ...quotaOf(request),
     ...writtenAt(request),
-    mode: 'available',
     body: Buffer.from(JSON.stringify(segments)),
     ...(conditions === undefined ? {} : { conditions }),
     ...(encryption === undefined ? {} : { encryption }),

@@ -58,7 +58,6 @@ export const putObject: Operation<ObjectRequest, NewObject> = async (request, se
     ...fields,
     body: exchange.body,
     copyOf: request.found.object && { object: request.found.object },
-    mode: 'available',
     kind: kindOf(exchange),
     ...(encryption === undefined ? {} : { encryption }),
     ...(length === undefined ? {} : { length }),

@@ -57,7 +57,6 @@ export async function putSymlink(
     kind: 'symlink',
     ...quotaOf(request),
     ...writtenAt(request),
-    mode: 'available',
     body: Buffer.alloc(0),
     ...(conditions === undefined ? {} : { conditions }),
     ...(encryption === undefined ? {} : { encryption }),

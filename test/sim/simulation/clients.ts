@@ -90,7 +90,6 @@ export class Client {
     else if (kind < 11) await this.remove(register);
     else if (kind < 14) await this.putBody(register);
     else if (kind < 16) await this.list(register.partition);
-    else if (register.isAvailable) await this.put(register, this.text());
     else if (kind < 18) await this.append(register);
     else await this.createOnly(register);
   }
@@ -103,7 +102,7 @@ export class Client {
       for (let times = 0; times < 4 && !this.isPaused && !register.isFull; times++) {
         this.operations += 1;
         // Concurrent conditional updates make ballots compete.
-        const changes = times === 0 && !register.isAvailable && register.openChanges < openMax;
+        const changes = times === 0 && register.openChanges < openMax;
         if (changes && this.parts.random.below(3) === 0) await this.append(register);
         else await this.get(register);
       }
@@ -118,7 +117,7 @@ export class Client {
     for (const register of registers) {
       const { history } = register;
       const steps: Record<string, () => Promise<void>> = { read: () => this.get(register) };
-      if (!register.isAvailable && random.below(6) === 0) {
+      if (random.below(6) === 0) {
         steps.put = () => this.put(register, this.text(), true);
         steps.update = () => this.append(register, true);
         steps.delete = () => this.remove(register);
@@ -154,12 +153,11 @@ export class Client {
   }
 
   private async put(register: Register, text: string, frees = false): Promise<void> {
-    const mode = register.isAvailable ? 'available' : 'strict';
     const apply = () => ({ next: text });
     await this.record(register, `put ${text}`, {
       run: () =>
         this.parts.front.request(async ({ tables }) => {
-          await tables.put(register.ref, rowOf(text), { mode, frees });
+          await tables.put(register.ref, rowOf(text), { frees });
         }),
       apply: () => apply,
       maybe: apply,
@@ -167,10 +165,9 @@ export class Client {
   }
 
   private async remove(register: Register): Promise<void> {
-    const mode = register.isAvailable ? 'available' : 'strict';
     const apply = () => ({ next: undefined });
     await this.record(register, 'delete', {
-      run: () => this.parts.front.request(({ tables }) => tables.delete(register.ref, { mode })),
+      run: () => this.parts.front.request(({ tables }) => tables.delete(register.ref)),
       apply: () => apply,
       maybe: apply,
     });
@@ -266,7 +263,7 @@ export class Client {
     const row = await this.record(register, 'get', {
       run: () => front.request(async ({ tables }) => ({ row: await this.read(tables, register) })),
       apply: (answer) => (state) =>
-        register.isAvailable || state === answer.row ? { next: state, isRead: true } : 'impossible',
+        state === answer.row ? { next: state, isRead: true } : 'impossible',
       say: (answer) => String(answer.row),
     });
     for (const id of Bodies.idsIn(row?.row)) {
@@ -315,7 +312,7 @@ export class Client {
   /** The listing must match every key that did not change while it ran. */
   private async list(partition: string): Promise<void> {
     const { front, registers, report } = this.parts;
-    const of = registers.filter((one) => one.partition === partition && !one.isAvailable);
+    const of = registers.filter((one) => one.partition === partition);
     const before = new Map(of.filter((one) => one.isQuiet).map((one) => [one, one.changes]));
     const first = new Map([...before.keys()].map((one) => [one, outcomeOf(one)]));
     try {

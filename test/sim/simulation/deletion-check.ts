@@ -46,7 +46,7 @@ export class DeletionCheck {
 
   private referrerOf(id: string): Register | undefined {
     return this.parts.registers.find((register) => {
-      if (register.isAvailable || !register.isQuiet) return false;
+      if (!register.isQuiet) return false;
       const [value] = outcomeOf(register) ?? [];
       return Bodies.idsIn(value).includes(id);
     });

@@ -41,7 +41,7 @@ export class MoveCheck {
       for (const id of now.filter((one) => !old.includes(one))) {
         const held = await this.versionOn(id, key);
         if (newest === undefined || held === 'unknown' || register.changes !== changes) continue;
-        if (!register.isQuiet || register.isAvailable) continue;
+        if (!register.isQuiet) continue;
         if (held === undefined || compareVersions(held, newest) < 0)
           this.parts.report(`m${id} owns ${register.name} before it was given it`);
       }

@@ -21,7 +21,7 @@ export class RefillCheck {
 
   async look(name: string): Promise<void> {
     for (const register of this.parts.registers)
-      if (!register.isAvailable && register.isQuiet) await this.inspect(register, name);
+      if (register.isQuiet) await this.inspect(register, name);
   }
 
   private async inspect(register: Register, name: string): Promise<void> {

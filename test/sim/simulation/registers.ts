@@ -10,18 +10,15 @@ const stepsMax = 100_000;
 export class Register {
   readonly partition: string;
   readonly sort: string;
-  /** Written in `available` mode, which guarantees only that the newest write eventually wins. */
-  readonly isAvailable: boolean;
   settled: Value;
   history: Operation[] = [];
   /** Incremented whenever a request starts or ends. */
   changes = 0;
   inFlight = 0;
 
-  constructor(partition: string, sort: string, isAvailable: boolean) {
+  constructor(partition: string, sort: string) {
     this.partition = partition;
     this.sort = sort;
-    this.isAvailable = isAvailable;
   }
 
   get ref() {
@@ -50,7 +47,6 @@ export class Register {
     const { history, settled } = this;
     this.history = [];
     this.settled = found;
-    if (this.isAvailable) return this.settleAvailable(history, settled, found);
     const last: Operation = {
       startMs: atMs,
       endMs: atMs,
@@ -64,13 +60,6 @@ export class Register {
       (one) => `${one.startMs.toFixed(0)}…${one.endMs.toFixed(0)} ${one.told}`,
     );
     return `${this.name} was ${settled}: ${told.join('; ')}`;
-  }
-
-  private settleAvailable(history: Operation[], settled: Value, found: Value): string | undefined {
-    const written = history.map(({ apply }) => apply(undefined));
-    const may = written.some((one) => one !== 'impossible' && one.next === found);
-    if (may || found === settled) return undefined;
-    return `${this.name} is ${found}, which nobody wrote`;
   }
 }
 

@@ -209,14 +209,13 @@ class Simulation {
   }
 
   private registers(isSliced: boolean): Register[] {
-    const { availableNames = 1 } = this.tempo;
     const found: Register[] = [];
     for (let container = 0; container < containers; container++) {
       // The first is the busiest. With four workers, two of these slices share a store.
       const slice = isSliced ? (container + 1) % containers : 0;
       const partition = partitionInSlice(`container-${container}`, slice);
       for (let name = 0; name < namesPerContainer; name++)
-        found.push(new Register(partition, `name-${name}`, name < availableNames));
+        found.push(new Register(partition, `name-${name}`));
     }
     return found;
   }

@@ -31,8 +31,6 @@ export interface TimingProfile {
   readonly stuckMsMax: number;
   /** If set, every row write is replayed after at least this time. */
   readonly writesAgainMs?: number;
-  /** How many keys of each container are written in `available` mode. The default is 1. */
-  readonly availableNames?: number;
   readonly keepsRing?: boolean;
 }
 
@@ -65,7 +63,6 @@ const reclaimFirst: TimingProfile = {
 const lateWrites: TimingProfile = {
   ...usual,
   keepsRing: true,
-  availableNames: 3,
   writesAgainMs: 215 * minuteMs,
   stuckMsMax: 240 * minuteMs,
 };

@@ -26,7 +26,6 @@ export const postObject: Operation<PostedForm> = async (request, services, form)
       name: request.key,
       ...object,
       body: summed.body,
-      mode: 'strict',
       onBodyEnd: () => ({ checksums: summed.checksums() }),
       ...(summed.md5 === undefined ? {} : { expectedMd5: summed.md5 }),
       ...(encryption === undefined ? {} : { encryption }),

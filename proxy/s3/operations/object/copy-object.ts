@@ -44,7 +44,6 @@ export const copyObject: Operation<Copy> = async (request, services, { container
     body: needed === undefined ? (source.object.inline ?? summed.body) : summed.body,
     length: info.size,
     copyOf: { object: source.object, needsReading: needed !== undefined },
-    mode: 'strict',
     onBodyEnd: () => ({ checksums: summed.checksums() }),
     ...(conditions === undefined ? {} : { conditions }),
     ...(encryption === undefined ? {} : { encryption }),

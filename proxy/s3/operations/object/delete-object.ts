@@ -50,7 +50,6 @@ export function removeObject(
     services.objects.objects.delete(ref, {
       ...options,
       ...(leavesNothing && { leaves: 'nothing' }),
-      mode: 'strict',
       bypassGovernance: bypassesGovernance(request),
     }),
   );

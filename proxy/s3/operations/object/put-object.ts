@@ -42,7 +42,6 @@ export const putObject: Operation = async (request, services, container) => {
     container,
     name: key,
     body: opened.body,
-    mode: 'strict',
     onBodyEnd: () => ({ checksums: opened.checksums() }),
     ...(opened.length === undefined ? {} : { length: opened.length }),
     ...(opened.md5 === undefined ? {} : { expectedMd5: opened.md5 }),
