@@ -68,7 +68,7 @@ test('a backup that fails leaves the key to another that still runs', async () =
   const broken = hooked(() => Promise.reject(new Failure('denied', 'read-only', 'Read-only')));
   let meanwhile: Promise<boolean> | undefined;
   const failAnother = async () => {
-    await expect(backUp(broken)).rejects.toThrow();
+    await expect(backUp(broken)).rejects.toThrow(withCode('read-only'));
     await releaseVolume();
     return await hasKey();
   };
