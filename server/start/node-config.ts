@@ -1,4 +1,4 @@
-/** The settings file of `pileus run storage` and `pileus run api`. */
+/** The settings file of a storage node or an API node, which `pileus run` reads. */
 import { dirname, resolve } from 'node:path';
 import { type Static, type TSchema, Type } from 'typebox';
 import { Value } from 'typebox/value';

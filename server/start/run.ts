@@ -1,4 +1,4 @@
-/** `pileus run storage` and `pileus run api`: storage nodes and API nodes as separate processes. */
+/** `pileus run`: storage nodes and API nodes as separate processes. */
 
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';

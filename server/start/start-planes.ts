@@ -1,5 +1,5 @@
 /**
- * The start order of every process that serves clients: `pileus up` and `pileus run api`. The
+ * The start order of every process that serves clients: `pileus up` and an API node. The
  * control plane's process was spawned earlier, so that it loads its program while the devices open.
  * It ends with this process, and repeats its own steps whenever it is restarted alone.
  */
