@@ -23,6 +23,7 @@ export {
 } from './admin/bucket-restores.ts';
 export * from './authenticator.ts';
 export type { Handler } from './exchange.ts';
+export type { LockOption } from './s3/config/bucket-options.ts';
 export { accessKeyCalls } from './s3/iam/access-keys.ts';
 export { type IamUserState, iamUserAdmin } from './s3/iam/user-admin.ts';
 export { s3Settings, suspectS3Documents } from './s3/index.ts';

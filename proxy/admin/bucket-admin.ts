@@ -21,7 +21,12 @@ import {
 import type { Code } from '#quorum';
 import { entriesOf, isPublicEntry, readAclField, writeAclField } from '../access/entries.ts';
 import { withChanges } from '../s3/config/bucket-document.ts';
-import { type BucketOptions, optionsOf, withOptions } from '../s3/config/bucket-options.ts';
+import {
+  type BucketOptions,
+  optionsOf,
+  versioningIn,
+  withOptions,
+} from '../s3/config/bucket-options.ts';
 import { checkBucketName } from '../s3/request/bucket-name.ts';
 import {
   accessForWebsite,
@@ -181,14 +186,18 @@ export function bucketAdmin(
     delete: ({ account, container }: BucketPath) => containers.delete(account, container),
     setOptions: (path: BucketPath, options: BucketOptions) =>
       changeAccess(path, (present, ending) => {
-        const { website, versioning } = options;
+        const { website } = options;
         const access = website === undefined ? undefined : accessForWebsite(present, website);
         const next = { ...present, ...(access && withPublicAccess(present, access, ending)) };
         const system = withOptions(next, options);
-        return { metadata: next.metadata, system, setsVersioning: versioning !== undefined };
+        return {
+          metadata: next.metadata,
+          system,
+          setsVersioning: versioningIn(options) !== undefined,
+        };
       }),
     folderUsage: async (path: BucketPath, range: Parameters<typeof readFolderUsage>[2]) =>
-      await readFolderUsage(containers, await open(path), range),
+      await readFolderUsage(service, await open(path), range),
     setQuota: (path: BucketPath, quota: Partial<ObjectQuota>) =>
       change(path, ({ metadata }) => ({ metadata: withQuota(metadata, quota) })),
     setPublic: (path: BucketPath, access: PublicAccess) =>

@@ -34,6 +34,7 @@ test('the options take effect', async () => {
     'x-amz-version-id': expect.any(String),
     'x-amz-server-side-encryption': 'AES256',
     'access-control-allow-origin': 'https://app.example.org',
+    'access-control-expose-headers': expect.stringMatching(/Accept-Ranges.*Content-Range/),
   });
   expect((await bucket('show documents')).stdout).toContain('old versions after 30 days');
 });
@@ -48,6 +49,28 @@ test("expiry deletes objects, and keeps a client's rules", async () => {
   await until(async () => (await send('HEAD', '/logs/old')).status === 404);
   await bucket('set logs --expire-days none');
   expect((await text('/logs?lifecycle')).match(/<ID>.*?</g)).toEqual(['<ID>theirs<']);
+});
+
+test('du counts unfinished uploads, and expiry ends them', async () => {
+  await bucket('create cache');
+  const [, id] =
+    /<UploadId>(.*?)</.exec(String((await send('POST', '/cache/job/a?uploads')).body)) ?? [];
+  for (const part of [1, 2])
+    await send('PUT', `/cache/job/a?partNumber=${part}&uploadId=${id}`, 'part');
+  expect((await bucket('du cache')).stdout).toMatch(/^job\/ .* 8 B +1\ntotal .* 8 B +1$/m);
+  await bucket('set cache --expire-days 1');
+  await until(async () => !(await text('/cache?uploads')).includes('<Upload>'));
+});
+
+test('Object Lock keeps new versions', async () => {
+  const { stdout } = await bucket('create kept --object-lock compliance:30d');
+  expect(stdout).toMatch(/^Object Lock +compliance mode.* 30 days$/m);
+  const { headers } = await send('PUT', '/kept/a', 'a');
+  expect((await send('DELETE', `/kept/a?versionId=${headers['x-amz-version-id']}`)).status).toBe(
+    403,
+  );
+  await bucket('set kept --object-lock on');
+  expect(await text('/kept?object-lock')).not.toContain('Retention');
 });
 
 test('an option without effect is refused', async () => {

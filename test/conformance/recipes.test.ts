@@ -1,5 +1,5 @@
 /** The tutorial and the recipes that need no guest, run as they are printed. */
-// @needs root mounts awscli curl jq libnbd-bin openssl rclone
+// @needs root mounts awscli curl jq libnbd-bin openssl rclone restic
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -52,6 +52,7 @@ const pages: Readonly<Record<string, Page>> = {
   'recipes/restore-bucket': { prints: ['1 reverted, 1 deleted', 'Good data'] },
   'recipes/space': { prints: [/^videos\/ +3 MiB/m] },
   'recipes/expiry': { prints: ['objects after 90 days'] },
+  'recipes/locked-backups': { prints: ['compliance mode', 'no errors were found'] },
   'recipes/encryption': { prints: ['AES256', 'vault'] },
   'recipes/erasure-coding': { prints: ['policy ec-'] },
   'recipes/volume-rollback': { prints: ['before-upgrade', /(To undo this.*){2}/s] },

@@ -1,6 +1,8 @@
 /** The options that `pileus bucket create` and `pileus bucket set` share. */
 import { type Command, Option } from 'commander';
+import { badInput } from '#common/input/bad-input';
 import { parseOrigin } from '#common/input/urls';
+import type { LockOption } from '#proxy';
 import { argumentOf, integerArgument } from '../options.ts';
 
 export interface BucketOptions {
@@ -10,6 +12,7 @@ export interface BucketOptions {
   readonly expireDays?: number;
   readonly expireVersionsDays?: number;
   readonly cors?: readonly string[];
+  readonly objectLock?: LockOption;
 }
 
 const daysArgument = (text: string) => (text === 'none' ? 0 : integerArgument(1, 36_500)(text));
@@ -17,6 +20,23 @@ const daysArgument = (text: string) => (text === 'none' ? 0 : integerArgument(1,
 const originsArgument = argumentOf((text) =>
   text === 'none' ? [] : text.split(',').map(parseOrigin),
 );
+
+export const lockArgument = argumentOf((text): LockOption => {
+  if (text === 'on') return {};
+  const [, word, count, unit] = /^(governance|compliance):(\d+)([dy])$/i.exec(text) ?? [];
+  if (word === undefined || count === undefined)
+    throw badInput(
+      'expected a mode and a period, such as compliance:30d or governance:1y, or on for no default retention. Object Lock cannot be turned off',
+    );
+  const mode = word.toLowerCase() === 'governance' ? 'GOVERNANCE' : 'COMPLIANCE';
+  return unit?.toLowerCase() === 'd'
+    ? { mode, days: integerArgument(1, 36_500)(count) }
+    : { mode, years: integerArgument(1, 100)(count) };
+});
+
+/** As `lockArgument` reads it. */
+export const formatLock = ({ mode, days, years }: LockOption): string =>
+  mode === undefined ? 'on' : `${mode.toLowerCase()}:${days ? `${days}d` : `${years}y`}`;
 
 export const withBucketOptions = (command: Command): Command =>
   command
@@ -28,7 +48,7 @@ export const withBucketOptions = (command: Command): Command =>
     )
     .option(
       '--expire-days <n>',
-      'delete objects so many days after their upload, or none',
+      'delete objects, and end unfinished uploads, so many days after their upload, or none',
       daysArgument,
     )
     .option(
@@ -49,6 +69,11 @@ export const withBucketOptions = (command: Command): Command =>
       '--cors <origins>',
       'let the pages of these comma-separated origins call it, or none',
       originsArgument,
+    )
+    .option(
+      '--object-lock <retention>',
+      'keep each new version from deletion, as in compliance:30d or governance:1y, or on for no default; turns versioning on, and cannot be turned off',
+      lockArgument,
     );
 
 /** The arguments of the call; undefined if no option was given. */
@@ -59,12 +84,13 @@ export function changesOf({
   expireDays,
   expireVersionsDays,
   cors,
+  objectLock,
 }: BucketOptions) {
   const changes = {
     versioning: versioning && versioning === 'on',
     encryption: encryption && encryption === 'on',
     website: website && website === 'on',
-    ...{ expireDays, expireVersionsDays, corsOrigins: cors },
+    ...{ expireDays, expireVersionsDays, corsOrigins: cors, objectLock },
   };
   return Object.values(changes).some((value) => value !== undefined) ? changes : undefined;
 }

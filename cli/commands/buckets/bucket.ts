@@ -2,6 +2,8 @@
 
 import { Argument, type Command, Option } from 'commander';
 import { renderBytes } from '#common/amounts';
+import { Failure } from '#common/failure';
+import type { CommandArguments } from '#core/control/calls/call-table';
 import type { BucketDetails, BucketSummary, Cursor } from '#core/control/calls/storage-call-table';
 import type { Code } from '#quorum';
 import { call } from '#server/operator/client';
@@ -124,7 +126,9 @@ function createCommand(): Command {
   return withBucketOptions(command).action(
     withInput(async (input: Input) => {
       const { erasure, force } = input;
-      if (input.expireVersionsDays && input.versioning !== 'on')
+      if (input.objectLock && input.versioning === 'off')
+        command.error('error: --object-lock needs versioning');
+      if (input.expireVersionsDays && input.versioning !== 'on' && !input.objectLock)
         command.error('error: --expire-versions-days needs --versioning on');
       const forecast =
         erasure &&
@@ -141,9 +145,7 @@ function createCommand(): Command {
       });
       const changes = changesOf(input);
       const path = { container: created.name, project: created.project_id };
-      const bucket = changes
-        ? await call(folderOf(input), 'bucket-set', { ...path, ...changes })
-        : created;
+      const bucket = changes ? await setOptions(input, { ...path, ...changes }) : created;
       if (input.json === true)
         print({ ...bucket, ...(forecast && { survives: forecast.survives }) });
       else print(renderBucket(bucket) + (forecast ? `\n\n${await renderForecast(forecast)}` : ''));
@@ -151,14 +153,24 @@ function createCommand(): Command {
   );
 }
 
+async function setOptions(input: Input, args: CommandArguments<'bucket-set'>) {
+  const bucket = await call(folderOf(input), 'bucket-set', args);
+  if (args.objectLock === undefined || bucket.object_lock) return bucket;
+  const message = `Bucket ${bucket.name} got no Object Lock, because the cloud runs a release without --object-lock. Finish the upgrade, and set it with \`pileus bucket set\``;
+  throw new Failure('conflict', 'old-controller', message);
+}
+
 function setCommand(): Command {
   const command = withBucketOptions(
-    ofBucket('set', "change a bucket's versioning, expiry, encryption, website or CORS"),
+    ofBucket(
+      'set',
+      "change a bucket's versioning, expiry, Object Lock, encryption, website or CORS",
+    ),
   );
   return command.action(
     showing((input) => {
       const changes = changesOf(input) ?? command.error('error: give an option to change');
-      return call(folderOf(input), 'bucket-set', { ...named(input), ...changes });
+      return setOptions(input, { ...named(input), ...changes });
     }),
   );
 }
@@ -257,6 +269,7 @@ function renderBucket(bucket: BucketDetails): string {
     grants: users.join(', ') || undefined,
     versioning: bucket.versioning,
     expiry: renderExpiry(bucket),
+    'Object Lock': renderLock(bucket),
     encryption: bucket.encryption ?? undefined,
     website: bucket.website_urls?.join('  ') || undefined,
     CORS: bucket.cors_origins?.join(', ') || undefined,
@@ -279,6 +292,13 @@ function renderUnconverted({ unconverted }: BucketDetails): string | undefined {
   return reasons.filter(Boolean).join('; ') || undefined;
 }
 
+function renderLock({ object_lock: lock }: BucketDetails): string | undefined {
+  if (!lock) return undefined;
+  if (lock.mode === undefined) return 'on, without a default retention';
+  const period = lock.days ? `${lock.days} days` : `${lock.years} years`;
+  return `${lock.mode.toLowerCase()} mode, new versions cannot be deleted for ${period}`;
+}
+
 function renderExpiry(bucket: BucketDetails): string | undefined {
   const { expire_days: objects, expire_versions_days: versions, lifecycle_rules = 0 } = bucket;
   const own = [
@@ -286,5 +306,7 @@ function renderExpiry(bucket: BucketDetails): string | undefined {
     ...(versions ? [`old versions after ${versions} days`] : []),
   ];
   const others = lifecycle_rules - own.length;
+  const { expire_uploads_days: days } = bucket;
+  if (days) own.push(`unfinished uploads after ${days} days`);
   return [...own, ...(others > 0 ? [`${others} rules of S3 clients`] : [])].join(', ') || undefined;
 }

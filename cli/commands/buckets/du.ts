@@ -13,7 +13,14 @@ interface Input extends BucketInput {
   readonly top: number;
 }
 
-const counts = ['objects', 'bytes', 'versions', 'version_bytes'] as const;
+const counts = [
+  'objects',
+  'bytes',
+  'versions',
+  'version_bytes',
+  'uploads',
+  'upload_bytes',
+] as const;
 const noUsage = (folder: string): FolderUsage => ({
   folder,
   objects: 0,
@@ -21,11 +28,16 @@ const noUsage = (folder: string): FolderUsage => ({
   versions: 0,
   version_bytes: 0,
 });
-const bySize = (a: FolderUsage, b: FolderUsage) =>
-  b.bytes + b.version_bytes - a.bytes - a.version_bytes;
+const sizeOf = (one: FolderUsage) => one.bytes + one.version_bytes + (one.upload_bytes ?? 0);
+const bySize = (a: FolderUsage, b: FolderUsage) => sizeOf(b) - sizeOf(a);
 
 export const duCommand = (): Command =>
-  byName(cloudCommand('du', "list a bucket's largest folders, with old versions apart"))
+  byName(
+    cloudCommand(
+      'du',
+      "list a bucket's largest folders, with old versions and unfinished uploads apart",
+    ),
+  )
     .argument('[prefix]', 'a folder, such as photos/2025/')
     .option('--top <n>', 'how many folders to show', integerArgument(1, 100_000), 20)
     .action(withInput(showUsage));
@@ -41,8 +53,10 @@ async function showUsage(input: Input): Promise<void> {
       renderBytes(one.version_bytes),
       String(one.versions),
     ],
+    ...(total.uploads ? [renderBytes(one.upload_bytes ?? 0), String(one.uploads ?? 0)] : []),
   ]);
-  print(renderTable(['folder', 'size', 'objects', 'old size', 'old versions'], rows));
+  const ofUploads = total.uploads ? ['upload size', 'unfinished uploads'] : [];
+  print(renderTable(['folder', 'size', 'objects', 'old size', 'old versions', ...ofUploads], rows));
 }
 
 /** Folders arrive in order, so only the largest and those that can still grow are kept. */
@@ -64,7 +78,8 @@ async function measure(input: Input) {
       for (const usage of page.folders) {
         const sum = kept.get(usage.folder) ?? noUsage(usage.folder);
         kept.set(usage.folder, sum);
-        for (const count of counts) for (const one of [sum, total]) one[count] += usage[count];
+        for (const count of counts.filter((one) => one in usage))
+          for (const one of [sum, total]) one[count] = (one[count] ?? 0) + (usage[count] ?? 0);
       }
       after = page.next;
       const isOpen = ({ folder }: FolderUsage) => after?.nameMarker.startsWith(folder);

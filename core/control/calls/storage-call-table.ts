@@ -6,6 +6,7 @@ import type {
   AccessList,
   BucketPath,
   BucketState,
+  LockOption,
   LoggedRefusal,
   PublicState,
   RestorePreview,
@@ -35,6 +36,8 @@ export interface BucketDetails extends BucketSummary {
   readonly unconverted?: ConversionState['unconverted'];
   readonly expire_days?: number | null;
   readonly expire_versions_days?: number | null;
+  readonly expire_uploads_days?: number | null;
+  readonly object_lock?: LockOption | null;
   readonly lifecycle_rules?: number;
   readonly encryption?: string | null;
   readonly cors_origins?: readonly string[];
@@ -137,6 +140,13 @@ export const storageCallTable = {
     expireDays: optional(integer(0, 36_500)),
     expireVersionsDays: optional(integer(0, 36_500)),
     corsOrigins: optional(Type.Array(text(256), { maxItems: 100 })),
+    objectLock: optional(
+      Type.Object({
+        mode: optional(Type.Enum(['GOVERNANCE', 'COMPLIANCE'])),
+        days: optional(integer(1, 36_500)),
+        years: optional(integer(1, 100)),
+      }),
+    ),
   }).returns<BucketDetails>(),
   'bucket-folder-list': takes({
     ...bucketFor,

@@ -77,6 +77,7 @@ export interface FolderUsage {
   readonly bytes: number;
   readonly versions: number;
   readonly version_bytes: number;
+  readonly upload_bytes?: number;
 }
 
 interface FolderPage {
@@ -85,6 +86,7 @@ interface FolderPage {
 }
 
 const foldersMax = 1_000;
+const sizeOf = (one: FolderUsage) => one.bytes + one.version_bytes + (one.upload_bytes ?? 0);
 
 /** Yields the largest folders so far after each page. */
 export async function* measureFolders(bucket: string, prefix: string) {
@@ -94,7 +96,7 @@ export async function* measureFolders(bucket: string, prefix: string) {
     const page: FolderPage = await call(pathOf(bucket, `folders?${query}`), { mayBeRefused: true });
     for (const one of page.folders) {
       const sum = (field: Exclude<keyof FolderUsage, 'folder'>) =>
-        one[field] + (kept.get(one.folder)?.[field] ?? 0);
+        (one[field] ?? 0) + (kept.get(one.folder)?.[field] ?? 0);
       const [objects, bytes, versions] = [sum('objects'), sum('bytes'), sum('versions')];
       kept.set(one.folder, {
         ...one,
@@ -102,11 +104,12 @@ export async function* measureFolders(bucket: string, prefix: string) {
         bytes,
         versions,
         version_bytes: sum('version_bytes'),
+        upload_bytes: sum('upload_bytes'),
       });
     }
     markers = page.next;
     const largest = [...kept.values()]
-      .sort((a, b) => b.bytes + b.version_bytes - a.bytes - a.version_bytes)
+      .sort((a, b) => sizeOf(b) - sizeOf(a))
       .filter(({ folder }, at) => at < foldersMax || page.next?.key_marker.startsWith(folder));
     kept = new Map(largest.map((one) => [one.folder, one]));
     yield { folders: largest, isComplete: markers === null };

@@ -99,6 +99,7 @@ export const buckets: PageWords['buckets'] = {
   stopEncrypting: 'إيقاف التشفير',
   oldSize: 'حجم الإصدارات القديمة',
   oldVersions: 'الإصدارات القديمة',
+  uploadSize: 'عمليات الرفع غير المكتملة',
   looseObjects: 'كائنات خارج المجلدات',
   erasure: 'ترميز المحو',
   connect: 'اتصال',

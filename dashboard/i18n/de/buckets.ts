@@ -100,6 +100,7 @@ export const buckets: PageWords['buckets'] = {
   stopEncrypting: 'Nicht mehr verschlüsseln',
   oldSize: 'Größe alter Versionen',
   oldVersions: 'Alte Versionen',
+  uploadSize: 'Unvollständige Uploads',
   looseObjects: 'Objekte ohne Ordner',
   erasure: 'Erasure Code',
   connect: 'Verbinden',

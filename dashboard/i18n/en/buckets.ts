@@ -100,6 +100,7 @@ export const buckets = {
   stopEncrypting: 'Stop encrypting',
   oldSize: 'Size of old versions',
   oldVersions: 'Old versions',
+  uploadSize: 'Unfinished uploads',
   looseObjects: 'Objects in no folder',
   erasure: 'erasure code',
   connect: 'Connect',

@@ -5,10 +5,18 @@ import { type Container, type Fields, versioningOf, withVersioning } from '#obje
 import { parseStoredXml } from '../xml/parse.ts';
 import { element, wrap } from '../xml/write.ts';
 import { documentOf, withChanges } from './bucket-document.ts';
-import { corsDocument } from './cors.ts';
+import { corsDocument, exposedHeaders } from './cors.ts';
 import { lifecycleCheckedField, lifecycleDocument } from './lifecycle.ts';
+import { type LockMode, objectLockDocument } from './object-lock.ts';
 import { encryptionDocument } from './simple-documents.ts';
 import { websiteDocument } from './website.ts';
+
+/** Without a mode, new objects get no retention unless their upload sets one. */
+export interface LockOption {
+  readonly mode?: LockMode | undefined;
+  readonly days?: number | undefined;
+  readonly years?: number | undefined;
+}
 
 /** What is absent stays as it is. */
 export interface BucketOptions {
@@ -20,6 +28,8 @@ export interface BucketOptions {
   readonly website?: boolean | undefined;
   /** Empty removes the rule. */
   readonly corsOrigins?: readonly string[] | undefined;
+  /** It turns versioning on, and cannot be removed. */
+  readonly objectLock?: LockOption | undefined;
 }
 
 /** Rules with other IDs, which S3 clients have set, are kept. */
@@ -28,7 +38,10 @@ const ruleIds = { objects: 'pileus-expire', versions: 'pileus-expire-versions', 
 export function optionsOf(container: Container) {
   const rules = documentOf(lifecycleDocument, container) ?? [];
   const ruleOf = (id: string) => rules.find((rule) => rule.id === id && rule.enabled);
+  const lock = documentOf(objectLockDocument, container);
   return {
+    object_lock: lock === undefined ? null : ({ ...lock.retention } satisfies LockOption),
+    expire_uploads_days: ruleOf(ruleIds.objects)?.abortDays ?? null,
     expire_days: ruleOf(ruleIds.objects)?.expiration?.days ?? null,
     expire_versions_days: ruleOf(ruleIds.versions)?.noncurrentDays ?? null,
     lifecycle_rules: rules.length,
@@ -41,9 +54,11 @@ export function optionsOf(container: Container) {
 }
 
 export function withOptions(present: Container, options: BucketOptions): Fields {
-  const { versioning, encryption, corsOrigins, website } = options;
+  const { encryption, corsOrigins, website, objectLock } = options;
+  const versioning = versioningIn(options);
   const system = withChanges(present.system, {
     ...lifecycleChanges(present, options),
+    ...(objectLock && { [objectLockDocument.field]: lockOf(objectLock) }),
     ...(encryption !== undefined && {
       [encryptionDocument.field]: encryptionOf(present, encryption),
     }),
@@ -54,10 +69,19 @@ export function withOptions(present: Container, options: BucketOptions): Fields 
   return withVersioning(system, versioning ? 'enabled' : 'suspended');
 }
 
+export const versioningIn = ({ versioning, objectLock }: BucketOptions): boolean | undefined =>
+  versioning ?? (objectLock && true);
+
+function lockOf({ mode, days, years }: LockOption): string {
+  const text = objectLockDocument.render({ retention: mode && { mode, days, years } });
+  // Parsing applies S3's limits.
+  return objectLockDocument.render(objectLockDocument.parse(parseStoredXml(text)));
+}
+
 function lifecycleChanges(present: Container, options: BucketOptions) {
-  const { expireDays, expireVersionsDays, versioning } = options;
+  const { expireDays, expireVersionsDays } = options;
   if (expireDays === undefined && expireVersionsDays === undefined) return {};
-  if (expireVersionsDays && !versioning && versioningOf(present) === 'off')
+  if (expireVersionsDays && !versioningIn(options) && versioningOf(present) === 'off')
     throw refused(present, 'keeps no old versions that could expire. Add --versioning on');
   const before = documentOf(lifecycleDocument, present);
   // Rendering the rules of an earlier release again would drop what it did not understand.
@@ -68,7 +92,12 @@ function lifecycleChanges(present: Container, options: BucketOptions) {
     );
   const markers = wrap('Expiration', element('ExpiredObjectDeleteMarker', true));
   const changes = [
-    [ruleIds.objects, expireDays, wrap('Expiration', element('Days', expireDays ?? 0))],
+    [
+      ruleIds.objects,
+      expireDays,
+      wrap('Expiration', element('Days', expireDays ?? 0)) +
+        wrap('AbortIncompleteMultipartUpload', element('DaysAfterInitiation', expireDays ?? 0)),
+    ],
     [
       ruleIds.versions,
       expireVersionsDays,
@@ -118,7 +147,7 @@ function corsOf(present: Container, origins: readonly string[]): string | undefi
     origins,
     methods,
     headers: ['*'],
-    exposed: ['ETag'],
+    exposed: exposedHeaders,
     maxAgeS: 3_600,
   };
   const text = corsDocument.render(origins.length === 0 ? others : [...others, own]);

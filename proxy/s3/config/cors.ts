@@ -20,6 +20,12 @@ export interface CorsRule {
 const rulesMax = 100;
 const methods = new Set(['GET', 'PUT', 'POST', 'DELETE', 'HEAD']);
 
+/** What pages may read by default. Viewers and players need the headers of ranges. */
+export const exposedHeaders = [
+  ...['ETag', 'Location', 'Date', 'Accept-Ranges', 'Content-Range', 'Content-Encoding'],
+  ...['Content-Disposition', 'x-amz-version-id', 'x-amz-request-id'],
+];
+
 export const corsDocument: BucketDocument<readonly CorsRule[]> = {
   field: 's3-cors',
   schema: xmlSchemas.cors,

@@ -2,7 +2,13 @@
 import { isFailure } from '#common';
 import type { Exchange } from '../../exchange.ts';
 import { documentOf } from '../config/bucket-document.ts';
-import { type CorsRule, corsDocument, corsHeaders, findCorsRule } from '../config/cors.ts';
+import {
+  type CorsRule,
+  corsDocument,
+  corsHeaders,
+  exposedHeaders,
+  findCorsRule,
+} from '../config/cors.ts';
 import type { DispatchServices } from '../context.ts';
 import type { S3Reply } from '../request/request.ts';
 import type { RequestHead } from '../request/request-head.ts';
@@ -59,10 +65,7 @@ export async function crossOrigin(
 }
 
 /** Browsers take `*` for a name in the response to a request with credentials. */
-const exposed = [
-  ...['ETag', 'Location', 'Date', 'Accept-Ranges', 'Content-Range', 'Content-Encoding'],
-  ...['Content-Disposition', 'x-amz-version-id', 'x-amz-request-id', '*'],
-];
+const exposed = [...exposedHeaders, '*'];
 
 /** What `s3.corsOrigins` allows. It names the origin, since pages may send credentials. */
 function defaultRules(origin: string, { settings }: DispatchServices): CorsRule[] | undefined {
