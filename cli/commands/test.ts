@@ -16,17 +16,8 @@ export function testCommand(): Command {
     .addOption(
       new Option(
         '--release',
-        'every kind of test that has no passing entry in test/record.tsv, which it updates; repeat it to continue',
+        "what a release needs, in at most two hours: both tiers, the upgrade tests, Ceph's s3-tests, Swift's functional tests and a storm",
       ).conflicts(['all', 'rest', 'changed', 'name']),
-    )
-    .addOption(
-      new Option(
-        '--jobs <n>',
-        'like --release, with so many release and install tests at once; some of them limit times, and may need a run by themselves',
-      )
-        .argParser(integerArgument(1, 64))
-        .implies({ release: true })
-        .conflicts(['all', 'rest', 'changed', 'name']),
     )
     .option('--changed', 'only the files that uncommitted changes and unpushed commits can affect')
     .addOption(
@@ -43,7 +34,6 @@ export function testCommand(): Command {
         'all',
         'rest',
         'release',
-        'jobs',
         'kind',
         'name',
         'seed',

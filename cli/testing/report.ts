@@ -12,8 +12,6 @@ export interface Results {
   readonly checks: readonly Check[];
   readonly outcomes: readonly Outcome[];
   readonly leftOut: readonly TestFile[];
-  /** Release and install tests, unless the request was narrowed to something else. */
-  readonly onRequest: readonly TestFile[];
   readonly seconds: number;
   /** Of the runner and its children, which do not include detached processes. */
   readonly processorSeconds: number;
@@ -102,7 +100,8 @@ function table(checks: readonly Check[], files: readonly FileOutcome[]): string[
   ];
 }
 
-function leftOut({ request, leftOut: second, onRequest }: Results): string[] {
+function leftOut({ request, leftOut: files }: Results): string[] {
+  const second = files.filter(({ tier }) => tier === 'second');
   const lines: string[] = [];
   if (second.length > 0) {
     const needs = needsOf(second);
@@ -121,11 +120,11 @@ function leftOut({ request, leftOut: second, onRequest }: Results): string[] {
     install: 'packages and upgrades on a clean system',
   } as const;
   for (const kind of ['release', 'install'] as const) {
-    const count = onRequest.filter((file) => file.kind === kind).length;
+    const count = files.filter((file) => file.kind === kind).length;
     if (count === 0) continue;
     lines.push(
       `  ${filesOf(count)} with ${subjects[kind]}`,
-      `    as root: ${commandOf({ kind, filters: request.filters })}`,
+      `    as root: ${commandOf({ ...request, all: false, rest: false, kind })}`,
     );
   }
   return lines.length === 0 ? [] : ['Left out:', ...lines];

@@ -46,10 +46,6 @@ export function findBase(wanted: string | undefined): Base {
   throw new Failure('invalid', 'no-such-base', message);
 }
 
-/** A commit that a rebase has left behind does not count, because other clones lack it. */
-export const hasCommit = (name: string): boolean =>
-  /^[0-9a-f]{7,}$/.test(name) && tryGit('merge-base', '--is-ancestor', name, 'HEAD') !== undefined;
-
 /** Committed or not. A renamed file counts under both names. */
 export const changedSince = ({ commit }: Base): string[] => [
   ...pathsOf('diff', '--name-only', '--no-renames', commit),

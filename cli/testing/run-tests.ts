@@ -9,7 +9,7 @@ import { type Kind, kinds, startsClouds } from './kinds.ts';
 import { createCanRun, installNeeds, requireRoot } from './needs.ts';
 import { processorSeconds } from './processor-time.ts';
 import { renderList, renderReport, totalsOf } from './report.ts';
-import { cleanCommit, renderRecordSummary, runRelease } from './run-release.ts';
+import { releaseMinutesMax } from './release-suites.ts';
 import { runVitest } from './run-vitest.ts';
 import { commandOf, matches, type Request, select } from './selection.ts';
 import { listTestFiles, root, type TestFile } from './test-files.ts';
@@ -26,7 +26,6 @@ export interface TestOptions {
   readonly skipPackages?: boolean;
   readonly seed?: number;
   readonly minutes?: number;
-  readonly jobs?: number;
   readonly thorough?: boolean;
   readonly mutate?: boolean;
 }
@@ -38,16 +37,8 @@ export async function runTests(filters: readonly string[], options: TestOptions)
     const { runMutation } = await import('./mutation/run-mutation.ts');
     return runMutation({ ...options, filters });
   }
-  const {
-    all,
-    rest,
-    release,
-    changed,
-    base,
-    name,
-    seed,
-    minutes = Number.POSITIVE_INFINITY,
-  } = options;
+  const { all, rest, release, changed, base, name, seed } = options;
+  const minutes = options.minutes ?? (release ? releaseMinutesMax : Number.POSITIVE_INFINITY);
   const startedMs = performance.now();
   const request: Request = {
     filters,
@@ -60,43 +51,40 @@ export async function runTests(filters: readonly string[], options: TestOptions)
   };
   const files = listTestFiles();
   const matching = select(files, request, createCanRun(options.skipPackages === true));
-  const narrowed = changed === true ? selectChanged(matching, base) : undefined;
+  const long = files.filter(
+    ({ tier, path }) =>
+      tier === 'on-request' &&
+      request.kind === undefined &&
+      release !== true &&
+      (filters.length === 0 || filters.some((filter) => matches(path, filter))),
+  );
+  const candidates = { ...matching, leftOut: [...matching.leftOut, ...long] };
+  const narrowed = changed === true ? selectChanged(candidates, base) : undefined;
   if (narrowed !== undefined) print(narrowed.explanation);
-  const { selected, leftOut } = narrowed ?? matching;
+  const { selected, leftOut } = narrowed ?? candidates;
   if (options.list === true) {
     if (selected.length > 0) print(renderList(selected));
     return true;
   }
   requireRoot(selected, commandOf(request));
-  const skipPackages = options.skipPackages === true;
-  if (release === true) cleanCommit();
-  else if (!skipPackages) await installNeeds(selected);
+  if (options.skipPackages !== true) await installNeeds(selected);
 
   const isWhole = filters.length === 0 && request.kind === undefined && name === undefined;
   const checking = isWhole && rest !== true ? runChecks() : [];
   if (selected.some(({ kind }) => startsClouds(kind))) bundleSources();
   const run = { seed, thorough: options.thorough === true, endMs: startedMs + minutes * 60_000 };
-  const parts = { ...run, all: files, skipPackages, jobs: options.jobs ?? 1 };
-  const outcomes = release ? await runRelease(selected, parts) : [];
-  for (const [tier, ofTier] of release ? [] : byTier(selected)) {
-    print(`── ${tier === 'on-request' ? request.kind : `${tier} tier`}: ${ofTier.length} files`);
+  const outcomes = [];
+  for (const [tier, ofTier] of byTier(selected)) {
+    const title = tier === 'on-request' ? 'long tests' : `${tier} tier`;
+    print(`── ${title}: ${ofTier.length} files`);
     outcomes.push(await runVitest(ofTier, { ...run, tier, name }));
   }
 
   const checks = await checking;
-  const onRequest = files.filter(
-    ({ tier, path }) =>
-      tier === 'on-request' &&
-      request.kind === undefined &&
-      changed !== true &&
-      release !== true &&
-      (filters.length === 0 || filters.some((filter) => matches(path, filter))),
-  );
   const seconds = (performance.now() - startedMs) / 1000;
   const times = { seconds, processorSeconds: processorSeconds() };
-  const results = { request, checks, outcomes, leftOut, onRequest, ...times };
+  const results = { request, checks, outcomes, leftOut, ...times };
   print(renderReport(results));
-  if (release === true) print(renderRecordSummary(files));
   const { passed, failed } = totalsOf(results);
   return failed === 0 && (passed > 0 || selected.length === 0);
 }

@@ -22,8 +22,6 @@ export interface RunOptions {
   readonly name: string | undefined;
   /** On the clock of `performance`. */
   readonly endMs: number;
-  /** Keeps the output together when several runs share a terminal. */
-  readonly printsAtEnd?: boolean;
 }
 
 const environmentOf: Readonly<Record<Tier, NodeJS.ProcessEnv>> = {
@@ -45,11 +43,9 @@ export async function runVitest(files: readonly TestFile[], options: RunOptions)
     'native',
     ...(name === undefined ? [] : ['--testNamePattern', name]),
   ];
-  const logFile = join(folder, 'output.log');
-  const log = options.printsAtEnd ? fs.openSync(logFile, 'a') : undefined;
   const child = spawn(join(root, 'node_modules/.bin', 'vitest'), args, {
     cwd: root,
-    stdio: log === undefined ? 'inherit' : ['ignore', log, log],
+    stdio: 'inherit',
     ...(Number.isFinite(endMs)
       ? { timeout: Math.max(1, Math.round(endMs - performance.now())) }
       : {}),
@@ -62,10 +58,6 @@ export async function runVitest(files: readonly TestFile[], options: RunOptions)
     },
   });
   const { status, description } = await waitForProcess(child);
-  if (log !== undefined) {
-    fs.closeSync(log);
-    process.stdout.write(fs.readFileSync(logFile));
-  }
   const outcome = readOutcome(folder);
   fs.rmSync(folder, { recursive: true, force: true });
   if (failedOf(outcome) > 0 || (status === 0 && outcome.files.length === files.length))

@@ -44,6 +44,21 @@ describe('selection', () => {
     expect(chosen({ kind: 'release' }, asRoot)).toEqual([['release growth'], []]);
   });
 
+  test('--release adds its suites to both tiers, and refuses to run without one', () => {
+    const suites = [
+      'test/install/upgrade/members.test.ts',
+      'test/external/s3-tests.test.ts',
+      'test/external/swift-functional.test.ts',
+      'test/machines/member-storm.test.ts',
+    ].flatMap((path) => runsOf(path, ''));
+    const forRelease = (more: readonly TestFile[]) =>
+      select([...files, ...more], { filters: [], release: true }, asUser).selected;
+    expect(namesOf(forRelease(suites))).toEqual([...first, ...second, ...namesOf(suites)]);
+    expect(() => forRelease(suites.slice(1))).toThrow(
+      withCode('no-such-test', 'needs the upgrade tests'),
+    );
+  });
+
   test('when nothing could run, the files stay selected, so that their needs are reported', () =>
     expect(chosen({ filters: ['ovn'] }, asUser)).toEqual([['unit ovn'], []]));
 
@@ -92,8 +107,7 @@ test('the report names skipped tests, what was left out, and the command for eac
     request: { filters: [] },
     checks: [],
     outcomes: [{ files: [{ ...file, skipped: ['a ring'] }], failedOutside: 0, problems: [] }],
-    leftOut: files.filter(({ tier }) => tier === 'second'),
-    onRequest: files.filter(({ tier }) => tier === 'on-request'),
+    leftOut: files.filter(({ tier }) => tier !== 'first'),
     seconds: 61,
     processorSeconds: 5,
   });

@@ -2,8 +2,7 @@
 import { isAbsolute, normalize, relative } from 'node:path';
 import { Failure } from '#common/failure';
 import type { Kind } from './kinds.ts';
-import type { Entry } from './record.ts';
-import { withoutPass } from './record-expiry.ts';
+import { selectForRelease } from './release-suites.ts';
 import { root, type TestFile } from './test-files.ts';
 
 export interface Request {
@@ -25,16 +24,15 @@ export interface Selection {
 /**
  * Without arguments: the first tier. With a kind or filters: every match that `canRun` accepts.
  * With `all` or `rest`, or when nothing else would run, files are selected whatever they need, so
- * that the caller reports what is missing. With `release`: the matches that have not passed yet.
+ * that the caller reports what is missing. So they are with `release`.
  */
 export function select(
   files: readonly TestFile[],
   request: Request,
   canRun: (file: TestFile) => boolean,
-  record?: ReadonlyMap<string, Entry>,
 ): Selection {
   const { filters, kind, all, rest, release } = request;
-  const ofKind = files.filter((file) =>
+  const ofKind = (release === true ? selectForRelease(files) : files).filter((file) =>
     kind === undefined ? release === true || file.tier !== 'on-request' : file.kind === kind,
   );
   const candidates = ofKind.filter(({ tier }) => rest !== true || tier !== 'first');
@@ -43,8 +41,7 @@ export function select(
   const matching = candidates.filter(
     ({ path }) => filters.length === 0 || filters.some((filter) => matches(path, filter)),
   );
-  if (release === true) return { selected: withoutPass(matching, record), leftOut: [] };
-  if (all === true || rest === true) return { selected: matching, leftOut: [] };
+  if (all === true || rest === true || release === true) return { selected: matching, leftOut: [] };
   const isNarrowed = kind !== undefined || filters.length > 0;
   const runs = (file: TestFile) => file.tier !== 'second' || (isNarrowed && canRun(file));
   if (!matching.some(runs)) return { selected: matching, leftOut: [] };

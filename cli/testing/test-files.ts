@@ -5,7 +5,7 @@
  * - `// @needs root networks wrk` puts it into the second tier (see `needs.ts` for the words);
  * - `// @slow` does so too, for a file that needs nothing but time;
  * - `// @also postgresql` runs it on SQLite, and again on PostgreSQL in the second tier;
- * - `// @covers proxy objects` names, for `--changed`, folders that it reads or runs unimported.
+ * - `// @covers proxy objects` names, for `--changed`, what it reads or runs without importing it.
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** Compares with Swift itself: file compatibility, balance, dispersion and number of moves. */
+// @covers ring
 // @needs python3-swift
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,5 @@
 /** Client latency while one of four disks is slow, hangs and fails, with a cold index. */
+// @covers storage-node/health quorum
 // @needs root e2fsprogs libnbd-bin qemu-utils
 
 import { setTimeout as sleep } from 'node:timers/promises';

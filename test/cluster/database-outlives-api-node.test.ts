@@ -2,6 +2,7 @@
  * A guest's database keeps running, and stays consistent, while the API node that serves its volume
  * is killed repeatedly. `PILEUS_FRONT_KILLS=50` is the long run.
  */
+// @covers block-gateway/nbd block-gateway/routing membership/nodes
 // @needs root guest postgresql libnbd-bin
 
 import * as fs from 'node:fs';

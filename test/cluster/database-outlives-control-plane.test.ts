@@ -2,6 +2,7 @@
  * A guest's database and an S3 client work while the control plane is killed every ten seconds.
  * `PILEUS_CONTROL_KILLS` sets how often.
  */
+// @covers server/planes server/process
 // @needs root guest postgresql libnbd-bin
 
 import { randomBytes } from 'node:crypto';

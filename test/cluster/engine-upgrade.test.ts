@@ -4,6 +4,7 @@
  *
  *     PILEUS_ENGINES=trixie ./pileus test --kind release engine-upgrade
  */
+// @covers cloud/network/host compute-hooks/drivers/qemu tools/engines
 // @needs root guest networks mmdebstrap iputils-ping python3-openstackclient
 
 import * as fs from 'node:fs';

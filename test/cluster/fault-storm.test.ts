@@ -4,6 +4,7 @@
  * replicas converge. A long run: PILEUS_STORM_SECONDS=3600 PILEUS_STORM_FAULT_SECONDS=20
  * PILEUS_STORM_SEED=7.
  */
+// @covers quorum replicator/devices membership/nodes membership/ring
 // @needs root failover namespaces nftables faketime guest postgresql libnbd-bin
 
 import * as fs from 'node:fs';

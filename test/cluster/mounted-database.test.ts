@@ -3,6 +3,7 @@
  * At the end the database and the mount are cut off, so that recovery finds only what was stored.
  * `PILEUS_TEST_RATE` is the number of transactions per second.
  */
+// @covers block-gateway/nbd block-gateway/volumes/holder
 // @needs root mounts postgresql
 import { once } from 'node:events';
 import * as fs from 'node:fs';

@@ -2,6 +2,7 @@
  * Sends oversized requests to a real cloud, and prints their duration and their effect on another
  * project's latency. It asserts on times, so it needs an idle machine.
  */
+// @covers cloud/metering cloud/orchestration/template
 // @needs servers
 
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -2,6 +2,7 @@
  * Garbage collection removes the orphaned blobs of a `kill -9` in bounded time. It keeps those of
  * objects, a volume, its snapshot and a clone until these are deleted.
  */
+// @covers replicator/devices/reclaim
 // @needs libnbd-bin
 
 import * as fs from 'node:fs';

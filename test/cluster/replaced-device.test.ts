@@ -1,4 +1,5 @@
 /** Repair of emptied and lost devices, and of corrupted bytes. */
+// @covers replicator/devices membership/disks
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';

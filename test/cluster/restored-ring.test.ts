@@ -1,4 +1,5 @@
 /** Restores an online backup after the ring has changed, and lets it replace the original. */
+// @covers cli/backup membership/ring
 
 import { once } from 'node:events';
 import * as fs from 'node:fs';

@@ -3,6 +3,7 @@
  * ovn-controller are killed in turn. Each server must report its true state, and deletion must
  * leave nothing behind. `STORM_SERVERS=50` is the long run.
  */
+// @covers compute-hooks
 // @needs root servers networks procps python3-openstackclient
 
 import { execFileSync, spawnSync } from 'node:child_process';

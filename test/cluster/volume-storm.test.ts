@@ -2,6 +2,7 @@
  * Verified writes to three volumes while storage processes, and then the gateway's API node, are
  * killed. No block may be wrong and no flushed write lost. `PILEUS_STORM_S` extends the run.
  */
+// @covers block-gateway/engine
 // @needs python3-libnbd fio
 
 import { type ChildProcess, execFile, spawn } from 'node:child_process';

@@ -2,6 +2,7 @@
  * `kill -9` under object and volume load, while workers start, take stores and end.
  * `PILEUS_TEST_KILLS` sets how often.
  */
+// @covers server/workers storage-node/slices
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -2,6 +2,7 @@
  * Tests every option of the real `openstack` client. It is slow, so it runs before a release. `node
  * test/coverage/client-options.ts` lists the untested options.
  */
+// @covers resources
 // @needs root networks images python3-openstackclient python3-heatclient python3-neutronclient python3-osc-placement python3-swiftclient
 
 import * as fs from 'node:fs';

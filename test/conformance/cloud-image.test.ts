@@ -6,6 +6,7 @@
  *
  * `PILEUS_ACCELERATOR=tcg` forces emulation on a machine with KVM.
  */
+// @covers compute-hooks/metadata tools/cloud-image
 // @needs root servers networks mmdebstrap fdisk e2fsprogs openssh-client python3-openstackclient
 
 import * as fs from 'node:fs';

@@ -1,4 +1,5 @@
 /** The dashboard's full forms for networks, servers and users, checked against the APIs. */
+// @covers dashboard/pages/networks dashboard/pages/servers dashboard/pages/admin
 // @needs root networks images chromium
 
 import { readFileSync, writeFileSync } from 'node:fs';

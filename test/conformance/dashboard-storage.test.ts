@@ -1,4 +1,5 @@
 /** The storage console of `--only storage`, on buckets that other clients filled. */
+// @covers dashboard/pages/buckets dashboard/transfers
 // @needs chromium awscli python3-boto3 rclone restic
 
 import { once } from 'node:events';

@@ -1,4 +1,5 @@
 /** Everyday use with real clients: trees of oddly named files, large files and ranges. */
+// @covers proxy
 // @needs awscli curl python3-swiftclient rclone
 
 import { createHash } from 'node:crypto';

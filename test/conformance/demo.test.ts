@@ -1,4 +1,5 @@
 /** Runs `pileus demo` to its end. */
+// @covers cli/demo
 // @needs root guest networks demo python3-gnocchiclient python3-heatclient
 
 import { dirname } from 'node:path';

@@ -3,6 +3,7 @@
  * migration between two hosts. One guest writes and another boots from its image.
  * `GUEST_COPIES=all` also boots a clone and a snapshot.
  */
+// @covers block-gateway/volumes compute-hooks/drivers/qemu
 // @needs root guest networks
 
 import { afterAll, beforeAll, expect, it } from 'vitest';

@@ -2,6 +2,7 @@
  * Every compute command of the installed `openstack` client. An untested command fails the last
  * test. The servers are simulated; openstack-server.test.ts uses real ones.
  */
+// @covers compute-hooks
 // @needs root networks images python3-openstackclient python3-heatclient python3-osc-placement
 
 import * as fs from 'node:fs';

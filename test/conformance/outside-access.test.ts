@@ -2,6 +2,7 @@
  * A guest resolves a name and fetches a page beyond its router, also after a restart of everything.
  * The cloud and the test host have network namespaces with no route to this machine.
  */
+// @covers cloud/network/host
 // @needs root guest networks openssh-client dnsmasq-base
 import { type ChildProcess, spawn } from 'node:child_process';
 import * as fs from 'node:fs';

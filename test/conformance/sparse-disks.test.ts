@@ -1,4 +1,5 @@
 /** Disk operations scale with the data, not the size: 20 MiB on disks of 1 and 20 GiB. */
+// @covers cloud/image/content block-gateway/volumes/contents
 // @needs images python3-openstackclient python3-gnocchiclient python3-heatclient
 
 import { randomBytes } from 'node:crypto';

@@ -4,6 +4,7 @@
  *
  *     ./pileus test --kind release stack-kills
  */
+// @covers cloud/orchestration
 // @needs root networks images python3-openstackclient
 
 import { afterAll, beforeAll, expect, test } from 'vitest';

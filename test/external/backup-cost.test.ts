@@ -2,6 +2,7 @@
  * What a backup costs after 1 % of the objects has changed, beside restic with the same files and
  * the same MinIO. `PILEUS_TEST_OBJECTS` sets their number. It needs `micromamba`.
  */
+// @covers replicator/backup
 // @needs restic time
 
 import * as fs from 'node:fs';

@@ -1,3 +1,4 @@
+// @covers common/http
 import { createSocket } from 'node:dgram';
 import { Resolver } from 'node:dns/promises';
 import { once } from 'node:events';

@@ -1,4 +1,5 @@
 /** Outgoing HTTP against a server that hangs, requests a delay or uses HTTP/1.0. */
+// @covers common/http
 // @needs images
 
 import { createServer } from 'node:http';

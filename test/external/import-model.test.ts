@@ -2,6 +2,7 @@
  * Random requests and listings during a migration from a real MinIO, and during imports from
  * SeaweedFS and Garage, against a model of what was stored. It needs `micromamba`.
  */
+// @covers replicator/foreign objects/import
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';

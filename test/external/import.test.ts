@@ -1,4 +1,5 @@
 /** Imports from real MinIO and Swift under writes. `PILEUS_TEST_IMPORT_OBJECTS` sets the size. */
+// @covers replicator/foreign objects/import
 // @needs python3-swift
 
 import { hash, randomBytes } from 'node:crypto';

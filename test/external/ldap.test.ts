@@ -1,4 +1,5 @@
 /** Logins against OpenLDAP servers that freeze, refuse or go silent. */
+// @covers core/identity/directory
 // @needs slapd ldap-utils
 
 import * as fs from 'node:fs';

@@ -2,6 +2,7 @@
  * The recipe for the loss of a site, as printed: three members with every kind of data, a real
  * MinIO as the target, and a key that may only read. It needs `micromamba`.
  */
+// @covers replicator/backup cli/backup core/recovery
 // @needs root failover images openssl
 
 import * as fs from 'node:fs';

@@ -2,6 +2,7 @@
  * A cloud with a server and every kind of volume is protected in a real MinIO, erased, and restored
  * with a read-only key and without the server's host. It needs `micromamba`.
  */
+// @covers replicator/backup cli/backup core/recovery
 // @needs root servers networks iscsi qemu-utils qemu-block-extra
 
 import * as fs from 'node:fs';

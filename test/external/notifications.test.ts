@@ -1,4 +1,5 @@
 /** Bucket notifications of real clouds: outages of the receiver, `kill -9`, and MinIO's client. */
+// @covers proxy/s3/notify
 
 import { createServer } from 'node:http';
 import { join } from 'node:path';

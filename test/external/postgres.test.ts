@@ -1,4 +1,5 @@
 /** Replication, TLS and PgBouncer. See also core/state/postgres/outages.test.ts. */
+// @covers core/state/postgres
 // @needs postgresql pgbouncer openssl
 
 import * as fs from 'node:fs';

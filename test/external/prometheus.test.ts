@@ -1,4 +1,5 @@
 /** Remote write to a real Prometheus. */
+// @covers cloud/metering/prometheus
 // @needs prometheus
 
 import * as fs from 'node:fs';

@@ -1,4 +1,5 @@
 /** Wake-ups and notifications through a real Redis that fails. */
+// @covers core/operations proxy/s3/notify
 // @needs redis-tools
 
 import { Redis } from 'ioredis';

@@ -1,4 +1,5 @@
 /** Ceph's s3-tests. `PILEUS_TEST_S3_TESTS` names a clone to use instead of the one on GitHub. */
+// @covers proxy/s3
 // @needs python3-venv git
 
 import * as fs from 'node:fs';

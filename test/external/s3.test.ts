@@ -1,4 +1,5 @@
 /** Backups to MinIO if it is in `PILEUS_TEST_PATH`, and otherwise to a second Pileus. */
+// @covers block-gateway/backup-stores
 
 import { hash, randomBytes } from 'node:crypto';
 import { Readable } from 'node:stream';

@@ -1,4 +1,5 @@
 /** Swift's functional tests, from Debian's source package. */
+// @covers proxy/swift
 // @needs python3-pytest python3-swift python3-swiftclient python3-keystoneclient
 
 import { join } from 'node:path';

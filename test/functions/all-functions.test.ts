@@ -3,6 +3,7 @@
  * the earlier ones. The guest `office` relays connections through the VPN to the guest `app`, so
  * the test can time traffic between guests.
  */
+// @covers cloud/network/functions
 
 import * as fs from 'node:fs';
 import { connect } from 'node:net';

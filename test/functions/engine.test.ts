@@ -1,4 +1,5 @@
 /** The engine of network functions on real OVN, with a small web server as the kind. */
+// @covers cloud/network/functions
 // @needs root networks busybox python3 bubblewrap curl
 
 import * as fs from 'node:fs';

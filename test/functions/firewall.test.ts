@@ -1,4 +1,5 @@
 /** Firewall groups with real traffic, on OVN with two hosts. */
+// @covers cloud/network/firewalls
 // @needs root networks busybox python3 iputils-ping tcpdump
 
 import { hash } from 'node:crypto';

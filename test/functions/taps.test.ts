@@ -1,4 +1,5 @@
 /** Port mirrors and Suricata with real traffic on two hosts. */
+// @covers cloud/network/taps
 // @needs root networks busybox python3 suricata bubblewrap curl iputils-ping tcpdump
 
 import * as fs from 'node:fs';

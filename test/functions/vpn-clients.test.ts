@@ -1,4 +1,5 @@
 /** VPNs with a real guest: the guide, the `openstack` client, stacks and the dashboard. */
+// @covers cloud/network/functions
 // @needs root servers networks guest ipsec wireguard bubblewrap chromium curl iputils-ping jq openssl wireguard-tools python3-openstackclient python3-neutronclient
 
 import * as fs from 'node:fs';

@@ -1,4 +1,5 @@
 /** IPsec and WireGuard with real traffic on two hosts. The peers are network namespaces. */
+// @covers cloud/network/functions
 // @needs root networks busybox python3 ipsec wireguard bubblewrap curl iputils-ping tcpdump wireguard-tools
 
 import * as fs from 'node:fs';

@@ -1,4 +1,5 @@
 /** The container image under runc, with default privileges and with those that servers need. */
+// @covers Dockerfile tools/container
 // @needs root guest mmdebstrap umoci runc openssh-client gcc libc6-dev
 
 import * as fs from 'node:fs';

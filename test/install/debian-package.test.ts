@@ -1,4 +1,5 @@
 /** Installs, uses, upgrades, removes and purges the Debian package on a minimal system. */
+// @covers tools/debian
 // @needs root guest mmdebstrap zsh fish groff gcc libc6-dev
 import * as fs from 'node:fs';
 import { join } from 'node:path';

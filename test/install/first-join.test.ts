@@ -2,6 +2,7 @@
  * The first `pileus join` installs the programs for failover. A machine that has run other tests
  * would hide a missing package, so this one is minimal.
  */
+// @covers failover/managed common/system
 // @needs root mmdebstrap
 import * as fs from 'node:fs';
 import { afterAll, expect, test } from 'vitest';

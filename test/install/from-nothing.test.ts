@@ -2,6 +2,7 @@
  * Follows each procedure of docs/operator/install.md on a minimal Debian system, up to an object, a
  * volume and a server. It prints the time of each step.
  */
+// @covers tools/debian common/system docs/operator/install.md
 // @needs root guest mmdebstrap openssh-client gcc libc6-dev
 import * as fs from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** Follows docs/operator/separate-roles.md on three booted Debian systems. */
+// @covers docs/operator/separate-roles.md
 // @needs root mmdebstrap runc iproute2 curl
 
 import * as fs from 'node:fs';

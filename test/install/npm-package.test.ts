@@ -1,4 +1,5 @@
 /** Installs with npm, and uses the read-only installation from another folder. */
+// @covers package.json tools/program
 // @needs root images
 import * as fs from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** Runs the operator's guides as printed, on a cloud with data. Only paths and ports differ. */
+// @covers docs/operator
 // @needs root servers networks curl
 
 import * as fs from 'node:fs';

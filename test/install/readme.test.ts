@@ -2,6 +2,7 @@
  * Runs the README and the production checklist as printed, after each way of installing. The system
  * is an overlay of this one, so their paths, ports and addresses need no change.
  */
+// @covers README.md docs/operator/production.md
 // @needs root guest networks awscli jq libnbd-bin python3-openstackclient openssh-client openssl git gcc libc6-dev
 
 import * as fs from 'node:fs';

@@ -1,4 +1,5 @@
 /** Runs the README's examples as printed, on a new cloud and on the data of each release. */
+// @covers README.md
 // @needs root guest networks demo python3-swiftclient awscli jq libnbd-bin procps
 
 import * as fs from 'node:fs';

@@ -1,4 +1,5 @@
 /** The Debian package's services under systemd, on a minimal system. */
+// @covers tools/systemd
 // @needs root guest mmdebstrap runc gcc libc6-dev
 
 import * as fs from 'node:fs';

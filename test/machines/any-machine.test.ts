@@ -3,6 +3,7 @@
  * A case takes about two minutes. `--thorough` repeats the faults on other machines, and
  * `PILEUS_FAULTS='m1 frozen,m2 destroyed'` selects some.
  */
+// @covers failover compute-hooks/availability
 // @needs root failover servers networks guest postgresql iputils-ping libnbd-bin nftables procps
 
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';

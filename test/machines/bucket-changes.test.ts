@@ -1,4 +1,5 @@
 /** Bucket changes are visible at once on all members, even with one of three machines off. */
+// @covers objects/containers
 // @needs root namespaces procps
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';

@@ -1,4 +1,5 @@
 /** The trial of docs/operator/machines.md, as printed. */
+// @covers cli/testbed docs/operator/machines.md
 // @needs root namespaces procps
 
 import * as fs from 'node:fs';

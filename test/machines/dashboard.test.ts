@@ -1,4 +1,5 @@
 /** The operator's pages while storage members lose power. The tests run in order. */
+// @covers dashboard/pages/cluster
 // @needs root namespaces procps chromium
 
 import { mkdirSync, rmdirSync } from 'node:fs';

@@ -1,4 +1,5 @@
 /** Network function failover: three members with a WireGuard gateway each, and their clients. */
+// @covers cloud/network/functions hosts/members
 // @needs root failover networks wireguard bubblewrap iputils-ping procps wireguard-tools
 
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';

@@ -2,6 +2,7 @@
  * A single machine of release 9fb59517 with objects, volumes and running servers is upgraded, grows
  * to three under load, and is then destroyed.
  */
+// @covers membership/members/joining hosts/members
 // @needs root failover servers networks guest postgresql iputils-ping libnbd-bin nftables procps
 
 import * as fs from 'node:fs';

@@ -5,6 +5,7 @@
  * evacuation. `PILEUS_STORM_SECONDS`, `PILEUS_STORM_SEED` and `PILEUS_STORM_FAULTS` are as in
  * test/cluster/storm/DESIGN.md.
  */
+// @covers quorum failover membership/members
 // @needs root failover servers networks guest postgresql iputils-ping libnbd-bin nftables procps
 
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -1,4 +1,5 @@
 /** OVN's Raft clusters with real daemons: growth, lost members, a lost majority and terms. */
+// @covers cloud/network/host hosts/members
 // @needs root networks
 
 import * as fs from 'node:fs';

@@ -1,4 +1,5 @@
 /** docs/operator/runbooks.md as printed. Each runbook starts and ends with a healthy cluster. */
+// @covers membership/advice docs/operator/runbooks.md
 // @needs root namespaces procps
 
 import * as fs from 'node:fs';

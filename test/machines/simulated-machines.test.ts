@@ -1,4 +1,5 @@
 /** The faults and delays that the other tests rely on are real. */
+// @covers cli/testbed
 // @needs root namespaces procps nftables e2fsprogs iputils-ping vde2
 
 import * as fs from 'node:fs';

@@ -1,4 +1,5 @@
 /** A frozen, half-connected or slow member delays no request, and `status` only briefly. */
+// @covers wire/client membership/members/liveness
 // @needs root namespaces procps nftables
 
 import { randomBytes } from 'node:crypto';

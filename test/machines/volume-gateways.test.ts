@@ -1,4 +1,5 @@
 /** Real NBD clients on three members, while the machine that holds their volume fails. */
+// @covers block-gateway/routing block-gateway/volumes/holder
 // @needs root namespaces procps images libnbd-bin nftables python3-libnbd
 
 import { spawn } from 'node:child_process';

@@ -5,6 +5,7 @@
  * Sizes: PILEUS_TEST_OBJECTS (200000; a twentieth changes during the cut), PILEUS_TEST_MIB (1024),
  * PILEUS_TEST_SECONDS (60).
  */
+// @covers replicator/regions/buckets objects/regions
 // @needs root namespaces procps vde2 awscli python3-swiftclient
 
 import { randomBytes } from 'node:crypto';

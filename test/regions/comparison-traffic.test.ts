@@ -4,6 +4,7 @@
  *
  * Size: PILEUS_TEST_OBJECTS (1000000).
  */
+// @covers replicator/regions/buckets
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { rm } from 'node:fs/promises';

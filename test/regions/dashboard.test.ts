@@ -1,4 +1,5 @@
 /** The dashboard of two joined regions. The tests run in order, on the same clouds. */
+// @covers dashboard/pages/cluster server/data-plane/regions
 // @needs root namespaces procps vde2 chromium
 
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -2,6 +2,7 @@
  * The drills of docs/regions.md as printed, and the real clients' other replication commands.
  * PILEUS_TEST_ROUNDS (1) repeats the disaster drill, each time on new clouds.
  */
+// @covers regions mirrors docs/regions.md
 // @needs root namespaces procps images awscli python3-openstackclient python3-cinderclient python3-swiftclient
 
 import * as fs from 'node:fs';

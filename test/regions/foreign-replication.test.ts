@@ -1,4 +1,5 @@
 /** S3 bucket replication to a real MinIO, configured by an ordinary user with the aws CLI. */
+// @covers proxy/s3/replication objects/replication
 // @needs awscli
 
 import { type ChildProcess, spawn } from 'node:child_process';

@@ -1,4 +1,5 @@
 /** Three regions with one identity. The tests build on each other. */
+// @covers core/identity/regions
 // @needs root namespaces procps vde2 curl python3-openstackclient python3-swiftclient
 
 import { afterAll, beforeAll, expect, test } from 'vitest';

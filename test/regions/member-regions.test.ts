@@ -1,4 +1,5 @@
 /** A region that grows into a cluster keeps its link when the member that served it dies. */
+// @covers replicator/regions/link
 // @needs root namespaces procps images python3-openstackclient
 
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -1,4 +1,5 @@
 /** Identity's home is restored from a copy of its data folder. The tests build on each other. */
+// @covers replicator/regions/rollback core/identity/regions
 import * as fs from 'node:fs';
 import type { S3 } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -1,4 +1,5 @@
 /** One cluster over three regions that are 100 ms apart. Prints the figures that it checks. */
+// @covers quorum
 // @needs root namespaces procps vde2
 
 import { randomBytes } from 'node:crypto';

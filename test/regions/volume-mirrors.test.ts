@@ -1,4 +1,5 @@
 /** Volume mirrors between two regions 100 ms apart. Prints what it measures. */
+// @covers core/volume/mirrors
 // @needs root namespaces procps vde2 guest fio libnbd-bin postgresql
 
 import * as fs from 'node:fs';

@@ -77,13 +77,19 @@ test('a file that runs on every database engine says so', () => {
 
 test('`@covers` names folders, and each module of the product has an end-to-end test', () => {
   const named = (among: readonly Source[]) => among.flatMap(({ text }) => declared('covers', text));
-  const paths = trackedFiles().map((path) => `/${path}`);
+  const paths = trackedFiles().map((path) => `/${path}/`);
   const exists = (folder: string) => paths.some((path) => path.includes(`/${folder}/`));
-  expect(named(tierTests).filter((folder) => !exists(folder))).toEqual([]);
+  expect(named(testCode).filter((folder) => !exists(folder))).toEqual([]);
   const covered = named(tierTests.filter(({ path }) => path.startsWith('test/end-to-end/')));
   const modules = new Set(testCode.map(({ module }) => module));
   const others = [...modules].filter((module) => !covered.includes(module));
   expect(others.sort()).toEqual(['bench', 'test']);
+});
+
+test('a test outside the tiers names its subject with `@covers`', () => {
+  const long = testCode.filter(({ path }) => path.endsWith('.test.ts') && !inTiers.has(path));
+  const silent = long.filter(({ text }) => declared('covers', text).length === 0);
+  expect(silent.map(({ path }) => path)).toEqual([]);
 });
 
 test('the files that start first exist', () =>
@@ -110,8 +116,7 @@ test('every `pileus test` command in a page or a comment selects a file', () => 
       const filters = operands.filter((word) => !/^[A-Z]+$/.test(word));
       try {
         expect(unknown).toEqual([]);
-        // The real record takes seconds to judge for each commit that it names.
-        select(files, { ...parser.opts(), filters }, () => true, new Map());
+        select(files, { ...parser.opts(), filters }, () => true);
       } catch (error) {
         wrong.push(`${path}: ${command}: ${error}`);
       }

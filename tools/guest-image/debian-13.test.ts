@@ -1,4 +1,5 @@
 /** The guest image, built from the packages of Debian 13. */
+// @covers tools/guest-image
 // @needs root guest debian-archive-keyring
 import { execFile } from 'node:child_process';
 import * as fs from 'node:fs';

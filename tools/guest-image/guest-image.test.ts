@@ -1,4 +1,5 @@
 /** Builds the guest image and boots it. */
+// @covers tools/guest-image
 // @needs root guest openssh-client
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,5 @@
 /** How the guest image reads the metadata service. */
+// @covers tools/guest-image
 // @needs root guest
 import { execFile } from 'node:child_process';
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';

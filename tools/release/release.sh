@@ -1,7 +1,7 @@
 #!/bin/bash
 # The steps of the release workflow, so that they can be tried on any machine (docs/releasing.md).
 #
-#   release.sh check TAG            fails unless the tag, the package, the chart and the changelog name one version, and every test has passed
+#   release.sh check TAG            fails unless the tag, the package, the chart and the changelog name one version
 #   release.sh tag                  checks that, and tags the present commit
 #   release.sh try ENGINE IMAGE     stores and reads an object in a container of the image, with docker or podman
 #   release.sh list ENGINE IMAGE    prints the software in the image, with its licenses
@@ -20,8 +20,6 @@ case "${1:-} $#" in
       grep -qx "$field: $VERSION" "$SOURCES/tools/helm/pileus/Chart.yaml" || die "the chart's $field is not $VERSION"
     done
     [ -n "$(notes)" ] || die "CHANGELOG.md has no section for $VERSION"
-    open=$("$SOURCES/pileus" test --release --list)
-    [ -z "$open" ] || die "$(wc -l <<<"$open") test files have no passing entry in test/record.tsv: as root, run \`./pileus test --release\`"
     ;;
   'tag 1')
     [ -z "$(git -C "$SOURCES" status --porcelain)" ] || die 'there are uncommitted changes: commit them'

@@ -22,6 +22,9 @@ const tree: Record<string, string> = {
   'test/end-to-end/storage.test.ts': '// @covers common ring',
   'test/end-to-end/members.test.ts': '// @covers wire',
   'test/cluster/disks.test.ts': '',
+  'quorum/vote.ts': '',
+  'test/machines/load.ts': '',
+  'test/machines/storm.test.ts': "// @covers quorum\nimport './load.ts';\nimport '#common';",
 };
 const files = Object.entries(tree)
   .filter(([path]) => path.endsWith('.test.ts'))
@@ -73,8 +76,14 @@ test('a redirected re-export and a syntax error are changes', () => {
   expect(appended('common/crc.ts', '}')).toContain('ring');
 });
 
-test('a test file selects itself, a dependency everything, and no change nothing', () => {
+test('a long test is selected only by its subject and its helpers', () => {
+  expect(appended('quorum/vote.ts')).toContain('storm');
+  expect(appended('test/machines/load.ts')).toEqual(['links', 'storm']);
+  expect(selected({ 'quorum/vote.test.ts': 'run();' })).toEqual(['links']);
+});
+
+test('a test file selects itself, a dependency both tiers, and no change nothing', () => {
   expect(appended('ring/ring.test.ts', '// A comment.')).toEqual(['links', 'ring']);
-  expect(selected({ 'package-lock.json': '{}' })).toHaveLength(files.length);
+  expect(selected({ 'package-lock.json': '{}' })).toHaveLength(files.length - 1);
   expect(selected({})).toEqual([]);
 });

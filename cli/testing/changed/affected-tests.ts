@@ -39,8 +39,17 @@ export function findAffectedTests(files: readonly TestFile[], change: Change): A
   const data = changed.filter((path) => !isSource(path) && !path.endsWith('.md'));
   const product = changed.filter((path) => path.includes('/') && !isTestCode(path));
 
-  const reasonOf = ({ path, kind }: TestFile): string | undefined => {
+  const reasonOf = ({ path, kind, tier }: TestFile): string | undefined => {
     if (change.changed.includes(path)) return 'were changed';
+    const covers = declared('covers', change.findText(path) ?? '');
+    const isCovered = (file: string) => covers.some((part) => `/${file}/`.includes(`/${part}/`));
+    if (tier === 'on-request') {
+      // These take hours in all, so only their subject and their own helpers select them.
+      const helper = causes.get(path);
+      if (helper !== undefined && isOwnHelper(helper)) return `use ${helper}`;
+      const subject = changed.find((file) => isCovered(file) && !isInternal(file));
+      return subject && `cover ${subject}`;
+    }
     if (common !== undefined) return `depend on ${common}`;
     if (kind === 'tidy' || kind === 'formats') return 'always run';
     const read = data.find((file) => moduleOf(file) === moduleOf(path));
@@ -49,8 +58,6 @@ export function findAffectedTests(files: readonly TestFile[], change: Change): A
     // The helpers of a real cloud import much of the product, which `@covers` divides instead.
     if (cause !== undefined && !(startsClouds(kind) && product.includes(cause)))
       return `use ${cause}`;
-    const covers = declared('covers', change.findText(path) ?? '');
-    const isCovered = (file: string) => covers.some((folder) => `/${file}`.includes(`/${folder}/`));
     const covered = startsClouds(kind)
       ? product.find((file) => covers.length === 0 || isCovered(file))
       : change.changed.find(isCovered);
@@ -66,6 +73,12 @@ export function findAffectedTests(files: readonly TestFile[], change: Change): A
   }
   return { reasons, notCovering };
 }
+
+const isOwnHelper = (path: string): boolean =>
+  path.startsWith('test/') && !path.startsWith('test/support/');
+
+/** Neither the product nor its manual. */
+const isInternal = (path: string): boolean => isTestCode(path) && !/^(docs\/|README)/.test(path);
 
 function isEffective(path: string, { findText, findEarlierText }: Change): boolean {
   if (!isSource(path)) return true;

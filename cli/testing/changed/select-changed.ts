@@ -8,7 +8,7 @@ import type { Selection } from '../selection.ts';
 import { root, type TestFile } from '../test-files.ts';
 import { type Change, findAffectedTests, moduleOf } from './affected-tests.ts';
 
-export const changeSince = (base: Base): Change => ({
+const changeSince = (base: Base): Change => ({
   paths: trackedFiles(),
   changed: changedSince(base),
   findText: (path) => ifThere(() => fs.readFileSync(join(root, path), 'utf8')),

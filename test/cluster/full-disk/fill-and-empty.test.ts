@@ -2,6 +2,7 @@
  * Disks of several sizes are filled and half emptied many times, with one and many workers.
  * `PILEUS_FILL_GIB` and `PILEUS_FILL_WORKERS` are lists, and `PILEUS_FILL_ROUNDS` is a number.
  */
+// @covers storage-node/space storage-node/store/compaction
 // @needs root e2fsprogs
 
 import { test } from 'vitest';

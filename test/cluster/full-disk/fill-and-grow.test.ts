@@ -1,4 +1,5 @@
 /** A full store gets a disk of the same size, or a machine. */
+// @covers storage-node/space membership/ring
 // @needs root e2fsprogs
 
 import { test } from 'vitest';

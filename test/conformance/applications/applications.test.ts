@@ -1,4 +1,5 @@
 /** Current versions of real applications, configured as in `docs/user/s3-clients.md`. */
+// @covers proxy/s3 docs/user/s3-clients.md
 // @needs root networks images curl restic s3cmd skopeo umoci
 
 import * as fs from 'node:fs';

@@ -1,4 +1,5 @@
 /** The guides to servers, compute hosts and billing. */
+// @covers docs/user docs/operator
 // @needs root guest networks curl jq openssh-client python3-openstackclient python3-aodhclient python3-cloudkittyclient
 
 import { testGuides, waitForGuestImage } from './run-guides.ts';

@@ -1,4 +1,5 @@
 /** The guides to containers and iSCSI. */
+// @covers docs/user docs/operator
 // @needs root servers networks containers containerImages iscsi libiscsi-bin busybox dropbear-bin curl jq python3-openstackclient
 
 import * as fs from 'node:fs';

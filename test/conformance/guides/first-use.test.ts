@@ -1,4 +1,5 @@
 /** The README, then the tutorial, then the recipes for servers: as printed, and on one cloud. */
+// @covers README.md docs/tutorial docs/recipes
 // @needs root guest networks awscli curl jq libnbd-bin openssh-client python3-openstackclient
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';

@@ -1,4 +1,5 @@
 /** The migration guide, from a real MinIO. */
+// @covers docs/user docs/operator
 // @needs servers awscli curl rclone
 
 import { spawn } from 'node:child_process';

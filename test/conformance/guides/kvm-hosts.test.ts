@@ -1,4 +1,5 @@
 /** The guide to libvirt and QEMU hosts. QEMU opens every disk, so the guest needs no system. */
+// @covers docs/user docs/operator
 // @needs root servers iscsi qemu-block-extra libvirt libvirt-daemon libvirt-daemon-driver-qemu
 
 import * as fs from 'node:fs';

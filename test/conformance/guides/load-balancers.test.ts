@@ -1,4 +1,5 @@
 /** The guide to load balancers. */
+// @covers docs/user docs/operator
 // @needs root guest networks balancers curl openssl python3-openstackclient python3-barbicanclient python3-octaviaclient
 
 import { testGuides, waitForGuestImage } from './run-guides.ts';

@@ -2,6 +2,7 @@
  * The configurations of docs/operator/reverse-proxy.md as printed, with real clients. A firewall
  * rule counts and rejects every connection that goes neither to port 443 nor from the proxy.
  */
+// @covers common/http docs/operator
 // @needs root namespaces nftables images nginx haproxy awscli chromium curl python3-swiftclient python3-openstackclient
 
 import * as fs from 'node:fs';

@@ -1,4 +1,5 @@
 /** The guides to API requests and stacks. */
+// @covers docs/user docs/operator
 // @needs root guest networks curl jq python3-openstackclient python3-heatclient
 
 import { testGuides, waitForGuestImage } from './run-guides.ts';

@@ -1,4 +1,5 @@
 /** The guides to objects, volumes, images and quotas. */
+// @covers docs/user docs/operator
 // @needs root guest awscli curl jq libnbd-bin openssl python3-boto3 python3-swiftclient rclone python3-openstackclient
 
 import { testGuides, waitForGuestImage } from './run-guides.ts';

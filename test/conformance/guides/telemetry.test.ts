@@ -1,4 +1,5 @@
 /** The guides to metrics, alarms and secrets. */
+// @covers docs/user docs/operator
 // @needs images curl python3-openstackclient python3-aodhclient python3-barbicanclient python3-gnocchiclient
 
 import { testGuides } from './run-guides.ts';

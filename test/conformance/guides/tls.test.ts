@@ -1,4 +1,5 @@
 /** ACME with a current Pebble, which has renewal information, and with a whole cloud. */
+// @covers membership/tls
 // @needs images curl python3-swiftclient
 
 import { X509Certificate } from 'node:crypto';

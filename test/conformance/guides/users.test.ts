@@ -1,4 +1,5 @@
 /** The guide to users. */
+// @covers docs/user docs/operator
 // @needs servers python3-openstackclient
 
 import { testGuides } from './run-guides.ts';

@@ -1,4 +1,5 @@
 /** A bare-metal node's life cycle, on QEMU behind a Redfish emulator. The tests run in order. */
+// @covers cloud/baremetal compute-hooks/drivers/bare-metal tools/deploy-ramdisk
 // @needs root servers networks guest libvirt libvirt-daemon libvirt-daemon-driver-qemu python3-libvirt python3-venv python3-ironicclient ipxe-qemu python3-openstackclient chromium
 
 import * as fs from 'node:fs';

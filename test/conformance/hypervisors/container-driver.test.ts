@@ -1,4 +1,5 @@
 /** The container driver with real containers, and the builder of their disks, without a cloud. */
+// @covers compute-hooks/drivers/container cloud/image/containers
 // @needs root containers containerImages namespaces busybox dropbear-bin procps
 
 import { type ChildProcess, spawn } from 'node:child_process';

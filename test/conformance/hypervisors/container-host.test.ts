@@ -1,4 +1,5 @@
 /** Containers on a host in another process. */
+// @covers compute-hooks/drivers/container cloud/image/containers
 // @needs root servers networks containers containerImages busybox dropbear-bin
 
 import { dirname, join } from 'node:path';

@@ -1,4 +1,5 @@
 /** Containers as servers, through the APIs of a cloud with two hosts. */
+// @covers compute-hooks/drivers/container cloud/image/containers
 // @needs root servers networks containers containerImages busybox dropbear-bin chromium mmdebstrap procps
 
 import { spawn } from 'node:child_process';

@@ -1,4 +1,5 @@
 /** Volumes over iSCSI, with libiscsi and QEMU as initiators. */
+// @covers iscsi
 // @needs root iscsi guest libiscsi-bin qemu-block-extra
 
 import { spawn } from 'node:child_process';

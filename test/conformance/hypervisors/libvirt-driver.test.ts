@@ -1,4 +1,5 @@
 /** The libvirt driver without a cloud: with QEMU, and with a simulated ESXi host. */
+// @covers compute-hooks/drivers/libvirt
 // @needs root servers namespaces libvirt libvirt-daemon libvirt-daemon-driver-qemu gcc binutils
 
 import { once } from 'node:events';

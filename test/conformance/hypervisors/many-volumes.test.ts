@@ -1,4 +1,5 @@
 /** Servers with as many volumes as they can have, under each driver, and through OpenTofu. */
+// @covers compute-hooks/drivers
 // @needs root servers networks containers containerImages busybox dropbear-bin guest libvirt libvirt-daemon libvirt-daemon-driver-qemu
 
 import * as fs from 'node:fs';

@@ -1,4 +1,5 @@
 /** One cloud runs the same server tour on each kind of host. */
+// @covers compute-hooks/drivers
 // @needs root servers networks containers containerImages busybox dropbear-bin guest libvirt libvirt-daemon libvirt-daemon-driver-qemu python3-libvirt python3-venv python3-ironicclient ipxe-qemu python3-openstackclient openssh-client
 
 import * as fs from 'node:fs';

@@ -1,4 +1,5 @@
 /** A real guest under Xen, nested in QEMU. The driver runs in dom0 (`xen/in-dom0.ts`). */
+// @covers compute-hooks/drivers/libvirt
 // @needs root libvirt guest namespaces libvirt-daemon xz-utils
 
 import { spawn } from 'node:child_process';

@@ -2,6 +2,7 @@
  * Tempest's compute tests with the fake hypervisor: a selection, or all with
  * PILEUS_TEST_TEMPEST=all. Only the tests listed here may fail.
  */
+// @covers compute-hooks
 // @needs root networks images tempest python3-openstackclient
 
 import { execFileSync } from 'node:child_process';

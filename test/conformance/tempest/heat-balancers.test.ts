@@ -1,4 +1,5 @@
 /** The six load balancer tests of `heat-tempest-plugin`, with real guests. */
+// @covers cloud/balancer cloud/orchestration/types
 // @needs root guest networks balancers tempest python3-openstackclient python3-gabbi python3-gnocchiclient python3-heatclient python3-zaqarclient
 
 import * as fs from 'node:fs';

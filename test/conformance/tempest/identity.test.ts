@@ -1,4 +1,5 @@
 /** Tempest's identity v3 tests. PILEUS_TEST_TEMPEST=all adds those that wait, for 138 in all. */
+// @covers core/identity
 // @needs root servers networks tempest
 
 import { afterAll, beforeAll, expect, it } from 'vitest';

@@ -2,6 +2,7 @@
  * Tempest's image tests. PILEUS_TEST_TEMPEST=all adds the administrator's. Skipped tests need a
  * second store, a second cloud, a cache or open locations.
  */
+// @covers cloud/image
 // @needs root servers networks tempest
 
 import { createServer, type Server } from 'node:http';

@@ -3,6 +3,7 @@
  * and HAProxy. By default pools, members and monitors are tested with one algorithm;
  * PILEUS_TEST_TEMPEST=all runs all four, and any other value is a pattern of test names.
  */
+// @covers cloud/balancer
 // @needs root networks balancers tempest python3-httpx python3-tenacity
 
 import { dirname, join } from 'node:path';

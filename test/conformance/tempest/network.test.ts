@@ -3,6 +3,7 @@
  * waits 10 s after each). PILEUS_TEST_TEMPEST=all runs all, in about ten minutes. Skipped tests
  * need servers or absent extensions (agent schedulers, metering, DVR).
  */
+// @covers cloud/network
 // @needs root servers networks tempest
 
 import { afterAll, beforeAll, expect, it } from 'vitest';

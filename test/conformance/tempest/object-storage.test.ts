@@ -2,6 +2,7 @@
  * Tempest's tests of Swift middleware, including container sync, which Swift's own gate fails.
  * PILEUS_TEST_TEMPEST=all runs all object storage tests, in about 90 s.
  */
+// @covers proxy/swift
 // @needs root servers networks tempest
 
 import * as fs from 'node:fs';

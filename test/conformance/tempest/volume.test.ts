@@ -2,6 +2,7 @@
  * A selection of Tempest's volume v3 tests, or all with PILEUS_TEST_TEMPEST=all (15 minutes). One
  * may fail, because a managed volume keeps its ID here. Skipped tests need a second back end.
  */
+// @covers core/volume
 // @needs root guest networks tempest python3-openstackclient python3-gnocchiclient python3-heatclient
 
 import { afterAll, beforeAll, expect, it } from 'vitest';

@@ -2,6 +2,7 @@
  * The MinIO services of ten projects, under runc: once with our image, and once with the real MinIO
  * in its place. `PILEUS_TEST_BUNDLE` names an image that is unpacked already.
  */
+// @covers cli/minio tools/container
 // @needs root mmdebstrap umoci runc openssl
 
 import { spawn } from 'node:child_process';

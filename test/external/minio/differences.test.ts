@@ -2,6 +2,7 @@
  * The corpus goes to `pileus server` and to a real MinIO. Every difference must have its line in
  * docs/user/from-minio.md. It needs `micromamba`.
  */
+// @covers proxy/s3
 import { hash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { type IncomingMessage, request } from 'node:http';

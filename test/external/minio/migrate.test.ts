@@ -2,6 +2,7 @@
  * A real MinIO moves to Pileus, while it runs and from its folder. `PILEUS_TEST_OBJECTS` sets the
  * number of versions. It needs `micromamba`.
  */
+// @covers replicator/foreign cli/minio
 import { hash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';

@@ -2,6 +2,7 @@
  * Random policies of `mc admin policy create` decide as on a real MinIO, or more strictly in a way
  * that the manual lists. It needs `micromamba`.
  */
+// @covers proxy/access proxy/s3/minio
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';

@@ -1,4 +1,5 @@
 /** The load balancer types that Heat's own tests leave out, and a scaling group that shrinks. */
+// @covers cloud/balancer cloud/network/balancing
 // @needs root networks balancers bubblewrap
 
 import * as fs from 'node:fs';

@@ -1,4 +1,5 @@
 /** Each load balancer feature with real traffic, on OVN and HAProxy. */
+// @covers cloud/balancer cloud/network/balancing
 // @needs root networks balancers bubblewrap curl openssl python3
 
 import { spawn } from 'node:child_process';

@@ -3,6 +3,7 @@
  * v2, Docker's firewall settings, the installer's /etc/hosts, and Debian's own Open vSwitch and OVN
  * services running. Each test continues from the state that the previous one leaves.
  */
+// @covers tools/debian tools/systemd common/confinement
 // @needs root guest demo mmdebstrap iproute2 python3-swiftclient awscli jq libnbd-bin gcc libc6-dev
 import * as fs from 'node:fs';
 import { join } from 'node:path';

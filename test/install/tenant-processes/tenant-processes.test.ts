@@ -3,6 +3,7 @@
  * and AppArmor with the profile that restricts bubblewrap. Each test continues from the state that
  * the previous one leaves.
  */
+// @covers common/confinement
 // @needs root guest mmdebstrap iproute2 curl openssh-client containerImages busybox dropbear-bin gcc libc6-dev
 import * as fs from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** A compute host and a controller of different releases join only if the releases are adjacent. */
+// @covers compute-hooks/remote
 // @needs root git images
 
 import { spawn } from 'node:child_process';

@@ -1,4 +1,5 @@
 /** Release 0.4 fills its disk to the last byte when objects are deleted, and cannot start again. */
+// @covers storage-node/space
 // @needs root e2fsprogs
 
 import * as fs from 'node:fs';

@@ -1,4 +1,5 @@
 /** Three members of the previous release are upgraded under load, in the less usual ways. */
+// @covers membership/maintenance/upgrade
 // @needs root git namespaces procps address images gcc libc6-dev
 
 import { spawn } from 'node:child_process';

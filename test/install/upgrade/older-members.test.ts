@@ -1,4 +1,5 @@
 /** Members of 88e80482 are upgraded with all machines stopped. The tests run in order. */
+// @covers membership/maintenance/upgrade
 // @needs git
 
 import * as fs from 'node:fs';

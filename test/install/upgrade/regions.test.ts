@@ -1,4 +1,5 @@
 /** Upgrades two joined regions of 88e80482 one after the other. The tests run in order. */
+// @covers replicator/regions/link
 // @needs git
 
 import * as fs from 'node:fs';

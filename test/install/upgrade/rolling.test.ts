@@ -1,4 +1,5 @@
 /** Upgrades storage nodes of the previous release one by one, under load. */
+// @covers wire membership/nodes
 // @needs root git images
 
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -2,6 +2,7 @@
  * A cluster of a release before the previous one is upgraded with all machines stopped. On the way,
  * each mixture of the two programs is refused. The tests of a release build on each other.
  */
+// @covers membership/maintenance/upgrade
 // @needs root git images
 
 import { spawn } from 'node:child_process';

@@ -2,6 +2,7 @@
  * The working tree opens everything that each release stored on a single machine. A release with
  * an older data format then refuses the folder before it changes anything.
  */
+// @covers migrations membership/folder server/start
 // @needs git images
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';

@@ -1,4 +1,5 @@
 /** A rotation of the cluster's CA gives the managed database a new CA. The tests run in order. */
+// @covers failover/managed failover/database
 // @needs root namespaces procps failover curl
 
 import * as fs from 'node:fs';

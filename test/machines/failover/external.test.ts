@@ -1,4 +1,5 @@
 /** Three members on an operator's PostgreSQL. */
+// @covers failover/external
 // @needs root namespaces procps nftables postgresql
 
 import * as fs from 'node:fs';

@@ -1,4 +1,5 @@
 /** The move from SQLite to PostgreSQL, and the growth from two members to five. */
+// @covers failover/managed failover/database
 // @needs root namespaces procps failover
 
 import * as fs from 'node:fs';

@@ -1,4 +1,5 @@
 /** Members of a full cloud get new addresses: etcd, Patroni, PostgreSQL and OVN follow. */
+// @covers failover/managed failover/database
 // @needs root namespaces procps failover networks
 
 import { expect, test } from 'vitest';

@@ -1,4 +1,5 @@
 /** Two members, run by an ordinary user: the spare continues after the first machine is lost. */
+// @covers failover/election
 // @needs root namespaces procps failover
 
 import * as fs from 'node:fs';

@@ -1,4 +1,5 @@
 /** Failover on three machines that run no database daemon. */
+// @covers failover/ring-log failover/election
 // @needs root namespaces procps
 
 import { expect, test } from 'vitest';

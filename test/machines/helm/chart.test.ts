@@ -1,4 +1,5 @@
 /** The Helm chart is valid, and its pods form a cluster. The tests run in order. */
+// @covers tools/helm tools/container
 // @needs root namespaces procps python3-venv
 
 import { randomBytes } from 'node:crypto';

@@ -1,4 +1,5 @@
 /** The Helm chart on a real Kubernetes. The tests run in order. It needs `micromamba`. */
+// @covers tools/helm tools/container
 // @needs root mmdebstrap umoci runc containerd containernetworking-plugins dnsmasq-base nftables jq gcc libc6-dev curl procps
 
 import { type ChildProcess, spawn } from 'node:child_process';

@@ -1,4 +1,5 @@
 /** Maintenance and a rolling restart on three members with PostgreSQL and the fake hypervisor. */
+// @covers membership/maintenance
 // @needs root namespaces procps failover images
 
 import { setTimeout as sleep } from 'node:timers/promises';

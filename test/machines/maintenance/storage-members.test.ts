@@ -1,4 +1,5 @@
 /** Maintenance, a rolling upgrade and automatic drain on four storage members under load. */
+// @covers membership/maintenance
 // @needs root namespaces procps address images
 
 import * as fs from 'node:fs';

@@ -1,4 +1,5 @@
 /** A removed member is locked out, and the CA is replaced under load. The tests run in order. */
+// @covers membership/members
 // @needs root namespaces procps nftables
 
 import * as fs from 'node:fs';

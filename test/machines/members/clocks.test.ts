@@ -1,4 +1,5 @@
 /** Members with wrong system clocks. The tests run in order. */
+// @covers membership/clock common/time
 // @needs root namespaces procps nftables faketime
 
 import * as fs from 'node:fs';

@@ -1,4 +1,5 @@
 /** Interrupted joins, faults, replacement and removal of members. The tests run in order. */
+// @covers membership/members
 // @needs root namespaces procps nftables
 
 import * as fs from 'node:fs';

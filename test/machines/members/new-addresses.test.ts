@@ -1,4 +1,5 @@
 /** Members of a storage-only cluster get new addresses. The tests run in order. */
+// @covers membership/members/addresses
 // @needs root namespaces procps
 
 import * as fs from 'node:fs';

@@ -1,4 +1,5 @@
 /** A controller and two storage nodes of release 9fb59517 become three members. In order. */
+// @covers membership/nodes membership/members/joining
 // @needs root namespaces procps failover
 
 import * as fs from 'node:fs';

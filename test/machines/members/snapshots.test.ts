@@ -1,4 +1,5 @@
 /** Members that are restored to snapshots, and a clone. The tests run in order. */
+// @covers membership/record membership/members/identity
 // @needs root namespaces procps nftables
 
 import * as fs from 'node:fs';

@@ -1,4 +1,5 @@
 /** Twelve members in four racks lose a disk, a machine and a rack. The tests run in order. */
+// @covers membership/members
 
 import * as fs from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -1,4 +1,5 @@
 /** Two failures at once, and the command that `status` prints for them. The tests run in order. */
+// @covers membership/advice
 // @needs root namespaces procps
 
 import * as fs from 'node:fs';

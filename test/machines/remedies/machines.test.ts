@@ -1,4 +1,5 @@
 /** The advice about members and storage nodes, run as printed. The tests run in order. */
+// @covers membership/advice
 // @needs root namespaces procps
 
 import * as fs from 'node:fs';
