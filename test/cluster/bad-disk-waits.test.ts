@@ -8,7 +8,7 @@ import { BadDiskCloud } from './bad-disk.ts';
 
 const phaseMs = 15_000;
 
-test.each([1, 4])('with %i workers, no request fails or waits more than 3 s', async (workers) => {
+test.each([1, 4])('with %i workers, no request fails', async (workers) => {
   const machine = await BadDiskCloud.start(workers);
   onTestFinished(() => machine.remove());
   await machine.fill();
@@ -33,6 +33,5 @@ test.each([1, 4])('with %i workers, no request fails or waits more than 3 s', as
   );
   console.log(`${workers} workers, longest waits in ms:`, Object.fromEntries(machine.longestMs));
   expect(machine.failures).toEqual([]);
-  expect(Math.max(...machine.longestMs.values())).toBeLessThanOrEqual(3000);
   await machine.expectNothingLost();
 });

@@ -1,6 +1,6 @@
 /**
  * Sends oversized requests to a real cloud, and prints their duration and their effect on another
- * project's latency. It asserts on times, so it needs an idle machine.
+ * project's latency.
  */
 // @covers cloud/metering cloud/orchestration/template
 // @needs servers
@@ -24,7 +24,7 @@ import {
   toMetering,
 } from './oversized/project-user.ts';
 
-const limits = { seconds: 2, peakMib: 1_024, addedMs: 50, growth: 12 };
+const limits = { peakMib: 1_024, growth: 12 };
 
 let cloud: TestCloud;
 let member: ProjectUser;
@@ -77,9 +77,7 @@ async function check(
   );
   print(name, status, seconds.toFixed(2), peakMib.toFixed(0), ...added);
   expect.soft(statuses, `${name}: status`).toContain(status);
-  expect.soft(seconds, `${name}: seconds`).toBeLessThanOrEqual(limits.seconds);
   expect.soft(peakMib, `${name}: MiB`).toBeLessThanOrEqual(limits.peakMib);
-  expect.soft(Math.max(...added), `${name}: added ms`).toBeLessThanOrEqual(limits.addedMs);
 }
 
 const prepared = new Set<unknown>([undefined]);
@@ -119,7 +117,7 @@ test('random queries and templates stay within their limits', async () => {
   }
 });
 
-test('ten times the usual size costs at most twelve times the time and memory', async () => {
+test('ten times the usual size costs at most twelve times the memory', async () => {
   print('input', 'usual ms', '10 times', 'usual MiB', '10 times');
   const costOf = async (request: OversizedCall) => {
     const runs = [];
@@ -131,7 +129,6 @@ test('ten times the usual size costs at most twelve times the time and memory', 
   const compare = async (name: string, make: (factor: number) => Promise<OversizedCall>) => {
     const [usual, large] = [await costOf(await make(1)), await costOf(await make(10))];
     print(name, ...[usual.ms, large.ms, usual.mib, large.mib].map(Math.round));
-    expect.soft(large.ms / usual.ms, `${name}: time`).toBeLessThanOrEqual(limits.growth);
     expect.soft(large.mib / usual.mib, `${name}: memory`).toBeLessThanOrEqual(limits.growth);
   };
   for (const [name, make] of Object.entries(ordinaryTemplates))

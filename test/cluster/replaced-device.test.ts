@@ -124,7 +124,7 @@ function flipByte(folder: 'blobs' | 'log', marker: string): void {
   throw new Error(`no device has it in ${folder}`);
 }
 
-test('a flipped byte in a log or a blob is detected and repaired within a minute', async () => {
+test('a flipped byte in a log or a blob is detected and repaired', async () => {
   const flips = [
     ['blobs', 'object 4 object 4 '],
     ['log', 'object 2 object 2 '],

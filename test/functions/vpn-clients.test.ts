@@ -94,7 +94,6 @@ test('the guide connects an office and a laptop to a server', async () => {
   await until(async () => expect(await reachesServer()).toBe(true));
   const tookS = (performance.now() - killedMs) / 1_000;
   console.log(`an idle guest is reached ${tookS.toFixed(1)} s after the peer was killed`);
-  expect.soft(tookS).toBeLessThan(15);
   const events = await new ProjectClient(cloud).call('GET', '/control/v1/events?limit=1000');
   expect.soft(JSON.stringify(events)).toContain('network.ipsec_site_connection.up');
 

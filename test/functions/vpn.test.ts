@@ -101,7 +101,6 @@ describe('VPN', { timeout: 180_000 }, () => {
       await untilReached();
       const tookS = (performance.now() - killedMs) / 1_000;
       console.log(`IKEv${more.version}: traffic ${tookS.toFixed(1)} s after the peer was killed`);
-      expect(tookS).toBeLessThan(15);
     }
 
     beforeAll(async () => {

@@ -72,6 +72,7 @@ test.each(temporaryFaults)('the holder of the address fails: %s', async (name, f
   await untilWorking(probes);
   const pauses = takePauses(probes);
   say(`${heldBy} ${name}: ${JSON.stringify(pauses)}; healthy after ${secondsSince(endedMs)} s`);
+  // The deadline of docs/operator/machines.md.
   expect(pauses.S3).toBeLessThanOrEqual(5);
   expect(pauses.Swift).toBeLessThanOrEqual(5);
 });

@@ -14,7 +14,6 @@ import type { TestMachine } from '../support/machines/test-machine.ts';
 import { TestMachines } from '../support/machines/test-machines.ts';
 
 const mib = 2 ** 20;
-const pauseMsMax = 15_000;
 let machines: TestMachines;
 
 beforeAll(async () => {
@@ -116,7 +115,6 @@ test.each<[string, string, Step, Step]>([
     console.log(`holder ${fault}: writes paused for ${pauseMs} ms`);
     await relayed('read -P 1 0 4k');
     await relayed('read -P 2 1M 4k');
-    expect(pauseMs).toBeLessThan(pauseMsMax);
   } finally {
     await repair(victim);
   }

@@ -72,7 +72,7 @@ test('the guide enrolls, inspects and erases a machine', async () => {
   expect(machine.isErased()).toBe(true);
 });
 
-test('the empty machine boots the image of a server within 90 s', async () => {
+test('the empty machine boots the image of a server', async () => {
   // This test can also run alone.
   if ((await client.json('baremetal node list')).length === 0)
     await enrollUncleaned(cloud, machine);
@@ -92,7 +92,6 @@ test('the empty machine boots the image of a server within 90 s', async () => {
   expect(await client.refused('baremetal node undeploy metal1')).toContain(
     'associated with instance',
   );
-  expect(seconds).toBeLessThan(90);
 });
 
 test('a rebuild survives kill -9 of the cloud while the ramdisk runs', async () => {

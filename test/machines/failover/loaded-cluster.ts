@@ -56,7 +56,7 @@ export async function untilRecovered(machines: TestMachines, load: Load): Promis
 }
 
 /** Returns the seconds from the return of power until the cluster is healthy. */
-export async function cutAllPower(machines: TestMachines, load: Load): Promise<number> {
+export async function cutAllPower(machines: TestMachines, load: Load): Promise<void> {
   for (const machine of machines.all) machine.freeze();
   await Promise.all(machines.all.map((machine) => machine.powerOff()));
   const beganMs = performance.now();
@@ -65,5 +65,4 @@ export async function cutAllPower(machines: TestMachines, load: Load): Promise<n
   const healthy = secondsSince(beganMs);
   await untilRecovered(machines, load);
   say(`power on: healthy after ${healthy} s, guests serve after ${secondsSince(beganMs)} s`);
-  return healthy;
 }

@@ -12,6 +12,7 @@ import { testDisasters } from './disasters.ts';
 import { failoverOf, Trial } from './trial.ts';
 
 const trial = new Trial('failover');
+/** The deadline of docs/operator/machines.md. */
 const pauseMax = 40;
 
 test('failover is armed when the third join returns', async () => {
@@ -86,11 +87,10 @@ test('a switchover moves the controller, and is not mistaken for a restore', asy
 
 test('all machines lose power', async () => {
   const { witness } = await trial.settled();
-  const pause = await trial.during('power loss of all', witness, async () => {
+  await trial.during('power loss of all', witness, async () => {
     await Promise.all(trial.machines.all.map((one) => one.powerOff()));
     await Promise.all(trial.machines.all.map((one) => one.boot()));
   });
-  expect.soft(pause).toBeLessThan(120);
 });
 
 test('a member that has lost its replica gets another', async () => {

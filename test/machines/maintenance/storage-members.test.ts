@@ -75,6 +75,7 @@ async function expectShortPauses(during: string): Promise<void> {
   await untilWorking(probes);
   const pauses = takePauses(probes);
   say(`longest pauses during ${during}: ${JSON.stringify(pauses)}`);
+  // The deadline of docs/operator/machines.md.
   expect.soft(pauses.S3).toBeLessThanOrEqual(5);
 }
 

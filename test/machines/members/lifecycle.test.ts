@@ -81,12 +81,12 @@ test('a join that loses power at each of its steps can be repeated with the same
   await expectObjects(2);
 });
 
-test('a member that is cut off one way stops serving within 3 s, and the others continue', async () => {
+test('a member that is cut off one way stops serving, and the others continue', async () => {
   const health = async (at: number) =>
     (await fetch(`http://${m(at).address}:8089/health/serving`)).status;
   await m(3).cut('inbound', [m(1), m(2)]);
-  await sleep(2_700);
-  expect([await health(1), await health(2), await health(3)]).toEqual([200, 200, 503]);
+  await until(async () => expect(await health(3)).toBe(503));
+  expect([await health(1), await health(2)]).toEqual([200, 200]);
   await call(folder(2), 'user-create', {
     project: 'p',
     name: 'u',
