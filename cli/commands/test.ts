@@ -30,16 +30,7 @@ export function testCommand(): Command {
       new Option(
         '--mutate',
         'break each guard of the product in turn, and list those that no test needs: in the changed lines with --changed or --base, otherwise in the sources or subjects (such as deletion) that the filters name, or in all guard files; --list prints the mutants, and --thorough lifts the limits and reuses no verdict',
-      ).conflicts([
-        'all',
-        'rest',
-        'release',
-        'kind',
-        'name',
-        'seed',
-        'minutes',
-        'skipPackages',
-      ]),
+      ).conflicts(['all', 'rest', 'release', 'kind', 'name', 'seed', 'minutes', 'skipPackages']),
     )
     .option(
       '--kind <kind>',

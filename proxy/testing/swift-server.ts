@@ -46,7 +46,7 @@ function identityOf(user: TestUser): Identity {
   };
 }
 
-export function createTestAuthenticator(): Authenticator {
+function createTestAuthenticator(): Authenticator {
   return {
     authenticatePassword: async (projectUser, key) => {
       const user = testUsers.find(({ project, name }) => `${project}:${name}` === projectUser);

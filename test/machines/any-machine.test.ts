@@ -103,8 +103,7 @@ test.each(cases)('%s', async (name) => {
   say(`${name}: ${JSON.stringify({ ...pauses, floatingIp, started, committing, healthy })}`);
   expect([places, load.small.processes()]).toEqual([1, smallBefore]);
   // The deadlines of docs/operator/machines.md.
-  for (const pause of [pauses.S3, pauses.Swift])
-    expect.soft(pause).toBeLessThanOrEqual(5);
+  for (const pause of [pauses.S3, pauses.Swift]) expect.soft(pause).toBeLessThanOrEqual(5);
   expect.soft(pauses.API).toBeLessThanOrEqual(40);
   expect.soft(committing).toBeLessThanOrEqual(90);
 });

@@ -7,7 +7,6 @@ import { fetch } from '#common/testing/http';
 import { TestMachines } from '../support/machines/test-machines.ts';
 import { S3Client } from '../support/s3-client.ts';
 
-
 let machines: TestMachines;
 let one: S3Client;
 let other: S3Client;

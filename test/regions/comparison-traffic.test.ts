@@ -22,9 +22,9 @@ import type { BucketCalls } from '#replicator/regions/buckets/bucket-calls';
 import { tlsTransport } from '#replicator/regions/link/tls-transport';
 import { openLinkEndpoint } from '#replicator/regions/link-endpoint';
 import type { Regions } from '#replicator/regions/region-interfaces';
-import { openStore, shared } from '../../proxy/bench/large-container.ts';
 import { withoutControlPlane } from '../sim/regions/link-host.ts';
 import { scratchFolder } from '../support/cloud.ts';
+import { openStore, shared } from './disk-store.ts';
 
 const count = Number(process.env.PILEUS_TEST_OBJECTS ?? 1_000_000);
 const bucket = { account: 'AUTH_a', name: 'photos' };

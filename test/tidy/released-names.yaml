@@ -139,7 +139,7 @@ commands:
   status: [--all, --data, --json, --verbose, -v]
   doctor: [--bundle, --data, --json]
   demo: [--keep, --only, --port-base]
-  test: [--all, --base, --changed, --jobs, --kind, --list, --minutes, --name, --release, --rest,
+  test: [--all, --base, --changed, --kind, --list, --minutes, --name, --release, --rest,
     --seed, --skip-packages, --thorough]
   bench: []
   sim: [--days, --events, --jobs, --keep-going, --minutes, --only, --profile, --ring, --seed,

@@ -291,7 +291,7 @@ describe('files', () => {
     expect(wrong.map((source) => source.path)).toEqual([]);
   });
 
-  test('every source file of the product is imported or started by another', () => {
+  test('every source file is imported or started by another, or is a benchmark that a page names', () => {
     // The entry point of the dashboard's bundle.
     const named = new Set<string | undefined>(['dashboard/main.tsx']);
     for (const source of all) {
@@ -301,6 +301,13 @@ describe('files', () => {
         named.add(normalize(join(dirname(source.path), path))).add(normalize(path));
     }
     expect(product.map(({ path }) => path).filter((path) => !named.has(path))).toEqual([]);
+    const pages = trackedFiles().filter((path) => path.endsWith('.md'));
+    const commands = pages.map((path) => fs.readFileSync(join(root, path), 'utf8')).join('\n');
+    const isUsed = (path: string) => named.has(path) || commands.includes(path);
+    const benchmarks = all
+      .map(({ path }) => path)
+      .filter((path) => /bench\b(?!.*\.test\.ts)/.test(path));
+    expect(benchmarks.filter((path) => !isUsed(path))).toEqual([]);
   });
 
   test('no source file has more than 500 lines, and no test file more than 700', () => {

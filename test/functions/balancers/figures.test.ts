@@ -76,10 +76,7 @@ describe('load balancers between guests', () => {
         timeoutMs: 60_000,
       });
     });
-    time(
-      `${protocol}: ms to the first answer`,
-      first.find(({ name }) => name === 'a')?.answeredMs,
-    );
+    time(`${protocol}: ms to the first answer`, first.find(({ name }) => name === 'a')?.answeredMs);
     await active();
 
     const open = guests.get(protocol, '/cgi-bin/slow');

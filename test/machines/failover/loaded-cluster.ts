@@ -55,7 +55,6 @@ export async function untilRecovered(machines: TestMachines, load: Load): Promis
   await load.database.commitsMore();
 }
 
-/** Returns the seconds from the return of power until the cluster is healthy. */
 export async function cutAllPower(machines: TestMachines, load: Load): Promise<void> {
   for (const machine of machines.all) machine.freeze();
   await Promise.all(machines.all.map((machine) => machine.powerOff()));

@@ -4,7 +4,6 @@
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest';
 import { assert, systemClock as clock, systemRandom as random } from '#common';
 import { fetch } from '#common/testing/http';
