@@ -31,6 +31,8 @@ import { nodeCommand } from './commands/node.ts';
 import { operationCommand } from './commands/operation.ts';
 import { conflictCommand, policyCommand } from './commands/regions/policy.ts';
 import { regionCommand } from './commands/regions/region.ts';
+import { requestsCommand } from './commands/requests/requests.ts';
+import { topCommand } from './commands/requests/top.ts';
 import { ringCommand } from './commands/ring/ring.ts';
 import { prepareCommand, runCommand } from './commands/run.ts';
 import { serverCommand } from './commands/server.ts';
@@ -60,7 +62,7 @@ const commandGroups = (): CommandGroup[] => [
     described: [upCommand(), downCommand(), statusCommand(), doctorCommand(), logsCommand()],
     named: [
       ...[tlsCommand(), settingsCommand(), restartCommand(), versionCommand(), auditCommand()],
-      ...[eventsCommand(), completionCommand()],
+      ...[requestsCommand(), topCommand(), eventsCommand()],
     ],
   },
   {
@@ -79,7 +81,7 @@ const commandGroups = (): CommandGroup[] => [
     title: 'Advanced',
     named: [
       ...[addressCommand(), caCommand(), clockCommand(), operationCommand()],
-      ...[runCommand(), prepareCommand()],
+      ...[runCommand(), prepareCommand(), completionCommand()],
     ],
   },
   {

@@ -1,7 +1,8 @@
 /** The request and response types of the pipeline. */
 import type { IncomingHttpHeaders } from 'node:http';
 import type { BodySource } from '#objects';
-import type { RefusalTrace } from './access/decision.ts';
+import type { AccessTrace } from './access/decision.ts';
+import type { Identity } from './authenticator.ts';
 
 export interface ExchangeBody extends BodySource {
   /** `Content-Length`; undefined for a chunked body. */
@@ -35,6 +36,8 @@ export interface Exchange {
   readonly secure: boolean;
   /** Counts the request against its account's share, or its address's. Fails `busy` above it. */
   admit?(account: string | undefined): void;
+  /** How long the request has waited for its turns and rate limits. Absent if it has not. */
+  queuedMs?: number;
   /** Set by Swift's dispatcher. Throws for a header that the route does not declare. */
   readonly checkHeader?: (name: string) => void;
   /** For the log; set after authentication. */
@@ -42,8 +45,38 @@ export interface Exchange {
   /** The account and container, set once the path is parsed. */
   addressed?: { readonly account: string; readonly container?: string; readonly object?: string };
   failure?: unknown;
-  /** Set by the pipeline, and shared with subrequests. */
-  trace?: RefusalTrace;
+  /** Set by the server, and shared with subrequests. */
+  trace?: Trace;
+}
+
+/** What a dialect has learned about a request, for the request log. */
+export interface Trace extends AccessTrace {
+  operation?: string | undefined;
+  /** Set by Swift, whose subrequests may have another. */
+  method?: string;
+  caller?:
+    | {
+        readonly identity: Identity | undefined;
+        readonly accessKey?: string;
+        readonly session?: { readonly base: string };
+      }
+    | undefined;
+  /** The access key of a request that failed to authenticate, or its digest. */
+  claimedKey?: string | undefined;
+  /** The owner of the bucket. */
+  account?: string | undefined;
+}
+
+/** A request whose response has been sent, or has failed. */
+export interface Ended {
+  readonly exchange: Exchange;
+  readonly trace: Trace;
+  readonly reply: Reply;
+  readonly body: Readonly<Record<'takenBytes' | 'sentBytes' | 'clientMs', number>>;
+  /** How long it took until the response began. */
+  readonly responseMs: number;
+  readonly isAborted: boolean;
+  readonly isHealthCheck: boolean;
 }
 
 export type ReplyHeaders = Readonly<Record<string, string | number>>;

@@ -99,6 +99,9 @@ export abstract class HeldBody implements ExchangeBody {
   /** Called when a reader starts to wait, and when it waits on after some bytes. */
   protected abstract watch(): void;
 
+  /** Called when that reader is woken. */
+  protected woke(): void {}
+
   /** Called when buffered bytes were consumed. */
   protected abstract took(): void;
 
@@ -230,8 +233,10 @@ export abstract class HeldBody implements ExchangeBody {
 
   private stir(): void {
     const { wake } = this;
+    if (wake === undefined) return;
     this.wake = undefined;
-    wake?.();
+    this.woke();
+    wake();
   }
 }
 

@@ -2,6 +2,7 @@
  * The HTTP server of a dialect. fastify manages connections only: a router would normalize parts of
  * object names (`//`, `..`, `%2F`), so the dialect does its own routing and decoding.
  */
+import { Buffer } from 'node:buffer';
 import * as http from 'node:http';
 import { Socket } from 'node:net';
 import fastify, { type FastifyServerFactory } from 'fastify';
@@ -22,7 +23,7 @@ import {
 } from '#common';
 import { withoutSchemas } from '#common/http/fastify-options';
 import type { ConnectionBalance } from '#common/threads/connection-balance';
-import type { Exchange, Handler, Reply } from './exchange.ts';
+import type { Ended, Exchange, Handler, Reply } from './exchange.ts';
 import {
   type ParsedRequest,
   PlainConnection,
@@ -45,6 +46,7 @@ export interface HttpServerOptions {
   readonly idleness?: Idleness | undefined;
   readonly settings: ProxySettings;
   readonly handler: Handler;
+  readonly ended?: (ended: Ended) => void;
   readonly tls?: ServerTls;
   readonly proxies?: TrustedProxies | undefined;
   /** Renders the response to malformed HTTP. The default is a bare status. */
@@ -253,7 +255,7 @@ function createServe({ clock, settings }: HttpServerOptions, answer: Answer) {
 const isHealthCheck = (url: string) => url === '/healthcheck' || url.startsWith('/minio/health/');
 
 function createAnswer(options: HttpServerOptions, closing: AbortSignal): Answer {
-  const { clock, handler, log, idleness } = options;
+  const { clock, handler, log, idleness, ended } = options;
   return async ({ method, url, prefix, headers, rawHeaders, body, peer, secure }, channel) => {
     const exchange: Exchange = {
       method,
@@ -266,25 +268,47 @@ function createAnswer(options: HttpServerOptions, closing: AbortSignal): Answer 
       startedMs: clock.monotonicMs(),
       peer,
       secure,
+      trace: {},
     };
-    if (!isHealthCheck(url)) idleness?.note();
+    const isProbe = isHealthCheck(url);
+    if (!isProbe) idleness?.note();
+    let handled: Reply | undefined;
+    let responseMs = 0;
+    let isAborted = false;
     const { balance } = options;
     balance?.begin(channel.socket);
     try {
-      const handled = await handler(exchange);
+      handled = await handler(exchange);
+      responseMs = clock.monotonicMs() - exchange.startedMs;
       // Below a prefix, objects share their origin with the cloud's own APIs.
       const reply = prefix === undefined ? handled : sandboxed(handled);
       const isLast = closing.aborted || balance?.sheds(channel.socket) === true;
+      isAborted = channel.socket.destroyed;
+      if (!isAborted && method !== 'HEAD') body.sentBytes = wholeBytesOf(reply);
       await channel.send(reply, isLast);
     } catch (error) {
       const fields = { transaction: exchange.transactionId, reason: messageOf(error) };
       log.info(fields, 'response aborted');
+      isAborted = true;
       channel.cut();
     } finally {
       balance?.end(channel.socket);
       body.close();
     }
+    const { trace = {} } = exchange;
+    // A bucket may have the name of a health check.
+    const isCheck = isProbe && trace.bucket === undefined;
+    const reply = handled ?? unanswered;
+    ended?.({ exchange, trace, reply, body, responseMs, isAborted, isHealthCheck: isCheck });
   };
+}
+
+const unanswered: Reply = { status: 500, headers: {} };
+
+/** A stream is counted as it is sent. */
+function wholeBytesOf({ body }: Reply): number {
+  if (typeof body === 'string') return Buffer.byteLength(body);
+  return Buffer.isBuffer(body) ? body.length : 0;
 }
 
 /** Swift's format: `tx`, 21 random hex digits, `-`, and 10 hex digits of the time. */

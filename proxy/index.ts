@@ -8,7 +8,6 @@ export {
   bucketAccess,
 } from './access/explain/bucket-access.ts';
 export type { AccessRow } from './access/explain/list-access.ts';
-export { findRefusal, type LoggedRefusal, refusalLog } from './access/explain/refusal-log.ts';
 export { decideExport } from './access/project-state.ts';
 export {
   type BucketPath,
@@ -23,6 +22,11 @@ export {
 } from './admin/bucket-restores.ts';
 export * from './authenticator.ts';
 export type { Handler } from './exchange.ts';
+export { type RequestRecord, type RequestStream, requestStreams } from './request-log/blocks.ts';
+export { type RequestRates, ratesOf, type Tallies } from './request-log/rates.ts';
+export { RequestRecorder } from './request-log/recorder.ts';
+export { RequestLog } from './request-log/request-log.ts';
+export type { RequestPage, RequestQuery } from './request-log/search.ts';
 export type { LockOption } from './s3/config/bucket-options.ts';
 export { accessKeyCalls } from './s3/iam/access-keys.ts';
 export { type IamUserState, iamUserAdmin } from './s3/iam/user-admin.ts';

@@ -2,7 +2,6 @@
 import type { Clock, Logger, Metrics } from '#common';
 import type { Handler, Stage } from './exchange.ts';
 import type { ProxySettings } from './settings.ts';
-import { createAccessLog } from './stages/access-log.ts';
 import { createAdmission } from './stages/admission.ts';
 import { createHeaderBounds } from './stages/header-bounds.ts';
 import { createRequestMetrics } from './stages/request-metrics.ts';
@@ -12,14 +11,13 @@ export interface PipelineOptions {
   readonly dialect: string;
   readonly clock: Clock;
   readonly log: Logger;
-  readonly refusals?: Logger | undefined;
   readonly metrics: Metrics;
   readonly settings: ProxySettings;
   readonly refuse: (status: number, reason: string) => ReturnType<Handler>;
 }
 
 export function createPipeline(options: PipelineOptions, dialect: Handler): Handler {
-  const stages = [createRequestMetrics, createAccessLog, createAdmission, createHeaderBounds];
+  const stages = [createRequestMetrics, createAdmission, createHeaderBounds];
   return compose(
     stages.map((create) => create(options)),
     dialect,

@@ -58,7 +58,7 @@ export async function sendReply(options: SendOptions, reply: Reply): Promise<num
     return 0;
   }
   const sent = await sendStream(
-    { to: response, clock: options.clock, idleMs: options.idleMs },
+    { to: response, clock: options.clock, idleMs: options.idleMs, meter: body },
     content,
   );
   response.end();

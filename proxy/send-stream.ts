@@ -11,6 +11,8 @@ export interface StreamOptions {
   readonly to: Writable;
   readonly clock: Clock;
   readonly idleMs: number;
+  /** Counts the bytes, and the time spent waiting for the client. */
+  readonly meter?: { sentBytes: number; clientMs: number };
 }
 
 /**
@@ -46,13 +48,14 @@ export async function sendStream(
   content: AsyncIterable<Buffer>,
   head?: string,
 ): Promise<number> {
-  const { to } = options;
+  const { to, meter } = options;
   let sent = 0;
   let unsent = head;
   try {
     for await (const chunk of content) {
       if (to.destroyed) throw clientGone();
       sent += chunk.length;
+      if (meter) meter.sentBytes = sent;
       const canWrite = writeLent(to, unsent, chunk);
       unsent = undefined;
       if (!canWrite) await drained(options);
@@ -104,10 +107,12 @@ const idleChecksMax = 10;
  * A socket drains only when much of the kernel's buffer is free, which takes a slow client minutes.
  * So any byte that the client acknowledges counts as progress.
  */
-function drained({ to, clock, idleMs }: StreamOptions): Promise<void> {
+function drained({ to, clock, idleMs, meter }: StreamOptions): Promise<void> {
+  const startMs = clock.monotonicMs();
   return new Promise((resolve, reject) => {
     const settle = (failure?: Failure) => {
       timer.cancel();
+      if (meter) meter.clientMs += clock.monotonicMs() - startMs;
       to.off('drain', onDrain);
       to.off('close', onClose);
       if (failure === undefined) resolve();

@@ -21,6 +21,8 @@ import type { Authenticator } from './authenticator.ts';
 import type { Handler, Reply } from './exchange.ts';
 import { type ListeningServer, listenHttp } from './http-server.ts';
 import { createPipeline } from './pipeline.ts';
+import { noteEnded } from './request-log/note-ended.ts';
+import type { RequestRecorder } from './request-log/recorder.ts';
 import {
   AccessLog,
   Accounts,
@@ -46,8 +48,7 @@ export interface ObjectListenerOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
-  /** Takes the reasons for refused requests. */
-  readonly refusals?: Logger | undefined;
+  readonly requests?: RequestRecorder | undefined;
   readonly metrics: Metrics;
   readonly settings: ProxySettings;
   /** Called for each account with a write or a deletion. */
@@ -212,7 +213,11 @@ async function openListener(
   const handler = traffic === undefined ? observed : counted(traffic, observed);
   const balance = workers?.balance;
   const idleness = options.log.idleness;
-  const server = await listenHttp({ ...options, balance, handler, refuse, idleness }, address);
+  const ended = noteEnded(name, options);
+  const server = await listenHttp(
+    { ...options, balance, handler, refuse, idleness, ended },
+    address,
+  );
   return {
     ...server,
     close: async () => {

@@ -100,6 +100,21 @@ export const proxySettings = declareSettings({
     max: 3_600_000,
     about: 'Requests slower than this are logged at level info, all others at debug.',
   },
+  requestLogBytesMax: {
+    type: 'integer',
+    default: 512 * 1024 ** 2,
+    min: 0,
+    max: 1024 ** 4,
+    about:
+      "The size of each machine's request log, which also takes at most 2% of its file system. 0 turns the log off.",
+  },
+  requestLogKeepMs: {
+    type: 'integer',
+    default: 30 * 86_400_000,
+    min: 3_600_000,
+    max: 3_650 * 86_400_000,
+    about: 'How long the request log keeps a record, if its size allows.',
+  },
   tokenLifeSeconds: {
     type: 'integer',
     default: 86_400,

@@ -7,10 +7,15 @@ import { HeldBody } from './held-body.ts';
 export const heldBytesMax = 65_536;
 
 export abstract class WireBody extends HeldBody {
+  /** The time spent waiting for the client to send this body, and to read the response. */
+  clientMs = 0;
+  /** Of the response's body. */
+  sentBytes = 0;
   private readonly clock: Clock;
   private readonly idleMs: number;
   private timer: Timer | undefined;
   private activeMs = 0;
+  private waitingSinceMs: number | undefined;
 
   constructor(length: number | undefined, clock: Clock, idleMs: number) {
     super(length);
@@ -53,7 +58,13 @@ export abstract class WireBody extends HeldBody {
   // One timer per idle period instead of per chunk. It checks for progress when it fires.
   protected watch(): void {
     this.activeMs = this.clock.monotonicMs();
+    this.waitingSinceMs ??= this.activeMs;
     if (this.timer === undefined) this.arm(this.idleMs);
+  }
+
+  protected override woke(): void {
+    this.clientMs += this.clock.monotonicMs() - (this.waitingSinceMs ?? this.activeMs);
+    this.waitingSinceMs = undefined;
   }
 
   private arm(delayMs: number): void {

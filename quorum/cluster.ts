@@ -1,6 +1,7 @@
 /** Assembles the cluster client: tables and blobs over the devices of a ring. */
 
 import type { Clock, Logger, Metrics, Random } from '#common';
+import type { SlowCalls } from '#common/work/slow-calls';
 import type { DeviceService, Row } from '#wire';
 import { ReplicatedBlobs } from './blobs/replicated-blobs.ts';
 import type { Blobs } from './blobs.ts';
@@ -41,6 +42,7 @@ export interface ClusterParts {
   readonly blobSlice?: () => number;
   /** Keeps the load of this process from counting against its devices. */
   readonly pingWorkers?: PingWorkers | undefined;
+  readonly slowCalls?: SlowCalls | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly settings: ClusterSettings;
@@ -90,6 +92,7 @@ export function createCluster(parts: ClusterParts): Cluster {
     versions: new HybridClock(parts.clock, Math.min(parts.coordinator, movedCoordinator - 1)),
     blobSlice: parts.blobSlice ?? (() => 0),
     pingWorkers: parts.pingWorkers,
+    slowCalls: parts.slowCalls,
     wheel,
     clock: parts.clock,
     random: parts.random,

@@ -8,6 +8,7 @@ import {
   type Metrics,
   type Random,
 } from '#common';
+import type { SlowCalls } from '#common/work/slow-calls';
 import type { DeviceService } from '#wire';
 import { absentDevice } from './absent-device.ts';
 import { Epochs } from './epochs.ts';
@@ -35,6 +36,7 @@ export interface CoreParts {
   readonly metrics: Metrics;
   readonly blobSlice: () => number;
   readonly pingWorkers?: PingWorkers | undefined;
+  readonly slowCalls?: SlowCalls | undefined;
 }
 
 const oneMachine = new FailureDomains();
@@ -59,6 +61,7 @@ export class Core {
   /** The memory of the runs that blob streams read from hard disks. */
   runBytes = 0;
   private readonly pingWorkers: PingWorkers | undefined;
+  private readonly slowCalls: SlowCalls | undefined;
   private readonly replicas = new Map<number, Replica>();
   // Caches one array per set of primaries, to avoid an allocation on the hot path.
   private readonly sets = new WeakMap<readonly number[], ReplicaSet>();
@@ -80,6 +83,7 @@ export class Core {
     this.log = parts.log;
     this.blobSlice = parts.blobSlice;
     this.pingWorkers = parts.pingWorkers;
+    this.slowCalls = parts.slowCalls;
     this.counters = createCounters(parts.metrics);
     for (const [device, service] of parts.devices) this.addReplica(device, service);
   }
@@ -167,6 +171,7 @@ export class Core {
       onFailure,
       onLeftBehind,
       pingWorkers: this.pingWorkers,
+      slowCalls: this.slowCalls,
     });
     this.replicas.set(device, replica);
     return replica;

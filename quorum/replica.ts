@@ -16,6 +16,7 @@
  */
 import { type Clock, Failure, isFailure } from '#common';
 import { countClientCall } from '#common/work/client-calls';
+import { type SlowCalls, slowCallMsMin } from '#common/work/slow-calls';
 import { type DeviceService, isHardDisk, spinUpMs } from '#wire';
 import { Latency } from './latency.ts';
 import type { ClusterSettings } from './settings.ts';
@@ -35,6 +36,7 @@ export interface ReplicaParts {
   readonly onFailure: (device: number, error: unknown) => void;
   readonly onLeftBehind: () => void;
   readonly pingWorkers?: PingWorkers | undefined;
+  readonly slowCalls?: SlowCalls | undefined;
 }
 
 const overtakenMax = 2;
@@ -218,6 +220,7 @@ export class Replica {
   /** Stops waiting for the device. Returns the failure to record; the request may still succeed. */
   leaveBehind(): Failure {
     const { clock, settings, onLeftBehind } = this.parts;
+    this.noteWait(this.graceMs);
     // Only a full grace period starts the penalty, so that short ones cannot prolong it forever.
     if (!this.isStraggler && !this.isSilent)
       this.stragglerUntilMs = clock.monotonicMs() + stragglerFactor * settings.stragglerWaitMs;
@@ -266,6 +269,7 @@ export class Replica {
           deadline = this.parts.wheel.add(spinUpMs, expire);
           return;
         }
+        this.noteWait(this.parts.clock.monotonicMs() - startedMs);
         const failure = this.late(kind);
         this.failed(failure);
         reject(failure);
@@ -332,10 +336,16 @@ export class Replica {
   private answered(kind: CallClass, startedMs: number): void {
     const nowMs = this.parts.clock.monotonicMs();
     this.latency[kind].observe(nowMs - startedMs);
+    this.noteWait(nowMs - startedMs);
     if (kind === 'blob') this.blobAnswered(nowMs, startedMs);
     this.failuresInRow = 0;
     this.overtakenInRow = 0;
     this.suspendMs = 0;
+  }
+
+  private noteWait(ms: number): void {
+    if (ms < slowCallMsMin) return;
+    this.parts.slowCalls?.note({ device: this.device, ms }, this.parts.clock.nowUs() / 1000);
   }
 
   private blobAnswered(nowMs: number, startedMs: number): void {

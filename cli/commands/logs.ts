@@ -26,6 +26,8 @@ import {
   print,
 } from './options.ts';
 import { printableLine } from './printable.ts';
+import { type FoundRequest, MergedLogs } from './requests/merged-logs.ts';
+import { localRequestLog } from './requests/open-logs.ts';
 
 interface Options extends OutputOptions, LogFilter {
   readonly follow?: boolean;
@@ -70,6 +72,7 @@ export function logsCommand(): Command {
       (key) => !['pileus', 'refusals'].includes(name) && options[key] !== undefined,
     );
     if (unfit !== undefined) command.error(`error: ${name} is plain text, and has no --${unfit}`);
+    if (name === 'refusals') return await printRefusals(options);
     const reader = openLog(folderOf(options), name);
     await printLog(reader, options).finally(() => reader.close());
     if (name === 'pileus') noteFailedStart(folderOf(options));
@@ -115,6 +118,31 @@ async function printLog(reader: LogReader, options: Options): Promise<void> {
   const known =
     options.component === undefined ? '' : ` The log has: ${[...components].join(', ')}.`;
   process.stderr.write(`${printableLine(`No line matches.${known}`)}\n`);
+}
+
+/** They are in the request log. */
+async function printRefusals(options: Options): Promise<void> {
+  const { follow = false, since, lines = since === undefined ? linesDefault : undefined } = options;
+  const logs = new MergedLogs(localRequestLog(folderOf(options)), { refused: true });
+  const show = (entry: LogEntry) =>
+    print(options.json === true ? JSON.stringify(entry) : renderEntry(entry));
+  let kept = lines;
+  do {
+    let last: LogEntry[] = [];
+    for await (const found of logs.onward()) {
+      const entries = found.map(entryOf).filter((entry) => matchesFilter(entry, options));
+      if (kept === undefined) entries.forEach(show);
+      else if (kept > 0) last = [...last, ...entries].slice(-kept);
+    }
+    last.forEach(show);
+    kept = undefined;
+    if (follow) await sleep(followMs);
+  } while (follow && isOutputOpen());
+}
+
+function entryOf({ time, id, method, path, address, refusal, reason, status }: FoundRequest) {
+  const fields = { request_id: id, method, path, address, ...refusal, reason, status };
+  return { level: levels.info, time, ...fields, msg: 'request refused' };
 }
 
 /** A start can fail before it logs anything. */

@@ -17,7 +17,7 @@ export interface Principal {
   readonly api: 's3' | 'swift' | 'volume';
   /** The OpenID provider that vouches for a caller without an identity. */
   readonly issuer?: string;
-  readonly trace?: RefusalTrace | undefined;
+  readonly trace?: AccessTrace | undefined;
   conditions(resource: Resource): Conditions;
   /** Shared by a request's decisions on buckets, so that a bulk request has only one. */
   budget?(): MatchBudget | undefined;
@@ -92,8 +92,16 @@ export interface Refusal {
   readonly decision: Decision;
 }
 
-/** Holds a request's last refusal, for administrators. It never reaches the response. */
-export interface RefusalTrace {
+/** What the decisions on a request leave for administrators. It never reaches the response. */
+export interface AccessTrace {
+  /** What the request addresses. */
+  bucket?: string | undefined;
+  object?: string | undefined;
+  /** The further objects on which it was allowed to act. */
+  others?: [action: string, bucket: string, object: string][];
+  /** A signature admitted it, in place of an identity. */
+  isGranted?: true;
+  /** The last one. */
   refusal?: Refusal;
   /** Why credentials were rejected, where the response must not say. */
   cause?: string;

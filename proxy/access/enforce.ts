@@ -1,13 +1,31 @@
 /** `decide` for the checks that refuse a request. They leave the reason in the request's trace. */
 import type { Action } from './action-table.ts';
 import { decide } from './decide.ts';
-import type { Decision, Principal, Resource } from './decision.ts';
+import type { AccessTrace, Decision, Principal, Resource } from './decision.ts';
 
 export function enforce(principal: Principal, action: Action, resource: Resource): Decision {
   const decision = decide(principal, action, resource);
   const { trace, caller } = principal;
-  if (decision.effect !== 'allow' && trace) trace.refusal = { caller, action, resource, decision };
+  if (trace === undefined) return decision;
+  if (decision.effect !== 'allow') trace.refusal = { caller, action, resource, decision };
+  else {
+    if (caller.grant !== undefined) trace.isGranted = true;
+    noteObject(trace, action, resource);
+  }
   return decision;
+}
+
+/** As many as a bulk request has by default. */
+const othersMax = 10_000;
+
+function noteObject(trace: AccessTrace, action: Action, { bucket, object }: Resource): void {
+  if (bucket === undefined || object === undefined || object.isPrefix === true) return;
+  if (object.key === trace.object && bucket.name === trace.bucket) return;
+  trace.others ??= [];
+  const [, lastBucket, lastKey] = trace.others.at(-1) ?? [];
+  // Further decisions on an object concern details, such as its tags.
+  if (lastKey === object.key && lastBucket === bucket.name) return;
+  if (trace.others.length < othersMax) trace.others.push([action, bucket.name, object.key]);
 }
 
 export const isAllowed = (principal: Principal, action: Action, resource: Resource): boolean =>

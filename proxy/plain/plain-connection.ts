@@ -107,7 +107,8 @@ export class PlainConnection implements ResponseChannel {
     if (typeof content === 'object' && !Buffer.isBuffer(content)) {
       const lines = streamHead(reply, frame);
       if (lines === undefined) return this.sendByNode(reply, head, body);
-      return sendStream({ to: socket, clock, idleMs: settings.sendIdleMs }, content, lines);
+      const options = { to: socket, clock, idleMs: settings.sendIdleMs, meter: body };
+      return sendStream(options, content, lines);
     }
     const whole = wholeReply(reply, frame);
     if (whole === undefined) return this.sendByNode(reply, head, body);

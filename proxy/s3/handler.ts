@@ -68,6 +68,7 @@ import { type RequestHead, readHead, withoutEmptyOptions } from './request/reque
 import { controlRoutes } from './routes.ts';
 import type { S3Settings } from './settings.ts';
 import { type AuthenticateOptions, authenticate } from './sigv4/authenticate.ts';
+import { claimedKeyOf } from './sigv4/find-key.ts';
 import { SigningKeys } from './sigv4/signing-key.ts';
 import { refuseUnsupported } from './unsupported.ts';
 
@@ -149,7 +150,15 @@ export function createS3Handler(options: S3Options): Handler {
   return async (exchange) => {
     const requestId = randomHex(random, 8).toUpperCase();
     const nowMs = clock.nowUs() / 1000;
-    const progress: Progress = { trace: { operation: 'unknown' } };
+    const trace: RequestTrace = {
+      operation: 'unknown',
+      caller: undefined,
+      account: undefined,
+      bucket: undefined,
+      object: undefined,
+    };
+    const progress: Progress = { trace };
+    exchange.trace = trace;
     let reply: S3Reply;
     try {
       reply = await serve(exchange, {
@@ -166,14 +175,15 @@ export function createS3Handler(options: S3Options): Handler {
     } catch (thrown) {
       const error = progress.admin ? thrown : explainMinioUrl(thrown, exchange.url);
       exchange.failure = error;
+      trace.claimedKey = claimedKeyOf(thrown);
       if (progress.admin) reply = progress.admin.refuse(error, requestId);
       else if (progress.isControl) reply = controlError(renderedError(error), requestId);
       else if (isQueryRequest(exchange) && !isMethodRefusal(error))
         reply = refuseQuery(error, requestId);
       else reply = refuse(error, exchange, { requestId, hostId });
     }
-    const { operation, container, refusal } = progress.trace;
-    if (refusal !== undefined) exchange.trace = { refusal };
+    const { operation, container } = trace;
+    trace.account = container?.account;
     if (container !== undefined)
       exchange.addressed = { account: container.account, container: container.name };
     count(operation, reply.status);
@@ -286,12 +296,15 @@ async function serve(exchange: Exchange, serving: Serving): Promise<S3Reply> {
     : undefined;
   const signed = admin?.head ?? form?.head ?? sent;
   serving.progress.address = address;
+  serving.progress.trace.bucket = address.bucket;
+  serving.progress.trace.object = address.key;
   if (form !== undefined) serving.progress.trace.form = form.body;
   const proven = await authenticate(signed, query, admin?.proving ?? serving.proving);
   const { caller, payload, signature } = proven;
   const head = withoutEmptyOptions(proven.head);
   if (caller !== undefined) {
     exchange.account = caller.account;
+    serving.progress.trace.caller = caller;
     const service = address.bucket === '' ? serviceOf(head) : 's3';
     serving.services.keyUses.note(caller, service, serving.nowMs);
   }
@@ -397,6 +410,8 @@ async function visitSite(exchange: Exchange, head: RequestHead, visit: Visit): P
   serving.progress.bucket = site;
   exchange.admit?.(undefined);
   const key = checkedKey(decodePercent(head.path.slice(base.length + 1)));
+  serving.progress.trace.bucket = site;
+  serving.progress.trace.object = key;
   const anonymous = {
     caller: undefined,
     payload: { kind: 'unsigned' },

@@ -123,11 +123,25 @@ function createServe(services: SwiftServices): Handler {
     exchange.account = path.account;
     exchange.addressed = path;
     const caller = await identify(exchange, query, services);
+    const { trace = {} } = exchange;
+    trace.method = exchange.method;
+    trace.caller = caller;
+    trace.account = path.account;
+    trace.bucket = path.container;
+    trace.object = path.object;
+    // Bulk requests and copies reach the routes only as subrequests.
+    trace.operation = operationOf(exchange.method, query);
     exchange.admit?.(caller.identity?.projectId);
     if (!isOwner(caller, path.account)) await loadAccountRight(caller, path.account, services);
     return await handle({ exchange, path, query, caller, found: {} });
   };
   return byHostName === undefined ? serve : (exchange) => byHostName(exchange, serve);
+}
+
+function operationOf(method: string, query: Query): string | undefined {
+  if (method === 'COPY') return 'CopyObject';
+  if (query.has('bulk-delete')) return 'BulkDelete';
+  return query.has('extract-archive') ? 'ExtractArchive' : undefined;
 }
 
 /** An invalid token counts as anonymous, so that public containers stay readable. */

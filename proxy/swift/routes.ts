@@ -72,6 +72,9 @@ const routes: Readonly<Record<RouteName, Served>> = {
 
 export async function dispatch(request: SwiftRequest, services: SwiftServices): Promise<Reply> {
   const route = findRoute(request);
+  const { trace, method } = request.exchange;
+  // Subrequests share the trace, and may come first.
+  if (method === trace?.method && request.path.object === trace.object) trace.operation ??= route;
   if (route !== undefined) return await routes[route](request, services, route);
   const headers = { Allow: allowedMethods(request, services) };
   return request.exchange.method === 'OPTIONS'

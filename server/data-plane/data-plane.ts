@@ -22,7 +22,7 @@ import { type Backups, openBackups } from './backup/open-backups.ts';
 import { containerCalls } from './calls/container-calls.ts';
 import { importCalls } from './calls/import-calls.ts';
 import { keyCalls } from './calls/key-calls.ts';
-import { RefusalSearch } from './calls/refusal-calls.ts';
+import { RequestCalls } from './calls/request-calls.ts';
 import { restartCalls } from './calls/restart-calls.ts';
 import { roundCalls } from './calls/round-calls.ts';
 import { type Certificates, openCertificates } from './certificates.ts';
@@ -46,7 +46,7 @@ export interface OpenedDataPlane extends DataPlaneParts, Storage, Objects {
   readonly clusterPort: ClusterPort;
   readonly trust: Certificates;
   readonly recorder: HistoryRecorder;
-  readonly refusals: RefusalSearch;
+  readonly requestCalls: RequestCalls;
   readonly migration: MigrationControl;
   readonly backups: Backups;
   /** The sum over all workers. */
@@ -82,11 +82,11 @@ export async function openDataPlane(
   const overview = await openOverview({ ...plane, status, allMetrics }, context, opened);
   const clusterPort = await openClusterPort({ ...plane, status }, context, opened);
   await regions.start();
-  const refusals = new RefusalSearch(parts.folder);
+  const requestCalls = new RequestCalls(plane.workers.requestLog);
   const migration = openMigration({ ...plane, status }, context, opened);
   const calls: ControlCalls = {
     status: () => status(),
-    ...refusals.calls(),
+    ...requestCalls.calls(),
     ...ofStorage,
     ...migration.calls,
     ...verifyCalls(verifier, gateway),
@@ -103,7 +103,7 @@ export async function openDataPlane(
     trust,
     clusterPort,
     allMetrics,
-    refusals,
+    requestCalls,
     migration,
     backups,
     recorder: overview.recorder,

@@ -18,7 +18,8 @@ export function listenForObjects(plane: OpenedDataPlane, opened: Undo): Promise<
   const { folder, baseAddress, salt, objects, authenticator, traffic, isPaused } = plane;
   const { iamChanges, control, migration } = plane;
   const hooks = { isPaused, stored: control.stored, prepare: migration.prepare };
-  const served = { objects, authenticator, traffic, iamChanges, ...hooks };
+  const { requests } = plane.workers;
+  const served = { objects, authenticator, traffic, requests, iamChanges, ...hooks };
   return plane.workers.listen(
     { folder, baseAddress, salt, tls: plane.listenersTls?.tls, served },
     opened,

@@ -1,6 +1,7 @@
 /** The cluster client over the devices, the replicator, and the ring changes. */
 
 import type { Undo } from '#common';
+import { SlowCalls } from '#common/work/slow-calls';
 import { DeviceIds } from '#membership/device-ids';
 import { ringChangeStore } from '#membership/folder/change-file';
 import { NodeSessions } from '#membership/nodes/node-sessions';
@@ -38,8 +39,10 @@ export async function openStorage(
 ): Promise<Storage> {
   const { folder, membership, members } = parts;
   const { settings, log, clock } = context;
-  const cluster = openCluster({ ...parts, workers: context.workers }, context, opened);
-  const workers = new ObjectWorkers({ ...parts, lease: () => members?.hooks()?.lease }, context);
+  const slowCalls = new SlowCalls(context.workers?.counters.slowCalls);
+  const cluster = openCluster({ ...parts, workers: context.workers, slowCalls }, context, opened);
+  const lease = () => members?.hooks()?.lease;
+  const workers = new ObjectWorkers({ ...parts, lease, slowCalls }, context);
   await workers.open(opened);
   const isPaused = () => !(members?.hooks()?.runsClusterWork() ?? !membership.isMember);
   const replicator = await openReplicator(

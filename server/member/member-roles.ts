@@ -15,7 +15,7 @@ export const memberRoles: readonly MemberRole<RoleMember>[] = [
   async (...role) =>
     (await import('#membership/maintenance/maintenance-role')).maintenanceRole(...role),
   async (...role) => (await import('./overview-role.ts')).overviewRole(...role),
-  async (...role) => (await import('./refusals-role.ts')).refusalsRole(...role),
+  async (...role) => (await import('./requests-role.ts')).requestsRole(...role),
   async (member, opened) => {
     if (member.only === 'all')
       await (await import('./member-host.ts')).openMemberHost(member, opened);

@@ -334,7 +334,7 @@ export class RunningMember {
     const policies = this.parts.context.settings.proxy.erasurePolicies;
     const { context, dataPlane } = this.parts;
     const { folder, baseAddress, only, salt, membership } = dataPlane;
-    const { cluster, objects, gateway, recorder, refusals } = dataPlane;
+    const { cluster, objects, gateway, recorder, requestCalls } = dataPlane;
     return {
       folder,
       baseAddress,
@@ -346,7 +346,7 @@ export class RunningMember {
       objects,
       gateway,
       recorder,
-      refusals,
+      requestCalls,
       guard: dataPlane.guard,
       leadership,
       shared,

@@ -64,4 +64,5 @@ export interface SharedCounters extends Readonly<Record<ConnectionKind, Connecti
   readonly weights: Float32Array;
   /** The state and the account of space of each file system. */
   readonly disks: SharedArrayBuffer;
+  readonly slowCalls: SharedArrayBuffer;
 }

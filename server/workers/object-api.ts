@@ -1,6 +1,7 @@
 /** Opens what each worker runs: a cluster client, the object service, and its listeners. */
 
 import { type ServerTls, soleThread, type Undo } from '#common';
+import type { SlowCalls } from '#common/work/slow-calls';
 import { trustedProxiesOf } from '#core/api/settings';
 import { loadFormerHashes } from '#membership/disks/former-placement';
 import type { DataFolder } from '#membership/folder/data-folder';
@@ -14,13 +15,7 @@ import { type BaseAddress, movedAddressOf } from '#membership/ports';
 import { weightedDevices } from '#membership/ring/code-width';
 import { version } from '#membership/version';
 import { createObjectService, type ImportHost, type ObjectService } from '#objects';
-import {
-  createS3Server,
-  createSwiftServer,
-  defaultEncryptionOf,
-  queueExpiry,
-  refusalLog,
-} from '#proxy';
+import { createS3Server, createSwiftServer, defaultEncryptionOf, queueExpiry } from '#proxy';
 import { type Cluster, createCluster, ownedTables } from '#quorum';
 import { feedReplication } from '#replicator/feed/lazy-replication';
 import { replicationTargets } from '#replicator/foreign/replication-targets';
@@ -39,7 +34,7 @@ export interface ApiParts {
 }
 
 export function openCluster(
-  { folder, membership, salt, workers }: ApiParts,
+  { folder, membership, salt, workers, slowCalls }: ApiParts & { readonly slowCalls: SlowCalls },
   { clock, settings, random, log, metrics, machine }: ServerContext,
   opened: Undo,
 ): Cluster {
@@ -52,6 +47,7 @@ export function openCluster(
     coordinator: random.bytes(4).readUInt32BE(),
     blobSlice: () => (threads !== undefined && threads.self < threads.slices ? threads.self : 0),
     pingWorkers: offerPings(threads ?? soleThread(), machine),
+    slowCalls,
     settings: settings.cluster,
     clock,
     random,
@@ -125,25 +121,28 @@ export interface ObjectListenerParts extends Omit<ApiParts, 'membership'> {
   readonly tls: ServerTls | undefined;
   readonly served: Pick<
     Parameters<typeof createS3Server>[0],
-    'objects' | 'authenticator' | 'stored' | 'traffic' | 'isPaused' | 'iamChanges' | 'prepare'
+    | 'objects'
+    | 'authenticator'
+    | 'stored'
+    | 'traffic'
+    | 'requests'
+    | 'isPaused'
+    | 'iamChanges'
+    | 'prepare'
   >;
 }
 
 export async function listenForObjects(
   { folder, baseAddress, salt, tls, served, workers }: ObjectListenerParts,
-  { clock, settings, random, log, metrics, net, machine }: ServerContext,
+  { clock, settings, random, log, metrics, net }: ServerContext,
   opened: Undo,
 ): Promise<ObjectApi> {
   const audit = openAuditOutbox(served.objects.records, { clock, random, log }, opened);
-  const refusals = machine.createLogger({
-    level: 'info',
-    file: folder.path('log', refusalLog.name),
-    fileBytesMax: refusalLog.bytesMax,
-  });
+  // It runs after both listeners have closed.
+  opened.add(() => served.requests?.flush());
   const listenerOf = (service: 's3' | 'swift') => ({
     ...served,
     audit,
-    refusals,
     ...(tls && { tls }),
     address: movedAddressOf(baseAddress, service, settings.api),
     workers: workers && { threads: workers.threads, balance: workers.balances.http },

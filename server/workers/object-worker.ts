@@ -2,13 +2,14 @@
 
 import { assert, ServerTls, startJob, Undo } from '#common';
 import { Forwarder } from '#common/http/forwarding';
+import { SlowCalls } from '#common/work/slow-calls';
 import { trustedProxiesOf } from '#core/api/settings';
 import { decodeMap } from '#membership/cluster-map';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { Membership } from '#membership/membership';
 import { connectNodes } from '#membership/nodes/node-connections';
 import { keepRenewed } from '#membership/tls/certificates';
-import { TrafficCounts } from '#proxy';
+import { RequestRecorder, TrafficCounts } from '#proxy';
 import type { DeviceService } from '#wire';
 import { batchAccountChanges } from '../interfaces/account-changes.ts';
 import { listenForApi } from '../interfaces/api-listener.ts';
@@ -45,7 +46,8 @@ export async function openObjectWorker(
   const [apiPort, listeners, services, clients] = [new Undo(), new Undo(), new Undo(), new Undo()];
   const membership = await openMembership(parts, context, clients);
   const api = { folder, salt, membership, workers };
-  const cluster = openCluster(api, context, clients);
+  const slowCalls = new SlowCalls(workers.counters.slowCalls);
+  const cluster = openCluster({ ...api, slowCalls }, context, clients);
   membership.followedBy([cluster]);
   await membership.relocate(parts.addresses);
   const objects = createObjects({ ...api, cluster, soleCoordinator }, context);
@@ -55,6 +57,8 @@ export async function openObjectWorker(
   const identity = followIdentity({ folder, lease: () => lease }, main, context, services);
   const stored = batchAccountChanges(context.clock, (accounts) => void main.stored(accounts));
   const traffic = new TrafficCounts();
+  const keep = main.keepRequests;
+  const requests = new RequestRecorder({ clock: context.clock, slowCalls, keep });
   const regions = followRegions(objects, { threads, stored });
   services.add(() => regions(undefined));
   let tls: ServerTls | undefined;
@@ -67,7 +71,8 @@ export async function openObjectWorker(
     },
     listen: async (baseAddress, pair) => {
       tls = pair && new ServerTls(pair);
-      const served = { objects, stored, traffic, authenticator: identity.authenticator };
+      const { authenticator } = identity;
+      const served = { objects, stored, traffic, requests, authenticator };
       data = await listenForObjects({ ...api, baseAddress, tls, served }, context, listeners);
       const watching = startJob(objects.shards.watch, pace);
       listeners.add(() => watching.stop());
@@ -92,6 +97,7 @@ export async function openObjectWorker(
     replaceCertificate: async (pair) => tls?.replace(pair),
     identityChanged: async () => identity.forget(),
     takeTraffic: async () => [...traffic.take()].map(([account, lines]) => [account, [...lines]]),
+    flushRequests: () => requests.flush(),
     followRegions: regions,
     offerVolumes: async () => {
       const { joinMemory } = context.machine;

@@ -4,12 +4,14 @@
  * Every running worker has a cluster client and an object service, since it may own slices.
  */
 import { type KeyAndCertificate, Undo } from '#common';
+import type { SlowCalls } from '#common/work/slow-calls';
 import { type ClusterMap, encodeMap } from '#membership/cluster-map';
+import type { DataFolder } from '#membership/folder/data-folder';
 import type { IdentityLease } from '#membership/members/member-slot';
 import type { Membership, RingFollower } from '#membership/membership';
 import { movedAddressOf } from '#membership/ports';
 import type { ObjectService } from '#objects';
-import type { TrafficCounts } from '#proxy';
+import { RequestLog, RequestRecorder, type TrafficCounts } from '#proxy';
 import type { TlsIdentity } from '#wire';
 import type { ControlPlane, ObjectApi } from '../interfaces/plane-interfaces.ts';
 import type { ServerContext } from '../process/context.ts';
@@ -23,6 +25,8 @@ import {
 } from './worker-calls.ts';
 
 export interface ObjectWorkersParts {
+  readonly folder: DataFolder;
+  readonly slowCalls: SlowCalls;
   readonly membership: Membership;
   readonly salt: Buffer;
   readonly soleCoordinator: boolean;
@@ -35,8 +39,11 @@ export interface ObjectWorkersParts {
 /** A fifth of a member's lease. */
 const borrowedLeaseMs = 500;
 
-/** With a single worker, only `listen` has an effect. */
+/** With a single worker, only `listen` and the request log have an effect. */
 export class ObjectWorkers implements RingFollower {
+  readonly requestLog: RequestLog;
+  /** The main thread's. */
+  readonly requests: RequestRecorder;
   private readonly parts: ObjectWorkersParts;
   private readonly context: ServerContext;
   /** The newest map that the workers were given, which the main thread may not use yet. */
@@ -47,14 +54,27 @@ export class ObjectWorkers implements RingFollower {
   constructor(parts: ObjectWorkersParts, context: ServerContext) {
     this.parts = parts;
     this.context = context;
+    const { folder, slowCalls } = parts;
+    const { clock, log, metrics, settings } = context;
+    this.requestLog = new RequestLog({
+      disk: folder.disk,
+      path: folder.path('log', 'requests'),
+      settings: settings.proxy,
+      clock,
+      log,
+      metrics,
+      collect: () => Promise.all([this.requests.flush(), this.each((one) => one.flushRequests())]),
+    });
+    this.requests = new RequestRecorder({ clock, slowCalls, keep: this.requestLog.keep });
   }
 
   /** Runs before the main thread's own object service exists. */
   async open(opened: Undo): Promise<void> {
     const { membership, salt, soleCoordinator } = this.parts;
     const { workers } = this.context;
+    opened.add(() => this.requestLog.close());
     if (workers === undefined) return;
-    offerCalls(workers.threads, mainCalls(this.parts));
+    offerCalls(workers.threads, mainCalls(this.parts, this.requestLog));
     const leave = await workers.addRole<ObjectWorkerCalls & WorkerCalls>({
       load: (worker) => worker.loadObjects(),
       join: (worker) => {
@@ -129,7 +149,7 @@ export class ObjectWorkers implements RingFollower {
   }
 }
 
-function mainCalls({ control, lease, nodeTls }: ObjectWorkersParts): MainCalls {
+function mainCalls({ control, lease, nodeTls }: ObjectWorkersParts, log: RequestLog): MainCalls {
   return {
     logIn: (projectUser, password) => control.logIn(projectUser, password),
     validateLentToken: (token) => control.validateLentToken(token),
@@ -141,6 +161,8 @@ function mainCalls({ control, lease, nodeTls }: ObjectWorkersParts): MainCalls {
     stored: async (accounts) => {
       for (const account of accounts) control.stored(account);
     },
+    // The block is only lent.
+    keepRequests: async (stream, block) => log.keep(stream, Buffer.from(block)),
     clientCertificate: async () => ({ ...nodeTls }),
   };
 }

@@ -6,6 +6,7 @@ import { callsThrough } from '#common/threads/calls-through';
 import type { MapFile } from '#membership/cluster-map';
 import type { NodeAddress } from '#membership/membership';
 import type { BaseAddress } from '#membership/ports';
+import type { RequestStream } from '#proxy';
 import type { Traffic } from '#proxy/traffic';
 import type { RegionLink } from '#replicator/regions/buckets/bucket-calls';
 import type { RingEpochs, TlsIdentity } from '#wire';
@@ -68,6 +69,7 @@ export interface ObjectWorkerCalls {
   replaceCertificate(pair: KeyAndCertificate): Promise<void>;
   identityChanged(): Promise<void>;
   takeTraffic(): Promise<TrafficEntries>;
+  flushRequests(): Promise<void>;
   /** Undefined ends the link. */
   followRegions(state: RegionsState | undefined): Promise<void>;
   /** Loads the volume engine, and offers its calls. */
@@ -93,6 +95,7 @@ export interface MainCalls
   /** Waits for the member's lease on its copy of identity, and returns its remaining time. */
   confirmLease(): Promise<number>;
   stored(accounts: readonly string[]): Promise<void>;
+  keepRequests(stream: RequestStream, block: Uint8Array): Promise<void>;
   clientCertificate(): Promise<TlsIdentity>;
 }
 

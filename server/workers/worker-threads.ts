@@ -8,6 +8,7 @@ import {
   randomHex,
   type Undo,
 } from '#common';
+import { slowCallsMemory } from '#common/work/slow-calls';
 import { areOnHardDisks } from '#membership/disks/examine-disks';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { nodeJobs } from '#membership/status/jobs';
@@ -125,6 +126,7 @@ function createCounters(workers: number, processId: string): SharedCounters {
     http: counts(),
     devices: counts(),
     disks: createDiskTable(),
+    slowCalls: slowCallsMemory(),
   };
 }
 

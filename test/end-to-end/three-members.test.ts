@@ -92,6 +92,11 @@ test('any member finds the reason why another refused a request', async () => {
   await expect(a.call('refusal-show', { id: 'none' })).rejects.toThrow(
     withCode('refusal-missing', /replaced it$/),
   );
+  const logged = await c.pileus('requests', '--id', id, '--json');
+  expect(logged).toMatch(new RegExp(`"id":"${id}".*"status":403.*"machine":"[^"]`));
+  expect(await a.pileus('requests', '--refused', '--since', '1h')).toContain(id);
+  expect(await b.pileus('logs', 'refusals', '--grep', id)).toContain('s3:ListBucket');
+  expect((await a.call('request-stats')).silent).toEqual([]);
   const question = { container: 'papers', user: 'admin', action: 's3:GetObject' };
   expect((await c.call('access-show', question)).allowed).toBe(true);
 });

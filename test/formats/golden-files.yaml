@@ -182,6 +182,9 @@ verification:
 notification-queue:
   test: proxy/s3/notify/golden/notification-queue.test.ts
   1: proxy/s3/notify/golden/notification-queue-1.json
+request-log:
+  test: proxy/request-log/request-log.test.ts
+  1: proxy/request-log/golden/request-log-1.bin
 audit-outbox:
   test: common/audit/audit-outbox.test.ts
   1: common/audit/golden/outbox-row-1.json

@@ -86,6 +86,7 @@ const publicFiles: Readonly<Record<string, readonly string[]>> = {
   proxy: [
     'access/names/bind-stored',
     'authenticator',
+    'request-log/',
     's3/config/anonymous-policy',
     's3/iam/regions/shared-iam',
     's3/own-client',

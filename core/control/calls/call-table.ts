@@ -52,6 +52,7 @@ import type {
   NetworkStatus,
   ReplicationBacklog,
 } from './call-results.ts';
+import { requestCallTable } from './request-call-table.ts';
 import { type CallPage, cursor, erasureCode, storageCallTable } from './storage-call-table.ts';
 
 export type CallName = keyof typeof callTable;
@@ -122,6 +123,7 @@ export const callTable = {
   ...regionCallTable,
   ...protectionCallTable,
   ...storageCallTable,
+  ...requestCallTable,
   info: takes({}).returns<CloudInfo>(),
   status: takes({}).returns<CloudStatus>(),
   /** The control plane's version. Releases up to 0.5.0 lack the call. */

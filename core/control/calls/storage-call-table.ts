@@ -7,11 +7,11 @@ import type {
   BucketPath,
   BucketState,
   LockOption,
-  LoggedRefusal,
   PublicState,
   RestorePreview,
   RestoreStatus,
 } from '#proxy';
+
 import type { VerifyPage } from '#replicator/verify/index';
 import { flag, integer, name, optional, takes, text } from '#wire/operator/call-table';
 
@@ -177,8 +177,6 @@ export const storageCallTable = {
     swift: flag,
     http: flag,
   }).returns<AccessAnswer>(),
-  /** `machine` is the other member that refused the request. */
-  'refusal-show': takes({ id: text(128) }).returns<LoggedRefusal & { readonly machine?: string }>(),
 
   'quota-list': takes({ after: cursor }).returns<CallPage<ProjectQuotas>>(),
   'quota-show': takes({ name }).returns<ProjectQuotas>(),

@@ -1,17 +1,8 @@
 /** The explanations agree with what requests get. */
-import { mkdtemp, readdir, rm, stat } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import {
-  createLogger,
-  defaultsOf,
-  type Logger,
-  seededRandom,
-  systemClock,
-  systemDisk,
-} from '#common';
+import { defaultsOf, seededRandom, systemClock } from '#common';
 import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { createIamUser, policyOf, type Signer } from '../../s3/testing/iam-client.ts';
 import {
   blueReader,
@@ -22,22 +13,18 @@ import {
 } from '../../s3/testing/s3-test-server.ts';
 import { send } from '../../s3/testing/signed-client.ts';
 import { swiftSettings } from '../../swift/settings.ts';
+import { memoryRequestLog } from '../../testing/request-log.ts';
 import { bucketAccess } from './bucket-access.ts';
-import { findRefusal } from './refusal-log.ts';
 
 const bucket = { account: 'AUTH_blue', container: 'photos' };
 const arn = 'arn:aws:s3:::photos';
-const fileBytesMax = 16_384;
+const { recorder, find, log } = memoryRequestLog();
 let world: S3TestServer;
 let access: ReturnType<typeof bucketAccess>;
-let folder: string;
-let refusals: Logger;
 let backup: Signer;
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'pileus-refusals-'));
-  refusals = createLogger({ level: 'info', file: join(folder, 'log'), fileBytesMax });
-  world = await startS3TestServer({ refusals });
+  world = await startS3TestServer({ requests: recorder });
   access = bucketAccess({
     objects: world.objects,
     authenticator: testAuthenticator,
@@ -70,15 +57,14 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await world.close();
-  await flushed();
-  await rm(folder, { recursive: true });
+  await log.close();
 });
 
-const flushed = () => new Promise((resolve) => refusals.flush(resolve));
-
 async function reasonFor(id: unknown) {
-  await flushed();
-  return findRefusal(systemDisk, { path: join(folder, 'log'), requestId: String(id) });
+  const { path, refusal, reason } = await until(
+    async () => (await find({ id: String(id) }))[0] ?? expect.unreachable(),
+  );
+  return refusal && { path, reason, ...refusal };
 }
 
 test('the list says who can do what, and why', async () => {
@@ -158,17 +144,4 @@ test('the reason for a refusal is found by its request ID, and is not in the res
   expect(await bySwift('/a?temp_url_expires=1&temp_url_sig=0')).toContain('has expired');
   const allowed = await send(world, { path: '/photos/a' });
   expect(await reasonFor(allowed.headers['x-amz-request-id'])).toBeUndefined();
-});
-
-test('a flood of refusals only rotates their log', async () => {
-  const path = `/photos/private/${'x'.repeat(1_000)}`;
-  const ids: unknown[] = [];
-  for (let count = 0; count < 60; count++) {
-    ids.push((await send(world, { path, anonymous: true })).headers['x-amz-request-id']);
-    await flushed();
-  }
-  expect(await reasonFor(ids[0])).toBeUndefined();
-  for (const id of ids.slice(-10)) expect(await reasonFor(id)).toMatchObject({ status: 403 });
-  expect(await readdir(folder)).toEqual(['log', 'log.1']);
-  expect((await stat(join(folder, 'log.1'))).size).toBeLessThan(fileBytesMax + 2_048);
 });

@@ -1,10 +1,10 @@
 /** The principal of a request to S3, IAM, STS or MinIO's admin API. */
 import type { Caller as AccessCaller } from '../../access/caller.ts';
 import type {
+  AccessTrace,
   Conditions,
   Decision,
   Principal,
-  RefusalTrace,
   Resource,
 } from '../../access/decision.ts';
 import { type Grounds, keystoneGround } from '../iam/sharing-records.ts';
@@ -27,7 +27,7 @@ const callerOf = ({
 class S3Principal implements Principal {
   readonly api = 's3';
   readonly caller: AccessCaller;
-  readonly trace: RefusalTrace;
+  readonly trace: AccessTrace;
   private readonly request: S3Request;
 
   constructor(request: S3Request) {
@@ -50,7 +50,7 @@ export const s3Principal = (request: S3Request): Principal => new S3Principal(re
 export interface IamRequester extends Pick<AccessCaller, 'rules'> {
   readonly caller?: Caller | undefined;
   readonly context: Conditions;
-  readonly trace?: RefusalTrace | undefined;
+  readonly trace?: AccessTrace | undefined;
 }
 
 export function iamPrincipal({ caller, rules, context, trace }: IamRequester): Principal {

@@ -37,6 +37,8 @@ export const onForm: Target<PostedForm> = async (authorizer) => {
         "Bucket POST must contain a field named 'key'.  If it is specified, please check the order of the fields.",
     });
   const proof = await authenticateForm(form.fields, services.proving);
+  sent.trace.caller = proof?.caller;
+  sent.trace.object = key;
   if (proof !== undefined) services.keyUses.note(proof.caller, 's3', sent.nowMs);
   const policyText = form.fields.get('policy');
   const policy = policyText === undefined ? undefined : parsePostPolicy(policyText);

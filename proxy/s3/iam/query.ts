@@ -1,6 +1,6 @@
 /** The input of an IAM or STS action. */
 import type { AccessRules } from '../../access/caller.ts';
-import type { RefusalTrace } from '../../access/decision.ts';
+import type { AccessTrace } from '../../access/decision.ts';
 import type { Caller } from '../request/request.ts';
 import type { Accounts } from './accounts.ts';
 import type { Grounds } from './sharing-records.ts';
@@ -10,7 +10,7 @@ export interface Query {
   readonly caller: Caller;
   readonly rules?: AccessRules | undefined;
   readonly nowMs: number;
-  readonly trace?: RefusalTrace;
+  readonly trace?: AccessTrace;
   readonly region?: string;
   /** What allowed the call, for a key that it creates. */
   readonly grounds: Grounds;

@@ -3,9 +3,8 @@
 import type { Clock } from '#common';
 import type { BodySource, Container } from '#objects';
 import type { Caller as AccessCaller } from '../../access/caller.ts';
-import type { RefusalTrace } from '../../access/decision.ts';
 import type { Identity } from '../../authenticator.ts';
-import type { Reply } from '../../exchange.ts';
+import type { Reply, Trace } from '../../exchange.ts';
 import type { PayloadPlan } from '../body/payload.ts';
 import type { Session } from '../iam/session-tokens.ts';
 import type { RequestHead } from './request-head.ts';
@@ -53,7 +52,7 @@ export interface S3Request extends Pick<AccessCaller, 'rules' | 'accountStates'>
   readonly wire: BodySource;
 }
 
-export interface RequestTrace extends RefusalTrace {
+export interface RequestTrace extends Trace {
   operation: string;
   container?: Container;
   /** For the audit log: the form of an IAM or STS request, and what an operation adds. */

@@ -1,5 +1,6 @@
 /** Looks up the access key of a Keystone user, an IAM user or an STS session. */
 import { type AccessKey, type Authenticator, accountOf } from '../../authenticator.ts';
+import { keyDigest } from '../../request-log/filter.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import type { Caller } from '../request/request.ts';
 
@@ -60,6 +61,13 @@ async function loadKey(
     throw new S3Failure('InvalidAccessKeyId', { details: { AWSAccessKeyId: accessKey } });
   const { secret, identity, generatedMs } = known;
   return { secret, caller: { ...callerOf(accessKey, identity), generatedMs } };
+}
+
+/** For the request log: the access key with which a request failed to authenticate. */
+export function claimedKeyOf(error: unknown): string | undefined {
+  const key = error instanceof S3Failure ? error.details.AWSAccessKeyId : undefined;
+  if (key === undefined || !(error instanceof S3Failure)) return undefined;
+  return error.s3Code === 'SignatureDoesNotMatch' ? key : keyDigest(key);
 }
 
 function callerOf(accessKey: string, identity: Caller['identity']): Caller {

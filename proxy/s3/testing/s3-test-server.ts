@@ -18,6 +18,7 @@ import {
 } from '../../../objects/testing/memory-cluster.ts';
 import type { AccessKey, Authenticator, Identity } from '../../authenticator.ts';
 import type { Handler } from '../../exchange.ts';
+import type { RequestRecorder } from '../../request-log/recorder.ts';
 import { createS3Server, createSwiftServer } from '../../server.ts';
 import { type ProxySettings, proxySettings } from '../../settings.ts';
 import { type SwiftSettings, swiftSettings } from '../../swift/settings.ts';
@@ -97,7 +98,7 @@ export interface S3TestServerOptions {
   readonly foreignStores?: ForeignStores;
   readonly importHost?: ImportHost;
   readonly log?: Logger;
-  readonly refusals?: Logger;
+  readonly requests?: RequestRecorder;
   readonly audit?: AuditSink;
   readonly sessionKey?: () => string | undefined;
   readonly prepare?: (handler: Handler) => Promise<void>;
@@ -109,8 +110,8 @@ export async function startS3TestServer(options: S3TestServerOptions = {}): Prom
   const random = options.random ?? seededRandom(7);
   const settings: ProxySettings = settingsWith(proxySettings, options.proxy);
   const cluster = createMemoryCluster(seededRandom(1), systemClock);
-  const { refusals } = options;
-  const shared = { clock: systemClock, log: options.log ?? silentLogger, random, refusals };
+  const { requests } = options;
+  const shared = { clock: systemClock, log: options.log ?? silentLogger, random, requests };
   const { audit, importHost } = options;
   const authenticator = { ...testAuthenticator, ...options.authenticator };
   const { tables, blobs } = options.store ?? cluster;

@@ -1,0 +1,67 @@
+/** Which records of the request log a search wants. */
+
+import type { Buffer } from 'node:buffer';
+import { hash } from 'node:crypto';
+import type { RequestRecord } from './blocks.ts';
+
+export interface RequestFilter {
+  readonly id?: string | undefined;
+  readonly key?: string | undefined;
+  /** These two are a name or an ID. */
+  readonly user?: string | undefined;
+  readonly project?: string | undefined;
+  readonly bucket?: string | undefined;
+  /** The start of an object's name. */
+  readonly prefix?: string | undefined;
+  readonly action?: string | undefined;
+  readonly address?: string | undefined;
+  /** Such as `403`, or `5xx` for a class. */
+  readonly status?: string | undefined;
+  readonly refused?: boolean | undefined;
+  readonly slowerMs?: number | undefined;
+  readonly sinceMs?: number | undefined;
+  readonly untilMs?: number | undefined;
+}
+
+/** How a key is logged that is not valid. It may be a secret that was typed in its place. */
+export const keyDigest = (accessKey: string): string =>
+  `sha256:${hash('sha256', accessKey).slice(0, 16)}`;
+
+/** False if no record of the block with this JSON matches. Much cheaper than parsing it. */
+export function mayMatch(json: Buffer, filter: RequestFilter): boolean {
+  const { id, key, user, project, bucket, prefix, address, refused } = filter;
+  const has = (text: string | undefined) =>
+    text === undefined || json.includes(JSON.stringify(text).slice(1, -1));
+  return (
+    [id, user, project, bucket, prefix, address].every(has) &&
+    (key === undefined || has(key) || has(keyDigest(key))) &&
+    (refused !== true || has('refusal'))
+  );
+}
+
+export function matcherOf(filter: RequestFilter): (record: RequestRecord) => boolean {
+  const { id, key, user, project, bucket, prefix = '', address, refused, slowerMs = 0 } = filter;
+  const { sinceMs = 0, untilMs = Number.POSITIVE_INFINITY } = filter;
+  const digest = key === undefined ? undefined : keyDigest(key);
+  const status = filter.status?.replace(/x+$/i, '') ?? '';
+  const action = filter.action?.toLowerCase().replace(/^s3:/, '');
+  const isAmong = (wanted: string | undefined, ...texts: (string | undefined)[]) =>
+    wanted === undefined || texts.includes(wanted);
+  const isWanted = (does: string, inBucket: string, object: string) =>
+    isAmong(action, does.toLowerCase().replace(/^s3:/, '')) &&
+    isAmong(bucket, inBucket) &&
+    object.startsWith(prefix);
+  const isInSpan = (atMs: number) => atMs >= sinceMs && atMs <= untilMs;
+  return (one) =>
+    isAmong(id, one.id) &&
+    (isAmong(key, one.key, one.session) || one.key === digest) &&
+    isAmong(user, one.user, one.user_id) &&
+    isAmong(project, one.project, one.project_id) &&
+    isAmong(address, one.address) &&
+    String(one.status).startsWith(status) &&
+    (refused !== true || one.refusal !== undefined) &&
+    one.total_ms >= slowerMs &&
+    (isWanted(one.action, one.bucket, one.object) ||
+      one.others?.some((other) => isWanted(...other)) === true) &&
+    isInSpan(Date.parse(one.time));
+}

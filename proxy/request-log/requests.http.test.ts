@@ -1,0 +1,129 @@
+/** What the request log says of real S3 and Swift requests. */
+import { createHash, createHmac } from 'node:crypto';
+import * as http from 'node:http';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { systemClock } from '#common';
+import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
+import { blueKey, type S3TestServer, startS3TestServer } from '../s3/testing/s3-test-server.ts';
+import { type Call, send, signCall } from '../s3/testing/signed-client.ts';
+import { memoryRequestLog } from '../testing/request-log.ts';
+import { ratesOf } from './rates.ts';
+
+const { recorder, find, log } = memoryRequestLog();
+const token = { 'x-auth-token': 'token-blue' };
+let world: S3TestServer;
+
+beforeAll(async () => {
+  world = await startS3TestServer({ requests: recorder });
+  await send(world, { method: 'PUT', path: '/papers' });
+  await send(world, { method: 'PUT', path: '/papers/a', body: 'text' });
+});
+afterAll(() => Promise.all([world.close(), log.close()]));
+
+const recordOf = (id: unknown) =>
+  until(async () => (await find({ id: String(id) }))[0] ?? expect.unreachable());
+const byS3 = async (call: Call) => recordOf((await send(world, call)).headers['x-amz-request-id']);
+
+async function bySwift(path: string, init: Parameters<typeof fetch>[1] = { headers: token }) {
+  const answer = await fetch(`${world.swift}/AUTH_blue${path}`, init);
+  await answer.arrayBuffer();
+  return recordOf(answer.headers.get('x-trans-id'));
+}
+
+test('a record has the ID that the client saw, the caller, the object and the sizes', async () => {
+  const body = Buffer.alloc(3_000_000, 1);
+  const same = { user: 'blue', project: 'blue', account: 'AUTH_blue', address: '127.0.0.1' };
+  const object = { ...same, bucket: 'papers', object: 'big one', status: 200 };
+  expect(await byS3({ method: 'PUT', path: '/papers/big%20one', body })).toMatchObject({
+    ...object,
+    api: 's3',
+    action: 'PutObject',
+    key: blueKey.accessKey,
+    received_bytes: body.length,
+  });
+  const read = { ...object, action: 'GetObject', sent_bytes: body.length };
+  expect(await byS3({ path: '/papers/big%20one', presign: true })).toMatchObject(read);
+  expect(await bySwift('/papers/big%20one')).toMatchObject({ ...read, api: 'swift', key: '' });
+  expect(await byS3({ path: '/papers/a' })).toMatchObject({ sent_bytes: 4 });
+  expect(await byS3({ method: 'HEAD', path: '/papers/a' })).toMatchObject({ sent_bytes: 0 });
+});
+
+test('copies and bulk deletions name their other objects, and a search finds those', async () => {
+  const headers = { 'x-amz-copy-source': '/papers/a' };
+  const copy = await byS3({ method: 'PUT', path: '/papers/b', headers });
+  expect(copy.others).toEqual([['s3:GetObject', 'papers', 'a']]);
+  const body = '<Delete><Object><Key>b</Key></Object><Object><Key>c</Key></Object></Delete>';
+  const md5 = { 'content-md5': createHash('md5').update(body).digest('base64') };
+  const deletion = await byS3({ method: 'POST', path: '/papers?delete', body, headers: md5 });
+  expect(deletion.others?.map(([, , key]) => key)).toEqual(['b', 'c']);
+  await send(world, { method: 'PUT', path: '/papers/c', body: 'x' });
+  const plain = { ...token, 'content-type': 'text/plain' };
+  const bulk = await bySwift('?bulk-delete', { method: 'POST', headers: plain, body: 'papers/c' });
+  expect(bulk.action).toBe('BulkDelete');
+  const found = await find({ action: 'DeleteObject', bucket: 'papers', prefix: 'c' });
+  expect(found.map(({ id }) => id)).toEqual([deletion.id, bulk.id]);
+});
+
+test('no record holds a signature, a token or a key of encryption', async () => {
+  const headers = { ...token, 'x-account-meta-temp-url-key': 'signing-key' };
+  await bySwift('', { method: 'POST', headers });
+  const expires = 4_000_000_000;
+  const signed = `GET\n${expires}\n/v1/AUTH_blue/papers/a`;
+  const signature = createHmac('sha256', 'signing-key').update(signed).digest('hex');
+  const link = `/papers/a?temp_url_expires=${expires}&temp_url_sig=${signature}`;
+  expect(await bySwift(link, {})).toMatchObject({ status: 200, is_signed_link: true });
+  expect(await bySwift(link, { method: 'DELETE' })).toMatchObject({ status: 401 });
+  const sse = Buffer.alloc(32, 7).toString('base64');
+  const customer = { 'x-amz-server-side-encryption-customer-key': sse };
+  await byS3({ path: '/papers/a', headers: customer });
+  await byS3({ path: '/papers/a', presign: true, key: { ...blueKey, secret: 'wrong' } });
+  const swapped = { ...blueKey, accessKey: 'theSecretInPlaceOfItsKey' };
+  const { id } = await byS3({ path: '/papers/a', key: swapped });
+  expect(await find({ key: swapped.accessKey })).toMatchObject([{ id, status: 403 }]);
+  const text = JSON.stringify(await find());
+  for (const secret of [signature, 'signing-key', 'token-blue', sse, swapped.accessKey, 'X-Amz-'])
+    expect(text).not.toContain(secret);
+});
+
+test('the time for which a client holds back its body counts as waiting for it', async () => {
+  const call = { method: 'PUT', path: '/papers/slow', presign: true };
+  const headers = { 'content-length': 2, expect: '100-continue' };
+  const { path } = signCall(world, call);
+  const request = http.request({
+    host: '127.0.0.1',
+    port: world.port,
+    method: 'PUT',
+    path,
+    headers,
+    agent: false,
+  });
+  const answered = new Promise<http.IncomingMessage>((resolve) => request.on('response', resolve));
+  // The server asks for the body when it starts to wait for it.
+  await new Promise((resolve) => request.on('continue', resolve));
+  const beforeMs = systemClock.monotonicMs();
+  await send(world, { path: '/papers/a' });
+  const heldMs = systemClock.monotonicMs() - beforeMs;
+  request.end('ab');
+  const record = await recordOf((await answered).resume().headers['x-amz-request-id']);
+  expect(record.client_ms).toBeGreaterThanOrEqual(Math.floor(heldMs));
+  expect(record.total_ms).toBeGreaterThanOrEqual(record.client_ms);
+});
+
+test('health checks are left out, and a bucket with the name of one is not', async () => {
+  await send(world, { path: '/minio/health/live', anonymous: true });
+  await byS3({ path: '/healthcheck' });
+  expect(await find({ action: 'HealthProbe' })).toEqual([]);
+});
+
+test('the rates come from the same records', async () => {
+  const rates = await until(async () => {
+    await byS3({ path: '/papers/a' });
+    const found = ratesOf([await log.tally()]);
+    expect(found.bucket.map(({ name }) => name)).toContain('papers');
+    return found;
+  });
+  expect(rates.key).toContainEqual(
+    expect.objectContaining({ name: blueKey.accessKey, user: 'blue' }),
+  );
+});
