@@ -1,5 +1,6 @@
 /** Structured logging with pino. Each module gets a child logger with its name. */
 import { type Logger as PinoLogger, pino } from 'pino';
+import type { MemoryBudget } from './memory/memory-budget.ts';
 import type { Idleness } from './work/idleness.ts';
 import { LogFile } from './work/log-file.ts';
 import { reportFailure, reportSuccess, type WorkHealth } from './work/work-health.ts';
@@ -11,6 +12,7 @@ import { reportFailure, reportSuccess, type WorkHealth } from './work/work-healt
 export interface WorkObservers {
   readonly work?: WorkHealth | undefined;
   readonly idleness?: Idleness | undefined;
+  readonly memory?: MemoryBudget | undefined;
 }
 
 /** A child has the observers of its parent. */
@@ -56,7 +58,8 @@ export function createLogger(options: LogOptions): Logger {
             error === undefined ? reportSuccess(log, work) : reportFailure(log, work, error),
         });
   const root = withMergedBindings(pino(settings, file ?? options.stream));
-  const log: Logger = Object.assign(root, { work: options.work, idleness: options.idleness });
+  const { idleness, memory } = options;
+  const log: Logger = Object.assign(root, { work: options.work, idleness, memory });
   return log;
 }
 

@@ -1,11 +1,12 @@
 /** Shared dependencies of the object service. */
 
-import type { Clock, Locks, Logger, Random, Shares } from '#common';
+import type { Clock, Locks, Logger, Random } from '#common';
 import type { Blobs, ReferenceClock, Tables } from '#quorum';
 import type { ChangedContainers } from './accounts/changed-containers.ts';
 import type { CodingPolicies } from './blobs/coding-policies.ts';
 import type { DeletionQueue } from './blobs/deletion-queue.ts';
 import type { ReadLeases } from './blobs/read-leases.ts';
+import type { SpareBodyMemory } from './blobs/spare-body-memory.ts';
 import type { ContainerCache } from './containers/container-cache.ts';
 import type { RecentHoldings } from './containers/container-holdings.ts';
 import type { SoleCoordinator } from './containers/sole-coordinator.ts';
@@ -48,7 +49,7 @@ export interface ObjectContext {
   readonly listings: ListingQueue;
   readonly regions: RegionHooks;
   /** The budget of `spareBodyBytes`, shared between accounts. */
-  readonly spareBodyMemory: Shares;
+  readonly spareBodyMemory: SpareBodyMemory;
   readonly encryption: ObjectEncryption;
   /** Random, and the same in all workers. It distinguishes this process's claims from others. */
   readonly processId: string;

@@ -1,6 +1,6 @@
 /** Assembles the object service. */
 
-import { KeyedLocks, randomHex, Shares, soleThread, ThreadLocks } from '#common';
+import { KeyedLocks, randomHex, soleThread, ThreadLocks } from '#common';
 import type { WorkFolder } from '#common/work/line-file';
 import { onceSuccessful } from '#common/work/once-successful';
 import { ownerLagMs, ReferenceClock } from '#quorum';
@@ -13,6 +13,7 @@ import { sharedHolds } from './blobs/blob-holds.ts';
 import { CodingPolicies } from './blobs/coding-policies.ts';
 import { DeletionQueue } from './blobs/deletion-queue.ts';
 import { ReadLeases } from './blobs/read-leases.ts';
+import { spareBodyMemory } from './blobs/spare-body-memory.ts';
 import { ContainerCache } from './containers/container-cache.ts';
 import { RecentHoldings } from './containers/container-holdings.ts';
 import { createContainers } from './containers/containers.ts';
@@ -161,7 +162,7 @@ export function createObjectService(input: ObjectServiceOptions): ObjectService 
     deletions: new DeletionGroups(),
     listings: new ListingQueue(clock),
     regions: new RegionHooks(options.random),
-    spareBodyMemory: new Shares(settings.spareBodyBytes),
+    spareBodyMemory: spareBodyMemory(settings.spareBodyBytes, options.log.memory),
     encryption,
     processId,
     fences,

@@ -3,7 +3,7 @@
  * are, encrypted or not. The row then switches to the copy if it still refers to the original. A
  * failure changes nothing.
  */
-import { sumOf } from '#common';
+import { jobStep, sumOf } from '#common';
 import type { Code } from '#quorum';
 import { uploadDeadline } from './blobs/body-writer.ts';
 import { codeForLength, hasCode } from './blobs/coding-policies.ts';
@@ -104,8 +104,11 @@ export async function rewriteBlobs<T>(
   let release = () => {};
   let isUsed = false;
   try {
-    for (const blob of blobs)
-      written.push({ ...(await rewriteOne(context, blob, code)), soleIn: context.lossEpoch() });
+    for (const blob of blobs) {
+      const step = { job: 'conversion', bytes: Math.min(2 * blob.length, rewriteBytesMax) };
+      const ref = await jobStep(context.log, step, () => rewriteOne(context, blob, code));
+      written.push({ ...ref, soleIn: context.lossEpoch() });
+    }
     checkDeadline();
     release = context.garbage.hold(written);
     isUsed = true;
@@ -117,6 +120,9 @@ export async function rewriteBlobs<T>(
     release();
   }
 }
+
+/** The segments that are being coded and written. The reads take spare memory. */
+const rewriteBytesMax = 4 * 1024 * 1024;
 
 async function rewriteOne(
   { blobs }: ObjectContext,

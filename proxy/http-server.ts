@@ -12,6 +12,7 @@ import {
   checkRequests,
   forwardedClients,
   type Idleness,
+  type MemoryBudget,
   messageOf,
   type Net,
   prepareConnections,
@@ -23,6 +24,7 @@ import {
 } from '#common';
 import { withoutSchemas } from '#common/http/fastify-options';
 import type { ConnectionBalance } from '#common/threads/connection-balance';
+import { countConnections, RequestMemory } from './client-memory.ts';
 import type { Ended, Exchange, Handler, Reply } from './exchange.ts';
 import {
   type ParsedRequest,
@@ -36,6 +38,7 @@ import type { ProxySettings } from './settings.ts';
 import { sandboxed } from './shared-origin.ts';
 
 export interface RequestLog {
+  readonly memory?: MemoryBudget | undefined;
   info(fields: Readonly<Record<string, unknown>>, text: string): void;
 }
 
@@ -105,6 +108,7 @@ export async function listenHttp(
     });
     if (options.isNodeOnly !== true) takePlain(server, options, { answer, plain });
     prepareConnections(server, options.proxies);
+    if (options.log.memory !== undefined) countConnections(server, options.log.memory);
     return server;
   };
   const app = fastify({
@@ -277,21 +281,26 @@ function createAnswer(options: HttpServerOptions, closing: AbortSignal): Answer 
     let isAborted = false;
     const { balance } = options;
     balance?.begin(channel.socket);
+    const memory = log.memory && new RequestMemory(log.memory, exchange, channel.socket);
     try {
-      handled = await handler(exchange);
+      handled = await (memory?.run(() => handler(exchange)) ?? handler(exchange));
+      // A refused client may go on sending for seconds, and must not keep others out meanwhile.
+      if (handled.status >= 400 && !body.isDone) memory?.end();
       responseMs = clock.monotonicMs() - exchange.startedMs;
       // Below a prefix, objects share their origin with the cloud's own APIs.
       const reply = prefix === undefined ? handled : sandboxed(handled);
       const isLast = closing.aborted || balance?.sheds(channel.socket) === true;
       isAborted = channel.socket.destroyed;
       if (!isAborted && method !== 'HEAD') body.sentBytes = wholeBytesOf(reply);
-      await channel.send(reply, isLast);
+      const send = () => channel.send(reply, isLast);
+      await (memory === undefined ? send() : memory.run(send));
     } catch (error) {
       const fields = { transaction: exchange.transactionId, reason: messageOf(error) };
       log.info(fields, 'response aborted');
       isAborted = true;
       channel.cut();
     } finally {
+      memory?.end();
       balance?.end(channel.socket);
       body.close();
     }

@@ -3,6 +3,7 @@ import type { Clock, Logger, Metrics } from '#common';
 import type { Handler, Stage } from './exchange.ts';
 import type { ProxySettings } from './settings.ts';
 import { createAdmission } from './stages/admission.ts';
+import { createBodyMemory } from './stages/body-memory.ts';
 import { createHeaderBounds } from './stages/header-bounds.ts';
 import { createRequestMetrics } from './stages/request-metrics.ts';
 
@@ -17,7 +18,7 @@ export interface PipelineOptions {
 }
 
 export function createPipeline(options: PipelineOptions, dialect: Handler): Handler {
-  const stages = [createRequestMetrics, createAdmission, createHeaderBounds];
+  const stages = [createRequestMetrics, createBodyMemory, createAdmission, createHeaderBounds];
   return compose(
     stages.map((create) => create(options)),
     dialect,

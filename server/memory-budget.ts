@@ -1,5 +1,5 @@
-/** Lowers the defaults of caches and buffers on a small machine, or in a limited container. */
-import type { SettingsDeclaration } from '#common';
+/** Divides the memory of a machine, or a container's limit, between caches and work in flight. */
+import { MemoryBudget, type MemoryBudgetOptions, type SettingsDeclaration } from '#common';
 
 /** With this much memory the declared defaults apply. With less they shrink in proportion. */
 const ampleBytes = 2 * 1024 ** 3;
@@ -8,10 +8,32 @@ const baseBytes = 160 * 1024 ** 2;
 
 const budgeted: Readonly<Record<string, readonly string[]>> = {
   gateway: ['cacheBytes', 'bootSetBytes', 'requestBytesInFlightMax', 'segmentBuffersKept'],
-  proxy: ['spareBodyBytes'],
   cluster: ['blobLagTotalBytesMax'],
   storage: ['rowCacheBytes', 'indexCacheBytes'],
 };
+
+/** Of what the processes leave. The rest is for caches, garbage and the kernel. */
+const inFlightShare = 0.4;
+/** With less, not even a few transfers would fit. */
+const budgetBytesMin = 32 * 1024 ** 2;
+
+/** The main thread has the jobs, and serves slow clients alone, since they cause no load. */
+const mainShareMin = 1 / 3;
+
+/** The budget of one worker. */
+export function createMemoryBudget(
+  {
+    clock,
+    memoryBytes,
+    limitGarbage,
+  }: Omit<MemoryBudgetOptions, 'bytes'> & { readonly memoryBytes: number },
+  { self, count } = { self: 0, count: 1 },
+): MemoryBudget {
+  const mainShare = Math.max(mainShareMin, 1 / count);
+  const share = self === 0 ? mainShare : (1 - mainShare) / (count - 1);
+  const bytes = Math.max(budgetBytesMin, (memoryBytes - baseBytes) * inFlightShare * share);
+  return new MemoryBudget({ clock, bytes, limitGarbage });
+}
 
 /** A settings document that lies below the operator's. */
 export function defaultsWithin(

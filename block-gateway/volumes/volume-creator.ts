@@ -191,9 +191,7 @@ export class VolumeCreator {
     const begin = async (bytes: number) =>
       this.attempts.begin({ ...(await this.newHead(content, bytes)), state: 'creating' });
     if (request.isOriginal !== true || manifest.version === 1)
-      return await this.fill(await begin(sizeBytes), (to) =>
-        restoreInto(to, request, context.keys),
-      );
+      return await this.fill(await begin(sizeBytes), (to) => restoreInto(to, request, context));
     if ((await findHead(context.tables, manifest.volume)) !== undefined) {
       const message = `The clones of the deleted volume ${id} still use its ID. Restore it as a new volume`;
       throw new Failure('conflict', 'volume-in-use', message);

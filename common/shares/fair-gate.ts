@@ -8,6 +8,7 @@ import { Failure } from '../failure.ts';
 import { Shares } from './shares.ts';
 
 interface Waiter {
+  readonly slots: number;
   admit(): void;
   refuse(failure: Failure): void;
 }
@@ -24,6 +25,10 @@ export class FairGate {
     this.shares = new Shares(options.inFlightMax);
   }
 
+  get slotsMax(): number {
+    return this.options.inFlightMax;
+  }
+
   get inUse(): number {
     return this.shares.inUse;
   }
@@ -33,20 +38,23 @@ export class FairGate {
   }
 
   /**
-   * Waits for a slot. Fails `busy` if the tenant has too many waiters, and `closed` if `signal`
-   * aborts first. Each success needs one `leave` by the same tenant.
+   * Waits for slots. Fails `busy` if the tenant has too many waiters, and `closed` if `signal`
+   * aborts first. Each success needs one `leave` of as many, by the same tenant.
    */
-  enter(tenant: string, signal?: AbortSignal): Promise<void> {
+  enter(tenant: string, signal?: AbortSignal, slots = 1): Promise<void> {
     if (signal?.aborted === true) return Promise.reject(this.aborted(signal));
-    if (this.tryEnter(tenant)) return Promise.resolve();
+    if (this.tryEnter(tenant, slots)) return Promise.resolve();
     if (this.waiters >= this.options.waitingMax && !this.evictFor(tenant))
       return Promise.reject(this.busy());
     return new Promise((resolve, reject) => {
       const abort = () => {
         this.remove(tenant, waiter);
         reject(this.aborted(signal));
+        // Those behind it may need fewer slots.
+        this.admitWaiters();
       };
       const waiter: Waiter = {
+        slots,
         admit: () => {
           signal?.removeEventListener('abort', abort);
           resolve();
@@ -64,21 +72,14 @@ export class FairGate {
     });
   }
 
-  tryEnter(tenant: string): boolean {
-    return !this.queues.has(tenant) && this.shares.tryTake(tenant);
+  tryEnter(tenant: string, slots = 1): boolean {
+    return !this.queues.has(tenant) && this.shares.tryTake(tenant, slots);
   }
 
-  leave(tenant: string): void {
-    this.shares.release(tenant);
+  leave(tenant: string, slots = 1): void {
+    this.shares.release(tenant, slots);
     this.moveToBack(tenant);
-    for (let next = this.neediest(); next !== undefined; next = this.neediest()) {
-      const waiter = this.queues.get(next)?.[0];
-      // If this tenant is over its share, so are those that hold more slots.
-      if (waiter === undefined || !this.shares.tryTake(next)) return;
-      this.remove(next, waiter);
-      this.moveToBack(next);
-      waiter.admit();
-    }
+    this.admitWaiters();
   }
 
   async within<T>(tenant: string, work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
@@ -87,6 +88,17 @@ export class FairGate {
       return await work();
     } finally {
       this.leave(tenant);
+    }
+  }
+
+  private admitWaiters(): void {
+    for (let next = this.neediest(); next !== undefined; next = this.neediest()) {
+      const waiter = this.queues.get(next)?.[0];
+      // Those that hold more slots wait behind it, even if they need fewer.
+      if (waiter === undefined || !this.shares.tryTake(next, waiter.slots)) return;
+      this.remove(next, waiter);
+      this.moveToBack(next);
+      waiter.admit();
     }
   }
 

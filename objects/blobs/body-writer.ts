@@ -21,8 +21,10 @@ import {
   type Clock,
   directBlockBytes,
   giveBack,
+  type Logger,
+  type MemoryBudget,
   MultiBufferHash,
-  type Shares,
+  needMemory,
   shareLoan,
 } from '#common';
 import type {
@@ -40,6 +42,7 @@ import type { BodyBlob } from '../rows/object-row.ts';
 import { held } from '../rows/object-value.ts';
 import type { ObjectSettings } from '../settings.ts';
 import { codeForLength } from './coding-policies.ts';
+import type { SpareBodyMemory } from './spare-body-memory.ts';
 
 export interface StoredBody {
   readonly size: number;
@@ -72,7 +75,8 @@ export interface BodyParts {
   readonly clock: Clock;
   readonly referenceClock: ReferenceClock;
   readonly lossEpoch?: () => number;
-  readonly spareBodyMemory: Shares;
+  readonly spareBodyMemory: SpareBodyMemory;
+  readonly log?: Pick<Logger, 'memory'>;
   readonly garbage?: { explainFull(error: unknown, wantedBytes?: number): unknown };
 }
 
@@ -82,19 +86,22 @@ export const noBody = Buffer.alloc(0);
 const summedBytesMin = 32_768;
 
 const wideFactor = 4;
+/** A whole segment of the code, and the one before it with its parity. */
+const codingBytes = 2.5 * 1024 * 1024;
 
 /** `discard` receives blobs that were stored but will never be referenced. */
 export async function storeBody(
-  { blobs, clock, referenceClock, lossEpoch, spareBodyMemory, garbage }: BodyParts,
+  { blobs, clock, referenceClock, lossEpoch, spareBodyMemory, garbage, log }: BodyParts,
   settings: BodySettings,
   request: BodyRequest,
   discard: (blobs: readonly BodyBlob[]) => void,
 ): Promise<StoredBody> {
   if ((request.length ?? 0) > settings.objectBytesMax) throw tooLarge(settings);
-  const writer = new BodyWriter({ blobs, spareBodyMemory }, settings, request);
+  const writer = new BodyWriter({ blobs, spareBodyMemory, memory: log?.memory }, settings, request);
   const checkDeadline = uploadDeadline(clock, settings);
   const sinceUs = referenceClock.heldSinceUs();
   try {
+    await needMemory(uploadBytes(settings, request));
     await writer.read(request.body);
     const stored = await writer.finish();
     // Invariant: the row will refer to exactly the bytes that were received.
@@ -111,6 +118,16 @@ export async function storeBody(
   } finally {
     writer.close();
   }
+}
+
+/** Without spare memory: a batch each in the socket, being filled, being sent and being written. */
+function uploadBytes(
+  { bodyBufferBytes }: BodySettings,
+  { body, length, code }: BodyRequest,
+): number {
+  const bytes = Buffer.isBuffer(body) ? body.length : (length ?? Number.POSITIVE_INFINITY);
+  const isCoded = codeForLength(code, bytes) !== undefined;
+  return Math.min(2 * bytes, 4 * bodyBufferBytes + (isCoded ? codingBytes : 0));
 }
 
 export function checkBody(request: BodyRequest, stored: StoredBody): void {
@@ -162,7 +179,8 @@ class BodyWriter {
   private readonly length: number | undefined;
   private readonly code: Code | undefined;
   private readonly quota: QuotaClaim | undefined;
-  private readonly spareMemory: Shares;
+  private readonly spareMemory: SpareBodyMemory;
+  private readonly memory: MemoryBudget | undefined;
   private readonly account: string;
   /** Bytes reserved from `spareMemory`. */
   private spareBytes = 0;
@@ -183,13 +201,18 @@ class BodyWriter {
   private readonly done: BodyBlob[] = [];
 
   constructor(
-    { blobs, spareBodyMemory }: Pick<BodyParts, 'blobs' | 'spareBodyMemory'>,
+    {
+      blobs,
+      spareBodyMemory,
+      memory,
+    }: Pick<BodyParts, 'blobs' | 'spareBodyMemory'> & { readonly memory: MemoryBudget | undefined },
     settings: BodySettings,
     { container, length, code, body, quota }: BodyRequest,
   ) {
     this.blobs = blobs;
     this.settings = settings;
     this.spareMemory = spareBodyMemory;
+    this.memory = memory;
     this.account = container.account;
     this.batchBytes = wholeBlocks(settings.bodyBufferBytes);
     this.length = length;
@@ -231,6 +254,7 @@ class BodyWriter {
       throw objectFailure('body-too-long', message, { facts });
     }
     this.sum(chunk);
+    this.memory?.noteUsed(chunk.length);
     if (this.pendingBytes < this.batchBytes || this.pendingBytes === this.length) return;
     if (this.spareBytes === 0) this.widen();
     if (this.pendingBytes < this.flushBytes) return;

@@ -1,7 +1,7 @@
 /** Reads an object's bytes: from its row, or range by range from its blobs. */
 
 import type { Buffer } from 'node:buffer';
-import { assert } from '#common';
+import { assert, needMemory } from '#common';
 import { noteFailedRead } from '#common/work/failed-reads';
 import type { ObjectContext } from '../context.ts';
 import { decryptMetadata } from '../encryption/encrypted-metadata.ts';
@@ -10,6 +10,9 @@ import type { StoredObject } from '../object-service.ts';
 import type { BodyBlob, ObjectRow } from '../rows/object-row.ts';
 import { noBody } from './body-writer.ts';
 import { probeLaterBlobs } from './probe-blobs.ts';
+
+/** The shortest read of a stream, what the socket holds unsent, and the request itself. */
+const downloadBytes = 256 * 1024;
 
 /** `customerKey` is needed for an SSE-C object. */
 export function openStored(
@@ -76,6 +79,7 @@ export async function* readBlobs(
 ): AsyncIterable<Buffer> {
   const release = context.reads.begin(blobs, openedMs);
   try {
+    await needMemory(downloadBytes);
     if (blobs.length > 1) await probeLaterBlobs(context.blobs, blobs, { offset, length });
     let skip = offset;
     let left = length;

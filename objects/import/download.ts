@@ -1,5 +1,6 @@
 /** Stores the body of a source's object and checks it against its ETag. Nothing is visible yet. */
 import { createHash } from 'node:crypto';
+import { jobStep } from '#common';
 import { storeBody } from '../blobs/body-writer.ts';
 import { encryptBody } from '../encryption/body-cipher.ts';
 import type { ObjectPart } from '../object-service.ts';
@@ -11,6 +12,8 @@ import { type SourceObject, sourceFailure } from './import-service.ts';
 /** Called with the size of each chunk, and may delay it. */
 export type Throttle = (bytes: number) => Promise<void>;
 
+/** The batches being stored, and what the source has read ahead. */
+const heldBytesMax = 8 * 1024 * 1024;
 const storableEtag = /^[0-9a-f]{32}(-([1-9]\d{0,3}|10000))?$/;
 
 export async function download(
@@ -46,11 +49,10 @@ export async function download(
   const code = context.coding.findCodeFor(container.policy, system);
   const body = key ? encryptBody(key, chunks()) : chunks();
   const limits = { ...context.settings, objectBytesMax: Number.MAX_SAFE_INTEGER };
-  const { md5, blobs, inline } = await storeBody(
-    context,
-    limits,
-    { container, body, length: size, code },
-    discard,
+  const { md5, blobs, inline } = await jobStep(
+    context.log,
+    { job: 'import', bytes: Math.min(2 * size, heldBytesMax) },
+    () => storeBody(context, limits, { container, body, length: size, code }, discard),
   );
   if (stored) return { info: { ...object.info, system: stored }, blobs, body: inline };
   const isMultipart = kind === 'multipart';

@@ -1,10 +1,18 @@
 import { buffer } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
-import { alignedPool, Gate, giveBack, seededRandom } from '#common';
+import {
+  alignedPool,
+  Gate,
+  giveBack,
+  MemoryBudget,
+  seededRandom,
+  silentLogger,
+  VirtualClock,
+} from '#common';
 import type { Blobs } from '../blobs.ts';
 import { onHardDisk } from '../testing/hard-disk.ts';
 import { TestReplicas } from '../testing/world.ts';
-import { runMemoryBytesMax, wideStreamsMax } from './read-stream.ts';
+import { narrowReadBytes, runMemoryBytesMax, wideStreamsMax } from './read-stream.ts';
 
 const mebibyte = 1_048_576;
 // The period divides no segment or run.
@@ -36,6 +44,26 @@ test.each([
   await expectStream(blobs, (await blobs.put([data])).id, 7);
   expect(readsOf(world).sort()).toEqual(row.reads);
 });
+
+test.each([undefined, { k: 3, m: 2 }])(
+  'stalled streams hold no more than the spare memory, and others still finish (code %o)',
+  async (code) => {
+    const memory = new MemoryBudget({ clock: new VirtualClock(), bytes: 32 * mebibyte });
+    const log = Object.assign(silentLogger.child({}), { memory });
+    const { blobs } = new TestReplicas({ devices: 5, fragments: 5, log }).cluster();
+    const { id } = await blobs.put([data], { code });
+    const stalled = Array.from({ length: 40 }, () =>
+      blobs.stream(id, 0, data.length, data.length)[Symbol.asyncIterator](),
+    );
+    const lengths: number[] = [];
+    for (const stream of stalled) lengths.push((await stream.next()).value.length);
+    expect(lengths[0]).toBeGreaterThan(narrowReadBytes);
+    expect(lengths.at(-1)).toBe(narrowReadBytes);
+    await expectStream(blobs, id, 7);
+    for (const stream of stalled) await stream.return?.();
+    expect(memory.spare.inUse).toBe(0);
+  },
+);
 
 test('a coded stream takes local parity instead of remote data, and survives its loss', async () => {
   const world = new TestReplicas({ devices: 6, fragments: 6 });

@@ -1,9 +1,10 @@
 /**
  * Streams a range of a blob, with one read ahead. A read costs the same calls whatever its size, so
  * a limited number of streams read 4 MiB at a time, and the others 1 MiB. Hard disks are read in
- * still longer *runs* while memory lasts (../DESIGN.md).
+ * still longer *runs* while memory lasts (../DESIGN.md). All of that takes spare memory. Without
+ * any, a stream reads `narrowReadBytes` at a time, and nothing ahead.
  */
-import { giveBack, shareLoan } from '#common';
+import { giveBack, type SpareMemory, shareLoan } from '#common';
 import {
   type BlobKey,
   blobReadBytesMax,
@@ -29,6 +30,8 @@ export interface StreamRange {
   readonly owners: () => readonly Replica[];
 }
 
+/** The caller's own reservation covers a read of this size. */
+export const narrowReadBytes = 64 * 1024;
 /** Each holds up to two reads. */
 export const wideStreamsMax = 8;
 /** For all runs of a thread. */
@@ -45,7 +48,13 @@ export async function* readStream(
   const isWide = isLong && core.wideStreams < wideStreamsMax;
   const usualBytes = isWide ? longReadBytes : blobReadBytesMax;
   /** Of each read that is in flight or not yet sent, oldest first. */
-  const reserved: number[] = [];
+  const reserved: { readonly runBytes: number; readonly spare: SpareMemory | undefined }[] = [];
+  const { memory } = core.log;
+  const releaseOldest = () => {
+    const oldest = reserved.shift();
+    core.runBytes -= oldest?.runBytes ?? 0;
+    oldest?.spare?.release();
+  };
   let at = offset;
   const start = (): StreamRead | undefined => {
     if (at >= end) return undefined;
@@ -55,9 +64,14 @@ export async function* readStream(
     if (seeks && reserved.length > 0 && core.runBytes + runBytes > runMemoryBytesMax / 2)
       return undefined;
     if (core.runBytes + runBytes > runMemoryBytesMax) runBytes = 0;
+    const wantedBytes = Math.min(runBytes || usualBytes, Math.max(end - at, 2 * narrowReadBytes));
+    const spare = memory?.takeSpare(wantedBytes, 2 * narrowReadBytes);
+    if (spare?.bytes === 0 && reserved.length > 0) return undefined;
+    const isShrunk = spare !== undefined && spare.bytes < wantedBytes;
+    if (isShrunk) runBytes = 0;
     core.runBytes += runBytes;
-    reserved.push(runBytes);
-    const started = read(at, runBytes || usualBytes);
+    reserved.push({ runBytes, spare });
+    const started = read(at, isShrunk ? spare.bytes || narrowReadBytes : runBytes || usualBytes);
     // It may fail before it is awaited, which must not cause an unhandled rejection.
     started.pieces.catch(() => undefined);
     return started;
@@ -72,11 +86,12 @@ export async function* readStream(
       at = bytesOf(unsent) < bytes ? end : at + bytes;
       ahead = start();
       for (let piece = unsent.shift(); piece !== undefined; piece = unsent.shift()) yield piece;
-      core.runBytes -= reserved.shift() ?? 0;
+      releaseOldest();
+      memory?.noteUsed(bytes);
     }
   } finally {
     if (isWide) core.wideStreams -= 1;
-    for (const bytes of reserved) core.runBytes -= bytes;
+    while (reserved.length > 0) releaseOldest();
     giveAllBack(unsent);
     ahead?.pieces.then(giveAllBack, () => undefined);
   }

@@ -118,7 +118,8 @@ export class ReplicatedBlobs implements Blobs {
     const owners = () => this.core.ownersOf(this.core.hasher.ofBlob(id));
     return readStream(this.core, { offset, end, width: 1, owners }, (at, bytesMax) => {
       // Reads that start on the same boundaries find each other in the read cache.
-      const bytes = end - at <= bytesMax ? end - at : bytesMax - (at % blobReadBytesMax);
+      const pastBoundary = at % Math.min(bytesMax, blobReadBytesMax);
+      const bytes = end - at <= bytesMax ? end - at : bytesMax - pastBoundary;
       const key = blobKeyOf(this.core.hasher, id);
       return { bytes, pieces: this.reader.readForStream(key, at, bytes) };
     });

@@ -6,6 +6,7 @@ import {
   createMetrics,
   defaultsOf,
   Failure,
+  type Logger,
   type Random,
   seededRandom,
   silentLogger,
@@ -39,6 +40,7 @@ export interface TestReplica {
 
 export interface TestReplicasOptions {
   readonly seed?: number;
+  readonly log?: Logger;
   readonly devices?: number;
   readonly replicas?: number;
   /** The number of fragments of erasure-coded blobs, which go to the first devices. */
@@ -103,7 +105,7 @@ export class TestReplicas {
       clock: skewed(this.clock, skewUs),
       random: this.random,
       settings: { ...defaultsOf(clusterSettings), ...this.options.settings },
-      log: silentLogger,
+      log: this.options.log ?? silentLogger,
       metrics: createMetrics(),
     });
   }

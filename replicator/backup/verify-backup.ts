@@ -5,6 +5,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { compareUtf8, type Failure, inParallel, isFailure } from '#common';
 import { type NameVersions, readContainer } from '#objects/for-replicator';
+import { backupStep } from './backup-step.ts';
 import type { CloudParts } from './cloud-parts.ts';
 import type { BackedUpVolume } from './cloud-volumes.ts';
 import { damageRecorder } from './damage-recorder.ts';
@@ -147,7 +148,7 @@ export async function verifyBody(
   const chunks = chunksOf(body.size);
   const chosen = check.isFull ? chunks : chunks.splice(repository.random.below(chunks.length), 1);
   let isCompared = true;
-  for (const range of chosen) {
+  const compare = async (range: ByteRange) => {
     const bytes = await readChunk(repository, body, range.offset);
     const original: Buffer | undefined = isCompared
       ? await findOriginal(check, keyed, range)
@@ -156,7 +157,9 @@ export async function verifyBody(
       throw damaged(pathOf(body.file), 'differs from the object in the cloud');
     isCompared = original !== undefined;
     proof.readBytes += bytes.length;
-  }
+  };
+  const { log } = check.objects.internals.context;
+  for (const range of chosen) await backupStep(log, range.length, () => compare(range));
   proof.objects += 1;
   proof.compared += Number(isCompared);
 }

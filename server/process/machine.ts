@@ -35,6 +35,8 @@ export interface Machine
   readonly hostname: string;
   readonly cores: number;
   readonly memoryBytes: number;
+  /** Collects this thread's garbage if its buffers have grown by more than this. */
+  readonly limitGarbage?: (bytesMax: number) => void;
   readonly time: MachineTime;
   /** The time of `clock`, whose timeline the process sets. */
   readonly processTime: CheckedTime;

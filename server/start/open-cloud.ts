@@ -34,6 +34,7 @@ import { ensureMap } from '#membership/ring/first-map';
 import { readFirstStart } from '../control-plane/first-start.ts';
 import { openDevices } from '../data-plane/devices.ts';
 import { openGuard } from '../data-plane/open-guard.ts';
+import { createMemoryBudget } from '../memory-budget.ts';
 import { localControlPlane } from '../planes/local-control-plane.ts';
 import { firstProcessName, type ServerContext } from '../process/context.ts';
 import { watchDataFolder } from '../process/folder-watch.ts';
@@ -73,6 +74,7 @@ export async function openCloud(
   const log = machine.createLogger({
     work,
     idleness: new Idleness(clock),
+    memory: createMemoryBudget(machine),
     level: settings.cloud.logLevel,
     file: folder.path('log', 'pileus.log'),
   });

@@ -38,6 +38,7 @@ import {
 import { decodeRingFile } from '#ring';
 import { type CallHandler, type DeviceServer, serveDevices, type TlsIdentity } from '#wire';
 import { openGuard } from '../data-plane/open-guard.ts';
+import { createMemoryBudget } from '../memory-budget.ts';
 import type { ServerContext } from '../process/context.ts';
 import { watchDataFolder } from '../process/folder-watch.ts';
 import { reloadAllCertificates, serveFromWorkers } from '../workers/device-workers.ts';
@@ -77,8 +78,9 @@ async function contextOf(config: NodeConfig, opened: Undo): Promise<ServerContex
   const { clusterId, name, settings } = config;
   const file = join(config.data, 'log', 'pileus.log');
   const [level, work] = [settings.cloud.logLevel, new WorkHealth(systemClock)];
-  const log = createLogger({ level, file, work }).child({ node: config.name });
   const machine = systemMachine();
+  const memory = createMemoryBudget(machine);
+  const log = createLogger({ level, file, work, memory }).child({ node: config.name });
   machine.prepare(settings, log, opened);
   const role = controllerOf(config) === undefined ? 'single' : 'node';
   const timed = { folder: dataFolder(config.data), settings: settings.cloud, machine };

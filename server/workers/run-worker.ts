@@ -3,6 +3,7 @@ import { createMetrics, metricsAsText, type Net, ThreadCalls, WorkHealth } from 
 import type { HandoverNet } from '#common/threads/socket-handover';
 import type { ThreadTransport } from '#common/threads/thread-calls';
 import { dataFolder } from '#membership/folder/data-folder';
+import { createMemoryBudget } from '../memory-budget.ts';
 import type { Machine, WorkerStart } from '../process/machine.ts';
 import { createStores } from './create-stores.ts';
 import { deviceWorkerCalls } from './device-workers.ts';
@@ -30,8 +31,9 @@ export function runWorker(
   const folder = dataFolder(root, machine);
   const file = folder.path('log', 'pileus.log');
   const work = new WorkHealth(clock);
+  const memory = createMemoryBudget(machine, { self, count: counters.weights.length });
   const log = machine
-    .createLogger({ level: settings.cloud.logLevel, file, work })
+    .createLogger({ level: settings.cloud.logLevel, file, work, memory })
     .child({ worker: self });
   const metrics = createMetrics();
   meterWorker(self, metrics);

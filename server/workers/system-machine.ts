@@ -12,6 +12,7 @@ import {
   systemRandom,
 } from '#common';
 import { applyInstallSetting } from '#common/system/environment';
+import { limitGarbage } from '#common/system/garbage-limit';
 import { machineTime } from '#common/system/machine-time';
 import { watchDescriptors } from '#common/system/open-files';
 import { processTime } from '#common/time/timeline';
@@ -30,6 +31,7 @@ export const systemMachine = (): Machine => ({
   hostname: hostname(),
   cores: availableParallelism(),
   memoryBytes: Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY),
+  limitGarbage,
   time: machineTime(),
   processTime,
   busyMs: () => performance.eventLoopUtilization().active,

@@ -14,6 +14,7 @@ import type { DataFolder } from '#membership/folder/data-folder';
 import { nodeJobs } from '#membership/status/jobs';
 import type { NodeJob } from '#membership/status/peer-work';
 import { sharedByWorkers } from '#objects/containers/shared-by-workers';
+import { createMemoryBudget } from '../memory-budget.ts';
 import type { ServerContext, SharedCounters, WorkerThreads } from '../process/context.ts';
 import { createStores } from './create-stores.ts';
 import { createDiskTable } from './process-disks.ts';
@@ -55,6 +56,8 @@ export async function startWorkers(
     log.warn({ workers: count }, 'running one worker, because koffi does not load on this system');
     return context;
   }
+  // Before anything has used the budget of a sole worker.
+  Object.assign(log, { memory: createMemoryBudget(machine, { self: 0, count }) });
   const counters = createCounters(count, randomHex(context.random, 8));
   const start = { counters, clusterId, name, settings, folder: folder.root };
   const pool = new WorkerPool({ group, start, machine, log });

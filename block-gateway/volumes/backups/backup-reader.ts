@@ -1,6 +1,6 @@
 /** Reads the points of a backup, each as the changes since the one read before it. */
-import { Failure } from '#common';
-import type { KeyStore } from '../../engine/ciphers.ts';
+import { Failure, jobStep, type Logger } from '#common';
+import type { EngineContext } from '../../engine/context.ts';
 import { sectorBytes } from '../../engine/units.ts';
 import type { Volume } from '../../engine/volume.ts';
 import type { Reading } from './backup-types.ts';
@@ -24,19 +24,30 @@ export interface BackupSink extends Pick<Volume, 'write'>, Partial<Pick<Volume, 
   select?(region: number, packs: ReadonlyMap<Pack, RegionIndex>): Promise<readonly Pack[]>;
 }
 
+export type ReaderParts = Pick<EngineContext, 'keys' | 'log'>;
+
+/** A pack is held as it was received, decrypted and unpacked, and beside its original. */
+const packCopies = 5;
+
 export class BackupReader {
   readonly folder: BackupFolder;
   private readonly reading: Reading;
   private readonly key: Buffer | undefined;
+  private readonly log: Logger;
   private before: Regions = new Map();
   private doneBytes = 0;
 
-  static async open(reading: Reading, manifest: Manifest, keys: KeyStore): Promise<BackupReader> {
+  static async open(
+    reading: Reading,
+    manifest: Manifest,
+    { keys, log }: ReaderParts,
+  ): Promise<BackupReader> {
     const { passphrase } = reading;
-    return new BackupReader(reading, await unwrapKey(manifest.key, { keys, passphrase }));
+    return new BackupReader(reading, await unwrapKey(manifest.key, { keys, passphrase }), log);
   }
 
-  private constructor(reading: Reading, key: Buffer | undefined) {
+  private constructor(reading: Reading, key: Buffer | undefined, log: Logger) {
+    this.log = log;
     this.folder = new BackupFolder(reading.store, folderOf(reading.record.prefix));
     this.reading = reading;
     this.key = key;
@@ -62,10 +73,13 @@ export class BackupReader {
       const packs = byPack(changedSince(index, earlier));
       for (const pack of (await sink.select?.(region, packs)) ?? packs.keys()) {
         checkNotCancelled(signal, 'restore');
-        const data = await folder.readPack(region, pack, this.key);
         const extents = packs.get(pack) ?? [];
-        for (const one of extents)
-          await sink.write(offsetOf(one), data, one.at * sectorBytes, one.sectors * sectorBytes);
+        const step = { job: 'volume restore', bytes: packCopies * pack.sectors * sectorBytes };
+        await jobStep(this.log, step, async () => {
+          const data = await folder.readPack(region, pack, this.key);
+          for (const one of extents)
+            await sink.write(offsetOf(one), data, one.at * sectorBytes, one.sectors * sectorBytes);
+        });
         this.doneBytes += sectorsOf(extents) * sectorBytes;
         const { doneBytes } = this;
         onProgress?.({ doneBytes, totalBytes: Math.max(doneBytes, point.dataBytes) });

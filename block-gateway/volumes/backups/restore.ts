@@ -1,13 +1,12 @@
 /** Fills a new volume from a backup. It only reads from the backup store. */
 import type { Clock } from '#common';
-import type { KeyStore } from '../../engine/ciphers.ts';
 import type { EngineContext } from '../../engine/context.ts';
 import type { VolumeHead } from '../../engine/head/head.ts';
 import { scheduleExpiry } from '../../engine/points/expiry-rows.ts';
 import type { Volume } from '../../engine/volume.ts';
 import { importAttachment } from '../attachments.ts';
 import { checkSnapshot, sectorAlignedSize } from '../new-volume.ts';
-import { BackupReader } from './backup-reader.ts';
+import { BackupReader, type ReaderParts } from './backup-reader.ts';
 import type { Reading } from './backup-types.ts';
 import { damagedObject } from './failures.ts';
 import { type Manifest, manifestName, pointsOf, readManifest } from './stored/manifest.ts';
@@ -16,24 +15,24 @@ import { restoreChain } from './version-1/restore-chain.ts';
 export async function restoreInto(
   volume: Pick<Volume, 'sizeBytes' | 'write'>,
   reading: Reading,
-  keys: KeyStore,
+  parts: ReaderParts,
 ): Promise<void> {
   const manifest = await readManifest(reading, reading.record.prefix);
-  if (manifest.version === 1) return await restoreChain(volume, reading, keys);
+  if (manifest.version === 1) return await restoreChain(volume, reading, parts.keys);
   // The manifest may have been replaced since the volume was made for it.
   if (manifest.sizeBytes > volume.sizeBytes)
     throw damagedObject(manifestName(reading.record.prefix));
-  await (await BackupReader.open(reading, manifest, keys)).read(manifest, volume);
+  await (await BackupReader.open(reading, manifest, parts)).read(manifest, volume);
 }
 
 /** Takes the volume through the state of each snapshot, so that they share their data again. */
 export async function restoreOriginal(
   volume: Volume,
   reading: Reading & { readonly manifest: Manifest },
-  { keys, tables }: EngineContext,
+  { keys, log, tables }: EngineContext,
 ): Promise<void> {
   const { manifest } = reading;
-  const reader = await BackupReader.open(reading, manifest, keys);
+  const reader = await BackupReader.open(reading, manifest, { keys, log });
   for (const point of pointsOf(manifest)) {
     const { snapshot: id, name, expiresUs } = point;
     const sizeBytes = sectorAlignedSize(point.sizeBytes);

@@ -1,5 +1,5 @@
 /** Sends snapshots region by region: the packs with the changed data, and a complete index. */
-import { inParallel, isFailure } from '#common';
+import { inParallel, isFailure, jobStep } from '#common';
 import type { ReadOnlyVolume } from '../../engine/reading/read-only-volume.ts';
 import { sectorBytes } from '../../engine/units.ts';
 import type { OpenPoint } from '../service.ts';
@@ -50,6 +50,8 @@ interface Region {
 /** Every inherited pack is read once in this many backups. */
 const rereadGenerations = 32;
 const packsInFlightMax = 2;
+/** A pack is held as it was read, compressed, encrypted and framed. */
+const packCopies = 6;
 const readsInFlightMax = 8;
 
 export class Shipment {
@@ -133,7 +135,7 @@ export class Shipment {
   private async putRegion(region: Region, kept: RegionIndex, spans: readonly Span[]) {
     const { volume, number, present } = region;
     const index: Extent[] = [...kept];
-    await inParallel(inPacks(spans), packsInFlightMax, async (pieces) => {
+    const putPack = async (pieces: readonly Omit<Extent, 'pack'>[]) => {
       await this.proceed();
       const data = Buffer.alloc(sectorsOf(pieces) * sectorBytes);
       await inParallel(pieces, readsInFlightMax, ({ start, sectors, at }) => {
@@ -149,6 +151,10 @@ export class Shipment {
         doneBytes,
         totalBytes: Math.max(doneBytes, volume.liveBytes),
       });
+    };
+    await inParallel(inPacks(spans), packsInFlightMax, (pieces) => {
+      const step = { job: 'volume backup', bytes: packCopies * sectorsOf(pieces) * sectorBytes };
+      return jobStep(this.parts.source.context.log, step, () => putPack(pieces));
     });
     return index.length === 0
       ? undefined

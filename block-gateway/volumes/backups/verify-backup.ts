@@ -1,9 +1,8 @@
 /** Reads a backup as a restore would, and compares it with the snapshots that still exist. */
 import { Failure, isFailure, type Random } from '#common';
-import type { KeyStore } from '../../engine/ciphers.ts';
 import { sectorBytes } from '../../engine/units.ts';
 import type { OpenPoint } from '../service.ts';
-import { BackupReader, type BackupSink } from './backup-reader.ts';
+import { BackupReader, type BackupSink, type ReaderParts } from './backup-reader.ts';
 import { type BackupSource, changesOf } from './backup-source.ts';
 import type { Reading } from './backup-types.ts';
 import { unlessDamaged } from './changed-ranges.ts';
@@ -14,14 +13,13 @@ import { type AnyManifest, pointsOf, readManifest, type SavedPoint } from './sto
 import { packSectors, regionBytes, sectorsOf, without } from './stored/region-index.ts';
 import { restoreChain } from './version-1/restore-chain.ts';
 
-export interface Verifying extends Reading {
+export interface Verifying extends Reading, ReaderParts {
   readonly manifest: AnyManifest;
   /** Roughly how much data to read. Without it, and for version 1, all is read. */
   readonly sampleBytes?: number | undefined;
   /** An earlier backup. Besides the sample, all data is read that it does not share. */
   readonly ancestor?: string | undefined;
   readonly source: BackupSource | undefined;
-  readonly keys: KeyStore;
   readonly random: Random;
   readonly counts: { readBytes: number; comparedBytes: number };
 }
@@ -35,7 +33,7 @@ export async function verifyBackup(request: Verifying): Promise<void> {
     const volume = { sizeBytes: manifest.sizeBytes, write: comparing(request, undefined) };
     return await restoreChain(volume, request, keys);
   }
-  const reader = await BackupReader.open(request, manifest, keys);
+  const reader = await BackupReader.open(request, manifest, request);
   const sample = sampling(request, reader.folder);
   const earlier = await ancestorPoints(request);
   for (const saved of pointsOf(manifest).reverse()) {

@@ -1,7 +1,7 @@
 /** Reads a small request body, such as an XML document, and verifies its checksums. */
 
 import { createHash } from 'node:crypto';
-import { decodeText, messageOf } from '#common';
+import { decodeText, messageOf, needDocumentMemory } from '#common';
 import type { S3Code } from '../reply/error-table.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import type { S3Request } from '../request/request.ts';
@@ -9,6 +9,7 @@ import { openBody } from './open-body.ts';
 
 export async function readDocument(request: S3Request, bytesMax: number): Promise<Buffer> {
   const opened = await openBody(request);
+  await needDocumentMemory(Math.min(opened.length ?? bytesMax, bytesMax));
   const pieces: Buffer[] = [];
   let size = 0;
   for await (const piece of opened.body) {

@@ -1,6 +1,7 @@
 /** Uploads the bodies of one leaf. They are stored only when `flush` has returned. */
 import { hash } from 'node:crypto';
-import { Gate, inParallel } from '#common';
+import { Gate, inParallel, type Logger } from '#common';
+import { backupStep } from '../backup-step.ts';
 import { type Body, chunkBytes, chunkFile, chunksOf } from '../repository/bodies.ts';
 import type { ByteRange } from '../repository/file-store.ts';
 import { pathOf, type Repository, unlessDamaged } from '../repository/repository.ts';
@@ -18,18 +19,22 @@ const inFlightMax = 4;
 export class BodyWriter {
   private readonly repository: Repository;
   private readonly generation: string;
+  private readonly log: Logger;
   private readonly slots = new Gate({ name: 'backup', inFlightMax, waitingMax: 1_000 });
   private pack: { file: string; bytes: number; messages: Buffer[]; bodies: Body[] } | undefined;
   private failure: { readonly error: unknown } | undefined;
 
-  constructor(repository: Repository, generation: string) {
+  constructor(repository: Repository, generation: string, log: Logger) {
+    this.log = log;
     this.repository = repository;
     this.generation = generation;
   }
 
   async write({ identity, size, read }: Bytes): Promise<Body> {
     if (size <= packedBytesMax)
-      return await this.addToPack(await read({ offset: 0, length: size }));
+      return await backupStep(this.log, size, async () =>
+        this.addToPack(await read({ offset: 0, length: size })),
+      );
     const { repository } = this;
     // The name repeats after an interruption, so a large object goes on at its missing chunks.
     const file = `${this.generation}-${hash('sha256', identity).slice(0, 24)}`;
@@ -38,7 +43,9 @@ export class BodyWriter {
         const path = pathOf(chunkFile(file, range.offset));
         if (size > chunkBytes && (await this.atTarget(unlessDamaged(repository.store.has(path)))))
           return;
-        await this.atTarget(repository.write(path, await read(range)));
+        await backupStep(this.log, range.length, async () =>
+          this.atTarget(repository.write(path, await read(range))),
+        );
       }),
     );
     return { file, size };
@@ -53,6 +60,7 @@ export class BodyWriter {
       const chunk = bytes.subarray(0, chunkBytes);
       await this.repository.write(pathOf(chunkFile(body.file, body.size)), chunk);
       body.size += chunk.length;
+      this.log.memory?.noteUsed(3 * chunk.length);
       [waiting, length] = [[bytes.subarray(chunkBytes)], length - chunk.length];
     };
     for await (const piece of stream) {
@@ -68,8 +76,7 @@ export class BodyWriter {
     this.pack = undefined;
     if (pack === undefined) return;
     for (const body of pack.bodies) body.of = pack.bytes;
-    const put = () => this.repository.putEncrypted(pathOf(pack.file), pack.messages);
-    await this.atTarget(this.slots.within(put));
+    await this.atTarget(this.repository.putEncrypted(pathOf(pack.file), pack.messages));
   }
 
   /** A failure of the target is never one object's alone, because a pack holds others. */

@@ -122,10 +122,11 @@ async function startDraft(
   { repository, plan, requests: request, epoch }: BackupRun,
   { premises, generation, parent }: Record<'premises' | 'generation' | 'parent', string>,
 ): Promise<Draft> {
+  const { clock, log } = parts.objects.internals.context;
   const summary: BackupSummary = {
     id: '',
     epoch: epoch.id,
-    startedUs: parts.objects.internals.context.clock.latestUs(),
+    startedUs: clock.latestUs(),
     finishedUs: 0,
     request,
     buckets: 0,
@@ -137,7 +138,7 @@ async function startDraft(
     omissions: noFindings(),
   };
   const control = await parts.withControlArchive(
-    (archive) => new BodyWriter(repository, generation).writeStream(archive),
+    (archive) => new BodyWriter(repository, generation, log).writeStream(archive),
     (what) => addFinding(summary.omissions, what),
   );
   return {

@@ -1,12 +1,17 @@
 /** Limits concurrent copies: a row takes one slot, and a blob one per 128 KiB, up to eight. */
-import { Gate } from '#common';
-import { blobReadBytesMax } from '#wire';
+import { Gate, jobStep, type Logger } from '#common';
+import { blobReadBytesMax, longReadBytes } from '#wire';
 
 const slotBytes = blobReadBytesMax / 8;
 
 /** The comparison waits for a free slot before it looks for the next difference. */
 export function copySlots(copiesInFlightMax: number): Gate {
   return new Gate({ name: 'copies', inFlightMax: copiesInFlightMax, waitingMax: 1024 });
+}
+
+/** Runs a copy that reads `bytes` in all, within the budget of memory. It holds two long reads. */
+export function copyStep<T>(log: Logger, bytes: number, copy: () => Promise<T>): Promise<T> {
+  return jobStep(log, { job: 'repair', bytes: Math.min(bytes, 2 * longReadBytes) }, copy);
 }
 
 export function slotsOf(blobBytes: number): number {

@@ -17,7 +17,7 @@ import type { ReplicaTask, TaskResult } from '../machines/protocol.ts';
 import type { Throttle } from '../machines/throttle.ts';
 import type { RepairCounters } from '../repair-counters.ts';
 import { blobReplicaState, copyBlob } from './blob-copy.ts';
-import { slotsOf } from './copy-slots.ts';
+import { copyStep, slotsOf } from './copy-slots.ts';
 import { PurgedRows } from './purged-rows.ts';
 import { type CopyOutcome, copyRow, type RenewRow } from './row-copy.ts';
 import { TaskResultBuilder } from './task-result-builder.ts';
@@ -160,7 +160,9 @@ export class PartitionRepairer {
         const sources = [...owners.filter((owner) => !targets.includes(owner)), ...strangers];
         for (const owner of targets) {
           if (findings.isGivenUp(owner.device)) continue;
-          const outcome = await copyBlob(blob, sources, owner, wait);
+          const outcome = await copyStep(this.parts.log, blob.length, () =>
+            copyBlob(blob, sources, owner, wait),
+          );
           this.settle('blob', blob.id, blob.hash, { targets: [owner], outcome, findings });
         }
         if (strangers.length > 0) await this.handBack(blob, strangers, signal);

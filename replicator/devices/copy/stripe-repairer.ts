@@ -9,7 +9,7 @@
  * A blob with too few fragments is only a reason for verification: most are leftovers of deletions.
  */
 
-import { type Clock, type Gate, isFailure } from '#common';
+import { type Clock, type Gate, isFailure, type Logger } from '#common';
 import { codeOfId, fragmentId, fragmentOf, fragmentsToWrite } from '#quorum';
 import type { BlobKey } from '#wire';
 import type { ReplicatorSettings } from '../../settings.ts';
@@ -20,7 +20,7 @@ import type { FragmentTask, TaskResult } from '../machines/protocol.ts';
 import type { Throttle } from '../machines/throttle.ts';
 import type { RepairCounters } from '../repair-counters.ts';
 import { blobReplicaState, copyBlob } from './blob-copy.ts';
-import { slotsOf } from './copy-slots.ts';
+import { copyStep, slotsOf } from './copy-slots.ts';
 import { reconstructFragment } from './fragment-copy.ts';
 import type { CopyOutcome } from './row-copy.ts';
 import { TaskResultBuilder } from './task-result-builder.ts';
@@ -31,6 +31,7 @@ export interface StripeRepairerParts {
   readonly throttle: Throttle;
   readonly tally: RepairCounters;
   readonly clock: Clock;
+  readonly log: Logger;
   /** Shared by all copies of this machine. */
   readonly slots: Gate;
   readonly settings: Pick<ReplicatorSettings, 'settleMs' | 'irreparableMax'>;
@@ -196,9 +197,13 @@ export class StripeRepairer {
     }
     const strangers = (stripe.holders.get(index) ?? []).filter((holder) => holder !== owner);
     const info = { ...key, length: stripe.fragmentLength };
-    let outcome = await copyBlob(info, strangers, owner, (bytes) => throttle.wait(bytes, signal));
+    let outcome = await copyStep(this.parts.log, info.length, () =>
+      copyBlob(info, strangers, owner, (bytes) => throttle.wait(bytes, signal)),
+    );
     if (outcome.outcome !== 'copied' || outcome.written === 0)
-      outcome = await this.make(stripe, index, owner, signal);
+      outcome = await copyStep(this.parts.log, stripe.code.k * info.length, () =>
+        this.make(stripe, index, owner, signal),
+      );
     if (outcome.outcome !== 'copied') return outcome;
     tally.copied('blob', outcome.bytes);
     if (layout.movingFragments(stripe.code, stripe.hash).includes(index))

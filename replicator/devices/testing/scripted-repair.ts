@@ -43,7 +43,7 @@ export class ScriptedRepair {
     this.layout = new Layout({ ring: world.ring, devices, clock, timeoutMs: 600_000 });
     const settings = { irreparableMax: 10, settleMs: 1 };
     const parts = { layout: this.layout, throttle, tally, clock, settings, slots: copySlots(1) };
-    this.stripes = new StripeRepairer(parts);
+    this.stripes = new StripeRepairer({ ...parts, log: silentLogger });
     const own = { log: silentLogger, nowUs: () => 0, renew: undefined };
     this.partitions = new PartitionRepairer({ ...parts, ...own });
   }

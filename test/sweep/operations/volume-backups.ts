@@ -1,6 +1,8 @@
 /** An entry for each of the gateway's calls for backups without a database. */
+
 import { crc32 } from 'node:zlib';
 import { type BackupCalls, backupCalls } from '#block-gateway';
+import { silentLogger } from '#common';
 import { testKeys } from '../../../block-gateway/testing/volumes-fixture.ts';
 import { restoreInto } from '../../../block-gateway/volumes/backups/restore.ts';
 import { Violation } from '../fixture/fixture.ts';
@@ -37,7 +39,11 @@ async function restoredSums({ calls, place, volume }: Scene): Promise<number[]> 
     const all = Buffer.alloc(sizeBytes);
     const write = async (offset: number, data: Buffer, from: number, length: number) =>
       void data.copy(all, offset, from, from + length);
-    await restoreInto({ sizeBytes, write }, { ...place, record: { prefix, chain: [] } }, testKeys);
+    await restoreInto(
+      { sizeBytes, write },
+      { ...place, record: { prefix, chain: [] } },
+      { keys: testKeys, log: silentLogger },
+    );
     sums.add(crc32(all));
   }
   return [...sums];

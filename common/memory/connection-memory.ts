@@ -1,0 +1,58 @@
+/** Counts the memory of open connections. A new one that does not fit replaces the longest idle. */
+import type { Shares } from '../shares/shares.ts';
+
+export interface Connection {
+  /** The kernel may fill its send buffer, which the spare memory then covers. */
+  readonly isWide: boolean;
+  setIdle(isIdle: boolean): void;
+  /** Call it when the connection has closed. */
+  release(): void;
+}
+
+/** Linux's default for the largest send buffer. */
+const wideBytes = 4 * 1024 * 1024;
+const wideTenant = 'connections';
+
+export class ConnectionMemory {
+  private freeBytes: number;
+  private readonly spare: Shares;
+  /** How to close each, the longest idle first. */
+  private readonly idle = new Map<Connection, () => void>();
+
+  constructor(bytes: number, spare: Shares) {
+    this.freeBytes = bytes;
+    this.spare = spare;
+  }
+
+  /** A connection begins idle. Undefined if it does not fit, and all others are busy. */
+  open(bytes: number, close: () => void): Connection | undefined {
+    const { idle, spare } = this;
+    while (this.freeBytes < bytes) {
+      const [[oldest, closeOldest] = []] = idle;
+      if (oldest === undefined) return undefined;
+      oldest.release();
+      closeOldest?.();
+    }
+    this.freeBytes -= bytes;
+    const isWide =
+      spare.heldBy(wideTenant) + wideBytes <= spare.placesMax / 4 &&
+      spare.tryTake(wideTenant, wideBytes);
+    let isOpen = true;
+    const connection: Connection = {
+      isWide,
+      setIdle: (isIdle) => {
+        if (isIdle && isOpen) idle.set(connection, close);
+        else idle.delete(connection);
+      },
+      release: () => {
+        if (!isOpen) return;
+        isOpen = false;
+        idle.delete(connection);
+        this.freeBytes += bytes;
+        if (isWide) spare.release(wideTenant, wideBytes);
+      },
+    };
+    idle.set(connection, close);
+    return connection;
+  }
+}

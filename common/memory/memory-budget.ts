@@ -1,0 +1,101 @@
+/**
+ * The memory that one thread may spend on connections, transfers and jobs (DESIGN.md). It has fixed
+ * parts, so that no kind of user can starve another.
+ */
+import type { Clock } from '../clock.ts';
+import { FairGate } from '../shares/fair-gate.ts';
+import { Shares } from '../shares/shares.ts';
+import { ConnectionMemory } from './connection-memory.ts';
+import { JobMemory } from './job-memory.ts';
+import { currentTransfer, Transfer, unreadBodyBytesMax } from './transfer.ts';
+
+export interface MemoryBudgetOptions {
+  readonly clock: Clock;
+  readonly bytes: number;
+  /** Collects the garbage if buffers have grown by more than this since it last did. */
+  readonly limitGarbage?: ((bytesMax: number) => void) | undefined;
+}
+
+export interface SpareMemory {
+  readonly bytes: number;
+  release(): void;
+}
+
+const parts = {
+  transfers: 6 / 16,
+  waiting: 2 / 16,
+  connections: 2 / 16,
+  spare: 3 / 16,
+  jobs: 3 / 16,
+};
+/** On top of the parts. */
+const garbageShare = 1 / 4;
+const garbageCheckBytes = 2 * 1024 * 1024;
+/** One buffer takes at most a quarter of what its tenant may still take. */
+const spareRoomFactor = 4;
+const noSpare: SpareMemory = { bytes: 0, release: () => {} };
+
+/** `MemoryBudget.step` in the thread of this logger. Without a budget, the step runs at once. */
+export function jobStep<T>(
+  { memory }: { readonly memory?: MemoryBudget | undefined },
+  { job, bytes }: { readonly job: string; readonly bytes: number },
+  work: () => Promise<T>,
+): Promise<T> {
+  return memory === undefined ? work() : memory.step(job, bytes, work);
+}
+
+export class MemoryBudget {
+  /** The least that each running transfer needs. */
+  readonly transfers: FairGate;
+  /** For buffers that make a transfer faster. Nothing waits for it. */
+  readonly spare: Shares;
+  readonly connections: ConnectionMemory;
+  private readonly jobs: JobMemory;
+  private readonly options: MemoryBudgetOptions;
+  private uncheckedBytes = 0;
+
+  constructor(options: MemoryBudgetOptions) {
+    const bytesOf = (part: keyof typeof parts) => Math.floor(options.bytes * parts[part]);
+    this.options = options;
+    this.transfers = new FairGate({
+      name: 'memory',
+      inFlightMax: bytesOf('transfers'),
+      waitingMax: Math.floor(bytesOf('waiting') / unreadBodyBytesMax),
+    });
+    this.spare = new Shares(bytesOf('spare'));
+    this.connections = new ConnectionMemory(bytesOf('connections'), this.spare);
+    this.jobs = new JobMemory(bytesOf('jobs'));
+  }
+
+  /** Begins a client's request, which holds nothing yet. */
+  begin(tenantOf: () => string): Transfer {
+    return new Transfer(this.transfers, this.options.clock, tenantOf);
+  }
+
+  /** Takes `bytesMax` for the current request's tenant, or a half, a quarter … or nothing. */
+  takeSpare(bytesMax: number, bytesMin: number): SpareMemory {
+    const { spare } = this;
+    const tenant = currentTransfer()?.tenantOf() ?? '';
+    for (let bytes = bytesMax; bytes >= bytesMin; bytes = 2 ** Math.ceil(Math.log2(bytes) - 1))
+      if (spare.hasRoomFor(tenant, spareRoomFactor * bytes) && spare.tryTake(tenant, bytes))
+        return { bytes, release: () => spare.release(tenant, bytes) };
+    return noSpare;
+  }
+
+  /** Runs a step of a background job once `bytes` fit. It must not run a step of the same job. */
+  async step<T>(job: string, bytes: number, work: () => Promise<T>): Promise<T> {
+    try {
+      return await this.jobs.within(job, bytes, work);
+    } finally {
+      this.noteUsed(bytes);
+    }
+  }
+
+  /** Buffers of this size are no longer needed, and may now be garbage. */
+  noteUsed(bytes: number): void {
+    this.uncheckedBytes += bytes;
+    if (this.uncheckedBytes < garbageCheckBytes) return;
+    this.uncheckedBytes = 0;
+    this.options.limitGarbage?.(this.options.bytes * garbageShare);
+  }
+}

@@ -1,0 +1,71 @@
+/** Stalled transfers of one project stay within the budget, and another project is served. */
+import { connect, type Socket } from 'node:net';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { MemoryBudget, silentLogger, VirtualClock } from '#common';
+import { until } from '#common/testing/until';
+import { redKey, type S3TestServer, startS3TestServer } from './s3/testing/s3-test-server.ts';
+import { send, signCall } from './s3/testing/signed-client.ts';
+
+const mib = 2 ** 20;
+const body = Buffer.alloc(300_000, 'x');
+let world: S3TestServer;
+let memory: MemoryBudget;
+let clock: VirtualClock;
+let sockets: Socket[];
+
+beforeEach(async () => {
+  [clock, sockets] = [new VirtualClock(), []];
+  // 6 MiB for transfers, 8 waiters, and 170 connections.
+  memory = new MemoryBudget({ clock, bytes: 16 * mib });
+  world = await startS3TestServer({ log: Object.assign(silentLogger.child({}), { memory }) });
+  await send(world, { method: 'PUT', path: '/blue' });
+  await send(world, { method: 'PUT', path: '/red', key: redKey });
+});
+afterEach(async () => {
+  for (const socket of sockets) socket.destroy();
+  await world.close();
+});
+
+function open(): Socket {
+  // The server may reset a connection that it refuses.
+  const socket = connect(world.port, '127.0.0.1').on('error', () => socket.destroy());
+  sockets.push(socket);
+  return socket;
+}
+
+/** Sends only the head, and adds the response's status to `statuses`. */
+function stallUpload(statuses: string[]): void {
+  const unsigned = { 'content-length': `${8 * mib}`, 'x-amz-content-sha256': 'UNSIGNED-PAYLOAD' };
+  const { headers = {} } = signCall(world, { method: 'PUT', path: '/blue/a', headers: unsigned });
+  const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
+  open()
+    .once('data', (data) => statuses.push(data.toString('latin1', 9, 12)))
+    .write(`PUT /blue/a HTTP/1.1\r\n${lines.join('')}\r\n`);
+}
+
+test('uploads that do not fit wait and then get 503, beside a project that is served', async () => {
+  const { transfers } = memory;
+  const statuses: string[] = [];
+  for (let count = 1; count <= 14; count++) {
+    stallUpload(statuses);
+    await until(() => transfers.inUse / mib + transfers.waiting + statuses.length === count);
+  }
+  expect([transfers.inUse / mib, transfers.waiting, statuses]).toEqual([4, 8, ['503', '503']]);
+  const red = { key: redKey, method: 'PUT' };
+  expect((await send(world, { ...red, path: '/red/a', body })).status).toBe(200);
+  const read = await send(world, { key: redKey, path: '/red/a' });
+  expect(read.body.equals(body)).toBe(true);
+  await clock.advance(20_000);
+  await until(() => statuses.length === 10);
+  expect(new Set(statuses)).toEqual(new Set(['503']));
+  for (const socket of sockets) socket.destroy();
+  await until(() => transfers.inUse + memory.spare.inUse === 0);
+});
+
+test('idle connections make room for a request', async () => {
+  for (let count = 0; count < 180; count++)
+    await new Promise((resolve) => open().resume().once('connect', resolve));
+  expect((await send(world, { path: '/blue' })).status).toBe(200);
+  await until(() => sockets.filter(({ closed }) => closed).length > 10);
+  expect(sockets.at(-1)?.closed).toBe(false);
+});

@@ -1,0 +1,61 @@
+/** Counts a listener's connections and requests against the thread's budget of memory. */
+import type { Server, Socket } from 'node:net';
+import { Server as TlsServer } from 'node:tls';
+import { type Connection, type MemoryBudget, type Transfer, unreadBodyBytesMax } from '#common';
+import { limitReceivedBytes, limitUnsentBytes } from '#common/system/socket-buffers';
+import type { Exchange } from './exchange.ts';
+
+/** Of an idle connection, in the process and in the kernel. */
+const plainBytes = 12 * 1024;
+const tlsBytes = 48 * 1024;
+const unsentBytesMax = 64 * 1024;
+
+const connections = new WeakMap<Socket, Connection>();
+
+/** Call it last, so that a connection that does not fit reaches no other listener. */
+export function countConnections(server: Server, memory: MemoryBudget): void {
+  const bytes = server instanceof TlsServer ? tlsBytes : plainBytes;
+  const listeners = server.listeners('connection');
+  server.removeAllListeners('connection');
+  server.on('connection', (socket: Socket) => {
+    // A stream without a handle continues a connection that is counted already.
+    if (Reflect.has(socket, '_handle')) {
+      const connection = memory.connections.open(bytes, () => socket.destroy());
+      if (connection === undefined) return void socket.destroy();
+      connections.set(socket, connection);
+      socket.once('close', connection.release);
+      if (!connection.isWide) limitUnsentBytes(socket, unsentBytesMax);
+    }
+    for (const listener of listeners) listener.call(server, socket);
+  });
+}
+
+/** The memory of one request, from its arrival until its response is sent. */
+export class RequestMemory {
+  private readonly transfer: Transfer;
+  private readonly connection: Connection | undefined;
+  private unlimit: (() => void) | undefined;
+
+  constructor(memory: MemoryBudget, exchange: Exchange, socket: Socket) {
+    const { peer, body } = exchange;
+    this.transfer = memory.begin(() => exchange.account ?? `address ${peer?.remoteAddress ?? ''}`);
+    // A TLS socket wraps the one that was accepted.
+    this.connection = connections.get(Reflect.get(socket, '_parent') ?? socket);
+    this.connection?.setIdle(false);
+    if (!body.isDone)
+      this.transfer.onScarce = () => {
+        this.unlimit ??= limitReceivedBytes(socket, unreadBodyBytesMax);
+      };
+  }
+
+  run<T>(work: () => T): T {
+    return this.transfer.run(work);
+  }
+
+  end(): void {
+    this.transfer.end();
+    this.unlimit?.();
+    this.unlimit = undefined;
+    this.connection?.setIdle(true);
+  }
+}

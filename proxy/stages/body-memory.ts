@@ -1,0 +1,11 @@
+/** Answers 503 if there is no memory even to buffer the start of a request's body. */
+import { currentTransfer } from '#common';
+import type { Stage } from '../exchange.ts';
+import type { PipelineOptions } from '../pipeline.ts';
+
+export function createBodyMemory({ refuse }: PipelineOptions): Stage {
+  return (exchange, next) =>
+    currentTransfer()?.tryReceive(exchange.body.length) === false
+      ? refuse(503, 'busy')
+      : next(exchange);
+}
