@@ -1,3 +1,4 @@
+// @slow
 import { spawn } from 'node:child_process';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

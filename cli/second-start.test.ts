@@ -2,6 +2,7 @@
  * Commands on the data folder of a cloud in another PID namespace. A child process stands in for
  * that cloud, with a PID file that names no process here.
  */
+// @slow
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';

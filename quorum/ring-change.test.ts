@@ -1,6 +1,7 @@
 /**
  * A row's replicas move while coordinators, which learn of each ring at different times, use it.
  */
+// @slow
 import { describe, expect, it } from 'vitest';
 import { isFailure } from '#common';
 import { compareVersions, type DeviceService, type RowKey } from '#wire';

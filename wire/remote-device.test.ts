@@ -1,3 +1,4 @@
+// @slow
 import { expect, test } from 'vitest';
 import { deviceServiceContract } from './device-service.contract.ts';
 import { nodePair, tlsPair } from './testing/node-pair.ts';

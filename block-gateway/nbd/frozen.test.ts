@@ -1,4 +1,5 @@
 /** A gateway is frozen under a writing guest and loses its volume. It must not write after. */
+// @slow
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** Kills a gateway and its devices, on a real disk, while a client writes and flushes. */
+// @slow
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** Volumes that change their thread while clients use them. */
+// @slow
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { duplexPair } from 'node:stream';

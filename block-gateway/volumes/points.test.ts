@@ -1,4 +1,5 @@
 /** Random histories of snapshots, clones, points in time and reverts, checked against a model. */
+// @slow
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

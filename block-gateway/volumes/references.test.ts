@@ -2,6 +2,7 @@
  * Random histories in which every unreferenced blob is deleted, under a running gateway and after a
  * crash. All volumes, snapshots and backups must stay intact.
  */
+// @slow
 
 import { describe, expect, it } from 'vitest';
 import {

@@ -1,4 +1,5 @@
 /** A thousand random calls, sixteen at a time, must fail only as documented and leak nothing. */
+// @slow
 import { describe, expect, it } from 'vitest';
 import {
   createMetrics,

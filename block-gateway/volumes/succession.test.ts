@@ -3,6 +3,7 @@
  * call. Earlier ones resume meanwhile, and some calls fail. After each, a new gateway verifies
  * every volume and snapshot.
  */
+// @slow
 import { expect, it } from 'vitest';
 import { isFailure, type Random, randomUuid, seededRandom } from '#common';
 import { seedsOf } from '../../common/testing/cases.ts';

@@ -109,7 +109,7 @@ function leftOut({ request, leftOut: files }: Results): string[] {
     const reason =
       needs.length <= 8 && needs.length > 0
         ? `with these needs: ${needs.join(', ')}`
-        : 'with real clients, guests, OVN, PostgreSQL, the browser and the slowest unit tests';
+        : 'with real clients, guests, OVN, PostgreSQL, the browser and the exhaustive tests';
     lines.push(
       `  ${filesOf(second.length)} of the second tier, ${reason}`,
       `    as root: ${commandOf({ ...request, all: true })}   (only these: ${rest}; add --list to see them)`,

@@ -2,11 +2,12 @@
  * Checks that the switch's connection tracker survives floating IPs, port forwardings and SNAT.
  * Runs for a second, or as a stress test:
  *
- *     PILEUS_SWITCH_SECONDS=3600 ./pileus test --all switch-traffic
+ *     PILEUS_SWITCH_SECONDS=3600 ./pileus test --kind release switch-traffic
  *
  * TCP ports are reused within seconds and half of the connections are reset, so new connections
  * collide with old tracker entries.
  */
+// @covers cloud/network/ovn cloud/network/host
 // @needs root networks busybox python3 iputils-ping procps
 import { execFile } from 'node:child_process';
 import * as fs from 'node:fs';

@@ -1,4 +1,5 @@
 /** Random templates succeed or are refused, and the cost of ordinary ones is linear in size. */
+// @slow
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Budget, type TaskPool, threadPool } from '#common';
 import { casesOf, seedsOf } from '../../common/testing/cases.ts';

@@ -1,4 +1,5 @@
 /** Single sign-on against `oidc-provider`, whose responses each test may alter in transit. */
+// @slow
 
 import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';

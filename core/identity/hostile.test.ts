@@ -1,4 +1,5 @@
 /** Unauthorized and malformed requests get the right status, and reveal nothing. */
+// @slow
 import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { adminToken, authBody, call, inProject, logIn, textAt } from './testing/client.ts';

@@ -2,6 +2,7 @@
  * Random operator changes on random layouts. The model knows where each disk really is, and counts
  * the replicas and fragments of every partition itself.
  */
+// @slow
 import { expect, test } from 'vitest';
 import { Failure, isFailure, type Random, seededRandom, systemClock } from '#common';
 import { seedsOf } from '#common/testing/cases';

@@ -2,6 +2,7 @@
  * The declared blob references are complete. Random histories create every kind of object, all
  * unreferenced blobs are deleted in between, and every body must stay readable.
  */
+// @slow
 import { expect, test } from 'vitest';
 import { defaultsOf, type Random, seededRandom, silentLogger, VirtualClock } from '#common';
 import type { Container } from '../containers/container-service.ts';

@@ -1,4 +1,5 @@
 /** Container sync between two clusters, the expirer, the account reaper, and encryption. */
+// @slow
 
 import * as http from 'node:http';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';

@@ -1,4 +1,5 @@
 /** Power losses and kills at any disk call, with a different number of workers at each start. */
+// @slow
 import { expect, test } from 'vitest';
 import { type Random, seededRandom } from '#common';
 import { seedsOf } from '../../common/testing/cases.ts';

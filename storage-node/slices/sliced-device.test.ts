@@ -1,4 +1,5 @@
 /** A device with four workers behaves like a single store. */
+// @slow
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,5 @@
 /** Devices that share a full disk. */
+// @slow
 import { expect, onTestFinished, test } from 'vitest';
 import {
   createMetrics,

@@ -2,6 +2,7 @@
  * A disk that is temporarily full or failing, in any call: the device reports it, loses nothing,
  * and recovers.
  */
+// @slow
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { isFailure, type Random, seededRandom } from '#common';

@@ -1,4 +1,5 @@
 /** Kills a real process on a real disk while it writes. Acknowledged writes must survive. */
+// @slow
 import { fork } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

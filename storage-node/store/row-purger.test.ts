@@ -2,6 +2,7 @@
  * Writes, deletes, purges and restores rows between compactions, power losses and index rebuilds.
  * The store must match the in-memory device, whichever records remain in the log.
  */
+// @slow
 import { expect, test } from 'vitest';
 import {
   createMetrics,

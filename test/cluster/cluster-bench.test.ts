@@ -1,4 +1,5 @@
 /** `pileus bench cluster` at a tiny size, without peers. It verifies its own downloads. */
+// @covers bench/cluster quorum/blobs quorum/erasure
 // @needs root networks rclone restic fio curl
 
 import * as fs from 'node:fs';

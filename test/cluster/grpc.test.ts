@@ -1,4 +1,5 @@
 /** A cluster whose nodes speak only gRPC, and a client generated from `device.proto` in Python. */
+// @covers wire
 // @needs python3-venv
 
 import { randomBytes } from 'node:crypto';

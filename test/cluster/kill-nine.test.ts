@@ -2,6 +2,7 @@
  * Repeats `kill -9` under object and volume load, and verifies acknowledged objects, listings and
  * flushed blocks after each restart. `PILEUS_KILLS=20` is the long run.
  */
+// @covers storage-node/log storage-node/store block-gateway/engine/log
 // @needs fio python3-libnbd
 
 import { type ChildProcess, spawn } from 'node:child_process';

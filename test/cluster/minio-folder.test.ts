@@ -1,4 +1,5 @@
 /** `pileus server` takes over a folder that MinIO wrote, and serves what MinIO served from it. */
+// @covers replicator/foreign/minio-folder cli/minio
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';

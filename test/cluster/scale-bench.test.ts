@@ -1,5 +1,5 @@
 /** `pileus bench scale` at a tiny size. The command verifies its own reads and rounds. */
-// @slow
+// @covers bench/scale
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** `pileus bench scale --only reads`: disk reads per request, counted at the block layer. */
+// @covers bench/scale storage-node/index
 // @needs root e2fsprogs
 
 import * as fs from 'node:fs';

@@ -1,4 +1,5 @@
 /** `pileus bench metadata` and `bench disks` at tiny sizes. They verify their own responses. */
+// @covers bench/metadata bench/disks
 // @needs root rclone xfsprogs
 
 import * as fs from 'node:fs';

@@ -1,4 +1,5 @@
 /** Two API nodes share PostgreSQL and storage. Each can finish the other's interrupted work. */
+// @covers membership/nodes core/operations
 // @needs postgresql
 
 import { randomBytes } from 'node:crypto';

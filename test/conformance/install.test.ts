@@ -1,6 +1,6 @@
 /**
- * Pileus installed by npm, from a folder and from a git URL. It runs in an unrelated directory, as
- * an ordinary user who cannot write to the installation.
+ * Pileus installed by npm. It runs in an unrelated directory, as an ordinary user who cannot write
+ * to the installation. `test/install/npm-package.test.ts` also installs it from a git URL.
  */
 // @needs root
 
@@ -18,23 +18,15 @@ beforeAll(async () => {
   fs.chmodSync(scratch, 0o755);
   for (const path of trackedFiles())
     fs.cpSync(join(root, path), join(sources, path), { recursive: true });
-  const git = (...args: string[]) =>
-    runOk('git', ['-c', 'user.name=t', '-c', 'user.email=t@t', ...args], { cwd: sources });
-  await git('init', '-q');
-  await git('add', '-A');
-  await git('commit', '-q', '-m', 'all');
 });
 afterAll(() => fs.rmSync(scratch, { recursive: true, force: true }));
 
-test.each([
-  ['a folder', sources],
-  ['a git address', `git+file://${sources}`],
-])('runs where npm installs it, packed from %s', async (_from, address) => {
+test('runs where npm installs it', async () => {
   const place = fs.mkdtempSync(join(scratch, 'place-'));
   fs.chmodSync(place, 0o755);
   const cache = ['--cache', join(scratch, 'npm'), '--offline'];
   const [packed] = JSON.parse(
-    await runOk('npm', ['pack', '--json', ...cache, address], { cwd: place }),
+    await runOk('npm', ['pack', '--json', ...cache, sources], { cwd: place }),
   ) as [{ filename: string; files: { path: string }[] }];
   const paths = packed.files.map(({ path }) => path);
   expect(paths.filter((path) => /\.test\.ts$|golden|^test\//.test(path))).toEqual([]);

@@ -2,6 +2,7 @@
  * Resource types against the real services: containers, signals, quotas, aggregates, groups, VPCs,
  * QoS specs and the key manager.
  */
+// @covers cloud/orchestration
 // @needs root networks images
 
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -1,5 +1,6 @@
 /** `kill -9` under object and volume load. The test in `test/cluster/` uses real clients. */
 // @covers storage-node/log storage-node/slices block-gateway/engine/log server/process server/start
+// @slow
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -1,5 +1,6 @@
 /** One cloud grows to three members on the loopback. The tests run in order. */
 // @covers membership/members membership/record server/member failover
+// @slow
 
 import * as fs from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';

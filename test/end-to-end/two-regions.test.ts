@@ -1,5 +1,6 @@
 /** Two joined regions on the loopback, one of them with a single worker. The tests run in order. */
 // @covers regions mirrors
+// @slow
 import type { S3 } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';

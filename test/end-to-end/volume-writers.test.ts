@@ -4,6 +4,7 @@
  * tests run in order.
  */
 // @covers core/volume block-gateway/volumes
+// @slow
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { withMessage } from '#common/testing/failures';
 import { fetch } from '#common/testing/http';

@@ -1,4 +1,5 @@
 /** An OCI image runs as a server, with its root disk on a volume and its port on OVN. */
+// @covers compute-hooks/drivers/container cloud/image/containers
 // @needs root servers networks containers containerImages busybox dropbear-bin
 
 import { dirname, join } from 'node:path';

@@ -1,4 +1,5 @@
 /** The volume API and NBD clients without an attachment, over the real gateway. */
+// @slow
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { volumeExports } from '../../block-gateway/volumes/nbd-exports.ts';
 import { bytes, VolumeFixture } from './volume-fixture.ts';

@@ -2,6 +2,7 @@
  * Reshards a container repeatedly, with movers that die at any call, under concurrent clients. No
  * request may fail, and every listing must match the acknowledged writes.
  */
+// @slow
 import { expect, test } from 'vitest';
 import { defaultsOf, Failure, silentLogger } from '#common';
 import { createObjectService, type ObjectService } from '#objects';

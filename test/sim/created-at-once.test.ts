@@ -1,4 +1,5 @@
 /** Several processes create one container concurrently, with devices that reply out of order. */
+// @slow
 import { expect, test } from 'vitest';
 import { defaultsOf, isFailure, seededRandom, silentLogger } from '#common';
 import { createObjectService, objectSettings } from '#objects';

@@ -3,6 +3,7 @@
  * be readable and listed, and others complete or absent. `./pileus test --kind sim --seed N`
  * replays a seed.
  */
+// @slow
 import { expect, test } from 'vitest';
 import { seedsOf } from '#common/testing/cases';
 import { ClusterFixture } from './cluster-fixture.ts';

@@ -3,6 +3,7 @@
  * primaries are identical and have every acknowledged write, and the handoff is empty. `./pileus
  * test --kind sim --seed N` replays a seed.
  */
+// @slow
 import { expect, test } from 'vitest';
 import { seedsOf } from '#common/testing/cases';
 import { ClusterFixture } from './cluster-fixture.ts';

@@ -1,4 +1,5 @@
 /** A ring change must move all data before it reports `done`, since operators then pull disks. */
+// @slow
 
 import { describe, expect, test } from 'vitest';
 import { Undo } from '#common';

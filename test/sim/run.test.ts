@@ -1,4 +1,5 @@
 /** The time limit of `pileus sim` must not hide what the last seed has already found. */
+// @slow
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

@@ -1,4 +1,5 @@
 /** The adoption of what `pileus volume` has left in the real gateway, and the commands on it. */
+// @slow
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { withCode } from '#common/testing/failures';
 import type { OperatorVolumes } from '#core/volume';

@@ -1,4 +1,5 @@
 /** Deletions of volumes and backups over the real gateway recheck their conditions, and finish. */
+// @slow
 import { describe, expect, it } from 'vitest';
 import { Failure, randomUuid, systemClock, systemRandom } from '#common';
 import { projects } from '../../core/volume/testing/cloud.ts';

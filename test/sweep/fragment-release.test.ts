@@ -2,6 +2,7 @@
  * Fails each device call of a wave of fragments, and of their release, in turn. The other sweeps
  * work above the devices.
  */
+// @slow
 import { expect, test } from 'vitest';
 import { Failure } from '#common';
 import { fragmentId, fragmentPlacementOfRing } from '#quorum';

@@ -3,6 +3,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { testCommand } from '../../cli/commands/test.ts';
+import { moduleOf } from '../../cli/testing/changed/affected-tests.ts';
 import { longest } from '../../cli/testing/file-order.ts';
 import { kinds } from '../../cli/testing/kinds.ts';
 import { select } from '../../cli/testing/selection.ts';
@@ -90,6 +91,17 @@ test('a test outside the tiers names its subject with `@covers`', () => {
   const long = testCode.filter(({ path }) => path.endsWith('.test.ts') && !inTiers.has(path));
   const silent = long.filter(({ text }) => declared('covers', text).length === 0);
   expect(silent.map(({ path }) => path)).toEqual([]);
+});
+
+test('every module has tests in the first tier', () => {
+  const tested = files.filter(({ tier }) => tier === 'first').map(({ path }) => moduleOf(path));
+  const modules = new Set(
+    sources()
+      .filter(({ module }) => module !== 'test')
+      .map(({ path }) => moduleOf(path)),
+  );
+  // These are tested in a browser, and by installing what they build.
+  expect([...modules].filter((one) => !tested.includes(one))).toEqual(['dashboard', 'tools']);
 });
 
 test('the files that start first exist', () =>

@@ -1,3 +1,4 @@
+// @slow
 import { describe, expect, test } from 'vitest';
 import { Failure } from '#common';
 import { AgedVolume, agingSettings, page } from '../../testing/aged-volume.ts';

@@ -1,4 +1,5 @@
 /** Backups in a place: deletion in any order, damage, failures, keys and whole volumes. */
+// @slow
 import { expect, it } from 'vitest';
 import { Failure, seededRandom } from '#common';
 import { withCode } from '#common/testing/failures';

@@ -1,3 +1,4 @@
+// @slow
 import { expect, it } from 'vitest';
 import { withCode } from '#common/testing/failures';
 import { backupFixture, blocks } from '../../testing/backup-fixture.ts';

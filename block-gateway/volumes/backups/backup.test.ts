@@ -1,4 +1,5 @@
 /** A long chain of incremental backups during garbage collection, restored at any point. */
+// @slow
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {

@@ -47,7 +47,9 @@ export function findAffectedTests(files: readonly TestFile[], change: Change): A
       // These take hours in all, so only their subject and their own helpers select them.
       const helper = causes.get(path);
       if (helper !== undefined && isOwnHelper(helper)) return `use ${helper}`;
-      const subject = changed.find((file) => isCovered(file) && !isInternal(file));
+      const subject = changed.find(
+        (file) => isCovered(file) && !/(\.test\.ts|DESIGN\.md)$/.test(file),
+      );
       return subject && `cover ${subject}`;
     }
     if (common !== undefined) return `depend on ${common}`;
@@ -76,9 +78,6 @@ export function findAffectedTests(files: readonly TestFile[], change: Change): A
 
 const isOwnHelper = (path: string): boolean =>
   path.startsWith('test/') && !path.startsWith('test/support/');
-
-/** Neither the product nor its manual. */
-const isInternal = (path: string): boolean => isTestCode(path) && !/^(docs\/|README)/.test(path);
 
 function isEffective(path: string, { findText, findEarlierText }: Change): boolean {
   if (!isSource(path)) return true;

@@ -1,4 +1,5 @@
 /** Software deployments, signals from guests and alarms, and scaling groups. */
+// @slow
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { systemClock } from '#common';

@@ -1,4 +1,5 @@
 /** A real guest under OVMF. */
+// @covers compute-hooks/drivers/qemu
 // @needs root servers gcc binutils
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';

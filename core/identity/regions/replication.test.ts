@@ -1,4 +1,5 @@
 /** Replication of identity between regions. */
+// @slow
 
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { withCode } from '#common/testing/failures';

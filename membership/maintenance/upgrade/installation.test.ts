@@ -1,4 +1,5 @@
 /** Real git and npm, on a program that consists of a launcher and a version. */
+// @slow
 
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';

@@ -1,6 +1,7 @@
 /**
  * Every request document is accepted as clients send it, and rejected if an element is mistyped.
  */
+// @slow
 import { hash } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type S3TestServer, startS3TestServer } from '../testing/s3-test-server.ts';

@@ -1,4 +1,5 @@
 /** Damage that was once found reaches no new backup, and displaces no sound one. */
+// @slow
 import { expect, test } from 'vitest';
 import { Failure, messageOf } from '#common';
 import { memoryFiles, testAccess } from '../testing/memory-files.ts';

@@ -1,4 +1,5 @@
 /** Garbage collection reads data once per pass, resumes, and survives damaged scratch files. */
+// @slow
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,3 +1,4 @@
+// @slow
 import { text } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { defaultsOf, Failure, isFailure, seededRandom, silentLogger, VirtualClock } from '#common';

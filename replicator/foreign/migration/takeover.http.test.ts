@@ -1,4 +1,5 @@
 /** What keys and strangers may do after MinIO's IAM and bucket rules were taken over. */
+// @slow
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { withCode } from '#common/testing/failures';
 import { fetch } from '#common/testing/http';

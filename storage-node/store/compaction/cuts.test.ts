@@ -1,4 +1,5 @@
 /** Compaction in pieces, as on a disk without space for the copies of a whole file. */
+// @slow
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { Failure, isFailure, seededRandom } from '#common';
 import { seedsOf } from '#common/testing/cases';

@@ -1,3 +1,4 @@
+// @slow
 import { expect, test } from 'vitest';
 import { RowCache } from './row-cache.ts';
 import type { RowState } from './row-state.ts';

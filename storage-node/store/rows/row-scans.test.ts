@@ -1,3 +1,4 @@
+// @slow
 import { expect, onTestFinished, test } from 'vitest';
 import { defaultsOf, seededRandom } from '#common';
 import { seedsOf } from '#common/testing/cases';

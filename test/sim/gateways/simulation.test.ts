@@ -1,4 +1,5 @@
 /** Replay a seed with `./pileus sim --only gateways --seed N --days 0.001 --events`. */
+// @slow
 import { expect, test } from 'vitest';
 import { seedsOf } from '#common/testing/cases';
 import { simulateGateways } from './simulation.ts';

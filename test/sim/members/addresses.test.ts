@@ -1,3 +1,4 @@
+// @slow
 import { expect, test } from 'vitest';
 import { messageOf, pollUntil } from '#common';
 import { whyNotJoined } from '#membership/members/joining/join-progress';

@@ -1,3 +1,4 @@
+// @slow
 import { expect, test } from 'vitest';
 import { SimulationRun } from '../failover/scene.ts';
 import { SimCluster } from './cluster.ts';

@@ -2,6 +2,7 @@
  * Two processes change the versions of one key while row calls fail. Without devices and a network,
  * this covers far more such histories than the full simulation.
  */
+// @slow
 
 import { expect, test } from 'vitest';
 import { Failure, type Random, seededRandom, silentLogger, VirtualClock } from '#common';

@@ -1,6 +1,7 @@
 /**
  * Fixed seeds of the volume simulation. Replay: `./pileus sim --only volumes --seed N --events`.
  */
+// @slow
 import { expect, test } from 'vitest';
 import { casesOf } from '#common/testing/cases';
 import { simulateVolumes } from './simulation.ts';

@@ -1,4 +1,5 @@
 /** YAQL gives the results of yaql 2.0.0 (`golden/yaql.json`), and its work is bounded. */
+// @slow
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';

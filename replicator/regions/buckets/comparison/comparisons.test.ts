@@ -1,3 +1,4 @@
+// @slow
 import { expect, test } from 'vitest';
 import { assert, Failure } from '#common';
 import { withVersioning } from '#objects';

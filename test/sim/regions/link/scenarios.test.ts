@@ -1,4 +1,5 @@
 /** Rollbacks, verification and removal over the real link, on a virtual clock. */
+// @slow
 import { expect, test } from 'vitest';
 import { regionProblems } from '#replicator/regions/region-report';
 import { SimulationRun } from '../../failover/scene.ts';
