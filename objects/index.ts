@@ -45,6 +45,7 @@ export * from './large-objects.ts';
 export * from './object-service.ts';
 export { quotaField } from './quotas/quota-limits.ts';
 export * from './quotas/quota-service.ts';
+export * from './quotas/rate-limits.ts';
 export { withQuotas } from './quotas/with-quotas.ts';
 export type { ConversionState } from './recoding/conversions.ts';
 export * from './records.ts';

@@ -2,6 +2,8 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { BodySource } from '#objects';
 import type { AccessTrace } from './access/decision.ts';
+import type { Arrival } from './admission/find-payer.ts';
+import type { BodyPace, Turn } from './admission/turn.ts';
 import type { Identity } from './authenticator.ts';
 
 export interface ExchangeBody extends BodySource {
@@ -9,6 +11,8 @@ export interface ExchangeBody extends BodySource {
   readonly length: number | undefined;
   readonly isDone: boolean;
   readonly takenBytes?: number;
+  /** Set by admission while the body is still arriving. */
+  pace?: BodyPace | undefined;
   /** The whole body, when it is at most `maxBytes`; `body-too-large` otherwise. */
   whole(maxBytes: number): Promise<Buffer>;
   /** The trailers of a chunked body, once it has ended: name, value, … */
@@ -34,8 +38,10 @@ export interface Exchange {
   /** The client: the other end of the connection, or the one that a trusted proxy names. */
   readonly peer?: { readonly remoteAddress?: string | undefined } | undefined;
   readonly secure: boolean;
-  /** Counts the request against its account's share, or its address's. Fails `busy` above it. */
-  admit?(account: string | undefined): void;
+  /** Waits for the request's first turn, or fails `busy`. A dialect calls it at most once. */
+  admit?(arrival: Arrival): Turn | Promise<Turn>;
+  /** Set by Swift, and shared with subrequests. */
+  turn?: Turn | undefined;
   /** How long the request has waited for its turns and rate limits. Absent if it has not. */
   queuedMs?: number;
   /** Set by Swift's dispatcher. Throws for a header that the route does not declare. */

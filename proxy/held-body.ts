@@ -19,6 +19,7 @@ import {
 } from '#common';
 import type { BodyFraming } from '#objects';
 import { objectFailure } from '#objects/failures';
+import type { BodyPace } from './admission/turn.ts';
 import { ChunkFiller } from './chunk-filler.ts';
 import type { ExchangeBody } from './exchange.ts';
 
@@ -32,6 +33,7 @@ const earlyPool = new AlignedPool(16 * 1024 * 1024);
 export abstract class HeldBody implements ExchangeBody {
   readonly length: number | undefined;
   takenBytes = 0;
+  pace: BodyPace | undefined;
   abstract readonly trailers: readonly string[];
   protected heldBytes = 0;
   protected ended: boolean;
@@ -74,12 +76,25 @@ export abstract class HeldBody implements ExchangeBody {
     while (this.held.length > 0 || !this.ended) {
       const chunk = this.shift();
       if (chunk === undefined) await this.arrival();
-      else yield lendForeign(ownCopy(chunk));
+      else {
+        const own = ownCopy(chunk);
+        if (this.pace !== undefined) await this.pace.received(own.length);
+        yield lendForeign(own);
+      }
     }
     if (this.failure !== undefined) throw this.failure;
   }
 
-  async nextChunk(sizeOf: () => number, framing?: BodyFraming): Promise<Buffer | undefined> {
+  nextChunk(sizeOf: () => number, framing?: BodyFraming): Promise<Buffer | undefined> {
+    const { pace } = this;
+    const reading = this.readChunk(sizeOf, framing);
+    if (pace === undefined) return reading;
+    return reading.then(
+      (chunk) => (chunk && pace.received(chunk.length)?.then(() => chunk)) ?? chunk,
+    );
+  }
+
+  private async readChunk(sizeOf: () => number, framing?: BodyFraming) {
     if (this.takenBytes === 0 && this.length !== 0) {
       this.begin();
       while (!this.ended && this.heldBytes < provenBytesMin) await this.arrival();
@@ -219,6 +234,7 @@ export abstract class HeldBody implements ExchangeBody {
 
   private arrival(): Promise<void> {
     if (this.failure !== undefined) throw this.failure;
+    this.pace?.pause();
     return new Promise((resolve) => {
       this.wake = resolve;
       this.watch();

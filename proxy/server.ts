@@ -16,6 +16,7 @@ import type { OutgoingGate } from '#common/outgoing-gate';
 import type { ConnectionBalance } from '#common/threads/connection-balance';
 import { type ObjectService, withQuotas } from '#objects';
 import { s3AccessRules } from './access/caller.ts';
+import { type Admission, createAdmission } from './admission/admission.ts';
 import { cacheAuthenticator } from './auth-cache.ts';
 import type { Authenticator } from './authenticator.ts';
 import type { Handler, Reply } from './exchange.ts';
@@ -61,6 +62,8 @@ export interface ObjectListenerOptions {
   readonly net?: Net | undefined;
   readonly workers?: ListenerWorkers | undefined;
   readonly isNodeOnly?: boolean;
+  /** That of the worker's other listener, so that a tenant has one queue for both APIs. */
+  readonly admission?: Admission;
 }
 
 /** Shared state of the workers on one address. Only the main thread does background work. */
@@ -126,6 +129,7 @@ export async function createSwiftServer(options: SwiftListenerOptions): Promise<
 }
 
 export interface S3Server extends ListeningServer {
+  readonly admission: Admission;
   readonly notifier: Notifier;
   /** Writes the access log lines gathered so far; otherwise a minute may pass. */
   flushLogs(): Promise<void>;
@@ -201,12 +205,15 @@ interface Dialect {
 async function openListener(
   options: ObjectListenerOptions,
   dialect: Dialect,
-): Promise<ListeningServer> {
+): Promise<ListeningServer & { readonly admission: Admission }> {
   const authenticator = cacheAuthenticator(options.authenticator, options.clock, options.settings);
   const { traffic, workers, address } = options;
   const { name, refuse } = dialect;
+  const admission =
+    options.admission ??
+    createAdmission(options.objects, { ...options, threads: workers?.threads });
   const pipeline = createPipeline(
-    { ...options, dialect: name, refuse },
+    { ...options, dialect: name, refuse, admission },
     await dialect.create(authenticator),
   );
   const observed = notifyingStored(options, pipeline);
@@ -220,6 +227,7 @@ async function openListener(
   );
   return {
     ...server,
+    admission,
     close: async () => {
       await server.close();
       authenticator.close();

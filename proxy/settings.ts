@@ -24,7 +24,7 @@ export const proxySettings = declareSettings({
     min: 1,
     max: 100_000,
     about:
-      'Maximum number of concurrent requests; further ones get 503. One project can use three quarters.',
+      'Number of concurrent requests beyond which a project gets 503, unless it has at most an eighth of them. At twice the number, every request does.',
   },
   httpWorkers: {
     formerly: 'frontThreads',

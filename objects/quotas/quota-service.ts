@@ -41,6 +41,22 @@ export interface QuotaTally {
 /** Asks the other API nodes, by name. An answer is undefined if its node has become unreachable. */
 export type AskPeers = (key: string) => ReadonlyMap<string, Promise<QuotaTally | undefined>>;
 
+/** For each second. Null for no limit. */
+export interface Rates {
+  readonly requests: number | null;
+  readonly bytes: number | null;
+}
+
+/** Members exchange tallies by its key (docs/formats/member-calls.md). */
+export interface RateLimit extends Rates {
+  readonly key: string;
+}
+
+export interface Spending {
+  readonly requests: number;
+  readonly bytes: number;
+}
+
 export interface QuotaService {
   /**
    * Reserves `need` under the quotas of the container and its account, or fails `quota-exceeded`.
@@ -51,6 +67,15 @@ export interface QuotaService {
     need: Partial<Amount>,
     options?: ClaimOptions,
   ): Promise<QuotaClaim>;
+  /**
+   * Counts `amount` against the limits, and returns the milliseconds that its spender must wait.
+   * Returns null and counts nothing if more than `backlogMsMax` of a limit is spent in advance.
+   */
+  spend(
+    limits: readonly RateLimit[],
+    amount: Spending,
+    backlogMsMax: number | null,
+  ): Promise<number | null>;
   /** For another API node. Only the main thread has tallies. */
   tally(key: string): QuotaTally;
   /** Without a transport, the running uploads of other API nodes are not seen. */

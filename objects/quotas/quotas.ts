@@ -21,6 +21,7 @@ import {
   type QuotaTally,
   unlimitedClaim,
 } from './quota-service.ts';
+import { RateMeters } from './rate-meters.ts';
 
 /** One quota. Members exchange tallies by its key (docs/formats/member-calls.md). */
 interface Scope {
@@ -50,11 +51,14 @@ export class Quotas implements QuotaService {
   private readonly context: ObjectContext;
   private readonly parts: QuotaParts;
   private readonly meters = new Map<string, QuotaMeter>();
+  private readonly rates: RateMeters;
   private askPeers: AskPeers | undefined;
 
   constructor(context: ObjectContext, parts: QuotaParts) {
     this.context = context;
     this.parts = parts;
+    this.rates = new RateMeters(context.clock, (key) => this.askPeers?.(key) ?? new Map());
+    parts.threads.offer('spend rate', this.rates.spend.bind(this.rates));
     parts.threads.offer('take quota', (request: Request) => this.take(request));
     parts.threads.offer('end quota', (keys: string[], amount: Amount) => this.end(keys, amount));
   }
@@ -82,7 +86,17 @@ export class Quotas implements QuotaService {
     return claim;
   }
 
+  spend(...spending: Parameters<QuotaService['spend']>): Promise<number | null> {
+    return this.parts.threads.call(0, 'spend rate', spending);
+  }
+
   tally(key: string): QuotaTally {
+    const spent = this.rates.findSpent(key);
+    if (spent !== undefined)
+      return {
+        admitted: { bytes: spent.bytes, objects: spent.requests, entries: 0 },
+        ended: noAmount,
+      };
     const { admitted = noAmount, ended = noAmount } = this.meters.get(key) ?? {};
     return { admitted, ended };
   }

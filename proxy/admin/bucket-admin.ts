@@ -6,6 +6,7 @@
 
 import { type Clock, Failure, isFailure } from '#common';
 import {
+  type Account,
   builtInPolicyOf,
   type Container,
   type ContainerChange,
@@ -14,9 +15,12 @@ import {
   linksEndedMs,
   newBucketFields,
   type ObjectService,
+  type Rates,
+  ratesIn,
   readFolderUsage,
   versioningOf,
   withLinksEnded,
+  withRates,
 } from '#objects';
 import type { Code } from '#quorum';
 import { entriesOf, isPublicEntry, readAclField, writeAclField } from '../access/entries.ts';
@@ -215,6 +219,16 @@ export function bucketAdmin(
     accountQuota: async (account: string): Promise<ObjectQuota> => {
       const { metadata, system } = await accounts.get(account);
       return quotaIn(metadata, system);
+    },
+    rates: async (account: string) => {
+      const { project, buckets } = ratesIn((await accounts.get(account)).system);
+      return { project, buckets: [...buckets].map(([name, rates]) => ({ name, ...rates })) };
+    },
+    /** Of one bucket, or of the project. */
+    setRates: async (account: string, rates: Partial<Rates> & { readonly bucket?: string }) => {
+      const { bucket, ...change } = rates;
+      const decide = ({ system }: Account) => ({ system: withRates(system, change, bucket) });
+      await accounts.update(account, decide, { frees: true });
     },
     /** The system fields replace the legacy metadata, since the lower of the two would apply. */
     setAccountQuota: async (account: string, quota: Partial<ObjectQuota>) => {

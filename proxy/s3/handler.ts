@@ -20,6 +20,7 @@ import {
 import type { AuditSink } from '#common/audit/audit-record';
 import type { BodySource, ObjectService } from '#objects';
 import type { AccessRules } from '../access/caller.ts';
+import { freeTurn } from '../admission/turn.ts';
 import type { Authenticator } from '../authenticator.ts';
 import { type Exchange, type Handler, singleChunk } from '../exchange.ts';
 import { asSharedSite, sitePreflight } from '../shared-origin.ts';
@@ -286,7 +287,6 @@ async function serve(exchange: Exchange, serving: Serving): Promise<S3Reply> {
   }
   if (isHealthProbe(inside, address, query)) {
     serving.progress.trace.operation = 'HealthProbe';
-    exchange.admit?.(undefined);
     return await serving.health(inside.path, query);
   }
   refuseEventStream(method, address, query);
@@ -308,12 +308,18 @@ async function serve(exchange: Exchange, serving: Serving): Promise<S3Reply> {
     const service = address.bucket === '' ? serviceOf(head) : 's3';
     serving.services.keyUses.note(caller, service, serving.nowMs);
   }
-  exchange.admit?.(caller?.account);
+  const arrival = {
+    caller: caller?.account,
+    bucket: admin ? '' : address.bucket,
+    hasKey: address.key !== '',
+  };
+  const admitted = exchange.admit?.(arrival) ?? freeTurn;
+  const turn = admitted instanceof Promise ? await admitted : admitted;
   const operation =
     admin ?? (isControl ? controlOperation(method, address) : operationOf(head, address, query));
   serving.progress.trace.operation = operation.name;
   const { bucket, key } = address;
-  const claims = { head, query, bucket, key, caller, payload, signature };
+  const claims = { head, query, bucket, key, caller, payload, signature, turn };
   const request = requestOf(exchange, serving, claims, form?.wire);
   serving.progress.request = request;
   return await operation.run(request, serving.services);
@@ -340,7 +346,6 @@ function hidesBodyHash({ method, headers }: RequestHead, { bucket }: S3Address):
 }
 
 async function readForm(head: RequestHead, exchange: Exchange) {
-  exchange.admit?.(undefined);
   const pieces: Buffer[] = [];
   let size = 0;
   for await (const piece of exchange.body) {
@@ -355,7 +360,7 @@ async function readForm(head: RequestHead, exchange: Exchange) {
 
 type Claims = Pick<
   S3Request,
-  'head' | 'query' | 'bucket' | 'key' | 'caller' | 'payload' | 'signature'
+  'head' | 'query' | 'bucket' | 'key' | 'caller' | 'payload' | 'signature' | 'turn'
 >;
 
 function requestOf(
@@ -365,7 +370,7 @@ function requestOf(
   wire: BodySource = exchange.body,
 ): S3Request {
   const { requestId, hostId, nowMs, services, progress } = serving;
-  const { head, query, bucket, key, caller, payload, signature } = claims;
+  const { head, query, bucket, key, caller, payload, signature, turn } = claims;
   // Without a spread, V8 builds the request in one step, and copies it quickly for the handler.
   return {
     head,
@@ -375,6 +380,7 @@ function requestOf(
     caller,
     payload,
     signature,
+    turn,
     nowMs,
     clock: services.clock,
     requestId,
@@ -408,7 +414,8 @@ async function visitSite(exchange: Exchange, head: RequestHead, visit: Visit): P
   const { serving, site, base } = visit;
   serving.progress.trace.operation = 'Website';
   serving.progress.bucket = site;
-  exchange.admit?.(undefined);
+  const turn =
+    (await exchange.admit?.({ caller: undefined, bucket: site, hasKey: true })) ?? freeTurn;
   const key = checkedKey(decodePercent(head.path.slice(base.length + 1)));
   serving.progress.trace.bucket = site;
   serving.progress.trace.object = key;
@@ -417,7 +424,7 @@ async function visitSite(exchange: Exchange, head: RequestHead, visit: Visit): P
     payload: { kind: 'unsigned' },
     signature: undefined,
   } as const;
-  const claims = { head, query: new Map<string, string>(), bucket: site, key, ...anonymous };
+  const claims = { head, query: new Map<string, string>(), bucket: site, key, turn, ...anonymous };
   const request = requestOf(exchange, serving, claims);
   return await website.run({ ...request, prefix: request.prefix + base }, serving.services);
 }

@@ -1,36 +1,71 @@
 /**
- * Serves a bounded number of requests at once, and answers 503 to the rest. A request counts
- * against the total from its arrival, and against a tenant's share once the dialect knows who sent
- * it.
+ * Gives a request its turn once the dialect knows who sent it, and makes its reply pay
+ * (../admission/DESIGN.md). It also bounds the number of requests.
  */
-import { Failure, Shares } from '#common';
-import type { Stage } from '../exchange.ts';
+import { costs } from '../admission/costs.ts';
+import type { Arrival, Payer } from '../admission/find-payer.ts';
+import { RequestTurn } from '../admission/request-turn.ts';
+import type { Turn } from '../admission/turn.ts';
+import type { Exchange, Stage } from '../exchange.ts';
 import type { PipelineOptions } from '../pipeline.ts';
 
-export function createAdmission(options: PipelineOptions): Stage {
+export function createAdmissionStage(options: PipelineOptions): Stage {
+  const { admission } = options;
   const { requestsInFlightMax } = options.settings;
-  const shares = new Shares(requestsInFlightMax);
+  // Slots cannot be taken back, so beyond the maximum a tenant with few is still served.
+  const fewMax = Math.floor(requestsInFlightMax / 8);
+  const ofTenants = new Map<string, number>();
   let inFlight = 0;
+  const count = (tenant: string, change: number): number => {
+    const requests = (ofTenants.get(tenant) ?? 0) + change;
+    if (requests === 0) ofTenants.delete(tenant);
+    else ofTenants.set(tenant, requests);
+    return requests;
+  };
   return async (exchange, next) => {
-    if (inFlight >= requestsInFlightMax) return await options.refuse(503, 'busy');
+    if (inFlight >= 2 * requestsInFlightMax) return await options.refuse(503, 'busy');
     inFlight += 1;
-    let charged: string | undefined;
-    exchange.admit = (account) => {
-      const tenant = account ?? `address ${exchange.peer?.remoteAddress ?? ''}`;
-      if (charged !== undefined) shares.release(charged);
-      charged = shares.tryTake(tenant) ? tenant : undefined;
-      if (charged === undefined)
-        throw new Failure(
-          'busy',
-          'too-many-waiting',
-          'Too many requests of this project or address are in progress. Retry with lower concurrency',
+    let isCounted = true;
+    let tenant: string | undefined;
+    let turn: RequestTurn | undefined;
+    const leave = () => {
+      if (isCounted) inFlight -= 1;
+      if (isCounted && tenant !== undefined) count(tenant, -1);
+      isCounted = false;
+    };
+    const begin = (payer: Payer, arrival: Arrival): Turn | Promise<Turn> => {
+      const { body } = exchange;
+      tenant = payer.tenant;
+      const own = new RequestTurn(admission, exchange, payer);
+      turn = own;
+      if (count(tenant, 1) > fewMax && inFlight > requestsInFlightMax) {
+        leave();
+        return own.refuse(
+          'Too many requests of this project or bucket are in progress. Retry with lower concurrency',
         );
+      }
+      const isComplete = body.isDone && body.length !== undefined;
+      if (!isComplete) body.pace = own;
+      const waiting = own.begin(costOf(exchange, arrival), isComplete ? (body.length ?? 0) : 0);
+      return waiting?.then(() => own) ?? own;
+    };
+    exchange.admit = (arrival) => {
+      const payer = admission.payers.find(arrival);
+      if (payer instanceof Promise) return payer.then((found) => begin(found, arrival));
+      return begin(payer, arrival);
     };
     try {
-      return await next(exchange);
+      const reply = await next(exchange);
+      const paid = turn?.end(reply, exchange.method !== 'HEAD') ?? reply;
+      return paid instanceof Promise ? await paid : paid;
     } finally {
-      inFlight -= 1;
-      if (charged !== undefined) shares.release(charged);
+      turn?.pause();
+      leave();
     }
   };
+}
+
+function costOf({ method }: Exchange, { hasKey }: Arrival): number {
+  if (method === 'GET') return hasKey ? costs.read : costs.listing;
+  return method === 'HEAD' || method === 'OPTIONS' ? costs.read : costs.write;
 }

@@ -170,7 +170,7 @@ test('a chunked body may not grow past the largest object', async () => {
   await expectNothing();
 });
 
-test('a project over its share of requests gets 503, while another is served', async () => {
+test('a project with too many requests gets 503, while another is served', async () => {
   const busy = await startSwiftServer({ requestsInFlightMax: 8 });
   const holders = Array.from({ length: 8 }, () => net.connect(busy.port, '127.0.0.1'));
   const status = async () => statusOf(await exchangeRaw(busy.port, [head('GET', object)]));

@@ -1,6 +1,7 @@
 /** The Swift request handler: authenticates, runs the stages and renders failures. */
 import type { Random } from '#common';
 import { accessRules, type Caller, isOwner } from '../access/caller.ts';
+import { accountOf } from '../authenticator.ts';
 import type { Exchange, Handler, Reply } from '../exchange.ts';
 import { loadAccountRight } from './access/account-acl.ts';
 import { startAccountReaper } from './accounts/account-reaper.ts';
@@ -116,7 +117,6 @@ function createServe(services: SwiftServices): Handler {
     const query = parseQuery(question < 0 ? '' : url.slice(question + 1));
     if (query === undefined) throw refusal('bad-request', 'parameters not valid UTF-8');
     if (parsed.is === 'other') {
-      exchange.admit?.(undefined);
       return await serveEndpoint({ name: parsed.name, exchange, query });
     }
     const { path } = parsed;
@@ -131,7 +131,14 @@ function createServe(services: SwiftServices): Handler {
     trace.object = path.object;
     // Bulk requests and copies reach the routes only as subrequests.
     trace.operation = operationOf(exchange.method, query);
-    exchange.admit?.(caller.identity?.projectId);
+    const projectId = caller.identity?.projectId;
+    const admitted = exchange.admit?.({
+      caller: projectId === undefined ? undefined : accountOf(projectId),
+      account: path.account,
+      bucket: path.container ?? '',
+      hasKey: path.object !== undefined,
+    });
+    exchange.turn = admitted instanceof Promise ? await admitted : admitted;
     if (!isOwner(caller, path.account)) await loadAccountRight(caller, path.account, services);
     return await handle({ exchange, path, query, caller, found: {} });
   };

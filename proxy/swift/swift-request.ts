@@ -9,6 +9,7 @@ import type {
   StoredObject,
 } from '#objects';
 import type { AccessRules, Caller } from '../access/caller.ts';
+import { freeTurn, type Turn } from '../admission/turn.ts';
 import type { Authenticator } from '../authenticator.ts';
 import type { Exchange, Reply } from '../exchange.ts';
 import type { ProxySettings } from '../settings.ts';
@@ -91,6 +92,8 @@ export function isObjectRequest(request: SwiftRequest): request is ObjectRequest
 export function isContainerRequest(request: SwiftRequest): request is ContainerRequest {
   return request.path.container !== undefined && request.path.object === undefined;
 }
+
+export const turnOf = ({ exchange }: SwiftRequest): Turn => exchange.turn ?? freeTurn;
 
 /** The first value of a header as bytes; lists (only set-cookie in Node) do not occur. */
 export function headerOf(exchange: Exchange, name: string): string | undefined {

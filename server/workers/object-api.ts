@@ -170,6 +170,7 @@ export async function listenForObjects(
     ...listenerOf('swift'),
     swift: settings.swift,
     notifier: s3.notifier,
+    admission: s3.admission,
   });
   opened.add(() => swift.close());
   return { swift: swift.serve, s3: s3.serve };

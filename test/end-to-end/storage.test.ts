@@ -288,4 +288,41 @@ describe("the operator's commands", () => {
     );
     expect(record?.details).toEqual({ 'object.bytes': String(mib), 'volume.gigabytes': '5' });
   });
+
+  test('rate limits are set, shown, enforced and removed', async () => {
+    const user = { name: 'dora', project: 'paced', password: 'a passphrase', role: 'member' };
+    const { s3: key = cloud.info.s3 } = await machine.call('user-create', { ...user, s3: true });
+    await machine.call('bucket-create', { container: 'paced', project: 'paced' });
+    await json('quota set paced --requests 500 --bandwidth 1MiB/s');
+    const { rates } = await json('quota set paced --bucket paced --bandwidth 1KiB');
+    expect(rates).toEqual({
+      requests_per_second: 500,
+      bytes_per_second: mib,
+      buckets: [{ name: 'paced', requests_per_second: null, bytes_per_second: 1024 }],
+    });
+    const shown = await cloud.pileus(['quota', 'show', 'paced']);
+    expect(shown).toMatch(/object\.bytes_per_second of bucket paced +- +1(\.0)? KiB/);
+    const set = (bucket: string, limits: Record<string, number | null>) =>
+      machine.call('quota-set', { name: 'paced', bucket, limits });
+    await expect(set('paced', { 'object.bytes': 1 })).rejects.toThrow(
+      withCode('bad-arguments', 'only rate limits'),
+    );
+    await expect(set('paced', { 'object.bytes_per_second': 0 })).rejects.toThrow(
+      withCode('bad-arguments', 'at least 1'),
+    );
+    await expect(set('of-team', { 'object.bytes_per_second': 1 })).rejects.toThrow(
+      withCode('container-missing'),
+    );
+    // This upload spends the limit of a minute, and waits until the limit is removed.
+    const s3 = amazonS3(cloud.info.endpoints.s3, key);
+    const large = { Bucket: 'paced', Key: 'a', Body: bytesOf(60_000) };
+    const putting = s3.putObject(large);
+    const status = async () => (await fetch(`${cloud.info.endpoints.s3}/paced/a`)).status;
+    await until(status, (one) => one === 503);
+    expect((await json('quota set paced --bucket paced --bandwidth none')).rates.buckets).toEqual(
+      [],
+    );
+    await putting;
+    await until(status, (one) => one === 403);
+  });
 });

@@ -1,6 +1,6 @@
 /** `pileus quota …`: what a project may store and run. */
 import { type Command, InvalidArgumentError } from 'commander';
-import type { Cursor, ProjectQuotas } from '#core/control/calls/storage-call-table';
+import type { Cursor, ProjectQuotas, RateLimits } from '#core/control/calls/storage-call-table';
 import { call } from '#server/operator/client';
 import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
 import { printPages, renderTable } from '../table.ts';
@@ -13,13 +13,15 @@ type Limits = Readonly<Record<string, number | null>>;
 const resources = {
   objectBytes: 'object.bytes',
   objects: 'object.count',
+  requests: 'object.requests_per_second',
+  bandwidth: 'object.bytes_per_second',
   volumeBytes: 'volume.gigabytes',
   volumes: 'volume.volumes',
   servers: 'compute.instances',
   cores: 'compute.cores',
 } as const;
 
-type SetOptions = OutputOptions & { readonly limit?: Limits } & {
+type SetOptions = OutputOptions & { readonly limit?: Limits; readonly bucket?: string } & {
   readonly [Key in keyof typeof resources]?: number | 'default';
 };
 
@@ -39,12 +41,12 @@ export function quotaCommand(): Command {
     .argument('<project>', projectAbout)
     .action(async (name: string, options: OutputOptions) => {
       const project = await call(folderOf(options), 'quota-show', { name });
-      print(options.json === true ? project : renderQuotas(project, Object.keys(project.quotas)));
+      print(options.json === true ? project : renderQuotas(project));
     });
   const commands = [list, show, setCommand()];
   return groupCommand('quota', "show and set a project's limits", commands).addHelpText(
     'after',
-    '\nExample:\n  pileus quota set research --object-bytes 100GiB --volume-bytes 200GiB\n\nTo limit one bucket, see `pileus bucket quota --help`.',
+    '\nExamples:\n  pileus quota set research --object-bytes 100GiB --volume-bytes 200GiB\n  pileus quota set research --requests 500 --bandwidth 50MiB\n  pileus quota set research --bucket downloads --bandwidth 10MiB\n\nTo limit what one bucket stores, see `pileus bucket quota --help`.',
   );
 }
 
@@ -57,12 +59,20 @@ function setCommand(): Command {
     .argument('<project>', projectAbout)
     .option('--object-bytes <size>', 'size of all buckets, such as 100GiB', orDefault(bytesLimit))
     .option('--objects <n>', 'objects and versions in all buckets', count)
+    .option('--requests <n>', 'S3 and Swift requests a second', count)
+    .option(
+      '--bandwidth <size>',
+      'bytes a second, uploads and downloads together',
+      orDefault(byteRate),
+    )
+    .option('--bucket <bucket>', 'set --requests and --bandwidth for this bucket of the project')
     .option('--volume-bytes <size>', 'size of all volumes and snapshots', orDefault(gibLimit))
     .option('--volumes <n>', 'number of volumes', count)
     .option('--servers <n>', 'number of servers', count)
     .option('--cores <n>', 'vCPUs of all servers', count)
     .option('--limit <name=n>', 'any quota that `show` lists (repeatable)', limitArgument);
   return command.action(async (name: string, options: SetOptions) => {
+    const { bucket } = options;
     const limits = { ...options.limit };
     for (const [key, resource] of Object.entries(resources)) {
       const limit: unknown = Reflect.get(options, key);
@@ -70,10 +80,13 @@ function setCommand(): Command {
     }
     const changed = Object.keys(limits);
     if (changed.length === 0) command.error('error: give a limit, such as --object-bytes 100GiB');
-    const project = await call(folderOf(options), 'quota-set', { name, limits });
-    print(options.json === true ? project : renderQuotas(project, changed));
+    const project = await call(folderOf(options), 'quota-set', { name, bucket, limits });
+    const shown = changed.map((resource) => rowName(resource, bucket));
+    print(options.json === true ? project : renderQuotas(project, shown, bucket));
   });
 }
+
+const byteRate = (text: string): number => bytesLimit(text.replace(/\/s$/, ''));
 
 function gibLimit(text: string): number {
   const bytes = bytesLimit(text);
@@ -90,7 +103,8 @@ function limitArgument(text: string, before: Limits = {}): Limits {
   return { ...before, [resource]: value === 'default' ? null : parse(value) };
 }
 
-const unitOf = (resource: string) => (resource === resources.objectBytes ? 'bytes' : 'count');
+const unitOf = (resource: string) =>
+  resource === resources.objectBytes || resource === resources.bandwidth ? 'bytes' : 'count';
 
 function cellsOf({ project, project_id, quotas }: ProjectQuotas): string[] {
   const cell = (resource: string, unit: 'bytes' | 'count', scale = 1) => {
@@ -108,12 +122,39 @@ function cellsOf({ project, project_id, quotas }: ProjectQuotas): string[] {
   ];
 }
 
-function renderQuotas({ quotas }: ProjectQuotas, shown: readonly string[]): string {
-  const rows = Object.entries(quotas)
-    .filter(([resource]) => shown.includes(resource))
-    .map(([resource, { used, limit }]) => [
+const rowName = (resource: string, bucket: string | undefined): string =>
+  bucket === undefined ? resource : `${resource} of bucket ${bucket}`;
+
+const rateRows = (rates: RateLimits | undefined, bucket?: string): string[][] => [
+  [
+    rowName(resources.requests, bucket),
+    '-',
+    renderLimit(rates?.requests_per_second ?? null, 'count'),
+  ],
+  [
+    rowName(resources.bandwidth, bucket),
+    '-',
+    renderLimit(rates?.bytes_per_second ?? null, 'bytes'),
+  ],
+];
+
+/** Without `shown`, all rows. `bucket` gets rows even if it has no limit. */
+function renderQuotas(
+  { quotas, rates }: ProjectQuotas,
+  shown?: readonly string[],
+  bucket?: string,
+) {
+  const buckets = new Map(rates?.buckets.map((one) => [one.name, one]));
+  const rows = [
+    ...Object.entries(quotas).map(([resource, { used, limit }]) => [
       resource,
       ...[used, limit].map((amount) => renderLimit(amount, unitOf(resource))),
-    ]);
-  return renderTable(['name', 'used', 'limit'], rows);
+    ]),
+    ...rateRows(rates),
+    ...(bucket === undefined ? [...buckets.keys()] : [bucket]).flatMap((name) =>
+      rateRows(buckets.get(name), name),
+    ),
+  ];
+  const wanted = rows.filter(([name = '']) => shown?.includes(name) ?? true);
+  return renderTable(['name', 'used', 'limit'], wanted);
 }

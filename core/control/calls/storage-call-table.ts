@@ -45,11 +45,22 @@ export interface BucketDetails extends BucketSummary {
   readonly website_urls?: readonly string[];
 }
 
+/** Null means no limit. */
+export interface RateLimits {
+  readonly requests_per_second: number | null;
+  readonly bytes_per_second: number | null;
+}
+
 export interface ProjectQuotas extends OfProject {
   /** By resource, such as `object.bytes` or `volume.gigabytes`. A null limit means none. */
   readonly quotas: Readonly<
     Record<string, { readonly used: number; readonly limit: number | null }>
   >;
+  /** Absent in a cloud of an earlier release. */
+  readonly rates?: RateLimits & {
+    /** Only those that have a limit. */
+    readonly buckets: readonly (RateLimits & { readonly name: string })[];
+  };
 }
 
 /** A project, and the last bucket that was listed if the project has more. */
@@ -180,9 +191,13 @@ export const storageCallTable = {
 
   'quota-list': takes({ after: cursor }).returns<CallPage<ProjectQuotas>>(),
   'quota-show': takes({ name }).returns<ProjectQuotas>(),
-  /** Null returns to the default. */
+  /**
+   * Null returns to the default. The rate limits are `object.requests_per_second` and
+   * `object.bytes_per_second`, and only they can be set for a bucket.
+   */
   'quota-set': takes({
     name,
+    bucket: optional(text(256)),
     limits: Type.Record(Type.String(), Type.Union([limit, Type.Null()])),
   }).returns<ProjectQuotas>(),
 };

@@ -3,6 +3,7 @@
  * the project must have the rights that the work uses. Work that discloses data records that
  * author, and stops when the author loses them.
  */
+
 import { hash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { type Static, Type } from 'typebox';
@@ -12,6 +13,7 @@ import type { Container, Fields } from '#objects';
 import type { Action } from '../../access/action-table.ts';
 import { isOwner } from '../../access/caller.ts';
 import { isAllowed } from '../../access/enforce.ts';
+import { freeTurn } from '../../admission/turn.ts';
 import { accountOf, type Identity, memberOf } from '../../authenticator.ts';
 import type { Accounts } from '../iam/accounts.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
@@ -152,6 +154,7 @@ export function backgroundRequest(identity: Identity | undefined, clock: Clock):
     requestId: '',
     hostId: '',
     trace: { operation: 'Background' },
+    turn: freeTurn,
     dayMs: 86_400_000,
     wire: Readable.from([]),
   };

@@ -11,6 +11,7 @@ import type { Header } from 'tar-stream';
 import { isFailure, Pacer } from '#common';
 import { headerOfText } from '#common/http/header-text';
 import type { StagedBody } from '#objects';
+import { costOfBytes, costs } from '../../admission/costs.ts';
 import { guessContentType } from '../../content-types.ts';
 import { singleChunk } from '../../exchange.ts';
 import { openBody } from '../body/open-body.ts';
@@ -94,6 +95,7 @@ class Extraction {
 
   async store(archive: StagedBody, putObject: Operation): Promise<void> {
     const running = new Map<string | undefined, Promise<void>>();
+    const { turn } = this.request;
     const errors: unknown[] = [];
     const write = (header: Header, wire: AsyncIterable<Buffer>) =>
       this.forEntry(header, async ({ request, container }) => {
@@ -109,10 +111,13 @@ class Extraction {
         if (running.size >= inFlightMax) await Promise.race(running.values());
         if (errors.length > 0) break;
         if ((header.size ?? 0) > bufferedBytesMax) {
-          await write(header, body);
+          await turn.next(costs.write);
+          await write(header, turn.paced(body));
           continue;
         }
-        const written = write(header, singleChunk(await buffer(body)))
+        const bytes = await buffer(body);
+        const written = turn
+          .part(costs.write + costOfBytes(bytes.length), () => write(header, singleChunk(bytes)))
           .catch((error: unknown) => void errors.push(error))
           .finally(() => running.delete(path));
         running.set(path, written);

@@ -8,6 +8,7 @@ import {
   type ObjectSummary,
   tagsField,
 } from '#objects';
+import { costs } from '../../admission/costs.ts';
 import type { S3Services } from '../context.ts';
 import type { Listed } from '../dispatch/targets.ts';
 import type { S3Request } from '../request/request.ts';
@@ -39,7 +40,9 @@ export async function listedMetadata(
     const choice = isOfVersions && versionId !== undefined ? { versionId } : {};
     let info: ObjectInfo;
     try {
-      info = await objects.objects.head({ container, name: key }, choice);
+      info = await request.turn.part(costs.read, () =>
+        objects.objects.head({ container, name: key }, choice),
+      );
     } catch (error) {
       // A delete marker, or an object that was deleted after it was listed.
       if (isFailure(error, 'missing')) return;

@@ -1,6 +1,7 @@
 /** An S3 request for tests that need no server. */
 import { Readable } from 'node:stream';
 import { VirtualClock } from '#common';
+import { freeTurn } from '../../admission/turn.ts';
 import type { S3Request } from '../request/request.ts';
 
 export function requestOf(
@@ -24,6 +25,7 @@ export function requestOf(
     requestId: 'r',
     hostId: 'h',
     trace: { operation: 'PutObject' },
+    turn: freeTurn,
     dayMs: 86_400_000,
     wire: Readable.from([]),
     ...fields,

@@ -144,6 +144,7 @@ export async function startS3TestServer(options: S3TestServerOptions = {}): Prom
     ...shared,
   });
   const swift = await createSwiftServer({
+    admission: server.admission,
     address: { host: '127.0.0.1', port: 0 },
     objects,
     traffic,

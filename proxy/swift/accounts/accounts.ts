@@ -17,6 +17,7 @@ import {
   type Operation,
   type OperationServices,
   type SwiftRequest,
+  turnOf,
 } from '../swift-request.ts';
 import { fromHeader, timestamp, titleCase, toHeader } from '../text.ts';
 import { deletedField, queueAccountForReaping } from './account-reaper.ts';
@@ -85,6 +86,7 @@ export const getAccount: Operation<SwiftRequest> = async (request, services) => 
     range.limit === 0
       ? { entries: [] }
       : await services.objects.accounts.listContainers(path.account, { ...range, usage });
+  turnOf(request).listed(page.entries.length);
   const body = await renderContainers(
     { clock: services.clock, format },
     path.account,

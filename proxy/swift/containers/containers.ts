@@ -19,6 +19,7 @@ import {
   headerOf,
   type Operation,
   type OperationServices,
+  turnOf,
 } from '../swift-request.ts';
 import { httpDate, timestamp } from '../text.ts';
 import { applyFields, bindAcls, writeFields } from './container-fields.ts';
@@ -88,6 +89,7 @@ export const getContainer: Operation<ContainerRequest, Container> = async (
       headers: { ...headers, 'Content-Type': `${format}; charset=utf-8`, Vary: 'Accept' },
     };
   const entries = range.limit === 0 ? [] : await listed(request, services, container, range);
+  turnOf(request).listed(entries.length);
   const body = await renderObjects({ clock: services.clock, format }, container, entries);
   return listingReply(format, body, headers);
 };

@@ -11,7 +11,7 @@ import {
 import type { Reply } from '../../exchange.ts';
 import { deleteMarkerType, isVersionId } from '../objects/version-id.ts';
 import { htmlHeaders, refusal } from '../refusal.ts';
-import type { ContainerRequest, OperationServices } from '../swift-request.ts';
+import { type ContainerRequest, type OperationServices, turnOf } from '../swift-request.ts';
 import { isoTime, jsonText } from '../text.ts';
 import { type ListingRange, listingMax, negotiateType } from './listing.ts';
 
@@ -43,6 +43,7 @@ export async function versionsReply(
   if (/[0-9.]/.test(range.delimiter ?? ''))
     throw refusal('bad-request', 'invalid delimiter param', htmlHeaders);
   const entries = await readEntries(services, container, { ...range, versionMarker });
+  turnOf(request).listed(entries.length);
   const body = Buffer.from(`[${entries.map(versionJson).join(', ')}]`);
   const type = 'application/json; charset=utf-8';
   return { status: 200, headers: { ...headers, 'Content-Type': type, Vary: 'Accept' }, body };

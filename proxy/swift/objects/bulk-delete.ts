@@ -3,11 +3,12 @@
 import { Buffer } from 'node:buffer';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { trimBlanks } from '#common/http/header-text';
+import { costs } from '../../admission/costs.ts';
 import type { Reply } from '../../exchange.ts';
 import { isSuccess, refusal, renderFailure, renderingFailures, statusLine } from '../refusal.ts';
 import { subRequest } from '../sub-request.ts';
 import type { Query, SwiftPath } from '../swift-path.ts';
-import type { SwiftHandler, SwiftRequest } from '../swift-request.ts';
+import { type SwiftHandler, type SwiftRequest, turnOf } from '../swift-request.ts';
 import { decodePercent, encodePercent } from '../text.ts';
 import { textOfBody } from '../text-of-body.ts';
 import { renderReport, reportFormat } from './bulk-report.ts';
@@ -169,7 +170,9 @@ async function deleteOne(
     ...(query === undefined ? {} : { query }),
     ...(ifMatch === undefined ? {} : { internal: { ifMatch } }),
   };
-  const reply = await renderingFailures(() => next(subRequest(request, sub)));
+  const reply = await turnOf(request).part(costs.write, () =>
+    renderingFailures(() => next(subRequest(request, sub))),
+  );
   if (isSuccess(reply)) tally.count(true);
   else if (reply.status === 404 || (reply.status === 412 && ifMatch !== undefined))
     tally.count(false);

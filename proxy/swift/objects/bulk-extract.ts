@@ -8,11 +8,17 @@ import { createGunzip } from 'node:zlib';
 import { extract, type Header as TarHeader } from 'tar-stream';
 import unbzip2 from 'unbzip2-stream';
 import { isFailure, messageOf } from '#common';
+import { costs } from '../../admission/costs.ts';
 import type { Reply } from '../../exchange.ts';
 import { isSuccess, refusal, renderFailure, renderingFailures, statusLine } from '../refusal.ts';
 import { headersOf, subRequest } from '../sub-request.ts';
 import type { SwiftPath } from '../swift-path.ts';
-import type { SwiftHandler, SwiftRequest, SwiftServices } from '../swift-request.ts';
+import {
+  type SwiftHandler,
+  type SwiftRequest,
+  type SwiftServices,
+  turnOf,
+} from '../swift-request.ts';
 import { encodePercent, toHeader } from '../text.ts';
 import { type ReportFormat, renderReport, reportFormat } from './bulk-report.ts';
 
@@ -159,7 +165,9 @@ class Extraction {
   ): Promise<Reply> {
     const { size = 0 } = header;
     const headers = fileHeaders(this.request, header);
-    const sub = { method: 'PUT', path, headers, body, length: size };
+    const turn = turnOf(this.request);
+    await turn.next(costs.write);
+    const sub = { method: 'PUT', path, headers, body: turn.paced(body), length: size };
     return await renderingFailures(() => this.next(subRequest(this.request, sub)));
   }
 

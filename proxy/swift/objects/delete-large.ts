@@ -9,6 +9,7 @@ import {
   readSegments,
   type WriteConditions,
 } from '#objects';
+import { costs } from '../../admission/costs.ts';
 import type { Reply } from '../../exchange.ts';
 import { parseEtags, parseSeconds } from '../../s3/request/conditions.ts';
 import { openContainer } from '../containers/open-container.ts';
@@ -20,6 +21,7 @@ import {
   type ObjectRequest,
   type SwiftHandler,
   type SwiftServices,
+  turnOf,
 } from '../swift-request.ts';
 import { encodePercent, isTrue } from '../text.ts';
 import { DeleteTally, deleteAll, inFlightMax, splitPath, type Target } from './bulk-delete.ts';
@@ -104,24 +106,28 @@ async function deleteLater(
     const nowS = Math.max(1, Math.floor(services.clock.earliestUs() / 1_000_000));
     for (let at = 0; at < paths.length; at += inFlightMax)
       await Promise.all(
-        paths.slice(at, at + inFlightMax).map(async (path) => {
-          const { object = '', ifMatch } = path;
-          const ref = { container: holder, name: object };
-          await queueExpiry(services, { account, container: name, object }, nowS, { frees: true });
-          await services.objects.objects
-            .update(
-              ref,
-              (present) => {
-                checkConditions({ ifMatch }, present);
-                return { ...present, deleteAtS: nowS };
-              },
-              { frees: true },
-            )
-            .catch((error: unknown) => {
-              const isReplaced = isFailure(error) && error.code === 'condition-failed';
-              if (!isReplaced && !isFailure(error, 'missing')) throw error;
+        paths.slice(at, at + inFlightMax).map((path) =>
+          turnOf(request).part(2 * costs.write, async () => {
+            const { object = '', ifMatch } = path;
+            const ref = { container: holder, name: object };
+            await queueExpiry(services, { account, container: name, object }, nowS, {
+              frees: true,
             });
-        }),
+            await services.objects.objects
+              .update(
+                ref,
+                (present) => {
+                  checkConditions({ ifMatch }, present);
+                  return { ...present, deleteAtS: nowS };
+                },
+                { frees: true },
+              )
+              .catch((error: unknown) => {
+                const isReplaced = isFailure(error) && error.code === 'condition-failed';
+                if (!isReplaced && !isFailure(error, 'missing')) throw error;
+              });
+          }),
+        ),
       );
   }
   const sub = { path: request.path, ...ofVersion(version), internal: { ifMatch: [manifest.etag] } };

@@ -27,6 +27,7 @@ import {
   type SwiftRequest,
   type SwiftServices,
   type SwiftStage,
+  turnOf,
 } from '../swift-request.ts';
 import { decodePercent, encodePercent, isTrue, titleCase } from '../text.ts';
 
@@ -98,7 +99,12 @@ async function copy(
     path: target,
     query: sinkQuery(request, read),
     headers,
-    body: typeof body === 'string' ? Buffer.from(body) : body,
+    body:
+      typeof body === 'string'
+        ? Buffer.from(body)
+        : Buffer.isBuffer(body)
+          ? body
+          : turnOf(request).paced(body),
     length,
   });
   if (sourceReply.status === 200 && read.object !== undefined) sink.found.object = read.object;

@@ -2,9 +2,10 @@
 
 import { Failure } from '#common';
 import type { Handlers } from '#core/control/calls/call-table';
-import type { ProjectQuotas } from '#core/control/calls/storage-call-table';
+import type { ProjectQuotas, RateLimits } from '#core/control/calls/storage-call-table';
 import type { Identity, Named } from '#core/identity';
 import type { Quotas } from '#core/quotas';
+import type { Rates } from '#objects';
 import { accountOf } from '#proxy/authenticator';
 import type { ObjectStore } from '../../interfaces/storage-calls.ts';
 
@@ -18,12 +19,15 @@ export interface QuotaCallParts {
 const pageMax = 100;
 /** The limit of OpenStack's APIs. */
 const serviceLimitMax = 2 ** 31 - 1;
+const requestRate = 'object.requests_per_second';
+const byteRate = 'object.bytes_per_second';
 
 export function quotaCalls({ identity, quotas, objects }: QuotaCallParts): Handlers<'quota-'> {
   const { operator } = identity;
   const show = async ({ id, name }: Named): Promise<ProjectQuotas> => {
-    const [limits, stored, services] = await Promise.all([
+    const [limits, rates, stored, services] = await Promise.all([
       objects.buckets.accountQuota(accountOf(id)),
+      objects.buckets.rates(accountOf(id)),
       objects.accounts.usage(accountOf(id)),
       quotas.usage(id),
     ]);
@@ -39,6 +43,10 @@ export function quotaCalls({ identity, quotas, objects }: QuotaCallParts): Handl
         'object.count': { used: count, limit: limits.objects },
         ...Object.fromEntries(others),
       },
+      rates: {
+        ...shownRates(rates.project),
+        buckets: rates.buckets.map((one) => ({ name: one.name, ...shownRates(one) })),
+      },
     };
   };
   return {
@@ -49,12 +57,26 @@ export function quotaCalls({ identity, quotas, objects }: QuotaCallParts): Handl
       return { entries, next: projects[pageMax - 1] };
     },
     'quota-show': async ({ name }) => await show(await operator.get('project', name)),
-    'quota-set': async ({ name, limits }) => {
+    'quota-set': async ({ name, bucket, limits }) => {
       const project = await operator.get('project', name);
-      const { 'object.bytes': bytes, 'object.count': count, ...others } = limits;
+      const account = accountOf(project.id);
+      const { [requestRate]: _requests, [byteRate]: _bytes, ...amounts } = limits;
+      const { 'object.bytes': bytes, 'object.count': count, ...others } = amounts;
+      const rates = ratesOf(limits);
+      if (bucket !== undefined) {
+        refuseAmounts(bucket, Object.keys(amounts));
+        // The limits of a deleted bucket can still be removed.
+        if (Object.values(rates).some((rate) => rate !== null))
+          await objects.buckets.show({ account, container: bucket });
+      }
       for (const [resource, limit] of Object.entries(others)) checkLimit(quotas, resource, limit);
+      if (Object.keys(rates).length > 0)
+        await objects.buckets.setRates(account, {
+          ...rates,
+          ...(bucket !== undefined && { bucket }),
+        });
       if (bytes !== undefined || count !== undefined)
-        await objects.buckets.setAccountQuota(accountOf(project.id), {
+        await objects.buckets.setAccountQuota(account, {
           ...(bytes !== undefined && { bytes: orNone(bytes) }),
           ...(count !== undefined && { objects: orNone(count) }),
         });
@@ -67,6 +89,29 @@ export function quotaCalls({ identity, quotas, objects }: QuotaCallParts): Handl
 
 const orNone = (limit: number | null): number | null =>
   limit !== null && limit >= 0 ? limit : null;
+
+const shownRates = ({ requests, bytes }: Rates): RateLimits => ({
+  requests_per_second: requests,
+  bytes_per_second: bytes,
+});
+
+function ratesOf(limits: Readonly<Record<string, number | null>>): Partial<Rates> {
+  const { [requestRate]: requests, [byteRate]: bytes } = limits;
+  if (requests === 0 || bytes === 0) {
+    const message = 'A rate limit must be at least 1. For no limit, give none. Nothing was changed';
+    throw new Failure('invalid', 'bad-arguments', message);
+  }
+  return {
+    ...(requests !== undefined && { requests: orNone(requests) }),
+    ...(bytes !== undefined && { bytes: orNone(bytes) }),
+  };
+}
+
+function refuseAmounts(bucket: string, [resource]: readonly string[]): void {
+  if (resource === undefined) return;
+  const message = `${resource} cannot be set for bucket ${bucket}: only rate limits can. To limit what it stores, use \`pileus bucket quota\`. Nothing was changed`;
+  throw new Failure('invalid', 'bad-arguments', message);
+}
 
 function checkLimit(quotas: QuotaCallParts['quotas'], resource: string, limit: number | null) {
   if (!quotas.declared().some((one) => one.resource === resource)) {

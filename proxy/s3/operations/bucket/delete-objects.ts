@@ -2,6 +2,7 @@
 
 import { inParallel, isFailure, Pacer } from '#common';
 import type { DeleteOutcome, WriteConditions } from '#objects';
+import { costs } from '../../../admission/costs.ts';
 import { readDocument } from '../../body/read-document.ts';
 import type { Operation, S3Services } from '../../context.ts';
 import type { AuthorizedKey, KeyOpener } from '../../dispatch/targets.ts';
@@ -47,7 +48,10 @@ export const deleteObjects: Operation<KeyOpener> = async (request, services, ope
   const outcomes: Outcome[] = new Array(victims.length);
   const { deletesInFlightMax } = services.settings;
   await inParallel([...deletions.entries()], deletesInFlightMax, async ([at, deletion]) => {
-    outcomes[at] = 'thrown' in deletion ? deletion : await deleteOne(deletion, services);
+    outcomes[at] =
+      'thrown' in deletion
+        ? deletion
+        : await request.turn.part(costs.write, () => deleteOne(deletion, services));
   });
   const shown = victims.map((victim, at) => {
     const outcome = outcomes[at];

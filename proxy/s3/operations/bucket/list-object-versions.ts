@@ -43,6 +43,7 @@ export const listObjectVersions: Operation<Listed> = async (request, services, l
     limit === 0
       ? { entries: [], more: false }
       : await services.objects.containers.listVersions(container, options);
+  request.turn.listed(page.entries.length);
   const owner = await ownerElementsOf(page.entries, container.account, services);
   const last = page.more ? page.entries.at(-1) : undefined;
   const elements =

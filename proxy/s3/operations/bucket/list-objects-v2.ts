@@ -27,6 +27,7 @@ export const listObjectsV2: Operation<Listed> = async (request, services, listed
   refuseUnordered(query, delimiter);
   const start = startPosition(query, prefix, delimiter);
   const page = await fetchListPage(services, container, { prefix, delimiter, limit, start });
+  request.turn.listed(page.entries.length);
   const owner =
     query.get('fetch-owner') === 'true'
       ? await ownerElementsOf(page.entries, container.account, services)

@@ -34,7 +34,10 @@ export const copyObject: Operation<Copy> = async (request, services, { container
   // The copy has no parts, so a multipart source's checksum is computed again over all bytes.
   const stored = info.kind === 'multipart' ? {} : info.checksums;
   const needed = algorithm !== undefined && stored[algorithm] === undefined ? algorithm : undefined;
-  const summed = await computeChecksum(source.object.read(0, info.size), needed);
+  const summed = await computeChecksum(
+    request.turn.paced(source.object.read(0, info.size)),
+    needed,
+  );
   const conditions = writeConditions(head);
   const put: PutObject = {
     container,

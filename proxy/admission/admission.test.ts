@@ -1,0 +1,217 @@
+/** Turns and rate limits, on a virtual clock. A round is one turn of the event loop. */
+import { setImmediate as nextRound } from 'node:timers/promises';
+import { expect, test } from 'vitest';
+import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
+import { withCode } from '#common/testing/failures';
+import { createObjectService, type Rates, withRates } from '#objects';
+import { createMemoryCluster } from '../../objects/testing/memory-cluster.ts';
+import type { Exchange } from '../exchange.ts';
+import { proxySettings } from '../settings.ts';
+import { createAdmission } from './admission.ts';
+import { costs } from './costs.ts';
+import { RequestTurn } from './request-turn.ts';
+
+const mib = 1024 * 1024;
+
+async function createWorld() {
+  const clock = new VirtualClock();
+  const shared = { clock, log: silentLogger, random: seededRandom(1) };
+  const { tables, blobs } = createMemoryCluster(seededRandom(2), clock);
+  const settings = defaultsOf(proxySettings);
+  const objects = createObjectService({ tables, blobs, settings, ...shared });
+  const admission = createAdmission(objects, shared);
+  for (const name of ['site', 'other'])
+    await objects.containers.create({ account: 'busy', name, globalName: true });
+  const payerOf = async (caller: string | undefined, bucket = '') =>
+    await admission.payers.find({ caller, bucket, hasKey: true });
+  const turnOf = async (caller: string | undefined, bucket = '') => {
+    const exchange: Pick<Exchange, 'queuedMs'> = {};
+    return { exchange, turn: new RequestTurn(admission, exchange, await payerOf(caller, bucket)) };
+  };
+  /** Starts requests that keep their turns, and returns those that have started. */
+  const flood = async (caller: string, count: number, cost: number = costs.write) => {
+    const started: RequestTurn[] = [];
+    const turns = await Promise.all(Array.from({ length: count }, () => turnOf(caller)));
+    for (const { turn } of turns)
+      void Promise.resolve(turn.begin(cost, 0)).then(() => started.push(turn));
+    return started;
+  };
+  const rounds = async (count: number) => {
+    for (let at = 0; at < count; at++) await nextRound();
+  };
+  const pass = async (ms: number) => {
+    await rounds(2);
+    await clock.advance(ms);
+    await rounds(2);
+  };
+  const visit = async (caller: string) => {
+    const { turn } = await turnOf(caller);
+    const waiting = turn.begin(costs.read, 0);
+    turn.pause();
+    return waiting;
+  };
+  const limit = async (rates: Partial<Rates>, bucket?: string) => {
+    await objects.accounts.update('busy', ({ system }) => ({
+      system: withRates(system, rates, bucket),
+    }));
+    await objects.accounts.peek('busy');
+  };
+  return { clock, objects, payerOf, turnOf, flood, rounds, pass, visit, limit };
+}
+
+test('a tenant never waits while it is alone, also after another has left', async () => {
+  const { flood, rounds, pass, visit } = await createWorld();
+  const first = await flood('busy', 1000);
+  await rounds(1);
+  expect(first.length).toBe(1000);
+  await visit('quiet');
+  await pass(31_000);
+  const second = await flood('busy', 1000);
+  await rounds(1);
+  expect(second.length).toBe(1000);
+});
+
+test('beside another tenant a flood has little work running, and the other does not wait', async () => {
+  const { flood, rounds, visit } = await createWorld();
+  await visit('quiet');
+  const started = await flood('busy', 1000);
+  await rounds(1);
+  expect(started.length).toBeLessThan(20);
+  await rounds(100);
+  const running = started.length;
+  expect(running).toBeLessThan(100);
+  expect(await Promise.race([visit('quiet'), nextRound('waited')])).toBeUndefined();
+  for (const turn of started) turn.pause();
+  await rounds(100);
+  expect(started.length).toBe(2 * running);
+});
+
+test('tenants get equal work, whatever their connections and the size of their requests', async () => {
+  const { turnOf, rounds } = await createWorld();
+  const work = { many: 0, few: 0 };
+  let isOver = false;
+  const client = async (tenant: 'many' | 'few', cost: number) => {
+    while (!isOver) {
+      const { turn } = await turnOf(tenant);
+      await turn.begin(cost, 0);
+      work[tenant] += cost;
+      await nextRound();
+      turn.pause();
+    }
+  };
+  const clients = [
+    ...Array.from({ length: 20 }, () => client('few', costs.read)),
+    ...Array.from({ length: 200 }, () => client('many', costs.listing)),
+  ];
+  await rounds(20);
+  Object.assign(work, { many: 0, few: 0 });
+  await rounds(500);
+  isOver = true;
+  expect(work.many / work.few).toBeCloseTo(1, 1);
+  await Promise.all(clients);
+});
+
+test('stuck requests do not hold up their tenant, and the wait is reported', async () => {
+  const { flood, rounds, pass, visit, turnOf } = await createWorld();
+  await visit('quiet');
+  await flood('busy', 1, 100_000);
+  const { turn, exchange } = await turnOf('busy');
+  const waiting = turn.begin(costs.read, 0);
+  await rounds(500);
+  for (const _ of [1, 2]) await pass(50);
+  await waiting;
+  expect(exchange.queuedMs).toBe(100);
+});
+
+test('a download holds no turn while its client is waited for', async () => {
+  const { rounds, visit, turnOf } = await createWorld();
+  await visit('quiet');
+  async function* chunks() {
+    for (;;) yield Buffer.allocUnsafe(mib);
+  }
+  // The clock stands still, so a turn that was kept would stop the later downloads for good.
+  for (let at = 0; at < 20; at++) {
+    const { turn } = await turnOf('busy');
+    await turn.begin(costs.read, 0);
+    const { body } = await turn.end({ status: 200, headers: {}, body: chunks() }, true);
+    const reader = (body as AsyncIterable<Buffer>)[Symbol.asyncIterator]();
+    for (const _ of [1, 2, 3]) await reader.next();
+  }
+  await rounds(20);
+  expect(await visit('busy')).toBeUndefined();
+});
+
+test.each([true, false])('parts wait for one another, and all run (alone: %s)', async (isAlone) => {
+  const { turnOf, visit } = await createWorld();
+  if (!isAlone) await visit('quiet');
+  let [running, most, done] = [0, 0, 0];
+  const work = async () => {
+    most = Math.max(most, ++running);
+    await nextRound();
+    [running, done] = [running - 1, done + 1];
+  };
+  const request = async () => {
+    const { turn } = await turnOf('busy');
+    await turn.begin(costs.listing, 0);
+    await Promise.all(Array.from({ length: 32 }, () => turn.part(costs.write, work)));
+  };
+  await Promise.all(Array.from({ length: 50 }, request));
+  expect(done).toBe(1600);
+  expect(most).toBeLessThan(isAlone ? 400 : 100);
+});
+
+test('anonymous clients are a tenant for each bucket that exists', async () => {
+  const { payerOf } = await createWorld();
+  const payers = await Promise.all(
+    ['site', 'other', 'a', 'b'].map((one) => payerOf(undefined, one)),
+  );
+  expect(payers.map(({ tenant }) => tenant)).toEqual([
+    'busy/site',
+    'busy/other',
+    'anonymous',
+    'anonymous',
+  ]);
+  expect((await payerOf('quiet', 'site')).tenant).toBe('quiet');
+});
+
+test('requests wait for a limit, and are refused far beyond it', async () => {
+  const { limit, turnOf, pass } = await createWorld();
+  await limit({ requests: 10 });
+  let started = 0;
+  for (let at = 0; at < 201; at++)
+    void (await turnOf('busy')).turn.begin(1, 0)?.then(() => started++);
+  await pass(0);
+  expect(started).toBe(10);
+  await expect((await turnOf('busy')).turn.begin(1, 0)).rejects.toThrow(
+    withCode('too-many-waiting'),
+  );
+  await pass(5_001);
+  expect(started).toBe(60);
+});
+
+test("a bucket's limit of bytes applies to a running transfer, and to no other bucket", async () => {
+  const { limit, turnOf, pass } = await createWorld();
+  const [limited, free] = [await turnOf('busy', 'site'), await turnOf('busy', 'other')];
+  await limit({ bytes: mib }, 'site');
+  await free.turn.received(100 * mib);
+  const receiving = limited.turn.received(4 * mib);
+  await pass(3_000);
+  await receiving;
+  expect([limited.exchange.queuedMs, free.exchange.queuedMs]).toEqual([3_000, undefined]);
+});
+
+test("anonymous requests count against the bucket's project, unless they are denied", async () => {
+  const { limit, turnOf, pass } = await createWorld();
+  await limit({ requests: 1 });
+  const request = async (status: number) => {
+    const { turn, exchange } = await turnOf(undefined, 'site');
+    await turn.begin(costs.read, 0);
+    await turn.end({ status, headers: {} }, true);
+    return exchange.queuedMs;
+  };
+  for (let at = 0; at < 50; at++) await request(403);
+  expect(await request(200)).toBeUndefined();
+  const second = request(200);
+  await pass(1_000);
+  expect(await second).toBe(1_000);
+});

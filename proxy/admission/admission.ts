@@ -1,0 +1,39 @@
+/** What the S3 and Swift listeners of one worker share to admit requests (DESIGN.md). */
+import { type Clock, FairGate } from '#common';
+import type { ObjectService, QuotaService } from '#objects';
+import { Contention, type ContentionParts } from './contention.ts';
+import { Payers } from './find-payer.ts';
+import { Scheduler } from './scheduler.ts';
+
+export interface Admission {
+  readonly clock: Clock;
+  readonly payers: Pick<Payers, 'find'>;
+  readonly contention: Contention;
+  readonly scheduler: Scheduler;
+  /** Bounds the running parts of all requests that fan out, also of a tenant that is alone. */
+  readonly parts: FairGate;
+  readonly quotas: Pick<QuotaService, 'spend'>;
+}
+
+/** Well below the calls that a device accepts from one worker. */
+const partsInFlightMax = 384;
+
+export function createAdmission(
+  objects: Pick<ObjectService, 'accounts' | 'containers' | 'quotas'>,
+  parts: ContentionParts,
+): Admission {
+  const { clock, log } = parts;
+  return {
+    clock,
+    payers: new Payers(objects, log),
+    contention: new Contention(parts),
+    scheduler: new Scheduler(clock),
+    // The requests in flight bound the waiting parts.
+    parts: new FairGate({
+      name: 'parts of requests',
+      inFlightMax: partsInFlightMax,
+      waitingMax: Number.POSITIVE_INFINITY,
+    }),
+    quotas: objects.quotas,
+  };
+}

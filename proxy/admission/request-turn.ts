@@ -1,0 +1,196 @@
+/**
+ * One request's way through admission. Before each step (its start, a chunk of a body, a part) it
+ * waits for its rate limits, and then for the scheduler.
+ *
+ * Invariant: a request gives up its hold before it waits for anything but its own work: a client, a
+ * limit or another step. So no wait can depend on the waiter.
+ */
+import { Buffer } from 'node:buffer';
+import { isDeepStrictEqual } from 'node:util';
+import { Failure } from '#common';
+import type { RateLimit, Spending } from '#objects';
+import type { Exchange, Reply } from '../exchange.ts';
+import type { Admission } from './admission.ts';
+import { costOfBytes, costs } from './costs.ts';
+import type { Payer } from './find-payer.ts';
+import type { Hold } from './scheduler.ts';
+import type { BodyPace, Turn } from './turn.ts';
+
+/** A new request is refused if it would wait longer for a limit. Clients give up after a minute. */
+const backlogMsMax = 20_000;
+const recheckMs = 1_000;
+const oneRequest: Spending = { requests: 1, bytes: 0 };
+const nothing: Spending = { requests: 0, bytes: 0 };
+
+export class RequestTurn implements Turn, BodyPace {
+  private readonly admission: Admission;
+  private readonly exchange: Pick<Exchange, 'queuedMs'>;
+  private readonly payer: Payer;
+  private isLimited = false;
+  private hold: Hold | undefined;
+  /** What a stranger pays once it is known not to be refused. */
+  private owed = nothing;
+  /** The steps that wait, and since when any has. */
+  private waiting = 0;
+  private waitingSinceMs = 0;
+
+  constructor(admission: Admission, exchange: Pick<Exchange, 'queuedMs'>, payer: Payer) {
+    this.admission = admission;
+    this.exchange = exchange;
+    this.payer = payer;
+  }
+
+  /** `bytes` have arrived with the head. Fails `busy` far beyond a rate limit. */
+  begin(cost: number, bytes: number): Promise<void> | undefined {
+    const total = cost + costOfBytes(bytes);
+    this.isLimited = this.payer.limits().length > 0;
+    return this.isLimited ? this.beginLimited(total, bytes) : this.step(total);
+  }
+
+  /** A refusal takes a turn too, or a client that retries at once would get ahead by it. */
+  async refuse(message: string): Promise<never> {
+    await this.step(costs.read);
+    throw new Failure('busy', 'too-many-waiting', message);
+  }
+
+  /** Pays for the reply, which must be sent as it is returned. */
+  end(reply: Reply, isSent: boolean): Reply | Promise<Reply> {
+    this.pause();
+    const { status, body = '' } = reply;
+    const isWhole = typeof body === 'string' || Buffer.isBuffer(body);
+    const paid = isWhole ? reply : { ...reply, body: this.stream(body, true) };
+    const bytes = isWhole && isSent ? body.length : 0;
+    if (bytes > 0) this.charge(costOfBytes(bytes));
+    if (!this.isLimited || status === 401 || status === 403) return paid;
+    const owed = { ...this.owed, bytes: this.owed.bytes + (status < 300 ? bytes : 0) };
+    return owed.requests + owed.bytes === 0 ? paid : this.spend(owed).then(() => paid);
+  }
+
+  pause(): void {
+    if (this.hold !== undefined) this.admission.scheduler.release(this.hold);
+    this.hold = undefined;
+  }
+
+  received(bytes: number): Promise<void> | undefined {
+    if (this.payer.limits().length === 0) return this.step(costOfBytes(bytes));
+    return this.spend({ requests: 0, bytes }).then(() => this.step(costOfBytes(bytes)));
+  }
+
+  async part<T>(cost: number, work: () => Promise<T>): Promise<T> {
+    const { parts, scheduler } = this.admission;
+    const { tenant } = this.payer;
+    await this.spend(oneRequest);
+    if (!parts.tryEnter(tenant)) await this.queued(parts.enter(tenant));
+    let hold: Hold | undefined;
+    try {
+      const taken = this.take(cost);
+      hold = taken instanceof Promise ? await this.queued(taken) : taken;
+      return await work();
+    } finally {
+      if (hold !== undefined) scheduler.release(hold);
+      parts.leave(tenant);
+    }
+  }
+
+  async next(cost: number): Promise<void> {
+    await this.spend(oneRequest);
+    await this.step(cost);
+  }
+
+  listed(entries: number): void {
+    this.charge(entries * costs.entry);
+  }
+
+  paced(chunks: AsyncIterable<Buffer>): AsyncIterable<Buffer> {
+    return this.stream(chunks, false);
+  }
+
+  private async beginLimited(cost: number, bytes: number): Promise<void> {
+    const amount = { requests: 1, bytes };
+    if (this.payer.isStranger) this.owed = amount;
+    if (!(await this.spend(this.payer.isStranger ? nothing : amount, backlogMsMax))) {
+      this.owed = nothing;
+      await this.refuse(
+        'The rate limit of the project or bucket is exceeded. Retry with lower concurrency, or ask for a higher limit',
+      );
+    }
+    await this.step(cost);
+  }
+
+  /** Each read pays for the chunk before it, whose size is known. */
+  private stream(source: AsyncIterable<Buffer>, isSent: boolean): AsyncIterable<Buffer> {
+    return {
+      [Symbol.asyncIterator]: () => {
+        const chunks = source[Symbol.asyncIterator]();
+        let bytes = 0;
+        return {
+          next: async () => {
+            if (bytes > 0) await this.step(costOfBytes(bytes));
+            const next = await chunks.next();
+            if (isSent) this.pause();
+            bytes = next.done === true ? 0 : next.value.length;
+            if (isSent && bytes > 0) await this.spend({ requests: 0, bytes });
+            return next;
+          },
+          return: async () => (await chunks.return?.()) ?? { done: true, value: undefined },
+        };
+      },
+    };
+  }
+
+  /** Waits for the rate limits. False if they are further behind than `msMax`. */
+  private async spend(amount: Spending, msMax: number | null = null): Promise<boolean> {
+    this.pause();
+    const limits = this.payer.limits();
+    if (limits.length === 0) return true;
+    const waitMs = await this.admission.quotas.spend(limits, amount, msMax);
+    if (waitMs !== null && waitMs > 0) await this.queued(this.sleepUnder(limits, waitMs));
+    return waitMs !== null;
+  }
+
+  /** Ends early if the limits change, so that lifting a low one takes effect soon. */
+  private async sleepUnder(limits: readonly RateLimit[], waitMs: number): Promise<void> {
+    for (let leftMs = waitMs; leftMs > 0; leftMs -= recheckMs) {
+      await this.admission.clock.sleep(Math.min(leftMs, recheckMs));
+      if (leftMs > recheckMs && !isDeepStrictEqual(limits, this.payer.limits())) return;
+    }
+  }
+
+  private step(cost: number): Promise<void> | undefined {
+    this.pause();
+    const taken = this.take(cost);
+    if (taken instanceof Promise)
+      return this.queued(taken).then((hold) => {
+        this.pause();
+        this.hold = hold;
+      });
+    this.hold = taken;
+    return undefined;
+  }
+
+  /** Undefined while the tenant is alone. */
+  private take(cost: number): Hold | Promise<Hold> | undefined {
+    if (!this.isContended()) return undefined;
+    return this.admission.scheduler.take(this.payer.tenant, Math.ceil(cost));
+  }
+
+  private charge(cost: number): void {
+    if (cost >= costs.read && this.isContended())
+      this.admission.scheduler.charge(this.payer.tenant, cost);
+  }
+
+  private isContended(): boolean {
+    const { contention, clock } = this.admission;
+    return contention.note(this.payer.tenant, clock.monotonicMs());
+  }
+
+  private async queued<T>(waiting: Promise<T>): Promise<T> {
+    const { exchange, admission } = this;
+    if (this.waiting++ === 0) this.waitingSinceMs = admission.clock.monotonicMs();
+    const result = await waiting;
+    if (--this.waiting === 0)
+      exchange.queuedMs =
+        (exchange.queuedMs ?? 0) + admission.clock.monotonicMs() - this.waitingSinceMs;
+    return result;
+  }
+}
