@@ -8,6 +8,7 @@ import { compareRows, renderComparison } from './compare.ts';
 import { disksCommand } from './disks/disks-command.ts';
 import { type MeasureOptions, measure } from './measure.ts';
 import { metadataCommand } from './metadata/metadata-command.ts';
+import { neighboursCommand } from './neighbours/neighbours-command.ts';
 import { objectPreset, parsePreset, presetNames, volumePreset } from './presets.ts';
 import { type Row, readResult } from './result.ts';
 import { integerOption, numberOption } from './scale/number-options.ts';
@@ -136,6 +137,7 @@ export function benchProgram(print: (text: string) => void, log: (line: string) 
   );
   program.addCommand(scaleCommand(print, log));
   program.addCommand(transfersCommand(print, log));
+  program.addCommand(neighboursCommand(print, log));
   program.addCommand(clusterCommand(print, log));
   program.addCommand(
     new Command('charts')

@@ -18,6 +18,7 @@ if (target === undefined) throw new Error('usage: join.ts OUTPUT_FOLDER');
 const entries = [
   main,
   'bench/load-thread.ts',
+  'bench/neighbours/busy-thread.ts',
   'cloud/balancer/certificates/pem.ts',
   'cloud/billing/invoices/pdf-thread.ts',
   'cloud/billing/money/report-thread.ts',

@@ -60,7 +60,7 @@ export class S3Client {
     const [code] = textsOf(await this.call('POST', `${bucket}?delete=`, xml), 'Code');
     if (code === undefined) return;
     const message = `DeleteObjects in ${bucket} failed with ${code}. See the store's log`;
-    throw new Failure('invalid', 'bench-request', message);
+    throw new Failure(code === 'SlowDown' ? 'busy' : 'invalid', 'bench-request', message);
   }
 
   /** Any request on a bucket. `path` begins with its name. */

@@ -1,0 +1,70 @@
+/** The loads of the busy project. */
+import type { S3Client } from '../scale/stores/s3-requests.ts';
+
+export interface Load {
+  readonly name: string;
+  readonly concurrency: number;
+  /** What its rate counts, and how many of them one request has. */
+  readonly unit: string;
+  readonly unitsEach: number;
+  /** The objects that it needs, by `keyOf`. */
+  readonly objects: number;
+  /** It ends early after so many requests. */
+  readonly requestsMax?: number;
+  /** Sends request number `at`. */
+  readonly send: (client: S3Client, at: number) => Promise<unknown>;
+}
+
+export const busyBucket = 'busy';
+export const keyOf = (at: number): string => `stored/${String(at).padStart(8, '0')}`;
+export const smallBody = Buffer.alloc(4096, 'x');
+let largeBody: Buffer | undefined;
+
+const bucket = busyBucket;
+const pages = 48;
+
+const smallPuts = (concurrency: number): Load => ({
+  name: `${concurrency.toLocaleString('en-US')} PUTs of 4 KiB`,
+  concurrency,
+  unit: 'PUTs',
+  unitsEach: 1,
+  objects: 0,
+  send: (client, at) => client.put({ bucket, key: `small-${concurrency}/${at}` }, smallBody),
+});
+
+export const loads: readonly Load[] = [
+  smallPuts(64),
+  smallPuts(1000),
+  {
+    name: '32 PUTs of 8 MiB',
+    concurrency: 32,
+    unit: 'MiB',
+    unitsEach: 8,
+    objects: 0,
+    send: (client, at) => {
+      largeBody ??= Buffer.alloc(8 * 1024 * 1024, 'x');
+      return client.put({ bucket, key: `large/${at % 32}` }, largeBody);
+    },
+  },
+  {
+    name: '64 listings of 1,000 keys',
+    concurrency: 64,
+    unit: 'listings',
+    unitsEach: 1,
+    objects: 1000,
+    send: (client) => client.call('GET', `${bucket}?list-type=2&prefix=stored`),
+  },
+  {
+    name: '16 DeleteObjects of 1,000 keys',
+    concurrency: 16,
+    unit: 'keys',
+    unitsEach: 1000,
+    objects: pages * 1000,
+    requestsMax: pages,
+    send: (client, page) =>
+      client.deleteMany(
+        bucket,
+        Array.from({ length: 1000 }, (_, at) => ({ key: keyOf(page * 1000 + at) })),
+      ),
+  },
+];
