@@ -146,6 +146,12 @@ export function shareLoan(view: Buffer, start = 0, end = view.length): Buffer {
   return shared;
 }
 
+/** `Buffer.concat`, without the copy of a single chunk. */
+export function joinChunks(chunks: readonly Buffer[]): Buffer {
+  const [first] = chunks;
+  return chunks.length === 1 && first !== undefined ? first : Buffer.concat(chunks);
+}
+
 export function isLent(view: Buffer): boolean {
   return loans.has(view);
 }

@@ -1,7 +1,7 @@
 /** A backup store in a bucket of an external S3 endpoint. */
 
 import { Buffer } from 'node:buffer';
-import { isFailure } from '#common';
+import { isFailure, joinChunks } from '#common';
 import {
   defaultRegion,
   type S3Endpoint,
@@ -75,7 +75,7 @@ export function s3Backups(
   let isBucketChecked = false;
   return {
     put: async (name, chunks) => {
-      const [key, body] = [pathOf(root + name), Buffer.concat(chunks)];
+      const [key, body] = [pathOf(root + name), joinChunks(chunks)];
       // Only 404 counts: a key without ListBucket gets 403 here and may still write.
       if (!isBucketChecked && (await send('HEAD', '')).status === 404) await createBucket();
       isBucketChecked = true;

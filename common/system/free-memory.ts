@@ -1,8 +1,11 @@
 /** Calls `malloc_trim`, because glibc by itself returns only the end of a heap to the system. */
 import { findKoffi } from './koffi.ts';
 
+let mallocTrim: ReturnType<typeof findMallocTrim>;
+
 export function returnFreeMemory(): void {
-  findMallocTrim()?.(0);
+  mallocTrim ??= findMallocTrim();
+  mallocTrim?.(0);
 }
 
 /** musl has none, and returns memory by itself. */

@@ -8,6 +8,7 @@ import {
   gcmNonceBytes,
   gcmTagBytes,
   isFailure,
+  joinChunks,
   type Random,
   randomHex,
 } from '#common';
@@ -114,7 +115,7 @@ export class Repository {
     const stored = below(this.store, volumesFolder);
     return {
       ...stored,
-      put: (name, chunks) => this.write(nameOf(name), Buffer.concat(chunks)),
+      put: (name, chunks) => this.write(nameOf(name), joinChunks(chunks)),
       get: async (name, range) => {
         const bytes = this.decrypt(nameOf(name), 0, await stored.get(name));
         return range ? bytes.subarray(range.offset, range.offset + range.length) : bytes;
