@@ -1,6 +1,11 @@
 /** Counts what an account stores, container by container. */
 import { inParallel } from '#common';
-import { countedOf, countHoldings, noHoldings } from '../containers/container-holdings.ts';
+import {
+  countedOf,
+  countHoldings,
+  noHoldings,
+  type PartCounter,
+} from '../containers/container-holdings.ts';
 import type { Container, Holdings } from '../containers/container-service.ts';
 import type { ObjectContext } from '../context.ts';
 import { decodeContainer } from '../rows/container-row.ts';
@@ -58,9 +63,10 @@ export function addContainers(
   context: ObjectContext,
   sums: UsageSums,
   containers: readonly Container[],
+  parts?: PartCounter,
 ): Promise<void> {
   return inParallel(containers, context.settings.usageInFlightMax, async (container) =>
-    sums.add(container.policy, await countHoldings(context, countedOf(container))),
+    sums.add(container.policy, await countHoldings(context, countedOf(container), parts)),
   );
 }
 

@@ -4,7 +4,7 @@
  * workers.
  */
 import type { ThreadCalls } from '#common';
-import type { CountedContainer } from '../containers/container-holdings.ts';
+import type { CountedContainer, PartCounter } from '../containers/container-holdings.ts';
 import type { ObjectContext } from '../context.ts';
 import type { AccountUsage, PolicyUsage } from './account-service.ts';
 import type { Changes } from './changed-containers.ts';
@@ -35,12 +35,18 @@ export class RecentUsage {
     );
   }
 
-  async of(account: string, targets: readonly CountedContainer[]): Promise<AccountUsage> {
+  /** Only the main thread may pass `parts`. */
+  async of(
+    account: string,
+    targets: readonly CountedContainer[],
+    parts?: PartCounter,
+  ): Promise<AccountUsage> {
     const { context, threads } = this;
     const { containers, more } = await listAccount(context, account, { limit: countedEachTimeMax });
+    if (more && parts) return usageOf(await this.fromLedger(account, targets, parts));
     if (more) return usageOf(await threads.call<ByPolicy>(0, 'account usage', [account, targets]));
     const sums = new UsageSums();
-    await addContainers(context, sums, containers);
+    await addContainers(context, sums, containers, parts);
     return sums.usage;
   }
 
@@ -56,11 +62,12 @@ export class RecentUsage {
   private async fromLedger(
     account: string,
     targets: readonly CountedContainer[],
+    parts?: PartCounter,
   ): Promise<ByPolicy> {
     await this.collectChanges();
     const ledger = this.ledgerOf(account);
     for (const target of targets) ledger.note({ ...target, isDeleted: false });
-    return [...(await ledger.usage()).policies];
+    return [...(await ledger.usage(parts)).policies];
   }
 
   private ledgerOf(account: string): UsageLedger {

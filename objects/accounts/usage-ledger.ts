@@ -9,6 +9,7 @@ import {
   countedOf,
   countHoldings,
   noHoldings,
+  type PartCounter,
 } from '../containers/container-holdings.ts';
 import type { Holdings } from '../containers/container-service.ts';
 import type { ObjectContext } from '../context.ts';
@@ -65,11 +66,11 @@ export class UsageLedger {
     if (fact.isDeleted) this.sums.add(entry.container.policy, entry.totals, -1);
   }
 
-  async usage(): Promise<AccountUsage> {
+  async usage(parts?: PartCounter): Promise<AccountUsage> {
     await this.countAllIfDue();
     const ids = [...this.changed];
     this.changed.clear();
-    const recount = this.count(ids, { hasChanged: true })
+    const recount = this.count(ids, { hasChanged: true, parts })
       .catch((error: unknown) => {
         for (const id of ids) this.changed.add(id);
         throw error;
@@ -149,7 +150,10 @@ export class UsageLedger {
     return entry;
   }
 
-  private count(ids: readonly string[], { hasChanged }: { hasChanged: boolean }): Promise<void> {
+  private count(
+    ids: readonly string[],
+    { hasChanged, parts }: { hasChanged: boolean; parts?: PartCounter | undefined },
+  ): Promise<void> {
     const { context } = this;
     return inParallel(ids, context.settings.usageInFlightMax, async (id) => {
       const entry = this.entries.get(id);
@@ -157,7 +161,7 @@ export class UsageLedger {
       const tick = ++this.tick;
       // Versioning may have been enabled since the container was seen.
       const isVersioned = hasChanged || entry.container.isVersioned;
-      const totals = await countHoldings(context, { ...entry.container, isVersioned });
+      const totals = await countHoldings(context, { ...entry.container, isVersioned }, parts);
       if (entry.isDeleted || entry.countedTick > tick) return;
       this.sums.add(entry.container.policy, entry.totals, -1);
       this.sums.add(entry.container.policy, totals);

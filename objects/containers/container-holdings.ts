@@ -4,6 +4,7 @@
  */
 import { LRUCache } from 'lru-cache';
 import { inParallel } from '#common';
+import type { PartitionTotals } from '#quorum';
 import type { ObjectContext } from '../context.ts';
 import { regionsOf } from '../regions/bucket-regions.ts';
 import { listAll } from '../rows/list-all.ts';
@@ -27,6 +28,15 @@ export interface CountedContainer extends Pick<Container, 'id' | 'policy'> {
   readonly conflictPrefix: string;
 }
 
+/** May answer from an earlier scan of the container's unfinished uploads. */
+export interface PartCounter {
+  count(
+    container: CountedContainer,
+    uploads: number,
+    scan: () => Promise<PartitionTotals>,
+  ): Promise<PartitionTotals>;
+}
+
 export const noHoldings: Holdings = { objects: 0, versions: 0, uploads: 0, parts: 0, bytes: 0 };
 
 export function countedOf(container: Container): CountedContainer {
@@ -41,8 +51,9 @@ export function countedOf(container: Container): CountedContainer {
 export async function countHoldings(
   context: ObjectContext,
   container: CountedContainer,
+  counter?: PartCounter,
 ): Promise<Holdings> {
-  return (await countInDetail(context, container)).holdings;
+  return (await countInDetail(context, container, counter)).holdings;
 }
 
 /**
@@ -52,6 +63,7 @@ export async function countHoldings(
 export async function countInDetail(
   context: ObjectContext,
   container: CountedContainer,
+  counter?: PartCounter,
 ): Promise<{
   readonly holdings: Holdings;
   readonly objectBytes: number;
@@ -59,7 +71,9 @@ export async function countInDetail(
 }> {
   const count = (table: string) => context.tables.totals(table, container.id);
   const [uploads, first] = await Promise.all([count(uploadTable), count(objectTable)]);
-  const parts = uploads.rows === 0 ? uploads : await countParts(context, container.id);
+  const scan = () => countParts(context, container.id);
+  const parts =
+    uploads.rows === 0 ? uploads : await (counter?.count(container, uploads.rows, scan) ?? scan());
   const objects = uploads.rows === 0 ? first : await count(objectTable);
   const versions = container.isVersioned ? await count(versionTable) : { rows: 0, bytes: 0 };
   let bytes = parts.bytes + objects.bytes + versions.bytes;
@@ -108,7 +122,7 @@ const cheapMsMax = 500;
 /** A costly count is reused for this multiple of its duration. */
 const reuseRatio = 20;
 
-/** Spares listings a costly count of unfinished uploads. Quotas do not use it. */
+/** Spares listings a costly count of unfinished uploads. Quotas have `KeptParts`. */
 export class RecentHoldings {
   private readonly costly = new LRUCache<string, { holdings: Holdings; untilMs: number }>({
     max: 1_000,

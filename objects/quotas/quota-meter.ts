@@ -11,9 +11,12 @@
  * 3. It then asks the other API nodes what they have admitted meanwhile. Each node records a claim
  *    before it asks, so of two rivals at least one sees the other, and withdraws.
  * 4. Only a claim within the small share goes ahead without the answer of a slow node.
+ * 5. A count reuses the scans of unfinished uploads (`KeptParts`). They are repeated in the
+ *    background, and for a claim only if its answer depends on what has changed since.
  */
-import { backoffMs, type Clock, type Random, unlessLate } from '#common';
-import type { CountedContainer } from '../containers/container-holdings.ts';
+import { backoffMs, type Clock, type Logger, type Random, unlessLate } from '#common';
+import type { CountedContainer, PartCounter } from '../containers/container-holdings.ts';
+import { type EndedClaims, KeptParts } from './kept-parts.ts';
 import type { Amount, AskPeers, QuotaTally } from './quota-service.ts';
 
 type Tallies = ReadonlyMap<string, QuotaTally>;
@@ -21,8 +24,9 @@ type Tallies = ReadonlyMap<string, QuotaTally>;
 export interface MeterParts {
   readonly clock: Clock;
   readonly random: Random;
+  readonly log: Logger;
   /** Must be exact for `written`, the containers of the waiting claims. */
-  count(written: readonly CountedContainer[]): Promise<Amount>;
+  count(written: readonly CountedContainer[], parts: PartCounter): Promise<Amount>;
   askPeers(): ReturnType<AskPeers>;
 }
 
@@ -34,7 +38,12 @@ export interface Excess {
 }
 
 interface Count {
+  /** At most. */
   readonly used: Amount;
+  /** Less than `used` where earlier scans were reused, and nothing if those may be too high. */
+  readonly usedMin: Amount;
+  /** The earlier scans. */
+  readonly reused: KeptParts | undefined;
   /** As they were before the count began. */
   readonly ended: Amount;
   readonly peers: Tallies;
@@ -76,6 +85,10 @@ export class QuotaMeter implements QuotaTally {
   /** The claims that wait for a count with all reachable nodes. */
   private largeClaims = 0;
   private last: Count | undefined;
+  private kept: KeptParts | undefined;
+  /** A claim needs a count without `kept`. */
+  private isKeptDoubted = false;
+  private isRescanning = false;
   private running: Promise<unknown> = Promise.resolve();
   private next: { written: Map<string, CountedContainer>; count: Promise<Count> } | undefined;
 
@@ -105,8 +118,13 @@ export class QuotaMeter implements QuotaTally {
         if (count.isPartial && !this.isWithinShare(amount, limit))
           count = await this.countWithAllPeers(container);
         const excess = await this.takeAfter(count, amount, limit);
-        if (excess === undefined || attempt === attemptsMax) return excess;
-        if (findExcess(count.used, amount, limit) !== undefined) return excess;
+        if (excess === undefined) return undefined;
+        if (findExcess(count.usedMin, amount, limit) !== undefined) return excess;
+        if (attempt === attemptsMax) return excess;
+        if (count.reused !== undefined && findExcess(count.used, amount, limit) !== undefined) {
+          this.isKeptDoubted ||= count.reused === this.kept;
+          continue;
+        }
         // Only other claims are in the way. One that has just been written counts twice until it
         // ends, and a rival on another node may have withdrawn too.
         await clock.sleep(backoffMs(attempt - 1, backoff, random));
@@ -187,11 +205,48 @@ export class QuotaMeter implements QuotaTally {
     const { clock } = this.parts;
     const { peers, isPartial } = await this.askPeers({ waitsForAll: this.largeClaims > 0 });
     const [ended, startedMs] = [this.ended, clock.monotonicMs()];
-    const found = { ended, peers, isPartial, used: await this.parts.count(written) };
+    const claims = new Map([...peers].map(([name, tally]) => [`node ${name}`, tally.ended]));
+    const usage = await this.countUsage(written, claims.set('self', ended));
+    const found = { ended, peers, isPartial, ...usage };
     const [admitted, nowMs] = [this.admitted, clock.monotonicMs()];
     const expiresMs = nowMs + Math.max(reuseMsMin, reuseRatio * (nowMs - startedMs));
     this.last = { ...found, admitted, bound: boundOf(found, admitted, peers), expiresMs };
     return this.last;
+  }
+
+  private async countUsage(
+    written: readonly CountedContainer[],
+    claims: EndedClaims,
+  ): Promise<Pick<Count, 'used' | 'usedMin' | 'reused'>> {
+    const { kept } = this;
+    const missed = this.isKeptDoubted ? undefined : kept?.findMissed(claims);
+    if (kept === undefined || missed === undefined) {
+      this.isKeptDoubted = false;
+      const used = await this.scan(written, claims);
+      return { used, usedMin: used, reused: undefined };
+    }
+    const found = await this.parts.count([...written, ...kept.containers], kept);
+    if (kept.isExpired) this.rescan(written, claims);
+    const usedMin = kept.mayBeTooHigh || kept.isExpired ? noAmount : found;
+    return { used: plus(found, missed), usedMin, reused: kept };
+  }
+
+  private async scan(written: readonly CountedContainer[], claims: EndedClaims): Promise<Amount> {
+    const kept = new KeptParts(this.parts.clock, claims);
+    // A large account counts only the containers that are named.
+    const used = await this.parts.count([...written, ...(this.kept?.containers ?? [])], kept);
+    this.kept = kept.containers.length > 0 ? kept : undefined;
+    return used;
+  }
+
+  private rescan(written: readonly CountedContainer[], claims: EndedClaims): void {
+    if (this.isRescanning) return;
+    this.isRescanning = true;
+    void this.scan(written, claims)
+      .catch((err: unknown) => this.parts.log.warn({ err }, 'failed to count unfinished uploads'))
+      .finally(() => {
+        this.isRescanning = false;
+      });
   }
 }
 

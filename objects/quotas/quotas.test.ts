@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import {
   defaultsOf,
   isFailure,
@@ -11,7 +11,7 @@ import { countedOf, countHoldings } from '../containers/container-holdings.ts';
 import { type ObjectWorkers, sharedByWorkers } from '../containers/shared-by-workers.ts';
 import { createObjectService } from '../create-service.ts';
 import type { ObjectService, PutObject } from '../object-service.ts';
-import { conflictPrefix, conflictRows } from '../rows/tables.ts';
+import { conflictPrefix, conflictRows, partTable } from '../rows/tables.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
 import { withQuotas } from './with-quotas.ts';
@@ -166,3 +166,35 @@ test('the conflicts that a region keeps count for their container', async () => 
   const counted = { ...countedOf(container), conflictPrefix: conflictPrefix(container) };
   expect(await countHoldings(main.internals.context, counted)).toMatchObject({ bytes: 70 });
 });
+
+test.each([1, 40])(
+  'with %i buckets, a write scans no uploads and the quota stays exact',
+  async (buckets) => {
+    const { cluster, main, worker, container, accepts, put } = await project(
+      { 'quota-bytes': '1000' },
+      buckets,
+    );
+    const fields = { contentType: '', metadata: {}, headers: {}, system: {} };
+    const begin = async (name: string) => {
+      const { uploadId } = await main.uploads.create({ container, name }, fields);
+      return { container, name, uploadId };
+    };
+    const putPart = (upload: Awaited<ReturnType<typeof begin>>, number: number, bytes: number) =>
+      accepts(worker.uploads.putPart({ ...upload, number, body: Buffer.alloc(bytes) }));
+    const first = await begin('first');
+    for (let at = 0; at < 40; at++) await putPart(await begin(`u${at}`), 1, 1);
+    await accepts(put(main, 60));
+    const totals = vi.spyOn(cluster.tables, 'totals');
+    const scanned = () => totals.mock.calls.filter(([table]) => table === partTable).length;
+    expect([await accepts(put(main, 100)), await putPart(first, 1, 300)]).toEqual([true, true]);
+    expect([await accepts(put(main, 900)), scanned()]).toEqual([false, 0]);
+    // Only a scan tells how much of the newer claims are parts.
+    expect([await accepts(put(main, 501)), await accepts(put(main, 500))]).toEqual([false, true]);
+    expect(scanned()).toBeGreaterThan(0);
+    totals.mockClear();
+    expect([await accepts(put(main, 1)), await putPart(first, 2, 1)]).toEqual([false, false]);
+    expect(scanned()).toBe(0);
+    await main.uploads.abort(first);
+    expect([await accepts(put(main, 301)), await accepts(put(main, 300))]).toEqual([false, true]);
+  },
+);

@@ -6,6 +6,7 @@ import {
   type CountedContainer,
   countedOf,
   countHoldings,
+  type PartCounter,
 } from '../containers/container-holdings.ts';
 import type { Container } from '../containers/container-service.ts';
 import type { ObjectContext } from '../context.ts';
@@ -135,26 +136,32 @@ export class Quotas implements QuotaService {
       clock: context.clock,
       random: context.random,
       askPeers: () => this.askPeers?.(key) ?? new Map(),
-      count: (written) =>
-        policy === null ? this.countOwn(written) : this.countAccount(account, policy, written),
+      log: context.log,
+      count: (written, parts) =>
+        policy === null
+          ? this.countOwn(written, parts)
+          : this.countAccount({ account, policy }, written, parts),
     });
     meters.set(key, meter);
     return meter;
   }
 
   /** As in Swift, a container's `Quota-Count` ignores noncurrent versions. */
-  private async countOwn([container]: readonly CountedContainer[]): Promise<Amount> {
+  private async countOwn(
+    [container]: readonly CountedContainer[],
+    parts: PartCounter,
+  ): Promise<Amount> {
     if (container === undefined) return noAmount;
-    const { bytes, objects, uploads } = await countHoldings(this.context, container);
+    const { bytes, objects, uploads } = await countHoldings(this.context, container, parts);
     return { bytes, objects: objects + uploads, entries: 0 };
   }
 
   private async countAccount(
-    account: string,
-    policy: string,
+    { account, policy }: { readonly account: string; readonly policy: string },
     written: readonly CountedContainer[],
+    parts: PartCounter,
   ): Promise<Amount> {
-    const { policies } = await this.parts.recentUsage.of(account, written);
+    const { policies } = await this.parts.recentUsage.of(account, written, parts);
     return [...policies]
       .filter(([name]) => policy === '' || name.toLowerCase() === policy)
       .reduce((sum, [, usage]) => plus(sum, amountOf(usage)), noAmount);
