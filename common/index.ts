@@ -65,6 +65,7 @@ export { shrinkWhenIdle } from './work/idle-caches.ts';
 export * from './work/idleness.ts';
 export { inParallel } from './work/in-parallel.ts';
 export { type RepeatableTask, runInlineFirst } from './work/inline-first.ts';
+export { JobPauses } from './work/job-pauses.ts';
 export * from './work/jobs.ts';
 export type { ProcessContext } from './work/process-context.ts';
 export {

@@ -2,6 +2,7 @@
 import { type Logger as PinoLogger, pino } from 'pino';
 import type { MemoryBudget } from './memory/memory-budget.ts';
 import type { Idleness } from './work/idleness.ts';
+import type { JobPauses } from './work/job-pauses.ts';
 import { LogFile } from './work/log-file.ts';
 import { reportFailure, reportSuccess, type WorkHealth } from './work/work-health.ts';
 
@@ -12,6 +13,7 @@ import { reportFailure, reportSuccess, type WorkHealth } from './work/work-healt
 export interface WorkObservers {
   readonly work?: WorkHealth | undefined;
   readonly idleness?: Idleness | undefined;
+  readonly pauses?: JobPauses | undefined;
   readonly memory?: MemoryBudget | undefined;
 }
 
@@ -58,8 +60,8 @@ export function createLogger(options: LogOptions): Logger {
             error === undefined ? reportSuccess(log, work) : reportFailure(log, work, error),
         });
   const root = withMergedBindings(pino(settings, file ?? options.stream));
-  const { idleness, memory } = options;
-  const log: Logger = Object.assign(root, { work: options.work, idleness, memory });
+  const { idleness, memory, pauses } = options;
+  const log: Logger = Object.assign(root, { work: options.work, idleness, memory, pauses });
   return log;
 }
 

@@ -5,6 +5,7 @@
 import type { Clock } from '../clock.ts';
 import { FairGate } from '../shares/fair-gate.ts';
 import { Shares } from '../shares/shares.ts';
+import type { JobPauses } from '../work/job-pauses.ts';
 import { ConnectionMemory } from './connection-memory.ts';
 import { JobMemory } from './job-memory.ts';
 import { currentTransfer, Transfer, unreadBodyBytesMax } from './transfer.ts';
@@ -14,6 +15,13 @@ export interface MemoryBudgetOptions {
   readonly bytes: number;
   /** Collects the garbage if buffers have grown by more than this since it last did. */
   readonly limitGarbage?: ((bytesMax: number) => void) | undefined;
+}
+
+export interface JobStep {
+  readonly job: string;
+  readonly bytes: number;
+  /** It is never paused. */
+  readonly isEssential?: boolean;
 }
 
 export interface SpareMemory {
@@ -35,13 +43,17 @@ const garbageCheckBytes = 2 * 1024 * 1024;
 const spareRoomFactor = 4;
 const noSpare: SpareMemory = { bytes: 0, release: () => {} };
 
-/** `MemoryBudget.step` in the thread of this logger. Without a budget, the step runs at once. */
+/** Runs a step of a job within the budget of this logger's thread, unless the job is paused. */
 export function jobStep<T>(
-  { memory }: { readonly memory?: MemoryBudget | undefined },
-  { job, bytes }: { readonly job: string; readonly bytes: number },
+  {
+    memory,
+    pauses,
+  }: { readonly memory?: MemoryBudget | undefined; readonly pauses?: JobPauses | undefined },
+  { job, bytes, isEssential = false }: JobStep,
   work: () => Promise<T>,
 ): Promise<T> {
-  return memory === undefined ? work() : memory.step(job, bytes, work);
+  const watched = pauses === undefined || isEssential ? work : () => pauses.watch(job, work);
+  return memory === undefined ? watched() : memory.step(job, bytes, watched);
 }
 
 export class MemoryBudget {

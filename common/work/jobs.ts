@@ -3,6 +3,7 @@ import type { Clock } from '../clock.ts';
 import { isFailure } from '../failure.ts';
 import type { Logger } from '../log.ts';
 import type { Undo } from '../undo.ts';
+import { pausedBecause } from './job-pauses.ts';
 import type { RoundProgress } from './job-progress.ts';
 import { reportFailure, reportSuccess, trackJob, type Work } from './work-health.ts';
 
@@ -100,15 +101,21 @@ async function run(work: BackgroundWork, options: JobOptions, signals: Signals):
   const attempts = new Attempts(work, options);
   const idleness = options.isPoll === true ? options.log.idleness : undefined;
   const wake = () => alarm.controller.abort();
-  const job = trackJob(options.log, { name: work.job ?? work.name, subject: options.subject });
+  const name = work.job ?? work.name;
+  const job = trackJob(options.log, { name, subject: options.subject });
+  // Other work, such as renewing a lease, is light, and the cloud cannot do without it.
+  const pauses = work.progress === undefined ? undefined : options.log.pauses;
+  const step = () => attempts.next(signal);
   while (!signal.aborted) {
     if (alarm.controller.signal.aborted) alarm.controller = new AbortController();
     const startedMs = clock.monotonicMs();
-    const isPaused = options.isPaused?.() === true;
+    const isSuspected = pauses?.isPaused(name) === true;
+    const isPaused = isSuspected || options.isPaused?.() === true;
     if (isPaused) attempts.end();
-    const outcome = isPaused ? 'idle' : await attempts.next(signal);
+    const outcome = isPaused ? 'idle' : await (pauses?.watch(name, step) ?? step());
     const progress = isPaused ? undefined : work.progress?.();
-    if (isPaused) job.close();
+    if (isSuspected) job.report({ done: 0, pausedBecause });
+    else if (isPaused) job.close();
     else if (work.progress !== undefined) job.report(progress);
     const workedMs = clock.monotonicMs() - startedMs;
     const idleMs = typeof options.idleMs === 'number' ? options.idleMs : options.idleMs();

@@ -2,8 +2,13 @@
 import { printable } from '#common';
 import type { NodeWork } from './peer-work.ts';
 
+/** The name under which a process reports that it keeps dying. */
+export const dataPlaneWork = 'data plane';
+
 export function workProblem(work: NodeWork): string {
   const { name, subject, node, since, failures, lastError, remedy } = work;
+  if (name === dataPlaneWork)
+    return printable(`the data plane on ${node} ${lastError}. Remedy: ${remedy}`);
   const what = subject === undefined ? name : `${name} (${subject})`;
   return printable(
     `background work ${what} on ${node} has failed ${failures} times since ${since}: ${lastError}. Remedy: ${remedy}`,

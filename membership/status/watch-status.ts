@@ -68,7 +68,9 @@ export interface StatusParts {
   failingWork(): Promise<readonly NodeWork[]>;
   /** Without those of other members, which report theirs through `control`. */
   jobs(): Promise<readonly NodeJob[]>;
-  readonly supervisor: { readonly pid: number; readonly restarts: number } | undefined;
+  readonly supervisor:
+    | { readonly pid: number; readonly restarts: number; readonly lastEnd?: string | undefined }
+    | undefined;
   /** Only of a single machine under `pileus up`. */
   readonly machineRecord?:
     | { report(): { readonly isKeyExported: boolean } | undefined }
@@ -220,7 +222,8 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
 
 function ownLine(control: ControlStatus, supervisor: StatusParts['supervisor']): ProcessStatus {
   const name = control.processes.length > 0 ? 'data plane' : 'data and control plane';
-  return { name, state: 'running', pid: process.pid, restarts: supervisor?.restarts ?? 0 };
+  const { restarts = 0, lastEnd } = supervisor ?? {};
+  return { name, state: 'running', pid: process.pid, restarts, lastEnd };
 }
 
 function problemsByDevice(problems: readonly DeviceProblem[]): Record<string, string[]> {

@@ -12,9 +12,9 @@ exec 9<"$1"
 folder=$1
 shift
 child='' stopping='' pause=''
-PILEUS_SUPERVISOR=$$ PILEUS_RESTARTS=0
+PILEUS_SUPERVISOR=$$ PILEUS_RESTARTS=0 PILEUS_LAST_STATUS=''
 PILEUS_LAUNCH=$(cat /proc/sys/kernel/random/uuid)
-export PILEUS_SUPERVISOR PILEUS_RESTARTS PILEUS_LAUNCH
+export PILEUS_SUPERVISOR PILEUS_RESTARTS PILEUS_LAST_STATUS PILEUS_LAUNCH
 
 # The child may have ended a moment ago.
 signal() { [ -z "$child" ] || kill -s "$1" "$child" 2>/dev/null; }
@@ -44,7 +44,7 @@ while [ -z "$stopping" ]; do
   [ -z "$stopping" ] || exit "$status"
   if [ "$status" = 99 ]; then
     while [ "$1" != up ]; do shift; done
-    unset PILEUS_SUPERVISOR PILEUS_RESTARTS
+    unset PILEUS_SUPERVISOR PILEUS_RESTARTS PILEUS_LAST_STATUS
     exec "$PILEUS_LAUNCHER" "$@"
   fi
   [ -n "$pause" ] && [ -e "$folder/pileus.json" ] || exit "$status"
@@ -55,5 +55,6 @@ while [ -z "$stopping" ]; do
     sleep 1 9<&-
     waited=$((waited + 1))
   done
+  PILEUS_LAST_STATUS=$status
   pause=$((pause < 7 ? pause * 2 + 1 : 15)) PILEUS_RESTARTS=$((PILEUS_RESTARTS + 1)) status=''
 done

@@ -31,6 +31,15 @@ test('a first start that has put the previous settings back is launched again', 
   expect(supervise('exit 99')).toEqual({ status: 0, pauses: ['up\n'.length] });
 });
 
+test('a restart learns the status of the process before it', () => {
+  const script = `case $PILEUS_RESTARTS in 0) kill -USR1 $PILEUS_SUPERVISOR; kill -KILL $$ ;; esac
+    rm pileus.json
+    exit $PILEUS_LAST_STATUS`;
+  expect(
+    supervise(`[ "$PILEUS_LAST_STATUS" != 137 ] || PILEUS_LAST_STATUS=7; ${script}`).status,
+  ).toBe(7);
+});
+
 test('later starts are repeated with growing pauses until the data folder is gone', () => {
   const script = `printf "|"
     case $PILEUS_RESTARTS in 0) kill -USR1 $PILEUS_SUPERVISOR ;; 8) rm pileus.json ;; esac

@@ -1,5 +1,5 @@
 /** Runs a cloud under `supervisor.sh`, with the V8 flags of each plane. */
-import { availableParallelism } from 'node:os';
+import { availableParallelism, constants } from 'node:os';
 import { join } from 'node:path';
 import type { ServiceSet } from '#membership/endpoints';
 
@@ -8,6 +8,8 @@ export interface Supervisor {
   readonly pid: number;
   /** How often it has restarted the data plane. */
   readonly restarts: number;
+  /** How the previous one ended, as in `was ended by SIGKILL`. */
+  readonly lastEnd?: string | undefined;
   /** After this call it restarts this process when that exits. */
   notifyReady(): void;
 }
@@ -84,11 +86,22 @@ export function ensureDataPlaneFlags(): void {
 /** Undefined without a supervisor. Clears the variables, so that children do not inherit them. */
 export function takeSupervisor(): Supervisor | undefined {
   const { PILEUS_SUPERVISOR: pid, PILEUS_RESTARTS: restarts } = process.env;
+  const lastEnd = describeStatus(process.env.PILEUS_LAST_STATUS ?? '');
+  delete process.env.PILEUS_LAST_STATUS;
   delete process.env.PILEUS_SUPERVISOR;
   delete process.env.PILEUS_RESTARTS;
   if (pid === undefined) return undefined;
   const notifyReady = () => void process.kill(Number(pid), 'SIGUSR1');
-  return { pid: Number(pid), restarts: Number(restarts), notifyReady };
+  return { pid: Number(pid), restarts: Number(restarts), lastEnd, notifyReady };
+}
+
+/** A shell reports a signal as 128 plus its number. */
+function describeStatus(status: string): string | undefined {
+  if (status === '') return undefined;
+  const signal = Object.entries(constants.signals).find(
+    ([, number]) => 128 + number === Number(status),
+  );
+  return signal === undefined ? `exited with status ${status}` : `was ended by ${signal[0]}`;
 }
 
 /** On this exit status `supervisor.sh` replaces itself with the launcher. */

@@ -37,6 +37,7 @@ import { openGuard } from '../data-plane/open-guard.ts';
 import { createMemoryBudget } from '../memory-budget.ts';
 import { localControlPlane } from '../planes/local-control-plane.ts';
 import { firstProcessName, type ServerContext } from '../process/context.ts';
+import type { CrashRecord } from '../process/crash-record.ts';
 import { watchDataFolder } from '../process/folder-watch.ts';
 import type { Machine } from '../process/machine.ts';
 import type { Supervisor } from '../process/supervisor.ts';
@@ -58,6 +59,7 @@ export interface CloudComponents {
   /** `folder` must be on it. */
   readonly machine: Machine;
   readonly supervisor: Supervisor;
+  readonly crashes?: CrashRecord;
   readonly onStep: (what: string) => void;
 }
 
@@ -75,9 +77,11 @@ export async function openCloud(
     work,
     idleness: new Idleness(clock),
     memory: createMemoryBudget(machine),
+    pauses: components.crashes?.pauses,
     level: settings.cloud.logLevel,
     file: folder.path('log', 'pileus.log'),
   });
+  components.crashes?.start(log);
   const mistakes = [...doubts, ...withoutEffect({ settings, written })];
   for (const line of [...mistakes, ...unknownVariables(process.env, settingsSections)])
     process.stderr.write(`warning: ${line}\n`);

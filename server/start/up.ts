@@ -1,11 +1,13 @@
 /** The main function of `pileus up` under its supervisor. The caller holds the data folder. */
 
 import * as fs from 'node:fs';
+import { totalmem } from 'node:os';
 import { dieWithParent, messageOf, systemClock } from '#common';
 import { burstPauseMs, watchIdleMemory } from '#common/system/idle-memory';
 import type { CloudInfo } from '#core/control/calls/call-results';
 import { type DataFolder, releaseDataFolder } from '#membership/folder/data-folder';
 import type { CloudStatus } from '#membership/status/cloud-status';
+import { CrashRecord } from '../process/crash-record.ts';
 import { writePidFile } from '../process/pid-files.ts';
 import { relaunchStatus, type Supervisor } from '../process/supervisor.ts';
 import { readSettings } from '../settings.ts';
@@ -41,19 +43,21 @@ export async function runCloud(
       isCloudStopping ||= name === 'SIGUSR2';
       stopped.resolve();
     });
+  const crashes = recordCrashes(folder, supervisor);
   try {
     const isStopped = stopped.promise.then(() => true);
     if (await Promise.race([waitForPeers(folder, choice), isStopped])) {
       releaseDataFolder(folder, supervisor.pid);
       process.exit(0);
     }
-    const components = { machine: systemMachine(), onStep: reportStartStep, supervisor };
+    const components = { machine: systemMachine(), onStep: reportStartStep, supervisor, crashes };
     const startedWith = storedSettings(folder);
     const cloud = await openCloud(folder, choice, components).catch((error: unknown) => {
       if (!isFirst || !fallBack(folder, messageOf(error))) throw error;
       process.stderr.write(
         `warning: starting with the previous settings, after: ${messageOf(error)}\n`,
       );
+      crashes.close();
       process.exit(relaunchStatus);
     });
     endFallback(folder);
@@ -65,6 +69,7 @@ export async function runCloud(
       pauseMs: burstPauseMs,
     });
     await stopped.promise;
+    crashes.close();
     idleMemory.close();
     if (process.exitCode === relaunchStatus) prepareFallback(folder, startedWith);
     const limit = setTimeout(() => {
@@ -76,10 +81,19 @@ export async function runCloud(
     await cloud.close();
     clearTimeout(limit);
   } finally {
+    if (isLast) crashes.close();
     if (isLast || isCloudStopping) releaseDataFolder(folder, supervisor.pid);
   }
   // Libraries may leave handles open. All of our own data is closed and synced.
   process.exit(isCloudStopping ? 0 : process.exitCode);
+}
+
+function recordCrashes(folder: DataFolder, { lastEnd }: Supervisor): CrashRecord {
+  const limit = process.constrainedMemory();
+  const limitBytes = limit > 0 && limit < totalmem() ? limit : undefined;
+  const crashes = new CrashRecord({ folder, clock: systemClock, lastEnd, limitBytes });
+  process.once('uncaughtExceptionMonitor', () => crashes.noteExit());
+  return crashes;
 }
 
 /** With `cloud.peers`, a first start waits until it has joined their cloud or may found it. */

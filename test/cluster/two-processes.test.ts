@@ -154,7 +154,10 @@ test('a killed data plane is restarted, and serves while the control plane canno
     { action: 'cli:volume-create', resource_name: 'disk' },
   ])
     expect(audit).toContainEqual(expect.objectContaining(record));
-  expect((await status()).processes[0]).toMatchObject({ restarts: 1 });
+  expect((await status()).processes[0]).toMatchObject({
+    restarts: 1,
+    lastEnd: 'was ended by SIGKILL',
+  });
 });
 
 test('kill -9 of the cloud’s process id ends both planes', async () => {

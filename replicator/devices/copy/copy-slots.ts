@@ -11,7 +11,8 @@ export function copySlots(copiesInFlightMax: number): Gate {
 
 /** Runs a copy that reads `bytes` in all, within the budget of memory. It holds two long reads. */
 export function copyStep<T>(log: Logger, bytes: number, copy: () => Promise<T>): Promise<T> {
-  return jobStep(log, { job: 'repair', bytes: Math.min(bytes, 2 * longReadBytes) }, copy);
+  const step = { job: 'repair', bytes: Math.min(bytes, 2 * longReadBytes), isEssential: true };
+  return jobStep(log, step, copy);
 }
 
 export function slotsOf(blobBytes: number): number {

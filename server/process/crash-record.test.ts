@@ -1,0 +1,80 @@
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { jobStep, silentLogger, startJob, VirtualClock, WorkHealth } from '#common';
+import { withCode } from '#common/testing/failures';
+import { workProblem } from '#membership/status/failing-work';
+import { CrashRecord, type CrashRecordParts } from './crash-record.ts';
+
+const killed = { lastEnd: 'was ended by SIGKILL', limitBytes: 256 * 2 ** 20 };
+
+function machine() {
+  const root = fs.mkdtempSync(join(tmpdir(), 'pileus-crashes-'));
+  onTestFinished(() => fs.rmSync(root, { recursive: true }));
+  fs.mkdirSync(join(root, 'run'));
+  const folder = { files: fs, path: (...names: string[]) => join(root, ...names) };
+  /** A process whose jobs are in the middle of a step. It dies by being left alone. */
+  const start = async (
+    jobs: string[],
+    ended: Pick<CrashRecordParts, 'lastEnd' | 'limitBytes'> = killed,
+  ) => {
+    const clock = new VirtualClock();
+    const [work, record] = [new WorkHealth(clock), new CrashRecord({ folder, clock, ...ended })];
+    const log = Object.assign(silentLogger.child({}), { work, pauses: record.pauses });
+    record.start(log);
+    const running: string[] = [];
+    for (const name of jobs) {
+      const step = () => new Promise<never>(() => running.push(name));
+      startJob(
+        { name, step, progress: () => undefined },
+        { clock, log, restRatio: 0, idleMs: 1_000 },
+      );
+    }
+    await clock.advance(1_000);
+    const problems = () => work.failing().map((one) => workProblem({ ...one, node: 'm1' }));
+    return { clock, log, record, running, problems };
+  };
+  return { folder, start };
+}
+
+async function afterThreeDeaths() {
+  const { start } = machine();
+  for (const jobs of [['backup'], ['backup', 'scrub'], ['backup', 'scrub']]) {
+    const { running, problems } = await start(jobs);
+    expect([running, problems()]).toEqual([jobs, []]);
+  }
+  return { start, ...(await start(['backup', 'scrub'])) };
+}
+
+test('the job that ran at three deaths pauses for an hour, and status says why', async () => {
+  const { clock, log, running, problems } = await afterThreeDeaths();
+  expect(running).toEqual(['scrub']);
+  expect(problems().join()).toMatch(
+    /restarted 3 times.*SIGKILL.*limit of 256 MiB.*paused for an hour: backup\..*down.*up/,
+  );
+  const step = (isEssential: boolean) =>
+    jobStep(log, { job: 'backup', bytes: 1, isEssential }, async () => 'done');
+  await expect(step(false)).rejects.toThrow(withCode('too-many-waiting'));
+  expect(await step(true)).toBe('done');
+  await clock.advance(3_605_000);
+  expect([running, problems()]).toEqual([['scrub', 'backup'], []]);
+});
+
+test('an orderly restart resumes it', async () => {
+  const { start, record } = await afterThreeDeaths();
+  record.close();
+  const { running, problems } = await start(['backup']);
+  expect([running, problems()]).toEqual([['backup'], []]);
+});
+
+test.each([
+  { limitBytes: killed.limitBytes, running: [] },
+  { limitBytes: undefined, running: ['backup'] },
+])('deaths with the supervisor count only under a limit ($limitBytes)', async (row) => {
+  const { folder, start } = machine();
+  const ended = { lastEnd: undefined, limitBytes: row.limitBytes };
+  fs.writeFileSync(folder.path('run', 'crashes.json'), '{"work');
+  for (let death = 0; death < 3; death++) await start(['backup'], ended);
+  expect((await start(['backup'], ended)).running).toEqual(row.running);
+});
