@@ -62,8 +62,11 @@ export function selectTargets({ filters, changed, base }: TargetRequest): Target
           filters.some((filter) => isNamed(path, filter)),
         );
 
-  const testFiles = listTestFiles().filter(({ tier, kind }) => tier === 'first' && kind === 'unit');
-  const testPaths = testFiles.map(({ path }) => path);
+  // Of equally near tests, the slow ones come last.
+  const testPaths = listTestFiles()
+    .filter(({ kind, needs }) => kind === 'unit' && needs.length === 0)
+    .toSorted((a, b) => Number(a.tier !== 'first') - Number(b.tier !== 'first'))
+    .map(({ path }) => path);
   let graph: UseGraph | undefined;
   return chosen.map((path) => {
     const group = groupOf(path);
