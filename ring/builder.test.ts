@@ -241,7 +241,7 @@ describe('a rebalance', () => {
           expect(Math.abs((settled[device.id] ?? 0) - (fresh[device.id] ?? 0))).toBeLessThan(4);
         }
       }),
-      { numRuns: 80 },
+      { numRuns: casesOf({ usual: 30, all: 150 }) },
     );
   });
 

@@ -1,3 +1,4 @@
+// @slow
 import builtin, * as fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';

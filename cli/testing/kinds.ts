@@ -21,7 +21,7 @@ export const isOnRequest = (kind: Kind): boolean => kind === 'release' || kind =
 export const startsClouds = (kind: Kind): boolean =>
   !['tidy', 'unit', 'formats', 'sim'].includes(kind);
 
-/** External suites, third-party images and engines, long recoveries, storms and benchmarks. */
+/** External suites, storms, benchmarks, and other long tests whose subject rarely changes. */
 const release = [
   'test/conformance/{tempest,guides,hypervisors,applications}/**',
   ...[
@@ -32,6 +32,7 @@ const release = [
     'days-work',
     'demo',
     'guest-data',
+    'network-client',
     'openstack-server-verbs',
     'outside-access',
     'sparse-disks',
@@ -66,10 +67,11 @@ const release = [
   ].map((name) => `test/cluster/${name}.test.ts`),
   'test/{external,functions,machines,regions}/**',
   'test/install/real-kernel/**',
-  'test/integration/container.test.ts',
+  'test/integration/{container,vpn}.test.ts',
   'test/sim/product/replay.test.ts',
   'cli/testing/mutation/mutation.test.ts',
-  'cloud/network/switch-traffic.test.ts',
+  'cloud/{metering,orchestration}/oversized.test.ts',
+  'cloud/network/{moving-addresses,switch-traffic}.test.ts',
   'compute-hooks/drivers/qemu/uefi.test.ts',
   'ring/conformance/swift.test.ts',
   'tools/guest-image/**',

@@ -1,5 +1,5 @@
 /** Oversized requests are rejected by a named limit. These tests depend on counts, not on time. */
-// @slow
+// @covers cloud/metering common/work
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Budget, inProcessPool, systemClock, type TaskPool, threadPool } from '#common';

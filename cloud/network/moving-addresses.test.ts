@@ -1,4 +1,5 @@
 /** Virtual IPs, VLAN transparency and DHCP options, on real OVN with two hosts. */
+// @covers cloud/network/ovn cloud/network/addresses
 // @needs root networks busybox python3 tcpdump iputils-ping
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';

@@ -1,5 +1,5 @@
 /** Oversized requests are refused with the name of a limit; large ones within limits succeed. */
-// @slow
+// @covers cloud/orchestration common/work common/documents
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { threadPool } from '#common';
 import { type StackCloud, stackSettings, startStackCloud } from './testing/cloud.ts';

@@ -1,5 +1,6 @@
 /** Random concurrent calls on both databases leave no stuck resource, wrong quota or leak. */
 // @also postgresql
+// @slow
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { casesOf } from '../../common/testing/cases.ts';
 import { engines } from '../state/testing/engines.ts';

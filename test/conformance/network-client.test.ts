@@ -1,4 +1,5 @@
 /** The `openstack` client's network commands, and connectivity from the host to a router. */
+// @covers cloud/network
 // @needs root networks iputils-ping python3-openstackclient python3-neutronclient
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';

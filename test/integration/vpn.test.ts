@@ -1,4 +1,5 @@
 /** An IPsec connection to a strongSwan peer. The servers and the office are network namespaces. */
+// @covers cloud/network/functions
 // @needs root networks ipsec bubblewrap busybox curl iputils-ping python3
 
 import { expect, onTestFinished, test } from 'vitest';

@@ -4,7 +4,7 @@ import { seedsOf } from '#common/testing/cases';
 import { simulate } from './simulation/simulation.ts';
 
 const fixed = process.env.PILEUS_TEST_SEED;
-const seeds = fixed === undefined ? seedsOf({ usual: 2, all: 5 }) : [Number(fixed)];
+const seeds = fixed === undefined ? seedsOf({ usual: 1, all: 5 }) : [Number(fixed)];
 const days = 0.2;
 
 test.each(seeds)('the cluster meets every guarantee under faults, seed %i', async (seed) => {

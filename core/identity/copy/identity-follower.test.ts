@@ -1,4 +1,5 @@
 /** Authentication in the data plane while the control plane runs, is down, or restarts. */
+// @slow
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';

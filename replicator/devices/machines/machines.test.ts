@@ -1,4 +1,5 @@
 /** Distributed repair: task assignment, task order, and machines that fail to respond. */
+// @slow
 
 import { describe, expect, test } from 'vitest';
 import { Failure, isFailure } from '#common';
