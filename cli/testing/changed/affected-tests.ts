@@ -71,7 +71,8 @@ export function findAffectedTests(files: readonly TestFile[], change: Change): A
   for (const file of change.changed.length === 0 ? [] : files) {
     const reason = reasonOf(file);
     if (reason !== undefined) reasons.set(file.path, reason);
-    else if (startsClouds(file.kind) && product.length > 0) notCovering.push(file.path);
+    else if (file.tier !== 'on-request' && startsClouds(file.kind) && product.length > 0)
+      notCovering.push(file.path);
   }
   return { reasons, notCovering };
 }
