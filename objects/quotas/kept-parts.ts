@@ -30,6 +30,8 @@ export class KeptParts implements PartCounter {
   private readonly clock: Clock;
   private readonly before: EndedClaims;
   private readonly scans = new Map<string, Scan>();
+  /** Since the scans. */
+  private addedUploads = 0;
   private expiresMs = Number.POSITIVE_INFINITY;
 
   constructor(clock: Clock, before: EndedClaims) {
@@ -53,6 +55,7 @@ export class KeptParts implements PartCounter {
     const known = this.scans.get(container.id);
     if (known !== undefined && uploads > scannedEachTimeMax) {
       this.mayBeTooHigh ||= uploads < known.uploads;
+      this.addedUploads += Math.max(0, uploads - known.uploads);
       this.scans.set(container.id, { ...known, uploads });
       return known.parts;
     }
@@ -66,19 +69,25 @@ export class KeptParts implements PartCounter {
     return parts;
   }
 
-  /** The most that the scans lack. Undefined if a node has restarted or is silent. */
+  /**
+   * The most that the scans lack. Undefined if a node has restarted or is silent, or if uploads
+   * were begun without claims, as while the quota was lifted.
+   */
   findMissed(now: EndedClaims): Amount | undefined {
     if ([...this.before.keys()].some((name) => !now.has(name))) return undefined;
     const missed = { bytes: 0, objects: 0, entries: 0 };
+    let objects = 0;
     for (const [name, ended] of now) {
       const since = (of: keyof Amount) => ended[of] - (this.before.get(name)?.[of] ?? 0);
       if (since('bytes') < 0 || since('entries') < 0) return undefined;
+      objects += since('objects');
       // A part is an entry but no object. A tally does not tell its bytes from those of objects.
       const parts = since('entries') - since('objects');
       if (parts <= 0) continue;
       missed.entries += parts;
       missed.bytes += since('bytes');
     }
-    return missed;
+    // The claims of the newest uploads may not have ended.
+    return this.addedUploads > objects + scannedEachTimeMax ? undefined : missed;
   }
 }

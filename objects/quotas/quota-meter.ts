@@ -219,13 +219,16 @@ export class QuotaMeter implements QuotaTally {
     claims: EndedClaims,
   ): Promise<Pick<Count, 'used' | 'usedMin' | 'reused'>> {
     const { kept } = this;
-    const missed = this.isKeptDoubted ? undefined : kept?.findMissed(claims);
-    if (kept === undefined || missed === undefined) {
+    const found =
+      kept && !this.isKeptDoubted
+        ? await this.parts.count([...written, ...kept.containers], kept)
+        : undefined;
+    const missed = kept?.findMissed(claims);
+    if (kept === undefined || found === undefined || missed === undefined) {
       this.isKeptDoubted = false;
       const used = await this.scan(written, claims);
       return { used, usedMin: used, reused: undefined };
     }
-    const found = await this.parts.count([...written, ...kept.containers], kept);
     if (kept.isExpired) this.rescan(written, claims);
     const usedMin = kept.mayBeTooHigh || kept.isExpired ? noAmount : found;
     return { used: plus(found, missed), usedMin, reused: kept };

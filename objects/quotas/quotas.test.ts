@@ -198,3 +198,20 @@ test.each([1, 40])(
     expect([await accepts(put(main, 301)), await accepts(put(main, 300))]).toEqual([false, true]);
   },
 );
+
+test('uploads that were begun while the quota was lifted count at once', async () => {
+  const { main, other, container, accepts, put } = await project({ 'quota-bytes': '1000' });
+  const fields = { contentType: '', metadata: {}, headers: {}, system: {} };
+  const abandon = async (uploads: ObjectService['uploads']) => {
+    for (let at = 0; at < 40; at++) {
+      const ref = { container, name: `u${at}` };
+      const { uploadId } = await uploads.create(ref, fields);
+      await uploads.putPart({ ...ref, uploadId, number: 1, body: Buffer.alloc(10) });
+    }
+  };
+  // These nodes do not ask each other, so one's claims are unknown to the other.
+  await abandon(other.uploads);
+  expect(await accepts(put(main, 100))).toBe(true);
+  await abandon(other.uploads);
+  expect([await accepts(put(main, 101)), await accepts(put(main, 100))]).toEqual([false, true]);
+});
