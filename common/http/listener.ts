@@ -1,6 +1,7 @@
 /** Adds trusted proxies, and the rules of RFC 9112 that Node omits, to public listeners. */
 import * as http from 'node:http';
 import { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { Server as TlsServer } from 'node:tls';
 import { systemClock } from '../clock.ts';
 import type { ServerTls } from '../server-tls.ts';
@@ -23,7 +24,32 @@ export function createHttpServer(
   const checked = checkRequests(listener, proxies);
   const server = tls?.createServer(options, checked) ?? http.createServer(options, checked);
   prepareConnections(server, proxies);
+  server.on('clientError', refuseMalformed);
   return server;
+}
+
+const malformedAnswers: Readonly<Record<string, readonly [number, string]>> = {
+  HPE_HEADER_OVERFLOW: [
+    431,
+    'The request line and headers are too large. Send fewer or shorter ones',
+  ],
+  HPE_CHUNK_EXTENSIONS_OVERFLOW: [413, 'The chunk extensions are too large. Leave them out'],
+  ERR_HTTP_REQUEST_TIMEOUT: [408, 'The request did not arrive in time. Send it again'],
+};
+
+/** As Node's own answer, but with a body. */
+function refuseMalformed(error: NodeJS.ErrnoException, socket: Duplex): void {
+  const [code, message] = malformedAnswers[error.code ?? ''] ?? [
+    400,
+    'The request is not valid HTTP/1.1. Check the scheme and the port of the URL',
+  ];
+  const title = http.STATUS_CODES[code];
+  const body = JSON.stringify({ error: { code, title, message } });
+  const head = `HTTP/1.1 ${code} ${title}\r\nContent-Type: application/json\r\nContent-Length: ${body.length}\r\nConnection: close`;
+  // It must not land inside a response that has begun.
+  const isAnswering = Reflect.get(socket, '_httpMessage')?.headersSent === true;
+  if (socket.writable && !isAnswering) socket.write(`${head}\r\n\r\n${body}`);
+  socket.destroy();
 }
 
 /** Passes on a connection's requests one at a time, with a path, one Host and a client. */

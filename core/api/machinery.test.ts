@@ -8,6 +8,7 @@ import { settingsWith } from '#common/testing/settings';
 import { type Microversions, versionDocument } from './microversions.ts';
 import { Policy } from './policy.ts';
 import { type Caller, routesFor } from './routes.ts';
+import { exceedsDepth } from './schema.ts';
 import type { ApiServer } from './server.ts';
 import { apiSettings } from './settings.ts';
 import { startTestServer } from './testing/service.ts';
@@ -257,4 +258,9 @@ describe('every request', () => {
     await closing.close();
     await expect(ask()).rejects.toMatchObject({ kind: 'closed' });
   });
+});
+
+it.each(['', '1'])('a body may nest 32 levels and not 33, around %j', (inner) => {
+  const nested = (levels: number) => JSON.parse('['.repeat(levels) + inner + ']'.repeat(levels));
+  expect([32, 33].map((levels) => exceedsDepth(nested(levels), 32))).toEqual([false, true]);
 });

@@ -92,12 +92,12 @@ function valueAt(body: unknown, pointer: string): unknown {
 
 /** Guards recursive code against bodies that nest deeply enough to overflow the stack. */
 export function exceedsDepth(data: unknown, depthMax: number): boolean {
-  let level: unknown[] = [data];
-  for (let depth = 0; level.length > 0; depth++) {
+  const isNesting = (value: unknown): value is object =>
+    typeof value === 'object' && value !== null;
+  let level = [data].filter(isNesting);
+  for (let depth = 1; level.length > 0; depth++) {
     if (depth > depthMax) return true;
-    level = level.flatMap((value) =>
-      typeof value === 'object' && value !== null ? Object.values(value) : [],
-    );
+    level = level.flatMap((value) => Object.values(value)).filter(isNesting);
   }
   return false;
 }
