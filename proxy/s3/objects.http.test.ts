@@ -353,13 +353,18 @@ describe('deletes', () => {
     expect(answer.text).not.toContain('<Deleted>');
   });
 
+  test('DeleteObjects takes 1,000 of the longest keys, with every byte escaped', async () => {
+    const answer = await remove(`<Quiet>true</Quiet>${object('&quot;'.repeat(1024)).repeat(1000)}`);
+    expect([answer.status, texts(answer, 'Code')]).toEqual([200, []]);
+  });
+
   test('invalid DeleteObjects documents are rejected', async () => {
     expect((await remove('')).code).toBe('MalformedXML');
     expect((await remove(object('a').repeat(1001))).code).toBe('MalformedXML');
     const none = await call('POST', '/bucket?delete', { body: '' });
     expect(none.code).toBe('MissingRequestBodyError');
     expect((await remove('<Object></Object>')).code).toBe('MalformedXML');
-    const huge = await remove(`<x>${'y'.repeat(5_000_000)}</x>`);
+    const huge = await remove(`<x>${'y'.repeat(7_000_000)}</x>`);
     expect(huge.code).toBe('MaxMessageLengthExceeded');
   });
 });

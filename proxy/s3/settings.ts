@@ -58,7 +58,7 @@ export const s3Settings = declareSettings({
     min: 65_536,
     max: 33_554_432,
     about:
-      'Maximum size of an XML request body. Completing 10,000 parts with checksums takes about 3 MiB.',
+      'Maximum size of an XML request body. Completing 10,000 parts with checksums takes about 3 MiB. DeleteObjects always has room for 1,000 keys.',
   },
   storageClasses: {
     type: 'text',

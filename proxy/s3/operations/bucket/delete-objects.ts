@@ -19,6 +19,8 @@ import { element, optionalElement, s3Document, wrap } from '../../xml/write.ts';
 import { removeObject } from '../object/delete-object.ts';
 
 const keysMax = 1000;
+/** XML escapes a byte of a key with up to six, as in `&quot;`. The rest is for the other fields. */
+const entryBytesMax = 6 * keyBytesMax + 512;
 
 interface Victim {
   readonly key: string;
@@ -29,7 +31,8 @@ interface Victim {
 type Outcome = { readonly done: DeleteOutcome } | { readonly thrown: unknown };
 
 export const deleteObjects: Operation<KeyOpener> = async (request, services, open) => {
-  const document = await readDocument(request, services.settings.documentBytesMax);
+  const bytesMax = Math.max(services.settings.documentBytesMax, keysMax * entryBytesMax);
+  const document = await readDocument(request, bytesMax);
   if (document.length === 0) throw new S3Failure('MissingRequestBodyError');
   const root = parseXml(document, xmlSchemas.deleteObjects);
   const quiet = isTrue(root.childText('Quiet'));
