@@ -4,7 +4,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { MemoryBudget, silentLogger, VirtualClock } from '#common';
 import { until } from '#common/testing/until';
 import { redKey, type S3TestServer, startS3TestServer } from './s3/testing/s3-test-server.ts';
-import { send, signCall } from './s3/testing/signed-client.ts';
+import { type Call, send, signCall } from './s3/testing/signed-client.ts';
 
 const mib = 2 ** 20;
 const body = Buffer.alloc(300_000, 'x');
@@ -34,13 +34,13 @@ function open(): Socket {
 }
 
 /** Sends only the head, and adds the response's status to `statuses`. */
-function stallUpload(statuses: string[]): void {
+function stallUpload(statuses: string[], call: Call = { path: '/blue/a' }): void {
   const unsigned = { 'content-length': `${8 * mib}`, 'x-amz-content-sha256': 'UNSIGNED-PAYLOAD' };
-  const { headers = {} } = signCall(world, { method: 'PUT', path: '/blue/a', headers: unsigned });
+  const { headers = {} } = signCall(world, { ...call, method: 'PUT', headers: unsigned });
   const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
   open()
     .once('data', (data) => statuses.push(data.toString('latin1', 9, 12)))
-    .write(`PUT /blue/a HTTP/1.1\r\n${lines.join('')}\r\n`);
+    .write(`PUT ${call.path} HTTP/1.1\r\n${lines.join('')}\r\n`);
 }
 
 test('uploads that do not fit wait and then get 503, beside a project that is served', async () => {
@@ -60,6 +60,18 @@ test('uploads that do not fit wait and then get 503, beside a project that is se
   expect(new Set(statuses)).toEqual(new Set(['503']));
   for (const socket of sockets) socket.destroy();
   await until(() => transfers.inUse + memory.spare.inUse === 0);
+});
+
+test("the anonymous clients of one bucket leave memory to another bucket's", async () => {
+  const shared = { method: 'PUT', headers: { 'x-amz-acl': 'public-read-write' } };
+  for (const path of ['/busy', '/quiet']) await send(world, { ...shared, path });
+  const { transfers } = memory;
+  for (let count = 1; count <= 5; count++) {
+    stallUpload([], { path: '/busy/a', anonymous: true });
+    await until(() => transfers.inUse / mib + transfers.waiting === count);
+  }
+  const { status } = await send(world, { method: 'PUT', path: '/quiet/a', anonymous: true, body });
+  expect([status, transfers.waiting]).toEqual([200, 1]);
 });
 
 test('idle connections make room for a request', async () => {

@@ -36,9 +36,8 @@ export class RequestMemory {
   private readonly connection: Connection | undefined;
   private unlimit: (() => void) | undefined;
 
-  constructor(memory: MemoryBudget, exchange: Exchange, socket: Socket) {
-    const { peer, body } = exchange;
-    this.transfer = memory.begin(() => exchange.account ?? `address ${peer?.remoteAddress ?? ''}`);
+  constructor(memory: MemoryBudget, { peer, body }: Exchange, socket: Socket) {
+    this.transfer = memory.begin(`address ${peer?.remoteAddress ?? ''}`);
     // A TLS socket wraps the one that was accepted.
     this.connection = connections.get(Reflect.get(socket, '_parent') ?? socket);
     this.connection?.setIdle(false);

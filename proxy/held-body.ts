@@ -15,6 +15,7 @@ import {
   Filling,
   giveBack,
   lendForeign,
+  needDocumentMemory,
   shareLoan,
 } from '#common';
 import type { BodyFraming } from '#objects';
@@ -59,6 +60,7 @@ export abstract class HeldBody implements ExchangeBody {
 
   async whole(maxBytes: number): Promise<Buffer> {
     if ((this.length ?? 0) > maxBytes) throw tooLarge(maxBytes);
+    await needDocumentMemory(this.length ?? maxBytes);
     const chunks: Buffer[] = [];
     let bytes = 0;
     for await (const chunk of this) {

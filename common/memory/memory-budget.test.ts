@@ -13,7 +13,7 @@ function world() {
   const limitGarbage = (bytesMax: number) => void garbageLimits.push(bytesMax);
   const memory = new MemoryBudget({ clock, bytes: 64 * mib, limitGarbage });
   const start = (tenant: string, bytes: number) => {
-    const transfer = memory.begin(() => tenant);
+    const transfer = memory.begin(tenant);
     const started = { transfer, state: 'waiting' };
     const waiting = transfer.need(bytes);
     if (waiting === undefined) started.state = 'running';
@@ -50,7 +50,7 @@ test('transfers that do not fit wait, then are refused, and leave room for other
 test('copies that all hold memory to read still get the memory to write', async () => {
   const { memory } = world();
   const copies = Array.from({ length: 36 }, async () => {
-    const transfer = memory.begin(() => 'a');
+    const transfer = memory.begin('a');
     await transfer.run(async () => {
       await needMemory(mib / 2);
       await needMemory(3 * mib);
@@ -79,13 +79,11 @@ test('a request that ends while it waits keeps nothing', async () => {
 
 test('unread bodies count from their arrival', async () => {
   const { clock, memory, flood } = world();
-  const fits = Array.from({ length: 100 }, () => memory.begin(() => 'a').tryReceive(8 * mib));
+  const fits = Array.from({ length: 100 }, () => memory.begin('a').tryReceive(8 * mib));
   expect(fits.filter(Boolean)).toHaveLength(72);
-  expect(memory.begin(() => 'a').tryReceive(100)).toBe(true);
+  expect(memory.begin('a').tryReceive(100)).toBe(true);
   flood('b', 3);
-  const late = expect(memory.begin(() => 'a').need(mib)).rejects.toThrow(
-    withCode('too-many-waiting'),
-  );
+  const late = expect(memory.begin('a').need(mib)).rejects.toThrow(withCode('too-many-waiting'));
   await clock.advance(20_000);
   await late;
 });
@@ -93,7 +91,7 @@ test('unread bodies count from their arrival', async () => {
 test("spare buffers shrink to nothing, and one tenant's leave some to another", () => {
   const { memory } = world();
   const take = (tenant: string) =>
-    memory.begin(() => tenant).run(() => memory.takeSpare(4 * mib, mib / 8));
+    memory.begin(tenant).run(() => memory.takeSpare(4 * mib, mib / 8));
   const taken = Array.from({ length: 100 }, () => take('a'));
   expect([taken[0]?.bytes, taken.at(-1)?.bytes]).toEqual([2 * mib, 0]);
   const other = take('b');
@@ -114,7 +112,7 @@ test('a job always runs one step, whatever clients and other jobs hold', async (
       await target.promise;
     });
   const jobs = ['backup', 'backup', 'backup', 'repair', 'repair'];
-  const steps = memory.begin(() => 'b').run(() => jobs.map(step));
+  const steps = memory.begin('b').run(() => jobs.map(step));
   await clock.advance(0);
   expect(running).toEqual(['backup', 'backup', 'repair']);
   target.resolve();

@@ -80,14 +80,14 @@ export class MemoryBudget {
   }
 
   /** Begins a client's request, which holds nothing yet. */
-  begin(tenantOf: () => string): Transfer {
-    return new Transfer(this.transfers, this.options.clock, tenantOf);
+  begin(tenant: string): Transfer {
+    return new Transfer(this.transfers, this.options.clock, tenant);
   }
 
   /** Takes `bytesMax` for the current request's tenant, or a half, a quarter … or nothing. */
   takeSpare(bytesMax: number, bytesMin: number): SpareMemory {
     const { spare } = this;
-    const tenant = currentTransfer()?.tenantOf() ?? '';
+    const tenant = currentTransfer()?.tenant ?? '';
     for (let bytes = bytesMax; bytes >= bytesMin; bytes = 2 ** Math.ceil(Math.log2(bytes) - 1))
       if (spare.hasRoomFor(tenant, spareRoomFactor * bytes) && spare.tryTake(tenant, bytes))
         return { bytes, release: () => spare.release(tenant, bytes) };

@@ -32,19 +32,20 @@ export const needDocumentMemory = (bytes: number): Promise<void> | undefined =>
 
 export class Transfer {
   /** Whose share the next reservation takes. */
-  readonly tenantOf: () => string;
+  tenant: string;
   /** Called when a reservation is granted while more than a quarter of the memory is in use. */
   onScarce: (() => void) | undefined;
   private readonly gate: FairGate;
   private readonly clock: Clock;
   private held: { readonly tenant: string; readonly bytes: number } | undefined;
   private waiting: Promise<void> | undefined;
+  private onWait: (() => void) | undefined;
   private isEnded = false;
 
-  constructor(gate: FairGate, clock: Clock, tenantOf: () => string) {
+  constructor(gate: FairGate, clock: Clock, tenant: string) {
     this.gate = gate;
     this.clock = clock;
-    this.tenantOf = tenantOf;
+    this.tenant = tenant;
   }
 
   run<T>(work: () => T): T {
@@ -54,23 +55,33 @@ export class Transfer {
   /** Counts a body that arrives before anything has asked for it. False if it does not fit. */
   tryReceive(length = unreadBodyBytesMax): boolean {
     if (length <= reservedBytesMin) return true;
-    const wanted = { tenant: this.tenantOf(), bytes: Math.min(length, unreadBodyBytesMax) };
+    const wanted = { tenant: this.tenant, bytes: Math.min(length, unreadBodyBytesMax) };
     if (!this.gate.tryEnter(wanted.tenant, wanted.bytes)) return false;
     this.held = wanted;
     return true;
+  }
+
+  /** For a request whose sender is now known. What it holds moves too, if that fits. */
+  chargeTo(tenant: string, onWait: () => void): void {
+    this.onWait = onWait;
+    const { gate, held } = this;
+    this.tenant = tenant;
+    if (held === undefined || !gate.tryEnter(tenant, held.bytes)) return;
+    this.release();
+    this.held = { tenant, bytes: held.bytes };
   }
 
   /** Work that outlives the request is the cloud's own, and does not wait. */
   need(bytesWanted: number): Promise<void> | undefined {
     if (this.isEnded || bytesWanted <= reservedBytesMin) return undefined;
     if (this.waiting !== undefined) return this.waiting.then(() => this.need(bytesWanted));
-    const { gate, held } = this;
-    const tenant = this.tenantOf();
+    const { gate, tenant, held } = this;
     // A request that could never fit takes as much as any can.
     const bytes = Math.min(bytesWanted, Math.floor(gate.slotsMax / 2));
     if (held?.tenant === tenant && held.bytes >= bytes) return undefined;
     this.release();
     if (gate.tryEnter(tenant, bytes)) return void this.hold(tenant, bytes);
+    this.onWait?.();
     this.waiting = this.wait(tenant, bytes).finally(() => {
       this.waiting = undefined;
     });

@@ -2,6 +2,7 @@
  * Gives a request its turn once the dialect knows who sent it, and makes its reply pay
  * (../admission/DESIGN.md). It also bounds the number of requests.
  */
+import { currentTransfer } from '#common';
 import { costs } from '../admission/costs.ts';
 import type { Arrival, Payer } from '../admission/find-payer.ts';
 import { RequestTurn } from '../admission/request-turn.ts';
@@ -38,6 +39,7 @@ export function createAdmissionStage(options: PipelineOptions): Stage {
       tenant = payer.tenant;
       const own = new RequestTurn(admission, exchange, payer);
       turn = own;
+      currentTransfer()?.chargeTo(tenant, () => own.pause());
       if (count(tenant, 1) > fewMax && inFlight > requestsInFlightMax) {
         leave();
         return own.refuse(
