@@ -32,6 +32,9 @@ export function worksWith(one: string, other: string): boolean {
 
 export const acceptsVersion = (reported: string): boolean => worksWith(version, reported);
 
+/** For the region link, which is below this module. */
+export const ownRelease = { version, accepts: acceptsVersion };
+
 /** The refusal of a machine whose release cannot run beside this one; undefined if it can. */
 export function releaseMismatch(machine: string, theirs = unnumbered): Failure | undefined {
   if (acceptsVersion(theirs)) return undefined;

@@ -137,7 +137,7 @@ export async function lockUnlessOccupied(
 }
 
 /** A process that is paused, or was killed a moment ago, still accepts connections. */
-function probe(path: string): Promise<'answers' | 'silent' | 'closed'> {
+export function probe(path: string): Promise<'answers' | 'silent' | 'closed'> {
   return new Promise((resolve) => {
     const socket = connect({ path, timeout: probeMsMax });
     const end = (state: 'answers' | 'silent' | 'closed') => {

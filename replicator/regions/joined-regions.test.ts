@@ -1,12 +1,16 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { Failure, seededRandom, silentLogger, VirtualClock } from '#common';
+import { withCode } from '#common/testing/failures';
 import { describeError } from '#common/threads/described-error';
 import { MemoryStore } from '../../block-gateway/testing/memory-store.ts';
 import { JoinedRegions } from './joined-regions.ts';
 import { encodeMessage } from './link/messages.ts';
+import { invoke } from './link/remote-calls.ts';
 import type { Transport } from './link/transport.ts';
 import { RegionStore } from './region-store.ts';
 import { Witness } from './rollback/witness.ts';
+
+const release = { version: '0.7.0', accepts: (other: string) => /^0\.[678]\./.test(other) };
 
 test.each([
   { outcome: 'leaves its peers', hasRejoined: false, peers: [] },
@@ -33,7 +37,7 @@ test.each([
     connect: async () => ({ fingerprint: 'P', isOpen: true, send, close: () => {} }),
     listen: async () => ({ close: () => {} }),
   };
-  const member = { ...parts, store, transport, member: 'm', log: silentLogger };
+  const member = { ...parts, store, transport, release, member: 'm', log: silentLogger };
   const regions = new JoinedRegions({ ...member, witness: new Witness(member) });
   await clock.advance(500);
   regions.close();
@@ -50,7 +54,7 @@ test('a listener that has seen the lease expire learns of its renewal', async ()
     connect: () => Promise.reject(new Failure('unreachable', 'refused', 'Refused')),
     listen: async () => ({ close: () => {} }),
   };
-  const member = { ...parts, store, transport, member: 'm', log: silentLogger };
+  const member = { ...parts, store, transport, release, member: 'm', log: silentLogger };
   const regions = new JoinedRegions({ ...member, witness: new Witness(member) });
   const seen: boolean[] = [];
   regions.follow(() => seen.push(regions.isSender()));
@@ -64,4 +68,41 @@ test('a listener that has seen the lease expire learns of its renewal', async ()
   await regions.renewLease();
   expect(seen.at(-1)).toBe(true);
   regions.close();
+});
+
+test.each([
+  ['0.8.0', { testimony: null, release: '0.8.0' }, undefined],
+  ['0.6', { testimony: null }, undefined],
+  ['0.9.0', { testimony: null, release: '0.9.0' }, /paris runs release 0.9.0.*Upgrade the older/],
+  ['0.3', {}, /paris runs release 0.3.*Upgrade the older/],
+])('both halves of a heartbeat check a region of release %s', async (_, theirs, refusal) => {
+  const clock = new VirtualClock();
+  const { tables } = new MemoryStore();
+  const parts = { tables, salt: Buffer.alloc(32), clock, random: seededRandom(1) };
+  const store = await RegionStore.open(parts);
+  const paris = { ...store.self, id: 'p', name: 'paris', fingerprint: 'P', addresses: ['p:1'] };
+  await store.update(({ directory }) => ({
+    directory: { ...directory, regions: [...directory.regions, paris] },
+  }));
+  const send = async () => encodeMessage({ result: { syncedUntilUs: 0, ...theirs } });
+  const transport: Transport = {
+    connect: async () => ({ fingerprint: 'P', isOpen: true, send, close: () => {} }),
+    listen: async () => ({ close: () => {} }),
+  };
+  const member = { ...parts, store, transport, release, member: 'm', log: silentLogger };
+  const witness = new Witness(member);
+  vi.spyOn(witness, 'check').mockResolvedValue();
+  const regions = new JoinedRegions({ ...member, witness });
+  onTestFinished(() => regions.close());
+  await clock.advance(500);
+  expect(regions.isReachable('paris')).toBe(refusal === undefined);
+
+  const args = ['digest', ...Object.values(theirs)];
+  const link = regions.authenticate('P').findService('link');
+  const answer = invoke(link, { service: 'link', method: 'heartbeat', args });
+  if (refusal === undefined) await expect(answer).resolves.toMatchObject({ release: '0.7.0' });
+  else {
+    await expect(answer).rejects.toThrow(withCode('other-version', refusal));
+    expect(regions.findPeer('paris')?.error).toMatch(refusal);
+  }
 });

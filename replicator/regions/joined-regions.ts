@@ -17,6 +17,7 @@ import type { CallerAccess } from './link/listener.ts';
 import { Peer } from './link/peer.ts';
 import { type Invocation, invoke, remoteCalls } from './link/remote-calls.ts';
 import type { Transport } from './link/transport.ts';
+import { checkHeartbeat, type OwnRelease } from './peer-release.ts';
 import type {
   CallOptions,
   Comparison,
@@ -32,6 +33,7 @@ import type { Witness } from './rollback/witness.ts';
 
 export interface JoinedRegionsParts {
   readonly transport: Transport;
+  readonly release: OwnRelease;
   readonly store: RegionStore;
   readonly witness: Witness;
   readonly tables: Rows;
@@ -44,8 +46,9 @@ interface Heartbeat {
   readonly syncedUntilUs: number;
   /** Sent only if it differs from the caller's. */
   readonly directory?: Directory;
-  /** Release 0.3 sends none. */
-  readonly testimony?: unknown;
+  readonly testimony: unknown;
+  /** Release 0.6 sends none. */
+  readonly release?: string;
 }
 
 interface Witnessed {
@@ -76,8 +79,6 @@ export class JoinedRegions implements Regions {
   private readonly peers = new Map<string, Peer>();
   private readonly services = new Map<string, (from: Region) => object>();
   private readonly listeners = new Set<() => void>();
-  /** Connections to members that understand `link/witnessed`. */
-  private readonly witnessing = new WeakSet<Connection>();
   private snapshot: Snapshot;
   private wasSender = false;
   private isClosed = false;
@@ -92,8 +93,10 @@ export class JoinedRegions implements Regions {
       refillWith: (peer) => describeRefill(parts.witness, parts.store.self.name, peer),
     });
     this.offer('link', (from) => ({
-      heartbeat: (digest: string, testimony?: unknown) =>
-        this.answerHeartbeat(from, digest, testimony),
+      heartbeat: (digest: string, testimony: unknown, release?: string) => {
+        checkHeartbeat(parts.release, from.name, { testimony, release });
+        return this.answerHeartbeat(from, digest, testimony);
+      },
       witnessed: (testimony: unknown, invocation?: Invocation) =>
         this.answerWitnessed(from, testimony, invocation),
       merge: (directory: unknown) => this.merge(directory),
@@ -139,8 +142,7 @@ export class JoinedRegions implements Regions {
   }
 
   async exchangePositions(region: string): Promise<void> {
-    const connection = this.getPeer(region).connection(true);
-    if (this.witnessing.has(connection)) await this.callWitnessed(region, connection);
+    await this.callWitnessed(region, this.getPeer(region).connection(true));
   }
 
   /** Fails if either region has begun another epoch since `Witness.epochsWith` gave `epochs`. */
@@ -172,10 +174,9 @@ export class JoinedRegions implements Regions {
     const isUrgent = options.urgent === true;
     return remoteCalls(service, (invocation: Invocation) => {
       const peer = this.getPeer(region);
-      const connection = peer.connection(isUrgent);
-      return isUrgent || !this.witnessing.has(connection)
+      return isUrgent
         ? peer.call(invocation, isUrgent)
-        : this.callWitnessed(region, connection, invocation);
+        : this.callWitnessed(region, peer.connection(false), invocation);
     });
   }
 
@@ -329,19 +330,17 @@ export class JoinedRegions implements Regions {
   }
 
   private async sendHeartbeat(peer: Omit<Region, 'epoch'>, connection: Connection): Promise<void> {
-    const { store, witness } = this.parts;
+    const { store, witness, release } = this.parts;
     try {
-      const args = [digestOf(store.directory), witness.testimonyFor(peer)];
+      const args = [digestOf(store.directory), witness.testimonyFor(peer), release.version];
       const answer = (await connection.call('link/heartbeat', args, silentMsMax)) as Heartbeat;
+      checkHeartbeat(release, peer.name, answer);
       if (answer.directory !== undefined) {
         await this.merge(answer.directory);
         // The peer may be unable to call back until it has this region's new address.
         await connection.call('link/merge', [store.directory], silentMsMax);
       }
-      if (answer.testimony !== undefined) {
-        await witness.check(peer, answer.testimony);
-        this.witnessing.add(connection);
-      }
+      await witness.check(peer, answer.testimony);
       this.lag.noteHeartbeat(peer.id, answer.syncedUntilUs);
     } catch (error) {
       if (isFailure(error) && error.code === 'region-removed' && error.facts.id === store.self.id)
@@ -351,14 +350,19 @@ export class JoinedRegions implements Regions {
   }
 
   private async answerHeartbeat(from: Region, digest: string, heard: unknown): Promise<Heartbeat> {
-    const { store, witness, clock } = this.parts;
+    const { store, witness, clock, release } = this.parts;
     if (clock.monotonicMs() - store.readAtMs > isolatedMs)
       throw regionUnreachable(store.self.name, 'its storage has no quorum');
     if (witness.isAddressed(from, heard)) await witness.check(from, heard);
     const { syncedUntilUs } = this.lag.reportOf(store.get(from.name));
     const testimony = witness.testimonyFor(from);
     const { directory } = store;
-    return { syncedUntilUs, testimony, ...(digest !== digestOf(directory) && { directory }) };
+    return {
+      syncedUntilUs,
+      testimony,
+      release: release.version,
+      ...(digest !== digestOf(directory) && { directory }),
+    };
   }
 
   private async merge(received: unknown): Promise<void> {

@@ -21,11 +21,13 @@ import type { CallerAccess } from './link/listener.ts';
 import { invitationHeader } from './link/messages.ts';
 import { remoteCalls } from './link/remote-calls.ts';
 import type { Transport } from './link/transport.ts';
+import { checkRelease, type OwnRelease } from './peer-release.ts';
 import type { FormerName, IdentityControl } from './region-interfaces.ts';
 import type { RegionStore } from './region-store.ts';
 
 export interface JoiningParts {
   readonly transport: Transport;
+  readonly release: OwnRelease;
   readonly store: RegionStore;
   readonly regions: JoinedRegions;
   readonly identity: IdentityControl;
@@ -34,7 +36,7 @@ export interface JoiningParts {
 }
 
 interface AdmissionCalls {
-  check(name: string | undefined, addresses: readonly string[]): Promise<string>;
+  check(name: string | undefined, addresses: readonly string[], release?: string): Promise<string>;
   admit(request: {
     readonly entry: RegionEntry;
     readonly directoryId: string;
@@ -46,7 +48,7 @@ const refusal = (message: string): Failure =>
   new Failure('conflict', 'region-join-refused', message);
 
 export async function joinRegion(
-  { transport, store, identity, clock }: JoiningParts,
+  { transport, store, identity, clock, release }: JoiningParts,
   request: { readonly token: string; readonly name: string | undefined },
 ): Promise<readonly FormerName[]> {
   const { region, addresses, fingerprint, secret } = parseInvitation(request.token.trim());
@@ -64,7 +66,8 @@ export async function joinRegion(
     connection.call(`${service}/${method}`, args),
   );
   try {
-    const name = await home.check(store.wasJoined ? self.name : request.name, self.addresses);
+    const wanted = store.wasJoined ? self.name : request.name;
+    const name = await home.check(wanted, self.addresses, release.version);
     const { directory, formerNames } = await home.admit({
       entry: { ...self, name },
       directoryId: store.directory.id,
@@ -93,8 +96,9 @@ export async function admissionAccess(
   if (store.directory.home.name !== store.self.name)
     throw refusal("Identity's home has moved. Create another token with pileus region invite");
   const calls: AdmissionCalls = {
-    check: async (requested, addresses) => {
+    check: async (requested, addresses, release) => {
       const name = nameFor(store.directory, claim, requested);
+      checkRelease(parts.release, name, release);
       await checkReachable(parts, { name, addresses, fingerprint: claim.fingerprint });
       return name;
     },

@@ -17,6 +17,7 @@ import { admissionAccess } from './joining.ts';
 import { listenForRegions } from './link/listener.ts';
 import type { RegionListener, Transport } from './link/transport.ts';
 import { LinkKey } from './link-key.ts';
+import type { OwnRelease } from './peer-release.ts';
 import { regionCalls } from './region-calls.ts';
 import type { IdentityControl, Regions } from './region-interfaces.ts';
 import { RegionStore, type RegionStoreParts } from './region-store.ts';
@@ -25,6 +26,7 @@ import { Witness } from './rollback/witness.ts';
 
 export interface LinkEndpointParts extends RegionStoreParts {
   readonly transport: Transport;
+  readonly release: OwnRelease;
   readonly log: Logger;
   /** Identifies this member as the holder of the sender's lease. */
   readonly member: string;

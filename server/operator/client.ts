@@ -2,25 +2,17 @@
 
 import type { IncomingMessage } from 'node:http';
 import { createInterface } from 'node:readline';
-import { Failure, type FailureKind, isFailure, systemCodeOf } from '#common/failure';
+import { Failure, type FailureKind, systemCodeOf } from '#common/failure';
 import { commandName, shellWord } from '#common/system/environment';
 import type { CallName, CallResult, CommandArguments } from '#core/control/calls/call-table';
 import type { DataFolder } from '#membership/folder/data-folder';
+import { version } from '#membership/version';
 import type { Progress } from '#wire/operator/protocol';
+import { isRefused, otherRelease, refuseUnannounced, releaseHeader } from './release-check.ts';
 
 export interface CallOptions {
   readonly onProgress?: (progress: Progress) => void;
 }
-
-/** The arguments that a control plane of release 0.5.0 would ignore, with their options. */
-const newArguments: { readonly [Name in CallName]?: CommandArguments<Name> } = {
-  'bucket-list': { deletedProjects: '--deleted-projects' },
-  'volume-backup': { name: '--name', passphrase: '--passphrase-file', s3: 's3://' },
-  'volume-create': { raw: '--raw', snapshots: '--snapshots' },
-  'volume-export': { snapshot: '--snapshot' },
-  'volume-restore': { passphrase: '--passphrase-file', s3: 's3://' },
-  'volume-set': { snapshots: '--snapshots' },
-};
 
 /** Calls the cloud that runs on `folder`, or fails with `not-running` or `starting`. */
 export async function call<Name extends CallName>(
@@ -29,8 +21,13 @@ export async function call<Name extends CallName>(
   args: CommandArguments<Name> = {},
   options: CallOptions = {},
 ): Promise<CallResult<Name>> {
-  await checkSupported(folder, name, args);
+  await refuseUnannounced(folder, name);
   const response = await post(folder, name, JSON.stringify(args));
+  const running = response.headers[releaseHeader];
+  if (isRefused(name, running)) {
+    response.resume();
+    throw otherRelease(folder, running);
+  }
   for await (const text of createInterface({
     input: response,
     crlfDelay: Number.POSITIVE_INFINITY,
@@ -42,19 +39,6 @@ export async function call<Name extends CallName>(
     else if ('failure' in line) throw asFailure(line.failure);
   }
   throw wentAway();
-}
-
-async function checkSupported(folder: DataFolder, name: CallName, args: object): Promise<void> {
-  const known: object = newArguments[name] ?? {};
-  const used = Object.entries(known).find(([key]) => Reflect.get(args, key) !== undefined);
-  if (used === undefined) return;
-  try {
-    await call(folder, 'release-show');
-  } catch (error) {
-    if (!isFailure(error) || error.code !== 'no-such-call') throw error;
-    const message = `The controller runs a release without ${used[1]}. Finish the upgrade`;
-    throw new Failure('conflict', 'old-controller', message);
-  }
 }
 
 const wentAway = () =>
@@ -69,7 +53,10 @@ function post(folder: DataFolder, name: string, body: string): Promise<IncomingM
     const socketPath = folder.path('run', 'control.sock');
     // An import would also load WebSocket and fetch, at 0.1 s of CPU time for every command.
     const http = process.getBuiltinModule('node:http');
-    const headers = { 'x-pileus-caller': String(new URLSearchParams({ user: loginName() })) };
+    const headers = {
+      'x-pileus-caller': String(new URLSearchParams({ user: loginName() })),
+      [releaseHeader]: version,
+    };
     const request = http.request(
       { socketPath, path: `/${name}`, method: 'POST', headers },
       resolve,

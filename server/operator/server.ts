@@ -3,7 +3,9 @@
 import * as http from 'node:http';
 import type { ProcessContext } from '#common';
 import { Failure, isFailure, type Logger, messageOf, noteActivity } from '#common';
+import { version } from '#membership/version';
 import type { ControlHandler, ControlLine } from '#wire/operator/protocol';
+import { isRefused, releaseHeader } from './release-check.ts';
 
 /** `stack plan` sends a template with its files. */
 const requestBytesMax = 4 * 1024 * 1024;
@@ -49,9 +51,11 @@ async function answer(
   log: Logger,
 ): Promise<void> {
   const send = (line: ControlLine) => response.write(`${JSON.stringify(line)}\n`);
-  response.writeHead(200, { 'content-type': 'application/x-ndjson' });
+  const name = (request.url ?? '').slice(1);
+  response.writeHead(200, { 'content-type': 'application/x-ndjson', [releaseHeader]: version });
+  // The command words the refusal, because it knows its own name.
+  if (isRefused(name, request.headers[releaseHeader])) return void response.end();
   try {
-    const name = (request.url ?? '').slice(1);
     const args = await readArguments(request);
     const operator = new URLSearchParams(String(request.headers['x-pileus-caller'])).get('user');
     const result = await call(name, args, (progress) => send({ progress }), operator ?? 'operator');

@@ -14,6 +14,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { assert, createMetrics, defaultsOf, systemNet, Undo } from '#common';
 import { until } from '#common/testing/until';
+import { ownRelease } from '#membership/version';
 import { createObjectService, objectSettings } from '#objects';
 import { clusterSettings, createCluster, fixedPlacement, KeyHasher } from '#quorum';
 import { feedReplication } from '#replicator/feed/lazy-replication';
@@ -100,6 +101,7 @@ async function openRegion(folder: string) {
   const path = `\0pileus-region-${randomUUID()}`;
   const address = await openRelay(path);
   const link = await openLinkEndpoint({
+    release: ownRelease,
     ...shared,
     ...withoutControlPlane,
     tables: cluster.tables,

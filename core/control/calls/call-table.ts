@@ -126,7 +126,7 @@ export const callTable = {
   ...requestCallTable,
   info: takes({}).returns<CloudInfo>(),
   status: takes({}).returns<CloudStatus>(),
-  /** The control plane's version. Releases up to 0.5.0 lack the call. */
+  /** The control plane's version. Commands of release 0.6 ask for it. */
   'release-show': takes({}).returns<string>(),
   'cloud-check-settings': takes(SettingsProposal.properties).returns<SettingsVerdict>(),
   'cloud-restart': takes({}).returns<void>(),

@@ -5,6 +5,7 @@ import { renderAddress, type Undo } from '#common';
 import type { Handlers } from '#core/control/calls/call-table';
 import { outgoingGateOf } from '#membership/folder/restored-copy';
 import { addressOf, type BaseAddress, isWildcard } from '#membership/ports';
+import { ownRelease } from '#membership/version';
 import type { AsyncBuckets } from '#replicator/regions/buckets/async-buckets';
 import { withIdentity } from '#replicator/regions/identity-calls';
 import { invoke } from '#replicator/regions/link/remote-calls';
@@ -53,6 +54,7 @@ export async function openRegions(parts: RegionParts, opened: Undo): Promise<Ope
   const identityHome = () => store?.directory.home.name;
   const identity = controlService<IdentityControl>(control, 'identity');
   const link = await openLinkEndpoint({
+    release: ownRelease,
     tables: cluster.tables,
     salt,
     clock,

@@ -1,4 +1,4 @@
-/** Upgrades two joined regions of 88e80482 one after the other. The tests run in order. */
+/** Upgrades two joined regions of the previous release in turn. The tests run in order. */
 // @covers replicator/regions/link
 // @needs git
 
@@ -10,7 +10,7 @@ import { scratchFolder } from '../../support/cloud.ts';
 import { VolumeApi } from '../../support/volume-api.ts';
 import { RecordedBucket } from './recorded-bucket.ts';
 import { RecordedVolume } from './recorded-volume.ts';
-import { releasedProgram } from './released.ts';
+import { previousRelease, releasedProgram } from './released.ts';
 import { ReleasedMember } from './released-member.ts';
 
 const scratch = scratchFolder('upgrade-regions');
@@ -21,7 +21,7 @@ let oslo: ReleasedMember;
 let volume: RecordedVolume;
 
 beforeAll(async () => {
-  const program = await releasedProgram('88e80482');
+  const program = await releasedProgram(previousRelease);
   const create = (name: string) => ReleasedMember.create(program, join(scratch, name));
   [paris, oslo] = [await create('paris'), await create('oslo')];
   regions.push(paris, oslo);

@@ -1,6 +1,7 @@
 /** Opens the real link for a member of the bucket simulation. The link's rows are in memory. */
 
 import type { Logger, Random } from '#common';
+import { ownRelease } from '#membership/version';
 import type { Rows } from '#quorum';
 import { type LinkEndpoint, openLinkEndpoint } from '#replicator/regions/link-endpoint';
 import type { Regions } from '#replicator/regions/region-interfaces';
@@ -47,6 +48,7 @@ export function openLinkHost(parts: LinkHostParts): Promise<LinkEndpoint> {
   const host = `${region}-${index}`;
   const address = `${host}:${port}`;
   return openLinkEndpoint({
+    release: ownRelease,
     ...parts,
     transport: network.transportOf({ region, address, clock }),
     member: address,

@@ -29,8 +29,8 @@ const bugs: readonly Bug[] = [
   {
     name: 'a confirmation is relied on before a later position is witnessed',
     file: 'replicator/regions/joined-regions.ts',
-    from: 'isUrgent || !this.witnessing.has(connection)',
-    to: 'true',
+    from: 'return isUrgent',
+    to: 'return true',
   },
   {
     name: 'the lag stays known during a refill',

@@ -1,6 +1,7 @@
 /** A region whose members run the real link. Its storage and the replicated data are models. */
 
 import { assert, Failure, isFailure, type Logger, silentLogger } from '#common';
+import { ownRelease } from '#membership/version';
 import type { Rows } from '#quorum';
 import { ControlRecords } from '#quorum/control-records';
 import { type LinkEndpoint, openLinkEndpoint } from '#replicator/regions/link-endpoint';
@@ -122,6 +123,7 @@ export class RegionMember implements NetworkHost {
     const { clock, address, host } = this;
     const open = async () => {
       this.link = await openLinkEndpoint({
+        release: ownRelease,
         tables: this.tables(),
         salt,
         clock,
