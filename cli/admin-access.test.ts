@@ -8,6 +8,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { parse } from 'yaml';
 import { silentLogger } from '#common';
 import { type DataFolder, dataFolder } from '#membership/folder/data-folder';
+import type { CloudStatus } from '#membership/status/cloud-status';
 import { AdminAccess } from '#server/control-plane/admin-access';
 import { endpointsAt } from '#server/interfaces/endpoints';
 import { settingsOf } from '#server/settings';
@@ -48,18 +49,26 @@ function passwords(): { shell: string; client: unknown } {
   return { shell, client: client.password };
 }
 
+const status = {
+  missingRequirements: [],
+  services: [],
+  problems: [],
+  machines: [],
+  devices: [],
+  redundancy: { unavailable: 0 },
+  capacity: { usedBytes: 0, freeBytes: 0, rawUsedBytes: 0, rawFreeBytes: 0, policies: [] },
+} as unknown as CloudStatus;
+
 test('after a password change through the API, the old password is hidden and the reset command is shown', async () => {
   const { password } = cloud.admin;
   expect(passwords()).toEqual({ shell: password, client: password });
-  expect(
-    renderWelcome(await access.info(), { lacks: [], services: [] }, { secrets: true }),
-  ).toContain(password);
+  expect(renderWelcome(await access.info(), status, { secrets: true })).toContain(password);
 
   const stop = access.follow();
   await cloud.identity.setPassword('admin', 'by the API');
   await stop();
   expect(passwords()).toEqual({ shell: '', client: undefined });
-  const words = renderWelcome(await access.info(), { lacks: [], services: [] }, { secrets: true });
+  const words = renderWelcome(await access.info(), status, { secrets: true });
   expect(words).not.toContain(password);
   expect(words).toContain('./pileus user password admin');
 });

@@ -18,7 +18,7 @@ test('a failed command prints one line, and its exit code gives the kind of fail
   const nowhere = join(tmpdir(), 'no-cloud-is-here');
   const [missing, invalid, usage] = await Promise.all([
     pileus('volume', 'list', '--json', '--data', nowhere),
-    pileus('restore', 'nothing://of/the-kind', '--data', nowhere),
+    pileus('backup', 'restore', 'nothing://of/the-kind', '--data', nowhere),
     pileus('volume', 'sing'),
   ]);
   expect(missing).toEqual({

@@ -62,7 +62,7 @@ function findCommand(
   return below === undefined ? { command, rest: words } : findCommand(below, rest);
 }
 
-/** Without the former names, and without `help`. */
+/** Without `help`. */
 export const listedCommands = (command: Command): Command[] =>
   command
     .createHelp()

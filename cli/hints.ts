@@ -74,7 +74,7 @@ const takesData = ({ options, commands, registeredArguments }: Command): boolean
   (registeredArguments.length === 0 && commands.some(takesData));
 
 export const findSubcommand = (parent: Command, word: string): Command | undefined =>
-  parent.commands.find((one) => [one.name(), ...one.aliases()].includes(word));
+  parent.commands.find((one) => one.name() === word);
 
 /** A shell word after a space, without the punctuation of the sentence around it. */
 const nextWord = /^ +((?:'[^'\n]*'|\\'|[^\s`'|&#<>()])+?)(?=[.,;:]*(?:[\s`)]|$))/;

@@ -2,11 +2,8 @@
 
 import type { Command } from 'commander';
 import { backupCommand } from './commands/backup/backup.ts';
-import { restoreCommand } from './commands/backup/restore.ts';
-import { reviewCommand } from './commands/backup/review.ts';
 import { benchCommand } from './commands/bench.ts';
 import { bucketCommand } from './commands/buckets/bucket.ts';
-import { containerCommand } from './commands/buckets/container.ts';
 import { migrateCommand } from './commands/buckets/migrate.ts';
 import { quotaCommand } from './commands/buckets/quota.ts';
 import { completionCommand } from './commands/completion.ts';
@@ -90,21 +87,11 @@ const commandGroups = (): CommandGroup[] => [
   },
 ];
 
-/** The spellings of releases up to 0.3. They work, but no help, completion or message has them. */
-const formerCommands = (): Command[] => [
-  containerCommand(),
-  masterKeyCommand().name('key'),
-  restoreCommand(),
-  reviewCommand().name('recovery'),
-  testbedCommand().name('cluster'),
-];
-
 export function program(): Command {
   const groups = commandGroups();
   const root = rootCommand().configureHelp({ formatHelp: () => renderHelp(groups, false) });
   for (const { described = [], named = [] } of groups)
     for (const command of [...described, ...named]) root.addCommand(command.exitOverride());
   root.addCommand(helpCommand(root, groups).exitOverride());
-  for (const command of formerCommands()) root.addCommand(command.exitOverride(), { hidden: true });
   return root;
 }

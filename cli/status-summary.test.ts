@@ -26,7 +26,7 @@ const endpoints = { s3: 'http://here:8081', identity: 'http://here:8082/v3', api
 /** A healthy new cloud, but for `changes`. */
 const statusOf = (changes: object = {}) =>
   ({
-    ...{ healthy: true, problems: [], mended: [], containers: [], lacks: [], services: [] },
+    ...{ healthy: true, problems: [], repaired: [], containers: [], missingRequirements: [], services: [] },
     ...{ version: '0.5.0', commit: null, uptimeSeconds: 7_200, replicas: 3, capacity, endpoints },
     ...{
       notes: [note],
@@ -151,8 +151,8 @@ test('a device that did not open leaves the verdict on a cloud with one disk as 
 
 test('up suggests a server only where one can run', () => {
   const suggests = (only: 'all' | 'storage', coming: boolean) => {
-    const lacks = [{ what: 'servers', reason: 'no QEMU', advice: 'install it', coming }];
-    const text = renderWelcome({ ...info, only }, statusOf({ lacks }), { secrets: false });
+    const missingRequirements = [{ what: 'servers', reason: 'no QEMU', advice: 'install it', coming }];
+    const text = renderWelcome({ ...info, only }, statusOf({ missingRequirements }), { secrets: false });
     return text.includes('pileus server create server1');
   };
   expect(suggests('all', true)).toBe(true);

@@ -22,14 +22,14 @@ export interface WelcomeOptions {
   readonly backup?: LastBackup | undefined;
 }
 
-type ServiceStatus = Pick<CloudStatus, 'lacks' | 'services'> & Partial<CloudStatus>;
+type ServiceStatus = Pick<CloudStatus, 'missingRequirements' | 'services'> & Partial<CloudStatus>;
 
 export function renderWelcome(
   info: CloudInfo,
   status: ServiceStatus,
   { secrets, isVerbose = false, notes = [], backup }: WelcomeOptions,
 ): string {
-  const { lacks } = status;
+  const { missingRequirements: missing } = status;
   const isStorage = info.only === 'storage';
   const head = [
     `Pileus is up${isStorage ? ' (storage only)' : ''}${caveatOf(status)}.`,
@@ -37,14 +37,14 @@ export function renderWelcome(
   ];
   const untested = `Servers and networks are untested on ${distribution.name}: see docs/operator/supported-systems.md`;
   const sections = isInImage()
-    ? [renderInContainer(info), notes, renderMissing(lacks)]
+    ? [renderInContainer(info), notes, renderMissing(missing)]
     : [
         renderEndpoints(info, isVerbose),
         renderLogin(info, secrets),
         renderTrust(info),
-        renderFirstSteps(info, lacks),
+        renderFirstSteps(info, missing),
         notes,
-        [...(isStorage || distribution.isTested ? [] : [untested]), ...renderMissing(lacks)],
+        [...(isStorage || distribution.isTested ? [] : [untested]), ...renderMissing(missing)],
         isVerbose
           ? renderClosing(info)
           : [runnable('More: pileus status --verbose. Stop: pileus down')],
@@ -107,13 +107,13 @@ function renderLogin(info: CloudInfo, secrets: boolean): string[] {
 /** The names differ from those of the guides, whose commands may follow. */
 const renderFirstSteps = (
   { data, only }: CloudInfo,
-  lacks: readonly MissingRequirement[],
+  missing: readonly MissingRequirement[],
 ): string[] => [
   'Next steps:',
   `  . ${shellWord(`${data}/openrc`)}`,
   runnable('  pileus bucket create bucket1'),
   runnable('  pileus volume create disk1 --size 1GiB --export'),
-  ...(only !== 'storage' && lacks.every(({ coming }) => coming)
+  ...(only !== 'storage' && missing.every(({ coming }) => coming)
     ? [runnable('  pileus server create server1 --volume 10GiB && pileus server ssh server1')]
     : []),
 ];

@@ -5,36 +5,17 @@ import {
   collectDefaultMetrics,
   Gauge,
   Histogram,
-  type Metric,
   Registry,
 } from 'prom-client';
 
 export { Counter, Gauge, Histogram };
 export type Metrics = Registry;
 
-/** Renamed counters and gauges: current name → name in an earlier release. Both are exported. */
-export const formerMetricNames: Readonly<Record<string, string>> = {
-  pileus_network_rows_repaired_total: 'pileus_network_rows_mended_total',
-  pileus_replicator_fragments_missing: 'pileus_replicator_fragments_lacking',
-};
-
-class AliasingRegistry extends Registry {
-  override registerMetric<T extends string>(metric: Metric<T>): void {
-    super.registerMetric(metric);
-    const current: string = Reflect.get(metric, 'name');
-    const name = formerMetricNames[current];
-    if (name === undefined) return;
-    const help = `Alias of ${current}`;
-    const get = async () => ({ ...(await metric.get()), name, help });
-    super.registerMetric(Object.assign(Object.create(metric), { name, get }));
-  }
-}
-
 /** With `process`, the registry includes the process's CPU, memory and event loop metrics. */
 export function createMetrics(
   options: { readonly process: boolean; readonly processPrefix?: string } = { process: false },
 ): Metrics {
-  const registry = new AliasingRegistry();
+  const registry = new Registry();
   if (options.process) addProcessMetrics(registry, options.processPrefix ?? '');
   return registry;
 }

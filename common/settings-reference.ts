@@ -43,8 +43,7 @@ const table = (rows: readonly Row[]): string =>
     '| Setting | Default | Range | What it does |',
     '|---|---|---|---|',
     ...rows.map(({ label, name, setting }) => {
-      const alias = setting.formerly === undefined ? '' : ` Alias: \`${setting.formerly}\`.`;
-      const cells = [defaultOf(name, setting), rangeOf(name, setting), setting.about + alias];
+      const cells = [defaultOf(name, setting), rangeOf(name, setting), setting.about];
       return `| \`${label}\` | ${cells.map(cell).join(' | ')} |`;
     }),
   ].join('\n');
@@ -66,7 +65,7 @@ With less than 2 GiB of memory, or a container's limit below that, the defaults 
 
 A start warns about an entry that it leaves out, and about a setting that has no effect.
 
-A change takes effect at the next start. An alias is a setting's name in an earlier release: it is still accepted, and \`pileus settings show\` prints both names.`;
+A change takes effect at the next start.`;
 
 /** Markdown: a table of the most common settings, then one table per section. */
 export function renderSettingsReference(

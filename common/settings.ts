@@ -7,8 +7,6 @@ import { lenient, oneOf, type Parser } from './setting-parsers.ts';
 
 interface SettingBase {
   readonly about: string;
-  /** The setting's name, in the same section, in an earlier release. It remains an alias. */
-  readonly formerly?: string;
 }
 export interface IntegerSetting extends SettingBase {
   readonly type: 'integer';
@@ -161,55 +159,29 @@ function parseSection(
   input: Record<string, unknown>,
   { problems, doubts }: Readonly<Record<'problems' | 'doubts', string[]>>,
 ) {
-  const aliases = Object.values(declaration).map(({ formerly }) => formerly);
   for (const name of Object.keys(input)) {
-    if (!Object.hasOwn(declaration, name) && !aliases.includes(name)) {
+    if (!Object.hasOwn(declaration, name)) {
       problems.push(
         `${section}.${name}: there is no such setting${suggest(name, Object.keys(declaration))}`,
       );
     }
   }
   return Object.entries(declaration).flatMap(([name, setting]) => {
-    const read = (key: string) => {
-      const given = Object.hasOwn(input, key) ? input[key] : setting.default;
-      const doubt = (cause: string) => void doubts.push(`${section}.${key}: ${cause}`);
-      try {
-        return parseValue(name, setting, given, doubt);
-      } catch (error) {
-        if (!isBadInput(error)) throw error;
-        // A text may hold a password.
-        const got = setting.type === 'text' ? '' : `, got ${JSON.stringify(given)}`;
-        return void problems.push(`${section}.${key}: ${error.message}${got}`);
-      }
-    };
-    const [key = name, alias] = [name, setting.formerly].filter(
-      (candidate) => candidate !== undefined && Object.hasOwn(input, candidate),
-    );
-    const parsed = read(key);
-    if (parsed === undefined) return [];
-    if (alias !== undefined && read(alias)?.written !== parsed.written)
-      problems.push(
-        `${section}.${alias}: this is the former name of ${section}.${name}, and the two values differ. Remove one of them`,
-      );
-    return { name, ...parsed };
+    const given = Object.hasOwn(input, name) ? input[name] : setting.default;
+    const doubt = (cause: string) => void doubts.push(`${section}.${name}: ${cause}`);
+    try {
+      return { name, ...parseValue(name, setting, given, doubt) };
+    } catch (error) {
+      if (!isBadInput(error)) throw error;
+      // A text may hold a password.
+      const got = setting.type === 'text' ? '' : `, got ${JSON.stringify(given)}`;
+      problems.push(`${section}.${name}: ${error.message}${got}`);
+      return [];
+    }
   });
 }
 
 type Doubt = (cause: string) => void;
-type Sections<T> = Readonly<Record<string, Readonly<Record<string, T>>>>;
-
-/** Repeats each renamed setting under its former name, for output that programs read. */
-export function withFormerNames(
-  sections: Sections<Setting>,
-  settings: Sections<unknown>,
-): Sections<unknown> {
-  const result = { ...settings };
-  for (const [section, declaration] of Object.entries(sections))
-    for (const [name, { formerly }] of Object.entries(declaration))
-      if (formerly !== undefined)
-        result[section] = { ...result[section], [formerly]: settings[section]?.[name] };
-  return result;
-}
 
 /** What an integer counts, by the unit in its name. */
 export function amountOf(name: string): 'bytes' | 'duration' | 'number' {

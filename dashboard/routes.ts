@@ -6,18 +6,8 @@ interface PageLocation {
   readonly query: URLSearchParams;
 }
 
-/** Earlier releases used these page names, and bookmarks still do. */
-const renamedPages = new Map([
-  ['files', 'buckets'],
-  ['people', 'projects'],
-  ['sizes', 'flavors'],
-]);
-
 const read = (): PageLocation => ({
-  path: location.pathname
-    .split('/')
-    .filter(Boolean)
-    .map((name, at) => (at === 0 && renamedPages.get(name)) || decodeURIComponent(name)),
+  path: location.pathname.split('/').filter(Boolean).map(decodeURIComponent),
   query: new URLSearchParams(location.search),
 });
 

@@ -27,7 +27,6 @@ export const proxySettings = declareSettings({
       'Number of concurrent requests beyond which a project gets 503, unless it has at most an eighth of them. At twice the number, every request does.',
   },
   httpWorkers: {
-    formerly: 'frontThreads',
     type: 'integer',
     default: -1,
     min: -1,
@@ -36,7 +35,6 @@ export const proxySettings = declareSettings({
       'While `cloud.workers` is 0, the maximum number of workers besides the main thread; −1 for no limit. Prefer `cloud.workers`.',
   },
   httpWorkersMin: {
-    formerly: 'frontThreadsKept',
     type: 'integer',
     default: 0,
     min: 0,

@@ -41,7 +41,6 @@ export const clusterSettings = declareSettings({
     about: 'Number of consecutive failures after which requests to a device are suspended.',
   },
   suspendMs: {
-    formerly: 'asideMs',
     type: 'integer',
     default: 1000,
     min: 10,
@@ -49,7 +48,6 @@ export const clusterSettings = declareSettings({
     about: 'Initial suspension of a failing device. It doubles while the device keeps failing.',
   },
   suspendMsMax: {
-    formerly: 'asideMsMax',
     type: 'integer',
     default: 15_000,
     min: 10,

@@ -12,6 +12,7 @@ import { findMemberId } from '#membership/folder/member-id';
 import { ownCertificate, sharedCopyPath } from '#membership/tls/own-certificate';
 import { examineFolder, readSettings, settingsSections } from './settings.ts';
 import { overridden } from './settings-check.ts';
+import { migrateDocument } from './settings-migration.ts';
 
 export interface SettingsChange {
   /** For `checkSettings`, which must pass before `store`. */
@@ -36,6 +37,7 @@ export function planChange(
   const document = parseDocument(before);
   // The reader names the error and its line.
   if (document.errors.length > 0) readSettings(folder);
+  migrateDocument(document);
   const changed: Record<string, Written | null> = {};
   for (const { key, section, name, value } of wanted) {
     const place = document.has(key) ? [key] : [section, name];

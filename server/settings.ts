@@ -40,6 +40,7 @@ import { storageNodeSettings } from '#storage-node/settings';
 import { wireSettings } from '#wire/settings';
 import { defaultsWithin } from './memory-budget.ts';
 import { settingsIn } from './settings-environment.ts';
+import { migrateSettings } from './settings-migration.ts';
 
 const cloudSettings = declareSettings({
   logLevel: {
@@ -288,7 +289,7 @@ export function examineFolder(
   const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity);
   let merged: unknown = defaultsWithin(memoryBytes, settingsSections);
   const read = (document: unknown) => {
-    merged = overlaid(merged, nested(document ?? {}));
+    merged = overlaid(merged, nested(migrateSettings(document ?? {})));
     // The file's own errors count even where a variable replaces the value.
     parseSettings(settingsSections, merged);
   };

@@ -19,6 +19,7 @@ import { newSiteMarkerPath } from '#membership/folder/restore-marker';
 import { isWildcard } from '#membership/ports';
 import { sharedCopyPath } from '#membership/tls/own-certificate';
 import { settingsSections } from '#server/settings';
+import { migrateDocument } from '#server/settings-migration';
 
 /** The entries of a data folder that mean nothing without its disks and machines. */
 export const ofLostSite =
@@ -62,6 +63,7 @@ function dropSettings(folder: DataFolder, restored: DataFolder): string[] {
   const document = parseDocument(readOperatorFile(path));
   // The start reports the error with its line.
   if (document.errors.length > 0) return [];
+  migrateDocument(document);
   const placeOf = (key: string) => (document.has(key) ? [key] : key.split('.'));
   const textOf = (key: string) => String(document.getIn(placeOf(key)) ?? '');
   const exists = (file: string) =>

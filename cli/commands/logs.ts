@@ -43,7 +43,6 @@ export function logsCommand(): Command {
   const about =
     'start has the output of the last two starts, and crashes; refusals has the reasons for refused S3 and Swift requests; the others are plain text';
   const command = new Command('logs')
-    .alias('log')
     .summary("read and follow this machine's log, also while the cloud is down")
     .description("print the end of this machine's log, including its rotated part")
     .addArgument(

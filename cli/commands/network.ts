@@ -33,7 +33,7 @@ export function renderNetworks(status: NetworkStatus): string {
   if (drift === undefined) return lines.join('\n');
   lines.push(`OVN is ${drift.in_sync ? 'in sync' : 'being updated'}`);
   lines.push(
-    `rows and rules repaired: ${drift.mended}${drift.last_mended_at === null ? '' : ` (last ${drift.last_mended_at})`}`,
+    `rows and rules repaired: ${drift.repaired}${drift.last_repaired_at === null ? '' : ` (last ${drift.last_repaired_at})`}`,
   );
   lines.push(`daemon restarts: ${drift.restarts}`);
   for (const { type, id, reason } of drift.set_aside)

@@ -57,11 +57,7 @@ export function operationCommand(): Command {
           : `Operation ${id} is being rolled back.`,
       );
     });
-  return groupCommand('operation', 'list and cancel long-running operations', [
-    list,
-    show,
-    cancel,
-  ]).alias('operations');
+  return groupCommand('operation', 'list and cancel long-running operations', [list, show, cancel]);
 }
 
 function renderOperations(result: readonly OperationSummary[]): string {

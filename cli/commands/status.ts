@@ -85,7 +85,7 @@ export function renderStatus(status: CloudStatus, options: StatusOptions = {}): 
       ...(verification ? [renderVerification(verification, Date.now())] : []),
       ...(isVerbose ? renderScrub(copies) : []),
       ...listed('!', 'problems', [...status.problems, ...irreparable]),
-      ...listed('repaired:', 'repairs', status.mended),
+      ...listed('repaired:', 'repairs', status.repaired),
       ...processes.filter((one) => isVerbose || hasTrouble(one)).map(renderProcess),
       ...(isVerbose ? renderHosts(status) : []),
       ...renderRegionSummary(status.joinedRegions),
@@ -102,7 +102,7 @@ export function renderStatus(status: CloudStatus, options: StatusOptions = {}): 
       ...(['none', 'done', 'undone'].includes(ring.state) ? [] : [renderRingProgress(ring)]),
       ...status.containers.map((each) => `container ${renderShards(each)}`),
     ],
-    renderMissing(status.lacks),
+    renderMissing(status.missingRequirements),
     status.notes.filter((note) => isVerbose || !isInSummary(note, status)),
     isVerbose ? renderAllEndpoints(status) : renderEndpoints(status),
   ];

@@ -181,7 +181,7 @@ async function runningFindings(folder: DataFolder, warn?: Warn): Promise<Finding
     warn?.(warning);
   for (const plan of await ringAdvice(folder, status)) warn?.(plan, 'note');
   const problems = status.problems.map(findingOf);
-  for (const { what, reason, advice, coming } of status.lacks)
+  for (const { what, reason, advice, coming } of status.missingRequirements)
     if (!coming) problems.push({ what: `Unavailable: ${what}: ${reason}`, do: advice });
   if (status.version !== version)
     problems.push({

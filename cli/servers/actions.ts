@@ -96,8 +96,8 @@ async function untilPrepared(task: Task, folder: DataFolder, image: string): Pro
   if (info?.endpoints.identity !== task.api.credentials.identityUrl || info.only === 'storage')
     return;
   await task.until('the cloud to install QEMU and build its image', async () => {
-    const { lacks } = await call(folder, 'status');
-    const needed = lacks.filter(
+    const { missingRequirements } = await call(folder, 'status');
+    const needed = missingRequirements.filter(
       ({ what }) => !what.startsWith('image ') || what === `image ${image}`,
     );
     // Another host may have QEMU.

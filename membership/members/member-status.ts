@@ -31,8 +31,14 @@ export interface StatusParts {
   readonly supervisor: { readonly pid: number; readonly restarts: number };
 }
 
+/** A member of release 0.6 passes the controller's status to its commands, which read these. */
+interface FormerFields {
+  readonly mended: CloudStatus['repaired'];
+  readonly lacks: CloudStatus['missingRequirements'];
+}
+
 interface StatusCalls {
-  whole(): Promise<CloudStatus>;
+  whole(): Promise<CloudStatus & FormerFields>;
   part(): Promise<ControlStatus>;
   failingWork(): Promise<readonly NodeWork[]>;
 }
@@ -51,7 +57,10 @@ export class MemberStatus {
     this.parts = parts;
     const { mesh } = parts.core;
     mesh.offer<StatusCalls>('status', {
-      whole: parts.compose,
+      whole: async () => {
+        const status = await parts.compose();
+        return { ...status, mended: status.repaired, lacks: status.missingRequirements };
+      },
       part: async () => {
         const [own, jobs] = await Promise.all([this.ownPart(), parts.jobs(mesh.self.name)]);
         return { ...own, jobs };
@@ -117,7 +126,10 @@ export class MemberStatus {
       return await unlessLate(
         clock,
         wholeMsMax,
-        mesh.of<StatusCalls>(controller, 'status').whole(),
+        mesh
+          .of<StatusCalls>(controller, 'status')
+          .whole()
+          .then(({ mended, lacks, ...status }) => status),
       );
     } catch (error) {
       if (isFailure(error, 'unreachable')) return undefined;

@@ -173,8 +173,6 @@ export interface CloudStatus {
   readonly replicas: number;
   /** Damage that was found and repaired. */
   readonly repaired: readonly string[];
-  /** Alias of `repaired`. Commands read the aliases, because an older release may be running. */
-  readonly mended: readonly string[];
   /** Unusual conditions that are not problems. */
   readonly notes: readonly string[];
   /** The notes and problems that keep clients from connecting; `up` prints them. */
@@ -228,8 +226,6 @@ export interface CloudStatus {
   /** The implementation of each checksum on this machine. */
   readonly checksums: Readonly<Record<string, string>>;
   readonly missingRequirements: readonly MissingRequirement[];
-  /** Alias of `missingRequirements`. */
-  readonly lacks: readonly MissingRequirement[];
   /** `problems` also lists the services that have failed or are waiting. */
   readonly services: readonly CloudServiceStatus[];
   readonly endpoints: PublishedEndpoints;

@@ -181,7 +181,6 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       failingWork,
       replicas: membership.map.ring.replicaCount,
       repaired,
-      mended: repaired,
       notes: [...control.notes, ...parts.notes(), ...placement],
       uptimeSeconds: Math.round((clock.monotonicMs() - startedMs) / 100) / 10,
       pid: parts.supervisor?.pid ?? process.pid,
@@ -213,7 +212,6 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       datapaths: control.datapaths,
       checksums: checksumImplementations(),
       missingRequirements: control.missingRequirements,
-      lacks: control.missingRequirements,
       services: control.services,
       endpoints: parts.endpoints,
     };

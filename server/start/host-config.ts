@@ -4,6 +4,7 @@ import { type Static, Type } from 'typebox';
 import { parseSettings } from '#common';
 import { readYamlFile } from '#common/documents/yaml-file';
 import { type Settings, settingsSections } from '../settings.ts';
+import { migrateSettings } from '../settings-migration.ts';
 import { checkConfig } from './node-config.ts';
 
 const HostConfig = Type.Object(
@@ -46,6 +47,6 @@ function configIn(input: unknown, path: string): HostConfig {
     ...document,
     data: at(document.data),
     secrets: at(document.secrets),
-    settings: parseSettings(settingsSections, document.settings ?? {}),
+    settings: parseSettings(settingsSections, migrateSettings(document.settings ?? {})),
   };
 }

@@ -5,6 +5,7 @@ import { Value } from 'typebox/value';
 import { Failure } from '#common';
 import { readYamlFile } from '#common/documents/yaml-file';
 import { type Settings, settingsOf } from '../settings.ts';
+import { migrateSettings } from '../settings-migration.ts';
 
 const Port = Type.Integer({ minimum: 1, maximum: 65_535 });
 
@@ -76,6 +77,6 @@ function configIn(input: unknown, path: string): NodeConfig {
     nodes: (document.nodes ?? []).map((node) =>
       node.socket === undefined ? node : { ...node, socket: at(node.socket) },
     ),
-    settings: settingsOf(document.settings),
+    settings: settingsOf(migrateSettings(document.settings)),
   };
 }

@@ -44,6 +44,7 @@ import type { Supervisor } from '../process/supervisor.ts';
 import { examineFolder, readSettings, settingsSections } from '../settings.ts';
 import { withoutEffect } from '../settings-effects.ts';
 import { unknownVariables } from '../settings-environment.ts';
+import { migrateSettingsFiles } from '../settings-migration.ts';
 import { followCluster } from '../workers/create-stores.ts';
 import { startWorkers } from '../workers/worker-threads.ts';
 import { keepMachineRecord, openMachineRecord } from './data-disk-copies.ts';
@@ -94,6 +95,7 @@ export async function openCloud(
     const cluster = existing ?? firstCluster(random, baseAddress);
     // Written first, so that the next start can resume an interrupted first start.
     remember(folder, cluster, existing ?? baseAddress, only);
+    migrateSettingsFiles(folder, log);
     const isMember = findMemberId(folder) !== undefined;
     const member = isMember
       ? (await import('#membership/members/member-core')).prepareMember(folder, log, readSettings)

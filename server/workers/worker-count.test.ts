@@ -17,8 +17,8 @@ test.each([
   [28, {}, { cores: 32, devices: 0 }],
   [1, {}, { cores: 8, memoryBytes: 2 ** 30 }],
   [8, { cloud: { workers: 8 } }, { cores: 2 }],
-  [1, { proxy: { frontThreads: 0 } }, { cores: 8 }],
-  [3, { proxy: { frontThreadsKept: 2 } }, { cores: 2 }],
+  [1, { proxy: { httpWorkers: 0 } }, { cores: 8 }],
+  [3, { proxy: { httpWorkersMin: 2 } }, { cores: 2 }],
 ])('%i workers with %j on %j', (count, settings, machine) => {
   const whole = { memoryBytes: 2 ** 38, devices: 4, ...machine };
   expect(workerCount(settingsOf(settings), whole)).toBe(count);

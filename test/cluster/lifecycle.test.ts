@@ -89,7 +89,6 @@ describe('a cloud with its own data folder', () => {
       'create',
       '--project',
       'team',
-      '--name',
       'ada',
       '--password',
       'pass-word-1',

@@ -286,7 +286,7 @@ test('the operator resolves the remaining differences', async () => {
   ).rejects.toMatchObject({ code: 'no-such-difference' });
   const content = differences.find(({ resource }) => resource === 'image')?.id ?? '';
   const adopted: ActionResult[] = JSON.parse(
-    await cloud.pileus(['recovery', 'adopt', created.newer, content, '--json']),
+    await cloud.pileus(['backup', 'review', 'adopt', created.newer, content, '--json']),
   );
   expect(adopted.map(({ ok }) => ok)).toEqual([true, true]);
   expect(await show('volume', created.newer)).toMatchObject({

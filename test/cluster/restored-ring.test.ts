@@ -66,7 +66,7 @@ async function expectAllThere(): Promise<void> {
 
 test('the latest ring and disks are kept, and no disk has to be emptied', async () => {
   const backup = join(cloud.data, '..', 'backup');
-  await cloud.pileus(['backup', backup], passphrase);
+  await cloud.pileus(['backup', 'create', backup], passphrase);
   await cloud.down();
   fs.rmSync(join(cloud.data, 'devices', 'd2'), { recursive: true });
   await cloud.restart();
@@ -75,11 +75,11 @@ test('the latest ring and disks are kept, and no disk has to be emptied', async 
   await cloud.pileus(['ring', 'apply', '--weight', 'd5=100', '--wait']);
   await cloud.down();
 
-  await cloud.pileus(['restore', backup], passphrase);
+  await cloud.pileus(['backup', 'restore', backup], passphrase);
   await cloud.restart();
-  const { devices, mended } = await untilHealthy();
+  const { devices, repaired } = await untilHealthy();
   expect(devices.map(({ name }) => name)).toEqual(['d1', 'd2', 'd3', 'd4', 'd5']);
-  expect(mended.join()).toContain("than the devices'");
+  expect(repaired.join()).toContain("than the devices'");
   await expectAllThere();
 });
 

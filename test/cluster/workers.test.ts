@@ -7,6 +7,8 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
+import { dataFolder } from '#membership/folder/data-folder';
+import { call } from '#server/operator/client';
 import type { TestCloud } from '../support/cloud.ts';
 import { Keystone } from '../support/keystone.ts';
 import { startStorage } from '../support/light-clouds.ts';
@@ -86,11 +88,10 @@ afterAll(async () => {
 
 test('an existing busy bucket is spread over the workers while it serves', async () => {
   const account = (await cloud.session()).url.split('/').at(-1) ?? '';
-  const show = ['container', 'show', account, 'busy', '--json'];
   const isSpread = async () => {
     await write('during');
     await expectStored();
-    return JSON.parse(await cloud.pileus(show));
+    return call(dataFolder(cloud.data), 'container-show', { account, container: 'busy' });
   };
   await until(isSpread, ({ shards, moving }) => shards === 2 && moving === undefined);
   await write('after');

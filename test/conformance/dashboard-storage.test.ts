@@ -125,12 +125,12 @@ test('the first load is at most 200 KB, with its API calls', async () => {
   }
 });
 
-test('the addresses of earlier releases open their pages', async () => {
+test('a page opens by its address', async () => {
   await person.show('health');
   await sees('Usable capacity');
-  await person.show('people');
+  await person.show('projects');
   await until(async () => expect(await person.page.title()).toBe('Projects · Pileus'));
-  await person.show('files/media/launch?file=signups.csv');
+  await person.show('buckets/media/launch?file=signups.csv');
   for (const text of [
     'day,region,signups',
     'x-amz-meta-source',

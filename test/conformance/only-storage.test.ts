@@ -110,7 +110,11 @@ describe('in the foreground, with a key and buckets from the environment', () =>
       expect((await client.send({ method: 'DELETE', path: '/cache' })).status).toBe(204);
       client.close();
       const status = await pileus(['status', '--json', '--data', data]);
-      expect(JSON.parse(status.stdout)).toMatchObject({ healthy: true, replicas: 1, lacks: [] });
+      expect(JSON.parse(status.stdout)).toMatchObject({
+        healthy: true,
+        replicas: 1,
+        missingRequirements: [],
+      });
     });
     expect(ran).toMatchObject({ code: 0, isJoined: true });
     expect(ran.output).not.toMatch(/warning|copies/);
@@ -197,7 +201,7 @@ test('a storage-only cloud encrypts volumes, explains missing services, is resto
     command('doctor'),
     command('up', '--verbose'),
     command('up', '--only', 'all'),
-    cloud.pileus(['backup', file], { input }),
+    cloud.pileus(['backup', 'create', file], { input }),
   ]);
   for (const { stderr } of [images, hosts]) expect(stderr).toMatch(remedy);
   expect(doctor.stdout).not.toMatch(/service|Unavailable/);
@@ -208,13 +212,13 @@ test('a storage-only cloud encrypts volumes, explains missing services, is resto
   );
 
   await cloud.down();
-  await cloud.pileus(['restore', file], { input });
+  await cloud.pileus(['backup', 'restore', file], { input });
   await cloud.restart();
-  expect(JSON.parse(await cloud.pileus(['recovery', 'list', '--json']))).toMatchObject({
+  expect(JSON.parse(await cloud.pileus(['backup', 'review', 'list', '--json']))).toMatchObject({
     cause: 'command',
     differences: [],
   });
-  await cloud.pileus(['recovery', 'finish']);
+  await cloud.pileus(['backup', 'review', 'finish']);
 
   await cloud.down();
   await cloud.restart(['--only', 'all']);

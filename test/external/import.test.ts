@@ -54,7 +54,7 @@ beforeAll(async () => {
 afterAll(() => cloud.remove());
 
 const command = (...args: string[]) =>
-  cloud.pileus(['container', 'import', ...args], { timeoutMs: 600_000 });
+  cloud.pileus(['bucket', 'import', ...args], { timeoutMs: 600_000 });
 const nameSource = (old: object) =>
   fs.writeFileSync(join(cloud.data, 'import-sources.yaml'), stringify({ old }), { mode: 0o600 });
 
@@ -268,11 +268,11 @@ test('imports from MinIO under writes, across an outage and kill -9', async () =
   };
 
   nameSource({ endpoint, accessKey: 'reader', secretKey: 'wrong' });
-  await expect(command('admin', 'plain', '--from', 'old')).rejects.toThrow('SignatureDoesNotMatch');
+  await expect(command('plain', '--from', 'old')).rejects.toThrow('SignatureDoesNotMatch');
   nameSource({ endpoint, accessKey: 'reader', secretKey: secret, timeoutSeconds: 5 });
-  await command('admin', 'plain', '--from', 'old', '--bandwidth', '20KiB', '--follow');
-  await command('admin', 'history', '--from', 'old', '--bandwidth', '4KiB');
-  await command('admin', 'mixed', '--from', 'old');
+  await command('plain', '--from', 'old', '--bandwidth', '20KiB', '--follow');
+  await command('history', '--from', 'old', '--bandwidth', '4KiB');
+  await command('mixed', '--from', 'old');
   await compare();
   await load.run();
   daemon.freeze();
@@ -284,10 +284,10 @@ test('imports from MinIO under writes, across an outage and kill -9', async () =
   daemon.thaw();
   cloud.killNine();
   await cloud.restart(['--only', 'storage']);
-  expect(await command('limit', 'admin', 'plain', '0')).toContain('copying');
-  await command('finish', 'admin', 'plain');
+  expect(await command('limit', 'plain', '0')).toContain('copying');
+  await command('finish', 'plain');
   console.log(await command('status', '--wait'));
-  expect(await command('status', 'admin', 'history')).toContain('; 0 changed or deleted');
+  expect(await command('status', 'history')).toContain('; 0 changed or deleted');
   await compare();
   daemon.freeze();
   await load.verify();
@@ -359,14 +359,14 @@ test('imports from Swift under writes, with large objects, symlinks and versions
   };
 
   nameSource({ authUrl, user: 'test:tester', password: secret });
-  await command('admin', 'files', '--from', 'old', '--bandwidth', '20KiB', '--follow');
-  await command('admin', 'kept', '--from', 'old');
+  await command('files', '--from', 'old', '--bandwidth', '20KiB', '--follow');
+  await command('kept', '--from', 'old');
   await compare();
   await load.run();
-  await command('limit', 'admin', 'files', '0');
-  const finished = await command('finish', 'admin', 'files', '--wait');
+  await command('limit', 'files', '0');
+  const finished = await command('finish', 'files', '--wait');
   expect(finished).toContain('old:files_segments\n  completed');
-  console.log(finished, await command('finish', 'admin', 'kept', '--wait'));
+  console.log(finished, await command('finish', 'kept', '--wait'));
   await compare();
   daemon.freeze();
   await load.verify();
@@ -384,7 +384,7 @@ test('logs in to Keystone, and imports under another name with encryption', asyn
   await s3('PUT', '/first/k', 'text');
   const { username: user, password, project } = cloud.info.admin;
   nameSource({ authUrl: cloud.info.endpoints.identity, user, password, project });
-  await command('admin', 'second', '--from', 'old:first', '--wait');
+  await command('second', '--from', 'old:first', '--wait');
   const { body, headers } = await s3('GET', '/second/k');
   expect([String(body), headers['x-amz-server-side-encryption']]).toEqual(['text', 'AES256']);
 });

@@ -124,7 +124,7 @@ describe.each(['healthy', 'degraded'])('in a %s cluster', (state) => {
     const beganMs = performance.now();
     const split = machines
       .get('m1')
-      .pileus(['container', 'split', account, name, '--wait'])
+      .pileus(['bucket', 'split', name, '--project', account, '--wait'])
       .finally(() => {
         isDone = true;
       });

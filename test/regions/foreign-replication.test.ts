@@ -71,7 +71,7 @@ test('objects, parts, tags and markers arrive, also after both ends were killed'
   });
   const { s3 } = JSON.parse(
     await cloud.pileus(
-      'user create --name ann --project ann --password secret-of-ann --s3 --json'.split(' '),
+      'user create ann --project ann --password secret-of-ann --s3 --json'.split(' '),
     ),
   );
   const [here, there] = [

@@ -26,7 +26,6 @@ async function addUser(at: TestMachine, name: string): Promise<S3Keys> {
   const args = [
     'user',
     'create',
-    '--name',
     name,
     '--project',
     name,

@@ -68,9 +68,7 @@ const { values } = parseArgs({
 // The product simulation builds its own rings.
 const { product: _product, ...withRings } = worlds;
 const possible = values.ring === undefined ? worlds : withRings;
-const names =
-  values.only?.split(',').map(currentName) ??
-  Object.keys(possible).filter((one) => one !== 'rebuilds');
+const names = values.only?.split(',') ?? Object.keys(possible).filter((one) => one !== 'rebuilds');
 const chosen = names.filter(isWorld);
 refuseUnknown(values.ring === undefined ? 'simulation' : 'simulation for a ring', names, possible);
 if (values.profile !== undefined)
@@ -92,17 +90,6 @@ let [daysDone, runsDone] = [daysBefore, runsBefore];
 process.exitCode = statusBefore;
 let isShrinking = false;
 const verdicts = new Verdicts();
-
-/** Release 0.5 had two more simulations. */
-function currentName(name: string): string {
-  const successor = new Map([
-    ['quorums', 'cluster'],
-    ['region-identity', 'regions'],
-  ]).get(name);
-  if (successor !== undefined)
-    console.error(`Unit tests have replaced the simulation "${name}". Running "${successor}".`);
-  return successor ?? name;
-}
 
 function refuseUnknown(what: string, names: readonly string[], known: object): void {
   const unknown = names.find((name) => !Object.hasOwn(known, name));

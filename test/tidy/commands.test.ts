@@ -39,7 +39,7 @@ test('every command that lists or shows takes --json', () => {
 
 const exempt = [
   // These tell of earlier releases, or name commands that do not exist on purpose.
-  /^(test\/|docs\/decisions\/|CHANGELOG)|\.test\.ts$|buckets\/(container|naming)\.ts/,
+  /^(test\/|docs\/decisions\/|CHANGELOG)|\.test\.ts$/,
   // These have labels for key derivation, which begin with the product's name.
   /^docs\/formats\/|\/(blob-names|object-encryption|session-tokens|store\/identity)\.ts/,
   // It assembles a command from parts.
@@ -47,7 +47,7 @@ const exempt = [
 ];
 const printing = /\.(tsx?|md|ya?ml|sh|service)$|postinst$/;
 
-test('every printed command exists under its present name, and has the printed options', () => {
+test('every printed command exists, and has the printed options', () => {
   const wrong: string[] = [];
   for (const path of trackedFiles().filter((one) => printing.test(one))) {
     if (exempt.some((pattern) => pattern.test(path))) continue;
@@ -67,10 +67,9 @@ test('every printed command exists under its present name, and has the printed o
       // It passes its options on to the benchmarks.
       if (command.name() === 'bench') continue;
       const known = ['--help', ...optionsOf(command).flatMap(({ long, short }) => [long, short])];
-      const hasDefault = ['import', 'backup'].includes(command.name());
+      const hasDefault = command.name() === 'import';
       const isKnown = unknown === undefined || match[1] === '' || hasDefault;
-      const isCurrent = current.has(command) || command.name() === 'help';
-      if (!isKnown || !isCurrent || flags.some((flag) => !known.includes(flag)))
+      if (!isKnown || flags.some((flag) => !known.includes(flag)))
         wrong.push(`${path}: pileus${rest.slice(0, length)} ${unknown ?? ''}`);
     }
   }

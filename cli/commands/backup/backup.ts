@@ -16,13 +16,12 @@ import { locationHelp, restoreCommand } from './restore.ts';
 import { reviewCommand } from './review.ts';
 import { takeOverCommand } from './take-over.ts';
 
-/** `create` is the default, since releases up to 0.3 took the place right after `backup`. */
 export const backupCommand = (): Command =>
   groupCommand('backup', 'back up and restore the whole cloud, or its control plane', [
     ...protectCommands(),
     ...inspectCommands(),
   ])
-    .addCommand(createCommand().exitOverride(), { isDefault: true })
+    .addCommand(createCommand().exitOverride())
     .addCommand(restoreCommand().exitOverride())
     .addCommand(reviewCommand().exitOverride())
     .addCommand(takeOverCommand().exitOverride());

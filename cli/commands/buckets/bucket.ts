@@ -60,9 +60,9 @@ const showing = (act: (input: Input) => Promise<BucketDetails>) =>
   });
 
 export function bucketCommand(): Command {
-  const show = ofBucket('show', "show a bucket's usage, quota and access")
-    .alias('usage')
-    .action(showing((input) => call(folderOf(input), 'bucket-show', named(input))));
+  const show = ofBucket('show', "show a bucket's usage, quota and access").action(
+    showing((input) => call(folderOf(input), 'bucket-show', named(input))),
+  );
   const cancel = ofBucket(
     'cancel-conversion',
     'stop converting the stored objects to an erasure code; new objects keep getting it',
@@ -79,7 +79,7 @@ export function bucketCommand(): Command {
     [
       ...[listCommand(), createCommand(), show, setCommand(), duCommand(), quotaCommand()],
       ...[...restoreCommands(), accessCommand(), publicCommand(), endLinksCommand()],
-      ...[...grantCommands(), cancel, remove, importCommand(byName), ...shardCommands(byName)],
+      ...[...grantCommands(), cancel, remove, importCommand(), ...shardCommands()],
     ],
   ).addHelpText('after', examples);
 }

@@ -11,7 +11,7 @@ import { pollController } from '../../poll-controller.ts';
 import { waitFor } from '../../wait.ts';
 import { cloudCommand, folderOf, groupCommand, print, sizeArgument } from '../options.ts';
 import { printableLine } from '../printable.ts';
-import { accountOf, type BucketInput, type Naming, pathOf, withInput } from './naming.ts';
+import { accountOf, type BucketInput, byName, pathOf, withInput } from './naming.ts';
 
 interface Options extends BucketInput {
   readonly wait?: boolean;
@@ -35,8 +35,8 @@ export const rateArgument = (text: string) =>
 const waitOption = () =>
   new Option('--wait', 'show progress until the import ends; exit 1 unless it completes');
 
-export function importCommand(naming: Naming): Command {
-  const ofBucket = (name: string, about: string) => naming(cloudCommand(name, about));
+export function importCommand(): Command {
+  const ofBucket = (name: string, about: string) => byName(cloudCommand(name, about));
   const start = ofBucket(
     'start',
     'start an import into the admin project, or --project; creates the bucket if needed (default)',
@@ -52,7 +52,7 @@ export function importCommand(naming: Naming): Command {
     .addOption(waitOption())
     .action(withInput(startImport));
   return groupCommand('import', 'migrate a bucket from an S3 or Swift store while clients use it', [
-    naming(cloudCommand('status', 'show the progress of imports'), 'optional')
+    byName(cloudCommand('status', 'show the progress of imports'), 'optional')
       .addOption(waitOption())
       .action(withInput(showImports)),
     ofBucket('limit', "change an import's bandwidth limit")

@@ -4,26 +4,18 @@ import type { BucketPath } from '#proxy';
 import { call } from '#server/operator/client';
 import { folderOf, type OutputOptions } from '../options.ts';
 
-/** Declares the arguments that come first. `optional` is for a command that can act on all. */
-export type Naming = (command: Command, optional?: 'optional') => Command;
-
 export interface BucketInput extends OutputOptions {
   readonly bucket: string;
   readonly project?: string;
 }
 
-export const byName: Naming = (command, optional) =>
+/** `optional` is for a command that can act on all buckets. */
+export const byName = (command: Command, optional?: 'optional'): Command =>
   command
     .argument(optional ? '[bucket]' : '<bucket>', 'an S3 bucket or Swift container')
     .option('--project <project>', 'its project, by name or id, if the name is ambiguous');
 
-/** For `pileus container`, which releases up to 0.3 had. */
-export const byProjectAndName: Naming = (command, optional) =>
-  command
-    .argument(optional ? '[project]' : '<project>', "the project's name or id, or AUTH_…")
-    .argument(optional ? '[bucket]' : '<bucket>', 'an S3 bucket or Swift container');
-
-/** An action that gets its options and arguments by name, so that either naming fits. */
+/** An action that gets its options and arguments by name. */
 export const withInput = <Input extends OutputOptions>(action: (input: Input) => Promise<void>) =>
   function (this: Command): Promise<void> {
     const named = this.registeredArguments.map((one, at) => [one.name(), this.processedArgs[at]]);

@@ -6,7 +6,7 @@ import { call } from '#server/operator/client';
 import { pollController } from '../../poll-controller.ts';
 import { waitFor } from '../../wait.ts';
 import { cloudCommand, folderOf, integerArgument, print } from '../options.ts';
-import { type BucketInput, type Naming, pathOf, withInput } from './naming.ts';
+import { type BucketInput, byName, pathOf, withInput } from './naming.ts';
 
 interface Input extends BucketInput {
   readonly wait?: boolean;
@@ -25,9 +25,9 @@ export function renderShardCount({ shards, moving }: ShardState): string {
   return `from ${shards} to ${moving.shards} shards: ${step}${pause}`;
 }
 
-export function shardCommands(naming: Naming): Command[] {
+export function shardCommands(): Command[] {
   const change = (name: 'split' | 'merge', about: string, usual: string) =>
-    naming(cloudCommand(name, about))
+    byName(cloudCommand(name, about))
       .option('--shards <n>', `number of shards (default: ${usual})`, integerArgument(1, 256))
       .option('--wait', 'wait until the change has finished')
       .action(withInput((input: Input) => reshard(name, input)));

@@ -39,9 +39,25 @@ function statusOf(devices: readonly RingDeviceStatus[]): CloudStatus {
     node,
   }));
   return {
-    ...{ mended: [], containers: [], lacks: [], notes: [], endpoints: {}, ring: { state: 'none' } },
+    ...{
+      repaired: [],
+      containers: [],
+      missingRequirements: [],
+      notes: [],
+      endpoints: {},
+      ring: { state: 'none' },
+    },
     ...{ version: '0.4.0', commit: '1a2b3c4d', uptimeSeconds: 7_200, pid: 7, replicas: 3 },
-    capacity: { usedBytes: gib, freeBytes: 3 * gib, rawUsedBytes: 3 * gib, rawFreeBytes: 9 * gib },
+    capacity: {
+      usedBytes: gib,
+      freeBytes: 3 * gib,
+      rawUsedBytes: 3 * gib,
+      rawFreeBytes: 9 * gib,
+      policies: [],
+      sharedDrives: [],
+    },
+    ...{ processes: [], services: [], accelerators: {}, datapaths: {} },
+    machines: [{ ifLost: { survives: false } }],
     devices,
     jobs,
     problems: devices.map(({ name }) => `device ${name} is full`),

@@ -7,11 +7,8 @@ import { changeSettings } from './change-settings.ts';
 export function settingsCommand(): Command {
   const show = cloudCommand('show', 'print the effective settings, including defaults').action(
     async (options: OutputOptions) => {
-      const { examineFolder, settingsSections } = await import('#server/settings');
-      const { withFormerNames } = await import('#common/settings');
-      const settings = withoutSecrets(
-        withFormerNames(settingsSections, examineFolder(folderOf(options)).written),
-      );
+      const { examineFolder } = await import('#server/settings');
+      const settings = withoutSecrets(examineFolder(folderOf(options)).written);
       if (options.json === true) return print(settings);
       const { stringify } = await import('yaml');
       print(stringify(settings).trimEnd());

@@ -1,6 +1,6 @@
 /** `pileus user …`: users of the default domain and IAM users, their roles and their S3 keys. */
 
-import { Argument, Command, Option } from 'commander';
+import { Argument, Command } from 'commander';
 import { newPassword } from '#common/input/secrets';
 import { randomSecret, systemRandom } from '#common/random';
 import type { CreatedUser, UserSummary } from '#core/control/calls/call-results';
@@ -22,7 +22,6 @@ import { keyCommand, renderKeys } from './key.ts';
 import { giveLogin, renderLogin, withNewFile } from './tenant-login.ts';
 
 interface CreateOptions extends OutputOptions {
-  readonly name?: string;
   readonly project?: string;
   readonly password?: string;
   readonly passwordStdin?: boolean;
@@ -91,8 +90,7 @@ export function userCommand(): Command {
 
 function createCommand(): Command {
   const command = cloudCommand('create', 'create a key for one bucket, or a user in a project')
-    .argument('[name]', 'user name')
-    .addOption(new Option('--name <name>').hideHelp())
+    .argument('<name>', 'user name')
     .option('--project <name>', "the user's project (default: a new one with the user's name)")
     .option('--role <role>', `${roles.join(', ')} (default: member)`)
     .option('--openrc <file>', "write the user's openrc to this new file, instead of printing it")
@@ -101,10 +99,8 @@ function createCommand(): Command {
     .option('--read-only', 'with --bucket: only list and read its objects')
     .option('--password <word>', 'password; other local users can see it in the process list')
     .option('--password-stdin', 'read the password from standard input');
-  return command.action(async (given: string | undefined, options: CreateOptions) => {
-    const { name = given, password, passwordStdin, bucket, s3 = bucket !== undefined } = options;
-    if (name === undefined || name !== (given ?? name))
-      return command.error('error: give one name');
+  return command.action(async (name: string, options: CreateOptions) => {
+    const { password, passwordStdin, bucket, s3 = bucket !== undefined } = options;
     if (password !== undefined && passwordStdin === true)
       command.error('error: specify either --password <word> or --password-stdin');
     if ((password ?? passwordStdin ?? options.project ?? options.openrc) === undefined && !s3)

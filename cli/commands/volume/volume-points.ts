@@ -63,7 +63,7 @@ function snapshotsCommand(): Command {
     )
     .action(async (volume: string, { data, json, ...rest }: OutputOptions & { all?: boolean }) => {
       const list = await call(folderOf({ data }), 'volume-snapshots', { volume, ...rest });
-      // Scripts for earlier releases expect that a revert adds no snapshot.
+      // A script that takes the last snapshot must not get the state before a revert.
       if (json === true) print(list.filter(({ state }) => rest.all === true || state !== 'undo'));
       else printSnapshots(list);
     });

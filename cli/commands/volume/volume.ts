@@ -136,10 +136,9 @@ function listCommand(): Command {
     .option('--all', 'also root disks, and with --json all projects')
     .action(async (options: OutputOptions & { project?: string; all?: boolean }) => {
       const { project, all = false, json = false } = options;
-      // Scripts for earlier releases expect the admin project and its root disks.
-      const isAsReleased = json && !all && project === undefined;
+      const isOfAdmin = json && !all && project === undefined;
       const scope = { projects: true, rootDisks: all, ...(project !== undefined && { project }) };
-      const volumes = await call(folderOf(options), 'volume-list', isAsReleased ? {} : scope);
+      const volumes = await call(folderOf(options), 'volume-list', isOfAdmin ? {} : scope);
       if (json) print(volumes);
       else printVolumes(volumes);
     });

@@ -240,9 +240,6 @@ export interface NetworkStatus {
     readonly in_sync: boolean;
     readonly repaired: number;
     readonly last_repaired_at: string | null;
-    /** Aliases of the two above. */
-    readonly mended: number;
-    readonly last_mended_at: string | null;
     readonly restarts: number;
     readonly last_error: string | null;
     /** Resources that OVN rejected. */

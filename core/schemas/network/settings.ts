@@ -87,7 +87,6 @@ export const networkSettings = declareSettings({
     about: 'CIDR of the tunnel endpoints of compute hosts. The controller gets the first address.',
   },
   tunnelNic: {
-    formerly: 'tunnelCard',
     type: 'text',
     default: '',
     parse: matching(/^[^\s/]{0,15}$/, 'the name of a network interface'),

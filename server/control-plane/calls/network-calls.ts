@@ -47,8 +47,6 @@ export function networkStatus(
       in_sync: inSync,
       last_error: lastError ?? null,
       last_repaired_at: at,
-      mended: repaired,
-      last_mended_at: at,
       set_aside: setAside.map(({ subject, reason }) => ({
         type: subject.kind,
         id: subject.id,

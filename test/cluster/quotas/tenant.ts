@@ -51,7 +51,7 @@ export class Tenant {
       password: 'a long password',
       domain: 'Default',
     };
-    const names = ['--project', user.project, '--name', user.username, '--password', user.password];
+    const names = ['--project', user.project, user.username, '--password', user.password];
     const created = JSON.parse(await cloud.pileus(['user', 'create', ...names, '--s3', '--json']));
     const logIn = async (who: typeof admin) => {
       const headers = { 'content-type': 'application/json' };

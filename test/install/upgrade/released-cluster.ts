@@ -80,7 +80,7 @@ export class ReleasedCluster {
   }
 
   async remove(): Promise<void> {
-    await runOk(launcher, ['cluster', 'down', this.folder]);
+    await runOk(launcher, ['testbed', 'down', this.folder]);
     fs.rmSync(this.scratch, { recursive: true, force: true });
   }
 }

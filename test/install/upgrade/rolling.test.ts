@@ -25,7 +25,7 @@ test('clients keep writing during the upgrade, and nothing is lost', async () =>
   const running = load.run(before, 3, ended.signal);
   try {
     await until(() => load.acknowledged > 50);
-    await runOk(launcher, ['cluster', 'restart', cluster.folder], patience);
+    await runOk(launcher, ['testbed', 'restart', cluster.folder], patience);
   } finally {
     ended.abort();
   }

@@ -11,11 +11,11 @@ export function testDisasters(trial: Trial): void {
   test('a backup from one member, restored on another, sets the whole cluster back', async () => {
     const { witness, third } = await trial.settled();
     const [file, input] = [join(trial.machines.folder, 'backup'), 'a long passphrase\n'];
-    await witness.pileus(['backup', file], { input });
+    await witness.pileus(['backup', 'create', file], { input });
     expect(await trial.write(witness)).toBe(201);
     const later = trial.acknowledged.pop();
     await third.pileus(['down']);
-    await third.pileus(['restore', file], { input });
+    await third.pileus(['backup', 'restore', file], { input });
     await third.pileus(['up']);
     await until(
       () => failoverOf(witness),

@@ -48,8 +48,8 @@ export class Runbook {
   async expectStatus(machine: TestMachine): Promise<void> {
     const text = this.fillIn(this.take('text').join('\n'));
     await until(async () => {
-      const { problems, mended } = await machine.status();
-      expect([...problems, ...mended].join('\n')).toContain(text);
+      const { problems, repaired } = await machine.status();
+      expect([...problems, ...repaired].join('\n')).toContain(text);
     }, stepLimit);
     expect((await this.type(machine, 'pileus status')).stdout).toContain(text);
   }

@@ -81,8 +81,7 @@ export class TestMachine extends SimulatedMachine {
 
   /** Unless `settings` has `cloud.workers`, there are `testWorkers` on any number of cores. */
   writeSettings(settings: object): void {
-    // The former names of `httpWorkers` and `httpWorkersMin`, which every release accepts.
-    const workers = { frontThreads: testWorkers - 1, frontThreadsKept: testWorkers - 1 };
+    const workers = { httpWorkers: testWorkers - 1, httpWorkersMin: testWorkers - 1 };
     const proxy = { ...workers, ...Reflect.get(settings, 'proxy') };
     fs.mkdirSync(this.data, { recursive: true });
     fs.writeFileSync(join(this.data, 'settings.yaml'), stringify({ ...settings, proxy }));
