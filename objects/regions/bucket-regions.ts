@@ -71,7 +71,7 @@ function split({ self, floorUs, isDrained, drainedTo, receivedUs, epoch, ...shar
   return { shared, local: { self, floorUs, isDrained, drainedTo, receivedUs, epoch } };
 }
 
-/** A member of release 0.3 moves the local fields that it does not know here. They are dropped. */
+/** Rows that release 0.3 has rewritten have local fields here. They are dropped. */
 export const sharedOf = (system: Fields): SharedRegionState =>
   split(checked(SharedRegionState, JSON.parse(system[sharedField] ?? 'null'))).shared;
 

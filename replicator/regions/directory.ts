@@ -23,7 +23,7 @@ export const RegionEntry = Type.Object({
 });
 export type RegionEntry = Static<typeof RegionEntry>;
 
-/** Release 0.3 refers to regions only by name, which a replacement may reuse. */
+/** Records of release 0.3 refer to regions only by name, which a replacement may reuse. */
 const optionalId = Type.Optional(text);
 
 const Removal = Type.Object({

@@ -64,12 +64,7 @@ const unlessDown = <T>(call: Promise<T>): Promise<T | undefined> =>
   });
 
 async function requireUsers({ store, identity }: IdentityCallParts): Promise<void> {
-  const hasUsers = await identity.hasUsers().catch((error: unknown) => {
-    // A controller of release 0.3 does not know.
-    if (isFailure(error) && error.code === 'no-such-call') return true;
-    throw error;
-  });
-  if (hasUsers) return;
+  if (await identity.hasUsers()) return;
   const message = `Region ${store.self.name} has never received the users of ${store.directory.home.name}, so it cannot be identity's home. Wait until it has, or run the command in a region that has them`;
   throw new Failure('conflict', 'region-without-users', message);
 }

@@ -71,7 +71,7 @@ export async function openLinkEndpoint(parts: LinkEndpointParts): Promise<LinkEn
     if (store.wasJoined) for (const open of roles) await open();
   };
   let listener: RegionListener | undefined;
-  const key = new LinkKey({ ...joining, witness });
+  const key = new LinkKey(joining);
   const startListening = async () => {
     listener?.close();
     listener = await listenForRegions({

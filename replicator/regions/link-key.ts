@@ -12,13 +12,11 @@ import { Bandwidth } from './link/bandwidth.ts';
 import { dialAny } from './link/connection.ts';
 import type { Transport } from './link/transport.ts';
 import type { RegionStore } from './region-store.ts';
-import type { Witness } from './rollback/witness.ts';
 
 export interface LinkKeyParts {
   readonly transport: Transport;
   readonly store: RegionStore;
   readonly regions: JoinedRegions;
-  readonly witness: Witness;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -37,16 +35,9 @@ export class LinkKey {
 
   /** Acts once for each rotation of the CA, and waits briefly for the reachable peers. */
   async replace(generation: number): Promise<void> {
-    const { store, regions, witness, clock } = this.parts;
+    const { store, regions, clock } = this.parts;
     await store.refresh();
     if (store.record.keyRotation?.generation === generation) return;
-    if (store.wasJoined) await witness.refresh();
-    // Release 0.3 would dial the former certificate until its next start.
-    const outdated = store.peers.filter((peer) => witness.pairWith(peer).seen.length === 0);
-    if (outdated.length > 0) {
-      const waitsFor = outdated.map(({ id }) => id);
-      return store.update(() => ({ keyRotation: { generation, isReplaced: false, waitsFor } }));
-    }
     const reachable = store.peers.filter(({ name }) => regions.isReachable(name));
     await store.replaceKey(generation);
     this.announceAtMs = 0;
@@ -88,7 +79,7 @@ export class LinkKey {
       .map(({ name }) =>
         isReplaced
           ? `region ${name} still accepts the former link key of ${self.name}, until the two connect. Meanwhile block removed members from its region port`
-          : `the link key of ${self.name} was not replaced, because region ${name} ran release 0.3. Upgrade it, and run pileus ca rotate again`,
+          : `the link key of ${self.name} was not replaced, because region ${name} ran release 0.3. Run pileus ca rotate again`,
       );
   }
 

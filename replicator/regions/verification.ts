@@ -162,16 +162,10 @@ export class Verification {
     const { regions, random } = this.parts;
     const calls = regions.of<VerificationCalls>(at, service, { urgent: true });
     const job = randomHex(random, 16);
-    try {
-      for (;;) {
-        const { progress, resources } = await calls.poll(job, request);
-        if (resources !== undefined) return resources;
-        if (progress !== undefined) report(progress);
-      }
-    } catch (error) {
-      if (!isFailure(error) || error.code !== 'no-such-call') throw error;
-      const message = `Region ${at} runs a release that cannot compare its data. Upgrade it`;
-      throw new Failure('busy', 'region-unverified', message, { cause: error });
+    for (;;) {
+      const { progress, resources } = await calls.poll(job, request);
+      if (resources !== undefined) return resources;
+      if (progress !== undefined) report(progress);
     }
   }
 

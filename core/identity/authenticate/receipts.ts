@@ -7,7 +7,7 @@ import type { IdentityCore } from '../core.ts';
 export interface Receipt {
   readonly userId: string;
   readonly methods: readonly string[];
-  /** The user's cutoff when the methods succeeded. Release 0.3 has none. */
+  /** The user's cutoff when the methods succeeded. Absent in a receipt of release 0.3. */
   readonly cutoffUs?: number;
   readonly issuedAtUs: number;
   readonly expiresAtUs: number;

@@ -12,7 +12,7 @@ export const factColumns = {
   project: ['id', 'name', 'domain_id', 'parent_id', 'enabled', 'is_domain'],
   user: ['id', 'name', 'domain_id', 'enabled'],
   password: ['user_id', 'created_at_us', 'expires_at_us'],
-  // Release 0.3 ignores it, and writes none. Revocation records then cover a token's lifetime.
+  // Release 0.3 wrote none. Revocation records then cover a token's lifetime.
   user_cutoff: ['user_id', 'issued_before_us'],
   membership: ['user_id', 'group_id'],
   expiring_membership: ['user_id', 'group_id', 'expires_at_us'],

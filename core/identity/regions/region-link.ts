@@ -40,10 +40,10 @@ export interface Position {
 
 export interface Update {
   readonly to: Position;
-  /** The epoch that the changes build on. Otherwise they replace all rows or partitions. */
+  /** The epoch that the changes build on. Otherwise they replace the partitions of `repair`. */
   readonly from?: number;
   readonly changes?: Buffer;
-  /** Those that the replica lacks. Release 0.3 sends none. */
+  /** Those that the replica lacks. */
   readonly branches?: readonly Branch[];
   readonly repair?: {
     readonly partitions: readonly number[];
@@ -75,7 +75,6 @@ export interface Verified {
   readonly error?: string;
 }
 
-/** Release 0.3 has only `receive`, and `propose` without a caller. */
 export interface IdentityPeer {
   // From the home to a replica.
   receive(update: Update): Promise<Receipt>;

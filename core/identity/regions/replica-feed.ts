@@ -35,7 +35,6 @@ export class ReplicaFeed {
   error: string | undefined;
   /** The last comparison failed although the replica was reachable. */
   isUnverified = false;
-  /** Undefined for a replica of release 0.3, which cannot compare. */
   verifiedAtUs: number | undefined;
   /** How many rows the comparisons have repaired, in either region. */
   differences = 0;
@@ -96,7 +95,8 @@ export class ReplicaFeed {
     const startedUs = clock.nowUs();
     this.compareAtMs = 0;
     try {
-      this.verifiedAtUs = (await this.repair()) ? startedUs : undefined;
+      await this.repair();
+      this.verifiedAtUs = startedUs;
     } catch (error) {
       this.isUnverified ||= !isFailure(error, 'unreachable');
       if (isFailure(error, 'unreachable') || isFailure(error, 'busy')) throw error;
@@ -108,22 +108,15 @@ export class ReplicaFeed {
     this.compareAtMs = clock.monotonicMs() + compareEveryMs;
   }
 
-  /** False if the replica could not verify the result. */
-  private async repair(): Promise<boolean> {
+  private async repair(): Promise<void> {
     const { core, link, region, reconcile } = this.parts;
-    const summary = await link
-      .peer(region, true)
-      .summarize()
-      .catch((error: unknown) => {
-        // Release 0.3 gets all rows.
-        if (!isFailure(error) || error.code !== 'no-such-call') throw error;
-      });
+    const summary = await link.peer(region, true).summarize();
     const vector = new VersionVector(await readBranches(core.db));
-    if (summary && vector.unseenOf(summary.branches).length > 0) {
+    if (vector.unseenOf(summary.branches).length > 0) {
       const { rows, branches } = await link.peer(region, false).history();
       await reconcile({ rows: decodeChanges(rows), branches });
     }
-    const receipt = await this.send(await this.rowsFor(summary || undefined));
+    const receipt = await this.send(await this.rowsFor(summary));
     if (!receipt.isApplied)
       throw new Failure(
         'busy',
@@ -131,7 +124,6 @@ export class ReplicaFeed {
         `Identity's rows in region ${region} changed during the comparison. It is repeated`,
       );
     this.differences += receipt.differences ?? 0;
-    return summary !== undefined;
   }
 
   private async send(update: Update & { readonly readAtUs: number }): Promise<Receipt> {
@@ -159,7 +151,7 @@ export class ReplicaFeed {
     });
   }
 
-  private async rowsFor(summary: Summary | undefined) {
+  private async rowsFor(summary: Summary) {
     const { core, run } = this.parts;
     const readAtUs = core.clock.nowUs();
     const { epoch, rows, branches } = await core.transaction(async (db) => ({
@@ -168,14 +160,14 @@ export class ReplicaFeed {
       branches: await readBranches(db),
     }));
     const digests = digestsOf(rows);
-    const partitions = differingPartitions(digests, new Map(summary?.digests));
+    const partitions = differingPartitions(digests, new Map(summary.digests));
     const sent = new Set(partitions);
     return {
       readAtUs,
       to: { run, epoch },
       changes: encodeChanges(rows.filter((row) => sent.has(partitionOf(row)))),
-      branches: new VersionVector(summary?.branches ?? []).unseenOf(branches),
-      ...(summary && { repair: { partitions, root: rootOf(digests), basis: summary.basis } }),
+      branches: new VersionVector(summary.branches).unseenOf(branches),
+      repair: { partitions, root: rootOf(digests), basis: summary.basis },
     };
   }
 }

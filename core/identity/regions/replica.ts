@@ -1,12 +1,12 @@
 /** A region that is not identity's home. Its caller runs these methods one at a time. */
 
-import { Failure } from '#common';
+import { assert, Failure } from '#common';
 import { deleteRows, withoutInsertObserver } from '#core/state';
 import type { IdentityCore, IdentityEvent, Tx } from '../core.ts';
 import { storedEpoch } from '../facts/stored-facts.ts';
 import { contentOf, digestsOf, partitionOf, rootOf } from './digests.ts';
 import { awaitingUsers } from './former-names.ts';
-import { forgetHistory, readBranches, writeBranches } from './history.ts';
+import { readBranches, writeBranches } from './history.ts';
 import { journalSince, trimJournal } from './journal.ts';
 import type { Position, Receipt, Summary, Update } from './region-link.ts';
 import {
@@ -33,8 +33,6 @@ const worksOffline = ({ kind, row }: RowChange): boolean =>
 interface Applied {
   readonly rows: readonly RowChange[];
   readonly branches?: Update['branches'];
-  /** The home runs release 0.3, so the rows no longer have the versions that are stored here. */
-  readonly isWithoutHistory?: boolean;
 }
 
 const refusal: Receipt = { isApplied: false, revocations: [] };
@@ -127,16 +125,14 @@ export class Replica {
    */
   private async replaceRows({ to, changes, branches, repair }: Update): Promise<Receipt> {
     const { clock } = this.core;
-    if (this.position?.run === to.run && this.position.epoch > to.epoch && repair === undefined)
-      return { isApplied: true, revocations: this.unsent };
+    assert(repair !== undefined, 'an update that builds on no epoch is a repair');
     const { rows: present, epoch } = await this.readAll();
-    const replaced = new Set(repair?.partitions);
+    const replaced = new Set(repair.partitions);
     const desired = [
-      ...present.filter((row) => repair !== undefined && !replaced.has(partitionOf(row))),
+      ...present.filter((row) => !replaced.has(partitionOf(row))),
       ...(changes === undefined ? [] : decodeChanges(changes)),
     ];
-    if (repair && (repair.basis !== epoch || repair.root !== rootOf(digestsOf(desired))))
-      return refusal;
+    if (repair.basis !== epoch || repair.root !== rootOf(digestsOf(desired))) return refusal;
     this.position = undefined;
     this.requireOwnRows(desired);
     const known = new Set(desired.map(addressOf));
@@ -147,7 +143,7 @@ export class Replica {
         !known.has(addressOf(change)),
     );
     const rows = difference(present, [...desired, ...this.unsent]);
-    await this.apply({ rows, branches, isWithoutHistory: repair === undefined });
+    await this.apply({ rows, branches });
     await this.noteUsers();
     this.position = to;
     const before = rowsByAddress(present);
@@ -182,12 +178,11 @@ export class Replica {
     await formerNames.reload(db);
   }
 
-  private async apply({ rows, branches = [], isWithoutHistory = false }: Applied): Promise<void> {
-    if (rows.length + branches.length === 0 && !isWithoutHistory) return;
+  private async apply({ rows, branches = [] }: Applied): Promise<void> {
+    if (rows.length + branches.length === 0) return;
     const write = async (db: Tx) => {
       await new RowStore(db, this.core.sealer).apply(rows);
-      if (isWithoutHistory) await forgetHistory(db);
-      else await writeBranches(db, branches);
+      await writeBranches(db, branches);
       await trimJournal(db);
     };
     await withoutInsertObserver(() => this.core.commit(write));

@@ -20,7 +20,6 @@ export interface RowChange {
   readonly kind: Kind;
   readonly key: string;
   readonly row: Row | null;
-  /** Release 0.3 ignores it, and sends none. */
   readonly version?: Version;
 }
 

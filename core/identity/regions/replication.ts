@@ -41,8 +41,7 @@ import { RowStore } from './row-store.ts';
 
 interface Admission {
   readonly region: string;
-  /** A member of release 0.3 sends none. */
-  readonly id?: string;
+  readonly id: string;
   readonly tables: Buffer;
   readonly leftAtUs: number | undefined;
 }
@@ -211,10 +210,7 @@ export class IdentityReplication {
     for (const feed of feeds) await feed.verify();
     // One comparison may have brought the home changes that the other region lacks.
     for (const feed of feeds) if (feed.error === undefined) await feed.push();
-    const outdated = regions.find((_, at) => feeds[at]?.verifiedAtUs === undefined);
-    const error =
-      feeds.find((feed) => feed.error !== undefined)?.error ??
-      (outdated && `Region ${outdated} runs release 0.3, which cannot compare users. Upgrade it`);
+    const error = feeds.find((feed) => feed.error !== undefined)?.error;
     return { differences: repaired() - before, ...(error && { error }) };
   }
 
@@ -331,7 +327,7 @@ export class IdentityReplication {
     this.replica.position = undefined;
   }
 
-  private async admit({ tables, id = '', ...newcomer }: Admission): Promise<readonly FormerName[]> {
+  private async admit({ tables, id, ...newcomer }: Admission): Promise<readonly FormerName[]> {
     const { core } = this;
     const rows = decodeChanges(tables);
     const plan = async (store: RowStore) =>
@@ -412,7 +408,7 @@ export class IdentityReplication {
     const state = `${core.epoch} ${view.home} ${view.removedRegions.map(({ id }) => id)}`;
     if (state === this.cleanState || !core.formerNames.hasUsers) return;
     const plan = await planRemovals(core.db, view);
-    // A replica acts too, because the home may be unreachable or run release 0.3.
+    // A replica acts too, because the home may be unreachable.
     if (view.home === view.self ? isDone(plan) : plan.exposed.length === 0) {
       this.cleanState = state;
       return;

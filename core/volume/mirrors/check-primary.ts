@@ -3,7 +3,7 @@
  * If that region was rolled back and has an older secondary or no volume, this one takes the role
  * `demoting`: it refills the other region and makes it the primary, without becoming usable here.
  */
-import { Failure, isFailure } from '#common';
+import { Failure } from '#common';
 import type { MirrorRow } from '../tables.ts';
 import { endMirror } from './end-mirror.ts';
 import { covers, findLineage, noLineage, orderOf } from './lineage.ts';
@@ -48,7 +48,7 @@ export async function checkPrimary(
 ): Promise<boolean> {
   const ids = idsOf(listed);
   const region = listed[0]?.peer ?? '';
-  const ends = await ask(store, { ids, region, self });
+  const ends = await store.link.peer(region, true).describe(ids);
   return store.locked(ids, async (rows) => {
     // The answer says nothing about rows that have changed since the question.
     const isUnchanged = ({ id, revision }: MirrorRow) =>
@@ -78,22 +78,6 @@ export async function checkPrimary(
     if (failure !== undefined) throw failure;
     return isCovered;
   });
-}
-
-async function ask(
-  { link }: MirrorStore,
-  { ids, region, self }: { ids: readonly string[]; region: string; self: string },
-): Promise<readonly MirrorEnd[]> {
-  try {
-    return await link.peer(region, true).describe(ids);
-  } catch (error) {
-    if (!isFailure(error) || error.code !== 'no-such-call') throw error;
-    throw new Failure(
-      'conflict',
-      'mirror-unverified',
-      `Region ${region} runs an older release, and cannot confirm the primary of volume ${ids[0]}. Upgrade it. If it has lost the primary, run: ${failoverCommand(region, self)}`,
-    );
-  }
 }
 
 /** Both regions reach matching verdicts: of two copies without a primary, exactly one acts. */

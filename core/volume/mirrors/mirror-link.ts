@@ -96,8 +96,7 @@ export interface OfferedVolume extends VolumeDescription {
   readonly isOrigin: boolean;
   /** The last pin that the sender knows to be in both regions. */
   readonly base: string | undefined;
-  /** Release 0.3 sends neither this nor the next. */
-  readonly lineage?: Lineage;
+  readonly lineage: Lineage;
   /** The sender knows that the receiver is ahead, and cannot step down. */
   readonly overwrites?: boolean;
 }
@@ -156,9 +155,8 @@ export interface MirrorPeer {
   /** Everything before `doneOffset` has been acknowledged. */
   write(batch: ChangeBatch & { id: string; pin: string; doneOffset: number }): Promise<void>;
   commit(commit: Commit): Promise<void>;
-  /** Undefined if the receiver's window has the same digest. Not in release 0.3. */
+  /** Undefined if the receiver's window has the same digest. */
   compare(window: WindowDigest): Promise<ChunkDigests | undefined>;
-  /** Not in release 0.3. */
   describe(ids: readonly string[]): Promise<readonly MirrorEnd[]>;
   /**
    * `lineage` is absent if the user has deleted the volume. False if the receiver's copy has become

@@ -28,7 +28,7 @@ const idle = {
 };
 
 export async function describeVolume(db: Db | Tx, id: string): Promise<VolumeDescription> {
-  // A region stores every column that it receives, so those that release 0.3 lacks stay here.
+  // A region stores every column that it receives, and these describe only the local copy.
   const { needs_adoption: _, kept_gib: __, ...row } = await requireVolumeRow({ db }, id);
   const type = await requireType(db, row.type_id);
   const qos =

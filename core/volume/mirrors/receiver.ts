@@ -56,13 +56,6 @@ const refusal = (id: string, why: string): Failure =>
 
 const isEncrypted = (volume: VolumeRow): boolean => volume.encryption_key_id !== null;
 
-/** Release 0.3 names only its base, and none after its content was replaced. */
-const isCovered = ({ lineage, base }: OfferedVolume, pin: string): boolean =>
-  lineage === undefined ? (base ?? pin) === pin : covers(lineage, pin);
-
-const pinsOf = ({ lineage, base }: OfferedVolume): readonly (string | undefined)[] =>
-  lineage?.pins ?? [base];
-
 export class Receiver {
   private readonly store: MirrorStore;
   private readonly from: string;
@@ -85,9 +78,8 @@ export class Receiver {
       const mirror = await this.becomeSecondary(existing, { pin, offered, view });
       this.noteCall(id);
       if (mirror.pin === pin) return { since: pin, fromOffset: 0 };
-      const since = pinsOf(offered).find((one) => one === mirror.pin);
-      const compareWith =
-        since === undefined && offered.lineage ? (mirror.pin ?? undefined) : undefined;
+      const since = offered.lineage.pins.find((one) => one === mirror.pin);
+      const compareWith = since === undefined ? (mirror.pin ?? undefined) : undefined;
       const lostWrites = compareWith && (await findLostWrites(core, mirror));
       const start = { since, compareWith, lostWrites };
       if (mirror.next_pin === pin) return { ...start, fromOffset: mirror.next_offset };
@@ -163,12 +155,12 @@ export class Receiver {
   /** Whether the sender was rolled back to before this secondary's pin, and may not know it. */
   private async isAhead(mirror: MirrorRow, offered: OfferedVolume): Promise<boolean> {
     const { core } = this.store;
-    const confirmed = offered.lineage?.confirmed ?? null;
+    const confirmed = offered.lineage.confirmed;
     if (!this.isOurs(mirror) || mirror.pin === null || offered.overwrites === true) return false;
     return (
       confirmed !== null &&
       orderOf(mirror.pin) > orderOf(confirmed) &&
-      !isCovered(offered, mirror.pin) &&
+      !covers(offered.lineage, mirror.pin) &&
       (await storedPins(core, mirror.id)).includes(mirror.pin) &&
       (await findLostWrites(core, mirror)) === undefined
     );
@@ -199,7 +191,7 @@ export class Receiver {
       peer_id: peer.id,
       replaces: null,
       term: offered.term,
-      fork_order: offered.lineage?.forkOrder ?? 0,
+      fork_order: offered.lineage.forkOrder,
       is_origin: Number(!offered.isOrigin),
     };
     const empty: MirrorRow = {
@@ -274,9 +266,9 @@ export class Receiver {
     const stored = await storedPins(store.core, id);
     const common = wasSecondary
       ? undefined
-      : stored.findLast((one) => pinsOf(offered).includes(one));
+      : stored.findLast((one) => offered.lineage.pins.includes(one));
     const base = common ?? stored.find((one) => one === row.pin) ?? null;
-    const isLost = base !== null && !isCovered(offered, base);
+    const isLost = base !== null && !covers(offered.lineage, base);
     const mirror = wasSecondary && isLost ? await keepLostWrites(store, row) : row;
     // If an operator has deleted the recorded pin, the content is unknown.
     const isReceiving = wasSecondary && mirror.next_pin !== null && base === mirror.pin;
@@ -307,7 +299,7 @@ function refuseAfterEnd(
   ended: Pick<MirrorRow, 'pin_at_us'> | undefined,
   { row, lineage }: OfferedVolume,
 ): void {
-  const confirmed = lineage?.confirmed ?? null;
+  const { confirmed } = lineage;
   if (ended === undefined || confirmed === null || orderOf(confirmed) > ended.pin_at_us) return;
   throw refusal(
     row.id,

@@ -28,7 +28,6 @@ const restRatio = 4;
 const demandedScansMax = 4;
 const failuresMax = 5;
 const repairsMax = 3;
-const olderReleaseRetryMs = 3_600_000;
 const dayUs = 86_400_000_000;
 
 export class Verifier {
@@ -36,8 +35,6 @@ export class Verifier {
   private readonly demands = new Map<string, Demand[]>();
   /** The windows that differ or cannot be read, by volume. */
   private readonly suspects = new Map<string, { offset: number; repairs: number }>();
-  /** Regions that cannot compare, and when to try them again. */
-  private readonly skippedUntilMs = new Map<string, number>();
   private restsUntilMs = 0;
   private demandedScans = 0;
 
@@ -106,8 +103,7 @@ export class Verifier {
       row.verified_at_us === 0 ||
       isInFuture(clock, row.verified_at_us) ||
       clock.nowUs() - row.verified_at_us > settings.mirrorVerifyDays * dayUs;
-    if (!isDue || startedMs < Math.max(this.restsUntilMs, this.skippedUntilMs.get(row.peer) ?? 0))
-      return;
+    if (!isDue || startedMs < this.restsUntilMs) return;
     this.restsUntilMs = Number.POSITIVE_INFINITY;
     const untilMs = startedMs + settings.mirrorIntervalMs / (restRatio + 1);
     await this.scan(sender, row, { demands: [], untilMs }).finally(() => {
@@ -174,19 +170,11 @@ export class Verifier {
   }
 
   private async reportFailure(
-    { id, peer }: MirrorRow,
+    { id }: MirrorRow,
     { offset, demands, error }: { offset: number; demands: readonly Demand[]; error: unknown },
   ): Promise<void> {
-    const { core, faults } = this.store;
+    const { faults } = this.store;
     const code = isFailure(error) ? error.code : undefined;
-    if (code === 'no-such-call') {
-      this.skippedUntilMs.set(peer, core.clock.monotonicMs() + olderReleaseRetryMs);
-      this.settle(
-        demands,
-        `Region ${peer} runs an older release, which cannot compare. Upgrade it`,
-      );
-      return;
-    }
     this.noteFailure(demands, error);
     // Other failures say nothing about the content: the link broke, or the pin was replaced.
     if (code !== undefined && code !== 'mirror-broken' && !isFailure(error, 'corrupt')) return;

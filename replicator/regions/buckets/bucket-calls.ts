@@ -88,13 +88,6 @@ export interface Piece {
   readonly bytes: Buffer;
 }
 
-export interface RowRange {
-  readonly table: 'object' | 'object-version';
-  readonly after: string;
-  readonly last: string;
-  readonly digest: string;
-}
-
 export interface GroupedRange {
   readonly from: string;
   /** Exclusive. */
@@ -173,8 +166,6 @@ export interface BucketCalls {
   compareNames(bucket: BucketRef, range: GroupedRange): Promise<RangeAnswer>;
   /** Unlike the other calls about a bucket, it fetches no settings and needs no copy. */
   report(bucket: BucketRef): Promise<CopyReport>;
-  /** For release 0.3: the keys and stamps in a range; undefined if they have this digest. */
-  compare(bucket: BucketRef, range: RowRange): Promise<readonly string[] | undefined>;
   /** Sends one name to the caller. */
   flush(bucket: BucketRef, name: string): Promise<void>;
   /** Fails while the callee may have lost bucket `uid`, or its settings, by a rollback. */
@@ -194,8 +185,7 @@ export interface BucketCalls {
   setLock(bucket: BucketRef, version: Offer, lock: Fields): Promise<boolean>;
   /** False if the settings are no longer of the caller's revision. */
   changeSettings(bucket: BucketRef, settings: BucketSettings): Promise<boolean>;
-  /** Release 0.3 returns nothing, and leaves out the segments. */
-  setRegions(bucket: BucketRef, policy: RegionPolicy): Promise<AppliedPolicy | undefined>;
+  setRegions(bucket: BucketRef, policy: RegionPolicy): Promise<AppliedPolicy>;
   deleteBucket(bucket: BucketRef): Promise<void>;
   /** Reports that the caller has sent all its data under this term. */
   drained(bucket: BucketRef, isLeaving: boolean): Promise<void>;

@@ -70,13 +70,6 @@ export const isLost = ({ link }: BucketSite, { regionId }: RegionCopy): boolean 
 export const epochOf = ({ link }: BucketSite, { regionId }: RegionCopy): string =>
   link.peers().find(({ id }) => id === regionId)?.epoch ?? '';
 
-/** Undefined if the peer runs a release that lacks the call. */
-export const ifKnown = <T>(call: Promise<T>): Promise<T | undefined> =>
-  call.catch((error: unknown) => {
-    if (isFailure(error) && error.code === 'no-such-call') return undefined;
-    throw error;
-  });
-
 /** The epoch of a home's copy that was lost and created again, possibly after the refill. */
 export const regainedEpoch = 'regained';
 
@@ -112,7 +105,7 @@ export const rollbackRulesOf = (
 });
 
 /** Undefined unless the settings are of this bucket, and not of another with its name. */
-export const settingsOfBucket = (
+const settingsOfBucket = (
   { uid }: BucketRef,
   settings: BucketSettings | undefined,
 ): BucketSettings | undefined =>
@@ -392,7 +385,7 @@ export async function changeSettings(
     const present = await fetch();
     const requested = requestedOf(present);
     if (isDeepStrictEqual(requested, settingsOf(present))) return present;
-    // The home checks this too, unless it runs an earlier release.
+    // The home checks this too, unless it runs 0.4 or 0.5, which the link cannot tell from 0.6.
     checkBucketChange(present.name, present.system, requested.system);
     if (await callHome(site, present).changeSettings(bucketRef(present), requested))
       return await fetch();

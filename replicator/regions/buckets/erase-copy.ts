@@ -27,7 +27,6 @@ import {
   changeRegions,
   epochOf,
   homeOf,
-  ifKnown,
   waitForStaleWriters,
 } from './bucket-settings.ts';
 import type { Upkeep } from './bucket-upkeep.ts';
@@ -102,8 +101,8 @@ async function isHeldElsewhere({ link }: BucketSite, container: Container): Prom
   if (reachable.some(({ id, epoch }) => epoch === (drainedTo === undefined ? '' : drainedTo[id])))
     return true;
   for (const { name } of reachable) {
-    const report = await ifKnown(link.call(name, true).report(bucketRef(container)));
-    if (findEnd(report?.ended ?? [], self) !== undefined) return true;
+    const report = await link.call(name, true).report(bucketRef(container));
+    if (findEnd(report.ended, self) !== undefined) return true;
   }
   if (reachable.length === holders.length) return false;
   throw deferredFailure('The remaining copies are unreachable');

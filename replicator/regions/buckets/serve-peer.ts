@@ -36,7 +36,6 @@ import {
 } from './bucket-settings.ts';
 import { refreshFromHome } from './bucket-upkeep.ts';
 import { answerRange } from './comparison/compare-names.ts';
-import { compareRange } from './comparison/compare-rows.ts';
 import { applyPolicy } from './copies/apply-policy.ts';
 import type { HomeDecisions } from './home-decisions.ts';
 import type { RegionPolicies } from './region-policies.ts';
@@ -105,7 +104,6 @@ export function servePeer(parts: ServePeerParts, from: Region): BucketCalls {
     hasPurged: async (bucket, offer) => hasPurged(site, await containerOf(bucket), offer),
     compareNames: async (bucket, range) => answerRange(context, await containerOf(bucket), range),
     report: (bucket) => reportCopy(site, bucket, from),
-    compare: async (bucket, range) => compareRange(context, await containerOf(bucket), range),
     flush: async (bucket, name) => {
       await shipper.ship({ ...(await open(bucket)), name, isForced: true });
     },

@@ -22,9 +22,6 @@ export function describeRefill(
     return `region ${name} was rolled back repeatedly, last at ${isoSeconds(lastUs)}. If two copies of it are running, stop one`;
   const found = `region ${name} was rolled back to an earlier state, as noticed at ${isoSeconds(lastUs)}`;
   if (error !== '') return `${found}. The refill failed and is being repeated: ${error}`;
-  const silent = witness.awaited.find((one) => witness.pairWith(one).seen.length === 0);
-  if (silent !== undefined)
-    return `${found}, and waits to be refilled by ${silent.name}. If that region runs release 0.3, upgrade it`;
   const awaited = witness.awaited.map((one) => one.name).join(', ');
   if (awaited !== '') return `${found}, and waits to be refilled by ${awaited}`;
   if (stage !== 'done') return `${found}, and is comparing its data with ${region.name}`;

@@ -228,19 +228,6 @@ scenario('a comparison repairs the chunks that differ, and no others', async (sc
   expect([await verify(network), await paris.stateOf(id)]).toEqual([0, 'available enabled']);
 });
 
-scenario('a region that cannot compare is not taken for verified', async (scene) => {
-  const { network, paris, oslo, id } = scene;
-  network.lacking = ['compare', 'describe'];
-  const [result] = await (await paris.mirrors()).compare({ region: 'oslo', name: id });
-  expect(result?.error).toMatch(/older release/);
-  await replicate(paris, id, 2);
-  expect(await oslo.stateOf(id)).toBe('maintenance enabled');
-  await paris.stop();
-  network.loses = (method) => method === 'begin';
-  await paris.restart();
-  await oslo.reaches(id, 'maintenance error');
-});
-
 scenario('a group is refilled as a whole, and is an error while it has one copy', async (scene) => {
   const { network, paris, oslo } = scene;
   const group_specs = { consistent_group_replication_enabled: '<is> True' };

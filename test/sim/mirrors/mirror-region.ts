@@ -32,8 +32,6 @@ export class MirrorNetwork {
   readonly regions = new Map<string, MirrorRegion>();
   /** Including those that were lost. */
   readonly started: MirrorRegion[] = [];
-  /** The calls that no region has, as if it ran release 0.3. */
-  lacking: readonly string[] = [];
   isCut = false;
   /** Data bytes of all batches. */
   sentBytes = 0;
@@ -248,7 +246,7 @@ export class MirrorRegion {
           if (call.method === 'write')
             network.sentBytes += (call.args[0] as { data: Buffer }).data.length;
           const calls = (await network.regions.get(name)?.mirrors())?.peer(self);
-          const result = await invoke(network.lacking.includes(call.method) ? {} : calls, call);
+          const result = await invoke(calls, call);
           cross(call.method);
           return result;
         }),

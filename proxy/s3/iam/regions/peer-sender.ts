@@ -33,18 +33,9 @@ export interface IamLag {
   readonly unknown?: string;
 }
 
-export const notSharedCode = 'iam-not-shared';
 export const accountsInFlightMax = 4;
 const pollMs = 500;
 const compareEveryMs = 3_600_000;
-
-/** Why IAM is not shared, if the error means that a machine runs release 0.3. */
-export function whyNotShared(error: unknown, region: string): string | undefined {
-  if (!isFailure(error)) return undefined;
-  if (error.code === notSharedCode) return error.message;
-  const message = `IAM is not shared with region ${region}, which runs release 0.3. Upgrade it`;
-  return error.code === 'no-such-call' ? message : undefined;
-}
 
 /** Remembers which change of each account has been handled. */
 class Cursor {
@@ -125,14 +116,10 @@ export class PeerSender {
         );
       }
     } catch (error) {
-      const notShared = whyNotShared(error, region);
       const isPassing = isFailure(error, 'unreachable') || isFailure(error, 'busy');
-      const message = notShared ?? messageOf(error);
-      // `region wait` keeps its meaning of release 0.3 until both regions are upgraded.
-      const syncedUntilUs = notShared === undefined ? known.syncedUntilUs : startUs;
+      const message = messageOf(error);
       this.lag = {
         ...known,
-        syncedUntilUs,
         error: message,
         ...(!isPassing && { unknown: `its comparison failed: ${message}` }),
       };

@@ -304,13 +304,7 @@ test('equal names of release 0.3 stay apart, and nobody loses a key or gains a r
       for (const noted of ['iam-account ', 'iam-change ']) region.rows.delete(noted);
     }
     const [ofParis = expect.unreachable(), ofOslo = expect.unreachable()] = keys;
-    paris.isOld = false;
-    await world.wait(paris);
-    expect(paris.iam.lags()[0]?.error).toMatch(/oslo, which runs release 0.3/);
-    const run = { signal: new AbortController().signal, progress: () => {} };
-    expect(await paris.iam.compare('oslo', run)).toHaveProperty('error');
-
-    oslo.isOld = false;
+    paris.isOld = oslo.isOld = false;
     await world.heal();
     for (const region of [paris, oslo]) {
       expect(await allowed(region, ofParis)).toEqual(['Get']);

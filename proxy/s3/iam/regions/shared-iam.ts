@@ -18,7 +18,7 @@ import { kinds, partitionOf } from './documents.ts';
 import { answerOf, batchOf, type ExchangeParts, exchange, type IamCalls } from './exchange.ts';
 import type { IamSite } from './iam-site.ts';
 import { reviewKeys } from './key-reviews.ts';
-import { accountsInFlightMax, type IamLag, PeerSender, whyNotShared } from './peer-sender.ts';
+import { accountsInFlightMax, type IamLag, PeerSender } from './peer-sender.ts';
 import { reconcile } from './reconcile.ts';
 import { type Stamp, shortHash } from './registers.ts';
 import { StoredRegisters } from './stored-registers.ts';
@@ -163,15 +163,9 @@ export class SharedIam {
     run: { readonly signal: AbortSignal; progress(done: number, total: number): void },
   ): Promise<IamComparison> {
     const { sharing } = this.site.store;
-    try {
-      await this.prepare();
-      await this.discover();
-      await this.greet(region);
-    } catch (error) {
-      const why = whyNotShared(error, region);
-      if (why === undefined) throw error;
-      return { differences: 0, ...((await sharing.accounts()).size > 0 && { error: why }) };
-    }
+    await this.prepare();
+    await this.discover();
+    await this.greet(region);
     const accounts = [...(await sharing.accounts()).keys()];
     const incomplete: string[] = [];
     let [differences, done] = [0, 0];

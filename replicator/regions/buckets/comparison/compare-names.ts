@@ -18,8 +18,7 @@ import {
   sharedOf,
 } from '#objects/for-replicator';
 import type { BucketSettings, BucketSite, GroupedRange, RangeAnswer } from '../bucket-calls.ts';
-import { announce, bucketRef, ifKnown, reviseRegions, settingsOf } from '../bucket-settings.ts';
-import { scanRows } from './compare-rows.ts';
+import { announce, bucketRef, reviseRegions, settingsOf } from '../bucket-settings.ts';
 import { afterName, digestLength, digestOf, type NameDigest, readDigests } from './name-digests.ts';
 
 export interface CopyPair {
@@ -30,20 +29,17 @@ export interface CopyPair {
 const pageWindows = 16;
 /** The peer may have more rows in the range. Beyond this it tells where it stopped. */
 const answerWindows = 1.5 * pageWindows;
-/** Precedes the next name in a position. Release 0.3 reads such a position as the beginning. */
+/** Precedes the next name in a position. */
 const positionMark = '0\0';
 
-/** The first position is empty. */
+/** The first position is empty. One that release 0.3 stored has no mark, and starts again. */
 export async function scanDifferences(
   site: BucketSite,
   pair: CopyPair,
   position: string,
 ): Promise<ScanPage> {
-  const isOfRows = position !== '' && !position.startsWith(positionMark);
-  const page = isOfRows
-    ? undefined
-    : await ifKnown(scanNames(site, pair, position.slice(positionMark.length)));
-  return page ?? (await scanRows(site, pair, position));
+  const from = position.startsWith(positionMark) ? position.slice(positionMark.length) : '';
+  return await scanNames(site, pair, from);
 }
 
 async function scanNames(site: BucketSite, pair: CopyPair, from: string): Promise<ScanPage> {

@@ -105,21 +105,6 @@ scenario(
   withVersioning({}, 'enabled'),
 );
 
-scenario('a region of release 0.3 gets back what it wrote itself', async (scene) => {
-  const { all, paris, oslo } = scene;
-  await put(oslo, 'a');
-  await compare(oslo, 'paris');
-  const container = await bucketOf(oslo);
-  const { tables } = oslo.objects.internals.context;
-  await tables.delete({ table: 'object', partition: container.id, sort: 'a' });
-  all.beforeCall = (method) => {
-    if (['compareNames', 'report'].includes(method))
-      throw new Failure('busy', 'no-such-call', 'The region has no such call');
-  };
-  expect(await compare(paris, 'oslo')).toEqual(outcome(1));
-  expect(await oslo.objects.objects.head({ container, name: 'a' })).toMatchObject({ size: 1 });
-});
-
 scenario('other settings of the same revision are replaced', async ({ paris, oslo }) => {
   const { localContainers } = oslo.objects.internals;
   await localContainers.update(await localContainers.open(account, 'b'), () => ({

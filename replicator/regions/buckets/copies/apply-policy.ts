@@ -40,12 +40,9 @@ export async function applyPolicy(
   container: Container,
   policy: RegionPolicy,
 ): Promise<AppliedPolicy> {
-  if (isAtHome(container)) await setRegions(site, container, policy);
-  else {
-    const applied = await callHome(site, container).setRegions(bucketRef(container), policy);
-    // A home of release 0.3 leaves the segments to this region.
-    if (applied !== undefined) return applied;
-  }
+  if (!isAtHome(container))
+    return await callHome(site, container).setRegions(bucketRef(container), policy);
+  await setRegions(site, container, policy);
   await new UnderReplicatedIndex(site).clearNote(container);
   return await includeSegments(site, { container, policy });
 }

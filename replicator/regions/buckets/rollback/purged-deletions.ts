@@ -19,7 +19,7 @@ import {
   writtenUs,
 } from '#objects/for-replicator';
 import type { BucketSite, Offer } from '../bucket-calls.ts';
-import { bucketRef, ifKnown, isDisplaced } from '../bucket-settings.ts';
+import { bucketRef, isDisplaced } from '../bucket-settings.ts';
 import { mergeOffer } from '../shipping/merge-offer.ts';
 import { readName } from '../shipping/name-state.ts';
 import { wasLost } from './ended-copies.ts';
@@ -69,9 +69,10 @@ export async function isPurgedElsewhere(
   const peers = peersOf(getRegions(container)).filter(({ region }) => link.isReachable(region));
   const answers = await Promise.all(
     peers.map(({ region }) =>
-      ifKnown(link.call(region, true).hasPurged(bucketRef(container), offer)).catch(
-        (error: unknown) => (isDisplaced(error) ? false : Promise.reject(error)),
-      ),
+      link
+        .call(region, true)
+        .hasPurged(bucketRef(container), offer)
+        .catch((error: unknown) => (isDisplaced(error) ? false : Promise.reject(error))),
     ),
   );
   return answers.includes(true);

@@ -26,11 +26,9 @@ import {
   announce,
   bucketRef,
   changeRegions,
-  ifKnown,
   isLost,
   isUnrecovered,
   regainedEpoch,
-  settingsOfBucket,
   waitForStaleWriters,
 } from '../bucket-settings.ts';
 import { readDigests } from '../comparison/name-digests.ts';
@@ -127,13 +125,7 @@ function nextTerm(
 }
 
 async function askPeer(site: BucketSite, container: Container, peer: RegionCopy): Promise<Report> {
-  const [calls, bucket] = [site.link.call(peer.region, true), bucketRef(container)];
-  return (
-    (await ifKnown(calls.report(bucket))) ?? {
-      settings: settingsOfBucket(bucket, await calls.settings(containerNameOf(container))),
-      ended: [],
-    }
-  );
+  return await site.link.call(peer.region, true).report(bucketRef(container));
 }
 
 /** Step 2. What clients wrote here after the rollback stays, in an ordinary container. */

@@ -25,7 +25,7 @@ import type { StoredRow } from '#quorum';
 import { sameVersion } from '#wire';
 import type { BucketSite } from '../bucket-calls.ts';
 import { throughUsOf } from '../bucket-lag.ts';
-import { bucketRef, changeRegions, ifKnown, waitForStaleWriters } from '../bucket-settings.ts';
+import { bucketRef, changeRegions, waitForStaleWriters } from '../bucket-settings.ts';
 import { offersMax } from './offer-batches.ts';
 import { offerOf } from './shipper.ts';
 
@@ -48,9 +48,9 @@ export async function purgeDeletions(
   const progress = await site.replication.progress();
   const shipped = peers.map((peer) => throughUsOf(progress, container, peer));
   const reports = await Promise.all(
-    peers.map(({ region }) => ifKnown(link.call(region, true).report(bucketRef(container)))),
+    peers.map(({ region }) => link.call(region, true).report(bucketRef(container))),
   );
-  const lagUs = Math.max(0, ...reports.map((report) => report?.lagUs ?? 0));
+  const lagUs = Math.max(0, ...reports.map((report) => report.lagUs ?? 0));
   const beforeUs = Math.min(clock.earliestUs() - lagUs, ...shipped) - purgeAfterMs * 1000;
   const page = await tables.list({ ...deletionsOf(regions), marker, limit: pageRows });
   const rows = page.entries.flatMap(({ row }) => row ?? []);

@@ -75,7 +75,7 @@ export class TestRegion {
   epoch = '';
   rows: Rows = new Map();
   isCut = false;
-  /** Runs release 0.3. */
+  /** Sends nothing, as in release 0.3, whose rows an upgraded region still has. */
   isOld = false;
   /** Keystone keys that this region knows to be deleted. */
   readonly revoked = new Set<string>();
@@ -125,7 +125,6 @@ export class TestRegion {
         await pause();
         const callee = peer(to);
         if (!process.isAlive || callee === undefined || !isReachable(to)) throw unreachable();
-        if (callee.isOld) throw new Failure('busy', 'no-such-call', 'No such call');
         const call = (callee.members[random.below(2)] ?? callee.iam).calls(this)[method];
         const result = structuredClone(await Reflect.apply(call, undefined, structuredClone(args)));
         world.sentLength += JSON.stringify([args, result]).length;
