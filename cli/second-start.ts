@@ -38,7 +38,7 @@ async function refuseOtherAddress(folder: DataFolder, { host, portBase }: CloudS
   throw new Failure('conflict', 'other-address', message);
 }
 
-/** A running cloud keeps its services. A release without `--only` runs all of them. */
+/** A running cloud keeps its services. */
 export function refuseOtherServices(
   { only = 'all' }: CloudInfo,
   requested: ServiceSet | undefined,

@@ -15,8 +15,7 @@ export function sharedDriveNote(
   folder: DataFolder,
   { devices, replicas, capacity }: CloudStatus,
 ): string[] {
-  // An earlier release, which may still be running, does not report drives.
-  if (replicas <= 1 || capacity?.sharedDrives?.[0]?.length !== devices.length) return [];
+  if (replicas <= 1 || capacity.sharedDrives[0]?.length !== devices.length) return [];
   const freeBytes = capacity.rawFreeBytes;
   return [
     `All ${replicas} copies of the data are on one disk: 1 GiB takes ${replicas} GiB, so the free ${renderBytes(freeBytes)} hold ${renderBytes(freeBytes / replicas)}.`,

@@ -26,7 +26,14 @@ const endpoints = { s3: 'http://here:8081', identity: 'http://here:8082/v3', api
 /** A healthy new cloud, but for `changes`. */
 const statusOf = (changes: object = {}) =>
   ({
-    ...{ healthy: true, problems: [], repaired: [], containers: [], missingRequirements: [], services: [] },
+    ...{
+      healthy: true,
+      problems: [],
+      repaired: [],
+      containers: [],
+      missingRequirements: [],
+      services: [],
+    },
     ...{ version: '0.5.0', commit: null, uptimeSeconds: 7_200, replicas: 3, capacity, endpoints },
     ...{
       notes: [note],
@@ -35,6 +42,8 @@ const statusOf = (changes: object = {}) =>
     },
     machines: [{ ifLost: { survives: false } }],
     redundancy: { unavailable: 0 },
+    ...{ processes: [], jobs: [], regions: [], accelerators: {}, datapaths: {} },
+    resilience: { survives: null },
     devices: names.map((name) => ({ ...device, name })),
     copies: {
       copiedBytes: 0,
@@ -101,7 +110,6 @@ test('other notes, and what fits with each erasure code, need no --verbose', () 
 test.each([
   ['only some devices share a disk', { capacity: { ...capacity, sharedDrives: [['d1', 'd2']] } }],
   ['a device is unused', { devices: names.map((name, weight) => ({ ...device, name, weight })) }],
-  ['an older release is running', { diskLoss: undefined }],
 ])('the note on placement is shown if %s', (_, changes) => {
   expect(renderStatus(statusOf(changes))).toContain(note);
 });
@@ -151,8 +159,12 @@ test('a device that did not open leaves the verdict on a cloud with one disk as 
 
 test('up suggests a server only where one can run', () => {
   const suggests = (only: 'all' | 'storage', coming: boolean) => {
-    const missingRequirements = [{ what: 'servers', reason: 'no QEMU', advice: 'install it', coming }];
-    const text = renderWelcome({ ...info, only }, statusOf({ missingRequirements }), { secrets: false });
+    const missingRequirements = [
+      { what: 'servers', reason: 'no QEMU', advice: 'install it', coming },
+    ];
+    const text = renderWelcome({ ...info, only }, statusOf({ missingRequirements }), {
+      secrets: false,
+    });
     return text.includes('pileus server create server1');
   };
   expect(suggests('all', true)).toBe(true);

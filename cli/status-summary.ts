@@ -7,22 +7,18 @@ import type { BackupRecord, LastBackup } from './backup/last-backup.ts';
 import { renderSpan } from './commands/disks/job-text.ts';
 import { printableLine } from './commands/printable.ts';
 
-/** An older release, which may still be running, reports only some of it. */
-type Reported = Partial<CloudStatus>;
-
 /** A majority of fewer replicas does not outlast the loss of one. */
 const redundantReplicasMin = 3;
 
-export function capacityText({ capacity, replicas }: Reported): string | undefined {
-  if (capacity === undefined) return undefined;
+export function capacityText({ capacity, replicas }: CloudStatus): string {
   const { usedBytes, freeBytes, rawUsedBytes, rawFreeBytes } = capacity;
   const raw = `${replicas} replica${replicas === 1 ? '' : 's'} on ${renderBytes(rawUsedBytes + rawFreeBytes)} raw`;
   return `${renderBytes(usedBytes)} used, ${renderBytes(freeBytes)} free of ${renderBytes(usedBytes + freeBytes)} (${raw})`;
 }
 
 /** The fullest disk is named only if there are several. */
-export function fillText({ capacity, devices = [] }: Reported): string | undefined {
-  const fill = capacity?.fill;
+export function fillText({ capacity, devices }: CloudStatus): string | undefined {
+  const fill = capacity.fill;
   if (fill === undefined) return undefined;
   const there = devices.some(({ node }) => node !== fill.node) ? ` on ${fill.node}` : '';
   const which = devices.some(({ name }) => !fill.devices.includes(name))
@@ -40,8 +36,8 @@ function forecastText({ fullAt, fullInSeconds, rawGrowthBytesPerDay: growth }: F
 }
 
 /** Volumes and images are one item, because only the control plane knows their names. */
-export function consumersText({ capacity, space }: Reported): string | undefined {
-  if (capacity?.fill === undefined) return undefined;
+export function consumersText({ capacity, space }: CloudStatus): string | undefined {
+  if (capacity.fill === undefined) return undefined;
   const own = [
     ...(capacity.largestBuckets ?? []).map(({ name, bytes }) => ({
       name: `bucket ${name}`,
@@ -57,15 +53,15 @@ export function consumersText({ capacity, space }: Reported): string | undefined
 }
 
 /** A failed device holds nothing that could be read, and its disk may be unknown. */
-export function isOnOneDisk({ devices = [], capacity }: Reported): boolean {
+export function isOnOneDisk({ devices, capacity }: CloudStatus): boolean {
   const working = devices.filter(({ state }) => state !== 'failed');
   const holdsAll = (names: readonly string[]) => working.every(({ name }) => names.includes(name));
-  return working.length === 1 || (capacity?.sharedDrives ?? []).some(holdsAll);
+  return working.length === 1 || capacity.sharedDrives.some(holdsAll);
 }
 
-/** The verdict, and then its causes and remedies. Empty if the cloud does not report enough. */
-export function survivalLines(status: Reported): string[] {
-  const { machines = [], diskLoss, replicas = redundantReplicasMin } = status;
+/** The verdict, and then its causes and remedies. */
+export function survivalLines(status: CloudStatus): string[] {
+  const { machines, diskLoss, replicas } = status;
   if (machines.length > 1)
     return machines.every(({ ifLost }) => ifLost.survives)
       ? ['would survive the loss of any one machine']
@@ -108,7 +104,7 @@ export function survivalLines(status: Reported): string[] {
 export const keyExportAdvice =
   "Without the master key, the loss of the data folder's disk takes all users, settings and encrypted data. Keep the key on another machine: `pileus master-key export > FILE`";
 
-export const keyExportLines = ({ diskLoss }: Reported): string[] =>
+export const keyExportLines = ({ diskLoss }: CloudStatus): string[] =>
   diskLoss?.dataFolderCopy?.isKeyExported === false ? [keyExportAdvice] : [];
 
 export function backupText(backup: LastBackup | undefined, nowMs: number): string {

@@ -22,11 +22,9 @@ export interface WelcomeOptions {
   readonly backup?: LastBackup | undefined;
 }
 
-type ServiceStatus = Pick<CloudStatus, 'missingRequirements' | 'services'> & Partial<CloudStatus>;
-
 export function renderWelcome(
   info: CloudInfo,
-  status: ServiceStatus,
+  status: CloudStatus,
   { secrets, isVerbose = false, notes = [], backup }: WelcomeOptions,
 ): string {
   const { missingRequirements: missing } = status;
@@ -58,7 +56,7 @@ export function renderWelcome(
 const field = (label: string, text: string | undefined): string[] =>
   text === undefined ? [] : [`  ${label.padEnd(12)}${text}`];
 
-function renderSummary(status: ServiceStatus, backup: LastBackup | undefined): string[] {
+function renderSummary(status: CloudStatus, backup: LastBackup | undefined): string[] {
   const unhealthy = 'NOT HEALTHY. For the causes and remedies: pileus status';
   return [
     ...field('Health', status.healthy === true ? 'healthy' : unhealthy),
@@ -179,17 +177,16 @@ export function renderInvitation({ token, host, machines, isForReturn }: MemberI
   ].join('\n');
 }
 
-const isWithoutQuorum = ({ redundancy }: Partial<ServiceStatus>): boolean =>
+const isWithoutQuorum = ({ redundancy }: CloudStatus): boolean =>
   (redundancy?.unavailable ?? 0) > 0;
 
-function caveatOf(status: ServiceStatus): string {
+function caveatOf(status: CloudStatus): string {
   if (isWithoutQuorum(status)) return ', but NOT HEALTHY: requests fail until this is corrected';
   return renderOutages(status).length > 0 ? ', but not every service has started' : '';
 }
 
-/** A running cloud of an older release reports no services. */
-export function renderOutages(status: Partial<ServiceStatus>): string[] {
-  const { services = [], problems = [] } = status;
+export function renderOutages(status: CloudStatus): string[] {
+  const { services, problems } = status;
   return isWithoutQuorum(status)
     ? problems.map((problem) => printableLine(runnable(problem)))
     : downServices(services).map(outageText);

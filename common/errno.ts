@@ -67,7 +67,7 @@ export function errnoNameOf(error: Error): string | undefined {
   if (/^E[A-Z0-9_]+$/.test(code) && !code.startsWith('ERR_')) return code;
   if ('syscall' in error && 'errno' in error && typeof error.errno === 'number')
     return errnoName(Math.abs(error.errno));
-  // An index process, or a member of release 0.4, sends the code without the number.
+  // An index process sends the code without the number.
   const unknown = /^Unknown system error -(\d+)$/.exec(code);
   if (unknown !== null) return errnoName(Number(unknown[1]));
   if (code !== 'LEVEL_IO_ERROR') return undefined;

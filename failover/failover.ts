@@ -317,7 +317,7 @@ export class Failover {
     const { name } = peers.self;
     const mode = this.modes.mode();
     const missing = [...new Set([...lost, ...namesOfAway(membership.map, damage)])];
-    // The members were faster than the operator, or than a script for an earlier release.
+    // The members were faster than the operator.
     if (before.serving && mode.hasFailedOver?.() === true) {
       await this.switchover(name);
       return { ...noLoss, changed: true };

@@ -30,8 +30,6 @@ export interface SessionParts {
 }
 
 const Hello = Type.Object({
-  /** Absent on members, which always do, and on compute hosts up to release 0.5. */
-  tellsShutdowns: Type.Optional(Type.Boolean()),
   ...ProgramIdentity.properties,
   nbdSocketPath: Type.String({ minLength: 1, maxLength: 107 }),
 });
@@ -156,12 +154,10 @@ export class HostSessions {
       space,
       direct: own?.member && directMigration(client, own.member.name),
       zone: own?.member?.availabilityZone,
-      ...((own || hello.tellsShutdowns) && {
-        hasShutDown: async (id) => {
-          const answer = await client.call('has-shut-down', { id });
-          return answer === 'host-stopping' ? answer : answer === true;
-        },
-      }),
+      hasShutDown: async (id) => {
+        const answer = await client.call('has-shut-down', { id });
+        return answer === 'host-stopping' ? answer : answer === true;
+      },
       nbdSocketPath: hello.nbdSocketPath,
       ...(network === undefined ? {} : { network }),
     });

@@ -23,7 +23,7 @@ const Node = Type.Object({
   /** The node's unix socket, if it may run on the controller's machine. */
   socket: Type.Optional(Type.String()),
   devices: Type.Array(Type.Integer({ minimum: 0, maximum: 65_534 })),
-  /** A member's place, which its devices share. Controllers up to release 0.5.0 omit it. */
+  /** A member's place, which its devices share. Absent in maps stored up to release 0.5.0. */
   region: Type.Optional(Type.Integer({ minimum: 0 })),
   zone: Type.Optional(Type.Integer({ minimum: 0 })),
   /** SHA-256 of the only accepted certificate. If absent, any of the cluster CA is accepted. */
@@ -69,7 +69,7 @@ export const withAcceptedLoss = (map: ClusterMap): ClusterMap => ({
 
 type Epochs = Pick<ClusterMap, 'epoch' | 'lossEpoch'>;
 
-/** Release 0.5.0 stores a map without its `lossEpoch`, so one of the same epoch can add to it. */
+/** Release 0.5.0 stored a map without its `lossEpoch`, so one of the same epoch can add to it. */
 export const supersedes = (map: Epochs, known: Epochs): boolean =>
   (map.epoch - known.epoch || (map.lossEpoch ?? 0) - (known.lossEpoch ?? 0)) > 0;
 

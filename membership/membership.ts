@@ -213,7 +213,7 @@ export class Membership {
     this.isLed = true;
     return this.whileUnchanged(async () => {
       if (!supersedes(map, this.current)) return;
-      // A controller of release 0.5.0 omits it.
+      // A map that release 0.5.0 stored lacks it.
       const { lossEpoch = this.current.lossEpoch } = map;
       await this.activate(lossEpoch === undefined ? map : { ...map, lossEpoch });
     });

@@ -51,7 +51,7 @@ export const rowMetaBytesMax = 4 * 1024 * 1024;
 export const rowBodyBytesMax = 64 * 1024;
 export const blobBytesMax = 64 * 1024 * 1024;
 export const blobReadBytesMax = 1024 * 1024;
-/** For a device of this process. Nodes of release 0.3 refuse more than `blobReadBytesMax`. */
+/** For a device of this process. */
 export const localBlobReadBytesMax = 9 * blobReadBytesMax;
 /** A hard disk takes three times as long for a read of this size as for the seek before it. */
 export const longReadBytes = 4 * blobReadBytesMax;
@@ -110,7 +110,6 @@ export interface ScanRequest extends PartitionName {
   readonly reverse?: boolean;
   /** 1 to `scanRowsMax`, counting the tombstones that are returned. */
   readonly limit: number;
-  /** A device of release 0.5 or earlier ignores this. */
   readonly sparse?: SparseScan | undefined;
   readonly fence?: Fence | undefined;
 }
@@ -198,7 +197,7 @@ export interface DeviceStatus {
   readonly usedBytes: number;
   /** The part of `usedBytes` that compaction can reclaim. */
   readonly deadBytes: number;
-  /** Beside `usedBytes`. Absent for in-memory devices, and from nodes of older releases. */
+  /** Beside `usedBytes`. Absent for in-memory devices. */
   readonly indexBytes?: number;
   readonly ballastBytes?: number;
   /** Differs after every change of the device's content, and after a restart. Absent likewise. */
@@ -216,7 +215,7 @@ export interface DeviceStatus {
   readonly lacksFragments?: boolean;
   /** A message for the operator, such as damage that the device has detected and repaired. */
   readonly notice?: string;
-  /** Absent for in-memory devices, and from nodes of older releases. */
+  /** Absent for in-memory devices. */
   readonly disk?: DiskStatus;
 }
 

@@ -127,7 +127,7 @@ export class PeerRouter implements Router {
       try {
         return await call(this.peers.callsOf(gateway));
       } catch (error) {
-        // It is down, stopping, or of an earlier release.
+        // It is down or stopping.
         if (!isFailure(error) || error.kind === 'bug') throw error;
         return undefined;
       }

@@ -55,16 +55,6 @@ describe('a snapshot with an expiry', () => {
     await cloud.volumes.delete(id);
   });
 
-  test('gets it from the caller if the holder leaves it out', async () => {
-    const { cloud, id, left } = await start();
-    const { local } = cloud.volumes.routerParts;
-    const { pin } = local;
-    local.pin = (head, { expiresUs: _unknown, ...request }) => pin(head, request);
-    expect((await cloud.volumes.snapshot(id, { keepS: 100 })).expiresUs).toBeDefined();
-    await cloud.expireAfter(100);
-    expect(await left()).toEqual([]);
-  });
-
   test('is deleted although another volume fails, which is tried again', async () => {
     const { cloud, id, left } = await start();
     const other = await cloud.create();

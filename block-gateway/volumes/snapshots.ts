@@ -2,7 +2,6 @@
 import { type Random, randomUuid } from '#common';
 import type { VolumeHead } from '../engine/head/head.ts';
 import { scheduleExpiry } from '../engine/points/expiry-rows.ts';
-import { isSamePin, type Pin } from '../engine/points/pin-rows.ts';
 import { volumeIdOf } from './contents/content-row.ts';
 import { GroupSnapshots } from './group-snapshots.ts';
 import { checkSnapshot, expiryAfter } from './new-volume.ts';
@@ -31,18 +30,9 @@ export class Snapshots {
     checkSnapshot(id, name);
     const expiresUs = keepS === undefined ? undefined : expiryAfter(context.clock, keepS);
     const times = { ...(atMs !== undefined && { atMs }), ...(expiresUs && { expiresUs }) };
-    // A request that finds a snapshot with its ID must not give that an expiry.
-    const isNew = expiresUs !== undefined && (await points.findSnapshot(head.id, id)) === undefined;
-    let pin = await points.pin(head, { id, name, state: 'live', ...times });
-    if (isNew && pin.expiresUs === undefined) pin = await this.date(pin, expiresUs);
+    const pin = await points.pin(head, { id, name, state: 'live', ...times });
     if (pin.expiresUs !== undefined) await scheduleExpiry(context.tables, head.id, pin.expiresUs);
     return snapshotOf(volumeIdOf(head), pin);
-  }
-
-  /** A holder of a release up to 0.5.0 leaves out the expiry. */
-  private async date(pin: Pin, expiresUs: number): Promise<Pin> {
-    const dated = (present: Pin) => (isSamePin(present, pin) ? { ...present, expiresUs } : present);
-    return (await this.parts.points.change(pin.volume, pin.id, dated)) ?? pin;
   }
 
   async takeTogether(

@@ -1,6 +1,6 @@
 /**
  * A revert that keeps the state before it as an expiring snapshot, its *undo point*:
- *   1. The holder hands the volume over, since one of release 0.5.0 would revert without the pin.
+ *   1. The holder hands the volume over, so that nothing writes between the pin and the revert.
  *   2. While the volume is closed here, its state is pinned.
  *   3. The compare-and-set fails if the volume was opened since, so the pin has all writes.
  *

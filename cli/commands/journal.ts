@@ -100,7 +100,6 @@ function renderAudit(records: readonly AuditSummary[]): string {
       line.at,
       line.user_name ?? line.user_id ?? '-',
       line.project_name ?? line.project_id ?? '-',
-      // A controller of release 0.3 sends neither a description nor details.
       line.description ?? line.action,
       line.resource_name ?? line.resource_id ?? '-',
       String(line.status),

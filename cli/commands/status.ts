@@ -57,7 +57,7 @@ export function statusCommand(): Command {
     });
 }
 
-/** Scripts rely on the first word, and on the lines of `--verbose`, which release 0.3 had. */
+/** Scripts rely on the first word, and on the lines of `--verbose`. */
 export function renderStatus(status: CloudStatus, options: StatusOptions = {}): string {
   const { all = false, verbose, backup } = options;
   const isVerbose = all || verbose === true;
@@ -66,8 +66,7 @@ export function renderStatus(status: CloudStatus, options: StatusOptions = {}): 
     ...texts.slice(0, shownMax).map((text) => `  ${mark} ${printableLine(text)}`),
     ...renderRest(texts.length - shownMax, what),
   ];
-  // An older release, which may still be running, lists neither processes nor jobs.
-  const { processes = [], jobs = [], copies, ring, verification } = status;
+  const { processes, jobs, copies, ring, verification } = status;
   const records = copies.irreparable.filter(({ what }) => what === 'row' || what === 'blob');
   const irreparable = records.map(
     ({ what, name, device, reason }) => `${what} ${name} on ${device}: ${reason}`,
@@ -128,10 +127,10 @@ const isInSummary = (note: string, status: CloudStatus): boolean =>
 const hasUnusedDevice = ({ devices }: CloudStatus): boolean =>
   devices.some(({ weight }) => weight === 0);
 
-/** Release 0.1 reports no capacity. With one policy, the first line already says what fits. */
-function renderCapacity(status: Partial<CloudStatus>, isVerbose: boolean): string[] {
+/** With one policy, the first line already says what fits. */
+function renderCapacity(status: CloudStatus, isVerbose: boolean): string[] {
   const text = capacityText(status);
-  const parts = (status.capacity?.policies ?? []).map(({ code, freeBytes, limitedBy }) => {
+  const parts = status.capacity.policies.map(({ code, freeBytes, limitedBy }) => {
     const limit = isVerbose && limitedBy.length > 0 ? `, until ${limitedBy.join('/')} is full` : '';
     return `${renderBytes(freeBytes)} as ${code ?? 'replicas'}${limit}`;
   });
@@ -184,7 +183,7 @@ const renderEndpoints = ({ endpoints: { s3, dashboard } }: CloudStatus): string[
   'details    pileus status --verbose',
 ];
 
-const renderAllEndpoints = ({ services = [], endpoints }: CloudStatus): string[] => [
+const renderAllEndpoints = ({ services, endpoints }: CloudStatus): string[] => [
   ...(services.some(({ state }) => state === 'disabled')
     ? ['Storage only. To add the other services: pileus down, then pileus up --only all', '']
     : []),
@@ -232,7 +231,7 @@ function renderContents(devices: CloudStatus['devices'], isCluster: boolean): st
   return [isCluster ? `${headings}  machine` : headings, ...lines];
 }
 
-function renderHosts({ accelerators = {}, datapaths = {} }: CloudStatus): string[] {
+function renderHosts({ accelerators, datapaths }: CloudStatus): string[] {
   return Object.entries(accelerators).map(([host, accelerator]) => {
     const emulation = accelerator === 'tcg' ? ' (emulation)' : '';
     return `host ${host}: accelerator ${accelerator}${emulation}, datapath ${datapaths[host] ?? 'none'}`;

@@ -280,13 +280,7 @@ async function invitationFor(folder: DataFolder, options: UpOptions) {
       : (masterKey !== undefined || fs.existsSync(restoreMarkerPath(folder))) &&
         (await call(folder, 'status')).redundancy.unavailable > 0;
   if (!isDue || foreground === true) return undefined;
-  try {
-    return await call(folder, 'member-invite');
-  } catch (error) {
-    // An earlier release is still running.
-    if (isFailure(error, 'missing')) return undefined;
-    throw error;
-  }
+  return await call(folder, 'member-invite');
 }
 
 function showing(options: UpOptions, firstStart: FirstStartOptions) {

@@ -6,7 +6,6 @@ import { commit, version, versionText } from '#membership/version';
 import { call } from '#server/operator/client';
 import { cloudCommand, folderOf, type OutputOptions, print } from './options.ts';
 
-/** A cloud of release 0.3 or earlier reports no commit. */
 export const renderVersion = (status: Pick<CloudStatus, 'version' | 'commit'>): string =>
   status.commit ? `${status.version} (${status.commit})` : status.version;
 
@@ -14,7 +13,7 @@ export function versionCommand(): Command {
   const about = 'show the version and commit of this program, and of the running cloud';
   return cloudCommand('version', about).action(async (options: OutputOptions) => {
     const running = await call(folderOf(options), 'status').then(
-      (status) => ({ version: status.version, commit: status.commit ?? null }),
+      (status) => ({ version: status.version, commit: status.commit }),
       (error: unknown) => {
         if (!isFailure(error) || error.kind === 'bug') throw error;
         if (error.code !== 'not-running') process.stderr.write(`warning: ${error.message}\n`);

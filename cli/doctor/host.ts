@@ -67,7 +67,7 @@ export async function hostNameFindings(host: string, resolve = addressesOf): Pro
   }
 }
 
-/** Hosts that work, but slowly. A running cloud of an older release lacks these fields. */
+/** Hosts that work, but slowly. */
 export function speedWarnings({
   accelerators = {},
   datapaths = {},

@@ -15,6 +15,8 @@ test.each([
     ifLost: { survives, consequences: [] },
   }));
   const resilience = { survives: domain, losesMajority: false };
-  const lines = renderMachines(partial({ machines, resilience, redundancy: { degraded: 0 } }));
+  const lines = renderMachines(
+    partial({ machines, regions: [], resilience, redundancy: { degraded: 0 } }),
+  );
   expect(lines.filter((line) => line.includes('any one'))).toEqual(expected);
 });

@@ -8,12 +8,10 @@ import type {
 } from '#membership/status/machine-types';
 import { renderTable } from '../commands/table.ts';
 
-/** An older release, which may still be running, reports none of it. */
-type Reported = Partial<MachinesSummary & Pick<CloudStatus, 'resilience'>>;
+type Reported = MachinesSummary & Pick<CloudStatus, 'resilience'>;
 
 export function renderMachines(status: Reported): string[] {
-  const { machines = [], redundancy } = status;
-  if (redundancy === undefined) return [];
+  const { machines, redundancy } = status;
   const failures = singleFailures(status);
   if (machines.length === 1) return failures;
   const survivesAny = machines.every(({ state, ifLost }) => state === 'down' || ifLost.survives);
@@ -41,7 +39,6 @@ export function renderMachines(status: Reported): string[] {
 const survivesMachine = 'This cloud survives the loss of any one machine.';
 
 function renderResilience({ resilience }: Reported): string[] {
-  if (resilience === undefined) return [];
   const { survives, losesMajority } = resilience;
   if (survives === null) return ['Its data would not stay available if one more device failed.'];
   const caveat = losesMajority
@@ -51,7 +48,7 @@ function renderResilience({ resilience }: Reported): string[] {
 }
 
 /** One line for each machine or region whose loss the cloud would not survive. */
-export function singleFailures({ machines = [], regions = [] }: Reported): string[] {
+export function singleFailures({ machines, regions }: Reported): string[] {
   if (machines.length === 1)
     return [
       'This cloud would not survive the loss of its only machine: keep backups, or add two machines.',

@@ -47,7 +47,7 @@ export const HostCapabilities = Type.Object({
   bootFeatures: Names,
   cpuModels: Names,
   machineTypes: Names,
-  /** Whether it can build the bridge of `qemu/slots.ts`. Release 0.3 and earlier cannot. */
+  /** Always true. A controller of release 0.6 needs it to move a guest with a PCI bridge. */
   pciBridge: Type.Optional(Type.Boolean()),
 });
 export type HostCapabilities = Static<typeof HostCapabilities>;
@@ -68,8 +68,6 @@ export function recordedCpu({ cpu }: DeviceLayout = {}): VirtualCpu | undefined 
 export function incompatibility(guest: DeviceLayout, host: HostCapabilities): string | undefined {
   if (guest.machine !== undefined && !host.machineTypes.includes(guest.machine))
     return `its QEMU does not have the machine type ${guest.machine}`;
-  if (guest.bridge !== undefined && host.pciBridge !== true)
-    return "it runs an earlier release of Pileus, which cannot provide the server's PCI bridge";
   const cpu = recordedCpu(guest);
   if (cpu === undefined) return undefined;
   const mismatch = cpuMismatch(cpu, host.fullCpu);

@@ -104,13 +104,6 @@ test('rejects a CPU record that would add options to the command line', () => {
     );
 });
 
-test('a guest with a PCI bridge cannot move to a host of release 0.3', () => {
-  const guest = { bridge: 'pci-bridge' };
-  expect(incompatibility(guest, hostWith())).toContain('earlier release');
-  expect(incompatibility(guest, { ...hostWith(), pciBridge: true })).toBeUndefined();
-  expect(incompatibility({}, hostWith())).toBeUndefined();
-});
-
 test('a guest continues on a QEMU that has dropped pcommit', () => {
   const cpu = JSON.stringify({ ...haswell, features: [...haswell.features, 'pcommit'] });
   expect(incompatibility({ cpu }, hostWith())).toBeUndefined();

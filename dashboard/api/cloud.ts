@@ -74,8 +74,7 @@ export interface Health {
   readonly commit?: string | null;
   readonly uptimeSeconds: number;
   readonly devices: readonly Device[];
-  /** Absent while the controller runs an older release. */
-  readonly jobs?: readonly Job[];
+  readonly jobs: readonly Job[];
   readonly degraded: boolean;
   readonly replicas: number;
   readonly machines: readonly Machine[];
@@ -114,8 +113,7 @@ export interface Health {
     readonly comparedSecondsAgo?: number | null;
     readonly fragments: { readonly lacking: number };
   };
-  /** Absent while the controller runs release 0.4. */
-  readonly verification?: {
+  readonly verification: {
     readonly completedAt: string | null;
     readonly lost: number | null;
     readonly unavailable: number | null;

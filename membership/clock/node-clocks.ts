@@ -64,7 +64,7 @@ export class NodeClocks {
     return wrong.map(({ name, offsetUs }) => wrongClockProblem(name, offsetUs));
   }
 
-  /** Until the connection ends. Release 0.3 does not serve the calls. */
+  /** Until the connection ends. */
   async follow(name: string, peer: Peer): Promise<void> {
     const ended = new AbortController();
     void peer.ended.then(() => ended.abort());

@@ -1,7 +1,6 @@
 /** Has every member check a change of the settings before any stores it. */
 import { Failure, isFailure } from '#common';
 import type { SettingsProposal, SettingsVerdict } from '../call-types.ts';
-import { runsOlderRelease } from '../members/liveness/successors.ts';
 import type { MemberContext } from '../members/member-interfaces.ts';
 import { refuseOtherWork } from '../record/planned-work.ts';
 
@@ -31,8 +30,6 @@ async function checkMembers(
       if (isChange) throw refusal('is down, and cannot check the change. Start it first');
       continue;
     }
-    // Release 0.5.0 checks the shared file instead, before the first member restarts.
-    if (runsOlderRelease(peers.verdict(), name, peers.self.name)) continue;
     try {
       const verdict = await peers.of<Checker>(name, service).check(proposal);
       for (const warning of verdict.warnings) warnings.add(warning);

@@ -43,7 +43,7 @@ export class MemberWitnesses {
   private readonly core: MemberCore;
   private readonly guard: RollbackGuard;
   private readonly life: string;
-  /** The last report of each reachable member. Release 0.3 sends none. */
+  /** The last report of each reachable member. */
   private readonly reports = new Map<string, Heard>();
   private isLearning = false;
 

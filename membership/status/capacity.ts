@@ -24,7 +24,7 @@ export function capacityOf(
   ring: Ring,
   devices: ReadonlyMap<number, DeviceUsage>,
   { sharedFileSystems = [], codes = [] }: CapacityOptions = {},
-): CapacityStatus & Required<Pick<CapacityStatus, 'policies'>> {
+): Omit<CapacityStatus, 'sharedDrives'> {
   const living = [...devices]
     .map(([id, device]) => ({ ...device, id }))
     .filter(({ state }) => state !== 'failed');

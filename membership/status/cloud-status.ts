@@ -112,7 +112,7 @@ export interface RepairSummary {
   /** The sum over all devices. */
   readonly healed: number;
   readonly scrubbedBytes: number;
-  /** The oldest of the devices' last complete scrubs; null while one has none. Not in 0.4. */
+  /** The oldest of the devices' last complete scrubs; null while one has none. */
   readonly scrubbedAt?: string | null;
   /** The state of erasure-coded blobs. */
   readonly fragments: {
@@ -129,8 +129,8 @@ export interface RepairSummary {
     readonly searchedSecondsAgo: number | undefined;
     readonly mode: 'on' | 'report' | 'off';
     readonly suspects: number;
-    /** Those that are kept for `replicator.orphanKeepMs`. Release 0.4 does not report it. */
-    readonly condemned?: number;
+    /** Those that are kept for `replicator.orphanKeepMs`. */
+    readonly condemned: number;
     /** Unreferenced blobs that remain, in `report` mode or because collection is blocked. */
     readonly due: number;
     readonly freedBlobs: number;
@@ -162,13 +162,13 @@ export interface CloudStatus {
   /** Unhealthy for reasons that do not affect requests: `/health` still answers 200. */
   readonly degraded: boolean;
   readonly problems: readonly string[];
-  /** Those of `problems` that concern a device or its machine. Releases before 0.5 omit it. */
-  readonly problemsByDevice?: Readonly<Record<string, readonly string[]>>;
+  /** Those of `problems` that concern a device or its machine. */
+  readonly problemsByDevice: Readonly<Record<string, readonly string[]>>;
   /** Failing background work of this process and its peers. `problems` lists it too. */
   readonly failingWork: readonly NodeWork[];
   /** The clouds that `pileus region join` has connected, including this one. */
   readonly joinedRegions?: readonly JoinedRegionStatus[];
-  /** Absent while it is unknown, and in release 0.5.0 and earlier ones. */
+  /** Absent while it is unknown. */
   readonly backup?: BackupStatus | undefined;
   readonly replicas: number;
   /** Damage that was found and repaired. */
@@ -182,15 +182,14 @@ export interface CloudStatus {
   readonly pid: number;
   readonly processes: readonly ProcessStatus[];
   readonly version: string;
-  /** Null if the installation does not record it. Releases before 0.4 omit it. */
-  readonly commit?: string | null;
+  /** Null if the installation does not record it. */
+  readonly commit: string | null;
   readonly machines: readonly ClusterMachineStatus[];
   /** The ring's regions. Their `ifLost` covers stored data. */
   readonly regions: readonly RingRegionStatus[];
   readonly redundancy: RedundancyStatus;
-  /** Releases up to 0.5.0 omit it. */
-  readonly resilience?: Resilience;
-  /** Only of a cloud with one machine. Releases up to 0.5 omit it. */
+  readonly resilience: Resilience;
+  /** Only of a cloud with one machine. */
   readonly diskLoss?: {
     /** All data stays available after the loss of any one drive that holds devices. */
     readonly survives: boolean;
@@ -204,7 +203,7 @@ export interface CloudStatus {
     readonly dataFolderCopy?: { readonly isKeyExported: boolean };
   };
   readonly capacity: CapacityStatus;
-  /** Absent while it is unknown, and before release 0.5. */
+  /** Absent while it is unknown. */
   readonly space?: SpaceStatus | undefined;
   readonly devices: readonly RingDeviceStatus[];
   /** Replaced devices whose refill cannot finish until `pileus disk accept-loss`. */
@@ -214,8 +213,7 @@ export interface CloudStatus {
   /** The jobs of all reachable machines. */
   readonly jobs: readonly NodeJob[];
   readonly copies: RepairSummary;
-  /** Releases before 0.5 omit it. */
-  readonly verification?: VerificationStatus;
+  readonly verification: VerificationStatus;
   readonly ring: RingProgress;
   /** The containers that are being resharded. */
   readonly containers: readonly ShardState[];

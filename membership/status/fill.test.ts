@@ -43,7 +43,13 @@ function fill(changes: readonly Partial<RingDeviceStatus>[], setting: Setting = 
   });
   const growthBytesPerSecond = gibPerDay === undefined ? undefined : (gibPerDay * gib) / dayS;
   return fillOf(
-    { devices, capacity, replicas: 3, machines: [], ring: { state } },
+    {
+      devices,
+      capacity: { ...capacity, sharedDrives: [] },
+      replicas: 3,
+      machines: [],
+      ring: { state },
+    },
     { nowMs: 0, reserveBytes: gib, growthBytesPerSecond },
   );
 }

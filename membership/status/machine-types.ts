@@ -143,13 +143,13 @@ export interface CapacityStatus {
   readonly usedBytes: number;
   /** The least of `policies`: what fits however it is stored. */
   readonly freeBytes: number;
-  /** For replicas, then for each erasure code in use. Releases before 0.5 omit it. */
-  readonly policies?: readonly PolicyCapacity[];
-  /** The drives that hold several devices. Releases before 0.5 omit it. */
-  readonly sharedDrives?: readonly (readonly string[])[];
+  /** For replicas, then for each erasure code in use. */
+  readonly policies: readonly PolicyCapacity[];
+  /** The drives that hold several devices. */
+  readonly sharedDrives: readonly (readonly string[])[];
   /** The names of the devices on each file system that has several. */
   readonly sharedFileSystems: readonly (readonly string[])[];
-  /** Absent while no device responds. Releases before 0.7 omit it, and `largestBuckets`. */
+  /** Absent while no device responds. Release 0.6 omits it, and `largestBuckets`. */
   readonly fill?: FillStatus | undefined;
   /** Of all projects, with versions and unfinished uploads, counting one replica. */
   readonly largestBuckets?: readonly {

@@ -142,6 +142,7 @@ class ComputeRole {
     );
     opened.add(() => control.close());
     const calls: Readonly<Record<string, CallHandler>> = {
+      // A controller of release 0.6 needs `tellsShutdowns`.
       hello: async () => ({ nbdSocketPath, version, tellsShutdowns: true }),
       ...hypervisorCalls(hypervisor),
       ...shutdowns.calls,

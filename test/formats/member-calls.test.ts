@@ -1,4 +1,4 @@
-/** The calls between members, against the frames and names of release 88e80482. */
+/** The calls between members, against the frames and names of release 20d41286d. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { duplexPair } from 'node:stream';

@@ -48,7 +48,7 @@ export interface SessionParts {
 }
 
 const fewInFlight = 2;
-/** Releases before 0.4 ignore the request to reconnect. */
+/** A client may ignore the request to reconnect. */
 const redialPauseMs = 10_000;
 
 export class Session {

@@ -235,7 +235,7 @@ class Recovery {
           if (mine !== undefined) continue;
           const adopted = this.state.segments.adopt(segment, border);
           known.set(segment.blobId, adopted);
-          // Release 0.4 needs the abandoned tail, so that is deleted after the next checkpoint.
+          // The abandoned tail is deleted only after the next checkpoint.
           if (segment.number < (manifest.checkpoint?.next ?? 0)) this.dead.push(adopted);
         }
       } finally {

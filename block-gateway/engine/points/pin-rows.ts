@@ -36,7 +36,7 @@ export interface Pin extends Manifest {
    * volume was only written. A point in time has none, nor has a pin of a release up to 0.5.0.
    */
   readonly lineage?: string;
-  /** When the snapshot is deleted. Releases up to 0.5.0 drop it if they change the row. */
+  /** When the snapshot is deleted. */
   readonly expiresUs?: number;
   /** A client has seen the pin, so its creator must not roll it back after a later failure. */
   readonly isTold?: boolean;

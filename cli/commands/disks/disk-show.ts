@@ -24,9 +24,7 @@ export function showCommand(): Command {
         const message = `There is no device ${name}: see \`pileus disk list\``;
         throw new Failure('missing', 'no-such-device', message);
       }
-      // An earlier release does not say which problems are the device's.
-      const { problemsByDevice = { [name]: status.problems } } = status;
-      const problems = problemsByDevice[name] ?? [];
+      const problems = status.problemsByDevice[name] ?? [];
       const warnings = warningsOf(folderOf(options), name);
       if (options.json === true) return print({ ...device, problems, warnings });
       const sections = [

@@ -60,9 +60,8 @@ function cellsOf(device: RingDeviceStatus): string[] {
 const fitted = (cell: string): string =>
   cell.length > cellLengthMax ? `${cell.slice(0, cellLengthMax - 1)}…` : cell || '-';
 
-/** An older release, which may still be running, reports only the state. */
-const conditionOf = ({ condition, state, offline }: RingDeviceStatus): string =>
-  (condition ?? (offline ? 'offline' : state)).replace(/-(?!only)/, ' ');
+const conditionOf = ({ condition }: RingDeviceStatus): string =>
+  condition.replace(/-(?!only)/, ' ');
 
 function renderLatency(latencyUs: number): string {
   return latencyUs < 1e6

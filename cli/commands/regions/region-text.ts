@@ -56,8 +56,7 @@ export function renderRegionStatus(regions: readonly JoinedRegionStatus[]): stri
 }
 
 function renderReplication(line: RegionReplicationStatus): string[] {
-  // A running cloud of release 0.3 sends no `verified_at`.
-  const { resources, verified_at = {} } = line;
+  const { resources, verified_at } = line;
   const verified = Object.entries(verified_at).map(([kind, at]) => `${kind} ${at ?? 'never'}`);
   const table = renderTable(
     ['kind', 'name', 'lag', 'objects', 'bytes', 'error'],

@@ -40,8 +40,7 @@ export function renderRingPlan(plan: RingPlan): string {
       [
         one.device.padEnd(7),
         one.node.padEnd(13),
-        // An earlier release has one region, and does not send it.
-        String(one.region ?? 1).padEnd(7),
+        String(one.region).padEnd(7),
         String(one.zone).padEnd(5),
         String(one.weight).padEnd(7),
         percent(one.share_before).padEnd(13),

@@ -5,7 +5,7 @@ import type { DataFolder } from '#membership/folder/data-folder';
 import { findMemberId } from '#membership/folder/member-id';
 import { call } from '#server/operator/client';
 
-/** Undefined if the cloud still runs a release that lacks the call. */
+/** Undefined if the process lacks the call, as a node of `pileus run` does. */
 export async function checkInCloud(
   folder: DataFolder,
   proposal: SettingsProposal,

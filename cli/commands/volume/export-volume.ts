@@ -68,9 +68,6 @@ async function exportVolume(volume: string, options: ExportOptions): Promise<voi
   if (snippet === undefined) {
     for (const [name, value] of Object.entries(fields)) print(`${name.padEnd(12)}${value}`);
     process.stderr.write('For a libvirt <disk> element, add --snippet libvirt. See also --help.\n');
-  } else if (texts === undefined) {
-    const message = 'The controller runs a release without --snippet. Finish the upgrade';
-    throw new Failure('conflict', 'old-controller', message);
   } else {
     print(texts[snippets[snippet].key] ?? '# This export needs no setup.');
     const setup = setups[snippet];

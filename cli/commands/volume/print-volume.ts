@@ -23,8 +23,7 @@ export function printVolume(volume: VolumeSummary, json: boolean | undefined): v
     lines.push(
       `keeps ${renderBytes(volume.deleted_parent_bytes)} of deleted volumes that it was cloned from`,
     );
-  // A control plane of the previous release sends neither.
-  if (volume.state) lines.push(`owner ${volume.project}`, `state ${volume.state}`);
+  lines.push(`owner ${volume.project}`, `state ${volume.state}`);
   if (volume.shares === true) lines.push('data  shared with the source object');
   if (volume.durability !== undefined) lines.push(`flush ${volume.durability}`);
   if (volume.schedule !== undefined) {

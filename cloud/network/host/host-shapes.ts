@@ -28,8 +28,7 @@ export const DesiredHostStateShape = Type.Object({
   peers: Type.Array(Text),
   places: Type.Array(MetadataEndpointShape),
   guarded: Type.Array(Text),
-  // A controller of an earlier release omits it.
-  outside: Type.Optional(Type.Object({ macs: Type.Array(Text), addresses: Type.Array(Text) })),
+  outside: Type.Object({ macs: Type.Array(Text), addresses: Type.Array(Text) }),
 });
 
 export const PlugPortShape = Type.Object({

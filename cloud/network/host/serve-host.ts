@@ -2,7 +2,6 @@
 
 import { messageOf } from '#common';
 import type { CallHandler } from '#wire';
-import { noExternalAddresses } from './flows/external-traffic.ts';
 import { InstanceRoster } from './functions/messages.ts';
 import {
   DesiredHostStateShape,
@@ -91,8 +90,7 @@ export function openNetworkHost(parts: NetworkHostParts): NetworkHost {
         return started;
       },
       'network-arrange': (args) => {
-        const { outside = noExternalAddresses, ...desired } = readCall(DesiredHostStateShape, args);
-        arranged = { ...desired, outside };
+        arranged = readCall(DesiredHostStateShape, args);
         return arrange();
       },
       'network-plug': (args) => {

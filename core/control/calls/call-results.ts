@@ -60,9 +60,9 @@ export interface VolumeSummary {
   readonly nbd_unix?: string;
 }
 
-/** A control plane of release 0.5.0 sends neither field. Times are in ISO 8601. */
 export type DeletedBackups = Freed & { readonly deleted: readonly string[] };
 
+/** Times are in ISO 8601. */
 export interface RevertedVolume extends VolumeSummary {
   readonly reverted_to?: { readonly time: string; readonly snapshot?: string };
   /** The snapshot of the state before the revert. */
@@ -195,8 +195,7 @@ export interface UserSummary {
 }
 
 /** NBD has only the attachment and the URI. */
-/** A control plane of release 0.3 sends no snippets. */
-export interface VolumeExportInfo extends Partial<Pick<ExportConnection, 'snippets' | 'warning'>> {
+export interface VolumeExportInfo extends Pick<ExportConnection, 'snippets' | 'warning'> {
   readonly attachment: string;
   /** The ID of the snapshot that it serves in place of the volume. */
   readonly snapshot?: string;

@@ -32,7 +32,6 @@ export interface BucketDetails extends BucketSummary {
   readonly erasure_code: string | null;
   /** The objects and versions that a running conversion has finished. */
   readonly converted_objects: number | null;
-  /** These are absent in a cloud of an earlier release. */
   readonly unconverted?: ConversionState['unconverted'];
   readonly expire_days?: number | null;
   readonly expire_versions_days?: number | null;

@@ -16,7 +16,6 @@ export interface Reading {
   /** Changes when the process restarts, and its counters with it. */
   readonly run: string;
   readonly counts: readonly number[];
-  /** Absent from release 0.3. */
   readonly machine?: { readonly name: string; readonly load: MachineLoad };
 }
 

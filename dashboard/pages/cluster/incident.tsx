@@ -22,7 +22,7 @@ export function Incident() {
   );
   const remedies = [...new Set(parts.flatMap((one) => one.slice(1)))];
   const risks = risksOf(cloud);
-  const lost = cloud.verification?.findings ?? [];
+  const lost = cloud.verification.findings;
   return (
     <section
       class={

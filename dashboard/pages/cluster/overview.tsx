@@ -58,7 +58,7 @@ export function Overview({ children }: { readonly children: ComponentChildren })
                 [p.cloud.copies]:
                   !cloud.isWithoutController &&
                   p.cloud.compared(cloud.copies.comparedSecondsAgo ?? undefined),
-                [p.cloud.storedData]: cloud.verification && verified(cloud.verification),
+                [p.cloud.storedData]: verified(cloud.verification),
                 [p.cloud.notes]: cloud.notes.length > 0 && <Sentences of={cloud.notes} />,
               }}
             />

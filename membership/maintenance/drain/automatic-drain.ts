@@ -9,9 +9,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Ring } from '#ring';
 import type { ClusterNode } from '../../cluster-map.ts';
-import { deviceName } from '../../folder/device-name.ts';
-import { fileSystemOf } from '../../folder/mount-table.ts';
-import { findMountOf } from '../../folder/mounts.ts';
 import { isConnected } from '../../members/liveness/verdict.ts';
 import type { MemberContext } from '../../members/member-interfaces.ts';
 import { hasQuorum } from '../../members/voters.ts';
@@ -31,14 +28,9 @@ import type { ControlStatus } from '../../status/status-parts.ts';
 import { judgeChange, withoutAsking } from '../../status/survival.ts';
 import { type DrainMachine, type DrainPlan, planDrain } from './plan-drain.ts';
 
-interface SpaceCalls {
-  fileSystemOf(device: number): Promise<string>;
-}
-
 type Devices = ReadonlyMap<number, RingDeviceStatus>;
 
 const weightsKey = 'drained-weights';
-const service = 'drain';
 
 export class AutomaticDrain {
   private readonly member: MemberContext;
@@ -49,14 +41,6 @@ export class AutomaticDrain {
 
   constructor(member: MemberContext) {
     this.member = member;
-    // Only a controller of release 0.5.0 asks.
-    member.peers.offer<SpaceCalls>(service, {
-      fileSystemOf: async (id) => {
-        const name = deviceName(id);
-        const mount = await findMountOf(member.folder.files, member.folder.path('devices', name));
-        return mount === undefined ? name : fileSystemOf(mount);
-      },
-    });
   }
 
   status(): Partial<ControlStatus> {

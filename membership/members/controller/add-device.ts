@@ -24,7 +24,7 @@ export interface AddDeviceParts extends MemberCallsParts {
 type DeviceRequest = MembershipArguments<'ring-add-device'>;
 
 interface DeviceCalls {
-  /** `open` runs on the member, with the new device's ID. Older releases read `request`. */
+  /** `open` runs on the member, with the new device's ID. `request` is not read. */
   add(
     name: string,
     request: DeviceRequest,

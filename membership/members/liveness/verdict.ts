@@ -9,7 +9,6 @@ export interface MemberReport {
   readonly name: string;
   /** The members that do not answer its direct heartbeats. */
   readonly misses: readonly string[];
-  /** Release 0.4 has it only in its own heartbeats. */
   readonly version?: string;
   readonly isLeading: boolean;
   /** Why it cannot serve clients. */

@@ -6,8 +6,7 @@
  * hours in order, and advances past empty ones. Each deletion is a compare-and-set, so an object
  * that was rewritten meanwhile is kept.
  *
- * A step handles one page of notes and stores its position, so a round survives a restart. API
- * nodes of earlier releases ignore that position.
+ * A step handles one page of notes and stores its position, so a round survives a restart.
  *
  * Only hours that have certainly passed are left. A cursor in the future is rewound.
  */

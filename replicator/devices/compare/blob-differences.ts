@@ -29,11 +29,9 @@ export async function* blobDifferences(
 export function blobPages(peer: DeviceClient, [from, until]: readonly [number, number]) {
   return async (last: BlobInfo | undefined) => {
     const after = last === undefined ? beforeFirst(from) : { id: last.id, hash: last.hash };
-    const infos = await peer.call((service) =>
+    const items = await peer.call((service) =>
       service.listBlobs({ until, limit: deviceScanEntriesMax, ...(after && { after }) }),
     );
-    // Devices of older releases list beyond `until`.
-    const items = infos.filter(({ hash }) => hash < until);
     return { items, more: items.length === deviceScanEntriesMax };
   };
 }

@@ -37,7 +37,7 @@ const Report = Type.Object({
   counters: Type.Record(Type.String(), Type.Number()),
   /** Corrupt records on its devices that have no intact replica. */
   irreparable: Type.Array(Irreparable),
-  /** By device: the end of its last complete scrub. Release 0.4 does not report it. */
+  /** By device: the end of its last complete scrub. */
   scrubbedUs: Type.Optional(Type.Record(Type.String(), Type.Number())),
   /** The share of time that its clients can spare. */
   share: Type.Number({ minimum: 0, maximum: 1 }),
