@@ -212,6 +212,22 @@ test('a new container is changed without asking handoffs', async () => {
   expect(world.device(3).calls.get('aggregate')).toBeUndefined();
 });
 
+test('once the checks have ended, an old container changes while a handoff is down', async () => {
+  const { world, service, ref, setDown } = await start(4);
+  const expire = async () => {
+    const container = await service.containers.open('a', 'c');
+    return await service.objects.delete({ ...ref, container }, { onlyIf: () => true });
+  };
+  setDown(3);
+  await expect(world.run(expire())).rejects.toThrow(withCode('no-quorum'));
+  await world.run(service.containers.endHandoffChecks('a'));
+  expect(await world.run(service.containers.open('a', 'c'))).toEqual({
+    ...ref.container,
+    strictOnly: true,
+  });
+  expect(await world.run(expire())).toMatchObject({ existed: true });
+});
+
 test('a container with objects is refused as not empty, without a scan of handoffs', async () => {
   const { world, service, put, setDown } = await start(4);
   await handOff(world, () => put(7));

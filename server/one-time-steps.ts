@@ -12,6 +12,7 @@ import type { DataFolder } from '#membership/folder/data-folder';
 /** The parts, with what they offer to their steps. */
 interface Parts {
   readonly replicator: { readonly folder: DataFolder };
+  readonly verifier: { endHandoffChecks(signal: AbortSignal): Promise<void> };
   readonly gateway: { markInternalContainers(): Promise<void> };
   readonly regions: { findFormerCopies(signal: AbortSignal): Promise<void> };
   readonly 'host-registry': { importHostList(): Promise<void> };
@@ -77,6 +78,13 @@ export const oneTimeSteps: readonly { [Name in keyof Parts]: Step<Name> }[keyof 
     part: 'gateway',
     inBackground: true,
     run: (gateway) => gateway.markInternalContainers(),
+  },
+  {
+    number: 7,
+    name: 'End the checks for handed-off rows',
+    part: 'verifier',
+    inBackground: true,
+    run: (verifier, { signal }) => verifier.endHandoffChecks(signal),
   },
 ];
 

@@ -191,4 +191,6 @@ export interface ContainerService {
   forget(account?: string, name?: string): void;
   /** From now on, changes fail `container-internal`, except those of `ObjectRef.isOwner`. */
   makeInternal(container: Container): Promise<void>;
+  /** Sets `strictOnly` in the account's containers. No handoff may have a row. */
+  endHandoffChecks(account: string, signal?: AbortSignal): Promise<void>;
 }

@@ -14,6 +14,7 @@ import { checkBucketChange } from './check-bucket-change.ts';
 import type { Container, ContainerService, CreateContainer } from './container-service.ts';
 import { countContainer } from './count-container.ts';
 import { deleteContainer } from './delete-container.ts';
+import { endHandoffChecks } from './end-handoff-checks.ts';
 import { fetchContainer, readInContainer } from './read-container.ts';
 
 export const defaultPolicy = 'default';
@@ -42,6 +43,7 @@ export function createContainers(context: ObjectContext): ContainerService {
     update: (container, change, options) =>
       context.sole.within(() => changeContainer(context, container, change, options)),
     makeInternal: (container) => makeInternal(context, container),
+    endHandoffChecks: (account, signal) => endHandoffChecks(context, account, signal),
     delete: (account, name) =>
       context.sole.within(() => deleteContainer(context, names, account, name)),
     list: (container, request) =>

@@ -125,6 +125,8 @@ export interface Replicator {
   runOnce(signal?: AbortSignal): Promise<void>;
   /** One complete pass that compares and repairs replicas. */
   repairOnce(signal?: AbortSignal): Promise<void>;
+  /** Resolves once a complete pass of this process has found every device free of handoffs. */
+  readonly handoffsEmptied: Promise<void>;
   /** One complete pass that checks and repairs fragments. */
   rebuildOnce(signal?: AbortSignal): Promise<void>;
   /** Deletes the copies that a wave has left on former primaries, without the usual pauses. */
@@ -344,6 +346,7 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
     service: executor.service,
     shareWith: (source) => machines.add(source),
     repairOnce: (signal = closing.signal) => repair.passes.once(signal),
+    handoffsEmptied: repair.handoffsEmptied.promise,
     scrubOnce: async (signal = closing.signal) => {
       await Promise.all(scrubs.all.map((scrub) => scrub.pass(signal)));
     },

@@ -27,7 +27,9 @@ import {
 import { readingWhileHeld } from '#storage-node';
 import type { Gateway } from '../interfaces/gateway.ts';
 import { holdContainer } from '../interfaces/storage-calls.ts';
+import { runOneTimeSteps } from '../one-time-steps.ts';
 import type { ServerContext } from '../process/context.ts';
+import { handoffChecks } from './handoff-checks.ts';
 import type { Objects } from './objects.ts';
 import type { DataPlaneParts } from './parts.ts';
 import type { Storage } from './storage.ts';
@@ -71,6 +73,7 @@ export async function openVerifier(
     raiseSuspicion: () => noteFailedRead(new Failure('corrupt', 'data-lost', 'Data is lost')),
     isPaused,
   });
+  await runOneTimeSteps('verifier', handoffChecks({ ...parts, verifier }, log), context, opened);
   const status = () => verifier.status();
   const corruptRecords = () => corruptRecordsOf(replicator.status()).length;
   declareVerificationMetrics({ metrics, clock, status, corruptRecords });

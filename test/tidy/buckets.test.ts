@@ -63,8 +63,9 @@ test("a file that writes a bucket's settings checks them", () => {
   const checking = matching(/\bcheckBucketChange\(/);
   const writing = matching(/(?<!function )\bencodeContainer\(/);
   expect(writing.filter((path) => !checking.includes(path)).toSorted()).toEqual([
-    // These two keep the settings of the row that they replace.
+    // These three keep the settings of the row that they replace.
     'objects/containers/current-container.ts',
+    'objects/containers/end-handoff-checks.ts',
     'objects/shards/container-shards.ts',
     'tools/verify-bench.ts',
   ]);

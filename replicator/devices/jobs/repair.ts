@@ -53,7 +53,10 @@ export class Repair implements PassStrategy {
   readonly name = 'repair';
   readonly passes: Passes;
   refills = new Map<number, Refill>();
+  /** Resolves once a pass has found every row on its primaries, and none on any other device. */
+  readonly handoffsEmptied = Promise.withResolvers<void>();
   private readonly parts: RepairParts;
+  private hasFoundHandoff = false;
   private wholeSinceMs: number | undefined;
   private wholeScanDueMs = 0;
   private unconfirmed: ReadonlySet<number> = new Set();
@@ -95,6 +98,7 @@ export class Repair implements PassStrategy {
     const { layout, machines, onRefill } = this.parts;
     if ([...pass.refilling].some((device) => !this.refills.has(device))) onRefill();
     this.unconfirmed = machines.unconfirmed;
+    this.hasFoundHandoff = false;
     this.refills = new Map(
       layout
         .peersOf([...pass.refilling])
@@ -162,6 +166,7 @@ export class Repair implements PassStrategy {
     const { layout } = this.parts;
     const isWhole = pass.whole && pass.away.size === 0 && pass.behind.size === 0;
     if (isWhole) this.wholeSinceMs = pass.startedMs;
+    if (isWhole && this.rulesOutHandoffs(pass)) this.handoffsEmptied.resolve();
     for (const peer of layout.peersOf([...pass.refilling])) {
       // A scan that it missed may have hidden stale rows of partitions that it no longer owns.
       if (!pass.whole || pass.behind.has(peer.device) || pass.away.has(peer.device)) continue;
@@ -188,7 +193,16 @@ export class Repair implements PassStrategy {
     const surveyed = await machines.survey(scan, (one, part) => one.replicaDigests(part), signal);
     signal.throwIfAborted();
     this.passes.noteAnswers(pass, scan, surveyed.answered);
-    return differencesIn(layout, surveyed);
+    const differences = differencesIn(layout, surveyed);
+    this.hasFoundHandoff ||= differences.some(({ strangers }) => strangers.length > 0);
+    return differences;
+  }
+
+  /** An absent or refilling device hides rows, and a wave counts some handoffs as primaries. */
+  private rulesOutHandoffs({ generation, refilling, error }: Pass): boolean {
+    const { layout } = this.parts;
+    const isSteady = generation === layout.generation && !layout.isJoint && refilling.size === 0;
+    return isSteady && layout.reachesAll && error === undefined && !this.hasFoundHandoff;
   }
 
   private jobOf(pass: Pass, { owners: digests, ...difference }: Difference): Job[] {

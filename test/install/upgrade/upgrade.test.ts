@@ -91,6 +91,8 @@ describe.each(releases)('a data folder of %s', (release) => {
 
   test('all data is unchanged, and unfinished uploads can be completed', async () => {
     const info = await up('--port-base', `${await freePortBase()}`);
+    // This one-time step rewrites the rows of the buckets.
+    await until(() => fs.existsSync(join(data, 'replicator/handoff-checks')), Boolean);
     // The volumes of the command line, and their snapshot, now appear in Cinder.
     const names = Object.keys(made.volumes).sort();
     const inventory = await until(
