@@ -31,6 +31,16 @@ export function volumeIdText(bytes: Buffer): string {
   return bytes.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, '$1-$2-$3-$4-$5');
 }
 
+/** The version is read before the checksum, so it may be damaged, and another replica is tried. */
+export function unknownVersion(
+  what: string,
+  version: number,
+  code = 'volume-data-corrupt',
+): Failure {
+  const message = `The volume's ${what} has format version ${version}, which no release up to this one has written. Start the newer release that wrote it. If there is none, check \`pileus status\`, or restore a backup`;
+  return new Failure('corrupt', code, message, { facts: { reason: `${what}-version` } });
+}
+
 export function corruptFormat(
   reason: string,
   fields: Readonly<Record<string, string | number>> = {},

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { withCode } from '#common/testing/failures';
+import { headerCrc } from '../engine/encoding.ts';
 import { closedHead, decodeHead, encodeHead } from '../engine/head/head.ts';
 import { decodeSharedRecord, peekSharedRecord } from '../engine/head/shared-record.ts';
 import { decodeLog } from '../engine/log/log-format.ts';
@@ -52,13 +53,13 @@ function loaded(bytes: Buffer, part = 0) {
 }
 
 describe('stored formats', () => {
-  it.each([1, 2, 3, 4])('a segment of version %i', (version) => {
-    const bytes = golden(`volume-segment-${version}.bin`);
-    if (version === 4) expect(samples.segment().equals(bytes)).toBe(true);
+  it('a segment', () => {
+    const bytes = golden('volume-segment-4.bin');
+    expect(samples.segment().equals(bytes)).toBe(true);
     const header = decodeSegmentHeader(bytes, samples.volumeId);
     expect(header).toMatchObject({ ...segmentId, dataBytes: 70_144, headerBytes: 4096 });
     expect(header.previous).toEqual({ entries: 7, dataBytes: 4096 });
-    expect(header.together).toBe(version >= 3 ? 3 : 0);
+    expect(header.together).toBe(3);
     expect(segmentData(bytes).equals(samples.data)).toBe(true);
     for (let at = 0; at < bytes.length; at += 97) {
       const bad = Buffer.from(bytes);
@@ -88,21 +89,21 @@ describe('stored formats', () => {
     }
   });
 
-  it.each([2, 3, 4])('an encrypted segment of version %i', (version) => {
-    const bytes = golden(`volume-segment-${version}-sealed.bin`);
-    if (version === 4) expect(samples.segment(samples.cipher).equals(bytes)).toBe(true);
+  it('an encrypted segment', () => {
+    const bytes = golden('volume-segment-4-sealed.bin');
+    expect(samples.segment(samples.cipher).equals(bytes)).toBe(true);
     expect(segmentData(bytes, samples.cipher).equals(samples.data)).toBe(true);
     expect(segmentData(bytes).includes(samples.data.subarray(0, 16))).toBe(false);
   });
 
-  it.each([1, 2, 3, 4])('a write log of version %i', (version) => {
+  it.each([3, 4])('a write log of version %i', (version) => {
     const bytes = golden(`volume-log-${version}.bin`);
     if (version === 3) expect(samples.log().equals(bytes)).toBe(true);
     if (version === 4) expect(samples.journal().equals(bytes)).toBe(true);
     const logged = decodeLog(bytes);
-    expect(logged?.entries.count).toBe(version === 1 ? 3 : 5);
+    expect(logged?.entries.count).toBe(5);
     expect(logged?.data.equals(samples.data)).toBe(true);
-    expect(logged?.together).toBe(version >= 3 ? 3 : 0);
+    expect(logged?.together).toBe(3);
     expect(decodeLog(bytes.subarray(0, bytes.length - 1))?.entries.count).toBe(1);
     expect(decodeLog(bytes.subarray(0, 4096))).toBeUndefined();
   });
@@ -124,19 +125,18 @@ describe('stored formats', () => {
     expect(decodeSharedRecord(bytes)).toBeUndefined();
   });
 
-  it.each([1, 2, 3])('a checkpoint of version %i', (version) => {
-    const bytes = golden(`volume-checkpoint-${version}.bin`);
-    if (version === 3) expect(samples.checkpoint().equals(bytes)).toBe(true);
+  it('a checkpoint', () => {
+    const bytes = golden('volume-checkpoint-3.bin');
+    expect(samples.checkpoint().equals(bytes)).toBe(true);
     const { map, segments } = loaded(bytes);
     const found = { slot: -1, offset: 0, sectors: 0 };
     map.locate(2 ** 33 + 8, found);
     expect(found).toEqual({ slot: 1, offset: 17, sectors: 120 });
     expect(segments.get(0)).toMatchObject({ number: 4, epoch: 2, liveSectors: 9 });
     expect(() => loaded(bytes, 1)).toThrow(withCode('volume-data-corrupt'));
-    if (version === 1) return;
     expect(segments.get(1).owner).toBe(samples.otherId);
     expect(segments.get(2)).toMatchObject({ death: 6, liveSectors: 0, number: 5 });
-    expect(segments.get(2)).toMatchObject({ packed: version === 3, dataBytes: 131_072 });
+    expect(segments.get(2)).toMatchObject({ packed: true, dataBytes: 131_072 });
     expect(segments.get(3)).toMatchObject({ raw: true, headerBytes: 512, owner: samples.volumeId });
   });
 
@@ -150,13 +150,12 @@ describe('stored formats', () => {
     expect(JSON.parse(String(encodeHead(closedHead(head)))).version).toBe(2);
   });
 
-  it.each([1, 2])('a head row of version %i', (version) => {
-    const bytes = golden(`volume-head-${version}.bin`);
-    if (version === 2) expect(samples.headRow().equals(bytes)).toBe(true);
-    expect(decodeHead(bytes)).toEqual(version === 1 ? samples.oldHead : samples.head);
+  it('a head row of version 2', () => {
+    const bytes = golden('volume-head-2.bin');
+    expect(samples.headRow().equals(bytes)).toBe(true);
+    expect(decodeHead(bytes)).toEqual(samples.head);
     const text = bytes.toString('utf8');
     for (const wrong of [
-      text.replace(`"version":${version}`, '"version":5'),
       text.replace('"first":11', '"first":9'),
       text.replace('"epoch":5', '"epoch":-5'),
       text.replace('"ready"', '"odd"'),
@@ -164,6 +163,27 @@ describe('stored formats', () => {
       'x',
     ])
       expect(() => decodeHead(Buffer.from(wrong))).toThrow(withCode('volume-head-corrupt'));
+  });
+
+  it.each([
+    ['segment', 4, [3, 5], segmentData],
+    ['checkpoint', 3, [2, 4], loaded],
+    ['log', 3, [2, 5], decodeLog],
+  ])('a %s of a version that no release wrote is refused', (what, written, others, decode) => {
+    for (const version of others) {
+      const bytes = golden(`volume-${what}-${written}.bin`);
+      bytes.writeUInt16LE(version, 4);
+      // A batch with a wrong checksum only ends the log.
+      if (what === 'log') bytes.writeUInt32LE(headerCrc(bytes.subarray(0, 4096), 88), 88);
+      const refusal = withCode('volume-data-corrupt', `${what} has format version ${version}`);
+      expect(() => decode(bytes)).toThrow(refusal);
+    }
+  });
+
+  it.each([1, 5])('a head of version %i, which no release wrote, is refused', (version) => {
+    const text = String(golden('volume-head-2.bin')).replace('"version":2', `"version":${version}`);
+    const refusal = withCode('volume-head-corrupt', `head has format version ${version}`);
+    expect(() => decodeHead(Buffer.from(text))).toThrow(refusal);
   });
 
   it('a head and a pin whose segments a worker wrote', () => {

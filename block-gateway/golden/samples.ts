@@ -26,28 +26,22 @@ export const data = seededRandom(42).bytes(70_144);
 export const packedData = Buffer.concat([Buffer.alloc(65_536, 'cold '), data.subarray(0, 4608)]);
 export const identity = { volumeId, epoch: 3, serial: 2 };
 
-/** Uses only the fields of version 1. */
-export const oldHead: VolumeHead = {
+export const head: VolumeHead = {
   id: volumeId,
   name: 'boot disk',
   project: 'p1',
   sizeBytes: 2 ** 41,
   createdUs: 1_700_000_000_000_000,
   state: 'ready',
-  durability: 'local',
+  durability: 'replicated',
   epoch: 5,
   gateway: 'gateway-1',
   checkpoint: { epoch: 3, serial: 2, parts: 1, bytes: 268, next: 8 },
   retired: [{ epoch: 3, serial: 1, parts: 1, bytes: 100, next: 4 }],
   tail: [
-    { epoch: 3, first: 8, end: 11 },
+    { volume: otherId, epoch: 9, first: 8, end: 10, entries: 12 },
     { epoch: 5, first: 11 },
   ],
-};
-
-export const head: VolumeHead = {
-  ...oldHead,
-  durability: 'replicated',
   qos: { iops: 500, bytesPerSPerGib: 1000.5, burstS: 3 },
   encryption: {
     keyId: 'k1',
@@ -58,10 +52,6 @@ export const head: VolumeHead = {
   hold: 'h1',
   retentionS: 86_400,
   sinceUs: 1_700_000_000_500_000,
-  tail: [
-    { volume: otherId, epoch: 9, first: 8, end: 10, entries: 12 },
-    { epoch: 5, first: 11 },
-  ],
   history: [
     {
       atUs: 1_700_000_000_000_000,

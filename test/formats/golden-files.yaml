@@ -54,24 +54,16 @@ kept-file:
   1: membership/golden/kept-file-1
 volume-segment:
   test: block-gateway/golden/golden.test.ts
-  1: block-gateway/golden/volume-segment-1.bin
-  2: block-gateway/golden/volume-segment-2.bin
-  3: block-gateway/golden/volume-segment-3.bin
   4: block-gateway/golden/volume-segment-4.bin
 volume-checkpoint:
   test: block-gateway/golden/golden.test.ts
-  1: block-gateway/golden/volume-checkpoint-1.bin
-  2: block-gateway/golden/volume-checkpoint-2.bin
   3: block-gateway/golden/volume-checkpoint-3.bin
 volume-log:
   test: block-gateway/golden/golden.test.ts
-  1: block-gateway/golden/volume-log-1.bin
-  2: block-gateway/golden/volume-log-2.bin
   3: block-gateway/golden/volume-log-3.bin
   4: block-gateway/golden/volume-log-4.bin
 volume-head:
   test: block-gateway/golden/golden.test.ts
-  1: block-gateway/golden/volume-head-1.bin
   2: block-gateway/golden/volume-head-2.bin
   3: block-gateway/golden/volume-head-3.bin
   4: block-gateway/golden/volume-head-4.bin

@@ -2,6 +2,7 @@
 
 import type { RowRef } from '#quorum';
 import { slicesMax } from '#wire/slices';
+import { unknownVersion } from '../encoding.ts';
 import { Fields, headFailure, type Json, parseObject } from '../fields.ts';
 import { decodeQos, type VolumeQos } from '../qos.ts';
 import { sectorBytes, volumeBytesMax } from '../units.ts';
@@ -189,8 +190,8 @@ export function encodeHead(head: VolumeHead): Buffer {
 export function decodeHead(meta: Buffer): VolumeHead {
   const fields = new Fields(parseObject(meta.toString('utf8')));
   const version = fields.whole('version');
-  if (fields.text('format') !== 'pileus-volume-head' || version < 1 || version > 4)
-    throw headFailure('format');
+  if (fields.text('format') !== 'pileus-volume-head') throw headFailure('format');
+  if (version < 2 || version > 4) throw unknownVersion('head', version, 'volume-head-corrupt');
   const state = headStates.find((one) => one === fields.text('state'));
   if (state === undefined) throw headFailure('state');
   const durability = fields.text('durability');
@@ -206,15 +207,14 @@ export function decodeHead(meta: Buffer): VolumeHead {
     epoch: fields.whole('epoch'),
     gateway: fields.text('gateway'),
     ...decodeManifest(fields),
-    ...decodeRetired(fields, version),
-    ...(version === 1 ? {} : decodeNewer(fields)),
+    ...decodeRetired(fields),
+    ...decodeOptional(fields),
   };
   checkHead(head);
   return head;
 }
 
-/** What later versions added. */
-function decodeNewer(fields: Fields): Partial<VolumeHead> {
+function decodeOptional(fields: Fields): Partial<VolumeHead> {
   const qos = fields.object('qos');
   const encryption = fields.object('encryption');
   const former = fields.maybeList('former');
@@ -272,11 +272,7 @@ function decodeCopies(fields: Fields): SharedCopies {
   return { border: fields.whole('border'), bytes: fields.whole('bytes') };
 }
 
-function decodeRetired(fields: Fields, version: number): Partial<VolumeHead> {
-  if (version === 1) {
-    const retired = fields.object('retired');
-    return retired === undefined ? {} : { retired: [decodeCheckpoint(new Fields(retired))] };
-  }
+function decodeRetired(fields: Fields): Partial<VolumeHead> {
   const list = fields.maybeList('retired');
   if (list === undefined) return {};
   return { retired: list.map((one) => decodeCheckpoint(new Fields(one))) };

@@ -1,6 +1,14 @@
 /** The write-log format (docs/formats/volume-log.md): batches of a segment's new entries. */
 
-import { corruptFormat, crc32c, headerCrc, readU64, volumeIdBytes, writeU64 } from '../encoding.ts';
+import {
+  corruptFormat,
+  crc32c,
+  headerCrc,
+  readU64,
+  unknownVersion,
+  volumeIdBytes,
+  writeU64,
+} from '../encoding.ts';
 import { EntryList, entriesMax, entryBytes } from '../map/entries.ts';
 import type { SegmentCipher } from '../segment-cipher.ts';
 import type { SegmentExtent } from '../segments/segment-format.ts';
@@ -99,7 +107,7 @@ export interface LoggedSegment {
 export function peekLabel(source: Buffer): LogLabel | undefined {
   if (source.length < fixedBytes || source.readUInt32LE(0) !== magic) return undefined;
   const its = source.readUInt16LE(4);
-  if (its < 1 || its > journalVersion) throw corruptFormat('log-version');
+  if (its !== fileVersion && its !== journalVersion) throw unknownVersion('log', its);
   return {
     volume: source.toString('hex', 16, 32),
     number: readU64(source, 32),

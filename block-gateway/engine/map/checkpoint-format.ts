@@ -5,6 +5,7 @@ import {
   crc32c,
   headerCrc,
   readU64,
+  unknownVersion,
   volumeIdBytes,
   volumeIdText,
   writeU64,
@@ -237,7 +238,7 @@ function openPart(source: Buffer, identity: CheckpointIdentity, part: number): B
   if (source.length < fixedBytes || source.readUInt32LE(0) !== magic)
     throw corruptFormat('checkpoint-magic');
   const its = source.readUInt16LE(4);
-  if (its < 1 || its > version) throw corruptFormat('checkpoint-version');
+  if (its !== version) throw unknownVersion('checkpoint', its);
   const header = source.subarray(0, fixedBytes);
   if (headerCrc(header, crcAt) !== header.readUInt32LE(crcAt))
     throw corruptFormat('checkpoint-header-checksum');

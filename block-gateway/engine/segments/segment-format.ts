@@ -5,6 +5,7 @@ import {
   crc32c,
   headerCrc,
   readU64,
+  unknownVersion,
   volumeIdBytes,
   volumeIdText,
   writeU64,
@@ -92,7 +93,7 @@ export function segmentHeaderLength(source: Buffer): number {
   if (source.length < fixedBytes || source.readUInt32LE(0) !== magic)
     throw corruptFormat('segment-magic');
   const its = source.readUInt16LE(4);
-  if (its < 1 || its > version) throw corruptFormat('segment-version');
+  if (its !== version) throw unknownVersion('segment', its);
   const headerBytes = source.readUInt32LE(8);
   if (headerBytes < pageBytes || headerBytes > segmentHeaderBytesMax)
     throw corruptFormat('segment-header-length', { headerBytes });
@@ -109,7 +110,6 @@ export function decodeSegmentHeader(source: Buffer, volumeId?: string): SegmentH
   const owner = volumeIdText(header.subarray(16, 32));
   if (volumeId !== undefined && owner !== volumeId.toLowerCase())
     throw corruptFormat('segment-of-another-volume');
-  // Before version 4 these two fields were one 32-bit count of at most 16,384.
   const count = header.readUInt16LE(12);
   const packed = header.readUInt16LE(14);
   const dataBytes = header.readUInt32LE(48);
