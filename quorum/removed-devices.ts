@@ -10,10 +10,12 @@ import type { Placement } from './placement.ts';
 import type { RingLike } from './ring-placement.ts';
 
 type Devices = ReadonlyMap<number, DeviceService>;
+/** A new member of the interface, even an optional one, does not compile until it is decided. */
+type EveryMember = DeviceService & Record<keyof DeviceService, unknown>;
 
 const message = 'The device was given up by a recovery. Check `pileus status`';
 /** A new service would reset what the client knows of the device's health. */
-const known = new WeakMap<DeviceService, DeviceService>();
+const known = new WeakMap<DeviceService, EveryMember>();
 
 export function withoutRemovedVotes(ring: RingLike | Placement, devices: Devices): Devices {
   const isRemoved = (id: number) => 'devices' in ring && ring.devices?.[id]?.meta === removedMark;
@@ -21,7 +23,16 @@ export function withoutRemovedVotes(ring: RingLike | Placement, devices: Devices
 }
 
 function withoutVote(service: DeviceService): DeviceService {
-  const overrides: Partial<DeviceService> = {
+  const limited: EveryMember = known.get(service) ?? {
+    get contact() {
+      return service.contact;
+    },
+    get uploadBytesPerMs() {
+      return service.uploadBytesPerMs;
+    },
+    get connections() {
+      return service.connections ?? 0;
+    },
     readRow: refuse,
     acceptRow: refuse,
     prepareRow: refuse,
@@ -30,21 +41,18 @@ function withoutVote(service: DeviceService): DeviceService {
     putBlob: refuse,
     openBlob: refuse,
     listBlobs: refuse,
+    survey: refuse,
     // It still stores the fence, which stops a writer that uses the ring before the recovery.
     raiseFence: (fence) => service.raiseFence(fence).then(abstain),
-    survey: refuse,
     statBlob: async (key) => (await service.statBlob(key)) ?? abstain(),
     readBlob: (key, offset, length) =>
       service.readBlob(key, offset, length).catch((error: unknown) => {
         if (isFailure(error, 'missing')) return abstain();
         throw error;
       }),
+    deleteBlob: (key) => service.deleteBlob(key),
+    status: () => service.status(),
   };
-  const get = (_: DeviceService, name: string | symbol): unknown => {
-    const member: unknown = Reflect.get(overrides, name) ?? Reflect.get(service, name);
-    return typeof member === 'function' ? member.bind(service) : member;
-  };
-  const limited = known.get(service) ?? new Proxy(service, { get });
   known.set(service, limited);
   return limited;
 }
