@@ -37,7 +37,11 @@ export async function surveyDevices(
   }
 }
 
-/** One is allowed, or a sick disk would block its own replacement. Others hold its codes too. */
+/**
+ * Fails if two or more present devices did not list their blobs. A single one is tolerated, or a
+ * failing disk would block its own replacement. No erasure code is missed that way, because the
+ * fragments of each blob are on several devices.
+ */
 function checkListed(states: States, missed: readonly number[]): void {
   const names = [...states].flatMap(([id, one]) =>
     missed.includes(id) && !isAway(one) && one.refilled === undefined ? one.name : [],

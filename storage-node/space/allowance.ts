@@ -1,7 +1,8 @@
 /**
- * Deleting a version or trimming a volume starts with writes marked `frees`. Below their floors, a
- * store still takes them while it hardly grows. Rows and blobs are counted apart, so that blobs
- * can never use more than half of the allowance.
+ * Deleting a version or trimming a volume first needs writes, which are marked `frees`. They must
+ * succeed even when free space is below the floors of `reserve.ts`, or a full disk could never be
+ * emptied. A store therefore accepts them until its live data has grown by 1/128 of the reserve.
+ * Blobs may use only half of this allowance, so that they cannot crowd out rows.
  */
 import type { FreeingClass } from './reserve.ts';
 import type { Space } from './space.ts';
