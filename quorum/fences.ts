@@ -2,7 +2,7 @@
  * Raises a fence on at least n − majority + 1 devices of every set of n primaries, so that no older
  * writer can reach a majority. Fenced blobs never go to handoffs, so other devices do not matter.
  */
-import { Failure } from '#common';
+import { assert, Failure } from '#common';
 import type { Fence } from '#wire';
 import type { Core } from './core.ts';
 import type { Placement } from './placement.ts';
@@ -72,7 +72,9 @@ function coverOf(sets: Iterable<readonly number[]>): Cover {
       if (known === undefined) setsOf.set(device, [needed.length]);
       else known.push(needed.length);
     }
-    needed.push(thresholdsOf(set.length).blocking);
+    const { blocking, majority } = thresholdsOf(set.length);
+    assert(blocking + majority > set.length, 'every majority includes a device with the fence');
+    needed.push(blocking);
   }
   return { needed, setsOf };
 }

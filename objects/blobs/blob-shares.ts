@@ -7,7 +7,7 @@
  * of a reference, that its row is the sole holder, or that of a share row, that it lists them all.
  */
 import { Buffer } from 'node:buffer';
-import { inParallel } from '#common';
+import { assert, inParallel } from '#common';
 import type { RowRef, Tables } from '#quorum';
 import { objectFailure } from '../failures.ts';
 import { encodeJsonRow, JsonRow } from '../rows/json-row.ts';
@@ -59,6 +59,8 @@ export class BlobShares {
     { lender, borrower, frees }: { lender: Holder; borrower: Holder; frees: boolean },
   ): Promise<void> {
     const [from, to, soleIn] = [keyOf(lender), keyOf(borrower), soleInOf(blobs)];
+    // Invariant: no claim is used twice, or the release of one holder would remove the other.
+    assert(from !== to, 'a borrower is another holder than its lender');
     const add = (present: Share | undefined): Share => {
       // A row that misses the lender may miss others.
       const known = present?.holders.has(from) === true ? present.completeIn : noEpoch;
@@ -137,13 +139,22 @@ export class BlobShares {
     await this.tables.update(
       refOf(id),
       (row) => {
-        const next = change(row && decode(row.meta));
+        const present = row && decode(row.meta);
+        const next = change(present);
+        if (present !== undefined) assertFollows(next, present);
         if (next.holders.size === 0) return row === undefined ? 'keep' : 'delete';
         return { meta: encode(next), bytes: 0, body: Buffer.alloc(0) };
       },
       { frees },
     );
   }
+}
+
+/** Invariant: a row that may lack a holder never says again that it lists them all. */
+function assertFollows({ holders, completeIn }: Share, before: Share): void {
+  const isKept = completeIn === before.completeIn;
+  assert(isKept || completeIn === noEpoch, 'a share row keeps or withdraws its statement');
+  assert(holders.size >= before.holders.size - 1, 'holders leave one at a time');
 }
 
 const idsOf = (blobs: readonly BodyBlob[]) => [...new Set(blobs.map(({ id }) => id))];

@@ -239,6 +239,8 @@ export class DeletionQueue {
       const mayPass = isFailure(error, 'unreachable') || isFailure(error, 'busy') || this.closed;
       if (mayPass && failures < failuresMax && this.journal !== undefined)
         this.defer({ ...entry, failures }, this.ended.delayMs);
+      else if (isFailure(error, 'bug'))
+        this.options.log.error({ err: error }, 'blobs left to garbage collection');
       else this.options.log.info({ reason: messageOf(error) }, 'blobs left to garbage collection');
     }
     this.handled += 1;
@@ -258,8 +260,9 @@ export class DeletionQueue {
     const release = async (id: string) => {
       if (held.has(id)) return;
       const lastIn = await this.shares.release(id, holder, soleIn);
-      if (lastIn === this.options.lossEpoch() && !referred.has(id))
-        await this.options.blobs.delete(id);
+      const lossEpoch = this.options.lossEpoch();
+      assert(lossEpoch !== noEpoch, 'the loss epoch differs from the mark of a shared blob');
+      if (lastIn === lossEpoch && !referred.has(id)) await this.options.blobs.delete(id);
     };
     for (let at = 0; at < entry.blobs.length; at += sharesInFlightMax) {
       // An object may have 10,000 parts, and a stop does not wait for them.

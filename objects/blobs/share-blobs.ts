@@ -10,13 +10,13 @@
  * step 2 saw the lender, every later deletion sees step 1. No claim is used twice, so a delayed or
  * repeated release removes no later holder. A failure can only leave a holder too many.
  */
-import { type Failure, isFailure, messageOf, randomHex } from '#common';
+import { assert, type Failure, isFailure, messageOf, randomHex } from '#common';
 import { mayBeHandedOff } from '../check-handoffs.ts';
 import type { ObjectContext } from '../context.ts';
 import { isRefusal, objectFailure } from '../failures.ts';
 import { findRow } from '../move-object.ts';
 import type { BlobOrigin, ObjectInfo, ObjectRef, PutOutcome } from '../object-service.ts';
-import { type ObjectRow, sameBlobs, soleInOf } from '../rows/object-row.ts';
+import { noEpoch, type ObjectRow, sameBlobs, soleInOf } from '../rows/object-row.ts';
 import { held } from '../rows/object-value.ts';
 import { objectRef } from '../rows/tables.ts';
 import { changeRow } from '../update-object.ts';
@@ -46,6 +46,10 @@ export async function shareBlobs<T>(
   const claim = `copy-${randomHex(context.random, 12)}`;
   const shared = asShared(sources.flatMap(({ blobs }) => blobs));
   const blobs = held(shared, context.referenceClock.heldSinceUs());
+  assert(
+    blobs.every(({ soleIn }) => soleIn === noEpoch),
+    'a borrower never states that it is the sole holder',
+  );
   let step: 'registering' | 'describing' | 'writing' = 'registering';
   return await whileCopying(context, sources, async () => {
     try {
@@ -64,7 +68,7 @@ export async function shareBlobs<T>(
     } catch (error) {
       if (step !== 'writing' || isRefusal(error))
         context.garbage.add(target, blobs, { own: true, claim });
-      if (step !== 'registering' || !isFailure(error)) throw error;
+      if (step !== 'registering' || !isFailure(error) || error.kind === 'bug') throw error;
       context.log.debug({ reason: messageOf(error) }, 'the blobs of an object cannot be shared');
       return await otherwise(error);
     }

@@ -7,8 +7,8 @@
  * 3. Only then is a purge record written for each row.
  */
 
-import { type Clock, farAheadUs } from '#common';
-import { compareVersions, type PurgedRow, purgeFenceScope, type RowKey } from '#wire';
+import { assert, type Clock, farAheadUs } from '#common';
+import { compareVersions, type PurgedRow, purgeFenceScope, type RowKey, sameVersion } from '#wire';
 import type { Decided } from '../index/lookups.ts';
 import { type RecordFields, type RecordHead, recordTypes } from '../log/record.ts';
 import { decidePurge } from '../register.ts';
@@ -75,6 +75,9 @@ export class RowPurger {
   private append({ key, version }: PurgedRow, timeUs: number): Promise<void> {
     const { registers, committer } = this.parts;
     const at = named(key);
+    // Invariant: a purge never takes a write that arrived after its row was judged.
+    const { row } = registers.current(at);
+    assert(sameVersion(row?.version, version), 'only the named version of a row is purged');
     const done = committer.append(fieldsOf(key, version, timeUs), () =>
       registers.change(at, { row: undefined, promise: undefined }, 'forget'),
     );

@@ -1,6 +1,6 @@
 /** Reading and changing the head row of a volume. */
 
-import { Failure, isFailure } from '#common';
+import { assert, Failure, isFailure } from '#common';
 import type { Tables } from '#quorum';
 import { decodeHead, encodeHead, headRef, type VolumeHead } from './head.ts';
 
@@ -30,13 +30,25 @@ export async function changeHead(
     headRef(volumeId),
     (present) => {
       if (present === undefined) throw missingVolume(volumeId);
-      changed = change(decodeHead(present.meta));
+      const head = decodeHead(present.meta);
+      changed = change(head);
+      assertFollows(changed, head);
       return { meta: encodeHead(changed), bytes: 0, body: Buffer.alloc(0), heldSinceUs };
     },
     { frees: true },
   );
   if (changed === undefined) throw missingVolume(volumeId);
   return changed;
+}
+
+export const isDeleted = ({ state }: VolumeHead): boolean =>
+  state === 'deleting' || state === 'gone';
+
+/** Invariant: no change readmits a fenced gateway, or revives a deleted volume. */
+function assertFollows(next: VolumeHead, head: VolumeHead): void {
+  assert(next.id === head.id && next.createdUs === head.createdUs, 'a head keeps its volume');
+  assert(next.epoch >= head.epoch, "a volume's epoch never decreases");
+  assert(isDeleted(next) || !isDeleted(head), 'a deleted volume stays deleted');
 }
 
 /** Identifies a volume's writer. Epochs restart when an ID is reused, hence `createdUs`. */

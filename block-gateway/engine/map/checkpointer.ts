@@ -183,11 +183,14 @@ export class Checkpointer implements SegmentListener {
   }
 
   private run(number: number, storeThrough = number): Promise<void> {
-    const { queue } = this.options;
+    const { queue, state } = this.options;
     // Invariant: a checkpoint is the state at a segment boundary, and so a prefix of the writes.
     assert(number === queue.newest, 'a checkpoint is taken before the next segment begins');
     queue.freeze();
     const snapshot = { ...this.take(number + 1), storeThrough, tailBytes: this.tailBytes };
+    // Invariant: the checkpoint maps nothing to a segment that will never be stored.
+    for (const { number: own, durable, liveSectors } of state.segments.all())
+      assert(own <= storeThrough || durable || liveSectors === 0, 'only dead segments are skipped');
     const run = this.write(snapshot).finally(() => {
       this.running = undefined;
     });
@@ -271,7 +274,10 @@ export class Checkpointer implements SegmentListener {
   /** Deletes unreferenced blobs. The caller must be inside `pins.exclusive`. */
   async sweep(): Promise<void> {
     await this.deleteRetired();
-    const { context, state, pins } = this.options;
+    const { context, state, pins, headWriter } = this.options;
+    // Invariant: recovery starts at the head's checkpoint, so only deaths that it records count.
+    const recorded = headWriter.now.checkpoint?.next ?? 1;
+    assert(this.next <= recorded, 'the head names the checkpoint that a sweep relies on');
     for (const segment of state.segments.all()) {
       const { death, number, readers, durable, liveSectors } = segment;
       // A segment that died after the stored checkpoint is still live in that checkpoint.
@@ -279,6 +285,8 @@ export class Checkpointer implements SegmentListener {
       // A segment that is being read is left for the next sweep.
       if (readers > 0 || !durable) continue;
       if (segment.owner === undefined) {
+        // Invariant: pins protect a segment by the span between its number and its death.
+        assert(number < death, 'a segment dies after it was written');
         if (pins.needsSegment(number, death)) continue;
         await context.blobs.delete(segment.blobId);
       }

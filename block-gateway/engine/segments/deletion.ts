@@ -8,7 +8,7 @@
  * The release of each pin repeats them.
  */
 
-import { isFailure } from '#common';
+import { assert, isFailure } from '#common';
 import type { EngineContext } from '../context.ts';
 import { volumeIdBytes } from '../encoding.ts';
 import {
@@ -18,7 +18,7 @@ import {
   type Run,
   type VolumeHead,
 } from '../head/head.ts';
-import { changeThisHead, missingVolume } from '../head/head-row.ts';
+import { changeThisHead, isDeleted, missingVolume } from '../head/head-row.ts';
 import { raiseEpoch } from '../head/raise-epoch.ts';
 import { strayWindow } from '../log/recovery.ts';
 import { deleteReplicatedLog } from '../log/replicated-log.ts';
@@ -95,6 +95,11 @@ async function deleteSegments(
   listed: readonly Segment[],
   pins: PinSet,
 ): Promise<void> {
+  assert(isDeleted(head), 'only a deleted volume loses its live segments');
+  assert(
+    listed.every(({ owner }) => owner === undefined),
+    'a volume deletes no segment of its parent or of an image',
+  );
   for (const segment of listed)
     if (!isPinned(head, pins, segment)) await context.blobs.delete(segment.blobId);
   for (const run of ownRunsOf(head)) await deleteRun(context, head, run, pins);

@@ -5,7 +5,7 @@
  *   3. Read all drafts and manifests, until two passes agree.
  *   4. Delete the candidates that none of them needs.
  */
-import { Failure, inParallel, isFailure } from '#common';
+import { assert, Failure, inParallel, isFailure } from '#common';
 import type { BackupEntry, BackupRecord, BackupStore } from './backup-types.ts';
 import { orDamage } from './failures.ts';
 import { type Area, BackupFolder, folderOf } from './stored/backup-folder.ts';
@@ -61,6 +61,7 @@ export async function collectGarbage(folder: BackupFolder): Promise<Freed> {
     const indexes = await orDamage(readIndexNames(folder, roots, [...batch.keys()]));
     if (isFailure(indexes)) return { freedBytes, obstacle: obstacleOf(indexes) };
     for (const [area, entries] of batch) {
+      assert(indexes.has(area), 'the indexes of an area are read before its objects are judged');
       const needed =
         area === 'tables'
           ? roots.tables

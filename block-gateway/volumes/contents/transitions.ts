@@ -4,7 +4,7 @@
  *
  * Invariant: only `retired` contents are deleted, and they never become current again.
  */
-import { Failure } from '#common';
+import { assert, Failure } from '#common';
 import type { Contents } from './content-row.ts';
 
 const endedMax = 16;
@@ -53,6 +53,7 @@ export function deleted(contents: Contents, id: string): Contents {
 }
 
 function retire(contents: Contents, id: string): Contents {
+  assert(id !== contents.current, "a volume's current content is never retired");
   const ended = [id, ...contents.ended].slice(0, endedMax);
   return { ...contents, retired: [...contents.retired, id], ended };
 }

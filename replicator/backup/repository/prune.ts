@@ -11,7 +11,7 @@
  * Invariant: a backup names only files of its own generation and files that its parent names. So
  * the marks also cover all later backups, and one that is being written.
  */
-import { inParallel } from '#common';
+import { assert, inParallel } from '#common';
 import type { Protection } from '../backup-records.ts';
 import type { Proof } from '../schemas.ts';
 import { filesOf } from './bodies.ts';
@@ -53,23 +53,35 @@ export async function* prune(
   for (const manifest of manifests.values())
     if (manifest !== undefined && manifests.get(manifest.parent) === undefined)
       yield* mark(repository, manifest, marks);
+  const isUnused = (file: string) => generationOf(file) < oldest && !marks.mayHave(file);
+  for (const { manifest } of kept)
+    assert(!manifest || !rootsOf(manifest).some(isUnused), 'the marks cover every kept backup');
   const expired = all.filter(({ id }) => !manifests.has(id));
   const isChain = expired.every(({ id }, at) => (expired[at + 1] ?? base).manifest?.parent === id);
   const ancestor = isChain ? expired[0]?.manifest : undefined;
   if (expired.length > 0 && !(yield* isSound(base.id, ancestor))) return undefined;
+  assert(
+    expired.every(({ id }) => generationOf(id) < oldest),
+    'only backups before the verified one are deleted',
+  );
   for (const { id } of expired) await store.delete(manifestPath(id));
   for await (const files of listDataFiles(repository)) {
-    const unused = files.filter((file) => generationOf(file) < oldest && !marks.mayHave(file));
-    await inParallel(unused, inFlightMax, (file) => store.delete(pathOf(file)));
+    await inParallel(files.filter(isUnused), inFlightMax, (file) => store.delete(pathOf(file)));
     yield;
   }
   return oldest;
 }
 
+/** The files that the manifest itself names. */
+const rootsOf = ({ control, branches }: Manifest): string[] => [
+  ...filesOf(control),
+  ...branches.flatMap(({ files }) => withCopies(files)),
+];
+
 /** Fails if any part of the index cannot be read. */
-async function* mark(repository: Repository, { control, branches }: Manifest, marks: FileSet) {
-  marks.add([...filesOf(control), ...branches.flatMap(({ files }) => withCopies(files))]);
-  const index = new IndexReader(repository, branches);
+async function* mark(repository: Repository, manifest: Manifest, marks: FileSet) {
+  marks.add(rootsOf(manifest));
+  const index = new IndexReader(repository, manifest.branches);
   for await (const leaf of index.leaves()) {
     marks.add(withCopies(leaf.files));
     for (const [, { body }] of await index.entriesOf(leaf)) if (body) marks.add(filesOf(body));

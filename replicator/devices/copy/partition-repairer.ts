@@ -1,5 +1,5 @@
 /** Repairs one partition: copies missing rows and blobs to primaries, and empties handoffs. */
-import { type Gate, isFailure, type Logger, messageOf } from '#common';
+import { assert, type Gate, isFailure, type Logger, messageOf } from '#common';
 import { type BlobInfo, compareVersions, type Row, type RowKey, type Version } from '#wire';
 import type { ReplicatorSettings } from '../../settings.ts';
 import { type BlobDifference, blobDifferences } from '../compare/blob-differences.ts';
@@ -137,7 +137,7 @@ export class PartitionRepairer {
     const held = await Promise.all(owners.map((owner) => versionAt(owner, key)));
     for (const { peer, version } of handoffRows) {
       if (!held.every((one) => one !== undefined && compareVersions(one, version) >= 0)) continue;
-      const { records } = await layout.commit(signal, () =>
+      const { records } = await this.release(peer, key.hash, signal, () =>
         peer.survey({ what: 'forget', rows: [{ key, version }] }),
       );
       tally.handedBack += records;
@@ -184,9 +184,25 @@ export class PartitionRepairer {
     for (const owner of owners) if ((await blobReplicaState(owner, blob)) !== 'good') return;
     for (const handoff of strangers) {
       const key = { id: blob.id, hash: blob.hash };
-      await layout.commit(signal, () => handoff.call((service) => service.deleteBlob(key)));
+      await this.release(handoff, blob.hash, signal, () =>
+        handoff.call((service) => service.deleteBlob(key)),
+      );
       tally.handedBack += 1;
     }
+  }
+
+  private release<T>(
+    { device }: DeviceClient,
+    hash: number,
+    signal: AbortSignal,
+    remove: () => Promise<T>,
+  ): Promise<T> {
+    const { layout } = this.parts;
+    return layout.commit(signal, () => {
+      // Invariant: the copy that is deleted is not one of those that were checked.
+      assert(!layout.primariesOfHash(hash).includes(device), 'only a handoff gives up its copy');
+      return remove();
+    });
   }
 
   private isNewcomer(device: number, hash: number): boolean {

@@ -243,9 +243,11 @@ class Pass {
   }
 
   private async free(blob: DueBlob): Promise<void> {
-    const { layout, tally, stillNeeded } = this.parts;
-    const { fenceUs } = this.pass;
+    const { layout, tally, stillNeeded, scratch } = this.parts;
+    const { fenceUs, phase } = this.pass;
     assert(fenceUs !== undefined, 'only a pass behind a reference fence deletes blobs');
+    assert(phase === 'sweep', 'blobs are deleted only after all rows were read');
+    assert(scratch.state.isDryRun !== true, 'a dry run, which raises no fence, deletes no blob');
     if (await stillNeeded(blob.id, fenceUs)) return;
     const copies = [...primaryCopies(layout, blob), ...blob.strays];
     let isFreed = false;

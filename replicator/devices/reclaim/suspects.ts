@@ -7,6 +7,7 @@
  *   ID HASH since MS 0                  an earlier pass suspected it
  *   ID HASH size BYTES                  its primaries hold that much of it
  */
+import { assert } from '#common';
 import { countJournalsOnce } from '#quorum';
 import type { BlobKey } from '#wire';
 import type { ReplicatorSettings } from '../../settings.ts';
@@ -96,6 +97,7 @@ export async function findOrphanBlobs(parts: JudgeParts, pass: PassState): Promi
           orphans.filter((one) => one.isDue),
           orphans.filter((one) => !one.isDue),
         ];
+        for (const blob of deleted) assertDue(blob, pass, settings);
         judged.add(blobs);
         dueCount.add(deleted);
         for (const one of kept) summarize(summary, one);
@@ -107,6 +109,14 @@ export async function findOrphanBlobs(parts: JudgeParts, pass: PassState): Promi
   });
   Object.assign(state, { suspects, summary, due, isStale: false });
   Object.assign(pass, { blobRuns: [], judgedCount: judged.count, dueCount: dueCount.count });
+}
+
+/** Invariant: a blob is deleted only by the third pass that finds no reference to it. */
+function assertDue({ isReferenced, before }: Listed, pass: PassState, periods: Periods): void {
+  assert(!isReferenced, 'no row refers to a blob that is due');
+  assert(before?.isCondemned === true, 'an earlier pass has condemned a blob that is due');
+  const waitedMs = pass.startedMs - before.sinceMs;
+  assert(waitedMs >= periods.orphanGraceMs, 'a condemned blob is kept for the grace period');
 }
 
 function summarize(
@@ -131,11 +141,14 @@ const lineOf = ({ id, hash, isCondemned, sinceMs }: BlobKey & Suspicion): string
 
 /** Joins the lines of each blob, and leaves out blobs that no device holds. */
 async function* storedBlobs(batches: AsyncIterable<string[]>): AsyncGenerator<Listed[], void> {
-  let referenced = '';
+  let [referenced, previous] = ['', ''];
   let open: Listed | undefined;
   for await (const lines of batches) {
     const blobs: Listed[] = [];
     for (const line of lines) {
+      // Invariant: the lines are sorted, or a blob would be judged apart from its reference.
+      assert(line >= previous, 'blobs and references are merged in order');
+      previous = line;
       if (!line.includes(' ')) {
         referenced = line;
         continue;

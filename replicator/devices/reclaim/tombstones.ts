@@ -8,7 +8,7 @@
  * 3. Every device is fenced against older writes of unknown rows.
  * 4. If the devices still agree on the tombstone, the primaries forget exactly that version.
  */
-import { type Clock, compareUtf8, isFailure, type Logger } from '#common';
+import { assert, type Clock, compareUtf8, isFailure, type Logger } from '#common';
 import {
   confirmedPurgeFenceScope,
   epochOf,
@@ -67,6 +67,10 @@ export class Tombstones {
 
   async note({ position: name, tombstones, unchecked }: RootsPage): Promise<void> {
     const { clock, settings } = this.parts;
+    assert(
+      tombstones.every(({ deleted }) => deleted),
+      'no live row is queued for a purge',
+    );
     const newestUs = clock.earliestUs() - settings.tombstoneAgeMs * 1000;
     const old = { name, rows: tombstones.filter(({ version }) => version.timeUs <= newestUs) };
     for (const { version } of tombstones)
@@ -103,9 +107,9 @@ export class Tombstones {
   private async tryPurge(groups: readonly Group[]): Promise<boolean> {
     let what = 'the fence';
     try {
-      await this.fenceAll(groups);
+      const fencedUs = await this.fenceAll(groups);
       what = 'a request';
-      await this.forget(await this.stillAgreed(groups));
+      await this.forget(await this.stillAgreed(groups), fencedUs);
       return true;
     } catch (err) {
       if (!isFailure(err) || err.kind === 'unreachable' || err.kind === 'closed') throw err;
@@ -115,7 +119,7 @@ export class Tombstones {
   }
 
   /** Handoffs are fenced too, or one could accept a late write and copy it to the primaries. */
-  private async fenceAll(groups: readonly Group[]): Promise<void> {
+  private async fenceAll(groups: readonly Group[]): Promise<number> {
     const times = groups.flatMap(({ rows }) => rows.map(({ version }) => version.timeUs));
     const fence = { scope: purgeFenceScope, epoch: Math.max(...times) };
     const { peers } = this.parts.layout;
@@ -123,6 +127,7 @@ export class Tombstones {
     // From here on, a device with a lower fence has gone back (`../copy/purged-rows.ts`).
     const confirmed = { ...fence, scope: confirmedPurgeFenceScope };
     await Promise.all(peers.map((peer) => peer.call((service) => service.raiseFence(confirmed))));
+    return fence.epoch;
   }
 
   /**
@@ -147,9 +152,12 @@ export class Tombstones {
     return agreed;
   }
 
-  private async forget(groups: readonly Group[]): Promise<void> {
+  private async forget(groups: readonly Group[], fencedUs: number): Promise<void> {
     const { layout, tally } = this.parts;
     const copies = groups.flatMap(({ name, rows }) => {
+      // Invariant: the fence takes a tombstone's place, or a late write would revive the row.
+      const isFenced = rows.every(({ version }) => version.timeUs <= fencedUs);
+      assert(isFenced, 'a purged tombstone is behind the fence of every device');
       const forgotten = rows.map(({ sort, version }) => ({ key: { ...name, sort }, version }));
       return layout.peersOf(layout.primariesOfHash(name.hash)).map((peer) => ({ peer, forgotten }));
     });
