@@ -7,7 +7,7 @@
  *
  * Invariant: the first two steps move no data, so they need no wave (`alignedWith`).
  */
-import { sumOf } from '#common';
+import { assert, sumOf } from '#common';
 import { Ring } from './placement.ts';
 import type { RingSpec } from './spec.ts';
 import { rebalanceTable, widthsOf, withFirstTables, withTables } from './tables.ts';
@@ -36,10 +36,18 @@ export function growRing(
   );
   const { partPower, doublings } = base;
   const ring = new Ring({ ...build({ ...spec, partPower }, base), tables: [], doublings });
-  return withTables(
+  assert(ring.partPower >= old.partPower, 'partitions are split, and never merged');
+  const grown = withTables(
     ring,
     base.tables.map((table) => rebalanceTable(table, base, ring)),
   );
+  // Invariant: a width keeps its table, or its fragments would be sought by the formula.
+  const widths = widthsOf(grown);
+  assert(
+    widthsOf(old).every((width) => widths.includes(width)),
+    'a ring keeps the fragment tables of its predecessor',
+  );
+  return grown;
 }
 
 /** The same placement of all data, with at least the partitions and tables of `other`. */

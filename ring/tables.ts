@@ -123,6 +123,8 @@ function inFormerRows(
       if (at >= 0) unplaced.splice(at, 1);
       return at < 0;
     });
+    // Invariant: each fragment gets a device. A missing entry would be stored as device 0.
+    assert(vacant.length === unplaced.length, 'each device that leaves has a successor');
     for (const [at, row] of vacant.entries()) row[partition] = unplaced[at] as number;
   }
   return rows;
