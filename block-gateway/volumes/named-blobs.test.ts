@@ -316,7 +316,7 @@ describe('deletion', () => {
     const { setHead, setPin, checkpointOf, contents, context, tables } = await deleter();
     const runs = [1, 2, 4].flatMap((number) => closed(number).tail);
     for (const { first } of runs) contents.set(segment(first), Buffer.alloc(first));
-    await setHead({ tail: runs, checkpoint: { ...checkpointOf(2), bytes: 10 } });
+    await setHead({ state: 'gone', tail: runs, checkpoint: { ...checkpointOf(2), bytes: 10 } });
     await setPin('p', { border: 3, checkpoint: { ...checkpointOf(1), bytes: 100 } });
     const pins = await listPins(tables, volumeId);
     expect(await deleteUnpinnedBlobs(context, { id: volumeId, createdUs: 0 }, pins)).toBe(113);
