@@ -64,7 +64,7 @@ export class NodeClocks {
     return wrong.map(({ name, offsetUs }) => wrongClockProblem(name, offsetUs));
   }
 
-  /** Until the connection ends. */
+  /** Compares our clock with that of the node at intervals, until its connection ends. */
   async follow(name: string, peer: Peer): Promise<void> {
     const ended = new AbortController();
     void peer.ended.then(() => ended.abort());
