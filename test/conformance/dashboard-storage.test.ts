@@ -446,6 +446,24 @@ test('a logout that fails says so, and one that succeeds empties every window', 
 
 test('the login dialog of an ended session cannot be dismissed', () => keepLoginDialog(person));
 
+test("the quota form sets a project's and a bucket's rate limits", async () => {
+  await cloud.pileus(['bucket', 'create', 'paced', '--project', 'paced']);
+  await cloud.pileus(['quota', 'set', 'paced', '--requests', '70']);
+  await person.show('projects');
+  await person.button('Quotas paced').click();
+  expect(await person.field('Requests per second').inputValue()).toBe('70');
+  await person.field('Bandwidth in MiB/s').fill('1.5');
+  await person.field('Rate limits of').selectOption('paced');
+  await person.submit({ 'Requests per second': '0' }, /must be a positive number/);
+  await person.submit({ 'Requests per second': '5' });
+  expect(JSON.parse(await cloud.pileus(['quota', 'show', 'paced', '--json'])).rates).toEqual({
+    requests_per_second: 70,
+    bytes_per_second: 1.5 * 1024 ** 2,
+    buckets: [{ name: 'paced', requests_per_second: 5, bytes_per_second: null }],
+  });
+  await cloud.pileus(['bucket', 'delete', 'paced']);
+});
+
 test('quota, CORS, Object Lock, tags and notifications reach S3', async () => {
   await bucketWith('ledger', ['a']);
   await person.link('Settings').click();

@@ -86,6 +86,13 @@ export const words: PageWords = {
     limits: 'الحصص',
     limitsOf: (project) => `حصص ${project}`,
     noLimit: '-1 تعني بلا حد.',
+    rates: {
+      of: 'حدود المعدل لـ',
+      project: 'المشروع بأكمله',
+      requests: 'الطلبات في الثانية',
+      bytes: 'عرض النطاق (MiB/s)',
+      invalid: 'يجب أن يكون حد المعدل عددًا موجبًا. أدخل -1 لإلغاء الحد.',
+    },
     quotas: {
       instances: 'الخوادم',
       cores: 'وحدات vCPU',

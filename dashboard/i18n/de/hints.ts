@@ -16,6 +16,8 @@ export const hints: PageWords['hints'] = {
   role: 'Ein reader kann ansehen, ein member auch ändern, ein admin steuert die ganze Cloud.',
   projectName: 'Ein Projekt besitzt Buckets, Volumes und Server und hat eigene Kontingente.',
   members: 'Namen vorhandener Benutzer, durch Kommas getrennt.',
+  rateLimitsOf: 'Das Projekt und jeder seiner Buckets können eigene Grenzen haben.',
+  rateLimit: 'Für S3 und Swift zusammen. Weitere Anfragen warten.',
   limit: 'So viel darf das Projekt höchstens nutzen.',
   member: 'Dieser Benutzer erhält eine Rolle im Projekt.',
   userName: 'Der Name für die Anmeldung. Das Passwort wird erzeugt.',

@@ -94,6 +94,14 @@ export const words: PageWords = {
     limits: 'Kontingente',
     limitsOf: (project) => `Kontingente von ${project}`,
     noLimit: '-1 bedeutet unbegrenzt.',
+    rates: {
+      of: 'Ratenbegrenzung für',
+      project: 'Das ganze Projekt',
+      requests: 'Anfragen pro Sekunde',
+      bytes: 'Bandbreite in MiB/s',
+      invalid:
+        'Eine Ratenbegrenzung muss eine positive Zahl sein. Geben Sie -1 für unbegrenzt ein.',
+    },
     quotas: {
       instances: 'Server',
       cores: 'vCPUs',

@@ -14,6 +14,8 @@ export const hints = {
   role: 'A reader can look, a member can also change, and an admin controls the whole cloud.',
   projectName: 'A project owns buckets, volumes and servers, and has its own quotas.',
   members: 'Names of existing users, separated by commas.',
+  rateLimitsOf: 'The project and each of its buckets can have limits of their own.',
+  rateLimit: 'For S3 and Swift together. Further requests wait.',
   limit: 'The most that the project may use.',
   member: 'This user gets a role in the project.',
   userName: 'The name to log in with. The password is generated.',

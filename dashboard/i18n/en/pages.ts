@@ -94,6 +94,13 @@ export const words = {
     limits: 'Quotas',
     limitsOf: (project: string) => `Quotas of ${project}`,
     noLimit: '-1 means unlimited.',
+    rates: {
+      of: 'Rate limits of',
+      project: 'The whole project',
+      requests: 'Requests per second',
+      bytes: 'Bandwidth in MiB/s',
+      invalid: 'A rate limit must be a positive number. For no limit, enter -1.',
+    },
     quotas: {
       instances: 'Servers',
       cores: 'vCPUs',

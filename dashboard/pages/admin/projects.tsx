@@ -12,7 +12,7 @@ import {
   roles,
   users,
 } from '../../api/identity.ts';
-import { type Quotas, quotaNames, quotasOf, setQuotas } from '../../api/quotas.ts';
+import { quotasOf, setQuotas } from '../../api/quotas.ts';
 import { currentSession, isStorageOnly } from '../../api/session.ts';
 import { operands, option } from '../../command-arguments.ts';
 import { Commands } from '../../components/command.tsx';
@@ -35,6 +35,7 @@ import { nameColumn, Table, textColumn } from '../../components/table.tsx';
 import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
+import { showQuotaForm } from './quota-form.tsx';
 
 /** The cloud keeps its own resources in the projects `admin` and `service`. */
 const isDeletable = ({ id, name, domain_id }: Project): boolean =>
@@ -72,8 +73,7 @@ export function Projects() {
             label: p.identity.limits,
             icon: 'usage',
             isInline: true,
-            run: async () =>
-              showDialog(<QuotaForm project={project} stored={await quotasOf(project.id)} />),
+            run: async () => showQuotaForm(project),
           },
           {
             ...confirmedDelete(project.name, p.identity.deleteWhy, () => deleteProject(project.id)),
@@ -191,37 +191,5 @@ function Members({ project }: { readonly project: Project }) {
         <RoleSelect {...bind('role')} />
       </Form>
     </Dialog>
-  );
-}
-
-function QuotaForm({ project, stored }: { readonly project: Project; readonly stored: Quotas }) {
-  const names = quotaNames.filter((name) => stored[name] !== undefined);
-  const [values, bind] = useFields<Record<string, string>>(
-    Object.fromEntries(names.map((name) => [name, String(stored[name])])),
-  );
-  return (
-    <FormDialog
-      title={p.identity.limitsOf(project.name)}
-      button={w.save}
-      success={w.saved}
-      errors={Object.fromEntries(names.map((name) => [name, new RegExp(`\\b${name}\\b`)]))}
-      submit={() =>
-        setQuotas(project.id, Object.fromEntries(names.map((name) => [name, Number(values[name])])))
-      }
-    >
-      <p class="muted">{p.identity.noLimit}</p>
-      {names.map((name) => (
-        <Field
-          key={name}
-          label={p.identity.quotas[name]}
-          hint={p.hints.limit}
-          type="number"
-          min={-1}
-          step="any"
-          {...bind(name)}
-          required
-        />
-      ))}
-    </FormDialog>
   );
 }
