@@ -1,6 +1,6 @@
 /** The calls of `pileus quota`: the quotas of the object store and of the services, as one list. */
 
-import { Failure } from '#common';
+import { Failure, isFailure } from '#common';
 import type { Handlers } from '#core/control/calls/call-table';
 import type { ProjectQuotas, RateLimits } from '#core/control/calls/storage-call-table';
 import type { Identity, Named } from '#core/identity';
@@ -67,7 +67,11 @@ export function quotaCalls({ identity, quotas, objects }: QuotaCallParts): Handl
         refuseAmounts(bucket, Object.keys(amounts));
         // The limits of a deleted bucket can still be removed.
         if (Object.values(rates).some((rate) => rate !== null))
-          await objects.buckets.show({ account, container: bucket });
+          await objects.buckets.show({ account, container: bucket }).catch((cause: unknown) => {
+            if (!isFailure(cause, 'missing')) throw cause;
+            const message = `Project ${project.name} has no bucket ${bucket}. \`pileus bucket list --project ${project.id}\` lists its buckets. Nothing was changed`;
+            throw new Failure(cause.kind, cause.code, message, { cause });
+          });
       }
       for (const [resource, limit] of Object.entries(others)) checkLimit(quotas, resource, limit);
       if (Object.keys(rates).length > 0)

@@ -72,7 +72,10 @@ export const serverOperations: AdminOperations = {
     run: async (call) => {
       const bucket = await call.bucket();
       const { quota, size, rate, requests } = await call.json(Quota);
-      if (rate || requests) throw invalidArgument('A bucket has no rate limit. Set only a size.');
+      if (rate || requests)
+        throw invalidArgument(
+          'Only the operator sets rate limits, with `pileus quota set`. Set only a size.',
+        );
       const bytes = size || quota;
       call.audit(bucket.name, { bytes: String(bytes || 'none') });
       await call.services.buckets.update(bucket, ({ metadata }) => {
