@@ -117,7 +117,7 @@ export interface BodyFraming {
 export interface BodySource extends AsyncIterable<Buffer> {
   /**
    * Returns the next pooled chunk, or undefined at the end. `sizeOf` is called once bytes have
-   * arrived, and only the last chunk is shorter. Large chunks are aligned for direct I/O.
+   * arrived, and gives its largest size. Large chunks are aligned for direct I/O.
    */
   nextChunk?(sizeOf: () => number, framing?: BodyFraming): Promise<Buffer | undefined>;
   /** A reader that stops calling `nextChunk` before the end calls this, to free pooled memory. */

@@ -89,9 +89,8 @@ export abstract class HeldBody implements ExchangeBody {
 
   nextChunk(sizeOf: () => number, framing?: BodyFraming): Promise<Buffer | undefined> {
     const { pace } = this;
-    const reading = this.readChunk(sizeOf, framing);
-    if (pace === undefined) return reading;
-    return reading.then(
+    if (pace === undefined) return this.readChunk(sizeOf, framing);
+    return this.readChunk(() => pace.chunkBytes(sizeOf()), framing).then(
       (chunk) => (chunk && pace.received(chunk.length)?.then(() => chunk)) ?? chunk,
     );
   }

@@ -13,6 +13,8 @@ import type { Clock } from '../clock.ts';
 export const stepItems = 64;
 /** A loop that ends within this time never waits. */
 const freeMs = 0.1;
+/** Nor do so few items, which would wait for longer than they take. */
+const freeItemsMax = 4 * stepItems;
 const quantumMsMin = 0.25;
 const quantumMsMax = 5;
 const quantumShare = 0.05;
@@ -71,13 +73,14 @@ export async function runLongLoop(clock: Clock, step: Step): Promise<void> {
   });
 }
 
-export function visitInLongLoop<T>(
+export async function visitInLongLoop<T>(
   clock: Clock,
   items: readonly T[],
   visit: (some: readonly T[]) => void,
 ): Promise<void> {
+  if (items.length <= freeItemsMax) return items.length === 0 ? undefined : visit(items);
   let at = 0;
-  return runLongLoop(clock, () => {
+  await runLongLoop(clock, () => {
     if (at < items.length) visit(items.slice(at, at + stepItems));
     at += stepItems;
     return at < items.length;

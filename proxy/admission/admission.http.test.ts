@@ -20,7 +20,7 @@ beforeAll(async () => {
   await send('PUT', `${world.endpoint}/files`);
   await send('PUT', `${world.endpoint}/theirs`, { 'x-auth-token': 'token-red' });
   await world.objects.accounts.update(account, ({ system }) => ({
-    system: withRates(withRates(system, { requests: 1e6 }), { bytes: 1e9 }, 'files'),
+    system: withRates(withRates(system, { requests: 1e6 }), { bytes: 2e7 }, 'files'),
   }));
   await world.objects.accounts.peek(account);
 });

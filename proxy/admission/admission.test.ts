@@ -5,7 +5,7 @@ import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
 import { withCode } from '#common/testing/failures';
 import { createObjectService, type Rates, withRates } from '#objects';
 import { createMemoryCluster } from '../../objects/testing/memory-cluster.ts';
-import type { Exchange } from '../exchange.ts';
+import { type Exchange, singleChunk } from '../exchange.ts';
 import { proxySettings } from '../settings.ts';
 import { createAdmission } from './admission.ts';
 import { costs } from './costs.ts';
@@ -172,6 +172,36 @@ test('anonymous clients are a tenant for each bucket that exists', async () => {
     'anonymous',
   ]);
   expect((await payerOf('quiet', 'site')).tenant).toBe('quiet');
+});
+
+test('requests to no bucket take turns, and leave a project alone', async () => {
+  const { flood, rounds, turnOf } = await createWorld();
+  const { turn } = await turnOf(undefined, 'invented');
+  await turn.begin(costs.listing, 0);
+  expect(turn.begin(costs.read, 0)).toBeInstanceOf(Promise);
+  const started = await flood('busy', 1000);
+  await rounds(1);
+  expect(started.length).toBe(1000);
+});
+
+test('a download under a low limit arrives whole, in pieces that do not wait long', async () => {
+  const { clock, limit, turnOf, pass } = await createWorld();
+  await limit({ bytes: 32 * 1024 });
+  const content = seededRandom(3).bytes(100_000);
+  const { turn } = await turnOf('busy');
+  const { body } = await turn.end({ status: 200, headers: {}, body: singleChunk(content) }, true);
+  const pieces: Buffer[] = [];
+  const timesMs: number[] = [];
+  const reading = (async () => {
+    for await (const piece of body as AsyncIterable<Buffer>) {
+      pieces.push(piece);
+      timesMs.push(Math.round(clock.monotonicMs()));
+    }
+  })();
+  await pass(3_000);
+  await reading;
+  expect(Buffer.concat(pieces).equals(content)).toBe(true);
+  expect(timesMs).toEqual([0, 0, 500, 1_000, 1_500, 2_000, 2_052]);
 });
 
 test('requests wait for a limit, and are refused far beyond it', async () => {

@@ -8,4 +8,4 @@ export const costs = {
   entry: 2,
 } as const;
 
-export const costOfBytes = (bytes: number): number => bytes / 1024;
+export const costOfBytes = (bytes: number): number => bytes / 256;

@@ -31,7 +31,7 @@ type Lookups = Pick<ObjectService, 'accounts' | 'containers'>;
 
 const none: readonly RateLimit[] = [];
 /** Invented bucket names would otherwise be as many tenants. */
-const nobody: Payer = { tenant: 'anonymous', isStranger: true, limits: () => none };
+export const nobody: Payer = { tenant: 'anonymous', isStranger: true, limits: () => none };
 const unlimited: AccountLimits = { project: undefined, buckets: new Map() };
 const accountsMax = 10_000;
 

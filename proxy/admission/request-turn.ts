@@ -12,12 +12,17 @@ import type { RateLimit, Spending } from '#objects';
 import type { Exchange, Reply } from '../exchange.ts';
 import type { Admission } from './admission.ts';
 import { costOfBytes, costs } from './costs.ts';
-import type { Payer } from './find-payer.ts';
+import { nobody, type Payer } from './find-payer.ts';
+import { inPieces } from './in-pieces.ts';
 import type { Hold } from './scheduler.ts';
 import type { BodyPace, Turn } from './turn.ts';
 
 /** A new request is refused if it would wait longer for a limit. Clients give up after a minute. */
 const backlogMsMax = 20_000;
+/** Bodies are hashed together, a chunk of each at a time, which holds up the event loop. */
+const chunkBytesMax = 256 * 1024;
+const piecesPerSecond = 64;
+const pieceBytesMin = 16 * 1024;
 const recheckMs = 1_000;
 const oneRequest: Spending = { requests: 1, bytes: 0 };
 const nothing: Spending = { requests: 0, bytes: 0 };
@@ -71,9 +76,16 @@ export class RequestTurn implements Turn, BodyPace {
     this.hold = undefined;
   }
 
+  chunkBytes(wanted: number): number {
+    const isPaced = this.isContended() || this.payer.limits().length > 0;
+    return isPaced ? Math.min(wanted, chunkBytesMax) : wanted;
+  }
+
   received(bytes: number): Promise<void> | undefined {
-    if (this.payer.limits().length === 0) return this.step(costOfBytes(bytes));
-    return this.spend({ requests: 0, bytes }).then(() => this.step(costOfBytes(bytes)));
+    // Any chunk may be the last, after which the write is committed.
+    const cost = costs.write + costOfBytes(bytes);
+    if (this.payer.limits().length === 0) return this.step(cost);
+    return this.spend({ requests: 0, bytes }).then(() => this.step(cost));
   }
 
   async part<T>(cost: number, work: () => Promise<T>): Promise<T> {
@@ -121,7 +133,8 @@ export class RequestTurn implements Turn, BodyPace {
   private stream(source: AsyncIterable<Buffer>, isSent: boolean): AsyncIterable<Buffer> {
     return {
       [Symbol.asyncIterator]: () => {
-        const chunks = source[Symbol.asyncIterator]();
+        const whole = source[Symbol.asyncIterator]();
+        const chunks = isSent ? inPieces(whole, () => this.pieceBytes()) : whole;
         let bytes = 0;
         return {
           next: async () => {
@@ -136,6 +149,12 @@ export class RequestTurn implements Turn, BodyPace {
         };
       },
     };
+  }
+
+  /** A chunk waits for all its bytes, and a client gives up if it gets none for a minute. */
+  private pieceBytes(): number {
+    const rates = this.payer.limits().map(({ bytes }) => bytes ?? Number.POSITIVE_INFINITY);
+    return Math.max(pieceBytesMin, Math.floor(Math.min(...rates) / piecesPerSecond));
   }
 
   /** Waits for the rate limits. False if they are further behind than `msMax`. */
@@ -180,6 +199,8 @@ export class RequestTurn implements Turn, BodyPace {
   }
 
   private isContended(): boolean {
+    // Probes and scanners must not make a project that is alone take turns.
+    if (this.payer === nobody) return true;
     const { contention, clock } = this.admission;
     return contention.note(this.payer.tenant, clock.monotonicMs());
   }

@@ -7,12 +7,12 @@
  * for its own steps, so one that is stuck holds up no other.
  */
 import type { Clock, Timer } from '#common';
+import { Window } from './window.ts';
 
-/** The credit of one round, and the running work, that the waiting tenants divide. */
+/** The credit of one round. The waiting tenants divide it, and the window. */
 const quantum = 400;
-const windowCost = 4_000;
 /** Credit grows with the length of a round, so that other work of the thread cannot starve it. */
-const quantumPerMs = 250;
+const quantumPerMs = 50;
 const quantumMax = 4_000;
 /** A step leaves the window after one or two of these, since it then waits rather than works. */
 const generationMs = 50;
@@ -61,6 +61,7 @@ class Tenant {
 
 export class Scheduler {
   private readonly clock: Clock;
+  private readonly window = new Window();
   /** Those with a queue, a debt or running work. */
   private readonly tenants = new Map<string, Tenant>();
   /** The tenants that had a queue in the last round, or 1. */
@@ -107,7 +108,7 @@ export class Scheduler {
   }
 
   private mayStart(tenant: Tenant, generation: number): boolean {
-    return tenant.runningIn(generation) < windowCost / this.sharers && tenant.credit > 0;
+    return tenant.runningIn(generation) < this.window.cost / this.sharers && tenant.credit > 0;
   }
 
   private askForRound(): void {
@@ -120,8 +121,10 @@ export class Scheduler {
   private round(): void {
     this.isRoundDue = false;
     const generation = this.generation();
-    const earned = quantumPerMs * (this.clock.monotonicMs() - this.roundAskedMs);
-    const credit = Math.min(quantumMax, Math.max(quantum, earned));
+    const nowMs = this.clock.monotonicMs();
+    const turnMs = nowMs - this.roundAskedMs;
+    this.window.noteTurn(turnMs, nowMs);
+    const credit = Math.min(quantumMax, Math.max(quantum, quantumPerMs * turnMs));
     let waiting = 0;
     for (const { queue } of this.tenants.values()) if (queue.length > 0) waiting += 1;
     this.sharers = Math.max(1, waiting);
@@ -131,14 +134,17 @@ export class Scheduler {
       while (queue.length > 0 && this.mayStart(tenant, generation)) {
         const waiter = queue.shift();
         waiter?.start(tenant.start(waiter.cost));
+        // The next round measures the work that this starts.
+        this.askForRound();
       }
       if (tenant.credit <= 0) this.askForRound();
-      else if (queue.length > 0) this.awaitGeneration();
+      else if (queue.length > 0) this.awaitRoom();
       else if (tenant.runningIn(generation) === 0) this.tenants.delete(name);
     }
   }
 
-  private awaitGeneration(): void {
+  private awaitRoom(): void {
+    this.window.wasFull = true;
     this.timer ??= this.clock.after(generationMs, () => {
       this.timer = undefined;
       this.askForRound();

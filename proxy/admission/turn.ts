@@ -4,6 +4,8 @@
 export interface BodyPace {
   /** The request now waits for its client, and so does no work. */
   pause(): void;
+  /** The size of the next chunk, which is processed without a break. */
+  chunkBytes(wanted: number): number;
   /** Waits until the request may process so many bytes of its body. */
   received(bytes: number): Promise<void> | undefined;
 }

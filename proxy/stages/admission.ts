@@ -4,7 +4,7 @@
  */
 import { currentTransfer } from '#common';
 import { costs } from '../admission/costs.ts';
-import type { Arrival, Payer } from '../admission/find-payer.ts';
+import { type Arrival, nobody, type Payer } from '../admission/find-payer.ts';
 import { RequestTurn } from '../admission/request-turn.ts';
 import type { Turn } from '../admission/turn.ts';
 import type { Exchange, Stage } from '../exchange.ts';
@@ -58,7 +58,14 @@ export function createAdmissionStage(options: PipelineOptions): Stage {
     };
     try {
       const reply = await next(exchange);
-      const paid = turn?.end(reply, exchange.method !== 'HEAD') ?? reply;
+      if (turn === undefined) {
+        if (reply.status < 400) return reply;
+        // A client whose key is refused may retry as fast as it is answered.
+        leave();
+        turn = new RequestTurn(admission, exchange, nobody);
+        await turn.begin(costs.read, 0);
+      }
+      const paid = turn.end(reply, exchange.method !== 'HEAD');
       return paid instanceof Promise ? await paid : paid;
     } finally {
       turn?.pause();
