@@ -60,6 +60,7 @@ export class Layout {
   private formerRing: ReplicatorRing | undefined;
   /** Only the coordinator needs them, and finding them reads the whole ring. */
   private readonly knownMoves = new WeakMap<ReplicatorRing, ReadonlyMap<number, Move>>();
+  private domains: FailureDomains | undefined;
   private following = new AbortController();
   private readonly commits = new Set<Promise<unknown>>();
   private readonly known = new Map<number, readonly number[]>();
@@ -91,6 +92,7 @@ export class Layout {
     const before = this.following;
     this.following = new AbortController();
     this.known.clear();
+    this.domains = undefined;
     this.formerFragmentRings.clear();
     this.placeFragments = fragmentPlacementOfRing(ring);
     this.fragmentRings.clear();
@@ -210,6 +212,12 @@ export class Layout {
     const former = this.formerFragmentOwners(code, hash);
     const owners = this.fragmentOwners(code, hash);
     return [...owners.keys()].filter((index) => owners[index]?.device !== former[index]);
+  }
+
+  /** The failure domains of which these primaries survive one; undefined if there are none. */
+  dispersionOf(code: Code, owners: readonly number[]) {
+    this.domains ??= new FailureDomains(this.ring.devices);
+    return this.domains.ofFragments(code, owners);
   }
 
   /** How many fragments of a blob these devices can hold: one each, and m in one failure domain. */

@@ -121,10 +121,13 @@ proxy/s3/sigv4/request-time.ts:
 
 replicator/devices/copy/partition-repairer.ts:
   'stillFresh: target === undefined -> false': Type. A row is copied only if it has a target.
+replicator/devices/compare/stripes.ts:
+  'stripesOn: fragment === undefined -> false': Type. A merge yields only what one of its lists has.
+  'stripesOn: !isFragmentId(fragment.id) -> false': Shortcut. `stripeOf` skips a blob without a code.
+  'stripeOf: code === undefined -> false': Type. The ID of a fragment has a code.
+  'isCrowded: stranded.size === 0 -> false': Shortcut. The primaries alone have at most m fragments in a domain.
 replicator/devices/copy/stripe-repairer.ts:
-  'repair: strange.length > 0 -> true': Shortcut. `repairOne` does nothing for a blob without defects.
-  'repair: !layout.isJoint -> true': Shortcut. `repairOne` checks it again before it deletes.
-  'repair: lacking.length > 0 || (strange.length > 0 && !layout.isJoint) -> true': Shortcut. `repairOne` checks all of it again.
+  'repair: lacking.length > 0 || strange.length > 0 -> true': Shortcut. `repairOne` checks all of it again.
   'heal: code === undefined -> false': Type. The ID of a fragment has a code.
   'repairBatch: batch.length === 0 -> false': Shortcut. An empty batch has no incomplete blobs.
   'bring: holder !== owner -> true': A fragment is brought only if its owner is not among the holders.

@@ -189,7 +189,9 @@
   files:
     - replicator/devices/copy/partition-repairer.ts
     - replicator/devices/copy/stripe-repairer.ts
+    - replicator/devices/compare/stripes.ts
   tests:
+    - replicator/devices/copy/stripe-repairer
     - replicator/devices/copy/purged-rows
     - test/sweep/fragment-release
 - subject: deletion

@@ -27,6 +27,8 @@ export interface StripeGroup {
   readonly holders: readonly number[];
   /** Handoffs: devices that hold a fragment for which they are not the primary. */
   readonly strangers: readonly number[];
+  /** A handoff has a fragment that the running wave, if any, does not move. */
+  readonly canHandBack: boolean;
   /** A primary did not respond. */
   readonly isIncomplete: boolean;
 }
@@ -85,6 +87,8 @@ function groupOf(
   const owners = layout
     .fragmentOwners(code, layout.hashesOf(first.partition)[0])
     .map((peer) => (peer !== undefined && answered.has(peer.device) ? peer.device : undefined));
+  const moving = layout.movingFragments(code, layout.hashesOf(first.partition)[0]);
+  const strange = held.filter(({ device, index }) => owners[index] !== device);
   const fullest = held.reduce((best, one) => (one.count > best.count ? one : best));
   const isSame = (one: FragmentDigest | undefined) =>
     one?.count === fullest.count && one.digest === fullest.digest;
@@ -107,7 +111,8 @@ function groupOf(
       targets: (lagging.length > 0 || isAgreed ? lagging : locations).map(({ device }) => device),
       lacking: lagging.reduce((sum, { entry }) => sum + fullest.count - (entry?.count ?? 0), 0),
       holders: held.map(({ device }) => device),
-      strangers: held.flatMap(({ device, index }) => (owners[index] === device ? [] : device)),
+      strangers: strange.map(({ device }) => device),
+      canHandBack: strange.some(({ index }) => !moving.includes(index)),
       isIncomplete: locations.length < owners.length,
     },
   ];

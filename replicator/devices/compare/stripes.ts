@@ -55,20 +55,47 @@ function* stripeOf(open: {
 export interface StripeDefects {
   /** Fragments that are missing from a reachable primary. */
   readonly lacking: readonly number[];
-  /** Fragments that are stored on a handoff. */
+  /** Fragments that are stored on a handoff, except those that the running wave moves. */
   readonly strange: readonly number[];
 }
 
 export function stripeDefects(layout: Layout, { hash, code, holders }: Stripe): StripeDefects {
   const owners = layout.fragmentOwners(code, hash);
   const indexes = [...owners.keys()];
+  const moving = layout.movingFragments(code, hash);
   return {
     lacking: indexes.filter((index) => {
       const owner = owners[index];
       return owner !== undefined && !(holders.get(index) ?? []).includes(owner);
     }),
-    strange: indexes.filter((index) =>
-      (holders.get(index) ?? []).some((holder) => holder !== owners[index]),
+    strange: indexes.filter(
+      (index) =>
+        !moving.includes(index) &&
+        (holders.get(index) ?? []).some((holder) => holder !== owners[index]),
     ),
   };
+}
+
+/**
+ * Whether a fragment's primary has one that is only on handoffs (`stranded`), or its failure domain
+ * has more than m with those. A wave may move it there while their primaries are full. Its former
+ * copy then keeps the blob as dispersed as it was.
+ */
+export function isCrowded(
+  layout: Layout,
+  { hash, code, holders }: Stripe,
+  { index, stranded }: { readonly index: number; readonly stranded: ReadonlySet<number> },
+): boolean {
+  if (stranded.size === 0) return false;
+  const owners = layout.fragmentOwners(code, hash).map((owner) => owner?.device ?? -1);
+  const owner = owners[index] ?? -1;
+  const holdersOf = (at: number) => (holders.get(at) ?? []).map(({ device }) => device);
+  if ([...stranded].some((at) => holdersOf(at).includes(owner))) return true;
+  const domainOf = layout.dispersionOf(code, owners)?.domainOf;
+  if (domainOf === undefined) return false;
+  const isBeside = (device: number) => domainOf(device) === domainOf(owner);
+  const beside = owners.filter((device, at) =>
+    stranded.has(at) ? holdersOf(at).some(isBeside) : isBeside(device),
+  );
+  return beside.length > code.m;
 }

@@ -58,6 +58,16 @@ class Stripe extends ScriptedRepair {
     this.layout.follow({ ...ring, before: { ...ring, devices: [] }, after: ring }, this.devices);
   }
 
+  /** A letter for each place names its machine. The primaries stay. */
+  spread(machines: string): void {
+    const { ring } = this.world;
+    const devices = ring.devices?.map(
+      (one, id) => one && { ...one, zone: 1, ip: machines.charAt(this.places.indexOf(id)) },
+    );
+    const rows = [0, 1, 2, 3].map((place) => Uint16Array.of(this.device(place)));
+    this.layout.follow({ ...ring, devices: devices ?? [], tables: [{ rows }] }, this.devices);
+  }
+
   async held(): Promise<string> {
     const lists = await Promise.all(all.map((at) => this.memory(at).listBlobs({ limit: 9 })));
     const indexes = (blobs: readonly BlobKey[]) =>
@@ -95,12 +105,62 @@ test.each([
   expect(stripe.count('sleep')).toBe(0);
 });
 
-test('during a ring change, handoffs keep their fragments', async () => {
+test('handoffs keep the fragments that the running wave moves', async () => {
   const stripe = await Stripe.of('0 1 2 - 3');
   stripe.beginRingChange();
   await stripe.repair();
   expect(await stripe.held()).toBe('0 1 2 3 3 -');
   expect(stripe.tally.movedBytes).toBeGreaterThan(0);
+});
+
+test('a wave keeps no other fragment from being handed back', async () => {
+  const stripe = await Stripe.of('0 1 2 - 3');
+  const { ring } = stripe.world;
+  stripe.layout.follow({ ...ring, before: ring, after: ring }, stripe.devices);
+  await stripe.repair();
+  expect(await stripe.held()).toBe(whole);
+});
+
+test.each([
+  ['beside a fragment whose primary is full', '0 1 23 - 2', '0 1 23 - 2 -'],
+  ['alone', '0 1 2 - 2 3', '0 1 2 - - 3'],
+])(
+  'a former copy stays only while it disperses the blob: the new one is %s',
+  async (_, layout, kept) => {
+    const stripe = await Stripe.of(layout);
+    stripe.memory(3).setState('full');
+    await stripe.repair();
+    expect(await stripe.held()).toBe(kept);
+    stripe.memory(3).setState('ok');
+    await stripe.repair();
+    expect(await stripe.held()).toBe(whole);
+  },
+);
+
+test.each([
+  ['aabcab', '0 1 2 - 3 0', '0 1 2 - 3 0'],
+  ['aabcba', '0 1 2 - 03 2', '0 1 2 - 3 -'],
+])('on the machines %s, it stays only if one has more than m', async (machines, layout, kept) => {
+  const stripe = await Stripe.of(layout);
+  stripe.spread(machines);
+  stripe.memory(3).setState('full');
+  await stripe.repair();
+  expect(await stripe.held()).toBe(kept);
+});
+
+test('a fragment that moves to a full device holds up its wave', async () => {
+  const stripe = await Stripe.of('0 1 2 - 3');
+  stripe.beginRingChange();
+  stripe.memory(3).setState('full');
+  expect(await stripe.repair()).toMatchObject({ unsettled: 1 });
+});
+
+test('a replicated blob is left alone', async () => {
+  const stripe = await Stripe.of('-');
+  const { id, hash } = stripe.key(0);
+  await stripe.memory(4).putBlob({ id: id.slice(0, 32), hash }, [Buffer.alloc(1)], {});
+  expect(await stripe.repair()).toMatchObject(clean);
+  expect(stripe.count('statBlob')).toBe(0);
 });
 
 test.each(['corrupt', 'away', 'disconnected'])(

@@ -3,8 +3,8 @@
  * 1. List the devices of the task, and note the fragments that are missing from their primary.
  * 2. Copy each from a handoff, or reconstruct it from k others. Blobs with the fewest go first.
  * 3. Try those with too few fragments again after `settleMs`: they may be writes in flight.
- * 4. Delete a handoff's fragment once its primary has it, except during a ring change, when the
- *    handoff may be the primary of the previous ring.
+ * 4. Delete a handoff's fragment once its primary has it. One that the running wave moves stays,
+ *    since the handoff may be the primary of the previous ring.
  *
  * A blob with too few fragments is only a reason for verification: most are leftovers of deletions.
  */
@@ -13,7 +13,7 @@ import { type Clock, type Gate, isFailure, type Logger } from '#common';
 import { codeOfId, fragmentId, fragmentOf, fragmentsToWrite } from '#quorum';
 import type { BlobKey } from '#wire';
 import type { ReplicatorSettings } from '../../settings.ts';
-import { type Stripe, stripeDefects, stripesOn } from '../compare/stripes.ts';
+import { isCrowded, type Stripe, stripeDefects, stripesOn } from '../compare/stripes.ts';
 import { type DeviceClient, nearFirst } from '../device-client.ts';
 import type { Layout } from '../layout.ts';
 import type { FragmentTask, TaskResult } from '../machines/protocol.ts';
@@ -62,7 +62,7 @@ export class StripeRepairer {
       for await (const stripe of stripesOn(peers, layout.hashesOf(task.partition))) {
         signal.throwIfAborted();
         const { lacking, strange } = stripeDefects(layout, stripe);
-        if (lacking.length > 0 || (strange.length > 0 && !layout.isJoint)) batch.push(stripe);
+        if (lacking.length > 0 || strange.length > 0) batch.push(stripe);
         if (batch.length < batchMax) continue;
         await this.repairBatch(batch, run);
         batch = [];
@@ -128,6 +128,7 @@ export class StripeRepairer {
     const { lacking, strange } = stripeDefects(layout, stripe);
     const ownerOf = (index: number) => peers.find((peer) => peer === owners[index]);
     const moving = layout.movingFragments(stripe.code, stripe.hash);
+    const stranded = new Set(lacking);
     let isSettled = true;
     let isIrreparable: boolean | undefined;
     for (const index of lacking) {
@@ -141,6 +142,7 @@ export class StripeRepairer {
         : await this.bring(stripe, index, owner, signal);
       if (outcome?.outcome === 'copied') {
         findings.copied(owner.device);
+        stranded.delete(index);
         continue;
       }
       if (outcome?.outcome === 'irreparable') {
@@ -159,8 +161,9 @@ export class StripeRepairer {
       if (moving.includes(index) || !findings.isFull(owner.device)) isSettled = false;
     }
     if (!isSettled && isIrreparable !== true) findings.unsettled += 1;
-    if (layout.isJoint) return 'done';
-    for (const index of strange) await this.handBack(stripe, index, ownerOf(index), signal);
+    for (const index of strange)
+      if (!isCrowded(layout, stripe, { index, stranded }))
+        await this.handBack(stripe, index, ownerOf(index), signal);
     return 'done';
   }
 

@@ -259,7 +259,7 @@ export class Rebuild implements PassStrategy {
     const receivers = moving.flatMap(({ code }) =>
       layout.movingFragments(code, hash).map((at) => layout.fragmentOwners(code, hash)[at]?.device),
     );
-    if (targets.length === 0 && (strangers.length === 0 || layout.isJoint)) {
+    if (targets.length === 0 && !groups.some((group) => group.canHandBack)) {
       if (moving.some((group) => group.isIncomplete)) this.holdWave(absent);
       return [];
     }
