@@ -7,11 +7,9 @@ import { sizesOf } from '#membership/ring/hardware';
 import { roundWeight } from '#membership/ring/new-devices';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { disksIn } from '#membership/status/shared-drives';
+import { gainMin } from '#membership/status/unbalanced-codes';
 import { call } from '#server/operator/client';
 import { renderRingPlan } from '../commands/ring/ring-text.ts';
-
-/** Less is not worth moving data for. */
-const gainMin = 1.1;
 
 export async function ringAdvice(folder: DataFolder, status: CloudStatus): Promise<string[]> {
   const used = status.devices.filter(({ weight }) => weight > 0);

@@ -71,7 +71,8 @@ function presentMembers(
           .filter(({ node, state }) => node === name && state !== 'failed')
           .map((device) => ({
             id: membership.view.devices.findIndex((one) => one?.device === device.name),
-            sizeBytes: device.usedBytes + device.freeBytes / sharers(device),
+            sizeBytes:
+              device.usedBytes + (device.overheadBytes ?? 0) + device.freeBytes / sharers(device),
           })),
       }),
     );

@@ -52,9 +52,13 @@ import { downServices, outageText } from './service-problems.ts';
 import { diskLossOf, sharedDriveNotes, sharedDrivesOf } from './shared-drives.ts';
 import { sharedFileSystemsOf } from './shared-file-systems.ts';
 import type { ControlStatus } from './status-parts.ts';
+import { unbalancedCodeNotes } from './unbalanced-codes.ts';
 
 export interface StatusParts {
-  readonly membership: Pick<Membership, 'clock' | 'map' | 'view' | 'devices' | 'nodeOf' | 'member'>;
+  readonly membership: Pick<
+    Membership,
+    'clock' | 'map' | 'view' | 'devices' | 'nodeOf' | 'member' | 'mayGrow'
+  >;
   readonly host: string;
   readonly isRepairEnabled: boolean;
   ring(): RingProgress;
@@ -309,13 +313,18 @@ function isRemovedWhole(node: ClusterNode, lines: RingState['devices']): boolean
   return isRemovedNode(node) || (known.length > 0 && known.every(({ removed }) => removed));
 }
 
-function placementNotes({ membership, ring }: StatusParts, lines: RingState['devices']): string[] {
-  if (ring().state === 'running') return [];
-  const names = membership.map.ring.devices.filter(isNewDevice).map(({ device }) => device);
-  if (names.length === 0) return sharedDriveNotes(membership.map, lines);
-  return [
-    `No data is stored on ${names.join(', ')} yet. To change that, ${advice('rebalance', {})}`,
-  ];
+function placementNotes(parts: StatusParts, lines: RingState['devices']): string[] {
+  const { map, mayGrow } = parts.membership;
+  const { state } = parts.ring();
+  if (state === 'running') return [];
+  const names = map.ring.devices.filter(isNewDevice).map(({ device }) => device);
+  if (names.length > 0)
+    return [
+      `No data is stored on ${names.join(', ')} yet. To change that, ${advice('rebalance', {})}`,
+    ];
+  const canBalance = mayGrow && state !== 'paused' && state !== 'undoing';
+  const codes = canBalance ? parts.replicator.status().fragments.codes : [];
+  return [...sharedDriveNotes(map, lines), ...unbalancedCodeNotes(map.ring, codes)];
 }
 
 function nameOf({ membership }: StatusParts, device: number): string {
