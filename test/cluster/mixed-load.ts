@@ -39,6 +39,8 @@ export interface LoadOptions {
   readonly sizes?: readonly number[];
   readonly namesPerClient?: number;
   readonly restMs?: number;
+  /** After storing this much, it writes only the first of the `sizes`, however long it runs. */
+  readonly storedBytesMax?: number;
 }
 
 export class MixedLoad {
@@ -47,6 +49,7 @@ export class MixedLoad {
   answered = 0;
   /** Requests that got a 5xx status or no response. */
   readonly refused: string[] = [];
+  private storedBytes = 0;
   private readonly session: Session;
   private readonly options: Required<LoadOptions>;
   private readonly s3: S3Client;
@@ -55,7 +58,13 @@ export class MixedLoad {
 
   constructor(session: Session, options: LoadOptions = {}) {
     this.session = session;
-    this.options = { sizes: sizesByDefault, namesPerClient: 20, restMs: 20, ...options };
+    this.options = {
+      sizes: sizesByDefault,
+      namesPerClient: 20,
+      restMs: 20,
+      storedBytesMax: Infinity,
+      ...options,
+    };
     this.s3 = new S3Client(session.s3, session.keys, { pooled: true });
   }
 
@@ -143,7 +152,8 @@ export class MixedLoad {
   }
 
   private async change(known: Known, random: Random): Promise<void> {
-    const { sizes } = this.options;
+    const { sizes: all, storedBytesMax } = this.options;
+    const sizes = this.storedBytes < storedBytesMax ? all : all.slice(0, 1);
     const isDelete = random.below(5) === 0;
     const body = random.bytes(sizes[random.below(sizes.length)] ?? 1);
     const next = isDelete ? absent : digestOf(body);
@@ -155,6 +165,7 @@ export class MixedLoad {
       return;
     }
     this.acknowledged += 1;
+    if (!isDelete) this.storedBytes += body.length;
     known.settled = next;
     known.possible = [];
   }

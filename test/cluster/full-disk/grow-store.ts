@@ -30,13 +30,20 @@ const diskBytes = 620 * 2 ** 20;
 const largerDiskBytes = 728 * 2 ** 20;
 const objectBytes = 128 * 1024;
 const sizeOf = (random: Random) => objectBytes + random.below(objectBytes);
-const settings = JSON.stringify({
-  cloud: { workers: 1, partPower: 6, waveMovesMax: 8, memberTimeoutMs: 60_000 },
-  proxy: { httpWorkersMin: 0, erasurePolicies: 'coded=4+2' },
-});
+/** What it overwrites is freed only minutes later, so it must not grow with the test's duration. */
+const loadOptions = { sizes: [100, 70_000], namesPerClient: 5, restMs: 200, storedBytesMax: 4e6 };
+/** A wave takes 7 % or more off each disk, since a log file is compacted only from 5 % on. */
+const settingsOf = (data: GrowOptions['data']) =>
+  JSON.stringify({
+    cloud: {
+      ...{ workers: 1, partPower: 6, memberTimeoutMs: 60_000 },
+      waveMovesMax: data === 'replicas' ? 16 : 28,
+    },
+    proxy: { httpWorkersMin: 0, erasurePolicies: 'coded=4+2' },
+  });
 
 export async function growFullStore({ data, added }: GrowOptions): Promise<void> {
-  const store = await Store.start(added === 'machine' ? 3 : 1);
+  const store = await Store.start(added === 'machine' ? 3 : 1, settingsOf(data));
   const { cloud, first } = store;
   const random = seededRandom(seed);
   // The load uses both buckets.
@@ -44,7 +51,7 @@ export async function growFullStore({ data, added }: GrowOptions): Promise<void>
   await buckets[0]?.create(data === '4+2' ? 'coded' : undefined);
   await buckets[1]?.create(data === 'replicas' ? undefined : 'coded');
   const session = { ...(await cloud.session()), s3: cloud.info.endpoints.s3, keys: cloud.info.s3 };
-  const load = new MixedLoad(session, { sizes: [100, 70_000], namesPerClient: 5, restMs: 200 });
+  const load = new MixedLoad(session, loadOptions);
   const refusals = await Promise.all(buckets.map((bucket) => bucket.fill(sizeOf)));
   expect(new Set(refusals.flat().map(({ status }) => status))).toEqual(new Set([507]));
 
@@ -56,12 +63,12 @@ export async function growFullStore({ data, added }: GrowOptions): Promise<void>
   if (added === 'machine') await store.addMachine();
   else await store.addDisk(added === 'disk' ? diskBytes : largerDiskBytes);
   await store.killAndStart();
-  await until(() => change()?.wavesDone !== 0 && loadMap(first.folder)?.next === undefined);
+  await store.untilWaveHasEnded();
   await store.killAndStart();
   await readSome();
   // The change is still paused, so this is the space of its first wave.
   for (const bucket of buckets) await bucket.untilWritable(objectBytes);
-  await until(() => first.call('ring-resume'));
+  await store.steer('ring-resume');
   await until(change, (now) => now !== undefined && now.wavesDone >= now.waves - 1);
   await store.killAndStart();
   await until(
@@ -91,13 +98,14 @@ class Store {
   readonly cloud: TestCloud;
   readonly first: LoopbackMember;
   private readonly others: LoopbackMember[] = [];
+  private lastSetUpAt: string | undefined;
 
   private constructor(cloud: TestCloud) {
     this.cloud = cloud;
     this.first = new LoopbackMember(cloud);
   }
 
-  static async start(machines: 1 | 3): Promise<Store> {
+  static async start(machines: 1 | 3, settings: string): Promise<Store> {
     const devices = await deviceOptions(6 / machines);
     const cloud = await TestCloud.start('grow', settings, ['--only', 'storage', ...devices]);
     const store = new Store(cloud);
@@ -107,6 +115,7 @@ class Store {
       await cloud.remove();
     });
     while (store.others.length < machines - 1) await store.join();
+    store.lastSetUpAt = store.change()?.startedAt;
     return store;
   }
 
@@ -117,9 +126,11 @@ class Store {
     const [remedy] = await until(async () =>
       printedCommands('add-disk', (await status()).stdout, values),
     );
-    await Promise.race([
-      this.cloud.pileus(remedy?.args ?? []),
-      until(() => this.change() !== undefined),
+    await Promise.all([
+      pileus([...(remedy?.args ?? []), '--data', this.cloud.data]).then(({ stderr }) =>
+        expect(this.change(), stderr).toBeDefined(),
+      ),
+      this.pauseInFirstWave(),
     ]);
   }
 
@@ -127,8 +138,15 @@ class Store {
     await Promise.all([this.pauseInFirstWave(), this.join('--no-wait')]);
   }
 
+  /** Undefined until the addition has begun its change. */
   change() {
-    return ringChangeStore(this.first.folder).load();
+    const change = ringChangeStore(this.first.folder).load();
+    return change?.startedAt === this.lastSetUpAt ? undefined : change;
+  }
+
+  private get hasProgressed(): boolean {
+    const change = this.change();
+    return change !== undefined && (change.wavesDone > 0 || change.state === 'done');
   }
 
   async killAndStart(): Promise<void> {
@@ -136,10 +154,25 @@ class Store {
     await this.cloud.restart();
   }
 
+  /** A change that has ended meanwhile needs no pause, and cannot be resumed. */
+  async steer(name: 'ring-pause' | 'ring-resume'): Promise<void> {
+    await until(async () => this.change()?.state === 'done' || (await this.first.call(name)));
+  }
+
+  /** A wave that fills a disk is abandoned, and a kill may keep one from being counted. */
+  async untilWaveHasEnded(): Promise<void> {
+    for (;;) {
+      await until(() => loadMap(this.first.folder)?.next === undefined);
+      if (this.hasProgressed) return;
+      await this.steer('ring-resume');
+      await this.pauseInFirstWave();
+    }
+  }
+
   /** A pause lets the running wave finish. */
   private async pauseInFirstWave(): Promise<void> {
-    await until(() => loadMap(this.first.folder)?.next !== undefined);
-    await this.first.call('ring-pause');
+    await until(() => loadMap(this.first.folder)?.next !== undefined || this.hasProgressed);
+    await this.steer('ring-pause');
   }
 
   private async join(...options: string[]): Promise<void> {
