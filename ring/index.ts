@@ -1,6 +1,7 @@
 /** The ring: assigns partitions to devices, and reads and writes ring files. */
 export { type BuildTimes, type BuiltRing, buildRing } from './builder.ts';
 export { buildClusterRing, rebalanceFully } from './cluster-ring.ts';
+export { arrivalsAt, type Entry, withDetours } from './detours.ts';
 export { newMark, parseDevice, type RingDevice, removedMark } from './device.ts';
 export { type FragmentDevice, fragmentFormula, fragmentLot } from './fragment-formula.ts';
 export { alignedWith, type Growth, growRing, isGrown } from './growth.ts';

@@ -12,6 +12,9 @@ export interface Candidate {
   readonly moves: readonly { readonly from: number; readonly to: number }[];
 }
 
+/** Entries differ in size, and a wave that fills a device is copied in vain. */
+const entryMargin = 2;
+
 export class Relief {
   private readonly space: ReadonlyMap<number, DeviceSpace>;
   /** The estimated size of an entry of any table. */
@@ -44,6 +47,21 @@ export class Relief {
     return chosen;
   }
 
+  /** Assigns an entry to one of them. One that `hasData` for it needs no room. */
+  takeEmptiest(ids: readonly number[], hasData: (id: number) => boolean): number | undefined {
+    const fullnessWith = (id: number) => {
+      const { usedBytes = 0, freeBytes = 0 } = this.space.get(id) ?? {};
+      const arriving = hasData(id) ? 0 : (this.arriving.get(id) ?? 0) + 1;
+      return (usedBytes + arriving * this.entryBytes) / Math.max(1, usedBytes + freeBytes);
+    };
+    const [emptiest] = ids
+      .filter((id) => hasData(id) || this.hasRoom(id))
+      .sort((one, other) => fullnessWith(one) - fullnessWith(other));
+    if (emptiest !== undefined && !hasData(emptiest))
+      this.arriving.set(emptiest, (this.arriving.get(emptiest) ?? 0) + 1);
+    return emptiest;
+  }
+
   private take({ moves }: Candidate): boolean {
     if (!moves.every(({ to }) => this.hasRoom(to))) return false;
     for (const { from, to } of moves) {
@@ -56,7 +74,7 @@ export class Relief {
   /** What leaves is released only after the wave, and so makes no room in it. */
   private hasRoom(id: number): boolean {
     const freeBytes = this.space.get(id)?.freeBytes ?? Number.POSITIVE_INFINITY;
-    return freeBytes > ((this.arriving.get(id) ?? 0) + 1) * this.entryBytes;
+    return freeBytes > ((this.arriving.get(id) ?? 0) + 1) * this.entryBytes * entryMargin;
   }
 
   /** After the moves so far. Devices of unknown size take turns. */

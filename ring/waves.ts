@@ -37,10 +37,13 @@ const removedRank = replicasMax + 1;
  */
 export function nextWave(current: Ring, target: Ring, options: WaveOptions): Ring | undefined {
   checkPartPower(current, target);
+  const { space } = options;
+  const onlyFull = () => new Map([...(space ?? [])].filter(([, one]) => one.freeBytes === 0));
   const wave =
     assignments(current, target, options) ??
-    // No device has room. The wave then names the one that it waits for.
-    (options.space && assignments(current, target, { ...options, space: undefined })) ??
+    // Room is an estimate, so the devices themselves have to refuse. The full ones are asked last.
+    (space && assignments(current, target, { ...options, space: onlyFull() })) ??
+    (space && assignments(current, target, { ...options, space: undefined })) ??
     // The fragments of a code without a table are placed by weight and place alone.
     (movesFragments(current, target) ? current : undefined);
   if (wave === undefined) return undefined;

@@ -159,6 +159,7 @@ async function planned(parts: RingCallsParts, request: RingChangeRequest) {
     nodeOf: (device) => nodeName(membership, device),
     unhealthy,
     disks,
+    mayFallShort: isPlain(request),
   });
   const codes = codesInUse(parts, target, ofBuckets);
   const judged = { before: goal, after: target, sites, codes };
@@ -274,6 +275,6 @@ async function addDevice(
   const unusedZone = Math.max(...ring.devices.map((one) => one?.zone ?? 0)) + 1;
   const { zone = unusedZone, region = like?.region ?? 1 } = request;
   const added = { id, region, zone, ip, port, device };
-  await change.addDevice(newDevice(added), new AbortController().signal);
+  await change.addDevices([newDevice(added)], new AbortController().signal);
   return { device };
 }

@@ -15,7 +15,7 @@ import { mapMismatch } from '../map-release.ts';
 import type { Membership } from '../membership.ts';
 import { isLoopback } from '../ports.ts';
 import { isRemovedNode } from '../removed-devices.ts';
-import { newDevice, withDevices } from '../ring/new-devices.ts';
+import { newDevice } from '../ring/new-devices.ts';
 import { type RingChange, ringChangeRunning } from '../ring/ring-change.ts';
 import type { CloudStatus } from '../status/cloud-status.ts';
 import { checkMayStop } from '../status/machine-problems.ts';
@@ -149,7 +149,6 @@ export async function admit(socket: TLSSocket, parts: NodeCallsParts): Promise<v
     );
   if (membership.isFollower)
     return refuse('The controller has moved. Create another token with pileus node add');
-  if (change.isRunning) return refuse('A ring change is in progress. Join after it has finished');
   const taken = whyHostIsTaken(membership.map, host);
   if (taken !== undefined) return refuse(taken);
   const tokens = new JoinTokens(folder, { clock: membership.clock, random });
@@ -178,9 +177,6 @@ export async function admit(socket: TLSSocket, parts: NodeCallsParts): Promise<v
   const inRing = devices.map((id) =>
     newDevice({ id, region, zone, ip: host, port, device: deviceName(id) }),
   );
-  await membership.change(
-    (map) => ({ ...map, nodes: [...map.nodes, node], ring: withDevices(map.ring, inRing) }),
-    new AbortController().signal,
-  );
+  await change.addDevices(inRing, new AbortController().signal, node);
   client.close();
 }

@@ -15,6 +15,20 @@ export function originAfterLoss(change: ChangeFile, lost: ReadonlySet<number>): 
   return new Ring({ ...origin, devices });
 }
 
+/** Running or being undone, also while it is paused. */
+export const isActive = (
+  change: ChangeFile | undefined,
+): change is ChangeFile & { state: 'running' | 'undoing' } =>
+  change?.state === 'running' || change?.state === 'undoing';
+
+/** Whether a device that the change removes has already left `ring`. */
+export function hasDroppedDevice(change: ChangeFile, ring: Ring): boolean {
+  const rings = [ring, ringIn(change.target)];
+  return ringIn(change.from).devices.some(
+    (one) => one !== undefined && rings.every(({ devices }) => devices[one.id] === undefined),
+  );
+}
+
 /** Edits both the initial ring and the target. */
 export function withBothRings(change: ChangeFile, edit: (ring: Ring) => Ring): ChangeFile {
   const edited = (text: string) => base64(edit(ringIn(text)));
@@ -23,6 +37,12 @@ export function withBothRings(change: ChangeFile, edit: (ring: Ring) => Ring): C
 
 export function withRing({ next: _next, ...map }: ClusterMap, ring: Ring): ClusterMap {
   return { ...map, ring };
+}
+
+/** Edits the rings of the map, which also gets the node if there is one. */
+export function withAdditions(map: ClusterMap, edit: (ring: Ring) => Ring, node?: ClusterNode) {
+  const nodes = node === undefined ? map.nodes : [...map.nodes, node];
+  return { ...map, nodes, ring: edit(map.ring), ...(map.next && { next: edit(map.next) }) };
 }
 
 /** A storage node whose devices were all given up leaves the map with them. */

@@ -9,6 +9,7 @@ import type { Membership } from '../membership.ts';
 
 export interface DeviceDisk {
   readonly machine: string;
+  readonly state?: string;
   readonly disk?: Pick<DiskStatus, 'mountPoint' | 'blockDevice' | 'drives'> | undefined;
   readonly usedBytes: number;
   /** The index and the reserve, which a new disk has yet to grow. */

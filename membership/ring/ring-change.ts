@@ -4,7 +4,7 @@
  *  1. The ring gets the partitions and fragment tables of the target, which moves nothing.
  *  2. A wave begins: the map has both rings, and moving partitions have the owners of both.
  *  3. The replicator fills the new owners. When all partitions and fragments of the wave have
- *     settled, it copies the fences.
+ *     settled, it copies the fences. If one has no room, see `full-devices.ts`.
  *  4. The wave ends: only the next ring is in force. Old copies are removed in the background, or
  *     before the next wave if a disk is nearly full.
  *  5. The target replaces the ring once old copies are released and drained devices are empty.
@@ -28,31 +28,37 @@ import {
 import type { Replicator } from '#replicator';
 import { alignedWith, countWaves, nextWave, Ring, type RingDevice } from '#ring';
 import type { RingProgress } from '../call-types.ts';
+import type { ClusterNode } from '../cluster-map.ts';
 import type { ChangeFile, RingChangeStore } from '../folder/change-file.ts';
 import { deviceName } from '../folder/device-name.ts';
 import type { Membership } from '../membership.ts';
 import { removedDevices } from '../removed-devices.ts';
 import {
   base64,
+  hasDroppedDevice,
+  isActive,
   originAfterLoss,
   ringIn,
+  withAdditions,
   withBothRings,
   withIdleDevices,
   withoutLostNodes,
   withRing,
 } from './change-steps.ts';
+import { examineDrain, noDrain } from './drained-devices.ts';
 import type { ApprovedRing } from './failure-domains.ts';
+import { type ChangeRings, FullDevices } from './full-devices.ts';
 import { surveyDisks } from './hardware.ts';
 import { withDevices } from './new-devices.ts';
 import { isTight } from './plan-space.ts';
-import { findDead } from './unhealthy-devices.ts';
+import { findDeadLeaving } from './unhealthy-devices.ts';
 
 export interface RingChangeParts {
   readonly store: RingChangeStore;
   readonly membership: Membership;
   readonly replicator: Pick<
     Replicator,
-    'status' | 'follow' | 'bringFences' | 'holds' | 'releaseMoved'
+    'status' | 'follow' | 'bringFences' | 'holds' | 'primariesOfHeld' | 'releaseMoved'
   >;
   readonly partitionsMax: number;
   readonly log: Logger;
@@ -90,16 +96,15 @@ export class RingChange {
   private isIssuingLastMap = false;
   private endRest = () => {};
   private lastError: string | undefined;
-  /** The drained devices that still have data. */
-  private leaving: readonly string[] = [];
+  private drain = noDrain;
   /** The deletion of old copies, and the epoch under which it was last completed. */
   private release: 'due' | 'running' | undefined;
   private releasedEpoch = 0;
-  /** The devices that have had no room for a wave, since the last one that ended. */
-  private readonly overfilled = new Set<number>();
+  private readonly full: FullDevices;
 
   constructor(parts: RingChangeParts) {
     this.parts = parts;
+    this.full = new FullDevices(parts.membership.clock);
     this.change = parts.store.load();
     this.countedBytes = parts.replicator.status().movedBytes;
   }
@@ -168,38 +173,19 @@ export class RingChange {
     );
   }
 
-  /** One wave outside any change, for a ring that moves little. Does nothing during a change. */
-  beginWave(nextOf: (ring: Ring) => Ring): Promise<void> {
-    return this.turns.within('step', async () => {
-      if (this.isRunning) return;
-      await this.parts.membership.change((map) => {
-        const next = nextOf(map.ring);
-        return { ...map, ring: alignedWith(map.ring, next), next };
-      }, this.closing.signal);
-      this.endRest();
-    });
-  }
-
-  /** Adds a device that holds nothing to every ring that is in force, or that a change leads to. */
-  addDevice(device: RingDevice, signal: AbortSignal): Promise<void> {
-    const added = (ring: Ring) => withDevices(ring, [device]);
+  /** Adds empty devices, and their node if it is new, to every ring of the map and the change. */
+  addDevices(devices: readonly RingDevice[], signal: AbortSignal, node?: ClusterNode) {
+    const added = (ring: Ring) => withDevices(ring, devices);
     return this.turns.within('step', async () => {
       this.parts.membership.mustLead();
       const { change } = this;
-      if (change?.state === 'running' || change?.state === 'undoing')
-        this.save(withBothRings(change, added));
-      await this.parts.membership.change(
-        (map) => ({ ...map, ring: added(map.ring), ...(map.next && { next: added(map.next) }) }),
-        signal,
-      );
+      if (isActive(change)) this.save(withBothRings(change, added));
+      await this.parts.membership.change((map) => withAdditions(map, added, node), signal);
     });
   }
 
   get isRunning(): boolean {
-    const state = this.change?.state;
-    return (
-      state === 'running' || state === 'undoing' || this.parts.membership.map.next !== undefined
-    );
+    return isActive(this.change) || this.parts.membership.map.next !== undefined;
   }
 
   /** Too late for a pause or an undo, because a device that leaves the ring is closed. */
@@ -208,22 +194,19 @@ export class RingChange {
     if (this.isIssuingLastMap) return true;
     if (change?.state !== 'running') return false;
     // An interrupted step, or the last controller, may have issued that map.
-    const rings = [this.parts.membership.map.ring, ringIn(change.target)];
-    return ringIn(change.from).devices.some(
-      (one) => one !== undefined && rings.every(({ devices }) => devices[one.id] === undefined),
-    );
+    return hasDroppedDevice(change, this.parts.membership.map.ring);
   }
 
-  begin(target: ApprovedRing, plannedBytes: number): void {
+  begin(target: ApprovedRing, plannedBytes: number, partitionsMax?: number): void {
     this.parts.membership.mustLead();
     if (this.isRunning) throw ringChangeRunning();
-    this.record({ target, plannedBytes });
+    this.record({ target, plannedBytes, ...(partitionsMax && { partitionsMax }) });
   }
 
   private record({ target, ...planned }: PlannedChange): void {
     const { membership } = this.parts;
     membership.mustLead();
-    this.overfilled.clear();
+    this.forgetObstacles();
     const { ring, next } = membership.map;
     const from = alignedWith(next ?? ring, target);
     const { partitionsMax = this.parts.partitionsMax } = planned;
@@ -264,13 +247,18 @@ export class RingChange {
     const ring = alignedWith(this.parts.membership.map.ring, origin);
     const waves = countWaves(ring, alignedWith(origin, ring), { partitionsMax });
     const abandonsWave = change.state === 'running' || change.abandonsWave === true;
+    this.forgetObstacles();
     this.save({ ...change, state: 'undoing', paused: false, abandonsWave, waves, wavesDone: 0 });
   }
 
   progress(): RingProgress {
     const { membership, replicator } = this.parts;
     const change = this.latest();
-    const { moves, movesWaitFor, full } = replicator.status();
+    const { moves, movesWaitFor } = replicator.status();
+    const { leaving, absent, full: fullEntries } = this.isRunning ? this.drain : noDrain;
+    const stalled = this.isRunning && !membership.map.next ? this.full.awaited : [];
+    const lackRoom = [...stalled, ...fullEntries.map(({ device }) => device)];
+    const namesOf = (...ids: (readonly number[])[]) => [...new Set(ids.flat())].map(deviceName);
     const state = change?.paused === true ? 'paused' : (change?.state ?? 'none');
     return {
       state,
@@ -282,10 +270,16 @@ export class RingChange {
       planned_bytes: change?.plannedBytes ?? 0,
       started_at: change?.startedAt ?? null,
       ended_at: change?.endedAt ?? null,
-      waits_for: [...membership.waitsFor, ...movesWaitFor.map(deviceName), ...this.leaving],
-      full: movesWaitFor.filter((id) => full.includes(id)).map(deviceName),
+      waits_for: [...membership.waitsFor, ...namesOf(movesWaitFor, leaving, absent, lackRoom)],
+      full: namesOf(this.refusing(), lackRoom),
       last_error: this.lastError ?? null,
     };
+  }
+
+  /** Takes one step, as `start` does again and again. */
+  async advance(signal: AbortSignal): Promise<void> {
+    await this.turns.within('step', () => this.step(signal));
+    if (this.release === 'due') await this.releaseMoved(signal);
   }
 
   private latest(): ChangeFile | undefined {
@@ -296,7 +290,7 @@ export class RingChange {
   private activeChange(): ChangeFile {
     const { change } = this;
     this.parts.membership.mustLead();
-    if (change === undefined || !['running', 'undoing'].includes(change.state)) {
+    if (!isActive(change)) {
       const message = 'No ring change is in progress. Start one with `pileus ring apply`';
       throw new Failure('missing', 'no-ring-change', message);
     }
@@ -318,8 +312,7 @@ export class RingChange {
       const stepping = new AbortController();
       this.stepping = stepping;
       try {
-        await this.turns.within('step', () => this.step(stepping.signal));
-        if (this.release === 'due') await this.releaseMoved(stepping.signal);
+        await this.advance(stepping.signal);
         this.lastError = undefined;
         reportSuccess(this.parts.log, { name: 'ring change' });
       } catch (error) {
@@ -362,8 +355,7 @@ export class RingChange {
       await this.endWave(next, signal);
       return;
     }
-    if (change === undefined || change.paused) return;
-    if (change.state !== 'running' && change.state !== 'undoing') return;
+    if (!isActive(change) || change.paused) return;
     const goal = alignedWith(
       ringIn(change.state === 'running' ? change.target : change.from),
       ring,
@@ -375,31 +367,28 @@ export class RingChange {
       return;
     }
     const { partitionsMax = this.parts.partitionsMax } = change;
-    const dead = await this.findDeadLeaving(goal);
-    const space = new Map(await surveyDisks(membership));
-    for (const [id, one] of space)
-      if (this.overfilled.has(id)) space.set(id, { ...one, freeBytes: 0 });
-    if (this.change !== change || membership.map.ring !== ring) return;
+    const dead = await findDeadLeaving(membership, goal);
+    const disks = await surveyDisks(membership);
+    if (this.change !== change || membership.map.ring !== ring || this.full.isStalled(disks))
+      return;
+    const space = this.full.spaceOf(disks);
     const wave = nextWave(ring, goal, { partitionsMax, dead, space });
-    if (wave === undefined && this.releasedEpoch !== membership.map.epoch) this.release = 'due';
-    else if (wave === undefined) {
-      const isCleared = await this.isCleared(ring);
-      // It was paused or undone meanwhile.
-      if (this.change !== change) return;
-      if (isCleared) await this.end(change, goal, signal);
-      else await membership.clock.sleep(clearedEveryMs, signal);
-    } else await membership.change((map) => ({ ...map, next: wave }), signal);
+    if (wave !== undefined) await membership.change((map) => ({ ...map, next: wave }), signal);
+    else if (this.releasedEpoch !== membership.map.epoch) this.release = 'due';
+    else await this.endOnceDrained(change, { current: ring, target: goal, disks }, signal);
   }
 
-  /** Devices are asked only if several leave, since the order matters only then. */
-  private async findDeadLeaving(goal: Ring): Promise<number[]> {
-    const { map, devices, clock } = this.parts.membership;
-    const removed = removedDevices(map);
-    const leaving = [...devices].filter(
-      ([id]) => !goal.devices[id]?.weight && !removed.includes(id),
-    );
-    if (leaving.length < 2) return removed;
-    return [...removed, ...(await findDead(leaving, clock))];
+  /** A full primary that keeps data on a drained device gives up that partition. */
+  private async endOnceDrained(change: ChangeFile, rings: ChangeRings, signal: AbortSignal) {
+    const { membership, replicator } = this.parts;
+    const drain = await examineDrain(replicator, { ring: rings.current, disks: rings.disks });
+    // It was paused or undone meanwhile.
+    if (this.change !== change) return;
+    const target = change.state === 'running' ? this.full.divert(rings, drain.full) : undefined;
+    this.drain = target === undefined ? drain : noDrain;
+    if (drain.leaving.length === 0) await this.end(change, rings.target, signal);
+    else if (target !== undefined) this.save({ ...change, target: base64(target) });
+    else await membership.clock.sleep(clearedEveryMs, signal);
   }
 
   private async endWave(next: Ring, signal: AbortSignal): Promise<void> {
@@ -415,7 +404,7 @@ export class RingChange {
     if (moves.settled < moves.partitions || !fragments.settled) return this.avoidFull(signal);
     await replicator.bringFences();
     await membership.change((map) => withRing(map, next), signal);
-    this.overfilled.clear();
+    this.forgetObstacles();
     const { change } = this;
     if (change === undefined || !this.isRunning || change.abandonsWave === true) return;
     const wavesDone = change.wavesDone + 1;
@@ -424,14 +413,28 @@ export class RingChange {
     if (isTight(await surveyDisks(membership))) this.release = 'due';
   }
 
-  /** A wave's size is an estimate. If it fills a device, the other moves may relieve that one. */
   private async avoidFull(signal: AbortSignal): Promise<void> {
-    const { movesWaitFor, full } = this.parts.replicator.status();
-    const filled = movesWaitFor.filter((id) => full.includes(id) && !this.overfilled.has(id));
-    const state = this.change?.paused ? 'paused' : this.change?.state;
-    if (filled.length === 0 || (state !== 'running' && state !== 'undoing')) return;
-    for (const id of filled) this.overfilled.add(id);
+    const { membership } = this.parts;
+    const [refusing, { change }] = [this.refusing(), this];
+    if (refusing.length === 0 || !isActive(change)) return;
     await this.abandonWave(signal);
+    const [disks, current] = [await surveyDisks(membership), membership.map.ring];
+    if (this.change !== change) return;
+    const goal = this.target();
+    const rings = goal && { current, target: alignedWith(goal, current), disks };
+    const target = this.full.noteRefusal(refusing, rings);
+    if (target !== undefined) this.save({ ...change, target: base64(target) });
+  }
+
+  /** The devices that have no room for the running wave. */
+  private refusing(): number[] {
+    const { movesWaitFor, full } = this.parts.replicator.status();
+    return movesWaitFor.filter((id) => full.includes(id));
+  }
+
+  private forgetObstacles(): void {
+    this.full.forget();
+    this.drain = noDrain;
   }
 
   /** The next wave would interrupt the passes that delete old copies. */
@@ -445,15 +448,6 @@ export class RingChange {
     } finally {
       this.release = undefined;
     }
-  }
-
-  private async isCleared({ devices }: Ring): Promise<boolean> {
-    const leaving: string[] = [];
-    for (const device of devices)
-      if (device?.weight === 0 && (await this.parts.replicator.holds(device.id)))
-        leaving.push(device.device);
-    this.leaving = leaving;
-    return leaving.length === 0;
   }
 
   private async end(change: ChangeFile, goal: Ring, signal: AbortSignal): Promise<void> {

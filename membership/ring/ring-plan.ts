@@ -24,7 +24,7 @@ import type { ClusterMap } from '../cluster-map.ts';
 import { widthOf } from './code-width.ts';
 import { withDriveZones } from './drive-zones.ts';
 import type { DeviceDisks, DriveOf } from './hardware.ts';
-import { findShortage } from './plan-space.ts';
+import { balancingShare, findShortage } from './plan-space.ts';
 import { exposureOf } from './ring-exposure.ts';
 import type { UnhealthyDevices } from './unhealthy-devices.ts';
 
@@ -40,6 +40,8 @@ export interface PlanParts {
   readonly unhealthy: UnhealthyDevices;
   /** Without them, the plan does not say whether it fits. */
   readonly disks?: DeviceDisks;
+  /** The operator named no weight, so a disk may get less than its share if that does not fit. */
+  readonly mayFallShort?: boolean;
   readonly policiesUnusable?: readonly string[];
   readonly partitionsMax: number;
   readonly bytesPerSecond: number;
@@ -118,7 +120,7 @@ export function movesByTable(
 }
 
 export async function planRing(parts: PlanParts): Promise<RingPlan> {
-  const { target, replicator, partitionsMax, bytesPerSecond } = parts;
+  const { target, replicator, partitionsMax, bytesPerSecond, disks, mayFallShort } = parts;
   const ring = alignedWith(parts.ring, target);
   const moves = planMoves(ring, target);
   const tables = movesByTable(replicator, { ring, target });
@@ -144,7 +146,11 @@ export async function planRing(parts: PlanParts): Promise<RingPlan> {
     partitions_touched: moves.partitionsTouched,
     partitions: ring.partitionCount,
     bytes: sums.bytes,
-    lacks: parts.disks && findShortage(sums, parts.disks),
+    lacks:
+      disks &&
+      findShortage(sums, disks, (id) =>
+        mayFallShort ? balancingShare({ current: ring, target, disks }, id) : 0,
+      ),
     bytes_per_second: bytesPerSecond,
     seconds: Math.ceil(sums.bytes / bytesPerSecond),
     waves: countWaves(ring, target, { partitionsMax }),

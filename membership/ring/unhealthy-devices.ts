@@ -1,7 +1,11 @@
 /** Devices that cannot count towards a quorum, each with a reason for error messages. */
+
 import { type Clock, messageOf, unlessLate } from '#common';
+import type { Ring } from '#ring';
 import type { DeviceService } from '#wire';
 import { deviceName } from '../folder/device-name.ts';
+import type { Membership } from '../membership.ts';
+import { removedDevices } from '../removed-devices.ts';
 
 /** By ring id. */
 export type UnhealthyDevices = ReadonlyMap<number, string>;
@@ -44,4 +48,15 @@ async function whyUnhealthy(device: DeviceService): Promise<string | undefined> 
   } catch (error) {
     return `does not answer: ${messageOf(error)}`;
   }
+}
+
+/** Devices are asked only if several leave, since the order of their moves matters only then. */
+export async function findDeadLeaving(
+  { map, devices, clock }: Pick<Membership, 'map' | 'devices' | 'clock'>,
+  goal: Ring,
+): Promise<number[]> {
+  const removed = removedDevices(map);
+  const leaving = [...devices].filter(([id]) => !goal.devices[id]?.weight && !removed.includes(id));
+  if (leaving.length < 2) return removed;
+  return [...removed, ...(await findDead(leaving, clock))];
 }

@@ -1,5 +1,9 @@
-/** Decides whether a drained device is empty, and so safe to unplug. */
+/** Whether a drained device is empty, and so safe to unplug, and where the rest of it belongs. */
 import { isFailure } from '#common';
+import type { Entry } from '#ring';
+import { digestsMax } from '#wire';
+import { fragmentDigests } from './compare/fragment-digests.ts';
+import { replicaDigests } from './compare/ring-digests.ts';
 import type { DeviceClient } from './device-client.ts';
 import type { Layout } from './layout.ts';
 
@@ -17,6 +21,21 @@ export async function holdsAnything(layout: Layout, device: number): Promise<boo
     if (isFailure(error, 'unreachable')) return false;
     throw error;
   }
+}
+
+/** The primaries of the partitions of which these devices have replicas or fragments. */
+export async function primariesOfHeld(layout: Layout, devices: readonly number[]) {
+  const found: Entry[] = [];
+  for (let first = 0; first < layout.partitionCount; first += digestsMax) {
+    const chunks = [{ first, count: Math.min(digestsMax, layout.partitionCount - first) }];
+    const scan = devices.map((device) => ({ device, chunks }));
+    for (const { partition } of (await replicaDigests(layout, scan)).entries)
+      for (const device of layout.primariesOf(partition)) found.push({ partition, device });
+    for (const { partition, k, m } of (await fragmentDigests(layout, scan)).entries)
+      for (const owner of layout.fragmentOwners({ k, m }, layout.hashesOf(partition)[0]))
+        if (owner !== undefined) found.push({ partition, width: k + m, device: owner.device });
+  }
+  return found;
 }
 
 /** Corrupt records that could not be repaired are of no use. */

@@ -16,6 +16,7 @@ import {
 } from '#common';
 import type { WorkFolder } from '#common/work/line-file';
 import type { Code, MovingRows, Referrers, RowSweep } from '#quorum';
+import type { Entry } from '#ring';
 import type { DeviceService } from '#wire';
 import type { ReplicatorSettings } from '../settings.ts';
 import { copySlots } from './copy/copy-slots.ts';
@@ -23,7 +24,7 @@ import { PartitionRepairer } from './copy/partition-repairer.ts';
 import type { RenewRow } from './copy/row-copy.ts';
 import { StripeRepairer } from './copy/stripe-repairer.ts';
 import type { CursorStore } from './cursor.ts';
-import { holdsAnything } from './holdings.ts';
+import { holdsAnything, primariesOfHeld } from './holdings.ts';
 import { type Irreparable, IrreparableList, mergeIrreparable } from './irreparable.ts';
 import { fullDevicesOf, JobReports } from './job-reports.ts';
 import { Heal } from './jobs/heal.ts';
@@ -148,6 +149,8 @@ export interface Replicator {
   ): Promise<void>;
   /** Whether the device stores any readable record; false if it does not respond. */
   holds(device: number): Promise<boolean>;
+  /** The primaries of every partition of which these devices store anything. */
+  primariesOfHeld(devices: readonly number[]): Promise<readonly Entry[]>;
   /** The erasure codes in use on the reachable devices. This lists every blob. */
   storedCodes(): Promise<readonly Code[]>;
   /**
@@ -371,6 +374,7 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
       await Promise.all([adopted, scrubs.follow(covered())]);
     },
     holds: (device) => holdsAnything(layout, device),
+    primariesOfHeld: (devices) => primariesOfHeld(layout, devices),
     storedCodes: () => rebuild.storedCodes(closing.signal),
     learnCodes: (devices) => rebuild.learnCodes(devices, closing.signal),
     bringFences: () => moves.bringFences(),

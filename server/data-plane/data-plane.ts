@@ -5,8 +5,8 @@
 
 import type { Metrics, Undo } from '#common';
 import type { HistoryRecorder } from '#core/dashboard/history/history-recorder';
+import { ensureTable } from '#membership/disks/code-table';
 import { ringCalls } from '#membership/disks/ring-calls';
-import { ensureTable } from '#membership/ring/first-table';
 import { type ListenersTls, openPublicTls } from '#membership/tls/public-tls';
 import { containerTable, newBucketFields } from '#objects';
 import { suspectS3Documents } from '#proxy';

@@ -137,3 +137,18 @@ test("a member's dead disk leaves the ring without a replacement", async () => {
   expect((await first.call('status')).devices.map(({ name }) => name)).not.toContain(device);
   await expectAllThere(first);
 });
+
+test("a member's new disk takes over a ring change that waits", async () => {
+  const [second = first, third = first] = others;
+  const device = await deviceOf(third);
+  await third.call('disk-stop', { device });
+  await first.pileus('ring', 'apply', '--weight', `${await deviceOf(first)}=0.001`);
+  await until(async () => (await first.call('ring-status')).waits_for.includes(device));
+  const { disks } = await second.call('disk-add', { paths: [emptyDisk()], allowShared: true });
+  await third.call('disk-start', { device });
+  await until(async () => (await first.call('ring-status')).state === 'done');
+  await untilHealthy(first);
+  const { devices } = await first.call('status');
+  expect(devices.find(({ name }) => name === disks[0]?.device)?.weight).toBeGreaterThan(0);
+  await expectAllThere(second);
+});

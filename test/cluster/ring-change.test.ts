@@ -10,7 +10,7 @@ import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
-import type { TestCloud } from '../support/cloud.ts';
+import { launcher, runOk, type TestCloud } from '../support/cloud.ts';
 import { cloudStatus, startStorage } from '../support/light-clouds.ts';
 import { MixedLoad } from './mixed-load.ts';
 
@@ -166,4 +166,15 @@ test('a new device takes over a running change', async () => {
   expect(devices[0]).toMatchObject({ name: 'd1', weight: 100 });
   expect(devices.at(-1)?.weight).toBeGreaterThan(0);
   await expectAllStored();
+});
+
+test('a storage node joins during a change, and is in the ring after it', async () => {
+  const token = /join (\S+)/.exec(await cloud.pileus(['node', 'add', 'far', '--zone', '9']))?.[1];
+  await control('apply', { weights: { d1: 50 }, remove: [] });
+  await control('pause');
+  const place = ['--host', '127.0.0.1', '--port', String(cloud.portBase + 12)];
+  await runOk(launcher, ['join', token ?? '', ...place, '--data', `${cloud.data}-far`]);
+  await control('resume');
+  expect((await done()).state).toBe('done');
+  expect((await cloudStatus(cloud)).devices.at(-1)).toMatchObject({ node: 'far', weight: 0 });
 });

@@ -1,7 +1,11 @@
-/** Memory devices under the real ring calls, ring change and replicator, with checked data. */
+/**
+ * Memory devices under the real ring calls, ring change and replicator, with checked data. Nothing
+ * runs in the background: the test takes each pass and each step.
+ */
 
-import { expect, onTestFinished } from 'vitest';
-import { type Clock, isFailure, silentLogger, systemClock, Undo } from '#common';
+import { setImmediate } from 'node:timers/promises';
+import { expect } from 'vitest';
+import { isFailure, silentLogger, systemClock } from '#common';
 import type { RingChangeRequest } from '#membership/call-types';
 import { type RingCallsParts, ringCalls } from '#membership/disks/ring-calls';
 import type { ChangeFile } from '#membership/folder/change-file';
@@ -11,11 +15,6 @@ import type { Cluster } from '#quorum';
 import type { Replicator } from '#replicator';
 import { buildRing, parseRingSpec } from '#ring';
 import { ReplicatorFixture } from '../../replicator/devices/testing/world.ts';
-
-const quickClock: Clock = {
-  ...systemClock,
-  sleep: (ms, signal) => systemClock.sleep(ms / 50, signal),
-};
 
 export const code = { k: 4, m: 2 };
 const partitionsMax = 8;
@@ -30,12 +29,13 @@ export class ChangingCluster {
   readonly ids: string[] = [];
   /** The releases of the other machines. */
   releases: string[] = [];
+  private nowMs = 0;
 
-  /** Each device is a zone and a machine. */
-  constructor(weights: readonly number[]) {
+  /** Each machine is a zone, and by default has one device. */
+  constructor(weights: readonly number[], machineOf = (id: number) => id) {
     const devices = weights.map((weight, id) => ({
       ...{ id, weight, device: `d${id + 1}` },
-      ...{ region: 1, zone: id, ip: `10.0.0.${id}`, port: 1 },
+      ...{ region: 1, zone: machineOf(id), ip: `10.0.0.${machineOf(id)}`, port: 1 },
     }));
     const { ring } = buildRing(parseRingSpec({ part_power: 4, replicas: 3, overload: 0, devices }));
     this.world = new ReplicatorFixture({ devices: weights.length, ring });
@@ -45,7 +45,7 @@ export class ChangingCluster {
       map: { clusterId: 'some-cluster', epoch: 1, ring, nodes: [] },
       saveMap: () => undefined,
       local: new Map(this.world.devices),
-      clock: quickClock,
+      clock: { ...systemClock, monotonicMs: () => this.nowMs, sleep: () => setImmediate() },
       log: silentLogger,
       connect: () => {
         throw new Error('there are no nodes');
@@ -58,8 +58,6 @@ export class ChangingCluster {
     const store = { load: () => file, save: (change: ChangeFile) => (file = change) };
     const log = silentLogger;
     this.change = new RingChange({ store, membership, replicator, partitionsMax, log });
-    this.change.start(new Undo());
-    onTestFinished(() => this.change.stop());
   }
 
   get parts(): RingCallsParts {
@@ -97,11 +95,25 @@ export class ChangingCluster {
       expect((await this.cluster.blobs.read(id, 0, this.data.length)).equals(this.data)).toBe(true);
   }
 
-  async repair(): Promise<void> {
+  /** A step of the ring change, which takes ten seconds on its clock. */
+  async step(): Promise<void> {
+    this.nowMs += 10_000;
+    await this.change.advance(new AbortController().signal);
+  }
+
+  /** Until a wave runs or the change has ended. No pass runs but those of the change itself. */
+  async untilWave(): Promise<void> {
+    while (this.change.isRunning && this.membership.map.next === undefined) await this.step();
+  }
+
+  async pass(): Promise<void> {
     await this.replicator.repairOnce();
     await this.replicator.rebuildOnce();
-    // Memory devices reply without yielding to timers.
-    await systemClock.sleep(1);
+  }
+
+  async repair(): Promise<void> {
+    await this.pass();
+    await this.step();
   }
 
   /** Repairs, reads and writes until the condition holds, or by default the change has ended. */
@@ -123,8 +135,8 @@ export class ChangingCluster {
   }
 
   /** The devices are full while they store this much. */
-  limit(bytes: number): void {
-    for (const memory of this.world.memories) {
+  limit(bytes: number, memories = this.world.memories): void {
+    for (const memory of memories) {
       const [status, putBlob] = [memory.status.bind(memory), memory.putBlob.bind(memory)];
       const openBlob = memory.openBlob.bind(memory);
       memory.status = async () => {

@@ -2,20 +2,22 @@
 // @slow
 
 import { describe, expect, test } from 'vitest';
-import { Undo } from '#common';
 import { withCode } from '#common/testing/failures';
 import { until } from '#common/testing/until';
 import { encodeMap } from '#membership/cluster-map';
+import { ensureTable } from '#membership/disks/code-table';
 import { mapMismatch } from '#membership/map-release';
-import { ensureTable } from '#membership/ring/first-table';
 import { newDevice } from '#membership/ring/new-devices';
 import { targetOf } from '#membership/ring/ring-plan';
 import { withoutAsking } from '#membership/status/survival';
 import { version } from '#membership/version';
+import { fragmentId } from '#quorum';
 import { Ring } from '#ring';
 import { ChangingCluster, code } from './changing-cluster.ts';
 
 const equal = (count: number) => Array.from({ length: count }, () => 1);
+const pairsOf = (ids: number[]) =>
+  ids.flatMap((one) => ids.slice(0, one).map((other) => [one, other]));
 const widthsOf = ({ membership }: ChangingCluster) =>
   membership.map.ring.tables.map(({ rows }) => rows.length);
 
@@ -70,25 +72,78 @@ describe('a full device', () => {
     const store = await filled(equal(6), 0);
     await store.apply({ replicas: 2 });
     await store.runUntil(() => store.change.progress().full?.includes('d1') === true);
-    const { wave } = store.change.progress();
-    for (let pass = 0; pass < 10; pass++) await store.repair();
-    expect(store.change.progress()).toMatchObject({ state: 'running', wave, waits_for: ['d1'] });
+    for (let pass = 0; pass < 50; pass++) await store.repair();
+    expect(store.change.progress()).toMatchObject({ state: 'running', waits_for: ['d1'] });
+    expect(store.membership.map.ring.replicaCount).toBeGreaterThan(2);
     store.world.memory(0).setState('ok');
     await store.runUntil();
     await store.expectReadable();
   });
 
-  test('that is to receive data is named, and an undo abandons its wave', async () => {
-    const store = await filled([...equal(7), 0], 7);
-    await store.apply({ weights: { d8: 1 } });
-    await store.runUntil(() => store.change.progress().full?.includes('d8') === true);
-    expect(store.change.progress()).toMatchObject({ wave: 0, waits_for: ['d8'], full: ['d8'] });
+  test('gives its moves to the others, if it was to receive data', async () => {
+    const store = await filled([...equal(7), 0]);
+    await store.apply({ weights: { d8: 1, d2: 0 } });
+    store.world.memory(7).setState('full');
+    await store.repairUntil();
+    const holdings = await store.holdings();
+    expect([store.change.progress().state, holdings[1], holdings[7]]).toEqual(['done', [], []]);
+    await store.expectReadable();
+  });
+
+  test('that stays holds up no drain, although it lacks what the drained device has', async () => {
+    const store = await filled(equal(9), 0);
+    await store.apply({ weights: { d2: 0, d3: 0 } });
+    await store.repairUntil();
+    expect((await store.holdings()).slice(0, 3).flat()).toEqual([]);
+    await store.expectReadable();
+  });
+
+  test('that a drain cannot do without is named', async () => {
+    const store = await filled(equal(7), 0);
+    await store.apply({ weights: { d1: 0.5, d2: 0 } });
+    for (let pass = 0; pass < 100; pass++) await store.repair();
+    expect(store.change.progress()).toMatchObject({ state: 'running', full: ['d1'] });
+    store.world.memory(0).setState('ok');
+    await store.repairUntil();
+    await store.expectReadable();
+  });
+
+  test.each([
+    ['device', [...equal(7), 0], { d1: 0.5, d7: 4, d8: 1 }, (id: number) => id],
+    ['machine', equal(12), { d1: 0.5, d10: 3, d11: 3, d12: 3 }, (id: number) => Math.floor(id / 3)],
+  ])('lets no wave crowd a %s that has its fragments', async (_, weights, next, machineOf) => {
+    const store = new ChangingCluster(weights, machineOf);
+    store.world.memory(0).setState('full');
+    await store.write(40);
+    await store.apply({ weights: next });
+    await store.repairUntil();
+    await store.pass();
+    const holdings = await store.holdings();
+    const coded = store.ids.filter((_, at) => at % 2 === 1);
+    const machines = [...Map.groupBy(weights.keys(), machineOf).values()];
+    const losses = machines.length === weights.length ? pairsOf([...weights.keys()]) : machines;
+    const left = losses.flatMap((lost) => {
+      const kept = new Set(holdings.filter((_, device) => !lost.includes(device)).flat());
+      return coded.map(
+        (id) => [0, 1, 2, 3, 4, 5].filter((at) => kept.has(fragmentId(id, at))).length,
+      );
+    });
+    expect(Math.min(...left)).toBe(code.k);
+  });
+
+  test('that alone can take the data is named, waits outside a wave, and can be undone', async () => {
+    const store = await filled([...equal(6), 0], 6);
+    await store.apply({ weights: { d1: 0, d7: 1 } });
+    for (let pass = 0; pass < 40; pass++) await store.repair();
+    expect(store.change.progress()).toMatchObject({ waits_for: ['d7'], full: ['d7'] });
+    // Garbage is collected only then.
+    expect(store.membership.map.next).toBeUndefined();
     await store.undo();
     // A repeated undo changes nothing.
     store.change.undo();
     await store.runUntil();
     expect(store.change.progress()).toMatchObject({ state: 'undone', waits_for: [] });
-    expect(store.membership.map.ring.devices[7]?.weight).toBe(0);
+    expect(store.membership.map.ring.devices[6]?.weight).toBe(0);
     await store.expectReadable();
   });
 });
@@ -106,6 +161,18 @@ describe('a store that is filled until it refuses writes', () => {
     const store = await full([...equal(12), 0], 300_000);
     await store.apply({ weights: { d13: 1 } });
     await store.repairUntil();
+    await store.expectReadable();
+  });
+
+  test.each([10, 14])('of %i disks takes one more, and then writes', async (count) => {
+    const store = await full([...equal(count), 0], 200_000);
+    const added = newDevice(store.membership.map.ring.device(count));
+    await store.change.addDevices([added], new AbortController().signal);
+    await store.apply({});
+    await store.repairUntil();
+    const stored = store.ids.length;
+    await store.fill();
+    expect(store.ids.length).toBeGreaterThan(stored);
     await store.expectReadable();
   });
 
@@ -138,7 +205,7 @@ describe('a store that is filled until it refuses writes', () => {
 
     const { signal } = new AbortController();
     for (const id of [6, 7, 8])
-      await change.addDevice(newDevice(change.origin().device(id)), signal);
+      await change.addDevices([newDevice(change.origin().device(id))], signal);
     await store.apply({});
     await store.repairUntil();
     expect(membership.map.ring.devices.map((one) => one?.weight)).not.toContain(0);
@@ -150,9 +217,9 @@ test('a device that is added during a change outlasts it', async () => {
   const store = await filled([...equal(7), 0]);
   const { change, membership } = store;
   await store.apply({ weights: { d8: 1 } });
-  await until(() => membership.map.next !== undefined);
+  await store.untilWave();
   const added = newDevice({ ...membership.map.ring.device(0), id: 8, device: 'd9' });
-  await change.addDevice(added, new AbortController().signal);
+  await change.addDevices([added], new AbortController().signal);
   await store.runUntil(() => change.progress().wave > 0);
   expect(membership.map.ring.devices[8]).toMatchObject({ weight: 0, meta: added.meta });
   await store.runUntil();
@@ -165,7 +232,8 @@ test('a wave that moves only fragments names the absent device that it waits for
   const { ring } = store.membership.map;
   const { devices } = targetOf(ring, weights);
   store.world.away.add(7);
-  await store.change.beginWave(() => new Ring({ ...ring, devices }));
+  const next = new Ring({ ...ring, devices });
+  await store.membership.change((map) => ({ ...map, next }), new AbortController().signal);
   await store.repair();
   expect(store.change.progress()).toMatchObject({ partitions: 0, waits_for: ['d8'], full: [] });
 });
@@ -173,15 +241,12 @@ test('a wave that moves only fragments names the absent device that it waits for
 test('nearly full devices release the space of a wave before the next begins', async () => {
   const store = await filled([...equal(7), 0]);
   for (let device = 0; device < 7; device++) store.reportFree(device, 10_000);
-  const { membership, change } = store;
+  const { change } = store;
   const countCopies = async () => (await store.holdings()).flat().length;
   const counts = [await countCopies()];
   await store.apply({ weights: { d8: 4 } });
   // Between the waves, no pass runs but those of the change itself.
-  for (let epoch = 0; ; ) {
-    await until(() => !change.isRunning || (membership.map.epoch > epoch && !!membership.map.next));
-    if (!change.isRunning) break;
-    epoch = membership.map.epoch;
+  for (await store.untilWave(); change.isRunning; await store.untilWave()) {
     counts.push(await countCopies());
     await store.repair();
   }
@@ -192,15 +257,12 @@ test('nearly full devices release the space of a wave before the next begins', a
 
 test('a change ends after the release of its copies, so the next plan is exact', async () => {
   const store = await filled([...equal(7), 0]);
-  const { change, membership } = store;
+  const { change } = store;
   const copies = (await store.holdings()).flat().length;
   for (const weights of [{ d8: 1 }, { d2: 0.1 }]) {
     const { bytes } = await store.apply({ weights });
     // No pass runs between the waves, as on a busy machine.
-    while (await until(() => !change.isRunning || !!membership.map.next)) {
-      if (!change.isRunning) break;
-      await store.repair();
-    }
+    for (await store.untilWave(); change.isRunning; await store.untilWave()) await store.repair();
     expect((await store.holdings()).flat()).toHaveLength(copies);
     expect(change.progress().moved_bytes).toBe(bytes);
   }
@@ -243,6 +305,17 @@ describe('a code that is about to be used', () => {
     expect(ring.rows).toEqual(rows);
   });
 
+  test('gets it in a change that can be undone', async () => {
+    const store = new ChangingCluster(equal(8));
+    const prepared = ensureTable(store.parts, code);
+    await until(() => store.change.isRunning);
+    await store.untilWave();
+    await store.undo();
+    await store.repairUntil();
+    await prepared;
+    expect(store.change.progress().state).toBe('undone');
+  });
+
   test('keeps the formula if fragments are stored, or an older release runs', async () => {
     const [stored, mixed] = [await filled(equal(8)), new ChangingCluster(equal(8))];
     mixed.releases = ['0.6.0'];
@@ -271,11 +344,10 @@ describe('release 0.6', () => {
     'may leave fragments in the middle of a wave, which is then %s',
     async (sequel) => {
       const store = await filled([...equal(7), 0, 0]);
-      const { change, membership } = store;
+      const { change } = store;
       store.releases = ['0.6.0'];
       await store.apply({ weights: { d8: 1 } });
-      await until(() => membership.map.next !== undefined);
-      await change.stop();
+      await store.untilWave();
       // These are on the next primaries only, and the earlier ones on the former.
       await store.write(10);
 
@@ -286,7 +358,6 @@ describe('release 0.6', () => {
         const target = targetOf(change.finalRing(), request, { growth: { widths: [6] } });
         await change.redirect(async () => ({ target: withoutAsking(target), plannedBytes: 0 }));
       }
-      change.start(new Undo());
       await store.runUntil();
       await store.repair();
       store.world.away.add(0).add(sequel === 'undone' ? 7 : 1);

@@ -18,6 +18,8 @@ test('one file lists the failure domains, and names a zone', () => {
 test('a ring change is judged, unless it follows from a judged change or repairs a loss', () => {
   expect(using(/as ApprovedRing/)).toEqual(['membership/status/survival.ts']);
   expect(using(/withoutAsking\(/)).toEqual([
+    // Nothing is stored in the table that it changes.
+    'membership/disks/code-table.ts',
     'membership/disks/loss-recovery.ts',
     'membership/maintenance/drain/automatic-drain.ts',
     'membership/members/controller/reconciler.ts',

@@ -25,7 +25,7 @@ test.each([
   const turns = { within: (work: () => unknown) => work() };
   const reconciler = { isBlocked, turns, updateMap: async () => {} };
   const added: RingDevice[] = [];
-  const change = { addDevice: async (device: RingDevice) => added.push(device) };
+  const change = { addDevices: async (some: RingDevice[]) => added.push(...some) };
   const data = { change, deviceIds: { allocate: () => [1] } };
   addDeviceCalls({ core, reconciler, data } as never);
   await (await offered.promise).add('m1', {}, async () => []);

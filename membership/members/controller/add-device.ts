@@ -83,6 +83,6 @@ async function addToRing(
   const { host: ip, port } = addressOf(member, 'storage');
   const { zone, region } = member;
   const added = newDevice({ id, region, zone, ip, port, device: deviceName(id) });
-  await data.change.addDevice(added, closing.signal);
+  await data.change.addDevices([added], closing.signal);
   return id;
 }

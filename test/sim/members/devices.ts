@@ -52,6 +52,7 @@ export class Copies {
       follow: async () => {},
       learnCodes: async () => undefined,
       bringFences: async () => {},
+      primariesOfHeld: async () => [],
       releaseMoved: async () => {},
     };
   }
@@ -80,7 +81,14 @@ export class Copies {
 
 type SimReplicator = Pick<
   Replicator,
-  'status' | 'measure' | 'holds' | 'follow' | 'bringFences' | 'learnCodes' | 'releaseMoved'
+  | 'status'
+  | 'measure'
+  | 'holds'
+  | 'follow'
+  | 'bringFences'
+  | 'learnCodes'
+  | 'primariesOfHeld'
+  | 'releaseMoved'
 >;
 
 /** The fields that membership reads. */
