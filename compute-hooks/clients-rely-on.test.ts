@@ -1,4 +1,5 @@
 /** Undocumented Nova behavior that clients rely on. */
+// @slow
 
 import { afterAll, describe, expect, test, vi } from 'vitest';
 import { Failure } from '#common';

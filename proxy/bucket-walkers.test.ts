@@ -1,4 +1,5 @@
 /** The contract of every job that walks over buckets. `test/tidy/buckets.test.ts` lists them. */
+// @slow
 import { describe, expect, onTestFinished, test } from 'vitest';
 import {
   type BackgroundWork,

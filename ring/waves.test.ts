@@ -1,3 +1,4 @@
+// @slow
 import { describe, expect, test } from 'vitest';
 import { seededRandom } from '#common';
 import { withCode } from '#common/testing/failures';

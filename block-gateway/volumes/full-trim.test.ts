@@ -1,4 +1,5 @@
 /** Opening, reading and trimming volumes on a full cluster. */
+// @slow
 import { describe, expect, it } from 'vitest';
 import {
   createMetrics,

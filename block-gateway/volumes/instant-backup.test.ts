@@ -1,4 +1,5 @@
 /** Incremental backups of a point in time inside a segment that garbage collection rewrites. */
+// @slow
 import { expect, it, onTestFinished } from 'vitest';
 import {
   createMetrics,

@@ -1,4 +1,5 @@
 /** An image's last clones are deleted while new ones are created, which all share one pin. */
+// @slow
 import { Buffer } from 'node:buffer';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import {

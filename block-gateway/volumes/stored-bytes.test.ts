@@ -1,4 +1,5 @@
 /** Volumes over existing blobs copy no data, and release their hold with the last user. */
+// @slow
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,5 @@
 /** Shell completion offers every declared command and option. */
+// @slow
 import { execFileSync } from 'node:child_process';
 import { Command, Option } from 'commander';
 import { expect, test } from 'vitest';

@@ -1,5 +1,6 @@
 /** The billing service. */
 // @also postgresql
+// @slow
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';

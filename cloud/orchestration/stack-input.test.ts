@@ -1,4 +1,5 @@
 /** Request input is either applied or refused by name; stacks of earlier editions keep working. */
+// @slow
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';

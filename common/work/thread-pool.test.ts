@@ -1,3 +1,4 @@
+// @slow
 import { getPriority } from 'node:os';
 import { describe, expect, test } from 'vitest';
 import { until } from '#common/testing/until';

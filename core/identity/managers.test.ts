@@ -1,4 +1,5 @@
 /** A manager of the `default` domain cannot affect the administrators in that domain. */
+// @slow
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { adminToken, call, logIn, textAt } from './testing/client.ts';
 import { startTestCloud, type TestCloud } from './testing/cloud.ts';

@@ -1,3 +1,4 @@
+// @slow
 import * as fs from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';

@@ -1,4 +1,5 @@
 /** Listings of versions over real tombstones. */
+// @slow
 import { expect, test } from 'vitest';
 import { defaultsOf, silentLogger } from '#common';
 import { TestReplicas } from '../../quorum/testing/world.ts';

@@ -1,3 +1,4 @@
+// @slow
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Failure } from '#common';

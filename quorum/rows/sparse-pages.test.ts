@@ -1,3 +1,4 @@
+// @slow
 import { expect, test } from 'vitest';
 import { seedsOf } from '#common/testing/cases';
 import { commonPrefixOf, noDigest, type Row, type ScanPage, type ScanRequest } from '#wire';

@@ -1,3 +1,4 @@
+// @slow
 import { beforeEach, describe, expect, test } from 'vitest';
 import { withCode } from '#common/testing/failures';
 import { DiskBay, type Slot } from '../testing/disk-bay.ts';

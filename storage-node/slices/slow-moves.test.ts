@@ -1,4 +1,5 @@
 /** Moves of stores that take longer than a device's timeout, as the cluster client sees them. */
+// @slow
 import { expect, test } from 'vitest';
 import {
   createMetrics,

@@ -1,4 +1,5 @@
 /** Repeated power losses and kills at any write or sync. */
+// @slow
 import { test } from 'vitest';
 import { seededRandom } from '#common';
 import { seedsOf } from '../../common/testing/cases.ts';

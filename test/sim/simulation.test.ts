@@ -1,4 +1,5 @@
 /** Fixed seeds of the cluster simulation. Replay one with `./pileus sim --seed N --events`. */
+// @slow
 import { expect, test } from 'vitest';
 import { seedsOf } from '#common/testing/cases';
 import { simulate } from './simulation/simulation.ts';

@@ -1,4 +1,5 @@
 /** Creates, updates and deletes resource types through a stack, and checks that nothing leaks. */
+// @slow
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';

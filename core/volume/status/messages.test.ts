@@ -1,4 +1,5 @@
 /** Every operation that fails after its request was accepted leaves a user message. */
+// @slow
 
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
 import { Failure } from '#common';

@@ -1,4 +1,5 @@
 /** The delivery of notifications on a virtual clock, with crashes, pauses and outages. */
+// @slow
 import { expect, test } from 'vitest';
 import {
   createLogger,

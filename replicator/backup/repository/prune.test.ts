@@ -1,3 +1,4 @@
+// @slow
 import { expect, test, vi } from 'vitest';
 import { Failure } from '#common';
 import { openRepository } from '../cloud-parts.ts';

@@ -1,3 +1,4 @@
+// @slow
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { defaultsOf, Failure, seededRandom, silentLogger, VirtualClock } from '#common';
 import { withCode } from '#common/testing/failures';

@@ -1,4 +1,5 @@
 /** Files that are deleted or swapped under a running device, on a real file system. */
+// @slow
 
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';

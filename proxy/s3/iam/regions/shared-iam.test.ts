@@ -1,3 +1,4 @@
+// @slow
 import { expect, test } from 'vitest';
 import { withCode } from '#common/testing/failures';
 import { evaluatePolicy } from '../../access/evaluate-policy.ts';

@@ -1,4 +1,5 @@
 /** The rules of the admin API. `test/external/minio/` compares it with MinIO. */
+// @slow
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { seededRandom } from '#common';
