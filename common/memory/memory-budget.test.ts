@@ -100,6 +100,17 @@ test("spare buffers shrink to nothing, and one tenant's leave some to another", 
   expect(memory.spare.inUse).toBe(0);
 });
 
+test('a transfer that is alone gets its whole buffers', () => {
+  const { memory, start } = world();
+  const { transfer } = start('a', mib / 4);
+  const take = () => transfer.run(() => memory.takeSpare(4 * mib, mib / 8));
+  const taken = [take(), take()];
+  expect(taken.map(({ bytes }) => bytes)).toEqual([4 * mib, 4 * mib]);
+  for (const one of taken) one.release();
+  start('b', mib / 4);
+  expect(take().bytes).toBe(2 * mib);
+});
+
 test('a job always runs one step, whatever clients and other jobs hold', async () => {
   const { clock, memory, flood, garbageLimits } = world();
   flood('a', 100);

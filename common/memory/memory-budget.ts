@@ -39,7 +39,7 @@ const parts = {
 /** On top of the parts. */
 const garbageShare = 1 / 4;
 const garbageCheckBytes = 2 * 1024 * 1024;
-/** One buffer takes at most a quarter of what its tenant may still take. */
+/** Beside other transfers, a buffer takes at most a quarter of what its tenant may still take. */
 const spareRoomFactor = 4;
 const noSpare: SpareMemory = { bytes: 0, release: () => {} };
 
@@ -88,8 +88,9 @@ export class MemoryBudget {
   takeSpare(bytesMax: number, bytesMin: number): SpareMemory {
     const { spare } = this;
     const tenant = currentTransfer()?.tenant ?? '';
+    const factor = currentTransfer()?.isAlone === true ? 1 : spareRoomFactor;
     for (let bytes = bytesMax; bytes >= bytesMin; bytes = 2 ** Math.ceil(Math.log2(bytes) - 1))
-      if (spare.hasRoomFor(tenant, spareRoomFactor * bytes) && spare.tryTake(tenant, bytes))
+      if (spare.hasRoomFor(tenant, factor * bytes) && spare.tryTake(tenant, bytes))
         return { bytes, release: () => spare.release(tenant, bytes) };
     return noSpare;
   }

@@ -48,6 +48,11 @@ export class Transfer {
     this.tenant = tenant;
   }
 
+  /** No other request has a reservation. */
+  get isAlone(): boolean {
+    return this.held?.bytes === this.gate.inUse;
+  }
+
   run<T>(work: () => T): T {
     return serving.run(this, work);
   }
