@@ -51,7 +51,21 @@ export function nextWave(current: Ring, target: Ring, options: WaveOptions): Rin
   // Invariant: a ring keeps an entry for every device ID of its predecessor.
   assert(devices.length >= current.devices.length, 'no device ID becomes free');
   const { rows, tables } = wave;
-  return new Ring({ ...current, devices, rows, tables, version: (current.version ?? 0) + 1 });
+  const next = new Ring({ ...current, devices, rows, tables, version: (current.version ?? 0) + 1 });
+  assertOneStep(current, next);
+  return next;
+}
+
+/** Invariant: the quorums of two consecutive rings overlap. A saved map cannot be recalled. */
+function assertOneStep(current: Ring, next: Ring): void {
+  const rows = next.rows.length > current.rows.length ? next.rows : current.rows;
+  for (let partition = 0; partition < current.partitionCount; partition++) {
+    const isSame = (_: unknown, at: number) =>
+      current.rows[at]?.[partition] === next.rows[at]?.[partition];
+    if (rows.every(isSame)) continue;
+    const { leaving, arriving } = differenceAt(current, next, partition);
+    assert(leaving.length <= 1 && arriving.length <= 1, 'a wave moves one replica of a partition');
+  }
 }
 
 function assignments(

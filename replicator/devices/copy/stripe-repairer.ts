@@ -9,7 +9,7 @@
  * A blob with too few fragments is only a reason for verification: most are leftovers of deletions.
  */
 
-import { type Clock, type Gate, isFailure, type Logger } from '#common';
+import { assert, type Clock, type Gate, isFailure, type Logger } from '#common';
 import { codeOfId, fragmentId, fragmentOf, fragmentsToWrite } from '#quorum';
 import type { BlobKey } from '#wire';
 import type { ReplicatorSettings } from '../../settings.ts';
@@ -248,11 +248,15 @@ export class StripeRepairer {
     for (const handoff of stripe.holders.get(index) ?? []) {
       if (handoff === owner) continue;
       try {
-        await layout.commit(signal, () => handoff.call((service) => service.deleteBlob(key)));
+        await layout.commit(signal, () => {
+          const primary = layout.fragmentOwners(stripe.code, stripe.hash)[index];
+          assert(handoff.device !== primary?.device, 'only a handoff gives up its fragment');
+          return handoff.call((service) => service.deleteBlob(key));
+        });
         tally.handedBack += 1;
       } catch (error) {
         // The next pass retries the device.
-        if (!isFailure(error)) throw error;
+        if (!isFailure(error) || error.kind === 'bug') throw error;
       }
     }
   }
