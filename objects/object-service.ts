@@ -387,7 +387,7 @@ export interface ObjectService {
   createCensus(accountNames: () => Promise<readonly string[]>): Census;
   /** Only for `replicator/`, and the imports that it drives. */
   readonly internals: ObjectInternals;
-  readonly invalidations: Pick<CacheInvalidations, 'sendWith' | 'receive'>;
+  readonly invalidations: Pick<CacheInvalidations, 'sendWith' | 'receive' | 'follow' | 'announce'>;
   /** Ends `soleCoordinator` for good. Another API node may start when this has resolved. */
   endSoleCoordination(): Promise<void>;
   /** For a worker without requests. True if closing it now would leave no work undone. */

@@ -155,8 +155,9 @@ export async function createS3Server(input: S3ListenerOptions): Promise<S3Server
     refuse: createS3Refusal(random),
     create: async (authenticator) => {
       const { secret, sessionKey, iamChanges: changes } = options;
-      const { records } = objects;
-      const parts = { authenticator, records, sessionKey, clock, random, changes };
+      const { records, invalidations } = objects;
+      invalidations.follow(({ isIam }) => isIam && accounts?.forget());
+      const parts = { authenticator, records, invalidations, sessionKey, clock, random, changes };
       accounts = secret && new Accounts({ ...parts, secret, rules: accessRules });
       const handler = createS3Handler({ ...s3, authenticator, ...(accounts && { accounts }) });
       await options.prepare?.(handler);

@@ -12,7 +12,7 @@ import { insertProject } from './resources/projects/project-rows.ts';
 import { removeActor } from './resources/removal.ts';
 import { users } from './resources/rows.ts';
 import { assignmentsOfUser, effectiveRoles } from './rules/roles.ts';
-import { keyPairOf } from './rules/s3-keys.ts';
+import { keyPairOf, keyTypes, suspendedKeyType } from './rules/s3-keys.ts';
 import type { CredentialRow } from './tables.ts';
 
 export interface Named {
@@ -34,6 +34,7 @@ export interface UserKey {
   readonly created_at: string | null;
   readonly expires_at: string | null;
   readonly last_used_at: string | null;
+  readonly is_suspended: boolean;
 }
 
 export interface NewKey {
@@ -175,8 +176,8 @@ export class OperatorIdentity {
 
   async listKeys(user: string): Promise<UserKey[]> {
     const { id } = await this.get('user', user);
-    const rows = await findRows(this.core.db, 'identity_credential', { user_id: id, type: 'ec2' });
-    return await this.describe(rows);
+    const rows = await findRows(this.core.db, 'identity_credential', { user_id: id });
+    return await this.describe(rows.filter(({ type }) => keyTypes.includes(type)));
   }
 
   async createKey(user: string, { project, name, expiresAtMs }: NewKey) {
@@ -214,6 +215,21 @@ export class OperatorIdentity {
         throw new Failure('missing', 'key-missing', message);
       }
       await deleteRows(transaction, 'identity_credential', { id: row.id });
+    });
+  }
+
+  /** Returns whose key it is, or undefined if Keystone does not have it. */
+  setKeySuspended(accessKey: string, isSuspended: boolean) {
+    return this.core.change(async (transaction) => {
+      const row = await findByAccessKey(transaction, accessKey);
+      if (row === undefined) return undefined;
+      await transaction
+        .updateTable('identity_credential')
+        .set({ type: isSuspended ? suspendedKeyType : 'ec2' })
+        .where('id', '=', row.id)
+        .execute();
+      const { name } = await this.get('user', row.user_id, transaction);
+      return { user: name, projectId: row.project_id ?? '' };
     });
   }
 

@@ -7,6 +7,8 @@ export interface Invalidation {
   readonly container?: { readonly name: string; readonly id: string; readonly fenceEpoch: number };
   /** The receiver answers when its writes under earlier epochs of the fence have ended. */
   readonly drains?: true;
+  /** The account's IAM users, keys or policies changed. */
+  readonly isIam?: true;
 }
 
 type Listener = (invalidation: Invalidation) => void | Promise<void>;

@@ -77,7 +77,7 @@ export class RequestRecorder {
       requestIdOf(ended),
       api,
       exchange.method,
-      trace.operation ?? '',
+      trace.operation === 'unknown' ? '' : (trace.operation ?? ''),
       reply.status,
       caller?.session?.base ?? caller?.accessKey ?? trace.claimedKey ?? '',
       exchange.peer?.remoteAddress ?? '',

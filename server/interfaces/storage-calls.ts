@@ -54,7 +54,7 @@ export function objectCalls(
     readonly prepareCode?: (code: Code) => Promise<void>;
   },
 ) {
-  const { accounts, containers, workIndex, objects, keys } = service;
+  const { accounts, containers, workIndex, objects, keys, invalidations } = service;
   return {
     /** Whether a GET would be allowed. Without a source, for the whole account. */
     mayRead: (
@@ -65,7 +65,7 @@ export function objectCalls(
     authorize: controlAuthorizer({ ...rules, objects: service }),
     buckets: bucketAdmin(service, rules),
     restores: bucketRestores(service, rules.clock),
-    iamUsers: iamUserAdmin({ ...rules, records: service.records }),
+    iamUsers: iamUserAdmin({ ...rules, records: service.records, invalidations }),
     access: bucketAccess({ ...rules, objects: service }),
     accounts: methodsOf(accounts, ['usage', 'listContainers']),
     containers: methodsOf(containers, ['open', 'resolve', 'create', 'list', 'makeInternal']),

@@ -34,6 +34,8 @@ const described: Partial<Record<CallName, string>> = {
   'settings-export': 'export settings of buckets and IAM',
   'user-role': 'set role of user',
   'user-password': 'set password of user',
+  'user-key-suspend': 'suspend access key',
+  'user-key-resume': 'resume access key',
   'user-rotate-admin': 'rotate credentials of administrator',
   'user-replace-token-keys': 'replace token keys',
   'bucket-quota': 'set quota of bucket',

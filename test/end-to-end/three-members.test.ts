@@ -102,6 +102,31 @@ test('any member finds the reason why another refused a request', async () => {
   expect((await c.call('access-show', question)).allowed).toBe(true);
 });
 
+test('all members refuse a suspended key of either kind at once, and its sessions', async () => {
+  const own = await a.call('user-key-create', { name: 'admin' });
+  const { s3: ofIam } = await a.call('user-iam-create', { name: 'app', container: 'papers' });
+  for (const keys of [own, ofIam ?? expect.unreachable()]) {
+    const headers = { 'content-type': 'application/x-www-form-urlencoded' };
+    const body = 'Action=GetSessionToken&Version=2011-06-15';
+    const issued = String((await b.s3(keys, { method: 'POST', path: '/', headers, body })).body);
+    const field = (name: string) => new RegExp(`<${name}>([^<]+)`).exec(issued)?.[1] ?? '';
+    const session = { access_key: field('AccessKeyId'), secret_key: field('SecretAccessKey') };
+    const read = { method: 'GET', path: '/papers/0' };
+    const inSession = { ...read, headers: { 'x-amz-security-token': field('SessionToken') } };
+    const statuses = async () => {
+      const answers = [a, b, c].flatMap((one) => [one.s3(keys, read), one.s3(session, inSession)]);
+      return [...new Set((await Promise.all(answers)).map(({ status }) => status))];
+    };
+    expect(await statuses()).toEqual([200]);
+    await c.call('user-key-suspend', { key: keys.access_key });
+    expect(await statuses()).toEqual([403]);
+    await b.call('user-key-resume', { key: keys.access_key });
+    expect(await statuses()).toEqual([200]);
+  }
+  const unknown = a.call('user-key-suspend', { key: 'none' });
+  await expect(unknown).rejects.toThrow(withCode('key-missing'));
+});
+
 test('a command sends its file to the controller, and the created key reaches all members', async () => {
   const file = b.folder.path('..', 'disk.raw');
   fs.writeFileSync(file, Buffer.alloc(1024 * 1024, 7));

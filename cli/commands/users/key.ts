@@ -10,6 +10,7 @@ import {
   type OutputOptions,
   print,
 } from '../options.ts';
+import { printableLine } from '../printable.ts';
 import { renderFields, renderTable } from '../table.ts';
 
 interface CreateOptions extends OutputOptions {
@@ -20,6 +21,16 @@ interface CreateOptions extends OutputOptions {
 
 const ofUser = (name: string, about: string): Command =>
   cloudCommand(name, about).argument('<user>', 'name or id');
+
+const switching = (verb: 'suspend' | 'resume', about: string): Command =>
+  cloudCommand(verb, about)
+    .argument('<access-key>', 'of any user or service account')
+    .action(async (key: string, options: OutputOptions) => {
+      const state = await call(folderOf(options), `user-key-${verb}`, { key });
+      const { user, project, is_suspended } = state;
+      const text = `The key ${key} of ${user} in project ${project} is ${is_suspended ? 'suspended' : 'active'}.`;
+      print(options.json === true ? state : printableLine(text));
+    });
 
 export function keyCommand(): Command {
   const create = ofUser('create', "create an S3 key with the user's rights, and print its secret")
@@ -50,16 +61,20 @@ export function keyCommand(): Command {
       await call(folderOf(options), 'user-key-delete', { name, key });
       print(options.json === true ? { access_key: key } : `Deleted the key ${key}.`);
     });
-  return groupCommand('key', 'create, list and delete S3 keys', [create, list, remove]);
+  const suspend = switching('suspend', 'stop a key, with its presigned links and sessions');
+  const resume = switching('resume', 'let a suspended key work again, with its links and sessions');
+  const commands = [create, list, suspend, resume, remove];
+  return groupCommand('key', 'create, list, suspend and delete S3 keys', commands);
 }
 
 export const renderKeys = (keys: readonly UserKey[]): string =>
   renderTable(
-    ['name', 'access key', 'project', 'created', 'expires', 'last used'],
+    ['name', 'access key', 'project', 'created', 'expires', 'last used', 'status'],
     keys.map((key) => [
       ...[key.name ?? '-', key.access_key, key.project],
       ...[key.created_at, key.expires_at, key.last_used_at].map((time) =>
         time === null ? '-' : `${time.slice(0, 16)}Z`,
       ),
+      key.is_suspended ? 'suspended' : 'active',
     ]),
   );

@@ -185,6 +185,13 @@ export type AttachmentSummary = OperatorAttachment & Partial<AttachmentCredentia
 
 export type { UserKey } from '#core/identity';
 
+export interface KeyState {
+  readonly access_key: string;
+  readonly user: string;
+  readonly project: string;
+  readonly is_suspended: boolean;
+}
+
 export interface UserSummary {
   readonly id: string;
   readonly name: string;

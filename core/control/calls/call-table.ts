@@ -239,6 +239,8 @@ export const callTable = {
     keyName: optional(name),
     expiresAtMs: optional(integer(0, 9e12)),
   }).returns<answers.UserKey & { readonly secret_key: string }>(),
+  'user-key-suspend': takes({ key: name }).returns<answers.KeyState>(),
+  'user-key-resume': takes({ key: name }).returns<answers.KeyState>(),
   'user-key-delete': takes({ name, key: name }).returns<void>(),
   // From the controller's data plane, at the end of a rotation of the CA.
   'user-replace-token-keys': takes({}).returns<void>(),

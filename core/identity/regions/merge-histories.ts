@@ -1,4 +1,5 @@
 /** Decides, row by row, what survives when the home meets changes that it has not seen. */
+import { suspendedKeyType } from '../rules/s3-keys.ts';
 import { contentOf } from './digests.ts';
 import type { Dot } from './history.ts';
 import { MergedRows, type StoredRow } from './merged-rows.ts';
@@ -145,6 +146,8 @@ function mergeChanges(merged: MergedRows, histories: Histories, { ours, theirs }
 
 /** The columns in which the losing row gives less access than the winning one. */
 function restrictionsOf({ kind, row }: StoredRow, winner: StoredRow): Row {
+  if (kind === 'credential' && row.type === suspendedKeyType && winner.row.type === 'ec2')
+    return { type: suspendedKeyType };
   const isSwitched = kind === 'user' || kind === 'project' || kind === 'provider';
   const column = isSwitched ? 'enabled' : 'remaining_uses';
   const [value, other] = [row[column], winner.row[column]];

@@ -59,12 +59,13 @@ test('a changed password ends what it obtained during a cut of any length', asyn
   expect(await validity(await tokenAt(oslo, 'ann', 'new'))).toEqual([true, true]);
 });
 
-test('a deleted S3 key ends the token that its signature obtained', async () => {
-  const { userId, s3 } = await addUser('bob');
+test.each(['deleted', 'suspended'])('a %s S3 key ends the token of its signature', async (how) => {
+  const { userId, s3 } = await addUser(how === 'deleted' ? 'bob' : 'bea');
   const admin = await adminToken(paris.cloud);
   regions.cut.add('oslo');
   const path = `/v3/users/${userId}/credentials/OS-EC2/${s3?.accessKey}`;
-  await call(paris.cloud, 'DELETE', path, { token: admin });
+  if (how === 'deleted') await call(paris.cloud, 'DELETE', path, { token: admin });
+  else await paris.cloud.identity.operator.setKeySuspended(s3?.accessKey ?? '', true);
   const signer = createHmac('sha256', s3?.secretKey ?? '').update(
     'GET\nhost\n/\nSignatureVersion=2',
   );

@@ -98,7 +98,7 @@ export async function resolveContext(
   if (cutoffUs !== undefined && cutoffUs < (await cutoffOf(facts, userId))) return undefined;
   if (accessKeyHash === undefined) return context;
   const key = await findFact(facts, 'credential', accessKeyHash);
-  return key?.user_id === userId ? context : undefined;
+  return key?.user_id === userId && key.type === 'ec2' ? context : undefined;
 }
 
 /** The version of a user's credentials. Each revocation of all the user's tokens raises it. */

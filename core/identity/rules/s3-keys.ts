@@ -30,9 +30,13 @@ type EncryptedCredential = Pick<Fact<'credential'>, 'id' | 'sealed_blob'>;
 export const credentialIdOf = (accessKey: string) =>
   createHash('sha256').update(accessKey).digest('hex');
 
+/** Only a key of the type `ec2` opens anything, also for a member of an earlier release. */
+export const suspendedKeyType = 'ec2-suspended';
+export const keyTypes = ['ec2', suspendedKeyType];
+
 export const purposeOf = (id: string) => `credential ${id}`;
 
-/** Undefined if the key is unknown or expired, or its user or project is no longer usable. */
+/** Undefined if the key is unknown, suspended or expired, or its user or project is unusable. */
 export async function findS3Access(
   from: Sealing & { readonly facts: Facts; readonly clock: Clock },
   contexts: Resolver,

@@ -1,6 +1,6 @@
 /** The credentials of IAM users and STS sessions. A session exists only in its token. */
 import { type Clock, randomHex } from '#common';
-import type { Records } from '#objects';
+import type { ObjectService, Records } from '#objects';
 import { type AccessRules, isOwner } from '../../access/caller.ts';
 import type { NameSources } from '../../access/names/find-holders.ts';
 import {
@@ -88,6 +88,8 @@ export interface AccountsOptions extends TokenKeys {
   readonly rules?: AccessRules;
   /** A change counter that the workers of a process share. */
   readonly changes?: Int32Array | undefined;
+  /** Tells the other members of a change. */
+  readonly invalidations?: Pick<ObjectService['invalidations'], 'announce'>;
 }
 
 const idLetters = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567';
@@ -164,10 +166,13 @@ export class Accounts implements AccountKeys {
   /** Called before a change is acknowledged, so that the lag to other regions covers it. */
   async changed(account: string): Promise<void> {
     this.forget();
-    await this.store.sharing.noteChange(account, randomHex(this.options.random, 8));
+    await Promise.all([
+      this.options.invalidations?.announce({ account, isIam: true }),
+      this.store.sharing.noteChange(account, randomHex(this.options.random, 8)),
+    ]);
   }
 
-  /** A change takes effect immediately in this process, and within seconds in others. */
+  /** A process that has not been told of a change sees it within `cacheMs`. */
   forget(): void {
     Atomics.add(this.changes, 0, 1);
     this.known.clear();

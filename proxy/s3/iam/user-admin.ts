@@ -1,7 +1,8 @@
 /** What `pileus user` does with IAM users. Arguments and results are plain data. */
 import { type Clock, Failure } from '#common';
 import type { Records } from '#objects';
-import { deleteKey, parentOf } from './access-keys.ts';
+import { ownerId } from '../access/owner-id.ts';
+import { changeKey, deleteKey, findListedKey, parentOf } from './access-keys.ts';
 import { Accounts, type AccountsOptions } from './accounts.ts';
 import { inlinePoliciesMax } from './actions/policy-actions.ts';
 import { checkName } from './checks.ts';
@@ -97,6 +98,17 @@ export function iamUserAdmin(options: AccountsOptions) {
       }),
     createKey: (path: IamUserPath, terms: KeyTerms) =>
       changes(path, (accounts) => createKey(accounts, { ...options, path, terms })),
+    /** IAM calls a suspended key Inactive. Returns whose key it is, if IAM has it. */
+    setKeySuspended: (accessKey: string, isSuspended: boolean) =>
+      reads(async (accounts) => {
+        const listed = await findListedKey(accounts.store, accessKey);
+        if (listed === undefined) return undefined;
+        const { account, user } = listed;
+        const ref = { account, userName: user.name, accessKey };
+        await changeKey(accounts.store, ref, (key) => ({ ...key, active: !isSuspended }));
+        await accounts.changed(account);
+        return { user: user.name, parentId: parentOf(user)?.userId, projectId: ownerId(account) };
+      }),
     deleteKey: (path: IamUserPath, accessKey: string) =>
       changes(path, ({ store }) => deleteKey(store, { ...path, userName: path.name, accessKey })),
   };
@@ -162,5 +174,6 @@ async function describeKey(records: Records, key: Key) {
     created_at: timeOf(key.createdMs),
     expires_at: timeOf(key.expiresMs),
     last_used_at: timeOf(use?.atMs),
+    is_suspended: !key.active,
   };
 }

@@ -10,7 +10,10 @@ import { accountOf } from '#proxy/authenticator';
 import { type BucketCallParts, findBucket } from './bucket-calls.ts';
 import { type FoundIamUser, findIamUser, projectsPageMax } from './find-iam-user.ts';
 
-type KeystoneCalls = Omit<Handlers<'user-'>, 'user-iam-create' | 'user-iam-list'>;
+export type KeystoneCalls = Omit<
+  Handlers<'user-'>,
+  'user-iam-create' | 'user-iam-list' | 'user-key-suspend' | 'user-key-resume'
+>;
 
 const summaryOf = (user: IamUserState, project: Named): UserSummary => ({
   ...{ id: user.id, name: user.name, enabled: user.enabled },
@@ -62,9 +65,33 @@ export function withIamUsers(parts: BucketCallParts, keystone: KeystoneCalls): H
         project: user.project.name,
       };
     }),
+    'user-key-suspend': ({ key }) => setSuspended(parts, key, true),
+    'user-key-resume': ({ key }) => setSuspended(parts, key, false),
     'user-key-delete': either(keystone['user-key-delete'], (user, { key }) =>
       iamUsers.deleteKey(user, key),
     ),
+  };
+}
+
+/** In the order in which S3 looks for a key. */
+async function setSuspended(parts: BucketCallParts, key: string, isSuspended: boolean) {
+  const { operator } = parts.identity;
+  const holder =
+    (await operator.setKeySuspended(key, isSuspended)) ??
+    (await parts.objects.iamUsers.setKeySuspended(key, isSuspended));
+  if (holder === undefined) {
+    const message = key.startsWith('ASIA')
+      ? `${key} is the temporary key of a session. Suspend the key that requested it, which \`pileus requests --key ${key}\` shows`
+      : 'No user has this access key. List the keys of a user with `pileus user key list USER`';
+    throw new Failure('missing', 'key-missing', message);
+  }
+  const parentId = 'parentId' in holder ? holder.parentId : undefined;
+  const parent = typeof parentId === 'string' ? await operator.find('user', parentId) : undefined;
+  return {
+    access_key: key,
+    user: parent?.name ?? holder.user,
+    project: (await operator.find('project', holder.projectId))?.name ?? holder.projectId,
+    is_suspended: isSuspended,
   };
 }
 

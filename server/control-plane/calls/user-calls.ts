@@ -1,13 +1,13 @@
 import { Failure } from '#common';
-import type { Handlers } from '#core/control/calls/call-table';
 import type { Identity } from '#core/identity';
 import type { AdminAccess } from '../admin-access.ts';
+import type { KeystoneCalls } from './iam-user-calls.ts';
 
 export function userCalls(
   identity: Identity,
   access: Pick<AdminAccess, 'setPassword' | 'rotate'>,
   admin: { readonly username: string; readonly project: string },
-): Omit<Handlers<'user-'>, `user-iam-${string}`> {
+): KeystoneCalls {
   const { operator } = identity;
   /** `openrc`, the dashboard's first login and the commands on volumes depend on this user. */
   const unlessAdmin = async (name: string) => {

@@ -11,6 +11,7 @@ import { badRequest, forbidden, forbiddenAction, identityFailure } from '../../f
 import {
   credentialIdOf,
   type KeyPair,
+  keyTypes,
   pairIn,
   purposeOf,
   type StoredKeyPair,
@@ -82,7 +83,7 @@ async function refuseIamKey({ s3Keys }: IdentityCore, pair: KeyPair | undefined)
 }
 
 export const findByAccessKey = (db: Db, accessKey: string): Promise<CredentialRow | undefined> =>
-  findRow(db, 'identity_credential', { access_hash: credentialIdOf(accessKey), type: 'ec2' });
+  findRow(db, 'identity_credential', { access_hash: credentialIdOf(accessKey) });
 
 /** A key is bound to the application credential that created it, so it cannot gain roles. */
 export function delegatorOf(request: Request, projectId: string | null): string | undefined {
@@ -135,7 +136,7 @@ const credentials = rowsOf('identity_credential', 'credential');
 function credentialView(core: IdentityCore, request: Request, row: CredentialRow): View {
   const { sealed_blob: _, access_hash: __, extra, ...rest } = row;
   const stored = secretOf(core, row);
-  const pair = row.type === 'ec2' ? pairIn(stored) : undefined;
+  const pair = keyTypes.includes(row.type) ? pairIn(stored) : undefined;
   const isHidden = pair !== undefined && !maySeeSecret(request, pair);
   const blob = isHidden ? JSON.stringify({ access: pair.accessKey, secret: null }) : stored;
   return { ...fields.parseExtra(extra), ...rest, blob };
@@ -203,8 +204,9 @@ export function credentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         const caller = callerOf(request);
         const projectId = credential.project_id ?? null;
         const pair = pairIn(credential.blob);
-        if (credential.type === 'ec2') requireKeyPair(pair, projectId);
-        const isKeyPair = credential.type === 'ec2' && pair !== undefined;
+        const isKey = keyTypes.includes(credential.type);
+        if (isKey) requireKeyPair(pair, projectId);
+        const isKeyPair = isKey && pair !== undefined;
         const delegator = delegatorOf(request, projectId);
         if (isKeyPair) await refuseIamKey(core, pair);
         const blob =
@@ -260,7 +262,7 @@ export function credentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         const { credential } = request.body;
         refuseDelegated(request);
         const present = await theCredential(request);
-        if (credential.blob !== undefined || credential.type === 'ec2')
+        if (credential.blob !== undefined || keyTypes.includes(credential.type ?? ''))
           await refuseIamKey(core, pairIn(credential.blob ?? secretOf(core, present)));
         const row = await core.change(async (transaction) => {
           const before = await theCredential(request, transaction);
@@ -275,15 +277,15 @@ export function credentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
           const pair = pairIn(credential.blob ?? secretOf(core, before));
           const type = credential.type ?? before.type;
           const projectId = fields.updatedValue(credential.project_id, before.project_id);
-          if (type === 'ec2') requireKeyPair(pair, projectId);
+          const isKey = keyTypes.includes(type);
+          if (isKey) requireKeyPair(pair, projectId);
           await users.get(transaction, userId);
           const after: CredentialRow = {
             ...before,
             user_id: userId,
             project_id: projectId,
             type,
-            access_hash:
-              type === 'ec2' && pair !== undefined ? credentialIdOf(pair.accessKey) : null,
+            access_hash: isKey && pair !== undefined ? credentialIdOf(pair.accessKey) : null,
             sealed_blob:
               credential.blob === undefined
                 ? before.sealed_blob

@@ -4,7 +4,7 @@ import Type from 'typebox';
 import type { Route } from '#core/api';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
-import { keyPairOf } from '../../rules/s3-keys.ts';
+import { keyPairOf, keyTypes } from '../../rules/s3-keys.ts';
 import type { CredentialRow } from '../../tables.ts';
 import { ownerTarget } from '../actors/users.ts';
 import * as fields from '../fields.ts';
@@ -26,6 +26,7 @@ function ec2View(core: IdentityCore, request: Request, row: CredentialRow): View
   const pair = keyPairOf(core, row);
   const path = `/v3/users/${row.user_id}/credentials/OS-EC2/${pair?.accessKey ?? row.id}`;
   return {
+    credential_id: row.id,
     user_id: row.user_id,
     tenant_id: row.project_id,
     access: pair?.accessKey,
@@ -62,7 +63,7 @@ export function ec2Routes(core: IdentityCore): Route<IdentityCaller>[] {
           .selectFrom('identity_credential')
           .selectAll()
           .where('user_id', '=', user.id)
-          .where('type', '=', 'ec2')
+          .where('type', 'in', keyTypes)
           .orderBy('id')
           .limit(core.settings.listMax)
           .execute();

@@ -35,6 +35,33 @@ test('an EC2 key has a name and a creation date, and stays listed when it has ex
   });
 });
 
+test('a suspended key stays listed and keeps its name, until it is resumed or deleted', async () => {
+  const cloud = await startTestCloud();
+  onTestFinished(() => cloud.close());
+  const { identity } = cloud;
+  const user = await identity.createUser({ project: 'p', name: 'ann', password: 'p', s3: true });
+  const access = user.s3?.accessKey ?? '';
+  const token = await adminToken(cloud);
+  const path = `/v3/users/${user.userId}/credentials/OS-EC2`;
+  expect(await identity.operator.setKeySuspended(access, true)).toMatchObject({ user: 'ann' });
+  expect(await identity.s3Secret(access)).toBeUndefined();
+  expect(await identity.operator.listKeys('ann')).toMatchObject([{ is_suspended: true }]);
+  const listed = await call(cloud, 'GET', path, { token });
+  expect(listed.body).toMatchObject({ credentials: [{ access, is_suspended: true }] });
+  const blob = JSON.stringify({ access, secret: 'another' });
+  const again = { token, body: { credential: { type: 'ec2', blob, project_id: user.projectId } } };
+  expect((await call(cloud, 'POST', '/v3/credentials', again)).status).toBe(409);
+  const credential = `/v3/credentials/${textAt(listed, 'credentials.0.credential_id')}`;
+  const setType = (type: string) =>
+    call(cloud, 'PATCH', credential, { token, body: { credential: { type } } });
+  await setType('ec2');
+  expect(await identity.s3Secret(access)).toBeDefined();
+  await setType('ec2-suspended');
+  expect(await identity.s3Secret(access)).toBeUndefined();
+  await identity.operator.deleteKey('ann', access);
+  expect(await identity.operator.setKeySuspended(access, false)).toBeUndefined();
+});
+
 test('an application credential sees the secrets of its own keys only', async () => {
   const cloud = await startTestCloud();
   onTestFinished(() => cloud.close());

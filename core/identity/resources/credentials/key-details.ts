@@ -1,7 +1,7 @@
-/** The name, creation date, expiry and last use of EC2 keys. */
+/** The name, creation date, expiry, last use and suspension of EC2 keys. */
 import { inParallel, isFailure, isoMicros } from '#common';
 import type { IdentityCore } from '../../core.ts';
-import { keyPairOf } from '../../rules/s3-keys.ts';
+import { keyPairOf, suspendedKeyType } from '../../rules/s3-keys.ts';
 import type { CredentialRow } from '../../tables.ts';
 import { parseExtra } from '../fields.ts';
 
@@ -11,6 +11,7 @@ export interface KeyDetails {
   readonly created_at: string | null;
   readonly expires_at: string | null;
   readonly last_used_at: string | null;
+  readonly is_suspended: boolean;
 }
 
 const readsInFlightMax = 8;
@@ -44,6 +45,7 @@ export async function describeKeys(
       created_at: created,
       expires_at: timeOf(pair?.expiresAtUs),
       last_used_at: timeOf(usedMs && usedMs * 1000),
+      is_suspended: row.type === suspendedKeyType,
     };
   });
   return details;
