@@ -13,6 +13,8 @@ export const controlRules: PolicyRules = {
   'event:list_all': 'rule:admin_required',
   'audit:list': 'rule:admin_required',
   'log:list': 'rule:admin_required',
+  'request:list': 'rule:admin_required',
+  'key:suspend': 'rule:admin_required',
   'usage:list': 'rule:admin_required or role:reader',
   'usage:list_all': 'rule:admin_required',
   'bucket_access:list': 'rule:admin_required or role:member',

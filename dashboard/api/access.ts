@@ -24,6 +24,8 @@ export interface S3Key {
   readonly created_at: string | null;
   readonly expires_at: string | null;
   readonly last_used_at: string | null;
+  readonly is_suspended: boolean;
+  readonly credential_id: string;
 }
 
 export const isExpired = ({ expires_at }: S3Key): boolean =>
@@ -31,9 +33,9 @@ export const isExpired = ({ expires_at }: S3Key): boolean =>
 
 /** The key for client configurations and IAM requests: the one that stays valid longest. */
 export const findUsableKey = (keys: readonly S3Key[] = []): S3Key | undefined =>
-  keys.find((key) => key.expires_at === null) ??
+  keys.find((key) => key.expires_at === null && !key.is_suspended) ??
   keys
-    .filter((key) => !isExpired(key))
+    .filter((key) => !isExpired(key) && !key.is_suspended)
     .sort((one, other) => String(other.expires_at).localeCompare(String(one.expires_at)))[0];
 
 export const applicationCredentials = new Collection<ApplicationCredential>(
@@ -84,6 +86,12 @@ export async function createS3Key(name = '', expiry = ''): Promise<S3Key> {
 
 export const deleteCredential = (id: string, keepalive = false): Promise<void> =>
   call(`${user()}/application_credentials/${id}`, { method: 'DELETE', keepalive });
+
+export async function setS3KeySuspended(key: S3Key, isSuspended: boolean): Promise<void> {
+  const body = { credential: { type: isSuspended ? 'ec2-suspended' : 'ec2' } };
+  await call(`/api/identity/v3/credentials/${key.credential_id}`, { method: 'PATCH', body });
+  s3Keys.touch();
+}
 
 export const deleteS3Key = (id: string, keepalive = false): Promise<void> =>
   call(`${user()}/credentials/OS-EC2/${encodeURIComponent(id)}`, { method: 'DELETE', keepalive });

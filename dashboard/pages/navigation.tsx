@@ -42,6 +42,7 @@ const Largest = lazy(async () => (await cluster()).LargestPage);
 const Machines = lazy(async () => (await import('./cluster/machines.tsx')).Machines);
 const Load = lazy(async () => (await import('./cluster/load.tsx')).LoadPage);
 const Log = lazy(async () => (await import('./cluster/log.tsx')).LogPage);
+const Top = lazy(async () => (await import('./cluster/top.tsx')).TopPage);
 export const Outage = lazy(async () => (await cluster()).Outage);
 const admin = () => import('./admin/pages.ts');
 const BareMetal = lazy(async () => (await admin()).BareMetal);
@@ -94,6 +95,7 @@ export function navigation(): readonly (readonly [title: string, routes: readonl
           icon: 'host',
           show: ([part]) => (part === 'load' ? <Load /> : part === 'log' ? <Log /> : <Machines />),
         },
+        operator && { name: 'requests', label: w.nav.requests, icon: 'usage', show: () => <Top /> },
       ],
     ],
     [

@@ -81,7 +81,7 @@ test('has only the storage pages, which are accessible and call no other service
     ),
   );
   expect(paths.join(' ')).toBe(
-    ' machines buckets volumes access secrets projects users activity audit',
+    ' machines requests buckets volumes access secrets projects users activity audit',
   );
   for (const path of [
     ...paths,
@@ -105,6 +105,19 @@ test('has only the storage pages, which are accessible and call no other service
   expect([...called].filter(Boolean).toSorted().join(' ')).toBe(
     'control identity key-manager object-store s3 volume',
   );
+});
+
+test('the load of a key is shown, and the key can be suspended and resumed', async () => {
+  const key = cloud.info.s3.access_key;
+  const status = async () => (await s3.send({ method: 'GET', path: '/media' })).status;
+  await person.show('requests?by=key');
+  await until(async () => (await status()) === 200 && (await person.row(key).isVisible()));
+  await person.click(person.button('Suspend a key'));
+  await person.submit({ 'Access key ID': key });
+  await until(async () => (await status()) === 403);
+  await person.show('access');
+  await person.click(person.row(key).getByRole('button', { name: 'Resume' }));
+  await until(async () => (await status()) === 200);
 });
 
 test('the first load is at most 200 KB, with its API calls', async () => {

@@ -1,4 +1,4 @@
-/** The operator's overview: history, load, the log, forecasts and the largest buckets. */
+/** The operator's overview: history, load, requests, the log, forecasts and the largest buckets. */
 import Type from 'typebox';
 import { type Caller, closedObject, type Route, routesFor } from '#core/api';
 import { limitIn } from '../views.ts';
@@ -6,6 +6,7 @@ import type { OperatorCall } from './operator-calls.ts';
 
 const route = routesFor<Caller>();
 const Join = closedObject({ device_bytes: Type.Array(Type.Integer()) });
+const Key = closedObject({ access_key: Type.String({ minLength: 1, maxLength: 255 }) });
 
 export function overviewRoutes(call: OperatorCall): Route<Caller>[] {
   const ifLost = (of: 'device' | 'zone') =>
@@ -13,6 +14,14 @@ export function overviewRoutes(call: OperatorCall): Route<Caller>[] {
       policy: 'cloud:get',
       handle: async ({ params: { name } }) => ({
         body: await call('forecast-loss', { of, name }),
+      }),
+    });
+  const switching = (verb: 'suspend' | 'resume') =>
+    route.post(`/v1/cloud/keys/${verb}`, {
+      policy: 'key:suspend',
+      body: Key,
+      handle: async ({ body }) => ({
+        body: { key: await call(`user-key-${verb}`, { key: body.access_key }) },
       }),
     });
   return [
@@ -32,6 +41,12 @@ export function overviewRoutes(call: OperatorCall): Route<Caller>[] {
         body: { entries: await call('log-list', { level: query.get('level') ?? 'info' }) },
       }),
     }),
+    route.get('/v1/cloud/top', {
+      policy: 'request:list',
+      handle: async () => ({ body: { top: await call('request-stats') } }),
+    }),
+    switching('suspend'),
+    switching('resume'),
     route.get('/v1/cloud/buckets', {
       policy: 'usage:list_all',
       handle: async ({ query }) => ({

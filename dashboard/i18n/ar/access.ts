@@ -14,6 +14,10 @@ export const access: PageWords['access'] = {
   optionalName: 'الاسم (اختياري)',
   lastUsed: 'آخر استخدام',
   expired: 'منتهي الصلاحية',
+  active: 'نشط',
+  suspended: 'معلّق',
+  suspend: 'تعليق',
+  resume: 'استئناف',
   never: 'أبدًا',
   guessedPort:
     'منفذ نقطة النهاية تقديري لأن لوحة التحكم خلف منفذ مُعاد توجيهه. يمكن للمشغّل ضبط api.publicS3Url.',

@@ -70,6 +70,7 @@ export const words: Words = {
     activity: 'النشاط',
     operators: 'الإدارة',
     networkServices: 'خدمات الشبكة',
+    requests: 'الطلبات',
     machines: 'الآلات',
     bareMetal: 'الأجهزة الفعلية',
     hosts: 'المضيفات',

@@ -15,6 +15,10 @@ export const access: PageWords['access'] = {
   optionalName: 'Name (optional)',
   lastUsed: 'Zuletzt verwendet',
   expired: 'Abgelaufen',
+  active: 'Aktiv',
+  suspended: 'Gesperrt',
+  suspend: 'Sperren',
+  resume: 'Entsperren',
   never: 'Nie',
   guessedPort:
     'Der Port des Endpunkts ist geschätzt, weil das Dashboard hinter einer Portweiterleitung liegt. Der Betreiber kann api.publicS3Url setzen.',

@@ -55,6 +55,30 @@ export const cluster: PageWords['cluster'] = {
     volumes: 'Datenträger-Durchsatz pro Sekunde',
     stored: 'Gespeicherte Daten',
   },
+  top: {
+    by: { project: 'Nach Projekt', bucket: 'Nach Bucket', key: 'Nach Zugriffsschlüssel' },
+    without: { project: 'Anonym', bucket: 'Kein Bucket', key: 'Kein Schlüssel' },
+    bucket: 'Bucket',
+    user: 'Benutzer',
+    requests: 'Anfragen/s',
+    received: 'Eingang/s',
+    sent: 'Ausgang/s',
+    latency: 'Latenz',
+    queue: 'Warteschlange',
+    none: 'In den letzten 10 Sekunden wurde keine Anfrage beendet.',
+    about:
+      'Die S3- und Swift-Anfragen der letzten 10 Sekunden auf allen Maschinen. Einzelne Anfragen findet dieser Befehl:',
+    sampled: 'Die Werte sind aus einer Stichprobe geschätzt.',
+    silent: (machine: string) =>
+      `Die Anfragen an ${machine} fehlen, weil die Maschine nicht antwortet.`,
+    switches: { suspend: 'Schlüssel sperren', resume: 'Schlüssel entsperren' },
+    effects: {
+      suspend:
+        'Der Schlüssel ist samt seinen vorsignierten Links und Sitzungen auf allen Maschinen ungültig, bis er entsperrt wird.',
+      resume:
+        'Der Schlüssel gilt wieder, ebenso seine nicht abgelaufenen vorsignierten Links und Sitzungen.',
+    },
+  },
   largestTitle: 'Größte Buckets und Datenträger',
   largest: { bucket: 'Größte Buckets', volume: 'Größte Datenträger' },
   noneYet: {

@@ -72,6 +72,7 @@ export const words: Words = {
     activity: 'Aktivität',
     operators: 'Administration',
     networkServices: 'Netzwerkdienste',
+    requests: 'Anfragen',
     machines: 'Maschinen',
     bareMetal: 'Bare Metal',
     hosts: 'Hosts',

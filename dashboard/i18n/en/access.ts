@@ -12,6 +12,10 @@ export const access = {
   optionalName: 'Name (optional)',
   lastUsed: 'Last used',
   expired: 'Expired',
+  active: 'Active',
+  suspended: 'Suspended',
+  suspend: 'Suspend',
+  resume: 'Resume',
   never: 'Never',
   guessedPort:
     'The port of the endpoint is a guess, because the dashboard is behind a mapped port. An operator can set api.publicS3Url.',

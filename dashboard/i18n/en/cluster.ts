@@ -53,6 +53,30 @@ export const cluster = {
     volumes: 'Volume throughput per second',
     stored: 'Stored data',
   },
+  top: {
+    by: { project: 'By project', bucket: 'By bucket', key: 'By access key' },
+    without: { project: 'Anonymous', bucket: 'No bucket', key: 'No key' },
+    bucket: 'Bucket',
+    user: 'User',
+    requests: 'Requests/s',
+    received: 'In/s',
+    sent: 'Out/s',
+    latency: 'Latency',
+    queue: 'Queue',
+    none: 'No request has ended in the last 10 seconds.',
+    about:
+      'The S3 and Swift requests of the last 10 seconds, on all machines. To search single requests, run:',
+    sampled: 'The figures are estimated from a sample.',
+    silent: (machine: string) =>
+      `The requests to ${machine} are missing, because it does not answer.`,
+    switches: { suspend: 'Suspend a key', resume: 'Resume a key' },
+    effects: {
+      suspend:
+        'The key stops working on all machines, with its presigned links and sessions, until it is resumed.',
+      resume:
+        'The key works again, and so do its presigned links and sessions that have not expired.',
+    },
+  },
   largestTitle: 'Largest buckets and volumes',
   largest: { bucket: 'Largest buckets', volume: 'Largest volumes' },
   noneYet: { bucket: 'No project has a bucket yet.', volume: 'No project has a volume yet.' },

@@ -68,6 +68,7 @@ export const words = {
     activity: 'Activity',
     operators: 'Administration',
     networkServices: 'Network services',
+    requests: 'Requests',
     machines: 'Machines',
     bareMetal: 'Bare metal',
     hosts: 'Hosts',

@@ -1,6 +1,13 @@
 /** The user's S3 access keys. */
 
-import { createS3Key, deleteS3Key, isExpired, type S3Key, s3Keys } from '../../api/access.ts';
+import {
+  createS3Key,
+  deleteS3Key,
+  isExpired,
+  type S3Key,
+  s3Keys,
+  setS3KeySuspended,
+} from '../../api/access.ts';
 import { deleteAction } from '../../components/actions.tsx';
 import { Commands } from '../../components/command.tsx';
 import { showDialog } from '../../components/dialog.tsx';
@@ -32,6 +39,8 @@ export const S3Keys = () => (
         cell: (key) =>
           isExpired(key) ? (
             <State word={p.access.expired} kind="bad" />
+          ) : key.is_suspended ? (
+            <State word={p.access.suspended} kind="off" />
           ) : key.expires_at ? (
             formatDateTime(key.expires_at)
           ) : (
@@ -41,11 +50,16 @@ export const S3Keys = () => (
       timeColumn(p.access.lastUsed, (key) => key.last_used_at),
     ]}
     actions={(key) => [
-      !isExpired(key) && {
+      !(isExpired(key) || key.is_suspended) && {
         label: p.buckets.connect,
         icon: 'connect',
         isInline: true,
         run: () => showDialog(<Connect accessKey={key} />),
+      },
+      {
+        label: key.is_suspended ? p.access.resume : p.access.suspend,
+        isInline: key.is_suspended,
+        run: () => setS3KeySuspended(key, !key.is_suspended),
       },
       deleteAction({ id: key.id, name: key.name || key.access }, deleteS3Key),
     ]}
