@@ -41,6 +41,27 @@ const pages: Readonly<Record<string, Page>> = {
   'tutorial/undo-mistakes': { prints: ['Buy milk', /Important\n$/] },
   'tutorial/three-machines': { prints: ['Buy milk', /^m3 /m] },
   'recipes/bucket-key': { after: asPrinted, prints: ['shop-app (read-only)', /^copied$/m] },
+  'recipes/leaked-key': {
+    before: `./pileus user enable shop-app
+      ./pileus user key create shop-app --json > key.json; KEY=$(jq -r .access_key key.json)
+      leaked() { AWS_ACCESS_KEY_ID=$KEY AWS_SECRET_ACCESS_KEY=$(jq -r .secret_key key.json) \\
+        aws --endpoint-url $AWS_ENDPOINT_URL s3 "$@"; }
+      leaked cp s3://shop/sub/c.txt - && leaked rm s3://shop/sub/c.txt`,
+    after: 'leaked ls s3://shop 2>&1 || true',
+    prints: [/GetObject +shop.sub.c.txt/, /DeleteObject +shop.sub.c.txt/, 'InvalidAccessKeyId'],
+  },
+  'recipes/slow-store': {
+    before: `./pileus user create batch --project batch
+      (until grep -qs '100 Continue' upload.log; do sleep 0.1; done; sleep 1.1; echo a) |
+        curl -fsv --noproxy '*' --aws-sigv4 aws:amz:us-east-1:s3 --expect100-timeout 300 -T - \\
+          -u $AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' \\
+          $AWS_ENDPOINT_URL/shop/slow 2> upload.log`,
+    prints: [
+      /^Last 10 seconds|^No request has/m,
+      /PutObject +shop.slow/,
+      /requests_per_second .* 200/,
+    ],
+  },
   'recipes/share-file': { prints: [/(The annual report.*){2}/s] },
   'recipes/website': {
     after: 'curl -s -o /dev/null -w "status %{http_code}" $AWS_ENDPOINT_URL/~blog/missing',
