@@ -78,3 +78,9 @@ test.each([
   for (let death = 0; death < 3; death++) await start(['backup'], ended);
   expect((await start(['backup'], ended)).running).toEqual(row.running);
 });
+
+test('deaths with the supervisor do not count while no job runs', async () => {
+  const { start } = machine();
+  for (let death = 0; death < 5; death++)
+    expect((await start([], { ...killed, lastEnd: undefined })).problems()).toEqual([]);
+});

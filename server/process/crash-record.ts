@@ -50,8 +50,10 @@ export class CrashRecord {
     this.parts = parts;
     this.path = folder.path('run', 'crashes.json');
     const found = this.read();
-    // The kernel may kill a whole cgroup. Without a limit, that was a reboot or the operator.
-    const how = parts.lastEnd ?? (limitBytes && 'was killed together with its supervisor');
+    // The kernel may kill a whole cgroup. Otherwise this was a reboot, or the operator.
+    const isSuspicious =
+      limitBytes !== undefined && found !== undefined && found.working.length > 0;
+    const how = parts.lastEnd ?? (isSuspicious && 'was killed together with its supervisor');
     const last = found && how ? [{ atUs: clock.nowUs(), how, working: found.working }] : [];
     this.deaths = [...(found?.deaths ?? []), ...last].filter((death) => this.isRecent(death));
     this.pauses = new JobPauses({
