@@ -4,13 +4,13 @@ import { Failure, systemCodeOf } from '../failure.ts';
 import { decodeText } from '../text.ts';
 import { type Files, systemFiles } from './files.ts';
 
-const bytesMax = 1024 * 1024;
+const mib = 1024 * 1024;
 
 /** With line feeds as line ends. */
-export const readOperatorFile = (path: string, files = systemFiles): string =>
-  decodeText(readSmallFile(path, files), path, { lineEnds: 'lf' });
+export const readOperatorFile = (path: string, files = systemFiles, bytesMax = mib): string =>
+  decodeText(readSmallFile(path, files, bytesMax), path, { lineEnds: 'lf' });
 
-export function readSmallFile(path: string, files = systemFiles): Buffer {
+export function readSmallFile(path: string, files = systemFiles, bytesMax = mib): Buffer {
   let bytes: Buffer;
   try {
     // One extra byte detects an oversized file, even one without a size such as a pipe.
@@ -27,7 +27,7 @@ export function readSmallFile(path: string, files = systemFiles): Buffer {
   throw new Failure(
     'invalid',
     'unreadable-text',
-    `${path} is larger than 1 MiB, the limit. Check that it is the right file`,
+    `${path} is larger than ${bytesMax / mib} MiB, the limit. Check that it is the right file`,
   );
 }
 

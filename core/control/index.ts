@@ -6,4 +6,5 @@ export { auditView, eventView } from './journal.ts';
 export { operationView } from './operations.ts';
 export type { FindContainers } from './search.ts';
 export { type ControlParts, controlService } from './service.ts';
+export type { TenantCallName } from './tenants.ts';
 export { timeOf } from './views.ts';

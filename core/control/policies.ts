@@ -25,6 +25,7 @@ export const controlRules: PolicyRules = {
   'bucket_restore:get': 'rule:admin_required or role:reader',
   'bucket_restore:start': 'rule:admin_required or role:member',
   'bucket_restore:cancel': 'rule:admin_required or role:member',
+  'tenants:apply': 'rule:admin_required',
   'search:own': 'rule:admin_required or role:reader',
   'search:all': 'rule:admin_required',
   'replication:get': 'rule:admin_required or role:reader',

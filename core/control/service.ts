@@ -22,6 +22,7 @@ import { operationRoutes } from './operations.ts';
 import { controlRules } from './policies.ts';
 import { replicationRoutes } from './replication.ts';
 import { type FindContainers, searchRoutes } from './search.ts';
+import { tenantRoutes } from './tenants.ts';
 import { type ListUsage, usageRoutes } from './usage.ts';
 
 export interface ControlParts extends MeParts {
@@ -57,6 +58,7 @@ export function controlRoutes(parts: ControlParts): Route<Caller>[] {
     ...replicationRoutes(call, parts.ask),
     bucketTrafficRoute(call),
     ...bucketRoutes(call),
+    ...tenantRoutes(call),
     ...searchRoutes(parts),
     ...usageRoutes(parts.listUsage),
   ];

@@ -5,7 +5,14 @@ import { deleteRows, findRow, findRows, insertRows, updateRows } from '#core/sta
 import { type Accounts, roleNamed } from './accounts.ts';
 import type { Db, IdentityCore } from './core.ts';
 import { notFound } from './failures.ts';
-import { findByAccessKey, insertKeyPair, newKeyPair } from './resources/credentials/credentials.ts';
+import { insertUser } from './resources/actors/users.ts';
+import {
+  changeKeyPair,
+  findByAccessKey,
+  insertKeyPair,
+  newKeyPair,
+  refuseIamKey,
+} from './resources/credentials/credentials.ts';
 import { describeKeys } from './resources/credentials/key-details.ts';
 import { defaultDomainId } from './resources/projects/domain-rows.ts';
 import { insertProject } from './resources/projects/project-rows.ts';
@@ -42,6 +49,15 @@ export interface NewKey {
   readonly project?: string | undefined;
   readonly name?: string | undefined;
   readonly expiresAtMs?: number | undefined;
+}
+
+/** What is absent stays. A new key needs a project, and gets a random secret without one. */
+export interface KeyChange {
+  readonly accessKey: string;
+  readonly secret?: string | undefined;
+  readonly project?: string | undefined;
+  readonly name?: string | undefined;
+  readonly expiresAtMs?: number | null | undefined;
 }
 
 export interface PageRequest {
@@ -138,6 +154,16 @@ export class OperatorIdentity {
     return shown;
   }
 
+  /** Without a role, a password or a key. */
+  createUser(name: string, project: string | undefined): Promise<void> {
+    return this.core.change(async (transaction) => {
+      const home =
+        project === undefined ? undefined : await this.get('project', project, transaction);
+      const user = { name, domainId: defaultDomainId, defaultProjectId: home?.id };
+      await insertUser(this.core, transaction, user);
+    });
+  }
+
   remove(user: string): Promise<void> {
     return this.core.change(async (transaction) => {
       const { id } = await this.get('user', user, transaction);
@@ -204,6 +230,46 @@ export class OperatorIdentity {
     const [key] = await this.describe([row]);
     assert(key !== undefined, 'a new key has a description');
     return { ...key, secret_key: pair.secretKey };
+  }
+
+  /** The user's access keys that have the given secrets. */
+  async matchingKeys(user: string, secrets: readonly { accessKey: string; secret: string }[]) {
+    const { id } = await this.get('user', user);
+    const matching: string[] = [];
+    for (const { accessKey, secret } of secrets) {
+      const row = await findByAccessKey(this.core.db, accessKey);
+      if (row?.user_id === id && keyPairOf(this.core, row)?.secretKey === secret)
+        matching.push(accessKey);
+    }
+    return matching;
+  }
+
+  async setKey(user: string, change: KeyChange): Promise<void> {
+    const { core } = this;
+    const { accessKey, secret, project, name, expiresAtMs } = change;
+    const pair = { accessKey, secretKey: secret ?? newKeyPair(core.random).secretKey };
+    const expiresAtUs = expiresAtMs && expiresAtMs * 1000;
+    await refuseIamKey(core, pair);
+    await core.change(async (transaction) => {
+      const userId = (await this.get('user', user, transaction)).id;
+      const projectId = project && (await this.get('project', project, transaction)).id;
+      const row = await findByAccessKey(transaction, accessKey);
+      if (row?.user_id === userId)
+        return await changeKeyPair(core, transaction, row, {
+          secret,
+          name,
+          projectId,
+          expiresAtUs,
+        });
+      if (row !== undefined) {
+        const message = `The access key ${accessKey} is already in use in this cloud. Choose another`;
+        throw new Failure('conflict', 'key-exists', message);
+      }
+      if (!projectId)
+        throw new Failure('invalid', 'bad-arguments', `Give the project of the key ${accessKey}`);
+      const options = { name, expiresAtUs: expiresAtUs ?? undefined };
+      await insertKeyPair(core, transaction, { userId, projectId }, pair, options);
+    });
   }
 
   deleteKey(user: string, accessKey: string): Promise<void> {

@@ -188,10 +188,12 @@ export function bucketAdmin(
     cancelConversion: async ({ account, container }: BucketPath) =>
       await conversions.cancel(await containers.open(account, container)),
     delete: ({ account, container }: BucketPath) => containers.delete(account, container),
-    setOptions: (path: BucketPath, options: BucketOptions) =>
+    setOptions: (path: BucketPath, options: BucketOptions & { readonly access?: PublicAccess }) =>
       changeAccess(path, (present, ending) => {
         const { website } = options;
-        const access = website === undefined ? undefined : accessForWebsite(present, website);
+        const access =
+          options.access ??
+          (website === undefined ? undefined : accessForWebsite(present, website));
         const next = { ...present, ...(access && withPublicAccess(present, access, ending)) };
         const system = withOptions(next, options);
         return {
@@ -248,7 +250,7 @@ export function bucketAdmin(
   };
 }
 
-function quotaIn(...places: readonly Fields[]): ObjectQuota {
+export function quotaIn(...places: readonly Fields[]): ObjectQuota {
   const lowest = (field: string) => {
     const limits = places.flatMap(({ [field]: text = '' }) => (/^\d+$/.test(text) ? +text : []));
     return limits.length === 0 ? null : Math.min(...limits);
@@ -278,7 +280,7 @@ function withGrant(system: Fields, userId: string, access: 'none' | 'read' | 'wr
   });
 }
 
-function grantsOf({ system }: Container): BucketState['grants'] {
+export function grantsOf({ system }: Container): BucketState['grants'] {
   const writers = entriesOf(system, writeAclField);
   return [...new Set([...entriesOf(system, readAclField), ...writers])]
     .filter((entry) => entry.startsWith('*:') && !isPublicEntry(entry))

@@ -54,7 +54,13 @@ function findBucketLevel(bucket: Container): 'read' | 'list' | 'custom' | undefi
   ];
   if (others.some(isPublicEntry) || (areAclsEnabled(rights) && isPublicAcl(rights.acl)))
     return 'custom';
-  if (!readers.includes('.r:*')) return undefined;
+  return aclAccessOf(bucket);
+}
+
+/** What `withPublicAccess` has opened, whatever else admits strangers. */
+export function aclAccessOf(bucket: Container): 'read' | 'list' | undefined {
+  const readers = entriesOf(bucket.system, readAclField);
+  if (rightsOf(bucket).publicAccess.ignorePublicAcls || !readers.includes('.r:*')) return undefined;
   return readers.includes('.rlistings') ? 'list' : 'read';
 }
 

@@ -39,6 +39,7 @@ import { createBuckets, firstBucketCalls } from './calls/first-buckets.ts';
 import { withIamUsers } from './calls/iam-user-calls.ts';
 import { operationCalls } from './calls/operation-calls.ts';
 import { quotaCalls } from './calls/quota-calls.ts';
+import { tenantCalls } from './calls/tenant-calls.ts';
 import { userCalls } from './calls/user-calls.ts';
 import { type ControlCore, openControlCore } from './core.ts';
 import { readFirstStart } from './first-start.ts';
@@ -190,6 +191,7 @@ export async function openServices(
     ),
     ...accessCalls({ identity, admin, objects }),
     ...quotaCalls({ identity, quotas: core.quotas, objects }),
+    ...tenantCalls({ identity, admin, quotas: core.quotas, objects }),
     ...operationCalls(core),
     ...firstBucketCalls({ identity, admin, objects }),
     'bucket-traffic': async ({ account, container, span }) => {

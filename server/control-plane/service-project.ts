@@ -3,8 +3,10 @@
 import { Failure } from '#common';
 import type { Identity } from '#core/identity';
 
+export const serviceProjectName = 'service';
+
 export async function serviceProject(identity: Pick<Identity, 'projectId'>): Promise<string> {
-  const project = await identity.projectId('service');
+  const project = await identity.projectId(serviceProjectName);
   if (project !== undefined) return project;
   throw new Failure(
     'missing',

@@ -49,6 +49,12 @@ const described: Partial<Record<CallName, string>> = {
   'bucket-links-end': 'end links of bucket',
   'bucket-grant': 'grant access to bucket',
   'bucket-revoke': 'revoke access to bucket',
+  'tenant-project-create': 'create project',
+  'tenant-policy-set': 'set policy of bucket',
+  'tenant-grant-set': 'set grant of bucket',
+  'tenant-user-create': 'create user',
+  'tenant-user-policy-set': 'set policy of IAM user',
+  'tenant-key-set': 'set key of user',
   'backup-protect': 'schedule backups',
   'backup-unprotect': 'end scheduled backups',
   'backup-restore-bucket': 'restore bucket from backup',
@@ -72,7 +78,7 @@ const shown = new Set([
   ...['account', 'project', 'role', 'snapshot', 'attachment', 'backup', 'image', 'source'],
   ...['bucket', 'regions', 'devices', 'ids', 'without', 'job', 'reason', 'durability', 'revision'],
   ...['path', 'folder', 'file', 'package', 'user', 'access', 'limits', 'keyName'],
-  ...['prefix', 'mode'],
+  ...['prefix', 'mode', 'iam', 'right', 'policyName'],
 ]);
 
 const statuses: Partial<Record<FailureKind, number>> = {
@@ -136,7 +142,7 @@ function subjectOf(name: CallName, args: Readonly<Record<string, unknown>>, resu
       (shown.has(key) || value === true || (typeof value === 'number' && key !== 'password')),
   );
   return {
-    resourceType: name.split('-', 1)[0],
+    resourceType: typeOf(name, args),
     resourceId: isSame ? String(made.id) : undefined,
     resourceName: isSame && typeof made.name === 'string' ? made.name : given,
     ...(typeof made.project_id === 'string' && {
@@ -145,6 +151,12 @@ function subjectOf(name: CallName, args: Readonly<Record<string, unknown>>, resu
     }),
     details: Object.fromEntries(details.flatMap(([key, value]) => detailsOf(key, value))),
   };
+}
+
+/** `pileus apply` changes the same resources as the other commands. */
+function typeOf(name: CallName, args: object): string | undefined {
+  if (!name.startsWith('tenant-')) return name.split('-', 1)[0];
+  return 'container' in args ? 'bucket' : name === 'tenant-project-create' ? 'project' : 'user';
 }
 
 /** A map, such as the limits of a quota, has a detail for each entry. */

@@ -30,6 +30,7 @@ import {
 
 interface CreateOptions extends OutputOptions {
   readonly name?: string;
+  readonly project?: string;
   readonly size?: number;
   readonly from?: string;
   readonly raw?: boolean;
@@ -64,8 +65,12 @@ export function volumeCommand(): Command {
 function createCommand(): Command {
   return new Command('create')
     .description('create a volume: empty, from an image file, or from a stored object')
-    .argument('[name]', 'name, unique in the admin project')
+    .argument('[name]', 'name, unique in its project')
     .option('--name <name>', 'the same, as an option')
+    .option(
+      '--project <project>',
+      'its project, created if necessary; other commands then call it PROJECT:NAME (default: admin)',
+    )
     .option(
       '--size <size>',
       "size, such as 256MiB (with --from, the default and minimum is the source's size)",
@@ -99,6 +104,9 @@ function createCommand(): Command {
       const source = from === undefined ? {} : sourceOf(from);
       // Checked here, because an installation would block the cloud's other work.
       if (from?.startsWith('image:') === false) await ensureImageTools(folderOf({ data }));
+      // An earlier release lacks this call, and would create the volume in the admin project.
+      if (options.project !== undefined)
+        await call(folderOf({ data }), 'tenant-project-create', { name: options.project });
       try {
         const onProgress = line.show;
         const volume = await call(

@@ -54,6 +54,7 @@ import type {
 } from './call-results.ts';
 import { requestCallTable } from './request-call-table.ts';
 import { type CallPage, cursor, erasureCode, storageCallTable } from './storage-call-table.ts';
+import { tenantCallTable } from './tenant-call-table.ts';
 
 export type CallName = keyof typeof callTable;
 export type CallArguments<Name extends CallName> = ArgumentsOf<typeof callTable, Name>;
@@ -124,6 +125,7 @@ export const callTable = {
   ...protectionCallTable,
   ...storageCallTable,
   ...requestCallTable,
+  ...tenantCallTable,
   info: takes({}).returns<CloudInfo>(),
   status: takes({}).returns<CloudStatus>(),
   /** The control plane's version. Commands of release 0.6 ask for it. */
@@ -292,6 +294,7 @@ export const callTable = {
 
   'volume-create': takes({
     name,
+    project: optional(name),
     size: optional(size),
     file: optional(path),
     object: optional(text(2_048)),

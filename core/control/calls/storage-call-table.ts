@@ -84,6 +84,12 @@ const access = Type.Enum(['off', 'read', 'list']);
 
 const count = integer(0, Number.MAX_SAFE_INTEGER);
 const prefix = Type.String({ maxLength: 1_024 });
+const days = optional(integer(1, 2 ** 31 - 1));
+const lifecycleRule = Type.Object({
+  id: name,
+  prefix: optional(prefix),
+  ...{ expireDays: days, expireVersionsDays: days, expireUploadsDays: days },
+});
 const requester = Type.Object({
   token: text(8_192),
   address: Type.String(),
@@ -150,6 +156,9 @@ export const storageCallTable = {
     expireDays: optional(integer(0, 36_500)),
     expireVersionsDays: optional(integer(0, 36_500)),
     corsOrigins: optional(Type.Array(text(256), { maxItems: 100 })),
+    access: optional(access),
+    tags: optional(Type.Array(Type.Tuple([text(128), Type.String()]), { maxItems: 50 })),
+    lifecycleRules: optional(Type.Array(lifecycleRule, { maxItems: 1_000 })),
     objectLock: optional(
       Type.Object({
         mode: optional(Type.Enum(['GOVERNANCE', 'COMPLIANCE'])),

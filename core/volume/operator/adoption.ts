@@ -56,7 +56,7 @@ export async function adoptAll(operator: Operator, signal: AbortSignal): Promise
   await finishExports(core);
 }
 
-/** For a volume of the admin project that had no row a moment ago. */
+/** For a volume that a command may have created, and that had no row a moment ago. */
 export async function adoptIfStandalone(operator: Operator, id: string): Promise<void> {
   const { core, store } = operator;
   const { restore } = core.operations;

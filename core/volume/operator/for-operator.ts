@@ -37,7 +37,7 @@ export function volumesForOperator(core: VolumeCore, parts: OperatorParts) {
     list: listVolumes.bind(null, operator),
     /** Records a volume that a command has just created in the engine. */
     async record(id: string, isExported: boolean): Promise<void> {
-      await adopt(operator, id, await parts.adminProject());
+      await adopt(operator, id, (await parts.store.get(id)).project);
       if (isExported) await exportVolume(core, id, { name: ownAddress.id, mode: 'rw' });
     },
     addressOf: ownAddressOf.bind(null, core),

@@ -33,10 +33,14 @@ const batchMax = 1000;
 const isListed = (row: VolumeRow): boolean =>
   row.operation_id === null || row.operation_kind !== 'volume.discard';
 
-/** Names are looked up in the admin project only, so that no tenant can take one over. */
-export async function findVolumes(operator: Operator, idOrName: string): Promise<OperatorVolume[]> {
+/** Names are looked up in one project, by default the admin's, so no tenant can take one over. */
+export async function findVolumes(
+  operator: Operator,
+  idOrName: string,
+  owner?: string,
+): Promise<OperatorVolume[]> {
   const { core } = operator;
-  const projectId = await operator.adminProject();
+  const projectId = owner ?? (await operator.adminProject());
   const byId = await findRow(core.db, 'volume', idOrName);
   const named = () => findRows(core.db, 'volume', { project_id: projectId, name: idOrName });
   const rows = (byId === undefined ? await named() : [byId]).filter(isListed);
@@ -44,7 +48,7 @@ export async function findVolumes(operator: Operator, idOrName: string): Promise
   const found: OperatorVolume[] = [];
   for await (const one of indexedVolumes(core, projectId))
     if (!one.isRecorded && (one.id === idOrName || one.name === idOrName))
-      found.push(...(await unrecorded(operator, one, projectId)));
+      found.push(...(await unrecorded(operator, one, { projectId, adopts: true })));
   if (found.length > 0 || !(await operator.isServerDisk(idOrName))) return found;
   const { name, project, sizeBytes } = await operator.store.get(idOrName);
   return [{ id: idOrName, name, projectId: project, sizeBytes, state: 'root-disk' }];
@@ -85,7 +89,10 @@ export async function listVolumes(operator: Operator, listing: Listing): Promise
       const known = own.get(one.id);
       if (known !== undefined) own.set(one.id, { ...known, sizeBytes: one.sizeBytes });
       if (one.isRecorded || (project !== admin && !hasDisks)) continue;
-      for (const other of await unrecorded(operator, one, project))
+      for (const other of await unrecorded(operator, one, {
+        projectId: project,
+        adopts: project === admin,
+      }))
         if (other.state === 'root-disk' ? hasDisks : project === admin) own.set(one.id, other);
     }
     all.push([...own.values()].sort((a, b) => (a.id < b.id ? -1 : 1)));
@@ -108,12 +115,12 @@ async function recorded(operator: Operator, rows: readonly VolumeRow[]): Promise
 async function unrecorded(
   operator: Operator,
   { id, name, sizeBytes }: IndexedVolume,
-  projectId: string,
+  { projectId, adopts }: { readonly projectId: string; readonly adopts: boolean },
 ): Promise<OperatorVolume[]> {
   const { core } = operator;
   const volume = { id, name, sizeBytes, projectId };
   if (await operator.isServerDisk(id)) return [{ ...volume, state: 'root-disk' }];
-  if (projectId === (await operator.adminProject())) await adoptIfStandalone(operator, id);
+  if (adopts) await adoptIfStandalone(operator, id);
   const rows = await findRows(core.db, 'volume', { id });
   if (rows.length === 0) return [{ ...volume, state: 'unmanaged' }];
   return (await viewsOf(core, rows)).map((one) => ({ ...one, sizeBytes }));

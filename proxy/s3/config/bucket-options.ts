@@ -1,14 +1,24 @@
 /** The common configurations of a bucket as plain options, for `pileus bucket create` and `set`. */
 
 import { Failure } from '#common';
-import { type Container, type Fields, versioningOf, withVersioning } from '#objects';
+import {
+  type Container,
+  type Fields,
+  replicationField,
+  type TagList,
+  versioningOf,
+  withVersioning,
+} from '#objects';
 import { parseStoredXml } from '../xml/parse.ts';
 import { element, wrap } from '../xml/write.ts';
 import { documentOf, withChanges } from './bucket-document.ts';
 import { corsDocument, exposedHeaders } from './cors.ts';
-import { lifecycleCheckedField, lifecycleDocument } from './lifecycle.ts';
+import { type LifecycleRule, lifecycleCheckedField, lifecycleDocument } from './lifecycle.ts';
+import { loggingDocument } from './logging.ts';
+import { notificationDocument } from './notification.ts';
 import { type LockMode, objectLockDocument } from './object-lock.ts';
-import { encryptionDocument } from './simple-documents.ts';
+import { encryptionDocument, taggingDocument } from './simple-documents.ts';
+import { bucketTagsMax, checkTags } from './tags.ts';
 import { websiteDocument } from './website.ts';
 
 /** Without a mode, new objects get no retention unless their upload sets one. */
@@ -16,6 +26,15 @@ export interface LockOption {
   readonly mode?: LockMode | undefined;
   readonly days?: number | undefined;
   readonly years?: number | undefined;
+}
+
+/** A lifecycle rule. Without any days, the rule of that ID is removed. */
+export interface RuleOption {
+  readonly id: string;
+  readonly prefix?: string | undefined;
+  readonly expireDays?: number | undefined;
+  readonly expireVersionsDays?: number | undefined;
+  readonly expireUploadsDays?: number | undefined;
 }
 
 /** What is absent stays as it is. */
@@ -30,10 +49,20 @@ export interface BucketOptions {
   readonly corsOrigins?: readonly string[] | undefined;
   /** It turns versioning on, and cannot be removed. */
   readonly objectLock?: LockOption | undefined;
+  /** Other rules and tags are kept. */
+  readonly lifecycleRules?: readonly RuleOption[] | undefined;
+  readonly tags?: TagList | undefined;
 }
 
 /** Rules with other IDs, which S3 clients have set, are kept. */
 const ruleIds = { objects: 'pileus-expire', versions: 'pileus-expire-versions', cors: 'pileus' };
+
+const defaultSite = {
+  indexSuffix: 'index.html',
+  errorKey: '404.html',
+  redirectAll: undefined,
+  rules: [],
+};
 
 export function optionsOf(container: Container) {
   const rules = documentOf(lifecycleDocument, container) ?? [];
@@ -53,11 +82,43 @@ export function optionsOf(container: Container) {
   };
 }
 
+/** What options can set, and in `others` the names of the settings that only S3's API can. */
+export function ownOptionsOf(container: Container) {
+  const { system } = container;
+  const { object_lock, expire_days, expire_versions_days, is_website } = optionsOf(container);
+  const rules = (documentOf(lifecycleDocument, container) ?? []).filter(
+    ({ id }) => id !== ruleIds.objects && id !== ruleIds.versions,
+  );
+  const cors = documentOf(corsDocument, container) ?? [];
+  const encryption = documentOf(encryptionDocument, container);
+  const others = {
+    'CORS rules': cors.some(({ id }) => id !== ruleIds.cors),
+    'encryption key': encryption !== undefined && encryption.algorithm !== 'AES256',
+    'website configuration':
+      is_website && system[websiteDocument.field] !== websiteDocument.render(defaultSite),
+    replication: replicationField in system,
+    'access logging': Boolean(system[loggingDocument.field]),
+    notifications: Boolean(system[notificationDocument.field]),
+  };
+  return {
+    ...{ object_lock, expire_days, expire_versions_days, is_website },
+    is_encrypted: encryption !== undefined,
+    cors_origins: cors.find(({ id }) => id === ruleIds.cors)?.origins ?? [],
+    lifecycle_rules: rules.flatMap((rule) => findRuleOption(rule) ?? []),
+    tags: documentOf(taggingDocument, container) ?? [],
+    others: [
+      ...rules.flatMap((rule) => (findRuleOption(rule) ? [] : `lifecycle rule ${rule.id}`)),
+      ...Object.entries(others).flatMap(([name, isSet]) => (isSet ? name : [])),
+    ],
+  };
+}
+
 export function withOptions(present: Container, options: BucketOptions): Fields {
-  const { encryption, corsOrigins, website, objectLock } = options;
+  const { encryption, corsOrigins, website, objectLock, tags } = options;
   const versioning = versioningIn(options);
   const system = withChanges(present.system, {
     ...lifecycleChanges(present, options),
+    ...(tags && { [taggingDocument.field]: tagsOf(present, tags) }),
     ...(objectLock && { [objectLockDocument.field]: lockOf(objectLock) }),
     ...(encryption !== undefined && {
       [encryptionDocument.field]: encryptionOf(present, encryption),
@@ -79,8 +140,12 @@ function lockOf({ mode, days, years }: LockOption): string {
 }
 
 function lifecycleChanges(present: Container, options: BucketOptions) {
-  const { expireDays, expireVersionsDays } = options;
-  if (expireDays === undefined && expireVersionsDays === undefined) return {};
+  const { expireDays: days, expireVersionsDays, lifecycleRules = [] } = options;
+  const changes: RuleOption[] = [...lifecycleRules];
+  if (days !== undefined)
+    changes.push({ id: ruleIds.objects, expireDays: days, expireUploadsDays: days });
+  if (expireVersionsDays !== undefined) changes.push({ id: ruleIds.versions, expireVersionsDays });
+  if (changes.length === 0) return {};
   if (expireVersionsDays && !versioningIn(options) && versioningOf(present) === 'off')
     throw refused(present, 'keeps no old versions that could expire. Add --versioning on');
   const before = documentOf(lifecycleDocument, present);
@@ -90,36 +155,52 @@ function lifecycleChanges(present: Container, options: BucketOptions) {
       present,
       'has lifecycle rules of an earlier release. Check them, and put them again',
     );
-  const markers = wrap('Expiration', element('ExpiredObjectDeleteMarker', true));
-  const changes = [
-    [
-      ruleIds.objects,
-      expireDays,
-      wrap('Expiration', element('Days', expireDays ?? 0)) +
-        wrap('AbortIncompleteMultipartUpload', element('DaysAfterInitiation', expireDays ?? 0)),
-    ],
-    [
-      ruleIds.versions,
-      expireVersionsDays,
-      markers +
-        wrap('NoncurrentVersionExpiration', element('NoncurrentDays', expireVersionsDays ?? 0)),
-    ],
-  ] as const;
-  const isReplaced = (id: string) =>
-    changes.some(([own, days]) => own === id && days !== undefined);
-  const added = changes
-    .filter(([, days]) => days)
-    .map(([id, , action]) =>
-      wrap('Rule', `${element('ID', id)}<Filter/>${element('Status', 'Enabled')}${action}`),
-    );
-  const kept = lifecycleDocument.render((before ?? []).filter(({ id }) => !isReplaced(id)));
+  const replaced = new Set(changes.map(({ id }) => id));
+  const kept = lifecycleDocument.render((before ?? []).filter(({ id }) => !replaced.has(id)));
   const text = lifecycleDocument.render(
-    lifecycleDocument.parse(parseStoredXml(kept + added.join(''))),
+    lifecycleDocument.parse(parseStoredXml(kept + changes.map(renderRule).join(''))),
   );
   return {
     [lifecycleDocument.field]: text || undefined,
     [lifecycleCheckedField]: text ? 'true' : undefined,
   };
+}
+
+function renderRule(rule: RuleOption): string {
+  const { id, prefix, expireDays, expireVersionsDays, expireUploadsDays } = rule;
+  const after = (action: string, unit: string, days = 0) =>
+    days === 0 ? '' : wrap(action, element(unit, days));
+  const actions =
+    after('Expiration', 'Days', expireDays) +
+    after('NoncurrentVersionExpiration', 'NoncurrentDays', expireVersionsDays) +
+    after('AbortIncompleteMultipartUpload', 'DaysAfterInitiation', expireUploadsDays);
+  if (actions === '') return '';
+  const markers =
+    id === ruleIds.versions ? wrap('Expiration', element('ExpiredObjectDeleteMarker', true)) : '';
+  const filter = prefix ? wrap('Filter', element('Prefix', prefix)) : '<Filter/>';
+  return wrap(
+    'Rule',
+    element('ID', id) + filter + element('Status', 'Enabled') + markers + actions,
+  );
+}
+
+/** Undefined for a rule that does more than options can say. */
+function findRuleOption(rule: LifecycleRule): RuleOption | undefined {
+  const { id, filter, expiration, noncurrentDays, abortDays } = rule;
+  const others = [filter.sizeAbove, filter.sizeBelow, expiration?.dateMs, rule.newerNoncurrent];
+  const lists = [filter.tags, rule.transitions, rule.noncurrentTransitions];
+  const isPlain = others.every((one) => one === undefined) && lists.flat().length === 0;
+  if (!isPlain || !rule.enabled || rule.expiredMarkers) return undefined;
+  return {
+    ...{ id, prefix: filter.prefix, expireDays: expiration?.days },
+    ...{ expireVersionsDays: noncurrentDays, expireUploadsDays: abortDays },
+  };
+}
+
+function tagsOf(present: Container, tags: TagList): string | undefined {
+  const all = [...new Map([...(documentOf(taggingDocument, present) ?? []), ...tags])];
+  checkTags(all, bucketTagsMax);
+  return all.length === 0 ? undefined : taggingDocument.render(all);
 }
 
 /** A bucket that encrypts with a named key goes on using it. */
@@ -130,13 +211,7 @@ function encryptionOf({ system }: Container, isOn: boolean): string | undefined 
 
 /** A configuration that an S3 client has set is kept. */
 function websiteOf({ system }: Container, isOn: boolean): string | undefined {
-  const site = {
-    indexSuffix: 'index.html',
-    errorKey: '404.html',
-    redirectAll: undefined,
-    rules: [],
-  };
-  return isOn ? (system[websiteDocument.field] ?? websiteDocument.render(site)) : undefined;
+  return isOn ? (system[websiteDocument.field] ?? websiteDocument.render(defaultSite)) : undefined;
 }
 
 function corsOf(present: Container, origins: readonly string[]): string | undefined {

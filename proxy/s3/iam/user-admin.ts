@@ -2,10 +2,17 @@
 import { type Clock, Failure } from '#common';
 import type { Records } from '#objects';
 import { ownerId } from '../access/owner-id.ts';
-import { changeKey, deleteKey, findListedKey, parentOf } from './access-keys.ts';
+import {
+  changeKey,
+  deleteKey,
+  findListedKey,
+  isAccessKey,
+  parentOf,
+  putChosenKey,
+} from './access-keys.ts';
 import { Accounts, type AccountsOptions } from './accounts.ts';
 import { inlinePoliciesMax } from './actions/policy-actions.ts';
-import { checkName } from './checks.ts';
+import { checkName, checkPolicy } from './checks.ts';
 import { findKeyUse } from './key-uses.ts';
 import { accessKeyOf, type Key, type KeyTerms, type User } from './store.ts';
 
@@ -21,6 +28,19 @@ export interface IamUserState extends IamUserPath {
   readonly buckets: readonly { readonly name: string; readonly read_only: boolean }[];
   /** The names of its other policies and of its groups. */
   readonly policies: readonly string[];
+}
+
+interface KeySecret {
+  readonly accessKey: string;
+  readonly secret: string;
+}
+
+/** What is absent stays, and a new key's secret is then random. */
+interface KeyChange {
+  readonly accessKey: string;
+  readonly secret?: string | undefined;
+  readonly name?: string | undefined;
+  readonly expiresAtMs?: number | null | undefined;
 }
 
 type BucketRight = 'none' | 'read' | 'write';
@@ -109,6 +129,26 @@ export function iamUserAdmin(options: AccountsOptions) {
         await accounts.changed(account);
         return { user: user.name, parentId: parentOf(user)?.userId, projectId: ownerId(account) };
       }),
+    /** Its inline policies that are no grants, and the keys that have the given secrets. */
+    compare: ({ account, name }: IamUserPath, secrets: readonly KeySecret[]) =>
+      reads(async (accounts) => {
+        const user = await accounts.store.users.get(account, name);
+        const matching: string[] = [];
+        for (const { accessKey, secret } of secrets) {
+          const listed = await findListedKey(accounts.store, accessKey);
+          if (listed?.user.id === user.id && accounts.secretOf(listed.stored) === secret)
+            matching.push(accessKey);
+        }
+        const own = new Set(stateOf(account, user).policies);
+        const policies = Object.entries(user.policies).filter(([one]) => own.has(one));
+        return { policies: Object.fromEntries(policies), matching };
+      }),
+    setPolicy: async (path: IamUserPath, name: string, text: string | null) => {
+      if (text !== null) await reads((accounts) => checkPolicy({ accounts }, text, path));
+      await change(path, (present) => withPolicy(present, checkName(name), text));
+    },
+    setKey: (path: IamUserPath, key: KeyChange) =>
+      changes(path, (accounts) => setKey(accounts, { ...path, key, clock: options.clock })),
     deleteKey: (path: IamUserPath, accessKey: string) =>
       changes(path, ({ store }) => deleteKey(store, { ...path, userName: path.name, accessKey })),
   };
@@ -116,10 +156,14 @@ export function iamUserAdmin(options: AccountsOptions) {
 
 function withRight(user: User, bucket: string, right: BucketRight): User {
   const name = policyPrefix + encodeURIComponent(bucket).replace(/[^\w.-]/g, '=');
+  return withPolicy(user, name, right === 'none' ? null : bucketPolicy(bucket, right));
+}
+
+function withPolicy(user: User, name: string, text: string | null): User {
   const { [name]: _, ...others } = user.policies;
-  if (right === 'none') return { ...user, policies: others };
+  if (text === null) return { ...user, policies: others };
   if (Object.keys(others).length < inlinePoliciesMax)
-    return { ...user, policies: { ...others, [name]: bucketPolicy(bucket, right) } };
+    return { ...user, policies: { ...others, [name]: text } };
   const message = `IAM user ${user.name} has ${inlinePoliciesMax} policies, which is the limit. For more buckets, create a user with --project`;
   throw new Failure('conflict', 'too-many-policies', message);
 }
@@ -163,6 +207,31 @@ async function createKey(accounts: Accounts, { path, terms, clock, records }: Ne
   const key = { ...terms, id, createdMs, active: true };
   await users.change(account, name, (present) => ({ ...present, keys: [...present.keys, key] }));
   return { ...(await describeKey(records, key)), secret_key: secret };
+}
+
+/** A key that is inactive stays so. */
+async function setKey(
+  accounts: Accounts,
+  { account, name, key, clock }: IamUserPath & { readonly key: KeyChange; readonly clock: Clock },
+): Promise<void> {
+  const { accessKey, expiresAtMs } = key;
+  if (!isAccessKey(accessKey))
+    throw new Failure('invalid', 'bad-arguments', 'The access key is not valid. Choose another');
+  const terms = {
+    ...(key.name !== undefined && { name: key.name }),
+    ...(expiresAtMs !== undefined && { expiresMs: expiresAtMs ?? undefined }),
+  };
+  const user = await accounts.store.users.get(account, name);
+  if (key.secret === undefined && user.keys.some((one) => accessKeyOf(one) === accessKey)) {
+    const ref = { account, userName: name, accessKey };
+    await changeKey(accounts.store, ref, (present) => ({ ...present, ...terms }));
+    return;
+  }
+  await putChosenKey(accounts, {
+    ...{ account, user, accessKey, grounds: {}, secret: key.secret ?? accounts.newSecret() },
+    createdMs: Math.floor(clock.latestUs() / 1000),
+    stateOf: (present) => ({ active: true, ...present, ...terms }),
+  });
 }
 
 async function describeKey(records: Records, key: Key) {

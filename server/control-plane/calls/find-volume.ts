@@ -13,8 +13,12 @@ import type { DataFolder } from '#membership/folder/data-folder';
 import type { GatewayCalls, ObjectStore } from '../../interfaces/storage-calls.ts';
 
 /** The command line accepts a name in place of an ID, so names must be unique. */
-export async function checkNameFree(parts: VolumeCallParts, name: string): Promise<void> {
-  if ((await parts.records.find(name)).length === 0) return;
+export async function checkNameFree(
+  parts: VolumeCallParts,
+  name: string,
+  projectId?: string,
+): Promise<void> {
+  if ((await parts.records.find(name, projectId)).length === 0) return;
   throw new Failure(
     'conflict',
     'volume-exists',
@@ -26,14 +30,23 @@ export async function findVolume(
   parts: VolumeCallParts,
   idOrName: string,
 ): Promise<OperatorVolume> {
-  const volume = findOnlyMatch(await parts.records.find(idOrName), {
+  const { found, name } = await findMatches(parts, idOrName);
+  const volume = findOnlyMatch(found, {
     kind: 'volume',
-    idOrName,
+    idOrName: name,
     describe: ({ state }) => state,
   });
   if (volume !== undefined) return volume;
-  const message = `There is no volume ${idOrName}. List the volumes with pileus volume list, and name those of other projects by ID`;
+  const message = `There is no volume ${idOrName}. List the volumes with pileus volume list, and name those of other projects by ID or as PROJECT:NAME`;
   throw new Failure('missing', 'no-such-volume', message);
+}
+
+async function findMatches({ records, identity }: VolumeCallParts, reference: string) {
+  const found = await records.find(reference);
+  const [, project, name = ''] = /^([^:]+):(.+)$/s.exec(reference) ?? [];
+  if (found.length > 0 || project === undefined) return { found, name: reference };
+  const owner = await identity.operator.find('project', project);
+  return { found: owner === undefined ? [] : await records.find(name, owner.id), name };
 }
 
 /** The rows of `volume list`. */
@@ -97,7 +110,7 @@ export async function recordNew(
   return await volumeSummaryOf(parts, id);
 }
 
-/** Volumes created on the command line belong to the administrator's project. */
+/** By default, volumes created on the command line belong to the administrator's project. */
 export async function adminProjectOf(
   parts: Pick<VolumeCallParts, 'identity' | 'admin'>,
 ): Promise<string> {

@@ -91,6 +91,28 @@ export function quotaCalls({ identity, quotas, objects }: QuotaCallParts): Handl
   };
 }
 
+/** The limits without the usage, which costs a count of the project's buckets. */
+export async function limitsOf({ quotas, objects }: QuotaCallParts, id: string) {
+  const own = await objects.buckets.accountQuota(accountOf(id));
+  const { project: rates } = await objects.buckets.rates(accountOf(id));
+  const others = Object.entries(await quotas.usage(id));
+  return {
+    'object.bytes': own.bytes,
+    'object.count': own.objects,
+    [requestRate]: rates.requests,
+    [byteRate]: rates.bytes,
+    ...Object.fromEntries(others.map(([resource, { limit }]) => [resource, orNone(limit)])),
+  };
+}
+
+export const defaultLimits = ({ quotas }: QuotaCallParts) => ({
+  'object.bytes': null,
+  'object.count': null,
+  [requestRate]: null,
+  [byteRate]: null,
+  ...Object.fromEntries(quotas.declared().map((one) => [one.resource, orNone(one.defaultLimit)])),
+});
+
 const orNone = (limit: number | null): number | null =>
   limit !== null && limit >= 0 ? limit : null;
 

@@ -1,6 +1,8 @@
 /** The operator calls of `pileus volume`. */
 import { Failure } from '#common';
 import type { Handlers } from '#core/control/calls/call-table';
+import type { VolumeSettings } from '#core/control/calls/tenant-call-table';
+import { unlessMissing } from '#core/operations';
 import { type SourceParts, withSource } from '../volumes/volume-sources.ts';
 import {
   adminProjectOf,
@@ -13,12 +15,14 @@ import {
 } from './find-volume.ts';
 import { volumePointCalls } from './volume-point-calls.ts';
 
-export function volumeCalls(parts: SourceParts): Handlers<'volume-'> {
+export function volumeCalls(parts: SourceParts): Handlers<'volume-' | 'tenant-volume-'> {
   const { volumes } = parts.gateway;
   return {
     'volume-create': async (request, report) => {
-      const project = await adminProjectOf(parts);
-      await checkNameFree(parts, request.name);
+      const project = await (request.project
+        ? projectIdOf(parts, request.project)
+        : adminProjectOf(parts));
+      await checkNameFree(parts, request.name, project);
       const { size, encrypt, retentionS, durability, snapshots } = request;
       const schedule = parts.records.prepareSchedule(snapshots);
       if (encrypt !== undefined) await parts.gateway.keys.ensure(encrypt);
@@ -43,6 +47,8 @@ export function volumeCalls(parts: SourceParts): Handlers<'volume-'> {
       const withDisks = rootDisks ? await scope() : [];
       return await listRowsOf(parts, await parts.records.list({ projectId, withDisks }));
     },
+    'tenant-volume-list': async ({ project, names }) =>
+      await listSettings(parts, await projectIdOf(parts, project), names),
     'volume-adopt': ({ volume }) => parts.records.adoptRestored(volume),
     'volume-show': ({ volume }) => volumeSummaryOf(parts, volume),
     'volume-delete': async ({ volume, cascade = false, project }) => {
@@ -60,6 +66,30 @@ export function volumeCalls(parts: SourceParts): Handlers<'volume-'> {
     },
     ...volumePointCalls(parts),
   };
+}
+
+async function listSettings(
+  { records, gateway }: VolumeCallParts,
+  projectId: string,
+  names: readonly string[],
+): Promise<VolumeSettings[]> {
+  const volumes = await records.list({ projectId, withDisks: [] });
+  const listed = new Set(volumes.map(({ name }) => name));
+  for (const name of names)
+    if (!listed.has(name)) volumes.push(...(await records.find(name, projectId)));
+  const all: VolumeSettings[] = [];
+  for (const { id, name, state, sizeBytes, projectId: owner } of volumes) {
+    if (owner !== projectId || state === 'root-disk' || state === 'unmanaged') continue;
+    const info = await unlessMissing(gateway.volumes.get(id));
+    all.push({
+      ...{ id, name, size: info?.sizeBytes ?? sizeBytes, retention_s: info?.retentionS ?? 0 },
+      snapshots: (await records.findSchedule(id))?.keep ?? 'none',
+      durability: info?.durabilityChosen === true ? info.durability : null,
+      key: info?.encryption?.keyId ?? null,
+      has_limits: Object.keys(info?.qos ?? {}).length > 0,
+    });
+  }
+  return all;
 }
 
 /** An ID is accepted as it is, since a deleted project may have left volumes. */

@@ -58,6 +58,7 @@ export const serviceTable: { readonly [Name in ServiceName]: ServiceEntry<Name> 
       ...named('volume', 'backup-list', 'backup-verify', 'backup-delete', 'backup-prune'),
       ...named('volume', 'attach', 'attachments', 'detach', 'export', 'adopt', 'clear-export-list'),
       ...named('volume', 'release'),
+      'tenant-volume-list',
     ],
   },
   compute: {

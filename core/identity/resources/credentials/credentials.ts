@@ -4,10 +4,11 @@ import { sql } from 'kysely';
 import Type from 'typebox';
 import { isoMicros, type Random } from '#common';
 import type { Route } from '#core/api';
-import { deleteRows, findRow, insertRows } from '#core/state';
+import { deleteRows, findRow, insertRows, updateRows } from '#core/state';
 import { callerOf, type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore, Tx } from '../../core.ts';
 import { badRequest, forbidden, forbiddenAction, identityFailure } from '../../failures.ts';
+import { objectIn } from '../../json-object.ts';
 import {
   credentialIdOf,
   type KeyPair,
@@ -71,10 +72,43 @@ export async function insertKeyPair(
   return row;
 }
 
+/** Keeps what is not given, and whatever else the key has, such as a binding. */
+export async function changeKeyPair(
+  core: IdentityCore,
+  transaction: Tx,
+  row: CredentialRow,
+  change: {
+    readonly secret: string | undefined;
+    readonly name: string | undefined;
+    readonly projectId: string | undefined;
+    readonly expiresAtUs: number | null | undefined;
+  },
+): Promise<void> {
+  const { secret, name, projectId, expiresAtUs } = change;
+  const blob = {
+    ...objectIn(secretOf(core, row)),
+    ...(secret !== undefined && { secret }),
+    ...(expiresAtUs !== undefined && { expires_at: expiryText(expiresAtUs ?? undefined) }),
+  };
+  await updateRows(
+    transaction,
+    'identity_credential',
+    { id: row.id },
+    {
+      sealed_blob: core.sealer.seal(purposeOf(row.id), JSON.stringify(blob)),
+      extra: JSON.stringify({ ...objectIn(row.extra), ...(name !== undefined && { name }) }),
+      project_id: projectId ?? row.project_id,
+    },
+  );
+}
+
 const expiryText = (us: number | undefined) => (us === undefined ? undefined : isoMicros(us));
 
 /** S3 looks for a key here first, so this one would disable the IAM key of any project. */
-async function refuseIamKey({ s3Keys }: IdentityCore, pair: KeyPair | undefined): Promise<void> {
+export async function refuseIamKey(
+  { s3Keys }: IdentityCore,
+  pair: KeyPair | undefined,
+): Promise<void> {
   if (pair !== undefined && (await s3Keys?.isIamKey(pair.accessKey)) === true)
     throw identityFailure('duplicate', {
       what: 'credential',

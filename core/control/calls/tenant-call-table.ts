@@ -1,0 +1,92 @@
+/** What `pileus apply` and `pileus export` need besides the calls of the other commands. */
+import { Type } from 'typebox';
+import type { BucketSettings } from '#proxy';
+import { integer, name, optional, takes, text } from '#wire/operator/call-table';
+import type { UserKey } from './call-results.ts';
+import { type CallPage, cursor } from './storage-call-table.ts';
+
+/** By quota, such as `object.bytes`. Null means no limit. */
+type Limits = Readonly<Record<string, number | null>>;
+
+export interface ProjectPage
+  extends CallPage<{ readonly id: string; readonly name: string; readonly limits: Limits }> {
+  readonly defaults: Limits;
+  /** The cloud's own administrator. */
+  readonly administrator: string;
+}
+
+export interface UserSettings {
+  readonly keys: readonly UserKey[];
+  /** The inline policies of an IAM user, without those that are its grants. */
+  readonly policies: Readonly<Record<string, string>>;
+  /** Of the secrets in the request, those that are in force. */
+  readonly matches: { readonly password: boolean; readonly keys: readonly string[] };
+}
+
+export interface VolumeSettings {
+  readonly id: string;
+  readonly name: string;
+  readonly size: number;
+  readonly snapshots: string;
+  readonly retention_s: number;
+  /** Null for the cluster's default. */
+  readonly durability: 'local' | 'replicated' | null;
+  readonly key: string | null;
+  readonly has_limits: boolean;
+}
+
+const secret = text(4_096);
+const policy = Type.Union([text(100_000), Type.Null()]);
+
+export const tenantCallTable = {
+  /** The projects of the default domain, without the cloud's internal one. */
+  'tenant-project-list': takes({ after: cursor }).returns<ProjectPage>(),
+  /** Returns the project if it exists. */
+  'tenant-project-create': takes({ name }).returns<{ id: string; name: string }>(),
+  'tenant-bucket-list': takes({ project: name, marker: optional(text(256)) }).returns<{
+    readonly buckets: readonly BucketSettings[];
+    readonly next?: string | undefined;
+  }>(),
+  /** `isOpened` lets a public policy take effect in a bucket that blocks those. */
+  'tenant-policy-set': takes({
+    project: name,
+    container: text(256),
+    policy,
+    isOpened: Type.Boolean(),
+  }).returns<void>(),
+  'tenant-grant-set': takes({
+    project: name,
+    container: text(256),
+    user: text(512),
+    right: Type.Enum(['none', 'read', 'write']),
+  }).returns<void>(),
+  /** In these calls, `iam` is the project of an IAM user. Without it, the user is Keystone's. */
+  'tenant-user-show': takes({
+    name,
+    iam: optional(name),
+    password: optional(secret),
+    secrets: optional(Type.Array(Type.Object({ accessKey: name, secret }), { maxItems: 1_000 })),
+  }).returns<UserSettings>(),
+  /** The user gets no role, no password and no key. `project` is its default. */
+  'tenant-user-create': takes({
+    name,
+    iam: optional(name),
+    project: optional(name),
+  }).returns<void>(),
+  'tenant-user-policy-set': takes({ name, iam: name, policyName: name, policy }).returns<void>(),
+  /** Creates or changes a key. What is absent stays, and a new key's secret is then random. */
+  'tenant-key-set': takes({
+    name,
+    iam: optional(name),
+    key: text(128),
+    secret: optional(secret),
+    project: optional(name),
+    keyName: optional(name),
+    expiresAtMs: optional(Type.Union([integer(0, 9e12), Type.Null()])),
+  }).returns<void>(),
+  /** A volume among `names` whose creation was interrupted is completed first. */
+  'tenant-volume-list': takes({
+    project: name,
+    names: Type.Array(name, { maxItems: 100_000 }),
+  }).returns<readonly VolumeSettings[]>(),
+};

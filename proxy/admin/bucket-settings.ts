@@ -1,0 +1,80 @@
+/** All settings of a project's buckets at once, and their policies, for `pileus apply`. */
+import { inParallel, isFailure } from '#common';
+import {
+  type Container,
+  type ObjectService,
+  publicAccessField,
+  type Rates,
+  ratesIn,
+  versioningOf,
+} from '#objects';
+import { entriesOf } from '../access/entries.ts';
+import { shownText, storedIn } from '../access/names/bind-names.ts';
+import { policyField } from '../s3/access/bucket-rights.ts';
+import { withChanges } from '../s3/config/bucket-document.ts';
+import { ownOptionsOf } from '../s3/config/bucket-options.ts';
+import { Accounts, type AccountsOptions } from '../s3/iam/accounts.ts';
+import { checkBucketPolicy, noPolicy } from '../s3/operations/settings/policy.ts';
+import { type BucketPath, type BucketState, grantsOf, quotaIn } from './bucket-admin.ts';
+import { aclAccessOf, publicLevelOf } from './public-access.ts';
+
+export interface BucketSettings
+  extends Pick<BucketState, 'name' | 'quota' | 'public' | 'versioning' | 'grants'>,
+    ReturnType<typeof ownOptionsOf> {
+  readonly erasure_code: string | null;
+  readonly rates: Rates | null;
+  readonly policy: string | null;
+}
+
+const pageMax = 200;
+const readsInFlightMax = 16;
+
+export function bucketSettings(service: ObjectService, options: AccountsOptions) {
+  const { containers, conversions } = service;
+  const withAccounts = <T>(work: (accounts: Accounts) => Promise<T>): Promise<T> => {
+    const accounts = new Accounts(options);
+    return work(accounts).finally(accounts.close);
+  };
+  const policyOf = async (bucket: Container) =>
+    bucket.system[policyField] === undefined
+      ? null
+      : await withAccounts((one) => shownText(one.nameSources, storedIn(bucket, policyField)));
+  return {
+    list: async (account: string, marker: string | undefined) => {
+      const request = { limit: pageMax, ...(marker && { marker }) };
+      const page = await service.accounts.listContainers(account, request);
+      const names = page.entries.flatMap(({ name }) => name ?? []);
+      const { metadata, system } = await service.accounts.get(account);
+      const rates = ratesIn(system).buckets;
+      const buckets: BucketSettings[] = [];
+      await inParallel(names, readsInFlightMax, async (name) => {
+        const bucket = await containers.open(account, name).catch((error: unknown) => {
+          if (!isFailure(error, 'missing')) throw error;
+        });
+        if (bucket === undefined) return;
+        buckets.push({
+          ...{ name, quota: quotaIn(bucket.metadata), grants: grantsOf(bucket) },
+          public: aclAccessOf(bucket) ?? publicLevelOf(bucket, metadata),
+          versioning: versioningOf(bucket),
+          ...ownOptionsOf(bucket),
+          erasure_code: (await conversions.show(bucket)).erasure_code,
+          rates: rates.get(name) ?? null,
+          policy: await policyOf(bucket),
+        });
+      });
+      return { buckets, next: page.more ? names.at(-1) : undefined };
+    },
+    setPolicy: async ({ account, container }: BucketPath, text: string | null, opens: boolean) => {
+      const bucket = await containers.open(account, container);
+      const { fields, isPublic } =
+        text === null
+          ? { fields: noPolicy, isPublic: false }
+          : await withAccounts((accounts) => checkBucketPolicy(accounts, bucket, text));
+      await containers.update(bucket, ({ system }) => {
+        const ofAcls = entriesOf(system, publicAccessField).filter((one) => one.endsWith('Acls'));
+        const block = isPublic && opens && { [publicAccessField]: ofAcls.join() || undefined };
+        return { system: withChanges(system, { ...fields, ...block }), isBinding: true };
+      });
+    },
+  };
+}

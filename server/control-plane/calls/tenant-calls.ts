@@ -1,0 +1,77 @@
+/** The calls with which `pileus apply` and `pileus export` read and change tenants. */
+import type { Handlers } from '#core/control/calls/call-table';
+import type { Identity } from '#core/identity';
+import { accountOf } from '#proxy/authenticator';
+import type { ObjectStore } from '../../interfaces/storage-calls.ts';
+import { serviceProjectName } from '../service-project.ts';
+import { findBucket } from './bucket-calls.ts';
+import { setGrant } from './bucket-grants.ts';
+import { projectsPageMax } from './find-iam-user.ts';
+import { defaultLimits, limitsOf, type QuotaCallParts } from './quota-calls.ts';
+
+interface Parts extends QuotaCallParts {
+  readonly identity: Pick<Identity, 'operator' | 'hasPassword' | 'projectId'>;
+  readonly admin: { readonly username: string; readonly project: string };
+  readonly objects: ObjectStore;
+}
+
+type TenantCalls = Omit<Handlers<'tenant-'>, 'tenant-volume-list'>;
+
+export function tenantCalls(parts: Parts): TenantCalls {
+  const { identity, admin, objects } = parts;
+  const { operator } = identity;
+  const accountIn = async (project: string) =>
+    accountOf((await operator.get('project', project)).id);
+  const pathOf = async (project: string, name: string) => ({
+    account: await accountIn(project),
+    name,
+  });
+  return {
+    'tenant-project-list': async ({ after }) => {
+      const projects = await operator.listProjects({ after, limit: projectsPageMax });
+      const entries = [];
+      for (const { id, name } of projects)
+        if (name !== serviceProjectName && (await identity.projectId(name)) === id)
+          entries.push({ id, name, limits: await limitsOf(parts, id) });
+      const next = projects[projectsPageMax - 1];
+      return { entries, next, defaults: defaultLimits(parts), administrator: admin.username };
+    },
+    'tenant-project-create': ({ name }) => operator.ensureProject(name),
+    'tenant-bucket-list': async ({ project, marker }) =>
+      await objects.settings.list(await accountIn(project), marker),
+    'tenant-policy-set': async (args) =>
+      await objects.settings.setPolicy(await findBucket(parts, args), args.policy, args.isOpened),
+    'tenant-grant-set': async ({ user, right, ...named }) => {
+      const id = (await operator.find('user', user))?.id ?? user;
+      await setGrant(parts, await findBucket(parts, named), { user: id, right });
+    },
+    'tenant-user-show': async ({ name, iam, password, secrets = [] }) => {
+      if (iam !== undefined) {
+        const path = await pathOf(iam, name);
+        const keys = (await objects.iamUsers.listKeys(path)).map((key) => ({
+          ...key,
+          project: iam,
+        }));
+        const { policies, matching } = await objects.iamUsers.compare(path, secrets);
+        return { keys, policies, matches: { password: false, keys: matching } };
+      }
+      const matches = {
+        password: password !== undefined && (await identity.hasPassword(name, password)),
+        keys: await operator.matchingKeys(name, secrets),
+      };
+      return { keys: await operator.listKeys(name), policies: {}, matches };
+    },
+    'tenant-user-create': async ({ name, iam, project }) => {
+      if (iam === undefined) await operator.createUser(name, project);
+      else await objects.iamUsers.create(await pathOf(iam, name), '', 'none');
+    },
+    'tenant-user-policy-set': async ({ name, iam, policyName, policy }) => {
+      await objects.iamUsers.setPolicy(await pathOf(iam, name), policyName, policy);
+    },
+    'tenant-key-set': async ({ name, iam, key, keyName, ...terms }) => {
+      const change = { ...terms, accessKey: key, name: keyName };
+      if (iam === undefined) await operator.setKey(name, change);
+      else await objects.iamUsers.setKey(await pathOf(iam, name), change);
+    },
+  };
+}
