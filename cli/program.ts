@@ -38,6 +38,7 @@ import { tlsCommand } from './commands/settings/tls.ts';
 import { simCommand } from './commands/sim.ts';
 import { stackCommand } from './commands/stack.ts';
 import { statusCommand } from './commands/status.ts';
+import { applyCommand, exportCommand } from './commands/tenants.ts';
 import { testCommand } from './commands/test.ts';
 import { testbedCommand } from './commands/testbed.ts';
 import { upCommand } from './commands/up.ts';
@@ -52,7 +53,14 @@ const commandGroups = (): CommandGroup[] => [
   {
     title: 'Storage',
     described: [bucketCommand(), volumeCommand(), userCommand(), quotaCommand(), diskCommand()],
-    named: [verifyCommand(), backupCommand(), masterKeyCommand(), migrateCommand()],
+    named: [
+      applyCommand(),
+      exportCommand(),
+      verifyCommand(),
+      backupCommand(),
+      masterKeyCommand(),
+      migrateCommand(),
+    ],
   },
   {
     title: 'Operation',

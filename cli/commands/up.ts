@@ -89,6 +89,7 @@ Environment, used at the first start:
   PILEUS_ADMIN_PASSWORD                 the dashboard's password (default: a random one)
   PILEUS_BUCKETS                        buckets to create, separated by commas
   PILEUS_MIGRATE_FROM                   the URL or folder of a MinIO to take everything from
+At every start, PILEUS_TENANTS_FILE names a file for \`pileus apply\`; PILEUS_TENANTS_CONFIRM=yes is its --yes.
 Any setting can be a variable, as PILEUS_S3_REGION for s3.region. NAME_FILE reads NAME from a file.`;
 
 /** An option that can also be a variable, for containers that are given no command. */
@@ -199,6 +200,10 @@ export function upCommand(
           if (lines.length > 0) await loadHints();
           warn(lines);
         }
+        const path = process.env.PILEUS_TENANTS_FILE;
+        const tenants = path
+          ? (await import('../tenants/at-start.ts')).tenantsAtStart(folder, path, process.env)
+          : undefined;
         // Loaded first, so that the lock is held only briefly before the PID file is written.
         const { checkStart } = await import('#server/start/start-check');
         const occupant = await lockUnlessOccupied(folder, supervisor?.pid);
@@ -219,16 +224,23 @@ export function upCommand(
           if (options.foreground === true) {
             if (supervisor === undefined) becomeSupervisor(folder.root, only);
             claimDataFolder(folder, supervisor.pid);
+            if (supervisor.restarts === 0) tenants?.announce();
+            else tenants?.withdraw();
             await echoUnlessDetached(folder);
             // Only the process that runs the cloud loads its modules.
             const { runCloud } = await import('#server/start/up');
             return runCloud(
               folder,
               { ...choice, supervisor, isStorageOnly: only === 'storage' },
-              (info, status) => loadHints().then(() => show(info, status)),
+              (info, status) =>
+                loadHints()
+                  .then(() => tenants?.apply())
+                  .then(() => show(info, status)),
             );
           }
           const { portBase } = choice;
+          // This process applies the file, so that its user sees the result.
+          delete process.env.PILEUS_TENANTS_FILE;
           await startDetached(folder, portBase ? { ...options, portBase } : options, only);
           await loadHints();
           warn(warningsOfStart(folder));
@@ -244,6 +256,7 @@ export function upCommand(
         }
         const info = await call(folder, 'info');
         refuseOtherServices(info, options.only);
+        process.exitCode ||= await tenants?.apply();
         await show(info, await call(folder, 'status'), await invitationFor(folder, options));
       })
   );

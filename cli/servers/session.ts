@@ -1,4 +1,4 @@
-/** A login to the public APIs. A path starts with the service's type, as in `compute/servers`. */
+/** A login to the public APIs. A path is a URL, or begins with a type: `compute/servers`. */
 import { Readable } from 'node:stream';
 import Type, { type Static, type TSchema } from 'typebox';
 import { Value } from 'typebox/value';
@@ -92,6 +92,7 @@ export class Session {
   }
 
   private urlOf(path: string): string {
+    if (/^https?:/.test(path)) return path;
     const [type = ''] = path.split('/');
     const { region, identityUrl } = this.credentials;
     const urls = this.login.catalog

@@ -10,7 +10,7 @@ import { bytesLimit, countLimit, renderLimit, renderUsage } from './limits.ts';
 type Limits = Readonly<Record<string, number | null>>;
 
 /** The resources that have an option, by the option's key. */
-const resources = {
+export const resources = {
   objectBytes: 'object.bytes',
   objects: 'object.count',
   requests: 'object.requests_per_second',
@@ -86,9 +86,9 @@ function setCommand(): Command {
   });
 }
 
-const byteRate = (text: string): number => bytesLimit(text.replace(/\/s$/, ''));
+export const byteRate = (text: string): number => bytesLimit(text.replace(/\/s$/, ''));
 
-function gibLimit(text: string): number {
+export function gibLimit(text: string): number {
   const bytes = bytesLimit(text);
   if (bytes < 0) return bytes;
   if (bytes % gib === 0) return bytes / gib;

@@ -1,0 +1,80 @@
+/** Reads and writes the file of tenants. */
+import { dirname, resolve } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { Document, visit } from 'yaml';
+import { readOperatorFile } from '#common/documents/operator-file';
+import { typingHint } from '#common/documents/typing-hints';
+import { decodeText } from '#common/text';
+import { indented, LaidOutFailure } from '../../error-lines.ts';
+import { type Tenants, tenantsForm } from './declarations.ts';
+import { attempt, type Reading } from './forms.ts';
+import { Mistake, parseTree } from './yaml-tree.ts';
+
+export interface TenantsFile {
+  readonly path: string;
+  readonly tenants: Tenants;
+  /** Of a field or name in one of the objects and maps of `tenants`. */
+  lineOf(holder: object | undefined, name: string): number;
+}
+
+const bytesMax = 32 * 1024 * 1024;
+const mistakesShownMax = 20;
+
+export const tenantsSchema = {
+  $schema: 'http://json-schema.org/draft-07/schema#',
+  title: 'The tenants of a Pileus cloud',
+  ...tenantsForm.schema,
+};
+
+export const readTenantsFile = (path: string, env: NodeJS.ProcessEnv): TenantsFile =>
+  parseTenants(readOperatorFile(path, undefined, bytesMax), path, env);
+
+export async function readTenantsInput(env: NodeJS.ProcessEnv): Promise<TenantsFile> {
+  const text = decodeText(await buffer(process.stdin), 'The input', { lineEnds: 'lf' });
+  return parseTenants(text, 'The input', env);
+}
+
+export function parseTenants(text: string, path: string, env: NodeJS.ProcessEnv): TenantsFile {
+  const folder = path.startsWith('/dev/') ? resolve() : dirname(resolve(path));
+  const reading: Reading = { env, folder, mistakes: [], lines: new WeakMap() };
+  let tenants: Tenants = {};
+  try {
+    const tree = parseTree(text);
+    if (tree.kind === 'empty') throw new Mistake(1, 'the file is empty. Add projects or users');
+    attempt(reading, tree.line, () => {
+      tenants = tenantsForm.read(tree, reading);
+    });
+  } catch (error) {
+    if (!(error instanceof Mistake)) throw error;
+    reading.mistakes.push(error);
+  }
+  refuseMistakes(path, reading.mistakes, typingHint(text));
+  const lineOf = (holder: object | undefined, name: string) =>
+    (holder && reading.lines.get(holder)?.get(name)?.line) ?? 1;
+  return { path, tenants, lineOf };
+}
+
+export function refuseMistakes(path: string, mistakes: readonly Mistake[], hint = ''): void {
+  if (mistakes.length === 0) return;
+  const sorted = mistakes.toSorted((one, other) => one.line - other.line);
+  // An alias repeats the mistakes of its anchor.
+  const lines = [...new Set(sorted.map(({ line, message }) => `line ${line}: ${message}`))];
+  const more =
+    lines.length > mistakesShownMax ? [`and ${lines.length - mistakesShownMax} more`] : [];
+  throw new LaidOutFailure('invalid', 'bad-tenants-file', [
+    `${path} cannot be applied${hint}. Nothing was changed.`,
+    ...indented([...lines.slice(0, mistakesShownMax), ...more]),
+  ]);
+}
+
+/** It quotes what YAML 1.1 would misread, since Helm reads that version. */
+export function renderTenants(tenants: Tenants): string {
+  const options = { aliasDuplicateObjects: false, compat: 'yaml-1.1' } as const;
+  const document = new Document(tenantsForm.write(tenants), options);
+  visit(document, {
+    Scalar: (_, node) => {
+      if (node.value === '<<') node.type = 'QUOTE_DOUBLE';
+    },
+  });
+  return document.toString({ lineWidth: 0 });
+}

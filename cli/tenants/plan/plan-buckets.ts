@@ -1,0 +1,211 @@
+/** The changes of buckets, and of their grants and policies. */
+import { parseCode } from '../../commands/buckets/erasure.ts';
+import { resources } from '../../commands/buckets/quota.ts';
+import type { Call } from '../connection.ts';
+import { type Bucket, bucketSettings, ruleFields } from '../file/declarations.ts';
+import type { Values } from '../file/forms.ts';
+import type { Change, Difference, Plan } from './plan.ts';
+import { findPolicyChange } from './plan-policy.ts';
+
+interface Subject {
+  readonly project: string;
+  readonly container: string;
+  readonly wanted: Bucket;
+  readonly present: Bucket | undefined;
+}
+
+type Settings = Difference<typeof bucketSettings>;
+
+export function planBuckets(plan: Plan): void {
+  const { projects } = plan.cloud;
+  const owners = new Map<string, string>();
+  for (const [project, { buckets }] of projects)
+    for (const name of buckets?.keys() ?? []) owners.set(name, project);
+  for (const [project, { buckets }] of plan.file.tenants.projects ?? []) {
+    const existing = projects.get(project)?.buckets;
+    for (const [container, wanted] of buckets ?? []) {
+      const subject = { project, container, wanted, present: existing?.get(container) };
+      if (subject.present === undefined && owners.has(container))
+        plan.refuse(
+          buckets,
+          container,
+          `bucket ${container} belongs to project ${owners.get(container)}, and cannot move. Choose another name`,
+        );
+      owners.set(container, owners.get(container) ?? project);
+      planBucket(plan, subject);
+      planGrants(plan, subject);
+    }
+    for (const [container, present] of existing ?? []) {
+      if (buckets?.has(container)) continue;
+      plan.omitted.push(`bucket ${container}`);
+      planGrants(plan, { project, container, wanted: {}, present });
+    }
+  }
+}
+
+function planBucket(plan: Plan, subject: Subject): void {
+  const { project, container, wanted, present } = subject;
+  const named = { project, container };
+  refuseContradictions(plan, subject);
+  const settings = plan.compare(bucketSettings, wanted, present);
+  const { changed, details, asks } = settings;
+  const line = plan.file.lineOf(wanted, 'policy');
+  const policy = findPolicyChange(plan, {
+    wanted: wanted.policy,
+    present: present?.policy,
+    line,
+    bucket: container,
+  });
+  const isOpened = wanted.public !== 'off';
+  // A website opens the bucket, and so does a policy, unless the same change says otherwise.
+  if (changed.website !== undefined || (policy?.isPublic && !isOpened))
+    changed.public = wanted.public;
+  const lifecycleRules = planRules(plan, subject, settings);
+  const tags = [...(wanted.tags ?? [])].filter(([key, value]) => present?.tags?.get(key) !== value);
+  details.push(...tags.map(([key, value]) => `tag ${key}: ${value}`));
+  if (changed.erasure) plan.codes.set(changed.erasure, plan.file.lineOf(wanted, 'erasure'));
+  const more = {
+    ...(tags.length > 0 && { tags }),
+    ...(lifecycleRules.length > 0 && { lifecycleRules }),
+  };
+  if (present === undefined || details.length > 0 || changed.public !== undefined)
+    plan.changes.push({
+      ...{ action: present ? 'change' : 'create', kind: 'bucket', name: container, details, asks },
+      make: (call) => setBucket(call, subject, { changed, more }),
+    });
+  if (policy !== undefined)
+    plan.changes.push({
+      ...{ action: policy.action, kind: 'policy', name: `of bucket ${container}` },
+      asks: policy.isPublic && isOpened ? ['it admits anyone'] : [],
+      make: (call) => call('tenant-policy-set', { ...named, policy: policy.render(), isOpened }),
+    });
+}
+
+function refuseContradictions(plan: Plan, { wanted, present }: Subject): void {
+  const isLocked = wanted.objectLock ?? present?.objectLock;
+  if (isLocked && (wanted.versioning ?? 'on') !== 'on')
+    plan.refuse(wanted, 'versioning', 'a bucket with Object Lock needs versioning: on');
+  const hasVersions = [wanted.versioning, present?.versioning].some((one = 'off') => one !== 'off');
+  if (wanted.expireVersionsDays && !isLocked && !hasVersions)
+    plan.refuse(wanted, 'expireVersionsDays', 'expireVersionsDays needs versioning: on');
+  if (new Set([...(wanted.tags?.keys() ?? []), ...(present?.tags?.keys() ?? [])]).size > 50)
+    plan.refuse(wanted, 'tags', 'a bucket can have at most 50 tags');
+}
+
+/** A rule in the file replaces the whole rule of its ID. */
+function planRules(
+  plan: Plan,
+  { container, wanted, present }: Subject,
+  { details, asks }: Settings,
+) {
+  for (const id of present?.lifecycle?.keys() ?? [])
+    if (!wanted.lifecycle?.has(id))
+      plan.omitted.push(`lifecycle rule ${id} of bucket ${container}`);
+  return [...(wanted.lifecycle ?? [])].flatMap(([id, rule]) => {
+    const before = present?.lifecycle?.get(id) ?? undefined;
+    if (rule === null) {
+      if (!before && !plan.cloud.undescribed.includes(`bucket ${container}: lifecycle rule ${id}`))
+        return [];
+      details.push(`without rule ${id}`);
+      return { id };
+    }
+    const {
+      prefix = '',
+      expireDays = null,
+      expireVersionsDays = null,
+      expireUploadsDays = null,
+    } = rule;
+    const days = { expireDays, expireVersionsDays, expireUploadsDays };
+    const given = Object.entries(days).filter(([, count]) => count !== null);
+    if (given.length === 0)
+      plan.refuse(
+        wanted.lifecycle,
+        id,
+        `rule ${id} has no days, and would do nothing. To remove it, write none`,
+      );
+    // With another prefix, the rule deletes other objects.
+    const difference = plan.compare(
+      ruleFields,
+      { prefix, ...days },
+      before?.prefix === prefix ? before : undefined,
+    );
+    if (difference.details.length === 0) return [];
+    details.push(`rule ${id} (${difference.details.join(', ')})`);
+    asks.push(...difference.asks.map((one) => `by rule ${id}, ${one}`));
+    return { id, prefix, ...Object.fromEntries(given) };
+  });
+}
+
+async function setBucket(
+  call: Call,
+  { project, container, present }: Subject,
+  { changed, more }: { readonly changed: Values<typeof bucketSettings>; readonly more: object },
+): Promise<void> {
+  const named = { project, container };
+  const { quota: quotaBytes, objects: quotaObjects, erasure, versioning } = changed;
+  const limits = { ...named, quotaBytes, quotaObjects };
+  if (present === undefined || erasure !== undefined)
+    await call('bucket-create', { ...limits, code: erasure && parseCode(erasure) });
+  else if ((quotaBytes ?? quotaObjects) !== undefined) await call('bucket-quota', limits);
+  const rates = {
+    [resources.requests]: changed.requests,
+    [resources.bandwidth]: changed.bandwidth,
+  };
+  if ((changed.requests ?? changed.bandwidth) !== undefined)
+    await call('quota-set', { name: project, bucket: container, limits: rates });
+  // Only versioning that was on can be suspended.
+  if (versioning === 'suspended' && present?.versioning !== 'on')
+    await call('bucket-set', { ...named, versioning: true });
+  const daysOf = (days: number | null | undefined) => (days === null ? 0 : days);
+  const options = {
+    versioning: versioning && versioning === 'on',
+    objectLock: changed.objectLock ?? undefined,
+    expireDays: daysOf(changed.expireDays),
+    expireVersionsDays: daysOf(changed.expireVersionsDays),
+    ...{ encryption: changed.encryption, website: changed.website },
+    ...{ access: changed.public, corsOrigins: changed.cors, ...more },
+  };
+  if (Object.values(options).some((one) => one !== undefined))
+    await call('bucket-set', { ...named, ...options });
+}
+
+function planGrants(plan: Plan, { project, container, wanted, present }: Subject): void {
+  const change = (user: string, right: string | null): Change => {
+    const before = present?.grants?.get(user);
+    return {
+      action: right === null ? 'remove' : before ? 'change' : 'create',
+      kind: 'grant',
+      name: `of bucket ${container} to ${user}`,
+      details: [[before, right].filter(Boolean).join(' -> ')],
+      make: (call) =>
+        call('tenant-grant-set', { project, container, user, right: right ?? 'none' }),
+    };
+  };
+  const named = new Set<string>();
+  for (const [typed, right] of wanted.grants ?? []) {
+    const user = findUser(plan, project, typed);
+    if (user === undefined) {
+      if (right !== null)
+        plan.refuse(
+          wanted.grants,
+          typed,
+          `there is no user ${typed}. Add it under users or iamUsers, or name an IAM user of another project as PROJECT:NAME`,
+        );
+    } else if (named.has(user))
+      plan.refuse(wanted.grants, typed, `${user} has two grants. Remove one`);
+    else if (right !== (present?.grants?.get(user) ?? null)) plan.changes.push(change(user, right));
+    if (user !== undefined) named.add(user);
+  }
+  for (const user of present?.grants?.keys() ?? [])
+    if (!named.has(user)) plan.prune(change(user, null));
+}
+
+/** The file's own users come first, so that a user of the same name elsewhere gets nothing. */
+function findUser({ file, cloud }: Plan, project: string, typed: string): string | undefined {
+  const [, scope = project, name = typed] = /^(.+):([^:]+)$/s.exec(typed) ?? [];
+  for (const { users, projects } of [file.tenants, cloud]) {
+    if (users?.has(typed)) return typed;
+    if (projects?.get(scope)?.iamUsers?.has(name)) return `${scope}:${name}`;
+  }
+  return typed === cloud.administrator ? typed : undefined;
+}

@@ -1,0 +1,268 @@
+/** `pileus apply` and `export`, on a data folder and through the API. The tests run in order. */
+// @needs openssl
+
+import * as fs from 'node:fs';
+import { dirname, join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Failure, seededRandom } from '#common';
+import { withCode } from '#common/testing/failures';
+import { fetch } from '#common/testing/http';
+import { dataFolder } from '#membership/folder/data-folder';
+import { call } from '#server/operator/client';
+import { makeChanges, planFile } from '../../../cli/tenants/apply-file.ts';
+import { type Call, localConnection, remoteConnection } from '../../../cli/tenants/connection.ts';
+import { exportCloud } from '../../../cli/tenants/export-cloud.ts';
+import { parseTenants } from '../../../cli/tenants/file/tenants-file.ts';
+import { scriptOf } from '../../conformance/guides/guide-script.ts';
+import { launcher, run, TestCloud } from '../../support/cloud.ts';
+import { S3Client } from '../../support/s3-client.ts';
+import { createRandomTenants } from './random-tenants.ts';
+
+let first: TestCloud;
+let second: TestCloud;
+const local = (cloud: TestCloud) => localConnection(dataFolder(cloud.data));
+
+beforeAll(async () => {
+  const settings = 'cloud: { replicas: 1, devices: 1, partPower: 6 }';
+  const start = (name: string) => TestCloud.start(name, settings, ['--only', 'storage']);
+  first = await start('tenants-first');
+  second = await start('tenants-second');
+});
+afterAll(async () => {
+  await first?.remove();
+  await second?.remove();
+});
+
+const loginTo = ({ info }: TestCloud) => ({
+  OS_AUTH_URL: info.endpoints.identity,
+  OS_USERNAME: info.admin.username,
+  OS_PASSWORD: info.admin.password,
+  OS_PROJECT_NAME: info.admin.project,
+});
+
+const secrets = { ONE: 'first-secret', TWO: 'second-secret' };
+const plan = (text: string, call = local(first).call, prune = false) =>
+  planFile(parseTenants(text, 'tenants.yaml', secrets), { call }, { prune });
+const titles = async (text: string, prune = false) =>
+  (await plan(text, undefined, prune)).changes.map(
+    ({ action, kind, name, asks }) => `${action} ${kind} ${name}${asks?.length ? '!' : ''}`,
+  );
+
+async function apply(text: string, prune = false): Promise<void> {
+  await makeChanges((await plan(text, undefined, prune)).changes, local(first).call);
+  expect(await titles(text, prune)).toEqual([]);
+}
+
+async function status(access_key: string, secret_key: string, line: string): Promise<number> {
+  const [method = '', path = ''] = line.split(' ');
+  const s3 = new S3Client(first.info.endpoints.s3, { access_key, secret_key });
+  return (await s3.send({ method, path }).finally(() => s3.close())).status;
+}
+
+test('the export of a random cloud makes an empty one equal, through interrupted runs', async () => {
+  const random = seededRandom(Number(process.env.PILEUS_TEST_SEED ?? 1));
+  await createRandomTenants(dataFolder(first.data), random, first.info.endpoints.s3);
+  const { text, undescribed } = await exportCloud(local(first).call);
+  expect(undescribed).toEqual([]);
+  expect(await titles(text, true)).toEqual([]);
+  const remote = await remoteConnection(loginTo(second));
+  let runs = 0;
+  for (; ; runs++) {
+    const { changes } = await plan(text, local(second).call);
+    if (changes.length === 0) break;
+    expect(runs, JSON.stringify(changes)).toBeLessThan(50);
+    let left = 3 + random.below(20);
+    const dying: Call = (name, args) =>
+      left-- > 0
+        ? remote.call(name, args)
+        : Promise.reject(new Failure('closed', 'killed', 'Killed'));
+    await makeChanges(changes, dying).catch((error) => expect(error).toEqual(withCode('killed')));
+  }
+  expect(runs).toBeGreaterThan(2);
+  expect((await exportCloud(remote.call)).text).toBe(text);
+});
+
+test("the guide's file gives each team a key for its own buckets", async () => {
+  const cwd = dirname(first.data);
+  fs.symlinkSync(launcher, join(cwd, 'pileus'));
+  const script = `${scriptOf('operator/tenants.md')}\necho "$WEB_SECRET $CI_SECRET" > secrets`;
+  const ran = await run('bash', ['-ec', script], { cwd, env: loginTo(first) });
+  expect([ran.code, ran.stdout], ran.stderr).toEqual([0, expect.stringContaining('No changes')]);
+  const read = (name: string) => fs.readFileSync(join(cwd, name), 'utf8');
+  expect(read('tenants.yaml').split('\n').length).toBeLessThanOrEqual(60);
+  const [web = '', ci = ''] = read('secrets').trim().split(' ');
+  for (const secret of [web, ci])
+    expect(ran.stdout + ran.stderr + read('exported.yaml')).not.toContain(secret);
+  expect([
+    await status('web-key', web, 'PUT /web-assets/a'),
+    await status('ci-key', ci, 'PUT /ci-cache/a'),
+    await status('ci-key', ci, 'GET /web-assets/a'),
+    await status('restic-key', read('restic.secret').trim(), 'PUT /ops-backups/a'),
+  ]).toEqual([200, 200, 403, 200]);
+  const volume = await call(dataFolder(first.data), 'volume-show', { volume: 'data:postgres' });
+  expect(volume).toMatchObject({ project: 'data', schedule: { keep: 'hourly=24,daily=7' } });
+});
+
+test('without a terminal, a change that must be confirmed keeps all others from being made', async () => {
+  const input = 'projects: {asking: {buckets: {plain-one: {}, open-one: {public: read}}}}';
+  const command = (flag: string) =>
+    run(launcher, ['apply', '-', '--data', first.data, flag], { input });
+  expect(await command('--omitted')).toMatchObject({
+    code: 6,
+    stderr: expect.stringContaining('--yes'),
+  });
+  expect(await command('--dry-run')).toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining('create project asking'),
+  });
+});
+
+const shop = (keys: string, bucket: string) => `
+users: {owner: {roles: {shop: member}, keys: {${keys.replaceAll('NAME', 'owner')}}}}
+projects:
+  shop:
+    iamUsers: {app: {keys: {${keys.replaceAll('NAME', 'app')}}}}
+    buckets: {goods: {${bucket}}}`;
+
+test('another secret replaces the former one', async () => {
+  await apply(
+    shop('NAME-key: {secretEnv: ONE}', 'grants: {app: read}, expireDays: 9, tags: {a: b}'),
+  );
+  const rotated = shop('NAME-key: {secretEnv: TWO}', '');
+  expect(await titles(rotated)).toEqual([
+    'change key owner-key of owner!',
+    'change key app-key of shop:app!',
+  ]);
+  await apply(rotated);
+  for (const key of ['owner-key', 'app-key'])
+    expect([
+      await status(key, secrets.ONE, 'GET /goods'),
+      await status(key, secrets.TWO, 'GET /goods'),
+    ]).toEqual([403, 200]);
+});
+
+test('a suspended key stays so, whatever the file changes', async () => {
+  const keys = ['owner-key', 'app-key'];
+  for (const key of keys) await call(dataFolder(first.data), 'user-key-suspend', { key });
+  await apply(shop('NAME-key: {secretEnv: ONE, name: renewed, expires: 2200-01-01}', ''));
+  for (const key of keys) expect(await status(key, secrets.ONE, 'GET /goods')).toBe(403);
+  for (const key of keys) await call(dataFolder(first.data), 'user-key-resume', { key });
+  await apply(shop('NAME-key: {secretEnv: TWO, expires: none}', ''));
+  for (const key of keys) expect(await status(key, secrets.TWO, 'GET /goods')).toBe(200);
+});
+
+test('a volume grows, and fewer snapshots must be confirmed', async () => {
+  const volume = (fields: string) => `projects: {shop: {volumes: {disk: {${fields}}}}}`;
+  await apply(volume('size: 1.5GiB, snapshots: {daily: 3}'));
+  expect(await titles(volume('snapshots: {daily: 4}'))).toEqual(['change volume shop:disk']);
+  expect(await titles(volume('snapshots: {daily: 2}'))).toEqual(['change volume shop:disk!']);
+  await apply(volume('size: 2500MiB, snapshots: none, retention: 60, durability: local'));
+});
+
+test("--prune removes keys and grants of the file's projects, and nothing else", async () => {
+  const bare = 'projects: {shop: {}}';
+  expect(await titles(bare)).toEqual([]);
+  expect((await plan(bare)).omitted).toEqual(
+    expect.arrayContaining(['bucket goods', 'project web']),
+  );
+  expect(await titles(bare, true)).toEqual([
+    'remove role of owner in shop',
+    'remove key owner-key of owner!',
+    'remove key app-key of shop:app!',
+    'remove grant of bucket goods to shop:app',
+  ]);
+  await apply(bare, true);
+  expect(await status('app-key', secrets.TWO, 'GET /goods')).toBe(403);
+  await apply(shop('', 'tags: {c: d}, lifecycle: {logs: {prefix: logs/, expireDays: 1}}'));
+  expect(await titles(shop('', 'expireDays: 9, tags: {a: b}'))).toEqual([]);
+});
+
+test('policies and passwords take effect', async () => {
+  await apply(`
+users: {owner: {passwordEnv: ONE}}
+projects:
+  shop:
+    iamUsers:
+      app:
+        keys: {app-key: {secretEnv: ONE}}
+        policies:
+          listing: '{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "s3:ListBucket", "Resource": "*"}]}'`);
+  expect(await status('app-key', secrets.ONE, 'GET /goods')).toBe(200);
+  const login = { OS_USERNAME: 'owner', OS_PASSWORD: secrets.ONE, OS_PROJECT_NAME: 'shop' };
+  await expect(remoteConnection({ ...loginTo(first), ...login })).rejects.toThrow(
+    withCode('not-an-administrator'),
+  );
+});
+
+test.each([
+  ['projects: {shop: {buckets: {ci-cache: {}}}}', 'belongs to project ci'],
+  ['projects: {shop: {buckets: {goods: {grants: {nobody: read}}}}}', 'there is no user nobody'],
+  ['projects: {shop: {buckets: {goods: {policy: {Statement: []}}}}}', 'line 1: policy: '],
+  [
+    `projects: {shop: {buckets: {goods: {policy: {Statement: [{Principal: {AWS: "arn:aws:iam::\${project:shop}:user/ap"}}]}}}}}`,
+    'has no user ap',
+  ],
+  ['projects: {shop: {quotas: {cores: 1}}}', 'no quota cores'],
+  ['projects: {ops: {buckets: {ops-backups: {objectLock: off}}}}', 'cannot be turned off'],
+  ['projects: {data: {volumes: {postgres: {size: 1GiB}}}}', 'cannot shrink'],
+  ['users: {owner: {keys: {ci-key: {}}}}', 'belongs to ci:runner'],
+  ['users: {admin: {enabled: false}}', 'own administrator'],
+])('%s is refused before any change', async (text, cause) => {
+  await expect(plan(text)).rejects.toThrow(withCode('bad-tenants-file', cause));
+});
+
+test("the API takes no other call, no file of the server, and no tenant's token", async () => {
+  const { api, swift_auth_v1 } = first.info.endpoints;
+  const post = async (user: string, key: string, name: string, body: object) => {
+    const login = await fetch(swift_auth_v1, {
+      headers: { 'x-auth-user': user, 'x-auth-key': key },
+    });
+    const headers = {
+      'x-auth-token': String(login.headers.get('x-auth-token')),
+      'content-type': 'application/json',
+    };
+    return (
+      await fetch(`${api}/control/v1/tenants/${name}`, {
+        method: 'POST',
+        headers,
+        body: JSON.stringify(body),
+      })
+    ).status;
+  };
+  const { password } = first.info.admin;
+  const file = join(dirname(first.data), 'tenants.yaml');
+  expect([
+    await post('admin:admin', password, 'bucket-delete', { container: 'goods' }),
+    await post('admin:admin', password, 'volume-create', { name: 'copy', file }),
+    await post('shop:owner', secrets.ONE, 'user-list', {}),
+  ]).toEqual([400, 400, 403]);
+});
+
+test('a comparison makes one call for each user, and none for each bucket', async () => {
+  const callsOf = async () => {
+    let count = 0;
+    await plan('projects: {}', (name, args) => {
+      count += 1;
+      return local(first).call(name, args);
+    });
+    return count;
+  };
+  const before = await callsOf();
+  const names = Array.from({ length: 10 }, (_, at) => `many-${at}: {}`).join();
+  await apply(`projects: {shop: {iamUsers: {${names}}, buckets: {${names}}}}`);
+  expect((await callsOf()) - before).toBe(10);
+});
+
+test('a start applies PILEUS_TENANTS_FILE', async () => {
+  const path = join(dirname(first.data), 'at-start.yaml');
+  const text = 'projects: {shop: {buckets: {at-start: {expireDays: 1}}}}';
+  fs.writeFileSync(path, text);
+  const up = (env: object) =>
+    run(launcher, ['up', '--data', first.data], { env: { PILEUS_TENANTS_FILE: path, ...env } });
+  expect(await up({})).toMatchObject({
+    code: 6,
+    stderr: expect.stringContaining('PILEUS_TENANTS_CONFIRM=yes'),
+  });
+  expect((await up({ PILEUS_TENANTS_CONFIRM: 'yes' })).code).toBe(0);
+  expect(await titles(text)).toEqual([]);
+});
