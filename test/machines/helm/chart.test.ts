@@ -17,6 +17,7 @@ import {
 } from '../../../cli/testbed/namespaces.ts';
 import { runOk, scratchFolder } from '../../support/cloud.ts';
 import { keepLogs } from '../../support/kept-logs.ts';
+import { S3Client } from '../../support/s3-client.ts';
 import { chart, helm, type Pod, Release } from './release.ts';
 
 const scratch = scratchFolder('helm');
@@ -57,6 +58,10 @@ test('the chart passes lint, and the schemas of the oldest and a recent Kubernet
       tlsSecret: 't',
     },
     antiAffinity: 'preferred',
+    tenants: {
+      users: { a: { keys: { A_1: { secretEnv: 'A' }, two: { secretFile: 'b' } } }, b: null },
+    },
+    apply: { confirm: true, prune: true },
     podAnnotations: { a: 'b' },
     nodeSelector: { disk: 'ssd' },
     tolerations: [{ operator: 'Exists' }],
@@ -116,6 +121,23 @@ test('one pod keeps its objects at a new address, and takes a new password', asy
     } finally {
       await release.remove();
     }
+  }
+});
+
+test('one values file gives an application its bucket and its key', async () => {
+  const iamUsers = { app: { keys: { shop: { secretEnv: 'SHOP' } } } };
+  const buckets = { images: { objects: 20_000_000, public: false, grants: { app: 'write' } } };
+  const release = await install('app', { tenants: { projects: { shop: { iamUsers, buckets } } } });
+  const pod = release.pod(0);
+  try {
+    await pod.start(12);
+    await release.applyTenants();
+    const of = (key: string) => release.secret('app-pileus-key-shop', key);
+    const key = { access_key: of('AWS_ACCESS_KEY_ID'), secret_key: of('AWS_SECRET_ACCESS_KEY') };
+    const s3 = new S3Client(pod.urlOf('s3'), key);
+    expect((await s3.send({ method: 'PUT', path: '/images/a' })).status).toBe(200);
+  } finally {
+    await release.remove();
   }
 });
 

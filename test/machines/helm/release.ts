@@ -30,7 +30,12 @@ type ProbeName = 'startupProbe' | 'livenessProbe' | 'readinessProbe';
 type Container = Record<ProbeName, { httpGet: { path: string; port: string } }> & {
   args: string[];
   lifecycle: { preStop: { exec: { command: [string, ...string[]] } } };
-  env: { name: string; value: string }[];
+  command: [string, ...string[]];
+  env: {
+    name: string;
+    value: string;
+    valueFrom?: { secretKeyRef: Record<'name' | 'key', string> };
+  }[];
   ports: { name: string; containerPort: number }[];
   volumeMounts: { name: string; mountPath: string }[];
 };
@@ -81,6 +86,26 @@ export class Release {
 
   secret(name: string, key: string): string {
     return Buffer.from(this.get('Secret', name).data[key] ?? '', 'base64').toString();
+  }
+
+  /** Runs the chart's job. The first pod stands for the Service. */
+  async applyTenants(): Promise<void> {
+    const name = `${this.get('StatefulSet').metadata.name}-tenants`;
+    const [{ command, env }] = this.get('Job', name).spec.template.spec.containers;
+    const file = join(this.folder, 'tenants.yaml');
+    fs.writeFileSync(file, this.get('ConfigMap', name).data['tenants.yaml'] ?? '');
+    const variables = env.map(({ name, value, valueFrom }) => [
+      name,
+      valueFrom
+        ? this.secret(valueFrom.secretKeyRef.name, valueFrom.secretKeyRef.key)
+        : value.replace(/^http:.*:8082$/, this.pod(0).urlOf('openstack')),
+    ]);
+    const [program, ...args] = command;
+    await runOk(
+      program,
+      args.map((one) => (one.endsWith('/tenants.yaml') ? file : one)),
+      { env: { PATH: `${root}:${process.env.PATH}`, ...Object.fromEntries(variables) } },
+    );
   }
 
   pod(ordinal: number): Pod {

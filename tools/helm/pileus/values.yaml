@@ -24,6 +24,17 @@ auth:
 # Created if they are missing. NAME:download allows anonymous reads.
 buckets: []
 
+# The file of `pileus apply` (docs/operator/tenants.md), which a job applies after each change:
+# its projects and users here, or its text by --set-file tenants=tenants.yaml.
+tenants:
+apply:
+  # A Secret whose keys are the secretEnv and secretFile of that file. Empty: each S3 key gets a
+  # random secret, in a Secret for its application.
+  existingSecret: ""
+  # As --yes and --prune.
+  confirm: false
+  prune: false
+
 # Any setting of docs/settings.md, by section: {s3: {region: eu-west-1}}.
 settings: {}
 
