@@ -42,7 +42,7 @@ export interface NeighbourRow {
   readonly busy_503s: number;
 }
 
-interface Store {
+export interface Store {
   readonly name: string;
   readonly busy: S3Session;
   readonly quiet: S3Session;
@@ -120,13 +120,13 @@ async function startStores(options: NeighbourOptions, running: AsyncDisposableSt
   return [...stores, { name: 'MinIO', busy: session, quiet: session, pids: pids() }];
 }
 
-/** Also lets V8 compile the quiet project's requests. */
-async function prepare({ busy, quiet }: Store): Promise<void> {
+/** `warmUps` lets V8 compile the quiet project's requests. */
+export async function prepare({ busy, quiet }: Store, warmUps = 2000): Promise<void> {
   const one = { count: 1, concurrency: 1 };
   await sendRequests(busy, { ...one, send: (client) => client.createBucket(busyBucket) });
   await sendRequests(quiet, { ...one, send: (client) => client.createBucket(bucket) });
   await fill(quiet, bucket, quietObjects);
-  for (const send of probes) await sendRequests(quiet, { count: 2000, concurrency: 8, send });
+  for (const send of probes) await sendRequests(quiet, { count: warmUps, concurrency: 8, send });
 }
 
 const fill = (session: S3Session, name: string, count: number): Promise<void> =>
@@ -136,7 +136,11 @@ const fill = (session: S3Session, name: string, count: number): Promise<void> =>
     send: (client, at) => client.put({ bucket: name, key: keyOf(at) }, smallBody),
   });
 
-async function measureLoad(store: Store, load: Load, durationS: number): Promise<NeighbourRow> {
+export async function measureLoad(
+  store: Store,
+  load: Load,
+  durationS: number,
+): Promise<NeighbourRow> {
   const alone = await probe(store.quiet, sleep(durationS * 500));
   const workerData: BusyJob = { session: store.busy, load: load.name, durationS };
   const thread = new Worker(new URL('./busy-thread.ts', import.meta.url), { workerData });

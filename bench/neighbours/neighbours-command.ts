@@ -47,14 +47,17 @@ export function neighboursCommand(print: (text: string) => void, log: (line: str
       const { benchNeighbours } = await import('./neighbours-bench.ts');
       const rows: NeighbourRow[] = [];
       await interruptibly(async (signal) => {
-        for await (const row of benchNeighbours(chosen, options, { signal, log })) rows.push(row);
+        for await (const row of benchNeighbours(chosen, options, { signal, log })) {
+          rows.push(row);
+          log(cellsOf(row).slice(2).join('; '));
+          if (json !== undefined) fs.writeFileSync(json, JSON.stringify({ rows }));
+        }
       });
-      if (json !== undefined) fs.writeFileSync(json, JSON.stringify({ rows }));
       print(renderNeighbours(rows));
     });
 }
 
-function renderNeighbours(rows: readonly NeighbourRow[]): string {
+export function renderNeighbours(rows: readonly NeighbourRow[]): string {
   const heads = [
     'load',
     'store',
@@ -66,14 +69,15 @@ function renderNeighbours(rows: readonly NeighbourRow[]): string {
     'busy rate',
     'busy 503s',
   ];
-  const lines = rows.map((row) => [
-    row.load,
-    row.store,
-    ...row.beside_ms.map((ms, at) => renderFigure(ms / (row.alone_ms[at] ?? ms))),
-    String(row.quiet_503s),
-    row.alone_ms.map(renderFigure).join(' / '),
-    `${renderFigure(row.busy_per_second)} ${row.busy_unit}/s`,
-    String(row.busy_503s),
-  ]);
-  return renderTable(heads, lines);
+  return renderTable(heads, rows.map(cellsOf));
 }
+
+const cellsOf = (row: NeighbourRow): string[] => [
+  row.load,
+  row.store,
+  ...row.beside_ms.map((ms, at) => renderFigure(ms / (row.alone_ms[at] ?? ms))),
+  String(row.quiet_503s),
+  row.alone_ms.map(renderFigure).join(' / '),
+  `${renderFigure(row.busy_per_second)} ${row.busy_unit}/s`,
+  String(row.busy_503s),
+];
