@@ -142,7 +142,8 @@ test.each(limitsMib)(
     console.log(`${limitMib} MiB: peaks in MiB`, peak, 'answers', crowd.answers);
     expect(group.oomKills).toBe(0);
     expect(peak.both).toBeLessThan(limitMib);
-    const unexpected = Object.keys(crowd.answers).filter((one) => !/200|503|PUT closed/.test(one));
+    // A connection beyond the budget is closed without an answer.
+    const unexpected = Object.keys(crowd.answers).filter((one) => !/200|503|closed/.test(one));
     expect(unexpected).toEqual([]);
     expect(Object.keys(crowd.answers)).toEqual(expect.arrayContaining(['GET 200', 'PUT 200']));
     crowd.close();
