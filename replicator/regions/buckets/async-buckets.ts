@@ -20,7 +20,6 @@ import { changeSettings } from './bucket-settings.ts';
 import { Comparisons } from './comparison/comparisons.ts';
 import { applyPolicy, createContainer } from './copies/apply-policy.ts';
 import { BucketProtection } from './copies/bucket-protection.ts';
-import { findFormerCopies } from './copies/former-copies.ts';
 import { HomeDecisions } from './home-decisions.ts';
 import { regionConsumer } from './region-consumer.ts';
 import { RegionPolicies } from './region-policies.ts';
@@ -45,8 +44,6 @@ const sweepPolls = 600;
 export class AsyncBuckets {
   readonly policies: RegionPolicies;
   readonly protection: BucketProtection;
-  /** A one-time step. */
-  readonly findFormerCopies: (signal?: AbortSignal) => Promise<void>;
   readonly comparisons: Comparisons;
   private readonly site: BucketSite;
   private readonly parts: ServePeerParts;
@@ -65,8 +62,7 @@ export class AsyncBuckets {
     this.site = site;
     this.policies = policies;
     this.comparisons = new Comparisons(site, shipper);
-    this.protection = new BucketProtection({ site, policies });
-    this.findFormerCopies = (signal) => findFormerCopies({ site, policies, accounts }, signal);
+    this.protection = new BucketProtection({ site, policies, accounts });
     this.parts = { site, shipper, home, policies, merges };
     const { pollMs } = site;
     context.regions.joined = {

@@ -148,8 +148,7 @@ scenario('--without accepts the loss, and a deleted bucket is not listed', async
   expect(await oslo.buckets.policies.list()).toEqual([]);
 });
 
-scenario('a bucket that release 0.3 made ordinary is found after the upgrade', async (scene) => {
-  const { all, oslo, pass } = scene;
+async function loseParisAsRelease03({ all, oslo, pass }: Scene): Promise<void> {
   const { localContainers } = oslo.objects.internals;
   const makeOrdinary = (name: string) =>
     updateNamed({ containers: localContainers }, account, name, ({ system }) => ({
@@ -160,9 +159,22 @@ scenario('a bucket that release 0.3 made ordinary is found after the upgrade', a
   await pass(2);
   await all.lose('paris');
   await makeOrdinary('by-loss');
-  await oslo.buckets.findFormerCopies();
+}
+
+scenario('a bucket that release 0.3 made ordinary is found after the upgrade', async (scene) => {
+  const { oslo, pass } = scene;
+  await loseParisAsRelease03(scene);
+  await oslo.buckets.protection.findFormerCopies();
   await pass(3);
   expect(await oslo.listed()).toEqual(['by-loss paris']);
+});
+
+scenario('such a bucket gets its copy even if the upgrade step has not run yet', async (scene) => {
+  const { all, oslo } = scene;
+  await loseParisAsRelease03(scene);
+  const lyon = await all.join('lyon');
+  expect((await oslo.protect(toLyon)).state).toBe('protected');
+  expect(await lyon.bucketNames()).toEqual(['by-loss']);
 });
 
 scenario("every way to a policy refuses another account's name", async (scene) => {

@@ -46,6 +46,6 @@ export async function openBuckets(
     return await buckets.comparisons.compare(request, run);
   });
   await buckets.update(regions.isSender());
-  await runOneTimeSteps('regions', buckets, context, opened);
+  await runOneTimeSteps('regions', buckets.protection, context, opened);
   return buckets;
 }

@@ -29,6 +29,7 @@ import { consumerName, throughUsOf } from '../bucket-lag.ts';
 import { announce, homeOf, isLost, reviseRegions } from '../bucket-settings.ts';
 import { joinedOf, type RegionPolicies, replaceMissing } from '../region-policies.ts';
 import { policyOf, widened } from './apply-policy.ts';
+import { type FormerCopiesParts, findFormerCopies } from './former-copies.ts';
 import {
   fillingOf,
   type IndexEntry,
@@ -54,11 +55,14 @@ export class BucketProtection implements Required<Protection> {
   private readonly site: BucketSite;
   private readonly policies: RegionPolicies;
   private readonly index: UnderReplicatedIndex;
+  /** A one-time step. */
+  readonly findFormerCopies: (signal?: AbortSignal) => Promise<void>;
 
-  constructor(parts: { readonly site: BucketSite; readonly policies: RegionPolicies }) {
+  constructor(parts: FormerCopiesParts) {
     this.site = parts.site;
     this.policies = parts.policies;
     this.index = new UnderReplicatedIndex(parts.site);
+    this.findFormerCopies = (signal) => findFormerCopies(parts, signal);
   }
 
   /** It reads one page of the index, and the rows of those buckets. */
@@ -97,6 +101,8 @@ export class BucketProtection implements Required<Protection> {
     replacements: readonly Replacement[],
     abandoned: readonly string[] = [],
   ): Promise<void> {
+    // The step may still be waiting for a retry, and finds nothing once the policies are repaired.
+    await this.findFormerCopies();
     await this.survey();
     await this.policies.repair(replacements, abandoned);
     // Segment containers come second, because they follow the regions of their buckets.

@@ -20,7 +20,7 @@ import { setRegions } from '../bucket-copies.ts';
 import type { RegionPolicies } from '../region-policies.ts';
 import { regionNamesOf } from './missing-copies.ts';
 
-interface FormerCopiesParts {
+export interface FormerCopiesParts {
   readonly site: BucketSite;
   readonly policies: RegionPolicies;
   readonly accounts: ObjectService['accounts'];
