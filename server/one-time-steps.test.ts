@@ -35,3 +35,17 @@ test('a step in the background retries until it succeeds, or its part closes', a
   await context.clock.advance(60_000);
   expect(findFormerCopies).not.toHaveBeenCalled();
 });
+
+test('a step that keeps failing is logged once, with its cause', async () => {
+  const { clock } = newContext();
+  const log = silentLogger.child({});
+  const warn = vi.spyOn(log, 'warn');
+  const opened = new Undo();
+  const verifier = { endHandoffChecks: () => Promise.reject(notYet) };
+  await runOneTimeSteps('verifier', verifier, { clock, log }, opened);
+  await clock.advance(60_000);
+  expect(warn).not.toHaveBeenCalled();
+  await clock.advance(3_600_000);
+  expect(warn.mock.calls).toMatchObject([[{ err: notYet }, expect.any(String)]]);
+  await opened.run();
+});

@@ -88,6 +88,9 @@ export const oneTimeSteps: readonly { [Name in keyof Parts]: Step<Name> }[keyof 
   },
 ];
 
+/** These take about two minutes, in which the other plane and a quorum may still be starting. */
+const quietAttempts = 8;
+
 /** A failed step fails the opening of its part, unless it runs in the background. */
 export async function runOneTimeSteps<Name extends keyof Parts>(
   name: Name,
@@ -99,10 +102,15 @@ export async function runOneTimeSteps<Name extends keyof Parts>(
   opened.add(() => closing.abort());
   const { signal } = closing;
   const backoff = { clock, firstMs: 1_000, maxMs: 30_000, attemptsMax: Number.POSITIVE_INFINITY };
-  const isRetryable = (error: unknown) => isFailure(error) && error.kind !== 'bug';
   for (const step of oneTimeSteps as readonly Step<keyof Parts>[]) {
     if (step.part !== name) continue;
     const run = () => step.run(part, { clock, log, signal });
+    const isRetryable = (err: unknown, attempt: number) => {
+      if (!isFailure(err) || err.kind === 'bug') return false;
+      if (attempt === quietAttempts + 1)
+        log.warn({ err, step: step.name }, 'an upgrade step keeps failing, and is still retried');
+      return true;
+    };
     if (step.inBackground !== true) await run();
     else
       retry({ ...backoff, isRetryable, signal }, run).catch((err: unknown) => {
