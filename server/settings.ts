@@ -243,35 +243,20 @@ export const settingsSections = {
 } as const;
 
 /** The most used settings, with which the reference begins. */
-export const mostUsedSettings: readonly string[] = [
-  ...['logLevel', 'devices', 'replicas', 'dashboardIdleMs'].map((name) => `cloud.${name}`),
-  'storage.reserveBytes',
-  ...['copyBytesPerSecond', 'reclaim', 'orphanGraceMs'].map((name) => `replicator.${name}`),
-  ...['objectBytesMax', 'erasurePolicies', 'classPolicies'].map((name) => `proxy.${name}`),
-  ...['region', 'baseDomains', 'websiteDomains', 'notificationTargets'].map((name) => `s3.${name}`),
-  ...['cacheBytes', 'nbdTls'].map((name) => `gateway.${name}`),
-  'state.url',
-  'operations.redisUrl',
-  ...[
-    'tls',
-    'publicHost',
-    'publicUrl',
-    'trustedProxies',
-    'corsOrigins',
-    'requestsPerSecondMax',
-  ].map((name) => `api.${name}`),
-  'journal.auditKeepDays',
-  ...['tokenLifetimeS', 'lockoutFailuresMax', 'passwordRegex'].map((name) => `identity.${name}`),
-  ...['imageBytesMax', 'webDownloadHosts'].map((name) => `image.${name}`),
-  ...['volumesPerProject', 'gigabytesPerProject'].map((name) => `volume.${name}`),
-  ...['accelerator', 'cpuRatio', 'memoryPercent', 'instancesPerProject', 'coresPerProject'].map(
-    (name) => `compute.${name}`,
-  ),
-  'network.outsideAccess',
-  ...['backend', 'externalRange', 'guestPorts', 'physicalNetworks', 'vlanRanges', 'mtu'].map(
-    (name) => `network.${name}`,
-  ),
-];
+export const mostUsedSettings: readonly string[] = Object.entries({
+  cloud: ['logLevel', 'devices', 'replicas', 'workers', 'drainAfterMs'],
+  storage: ['reserveBytes', 'indexFolder'],
+  replicator: ['copyBytesPerSecond', 'orphanKeepMs'],
+  proxy: ['requestLogBytesMax', 'requestLogKeepMs'],
+  s3: ['region', 'baseDomains', 'websiteDomains', 'staleUploadMs', 'notificationTargets'],
+  gateway: ['cacheBytes'],
+  api: ['tls', 'certificateFile', 'keyFile', 'publicHost', 'publicUrl', 'trustedProxies'],
+  journal: ['auditKeepDays'],
+  identity: ['tokenLifetimeS', 'lockoutFailuresMax'],
+  volume: ['volumesPerProject', 'gigabytesPerProject'],
+  compute: ['accelerator', 'cpuRatio', 'memoryPercent'],
+  network: ['outsideAccess', 'guestRanges', 'externalRange', 'physicalNetworks', 'dnsServers'],
+}).flatMap(([section, names]) => names.map((name) => `${section}.${name}`));
 
 export type Settings = ReturnType<typeof parseSettings<typeof settingsSections>>;
 
