@@ -29,6 +29,18 @@ test('a cloud of 0.5 gets no call but that of `down --all`, and one of 0.6 gets 
   expect(await call(await folderOfFormat(6, done), 'status')).toBe('done');
 });
 
+test('an argument that the previous release would ignore is not sent to it', async () => {
+  const ofProject = { name: 'shop', limits: { 'object.count': 5 } };
+  const ofBucket = { ...ofProject, bucket: 'logs' };
+  const old = await folderThatAnswers(line({ result: '0.6.0' }), done);
+  await expect(call(old, 'quota-set', ofBucket)).rejects.toThrow(
+    withCode('old-controller', '--bucket'),
+  );
+  expect(await call(old, 'quota-set', ofProject)).toBe('done');
+  const current = await folderThatAnswers(line({ result: version }), done);
+  expect(await call(current, 'quota-set', ofBucket)).toBe('done');
+});
+
 test('a stopped cloud of 0.5 is only not running', async () => {
   const old = await folderOfFormat(5);
   fs.rmSync(old.path('run'), { recursive: true });

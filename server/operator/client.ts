@@ -6,9 +6,15 @@ import { Failure, type FailureKind, systemCodeOf } from '#common/failure';
 import { commandName, shellWord } from '#common/system/environment';
 import type { CallName, CallResult, CommandArguments } from '#core/control/calls/call-table';
 import type { DataFolder } from '#membership/folder/data-folder';
-import { version } from '#membership/version';
+import { isOlder, version } from '#membership/version';
 import type { Progress } from '#wire/operator/protocol';
-import { isRefused, otherRelease, refuseUnannounced, releaseHeader } from './release-check.ts';
+import {
+  isRefused,
+  newArguments,
+  otherRelease,
+  refuseUnannounced,
+  releaseHeader,
+} from './release-check.ts';
 
 export interface CallOptions {
   readonly onProgress?: (progress: Progress) => void;
@@ -22,6 +28,7 @@ export async function call<Name extends CallName>(
   options: CallOptions = {},
 ): Promise<CallResult<Name>> {
   await refuseUnannounced(folder, name);
+  await checkSupported(folder, name, args);
   const response = await post(folder, name, JSON.stringify(args));
   const running = response.headers[releaseHeader];
   if (isRefused(name, running)) {
@@ -39,6 +46,17 @@ export async function call<Name extends CallName>(
     else if ('failure' in line) throw asFailure(line.failure);
   }
   throw wentAway();
+}
+
+/** `call` does this. A command of several calls does it first, so that it can be repeated. */
+export async function checkSupported(folder: DataFolder, name: CallName, args: object) {
+  const known: object = newArguments[name] ?? {};
+  const used = Object.entries(known).find(([key]) => Reflect.get(args, key) !== undefined);
+  if (used === undefined) return;
+  const running: string = await call(folder, 'release-show');
+  if (!isOlder(running, version)) return;
+  const message = `The cloud runs release ${running}, which lacks ${used[1]}. Finish the upgrade, and repeat the command`;
+  throw new Failure('conflict', 'old-controller', message);
 }
 
 const wentAway = () =>

@@ -1,6 +1,7 @@
 /** A command and a running cloud may be one release apart, like machines (decision 101). */
 import { Failure, systemCodeOf } from '#common/failure';
 import { commandName, shellWord } from '#common/system/environment';
+import type { CallName, CommandArguments } from '#core/control/calls/call-table';
 import { type DataFolder, probe } from '#membership/folder/data-folder';
 import { acceptsVersion, isOlder, version } from '#membership/version';
 
@@ -8,6 +9,23 @@ import { acceptsVersion, isOlder, version } from '#membership/version';
 export const releaseHeader = 'x-pileus-release';
 /** Up to 0.6, release 0.N is known by the data format N, which its start records. */
 const unannouncedFormatMax = 6;
+
+/**
+ * The arguments that the previous release would ignore, each with the words for its refusal.
+ * `test/install/upgrade/new-arguments.test.ts` compares them with that release.
+ */
+export const newArguments: { readonly [Name in CallName]?: CommandArguments<Name> } = {
+  'backup-restore-bucket': { keepsAccess: '--keep-access' },
+  'bucket-set': {
+    access: 'pileus apply',
+    lifecycleRules: 'pileus apply',
+    objectLock: '--object-lock',
+    tags: 'pileus apply',
+  },
+  'node-remove': { keepSecrets: '--keep-secrets' },
+  'quota-set': { bucket: '--bucket' },
+  'volume-create': { project: '--project' },
+};
 
 /** `down --all` must work with every release, because it is the remedy. */
 export const isRefused = (call: string, release: unknown): release is string =>

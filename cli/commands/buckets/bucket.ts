@@ -2,11 +2,9 @@
 
 import { Argument, type Command, Option } from 'commander';
 import { renderBytes } from '#common/amounts';
-import { Failure } from '#common/failure';
-import type { CommandArguments } from '#core/control/calls/call-table';
 import type { BucketDetails, BucketSummary, Cursor } from '#core/control/calls/storage-call-table';
 import type { Code } from '#quorum';
-import { call } from '#server/operator/client';
+import { call, checkSupported } from '#server/operator/client';
 import { forceOption } from '../disks/risk-options.ts';
 import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
 import { printPages, renderFields } from '../table.ts';
@@ -130,6 +128,8 @@ function createCommand(): Command {
         command.error('error: --object-lock needs versioning');
       if (input.expireVersionsDays && input.versioning !== 'on' && !input.objectLock)
         command.error('error: --expire-versions-days needs --versioning on');
+      const changes = changesOf(input);
+      await checkSupported(folderOf(input), 'bucket-set', changes ?? {});
       const forecast =
         erasure &&
         (await call(folderOf(input), 'forecast-code', {
@@ -143,21 +143,15 @@ function createCommand(): Command {
         access: input.public === true ? 'read' : undefined,
         code: forecast?.code,
       });
-      const changes = changesOf(input);
       const path = { container: created.name, project: created.project_id };
-      const bucket = changes ? await setOptions(input, { ...path, ...changes }) : created;
+      const bucket = changes
+        ? await call(folderOf(input), 'bucket-set', { ...path, ...changes })
+        : created;
       if (input.json === true)
         print({ ...bucket, ...(forecast && { survives: forecast.survives }) });
       else print(renderBucket(bucket) + (forecast ? `\n\n${await renderForecast(forecast)}` : ''));
     }),
   );
-}
-
-async function setOptions(input: Input, args: CommandArguments<'bucket-set'>) {
-  const bucket = await call(folderOf(input), 'bucket-set', args);
-  if (args.objectLock === undefined || bucket.object_lock) return bucket;
-  const message = `Bucket ${bucket.name} got no Object Lock, because the cloud runs a release without --object-lock. Finish the upgrade, and set it with \`pileus bucket set\``;
-  throw new Failure('conflict', 'old-controller', message);
 }
 
 function setCommand(): Command {
@@ -170,7 +164,7 @@ function setCommand(): Command {
   return command.action(
     showing((input) => {
       const changes = changesOf(input) ?? command.error('error: give an option to change');
-      return setOptions(input, { ...named(input), ...changes });
+      return call(folderOf(input), 'bucket-set', { ...named(input), ...changes });
     }),
   );
 }

@@ -128,7 +128,7 @@ export const callTable = {
   ...tenantCallTable,
   info: takes({}).returns<CloudInfo>(),
   status: takes({}).returns<CloudStatus>(),
-  /** The control plane's version. Commands of release 0.6 ask for it. */
+  /** The control plane's version. */
   'release-show': takes({}).returns<string>(),
   'cloud-check-settings': takes(SettingsProposal.properties).returns<SettingsVerdict>(),
   'cloud-restart': takes({}).returns<void>(),
