@@ -174,11 +174,11 @@ test.each([
   await expect(refused).rejects.toThrow(withCode('other-address', message));
 });
 
-test('the checksum implementations are named, and the slow one comes with a remedy', () => {
+test('the checksum implementations are named, and the slow one comes with a remedy', async () => {
   const fast = { checksums: { crc32c: 'ISA-L', crc64nvme: 'hash-wasm' } };
   expect(checksumNotes(fast)).toEqual(['checksums: CRC32C by ISA-L, CRC64NVME by hash-wasm']);
-  expect([...speedWarnings(fast), ...checksumNotes({})]).toEqual([]);
-  expect(speedWarnings({ checksums: { crc32c: '@node-rs/crc32' } })).toEqual([
+  expect([...(await speedWarnings(fast)), ...checksumNotes({})]).toEqual([]);
+  expect(await speedWarnings({ checksums: { crc32c: '@node-rs/crc32' } })).toEqual([
     expect.stringMatching(/isa-?l.*\)$/),
   ]);
 });

@@ -19,14 +19,7 @@ import { lastStartFailure } from '#server/start/start-steps';
 import { renderVersion } from '../commands/version.ts';
 import { consumersText, fillText, keyExportLines } from '../status-summary.ts';
 import { documentFindings, documentWarnings, mayHaveOldDocuments } from './documents.ts';
-import {
-  checksumNotes,
-  firewallFindings,
-  hostNameFindings,
-  resolverFindings,
-  sandboxFindings,
-  speedWarnings,
-} from './host.ts';
+import { checksumNotes, hostNameFindings, speedWarnings } from './host.ts';
 import { singleFailures } from './machines.ts';
 import { ownerlessWarnings } from './ownerless-buckets.ts';
 import { ringAdvice } from './ring-advice.ts';
@@ -67,12 +60,11 @@ async function roleFindings(folder: DataFolder, role: RoleFolder, warn?: Warn): 
 
 async function hostFindings(folder: DataFolder): Promise<Finding[]> {
   const { host = 'localhost', only } = findCluster(folder) ?? {};
-  const hasNetworks = only !== 'storage' && readSettings(folder).network.backend === 'auto';
-  return [
-    ...(await hostNameFindings(host)),
-    ...(hasNetworks ? resolverFindings(readSettings(folder).network) : []),
-    ...(hasNetworks ? [...(await firewallFindings('gateway')), ...(await sandboxFindings())] : []),
-  ];
+  const ofName = await hostNameFindings(host);
+  const { network } = readSettings(folder);
+  if (only === 'storage' || network.backend !== 'auto') return ofName;
+  const { gatewayFindings } = await import('./host-network.ts');
+  return [...ofName, ...(await gatewayFindings(network))];
 }
 
 async function machineFindings(folder: DataFolder): Promise<Finding[]> {
@@ -153,7 +145,7 @@ async function runningFindings(folder: DataFolder, warn?: Warn): Promise<Finding
     status = await call(folder, 'status');
   } catch (error) {
     if (isFailure(error) && error.code === 'compute-host')
-      return [...(await firewallFindings('compute')), ...(await sandboxFindings())];
+      return await (await import('./host-network.ts')).computeFindings();
     if (isFailure(error) && error.code === 'starting') return [stillStarting];
     return [
       { what: `The cloud is running but not responding: ${sentenceOf(error)}`, do: 'pileus logs' },
@@ -173,7 +165,7 @@ async function runningFindings(folder: DataFolder, warn?: Warn): Promise<Finding
       'note',
     );
   for (const warning of [
-    ...speedWarnings(status),
+    ...(await speedWarnings(status)),
     ...status.notes,
     ...singleFailures(status),
     ...keyExportLines(status),

@@ -2,51 +2,11 @@
 
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
-import { firewallProblems, type NetworkSettings } from '#cloud/network';
-import { findNetworkObstacle } from '#cloud/network/machine/requirements';
-import { guestResolvers } from '#cloud/network/machine/resolvers';
-import { isFailure, systemCodeOf } from '#common';
-import { sandboxProblem } from '#common/confinement/bubblewrap';
+import { systemCodeOf } from '#common';
 import { portableCrc32c } from '#common/crc/portable';
 import { installAdvice } from '#common/system/distribution';
-import { kvmProblem } from '#compute-hooks';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import type { Finding } from './findings.ts';
-
-export async function firewallFindings(role: 'gateway' | 'compute'): Promise<Finding[]> {
-  if (findNetworkObstacle() !== undefined) return [];
-  try {
-    return (await firewallProblems())
-      .filter(({ gatewayOnly }) => role === 'gateway' || !gatewayOnly)
-      .map(({ cause, remedy }) => ({ what: cause, do: remedy }));
-  } catch (error) {
-    if (!isFailure(error)) throw error;
-    return [
-      { what: `The firewall could not be checked: ${error.sentence}`, do: 'nft list ruleset' },
-    ];
-  }
-}
-
-export function resolverFindings({ outsideAccess, dnsServers }: NetworkSettings): Finding[] {
-  if (!outsideAccess || guestResolvers(dnsServers).length > 0) return [];
-  return [
-    {
-      what: 'Servers get no name server, because they can reach none of the resolvers of this host',
-      do: 'pileus settings set network.dnsServers ADDRESS',
-    },
-  ];
-}
-
-export async function sandboxFindings(): Promise<Finding[]> {
-  const problem = findNetworkObstacle() === undefined ? await sandboxProblem() : undefined;
-  if (problem === undefined) return [];
-  return [
-    {
-      what: `bubblewrap cannot start a sandbox, which load balancers, VPNs and container images need: ${problem}`,
-      do: "find the denial of AppArmor or SELinux: journalctl --boot --grep 'DENIED|avc: +denied'",
-    },
-  ];
-}
 
 const addressesOf = async (name: string): Promise<string[]> =>
   (await lookup(name, { all: true })).map(({ address }) => address);
@@ -68,11 +28,11 @@ export async function hostNameFindings(host: string, resolve = addressesOf): Pro
 }
 
 /** Hosts that work, but slowly. */
-export function speedWarnings({
+export async function speedWarnings({
   accelerators = {},
   datapaths = {},
   checksums = {},
-}: Partial<CloudStatus>): string[] {
+}: Partial<CloudStatus>): Promise<string[]> {
   const hostsWith = (value: string, byHost: Readonly<Record<string, string>>): string =>
     Object.keys(byHost)
       .filter((host) => byHost[host] === value)
@@ -81,6 +41,7 @@ export function speedWarnings({
   const inUserspace = hostsWith('userspace', datapaths);
   const warnings: string[] = [];
   if (emulating !== '') {
+    const { kvmProblem } = await import('#compute-hooks');
     const cause = kvmProblem() ?? 'check /dev/kvm and the setting compute.accelerator there';
     warnings.push(`servers on ${emulating} are emulated, which is much slower than KVM: ${cause}`);
   }

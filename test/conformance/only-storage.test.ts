@@ -28,6 +28,11 @@ afterAll(() => fs.rmSync(scratch, { recursive: true, force: true }));
 const secret = 'not/in+any=lög';
 const first = { PILEUS_ACCESS_KEY: 'minioadmin', PILEUS_SECRET_KEY: secret };
 
+const noting = (file: string) => ({
+  NOTED_MODULES: file,
+  NODE_OPTIONS: `--import ${join(root, 'test/support/note-modules.ts')}`,
+});
+
 /** Runs in the foreground until `meanwhile` is done, then sends SIGTERM. */
 async function inForeground(
   [program = '', ...main]: readonly string[],
@@ -35,9 +40,8 @@ async function inForeground(
   meanwhile: () => Promise<void>,
 ) {
   const noted = join(fs.mkdtempSync(join(scratch, 'run-')), 'modules');
-  const hook = join(root, 'test/support/note-modules.ts');
   const child = spawn(program, [...main, 'up', '--foreground', ...args], {
-    env: { ...process.env, ...env, NOTED_MODULES: noted, NODE_OPTIONS: `--import ${hook}` },
+    env: { ...process.env, ...env, ...noting(noted) },
   });
   const ended = once(child, 'close');
   let output = '';
@@ -115,6 +119,11 @@ describe('in the foreground, with a key and buckets from the environment', () =>
         replicas: 1,
         missingRequirements: [],
       });
+      const noted = join(scratch, 'doctor-modules');
+      await pileus(['doctor', '--data', data], { env: noting(noted) });
+      const ofDoctor = sourcesIn(fs.readFileSync(noted, 'utf8').split('\n'));
+      expect(ofDoctor).toContain('cli/doctor/findings.ts');
+      expect(ofDoctor.filter(isOptional)).toEqual([]);
     });
     expect(ran).toMatchObject({ code: 0, isJoined: true });
     expect(ran.output).not.toMatch(/warning|copies/);
