@@ -123,9 +123,8 @@ export class Dispatcher {
     const planned = this.planned.get(instance.id);
     const digest = planned && planned.stored.version >= stored.version ? planned.digest : 'none';
     const isUp = (planned ?? instance).ports.every(({ id }) => this.parts.core.observed.isUp(id));
-    const lost = poller?.state === 'outdated' ? outdatedHost : lostHost;
     const reported = report?.assigned === digest ? report.error : undefined;
-    const error = this.isOverdue(instance.host) ? lost : reported;
+    const error = this.isOverdue(instance.host) ? lostHost : reported;
     const isActive = report?.applied === digest && isUp;
     return {
       ...instance,
@@ -264,6 +263,5 @@ export class Dispatcher {
 }
 
 const noHost =
-  'No running host of this release reaches its networks and has enough free memory: ask an operator to check `pileus status` and `pileus host list`';
+  'No running host reaches its networks and has enough free memory: ask an operator to check `pileus status` and `pileus host list`';
 const lostHost = 'Its host is unreachable: ask an operator to check `pileus status`';
-const outdatedHost = 'Its host runs a release without network functions: ask for an upgrade';

@@ -1,5 +1,5 @@
 /** Polls one host for reports, and sends it the assignments that it is missing. */
-import { isFailure, messageOf, type Timer } from '#common';
+import { messageOf, type Timer } from '#common';
 import type { NetworkCore } from '../core.ts';
 import type { FunctionHost, Report } from '../host/functions/messages.ts';
 import type { PlannedInstance } from './assignments.ts';
@@ -21,8 +21,7 @@ const retryMs = 1_000;
 export class HostPoller {
   readonly host: FunctionHost;
   readonly reports = new Map<string, Report>();
-  /** `outdated`: the host's release does not support network functions. */
-  state: 'new' | 'ready' | 'failing' | 'outdated' = 'new';
+  state: 'new' | 'ready' | 'failing' = 'new';
   private readonly parts: PollerParts;
   private readonly sent = new Map<string, string>();
   private readonly acknowledged = new Map<string, string>();
@@ -38,7 +37,7 @@ export class HostPoller {
 
   /** A host without instances is polled once, to remove any left from before it disconnected. */
   wake(delayMs = 0): void {
-    if (this.isClosed || this.running !== undefined || this.state === 'outdated') return;
+    if (this.isClosed || this.running !== undefined) return;
     if (this.isEmpty && this.parts.planned().length === 0) return;
     this.timer?.cancel();
     this.timer = this.parts.core.clock.after(delayMs, () => {
@@ -59,10 +58,9 @@ export class HostPoller {
 
   private failed(error: unknown): number {
     const { core, hostname: host } = this.parts;
-    const state = isFailure(error) && error.code === 'no-such-call' ? 'outdated' : 'failing';
-    if (state === 'failing' && this.state !== state && this.parts.planned().length > 0)
+    if (this.state !== 'failing' && this.parts.planned().length > 0)
       core.log.warn({ host }, `failed to poll a host's network functions: ${messageOf(error)}`);
-    this.state = state;
+    this.state = 'failing';
     return retryMs;
   }
 
