@@ -43,6 +43,7 @@ test('transfers that do not fit wait, then are refused, and leave room for other
   expect(tally(slow)).toEqual({ running: 19, waiting: 31, busy: 50 });
   await clock.advance(20_000);
   expect(tally(slow)).toEqual({ running: 19, busy: 81 });
+  expect(memory.refusals).toBe(81);
   for (const { transfer } of slow) transfer.end();
   expect([memory.transfers.inUse, memory.transfers.waiting]).toEqual([0, 0]);
 });
@@ -81,6 +82,7 @@ test('unread bodies count from their arrival', async () => {
   const { clock, memory, flood } = world();
   const fits = Array.from({ length: 100 }, () => memory.begin('a').tryReceive(8 * mib));
   expect(fits.filter(Boolean)).toHaveLength(72);
+  expect(memory.refusals).toBe(28);
   expect(memory.begin('a').tryReceive(100)).toBe(true);
   flood('b', 3);
   const late = expect(memory.begin('a').need(mib)).rejects.toThrow(withCode('too-many-waiting'));

@@ -62,6 +62,11 @@ export class MemoryBudget {
   /** For buffers that make a transfer faster. Nothing waits for it. */
   readonly spare: Shares;
   readonly connections: ConnectionMemory;
+  /** Of transfers, since the start. */
+  refusals = 0;
+  private readonly countRefusal = () => {
+    this.refusals += 1;
+  };
   private readonly jobs: JobMemory;
   private readonly options: MemoryBudgetOptions;
   private uncheckedBytes = 0;
@@ -81,7 +86,7 @@ export class MemoryBudget {
 
   /** Begins a client's request, which holds nothing yet. */
   begin(tenant: string): Transfer {
-    return new Transfer(this.transfers, this.options.clock, tenant);
+    return new Transfer(this.transfers, this.options.clock, tenant, this.countRefusal);
   }
 
   /** Takes `bytesMax` for the current request's tenant, or a half, a quarter … or nothing. */

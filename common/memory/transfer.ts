@@ -37,13 +37,15 @@ export class Transfer {
   onScarce: (() => void) | undefined;
   private readonly gate: FairGate;
   private readonly clock: Clock;
+  private readonly onRefused: () => void;
   private held: { readonly tenant: string; readonly bytes: number } | undefined;
   private waiting: Promise<void> | undefined;
   private onWait: (() => void) | undefined;
   private isEnded = false;
 
-  constructor(gate: FairGate, clock: Clock, tenant: string) {
+  constructor(gate: FairGate, clock: Clock, tenant: string, onRefused = () => {}) {
     this.gate = gate;
+    this.onRefused = onRefused;
     this.clock = clock;
     this.tenant = tenant;
   }
@@ -61,7 +63,10 @@ export class Transfer {
   tryReceive(length = unreadBodyBytesMax): boolean {
     if (length <= reservedBytesMin) return true;
     const wanted = { tenant: this.tenant, bytes: Math.min(length, unreadBodyBytesMax) };
-    if (!this.gate.tryEnter(wanted.tenant, wanted.bytes)) return false;
+    if (!this.gate.tryEnter(wanted.tenant, wanted.bytes)) {
+      this.onRefused();
+      return false;
+    }
     this.held = wanted;
     return true;
   }
@@ -104,6 +109,7 @@ export class Transfer {
     try {
       await this.gate.enter(tenant, late.signal, bytes);
     } catch (cause) {
+      this.onRefused();
       throw isFailure(cause) ? memoryInUse(cause) : cause;
     } finally {
       timer.cancel();

@@ -1,7 +1,8 @@
 /** Turns and rate limits, on a virtual clock. A round is one turn of the event loop. */
+
 import { setImmediate as nextRound } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
+import { createMetrics, defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
 import { withCode } from '#common/testing/failures';
 import { createObjectService, type Rates, withRates } from '#objects';
 import { createMemoryCluster } from '../../objects/testing/memory-cluster.ts';
@@ -19,7 +20,7 @@ async function createWorld() {
   const { tables, blobs } = createMemoryCluster(seededRandom(2), clock);
   const settings = defaultsOf(proxySettings);
   const objects = createObjectService({ tables, blobs, settings, ...shared });
-  const admission = createAdmission(objects, shared);
+  const admission = createAdmission(objects, { ...shared, metrics: createMetrics() });
   for (const name of ['site', 'other'])
     await objects.containers.create({ account: 'busy', name, globalName: true });
   const payerOf = async (caller: string | undefined, bucket = '') =>
@@ -56,7 +57,18 @@ async function createWorld() {
     }));
     await objects.accounts.peek('busy');
   };
-  return { clock, objects, payerOf, turnOf, flood, rounds, pass, visit, limit };
+  return {
+    meters: admission.meters,
+    clock,
+    objects,
+    payerOf,
+    turnOf,
+    flood,
+    rounds,
+    pass,
+    visit,
+    limit,
+  };
 }
 
 test('a tenant never waits while it is alone, also after another has left', async () => {
@@ -205,7 +217,7 @@ test('a download under a low limit arrives whole, in pieces that do not wait lon
 });
 
 test('requests wait for a limit, and are refused far beyond it', async () => {
-  const { limit, turnOf, pass } = await createWorld();
+  const { meters, limit, turnOf, pass } = await createWorld();
   await limit({ requests: 10 });
   let started = 0;
   for (let at = 0; at < 201; at++)
@@ -217,6 +229,8 @@ test('requests wait for a limit, and are refused far beyond it', async () => {
   );
   await pass(5_001);
   expect(started).toBe(60);
+  expect(meters.refused).toMatchObject({ 'rate-limit': { value: 1 }, concurrency: { value: 0 } });
+  expect(meters.waitedSeconds['rate-limit'].value).toBeCloseTo(127.5, 0);
 });
 
 test("a bucket's limit of bytes applies to a running transfer, and to no other bucket", async () => {

@@ -1,6 +1,8 @@
 /** What the S3 and Swift listeners of one worker share to admit requests (DESIGN.md). */
-import { type Clock, FairGate } from '#common';
+
+import { type Clock, FairGate, type Metrics } from '#common';
 import type { ObjectService, QuotaService } from '#objects';
+import { type AdmissionMeters, admissionMetersOn } from './admission-meters.ts';
 import { Contention, type ContentionParts } from './contention.ts';
 import { Payers } from './find-payer.ts';
 import { Scheduler } from './scheduler.ts';
@@ -13,6 +15,7 @@ export interface Admission {
   /** Bounds the running parts of all requests that fan out, also of a tenant that is alone. */
   readonly parts: FairGate;
   readonly quotas: Pick<QuotaService, 'spend'>;
+  readonly meters: AdmissionMeters;
 }
 
 /** Well below the calls that a device accepts from one worker. */
@@ -20,7 +23,7 @@ const partsInFlightMax = 384;
 
 export function createAdmission(
   objects: Pick<ObjectService, 'accounts' | 'containers' | 'quotas'>,
-  parts: ContentionParts,
+  parts: ContentionParts & { readonly metrics: Metrics },
 ): Admission {
   const { clock, log } = parts;
   return {
@@ -35,5 +38,6 @@ export function createAdmission(
       waitingMax: Number.POSITIVE_INFINITY,
     }),
     quotas: objects.quotas,
+    meters: admissionMetersOn(parts.metrics),
   };
 }

@@ -5,12 +5,14 @@
  * Invariant: a request gives up its hold before it waits for anything but its own work: a client, a
  * limit or another step. So no wait can depend on the waiter.
  */
+
 import { Buffer } from 'node:buffer';
 import { isDeepStrictEqual } from 'node:util';
 import { Failure } from '#common';
 import type { RateLimit, Spending } from '#objects';
 import type { Exchange, Reply } from '../exchange.ts';
 import type { Admission } from './admission.ts';
+import type { RefusalReason, WaitReason } from './admission-meters.ts';
 import { costOfBytes, costs } from './costs.ts';
 import { nobody, type Payer } from './find-payer.ts';
 import { inPieces } from './in-pieces.ts';
@@ -53,7 +55,8 @@ export class RequestTurn implements Turn, BodyPace {
   }
 
   /** A refusal takes a turn too, or a client that retries at once would get ahead by it. */
-  async refuse(message: string): Promise<never> {
+  async refuse(reason: RefusalReason, message: string): Promise<never> {
+    this.admission.meters.refused[reason].value += 1;
     await this.step(costs.read);
     throw new Failure('busy', 'too-many-waiting', message);
   }
@@ -123,6 +126,7 @@ export class RequestTurn implements Turn, BodyPace {
     if (!(await this.spend(this.payer.isStranger ? nothing : amount, backlogMsMax))) {
       this.owed = nothing;
       await this.refuse(
+        'rate-limit',
         'The rate limit of the project or bucket is exceeded. Retry with lower concurrency, or ask for a higher limit',
       );
     }
@@ -163,7 +167,8 @@ export class RequestTurn implements Turn, BodyPace {
     const limits = this.payer.limits();
     if (limits.length === 0) return true;
     const waitMs = await this.admission.quotas.spend(limits, amount, msMax);
-    if (waitMs !== null && waitMs > 0) await this.queued(this.sleepUnder(limits, waitMs));
+    if (waitMs !== null && waitMs > 0)
+      await this.queued(this.sleepUnder(limits, waitMs), 'rate-limit');
     return waitMs !== null;
   }
 
@@ -205,13 +210,14 @@ export class RequestTurn implements Turn, BodyPace {
     return contention.note(this.payer.tenant, clock.monotonicMs());
   }
 
-  private async queued<T>(waiting: Promise<T>): Promise<T> {
+  private async queued<T>(waiting: Promise<T>, reason: WaitReason = 'turn'): Promise<T> {
     const { exchange, admission } = this;
     if (this.waiting++ === 0) this.waitingSinceMs = admission.clock.monotonicMs();
     const result = await waiting;
-    if (--this.waiting === 0)
-      exchange.queuedMs =
-        (exchange.queuedMs ?? 0) + admission.clock.monotonicMs() - this.waitingSinceMs;
+    if (--this.waiting > 0) return result;
+    const waitedMs = admission.clock.monotonicMs() - this.waitingSinceMs;
+    exchange.queuedMs = (exchange.queuedMs ?? 0) + waitedMs;
+    admission.meters.waitedSeconds[reason].value += waitedMs / 1000;
     return result;
   }
 }

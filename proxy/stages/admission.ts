@@ -24,7 +24,10 @@ export function createAdmissionStage(options: PipelineOptions): Stage {
     return requests;
   };
   return async (exchange, next) => {
-    if (inFlight >= 2 * requestsInFlightMax) return await options.refuse(503, 'busy');
+    if (inFlight >= 2 * requestsInFlightMax) {
+      admission.meters.refused.concurrency.value += 1;
+      return await options.refuse(503, 'busy');
+    }
     inFlight += 1;
     let isCounted = true;
     let tenant: string | undefined;
@@ -43,6 +46,7 @@ export function createAdmissionStage(options: PipelineOptions): Stage {
       if (count(tenant, 1) > fewMax && inFlight > requestsInFlightMax) {
         leave();
         return own.refuse(
+          'concurrency',
           'Too many requests of this project or bucket are in progress. Retry with lower concurrency',
         );
       }

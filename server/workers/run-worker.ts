@@ -1,5 +1,7 @@
 /** A worker other than the main thread. It opens stores and servers when the main thread calls. */
+
 import { createMetrics, metricsAsText, type Net, ThreadCalls, WorkHealth } from '#common';
+import { meterMemory } from '#common/memory/memory-metrics';
 import type { HandoverNet } from '#common/threads/socket-handover';
 import type { ThreadTransport } from '#common/threads/thread-calls';
 import { dataFolder } from '#membership/folder/data-folder';
@@ -37,6 +39,7 @@ export function runWorker(
     .child({ worker: self });
   const metrics = createMetrics();
   meterWorker(self, metrics);
+  meterMemory(() => memory, metrics);
   const context = { clusterId, name, settings, log, metrics, work, machine, clock, random, net };
   const threads = new ThreadCalls(transport);
   const workers = workerShare(threads, counters, machine);

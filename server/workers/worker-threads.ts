@@ -8,6 +8,7 @@ import {
   randomHex,
   type Undo,
 } from '#common';
+import { meterMemory } from '#common/memory/memory-metrics';
 import { slowCallsMemory } from '#common/work/slow-calls';
 import { areOnHardDisks } from '#membership/disks/examine-disks';
 import type { DataFolder } from '#membership/folder/data-folder';
@@ -46,6 +47,7 @@ export async function startWorkers(
 ): Promise<ServerContext> {
   const { clusterId, name, settings, log, clock, machine } = context;
   meterWorker(0, context.metrics);
+  meterMemory(() => context.log.memory, context.metrics);
   const [usual = 1, fewer = 1] = [false, true].map((hasHardDisks) =>
     workerCount(settings, { ...machine, devices, hasHardDisks }),
   );
