@@ -82,8 +82,8 @@ export function registerFailoverMetrics(
     'On the controller: WAL that a streaming standby has not received.',
     (one) => {
       for (const { name, lagBytes } of ifController()?.replicas ?? [])
-        if (lagBytes !== undefined) one.set({ member: name }, lagBytes);
+        if (lagBytes !== undefined) one.set({ node: name }, lagBytes);
     },
-    ['member'],
+    ['node'],
   );
 }

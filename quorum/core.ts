@@ -1,4 +1,5 @@
 /** Shared state of the cluster client: replicas, clocks, deadlines, settings and counters. */
+
 import {
   backoffMs,
   type Clock,
@@ -8,6 +9,7 @@ import {
   type Metrics,
   type Random,
 } from '#common';
+import { deviceName } from '#common/device-name';
 import type { SlowCalls } from '#common/work/slow-calls';
 import type { DeviceService } from '#wire';
 import { absentDevice } from './absent-device.ts';
@@ -157,11 +159,11 @@ export class Core {
 
   private addReplica(device: number, service: DeviceService): Replica {
     const onFailure = (failed: number, error: unknown) => {
-      this.counters.deviceFailures.inc({ device: failed });
+      this.counters.deviceFailures.inc({ device: deviceName(failed) });
       this.log.debug({ device: failed, err: error }, 'device request failed');
     };
     const { clock, wheel, settings } = this;
-    const onLeftBehind = () => this.counters.stragglers.inc({ device });
+    const onLeftBehind = () => this.counters.stragglers.inc({ device: deviceName(device) });
     const replica = new Replica({
       device,
       service,

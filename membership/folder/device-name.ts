@@ -1,3 +1,3 @@
-/** The name of a device, and of its folder in `devices/`. */
+/** A device's folder in `devices/` has its name. */
 
-export const deviceName = (id: number): string => `d${id + 1}`;
+export { deviceName } from '#common/device-name';

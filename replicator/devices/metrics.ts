@@ -1,5 +1,7 @@
 /** The replicator's metrics. The coordinator reports cluster totals, and other machines zero. */
+
 import { Gauge, type Metrics } from '#common';
+import { deviceName } from '#common/device-name';
 import type { Layout } from './layout.ts';
 import type { ReplicatorStatus } from './replicator.ts';
 
@@ -107,7 +109,8 @@ export function declareMetrics(
     registers: [metrics],
     collect() {
       this.reset();
-      for (const { device, readBytes, writtenBytes } of layout.peers) {
+      for (const { device: id, readBytes, writtenBytes } of layout.peers) {
+        const device = deviceName(id);
         if (readBytes > 0) this.set({ device, direction: 'read' }, readBytes);
         if (writtenBytes > 0) this.set({ device, direction: 'written' }, writtenBytes);
       }

@@ -1,10 +1,10 @@
 /** Per-device metrics. */
 import { Gauge, type Metrics } from '#common';
 import type { DeviceStatus } from '#wire';
-import type { DeviceIdentity } from './identity.ts';
 
 export interface WatchedDevice {
-  readonly identity: DeviceIdentity;
+  /** As in `pileus disk list`. */
+  readonly name: string;
   statusNow(): DeviceStatus;
 }
 
@@ -51,10 +51,7 @@ function declare(metrics: Metrics, devices: ReadonlySet<WatchedDevice>): void {
       collect() {
         this.reset();
         for (const device of devices)
-          this[isShared ? 'set' : 'inc'](
-            { device: device.identity.device },
-            device.statusNow()[field],
-          );
+          this[isShared ? 'set' : 'inc']({ device: device.name }, device.statusNow()[field]);
       },
     });
   }

@@ -43,6 +43,8 @@ export interface DeviceParts {
 }
 
 export interface DeviceDependencies {
+  /** Of the device, which is that of its folder. */
+  readonly name: string;
   readonly folder: string;
   readonly settings: StorageNodeSettings;
   readonly clock: Clock;

@@ -81,6 +81,7 @@ const dayMs = 86_400_000;
 
 export class DiskDevice implements DeviceStore {
   readonly identity: DeviceIdentity;
+  readonly name: string;
   private readonly parts: DeviceParts;
   private readonly clock: Clock;
   private readonly admission: Admission;
@@ -95,6 +96,7 @@ export class DiskDevice implements DeviceStore {
   constructor(parts: DeviceParts, around: DeviceDependencies) {
     this.parts = parts;
     this.identity = parts.identity;
+    this.name = around.name;
     this.clock = around.clock;
     this.metrics = around.metrics;
     this.firstMark = 1 + (around.clock.latestUs() % 2 ** 44);

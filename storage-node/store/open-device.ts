@@ -1,5 +1,6 @@
 /** Opens a store: identity, index (which locks the folder), log replay, blob files, workers. */
 
+import { basename } from 'node:path';
 import {
   type Clock,
   type Disk,
@@ -409,6 +410,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   guard.watchFolder();
   const { log: logger, metrics, onIndexDamage: onDamage } = options;
   return new DiskDevice(parts, {
+    name: basename(options.deviceFolder ?? folder),
     folder,
     settings,
     clock,

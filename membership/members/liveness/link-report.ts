@@ -29,12 +29,13 @@ export function linkProblems(
 export function registerLinkMetric(metrics: Metrics, peers: Peers): void {
   new Gauge({
     name: 'pileus_member_link_broken',
-    help: '1 for a running member with which this member has no direct connection.',
-    labelNames: ['member'],
+    help: '1 for a running peer with which this member has no direct connection.',
+    labelNames: ['node', 'peer'],
     registers: [metrics],
     collect() {
       this.reset();
-      for (const member of brokenLinksOf(peers.verdict(), peers.self.name)) this.set({ member }, 1);
+      const node = peers.self.name;
+      for (const peer of brokenLinksOf(peers.verdict(), node)) this.set({ node, peer }, 1);
     },
   });
 }

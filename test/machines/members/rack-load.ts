@@ -1,7 +1,6 @@
 /** Stored objects, probes and repair metrics for members on the loopback. */
 import * as fs from 'node:fs';
 import { fetch } from '#common/testing/http';
-import { deviceName } from '#membership/folder/device-name';
 import { bodyOf } from '../../../bench/bodies.ts';
 import { withNbd } from '../../../cli/storm/nbd-client.ts';
 import type { LoopbackMember } from '../../support/loopback-member.ts';
@@ -109,8 +108,8 @@ export async function repairTraffic(
   for (const [name, member] of members) {
     const headers = { authorization: `Bearer ${member.read('secrets/metrics-token')?.trim()}` };
     const text = await (await fetch(member.url('admin', '/metrics'), { headers })).text();
-    for (const [, id, bytes] of text.matchAll(deviceBytes)) {
-      const [owner] = ownerOf(deviceName(Number(id))) ?? [];
+    for (const [, device = '', bytes] of text.matchAll(deviceBytes)) {
+      const [owner] = ownerOf(device) ?? [];
       // A dead machine's series end when its devices leave the ring.
       if (owner === undefined || owner === name) continue;
       for (const end of [name, owner]) traffic.set(end, (traffic.get(end) ?? 0) + Number(bytes));
@@ -119,7 +118,7 @@ export async function repairTraffic(
   return traffic;
 }
 
-const deviceBytes = /^pileus_replicator_device_bytes\{[^}]*device="(\d+)"[^}]*\} (\S+)$/gm;
+const deviceBytes = /^pileus_replicator_device_bytes\{[^}]*device="(\w+)"[^}]*\} (\S+)$/gm;
 const pathOf = ({ name }: Kind, n: number) => `/bucket-${n % buckets}/${name}-${n}`;
 const range = (length: number) => Array.from({ length }, (_, n) => n);
 
