@@ -55,7 +55,7 @@ export async function openFailover(
       outages: [...problems(), ...status.pending],
       machines: predictMemberLosses(status, members),
     };
-  });
+  }, 'failover');
   member.addJoinStep(joinStep({ clock, problems, pending: () => failover.pendingItems() }));
   member.onCaRotation(async (rotation) => (await modes.mode().replaceCa?.(rotation)) ?? true);
   member.addCalls<typeof failoverCallTable>({

@@ -5,7 +5,7 @@
 import { type Clock, type Logger, reportFailure, reportSuccess, unlessLate } from '#common';
 import type { Compute, EnrolledHosts, HostForecast } from '#compute-hooks';
 import type { Consequence, MachineReport } from '#membership/status/machine-types';
-import type { ControlStatus } from '#membership/status/status-parts';
+import { about, type ControlStatus } from '#membership/status/status-parts';
 import type { MemberHosts } from './members/member-hosts.ts';
 import type { HostSessions } from './sessions.ts';
 
@@ -28,7 +28,8 @@ export function watchHosts(parts: HostStatusParts): () => Promise<Partial<Contro
   return async () => {
     const hosts = await parts.members.list();
     const refusals = [...parts.sessions.refusals(), ...parts.sessions.clocks.problems()];
-    if (hosts.length === 0) return refusals.length === 0 ? {} : { outages: refusals };
+    if (hosts.length === 0)
+      return refusals.length === 0 ? {} : about('compute', { outages: refusals });
     const memberHosts = (await parts.memberHosts?.list()) ?? [];
     const known = await forecasts();
     const machines: MachineReport[] = [];
@@ -53,7 +54,7 @@ export function watchHosts(parts: HostStatusParts): () => Promise<Partial<Contro
           `compute host ${name} is not connected to the controller. If this lasts, see its log`,
       );
     const outages = [...refusals, ...disconnected, ...waitingLines(parts.compute)];
-    return { machines, notes, outages };
+    return about('compute', { machines, notes, outages });
   };
 }
 

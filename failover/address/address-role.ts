@@ -49,7 +49,7 @@ export const addressRole: MemberRole<AddressMember> = async (member, opened) => 
     prepare: async (address) => void open(address),
     held: async () => virtualIp.held,
   });
-  member.addStatus(async () => statusOf(member, virtualIp));
+  member.addStatus(async () => statusOf(member, virtualIp), 'failover');
   member.addCalls<typeof addressCallTable>({
     'address-show': () => report(member, virtualIp),
     'address-set': (request) => setAddress(member, virtualIp, request),

@@ -81,7 +81,7 @@ export function openLease(
     peers.list().flatMap(({ id, name }) => (peers.isReachable(name) ? id : []));
   member.addToControlPlane<HostingMember>(() => ({ hosts: { leases, reachable } }));
   const paused = `the servers on ${peers.self.name} are paused, because its lease has expired. They resume when it reaches a majority of the machines`;
-  member.addStatus(async () => ({ outages: guard.isPaused ? [paused] : [] }));
+  member.addStatus(async () => ({ outages: guard.isPaused ? [paused] : [] }), 'compute');
   return holder;
 }
 

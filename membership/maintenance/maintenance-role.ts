@@ -39,10 +39,12 @@ export const maintenanceRole: MemberRole = async (member, opened) => {
     'upgrade-status': async () => upgrade.report(),
     'upgrade-abort': () => turn.within(() => upgrade.abort()),
   });
-  member.addStatus(async () =>
-    controller() === peers.self.name || !peers.isReachable(controller())
-      ? joinStatus([maintenance.status(), upgrade.status(), drain.status()])
-      : {},
+  member.addStatus(
+    async () =>
+      controller() === peers.self.name || !peers.isReachable(controller())
+        ? joinStatus([maintenance.status(), upgrade.status(), drain.status()])
+        : {},
+    'maintenance',
   );
 
   const { clock, log } = context;
@@ -57,12 +59,12 @@ export const maintenanceRole: MemberRole = async (member, opened) => {
   new Gauge({
     name: 'pileus_machine_maintenance',
     help: '1 for a machine in maintenance, or one that a rolling upgrade is restarting.',
-    labelNames: ['machine'],
+    labelNames: ['node'],
     registers: [context.metrics],
     collect() {
       const machine = findOutOfService(member.shared);
       this.reset();
-      if (machine !== undefined) this.set({ machine }, 1);
+      if (machine !== undefined) this.set({ node: machine }, 1);
     },
   });
 };

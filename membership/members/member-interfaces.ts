@@ -1,4 +1,5 @@
 /** The interfaces that a member offers to its roles, including those of `failover/`. */
+
 import type { Duplex } from 'node:stream';
 import type { Undo } from '#common';
 import type { Cluster } from '#quorum';
@@ -14,6 +15,7 @@ import type { Membership } from '../membership.ts';
 import type { BaseAddress } from '../ports.ts';
 import type { MemberEntry } from '../record/cluster-record.ts';
 import type { CloudStatus } from '../status/cloud-status.ts';
+import type { ProblemKind } from '../status/problem-kinds.ts';
 import type { ControlStatus } from '../status/status-parts.ts';
 import type { RingControl } from './controller/ring-control.ts';
 import type { Verdict } from './liveness/verdict.ts';
@@ -169,7 +171,7 @@ export interface MemberContext {
   /** Whether this member can serve objects and is not about to stop (`/health/serving`). */
   isServing(): boolean;
   /** `status` merges all members' parts, so a line about one machine must name it. */
-  addStatus(part: () => Promise<Partial<ControlStatus>>): void;
+  addStatus(part: () => Promise<Partial<ControlStatus>>, kind?: ProblemKind): void;
   /** Operator calls that run on the member where the command is typed. */
   addCalls<Table extends CallTable = typeof membershipCallTable>(
     handlers: Partial<HandlersOf<NoInfer<Table>>>,

@@ -9,7 +9,7 @@ import { activeMembers } from '../record/cluster-record.ts';
 import type { CloudStatus } from '../status/cloud-status.ts';
 import { remoteWaitMs } from '../status/device-status.ts';
 import type { NodeJob, NodeWork } from '../status/peer-work.ts';
-import { type ControlStatus, joinStatus } from '../status/status-parts.ts';
+import { about, type ControlStatus, joinStatus } from '../status/status-parts.ts';
 import type { ControllerClient } from './controller/controller-client.ts';
 import { linkProblems } from './liveness/link-report.ts';
 import { brokenLinksOf, stateIn } from './liveness/verdict.ts';
@@ -97,11 +97,13 @@ export class MemberStatus {
   async control(): Promise<ControlStatus> {
     const { core, local, controller } = this.parts;
     const [plane, own, others] = await Promise.all([
-      core.record.isLeading ? local.status() : { outages: [`the ${controller.problem()}`] },
+      core.record.isLeading
+        ? local.status()
+        : about('failover', { outages: [`the ${controller.problem()}`] }),
       this.ownPart(),
       this.gather((peer) => peer.part()),
     ]);
-    const all = joinStatus([plane, this.membersPart(), own, ...others]);
+    const all = joinStatus([plane, about('cluster', this.membersPart()), own, ...others]);
     return {
       ...all,
       faults: [...new Set(all.faults)],
@@ -153,7 +155,7 @@ export class MemberStatus {
     });
     const roles = await Promise.all(this.roles.map((part) => part().catch(failed)));
     const problems = files.refusals.map((why) => `on ${name}, ${why}`);
-    return joinStatus([...roles, { problems }]);
+    return joinStatus([about('cluster', joinStatus([...roles, { problems }]), name)]);
   }
 
   private missingQuorum(): string[] {

@@ -17,6 +17,7 @@ import type {
   SpaceStatus,
 } from './machine-types.ts';
 import type { NodeJob, NodeWork } from './peer-work.ts';
+import type { Problem } from './problem-kinds.ts';
 
 export interface CloudServiceStatus {
   readonly name: string;
@@ -162,6 +163,8 @@ export interface CloudStatus {
   /** Unhealthy for reasons that do not affect requests: `/health` still answers 200. */
   readonly degraded: boolean;
   readonly problems: readonly string[];
+  /** `problems`, each with its kind and subject. A controller of release 0.6 omits it. */
+  readonly problemDetails?: readonly Problem[];
   /** Those of `problems` that concern a device or its machine. */
   readonly problemsByDevice: Readonly<Record<string, readonly string[]>>;
   /** Failing background work of this process and its peers. `problems` lists it too. */

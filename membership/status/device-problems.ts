@@ -1,12 +1,13 @@
 /** The problems that `status` lists about single devices, each with its remedy. Pure. */
+
 import { printable } from '#common';
 import type { Drive } from '#wire';
 import { advice } from '../advice/advice.ts';
 import type { RingDeviceStatus } from './cloud-status.ts';
 import type { ClusterMachineStatus } from './machine-types.ts';
+import type { Problem } from './problem-kinds.ts';
 
-export interface DeviceProblem {
-  readonly text: string;
+export interface DeviceProblem extends Problem {
   /** While every partition has a quorum, even a single machine's `/health` answers 200. */
   readonly isTolerated: boolean;
   /** The devices that it is about. */
@@ -36,6 +37,8 @@ interface Setting extends DeviceProblemContext {
   readonly replace: string;
 }
 
+type Finding = Pick<DeviceProblem, 'text' | 'isTolerated'>;
+
 type Located = Pick<RingDeviceStatus, 'node'>;
 
 interface Place extends Pick<Setting, 'there'> {
@@ -62,6 +65,8 @@ export function deviceProblems(
     const title = `${isCluster ? `on ${node}, ` : ''}device ${name}`;
     return problemsOf(device, { ...around, there, replace }).map(({ text, isTolerated }) => ({
       text: printable(`${title} ${text}`),
+      kind: 'device',
+      subject: name,
       isTolerated,
       devices: [name],
     }));
@@ -79,7 +84,7 @@ function locationOf({ disk, lastDisk }: Pick<RingDeviceStatus, 'disk' | 'lastDis
   return details.length === 0 ? '' : ` (${details.join(', ')})`;
 }
 
-function problemsOf(device: RingDeviceStatus, setting: Setting): DeviceProblem[] {
+function problemsOf(device: RingDeviceStatus, setting: Setting): Finding[] {
   const { name, refilled, quarantined, disk } = device;
   const problems = stateProblems(device, setting);
   if (problems.length === 0 && setting.suspended.has(name))
@@ -110,7 +115,7 @@ function problemsOf(device: RingDeviceStatus, setting: Setting): DeviceProblem[]
   return problems;
 }
 
-function stateProblems(device: RingDeviceStatus, setting: Setting): DeviceProblem[] {
+function stateProblems(device: RingDeviceStatus, setting: Setting): Finding[] {
   const { name, condition, state } = device;
   const { there } = setting;
   const location = locationOf(device);
@@ -163,7 +168,7 @@ function lastResortOf(device: RingDeviceStatus, setting: Setting): string {
   return `. If the disk is lost for good, ${remedy}`;
 }
 
-function diskProblem(device: RingDeviceStatus, setting: Setting): DeviceProblem {
+function diskProblem(device: RingDeviceStatus, setting: Setting): Finding {
   const { condition, disk } = device;
   const service = disk?.isSetAside ? 'is set aside' : 'stays in service because quorums need it';
   const cause = condition === 'slow' ? 'its other load and its cable' : 'its cable';
@@ -177,7 +182,7 @@ function refillProblem(
   name: string,
   { done, partitions, rolledBack }: NonNullable<RingDeviceStatus['refilled']>,
   { blockedRefills, recovery, isRepairEnabled }: Setting,
-): DeviceProblem {
+): Finding {
   const what =
     rolledBack === true
       ? 'went back to an earlier state, as after the restore of a snapshot, and is being refilled'
@@ -207,15 +212,15 @@ const restartOf = (device: RingDeviceStatus, setting: Setting): string =>
 
 const failsSmart = ({ smart }: Drive): boolean => smart?.passed === false;
 
-function severe(what: string, remedy: string): DeviceProblem {
+function severe(what: string, remedy: string): Finding {
   return { text: `${what}. Remedy: ${remedy}`, isTolerated: false };
 }
 
-function tolerated(what: string, remedy: string): DeviceProblem {
+function tolerated(what: string, remedy: string): Finding {
   return { ...severe(what, remedy), isTolerated: true };
 }
 
-function fullProblem(device: RingDeviceStatus, setting: Setting): DeviceProblem {
+function fullProblem(device: RingDeviceStatus, setting: Setting): Finding {
   return severe('is full', `delete data, or ${addDiskRemedy(device, setting)}`);
 }
 

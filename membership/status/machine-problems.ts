@@ -20,8 +20,10 @@ export function machineProblems(
   { machines, redundancy }: MachinesSummary,
   { devices, recovery, erasureCodes }: MachineProblemContext,
 ): DeviceProblem[] {
-  const about = (text: string, names: readonly string[]): DeviceProblem => ({
+  const about = (text: string, names: readonly string[], machine?: string): DeviceProblem => ({
     text,
+    kind: machine === undefined ? 'quorum' : 'node',
+    subject: machine,
     isTolerated: false,
     devices: names,
   });
@@ -32,13 +34,13 @@ export function machineProblems(
     // The compute service reports its own hosts.
     if (machine.kind === 'compute' || machine.state === 'up' || machines.length === 1) return [];
     if (machine.state === 'down')
-      return about(downProblem(machine, recovery === undefined), machine.devices);
+      return about(downProblem(machine, recovery === undefined), machine.devices, machine.name);
     // A refill, a full device and a loss have lines of their own, which say what blocks repair.
     const isBehind = ({ node, condition }: RingDeviceStatus) =>
       node === machine.name && condition === 'catching-up';
     if (recovery !== undefined || !devices.some(isBehind)) return [];
     const text = `machine ${machine.name} is catching up on writes that it may have missed: ${percent} %. Remedy: wait before stopping another machine`;
-    return about(text, machine.devices);
+    return about(text, machine.devices, machine.name);
   });
   const unusable = devices.flatMap(({ name, condition }) => (condition === 'ok' ? [] : name));
   if (unavailable > 0)

@@ -8,6 +8,7 @@ import type {
 } from './cloud-status.ts';
 import type { MachineReport } from './machine-types.ts';
 import type { NodeJob } from './peer-work.ts';
+import { ofKind, type Problem, type ProblemKind } from './problem-kinds.ts';
 
 export interface ControlStatus extends Pick<CloudStatus, 'accelerators' | 'datapaths'> {
   /** These make the cloud unhealthy. */
@@ -16,6 +17,8 @@ export interface ControlStatus extends Pick<CloudStatus, 'accelerators' | 'datap
   readonly outages: readonly string[];
   /** These are listed as problems, and do not affect health. */
   readonly problems: readonly string[];
+  /** What the lines of these three lists are about. Release 0.6 omits it. */
+  readonly problemDetails?: readonly Problem[];
   readonly repaired: readonly string[];
   readonly notes: readonly string[];
   readonly missingRequirements: readonly MissingRequirement[];
@@ -29,11 +32,25 @@ export interface ControlStatus extends Pick<CloudStatus, 'accelerators' | 'datap
   readonly isDatabaseCopied?: boolean;
 }
 
+/** Describes those problems of `part` that it does not describe itself. */
+export function about(
+  kind: ProblemKind,
+  part: Partial<ControlStatus>,
+  subject?: string,
+): Partial<ControlStatus> {
+  const { faults = [], outages = [], problems = [], problemDetails = [] } = part;
+  const described = new Set(problemDetails.map(({ text }) => text));
+  const others = [...faults, ...outages, ...problems].filter((text) => !described.has(text));
+  if (others.length === 0) return part;
+  return { ...part, problemDetails: [...problemDetails, ...ofKind(kind, others, subject)] };
+}
+
 export function joinStatus(parts: readonly Partial<ControlStatus>[]): ControlStatus {
   return {
     faults: parts.flatMap((part) => part.faults ?? []),
     outages: parts.flatMap((part) => part.outages ?? []),
     problems: parts.flatMap((part) => part.problems ?? []),
+    problemDetails: parts.flatMap((part) => part.problemDetails ?? []),
     repaired: parts.flatMap((part) => part.repaired ?? []),
     notes: parts.flatMap((part) => part.notes ?? []),
     accelerators: Object.assign({}, ...parts.map((part) => part.accelerators)),

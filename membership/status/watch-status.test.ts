@@ -92,7 +92,8 @@ test("work that fails by one project's configuration leaves the cloud healthy", 
 test("a device's problems are its own, and not those that mention its name", async () => {
   const { world, status } = cloudWith([{ ...work, lastError: 'the bucket d1 is too large' }]);
   world.away.add(1);
-  const { problemsByDevice = {} } = await status();
+  const { problemsByDevice = {}, problemDetails } = await status();
+  expect(problemDetails).toContainEqual(expect.objectContaining({ kind: 'device', subject: 'd2' }));
   expect(Object.keys(problemsByDevice)).toEqual(['d2']);
   expect(problemsByDevice.d2).toContainEqual(expect.stringMatching(/^device d2 /));
 });

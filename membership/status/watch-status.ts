@@ -31,7 +31,7 @@ import {
   withBlockedRefills,
   withRebuilds,
 } from './device-status.ts';
-import { workProblem } from './failing-work.ts';
+import { describeWork } from './failing-work.ts';
 import {
   damageOf,
   findLosslessRemedy,
@@ -47,6 +47,7 @@ import { machineProblems, placementProblems, removalProblems } from './machine-p
 import { type MachinesSummary, machineStatus, storageStateOf } from './machine-status.ts';
 import type { FileSystems } from './machine-types.ts';
 import type { NodeJob, NodeWork } from './peer-work.ts';
+import { describeProblems, listProblems, ofKind } from './problem-kinds.ts';
 import { resilienceOf } from './resilience.ts';
 import { downServices, outageText } from './service-problems.ts';
 import { diskLossOf, sharedDriveNotes, sharedDrivesOf } from './shared-drives.ts';
@@ -140,6 +141,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
     if (typeof containers === 'string' && machineReport.redundancy.unavailable === 0)
       storage.push({
         text: `container shards cannot be read: ${containers}. Remedy: correct the problems of the devices`,
+        kind: 'quorum',
         isTolerated: false,
       });
     // All machines see the same devices, so one failed device must not make them all answer 503.
@@ -147,19 +149,22 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       storage.length === 0 ||
       (machineReport.redundancy.unavailable === 0 &&
         (membership.map.nodes.length > 0 || storage.every(({ isTolerated }) => isTolerated)));
-    const problems = [...parts.links.problems()];
+    const described = (texts: readonly string[]) => describeProblems(texts, control.problemDetails);
+    const problems = ofKind('cluster', parts.links.problems());
     const verification = parts.verifier.status();
     const corruptRecords = corruptRecordsOf(parts.replicator.status()).length;
-    problems.push(...lostDataProblems(verification, corruptRecords));
-    problems.push(...control.faults);
+    problems.push(...ofKind('lost-data', lostDataProblems(verification, corruptRecords)));
+    problems.push(...described(control.faults));
     const narrow = widthProblems({ stored, policies }, weightedDevices(membership.view));
     const failingWork = allFailing
       .toSorted((one, other) => rankOf(one) - rankOf(other))
       .slice(0, failingWorkShown);
     const outages = [
-      ...uncheckedLossProblems(verification),
-      ...control.outages,
-      ...downServices(control.services).map(outageText),
+      ...ofKind('lost-data', uncheckedLossProblems(verification)),
+      ...described(control.outages),
+      ...downServices(control.services).flatMap((one) =>
+        ofKind('service', [outageText(one)], one.name),
+      ),
     ];
     const repaired = [...devices.flatMap(repairsOf), ...parts.restored(), ...control.repaired];
     const isImpaired =
@@ -172,15 +177,18 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       healthy: problems.length === 0 && !isImpaired,
       degraded: problems.length === 0 && isServing && isImpaired,
       // A problem in one project's network does not affect the cloud's health.
-      problems: [
-        ...storage.map(({ text }) => text),
+      ...listProblems([
+        ...storage.map(({ text, kind, subject }) => ({ text, kind, subject })),
         ...problems,
         ...outages,
-        ...narrow,
-        ...(parts.ring().state === 'running' ? [] : placementProblems(machineReport)),
-        ...failingWork.map(workProblem),
-        ...control.problems,
-      ],
+        ...ofKind('redundancy', narrow),
+        ...ofKind(
+          'redundancy',
+          parts.ring().state === 'running' ? [] : placementProblems(machineReport),
+        ),
+        ...failingWork.map(describeWork),
+        ...described(control.problems),
+      ]),
       problemsByDevice: problemsByDevice(storage),
       failingWork,
       replicas: membership.map.ring.replicaCount,
@@ -282,7 +290,7 @@ function storageProblems(
   const { erasureCodes } = verdict;
   return [
     ...machineProblems(machineReport, { devices, recovery, erasureCodes }),
-    ...removal.map((text) => ({ text, isTolerated: true })),
+    ...ofKind('redundancy', removal).map((one) => ({ ...one, isTolerated: true })),
     ...deviceProblems(devices, {
       machines: machineReport.machines,
       replicas: map.ring.replicaCount,

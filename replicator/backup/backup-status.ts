@@ -36,6 +36,8 @@ const taskNames = {
 };
 const fullTargetRemedy =
   'if the target is full, shorten the retention to the age of a complete, sound backup. For 7 days, run `pileus backup verify --all --at -7d` and then `pileus backup protect --keep 7d`. Without such a backup, enlarge the target or protect the cloud at another place';
+export const overdueProblem = 'a scheduled backup is overdue. See `pileus backup status`';
+
 const lateUsMin = 3_600_000_000;
 
 export async function readBackupStatus(
@@ -79,7 +81,7 @@ function problemsOf({ protection, restore }: Stored, clock: Clock): string[] {
   const damage = linesOf(`backup ${proof?.id} is damaged in`, proof?.damage);
   return [
     ...errors.map(({ task, message }) => `${taskNames[task]} has failed: ${message}`),
-    ...(isLate ? ['a scheduled backup is overdue. See `pileus backup status`'] : []),
+    ...(isLate ? [overdueProblem] : []),
     ...linesOf('the newest backup could not read', newest?.failures),
     ...damage,
     ...(damage.length > 0 || protection.needsRepair

@@ -1,7 +1,7 @@
 /** Reads the state of the backups for `status` and the metrics, which must answer in an outage. */
 import { type Clock, Gauge, type Logger, type Metrics, messageOf, unlessLate } from '#common';
 import type { BackupRecords } from './backup-records.ts';
-import { type BackupStatus, readBackupStatus } from './backup-status.ts';
+import { type BackupStatus, overdueProblem, readBackupStatus } from './backup-status.ts';
 
 /** Returns the last known state if the present one cannot be read in time. */
 export type BackupWatch = () => Promise<BackupStatus | undefined>;
@@ -18,6 +18,11 @@ const gauges: readonly [string, string, (status: BackupStatus) => number][] = [
     'pileus_backup_proven_timestamp_seconds',
     'When a backup was last read without finding damage; 0 before the first time.',
     ({ protection }) => (protection?.provenUs ?? 0) / 1e6,
+  ],
+  [
+    'pileus_backup_overdue',
+    '1 while `pileus backup status` says that a scheduled backup is overdue.',
+    ({ problems }) => Number(problems.includes(overdueProblem)),
   ],
   [
     'pileus_backup_problems',

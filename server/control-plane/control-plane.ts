@@ -12,7 +12,7 @@ import { findCluster } from '#membership/folder/cluster-file';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { restoreMarkerPath } from '#membership/folder/restore-marker';
 import { addressOf, type BaseAddress } from '#membership/ports';
-import { joinStatus } from '#membership/status/status-parts';
+import { about, joinStatus } from '#membership/status/status-parts';
 import { clientCa } from '#membership/tls/public-tls';
 import { version } from '#membership/version';
 import { accountOf } from '#proxy/authenticator';
@@ -226,11 +226,19 @@ export async function openServices(
       status: async () =>
         joinStatus([
           await services.status(),
-          { notes: await identity.notes(), outages: await access.outages() },
-          {
-            problems: parts.soleLog?.problems() ?? [],
-            isDatabaseCopied: parts.soleLog?.isCurrent ?? context.settings.state.url !== '',
-          },
+          about(
+            'service',
+            { notes: await identity.notes(), outages: await access.outages() },
+            'identity',
+          ),
+          about(
+            'service',
+            {
+              problems: parts.soleLog?.problems() ?? [],
+              isDatabaseCopied: parts.soleLog?.isCurrent ?? context.settings.state.url !== '',
+            },
+            'database',
+          ),
         ]),
     },
     info: () => access.info(),

@@ -11,7 +11,7 @@ import { type OperatorCall, serveControl } from '../operator/server.ts';
 import type { ServerContext } from '../process/context.ts';
 import { listenAdmin } from './admin-listener.ts';
 import type { OpenedDataPlane } from './data-plane.ts';
-import { meterFill } from './overview/fill-metrics.ts';
+import { meterStatus } from './overview/status-metrics.ts';
 
 /** S3 and Swift, at their own ports. */
 export function listenForObjects(plane: OpenedDataPlane, opened: Undo): Promise<ObjectApi> {
@@ -57,9 +57,9 @@ export async function listenForMonitors(
   opened: Undo,
 ): Promise<void> {
   const status = () => members?.hooks()?.status() ?? data.status();
-  const refreshFill = meterFill(status, { metrics, clock, log });
+  const refreshStatus = meterStatus(status, { metrics, clock, log });
   const ofBothPlanes = async () => {
-    await Promise.all([census.refresh(), refreshFill()]);
+    await Promise.all([census.refresh(), refreshStatus()]);
     return (await Promise.all([(await allMetrics()).metrics(), control.metrics()])).join('\n');
   };
   const firstToken = ensureSecret(folder, metricsTokenFile, () => randomHex(random, 24));

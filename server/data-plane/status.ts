@@ -5,9 +5,11 @@ import { restoredFiles } from '#membership/folder/file-copies';
 import { restoredCopyProblems } from '#membership/folder/restored-copy';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { fillOf } from '#membership/status/fill';
+import type { NodeWork } from '#membership/status/peer-work';
+import { listProblems, ofKind } from '#membership/status/problem-kinds';
 import { watchFileSystems } from '#membership/status/shared-file-systems';
 import { spaceOf } from '#membership/status/space';
-import { joinStatus } from '#membership/status/status-parts';
+import { about, joinStatus } from '#membership/status/status-parts';
 import { watchStatus } from '#membership/status/watch-status';
 import type { ListenersTls } from '#membership/tls/public-tls';
 import { guardStatus } from '#membership/witness/guard-status';
@@ -21,6 +23,7 @@ import { addressWarnings } from './address-warnings.ts';
 import type { Backups } from './backup/open-backups.ts';
 import type { Certificates } from './certificates.ts';
 import { meterClocks } from './clock-metrics.ts';
+import { meterNode } from './node-metrics.ts';
 import type { Objects } from './objects.ts';
 import type { Disks } from './open-disks.ts';
 import { projectOf } from './overview/usage-metrics.ts';
@@ -63,9 +66,12 @@ export async function openStatus(
     membership.isMember
       ? {}
       : guardStatus(parts.guard, { machine: undefined, nowUs: context.clock.nowUs() });
-  meterWork(failingWork, context.metrics, context.clock);
+  // As in `pileus node list`.
+  const name = () => membership.member ?? 'controller';
+  const named = (work: NodeWork) => (work.node === context.name ? { ...work, node: name() } : work);
+  meterWork(async () => (await failingWork()).map(named), context.metrics, context.clock);
   const { time } = context;
-  const name = () => membership.member ?? context.name;
+  meterNode(name, context.metrics);
   const ownOffset = () => ({ name: name(), offsetSeconds: time?.offsetSeconds() ?? 0 });
   meterClocks(() => [ownOffset(), ...links.clocks.offsets()], context);
   const clocks = () => [time?.problems() ?? {}, { outages: links.clocks.problems() }];
@@ -85,13 +91,13 @@ export async function openStatus(
     control: async () =>
       joinStatus([
         await control.status(),
-        { problems: restoredCopyProblems(folder) },
-        rollbacks(),
+        about('restore', { problems: restoredCopyProblems(folder) }),
+        about('rollback', rollbacks()),
         membership.isMember ? {} : { repaired: lostWritesLines(parts.gateway.volumes.lostWrites) },
-        ...clocks(),
-        tls?.report() ?? {},
+        about('clock', joinStatus(clocks())),
+        about('certificate', tls?.report() ?? {}),
         { notes: await parts.trust.notes() },
-        await regions.refresh().then(() => regions.status() ?? {}),
+        about('region', await regions.refresh().then(() => regions.status() ?? {})),
       ]),
   });
   const lostLogs = watchLostLogs(parts.gateway, context);
@@ -113,11 +119,14 @@ export async function openStatus(
       ...withFindings(status, lost),
       backup,
       // A failing target does not affect health, which upgrades and maintenance wait for.
-      problems: [
-        ...status.problems,
-        ...lost.map(({ what, remedy }) => `${what} are lost. Remedy: ${remedy}`),
-        ...(backup?.problems ?? []),
-      ],
+      ...listProblems([
+        ...(status.problemDetails ?? []),
+        ...ofKind(
+          'lost-data',
+          lost.map(({ what, remedy }) => `${what} are lost. Remedy: ${remedy}`),
+        ),
+        ...ofKind('backup', backup?.problems ?? []),
+      ]),
       notes: [...status.notes, ...(backup?.notes ?? [])],
       capacity: { ...status.capacity, fill, largestBuckets: largestOf(count) },
       space: count && spaceOf(status, count.total, suspectBytes),

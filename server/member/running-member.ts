@@ -42,6 +42,7 @@ import { Invitations } from '#membership/nodes/invitations';
 import { isCurrentDisk } from '#membership/record/cluster-record';
 import { findOutOfService } from '#membership/record/planned-work';
 import { removalMarksIn } from '#membership/record/removal-marks';
+import { about } from '#membership/status/status-parts';
 import { keepRenewed } from '#membership/tls/certificates';
 import type { OpenedDataPlane } from '../data-plane/data-plane.ts';
 import { publishedEndpoints } from '../interfaces/endpoints.ts';
@@ -170,8 +171,8 @@ export class RunningMember {
       endpoints: () => publishedEndpoints(this.access.endpoints(), only),
       isRingBlocked: () => reconciler.isBlocked,
     });
-    this.status.roles.push(async () => context.time?.cluster?.problems() ?? {});
-    this.status.roles.push(async () => witnesses.status());
+    this.status.roles.push(async () => about('clock', context.time?.cluster?.problems() ?? {}));
+    this.status.roles.push(async () => about('rollback', witnesses.status()));
     this.router = new CallRouter<ControlCalls>({
       ...common,
       random: context.random,
@@ -363,7 +364,8 @@ export class RunningMember {
       ring: ringControl(core, { ...dataPlane, policies }, reconciler),
       status: this.hooks.status,
       isServing: () => this.hooks.whyNotServing() === undefined,
-      addStatus: (part) => this.status.roles.push(part),
+      addStatus: (part, kind = 'cluster') =>
+        this.status.roles.push(async () => about(kind, await part())),
       addCalls: (handlers) => this.router.add('here', handlers),
       addControllerCalls: (handlers) => this.router.add('atController', handlers),
       addToControlPlane: (part) => added.controlParts.push(part),

@@ -2,7 +2,7 @@
 
 import type { Clock, ProcessContext } from '#common';
 import { isFailure, unlessLate } from '#common';
-import { type ControlStatus, joinStatus } from '#membership/status/status-parts';
+import { about, type ControlStatus, joinStatus } from '#membership/status/status-parts';
 import { batchAccountChanges } from '../interfaces/account-changes.ts';
 import { controlWaitMs } from '../interfaces/api-listener.ts';
 import type { ControlPlane } from '../interfaces/plane-interfaces.ts';
@@ -50,7 +50,10 @@ export function remoteControlPlane(
       const own = (await report((control) => control.status())) ?? {
         outages: [`the ${child.problem()}; S3, Swift and attached volumes are not affected`],
       };
-      return joinStatus([own, { processes: isSeparate ? [child.line()] : [] }]);
+      return joinStatus([
+        about('service', own, 'control plane'),
+        { processes: isSeparate ? [child.line()] : [] },
+      ]);
     },
   };
 }

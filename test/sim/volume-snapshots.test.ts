@@ -137,7 +137,7 @@ test('a schedule keeps its count through a restart, and deletes only its own sna
   expect(await names()).toEqual(['auto-mine', 'keeper', '04', '05']);
   expect((await engine.listSnapshots(id)).length).toBe(4);
   expect(await usage()).toEqual({ snapshots: 2, gigabytes: 5 });
-  expect(await cloud.scheduler.status()).toEqual({ problems: [], notes: [] });
+  expect(await cloud.scheduler.status()).toEqual({ problems: [], subjects: [], notes: [] });
 
   const [, , scheduled] = await listed();
   await ask(413, 'PUT', `/snapshots/${scheduled?.id}`, { snapshot: { name: 'a third' } });
@@ -164,12 +164,14 @@ test('a schedule that fails is reported, loses no snapshot, and resumes', async 
   expect((await cloud.scheduler.status()).problems).toEqual([
     expect.stringMatching(`volume ${id} has missed .*T03:00:00Z: The disks are full`),
   ]);
+  expect((await cloud.scheduler.status()).subjects).toEqual([id]);
   const shown = await ask(200, 'GET', `/volumes/${id}/snapshot-schedule`);
   expect(shown.schedule).toMatchObject({ missed: true, failure: refusal.message });
   failing.mockRestore();
   await runAt(9);
   expect(await names()).toEqual(['02', '09']);
   expect(await cloud.scheduler.status()).toEqual({
+    subjects: [],
     problems: [],
     notes: [expect.stringMatching(/from .*T03:00:00Z until .*T09:00/)],
   });

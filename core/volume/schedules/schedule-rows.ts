@@ -137,7 +137,10 @@ export async function scheduleStatus({ db, clock }: VolumeCore) {
       (row) =>
         `${nameOf(row)} missed its scheduled snapshots from ${secondOf(row.missed_at_us)} until ${secondOf(row.resumed_at_us)}`,
     );
-  return { problems: firstOf(problems), notes: firstOf(notes) };
+  // The volumes that the first lines of `problems` name.
+  const named = stopped.length > namedMax + 1 ? stopped.slice(0, namedMax) : stopped;
+  const subjects = named.map((row) => nameOf(row).slice('volume '.length));
+  return { problems: firstOf(problems), subjects, notes: firstOf(notes) };
 }
 
 function firstOf(lines: readonly string[]): string[] {

@@ -4,6 +4,7 @@ import { currentServerUsage } from '#compute-hooks';
 import { beginUsage } from '#core/usage';
 import { startRecovery } from '#hosts/members/recovery-work';
 import { newSiteMarkerPath } from '#membership/folder/restore-marker';
+import { about } from '#membership/status/status-parts';
 import { prepareHost } from '../../host/host-packages.ts';
 import { openCompute } from '../compute/open-compute.ts';
 import { hostStatus, missingRequirementsOf } from '../compute/server-requirements.ts';
@@ -61,15 +62,16 @@ export const open: OpenService<'compute'> = async (parts) => {
           else void compute.answerGuest(request, response, who);
         }),
     },
-    status: async () => ({
-      missingRequirements: await missingRequirementsOf({
-        settings,
-        networks,
-        images: images.local,
-        operations,
+    status: async () =>
+      about('compute', {
+        missingRequirements: await missingRequirementsOf({
+          settings,
+          networks,
+          images: images.local,
+          operations,
+        }),
+        ...(await hostStatus(core.state)),
       }),
-      ...(await hostStatus(core.state)),
-    }),
     startWork: async () => {
       const leases = parts.member?.hosts?.leases;
       // Each member installs its own packages, and is reconciled when it connects.

@@ -1,7 +1,9 @@
 /** The network service (Neutron). */
+
 import { currentFloatingUsage, ExternalTrafficMeter } from '#cloud/network';
 import { findNetworkObstacle } from '#cloud/network/machine/requirements';
 import { beginUsage } from '#core/usage';
+import { about } from '#membership/status/status-parts';
 import { networkCalls, networkProblems, networkRepairs } from '../calls/network-calls.ts';
 import { missingNetworkRequirements } from '../compute/server-requirements.ts';
 import { openNetworks } from '../networks/open-networks.ts';
@@ -36,15 +38,16 @@ export const open: OpenService<'network'> = async (parts) => {
     provides: { networks, outside },
     apis: { '/network': networks.service },
     calls: networkCalls(networks, settings.network),
-    status: async () => ({
-      // The cause and the remedy are among the missing requirements.
-      faults:
-        findNetworkObstacle() === undefined && missingNetworkRequirements(networks).length > 0
-          ? ['networking is required but not running']
-          : [],
-      problems: [...networkProblems(networks), ...(await foreignProblems())],
-      datapaths: findNetworkObstacle() === undefined ? await networks.hosts.datapaths() : {},
-      repaired: networkRepairs(networks),
-    }),
+    status: async () =>
+      about('network', {
+        // The cause and the remedy are among the missing requirements.
+        faults:
+          findNetworkObstacle() === undefined && missingNetworkRequirements(networks).length > 0
+            ? ['networking is required but not running']
+            : [],
+        problems: [...networkProblems(networks), ...(await foreignProblems())],
+        datapaths: findNetworkObstacle() === undefined ? await networks.hosts.datapaths() : {},
+        repaired: networkRepairs(networks),
+      }),
   };
 };

@@ -2,6 +2,7 @@
 
 import { syncFolder } from '#membership/folder/data-folder';
 import { expiryHoldFile, newSiteMarkerPath } from '#membership/folder/restore-marker';
+import { about } from '#membership/status/status-parts';
 import { recoveryCalls } from '../calls/recovery-calls.ts';
 import { openRecovery } from '../recovery/open-recovery.ts';
 import type { OpenService } from './service.ts';
@@ -42,6 +43,6 @@ export const open: OpenService<'recovery'> = async (parts) => {
   return {
     provides: undefined,
     calls: recoveryCalls(recovery, core),
-    status: async () => ({ problems: await recovery.problems() }),
+    status: async () => about('restore', { problems: await recovery.problems() }),
   };
 };

@@ -10,7 +10,7 @@ import type { UnavailableService } from '#core/api';
 import type { ApiServer } from '#core/identity';
 import type { CloudServiceStatus } from '#membership/status/cloud-status';
 import { outageText, publicOutageText } from '#membership/status/service-problems';
-import { type ControlStatus, joinStatus } from '#membership/status/status-parts';
+import { about, type ControlStatus, joinStatus } from '#membership/status/status-parts';
 import type { ControlHandler } from '#wire/operator/protocol';
 import type { ControlCalls } from '../../interfaces/plane-interfaces.ts';
 import { dispatch } from '../../operator/dispatch.ts';
@@ -182,14 +182,15 @@ export class Services implements OtherServices {
   async status(): Promise<ControlStatus> {
     const all = [...this.running].map(async ([name, service]): Promise<Partial<ControlStatus>> => {
       try {
-        return (await service.status?.()) ?? {};
+        return about('service', (await service.status?.()) ?? {}, name);
       } catch (error) {
         // Storage works without the database, so its status must still be reported.
         if (!isFailure(error, 'unreachable')) throw error;
-        return { outages: [`service ${name} cannot report its status: ${error.sentence}`] };
+        const outages = [`service ${name} cannot report its status: ${error.sentence}`];
+        return about('service', { outages }, name);
       }
     });
-    const own = { services: this.lines(), faults: this.workFaults };
+    const own = about('service', { services: this.lines(), faults: this.workFaults });
     return joinStatus([own, ...(await Promise.all(all))]);
   }
 }

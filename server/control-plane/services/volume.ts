@@ -13,6 +13,7 @@ import {
 } from '#core/volume';
 import { outgoingGateOf } from '#membership/folder/restored-copy';
 import { secretFilePath } from '#membership/folder/secret-files';
+import { listProblems, ofKind } from '#membership/status/problem-kinds';
 import { runOneTimeSteps } from '../../one-time-steps.ts';
 import { adminProjectOf } from '../calls/find-volume.ts';
 import { volumeCalls } from '../calls/volume-calls.ts';
@@ -87,10 +88,13 @@ export const open: OpenService<'volume'> = async (parts) => {
       blockStorage.exportCreators.start(parts.opened);
     },
     status: async () => {
-      const { problems, notes } = await blockStorage.scheduler.status();
+      const { problems, subjects, notes } = await blockStorage.scheduler.status();
       const mirrors = identity.isJoined() ? await (await blockStorage.mirrors()).problems() : [];
       return {
-        problems: [...mirrors, ...problems],
+        ...listProblems([
+          ...ofKind('region', mirrors),
+          ...problems.flatMap((text, at) => ofKind('snapshot-schedule', [text], subjects[at])),
+        ]),
         notes: [...notes, ...(await blockStorage.exportCreators.notes())],
       };
     },

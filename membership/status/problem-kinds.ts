@@ -1,0 +1,47 @@
+/** What each problem of `status` is about, for the metrics and for programs. */
+
+export type ProblemKind =
+  | 'node'
+  | 'device'
+  | 'quorum'
+  | 'redundancy'
+  | 'lost-data'
+  | 'cluster'
+  | 'failover'
+  | 'maintenance'
+  | 'clock'
+  | 'rollback'
+  | 'certificate'
+  | 'service'
+  | 'restarts'
+  | 'background-work'
+  | 'snapshot-schedule'
+  | 'backup'
+  | 'restore'
+  | 'region'
+  | 'network'
+  | 'compute'
+  | 'other';
+
+export interface Problem {
+  readonly text: string;
+  readonly kind: ProblemKind;
+  /** The name of the machine, device, service, job or volume, if it concerns only one. */
+  readonly subject?: string | undefined;
+}
+
+export const ofKind = (kind: ProblemKind, texts: readonly string[], subject?: string): Problem[] =>
+  texts.map((text) => ({ text, kind, subject }));
+
+/** The two lists of `status`, which have the same order. */
+export function listProblems(all: readonly Problem[]) {
+  return { problems: all.map(({ text }) => text), problemDetails: all };
+}
+
+/** The first of `known` with its text describes a line. A member of release 0.6 describes none. */
+export function describeProblems(
+  texts: readonly string[],
+  known: readonly Problem[] = [],
+): Problem[] {
+  return texts.map((text) => known.find((one) => one.text === text) ?? { text, kind: 'other' });
+}
