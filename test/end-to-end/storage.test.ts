@@ -14,6 +14,7 @@ import { until } from '#common/testing/until';
 import { withNbd } from '../../cli/storm/nbd-client.ts';
 import { TestCloud, testWorkers } from '../support/cloud.ts';
 import { LoopbackMember } from '../support/loopback-member.ts';
+import { findUnknownMetrics } from '../support/monitoring-files.ts';
 import { amazonS3, readObject } from './amazon-sdk.ts';
 import { bytesOf, md5, mib } from './test-data.ts';
 
@@ -34,6 +35,12 @@ test('the cloud is healthy, with the requested number of workers', async () => {
   const headers = { authorization: `Bearer ${machine.read('secrets/metrics-token')?.trim()}` };
   const metrics = await (await fetch(cloud.info.endpoints.metrics, { headers })).text();
   expect(metrics.match(/^pileus_worker_cpu_seconds_total/gm)).toHaveLength(testWorkers);
+  expect(findUnknownMetrics(metrics)).toEqual([]);
+  const devicesOf = (name: string) =>
+    metrics.match(new RegExp(`(?<=^${name}{.*device=")\\w+`, 'gm'));
+  expect(devicesOf('pileus_device_free_bytes')?.sort()).toEqual(
+    devicesOf('pileus_disk_info')?.sort(),
+  );
 });
 
 describe('S3', () => {
