@@ -120,8 +120,9 @@ test('a filling disk, a missed snapshot and an old backup are named', { timeout 
     env: { ...target.s3Env(), AWS_ENDPOINT_URL: new LoopbackMember(target).url('s3') },
     input: 'a passphrase of some length\n',
   });
-  await machine.pileus('volume', 'create', 'ledger', '--size', '1MiB');
+  // Unlike the operator's volumes, those of the API count against the quota.
   const api = await VolumeApi.open(cloud);
+  await api.ok('POST', '/volumes', { volume: { name: 'ledger', size: 1 } });
   const { id } = await until(async () => {
     const { volumes } = await api.ok('GET', '/volumes?status=available');
     expect(volumes).toHaveLength(1);
@@ -139,8 +140,7 @@ test('a filling disk, a missed snapshot and an old backup are named', { timeout 
   fs.rmSync(filler);
 
   await until(async () => expect((await api.ok('GET', '/snapshots')).snapshots).toHaveLength(1));
-  // A volume that is on offer to another project gets no snapshots.
-  await until(() => api.ok('POST', '/volume-transfers', { transfer: { volume_id: id } }));
+  await api.ok('PUT', `/os-quota-sets/${api.project}`, { quota_set: { gigabytes: 2 } });
   await Promise.all([cloud.down(), target.down()]);
   const clock = new FakeClock(join(cloud.data, '..', 'clock'));
   clock.set(3 * 3_600);
