@@ -92,7 +92,7 @@ function refuseContradictions(plan: Plan, { wanted, present }: Subject): void {
     plan.refuse(wanted, 'tags', 'a bucket can have at most 50 tags');
 }
 
-/** A rule in the file replaces the whole rule of its ID. */
+/** What a rule in the file omits stays, since a rule without its prefix would delete more. */
 function planRules(
   plan: Plan,
   { container, wanted, present }: Subject,
@@ -103,18 +103,25 @@ function planRules(
       plan.omitted.push(`lifecycle rule ${id} of bucket ${container}`);
   return [...(wanted.lifecycle ?? [])].flatMap(([id, rule]) => {
     const before = present?.lifecycle?.get(id) ?? undefined;
+    const isUndescribed =
+      !before && plan.cloud.undescribed.includes(`bucket ${container}: lifecycle rule ${id}`);
     if (rule === null) {
-      if (!before && !plan.cloud.undescribed.includes(`bucket ${container}: lifecycle rule ${id}`))
-        return [];
+      if (!before && !isUndescribed) return [];
       details.push(`without rule ${id}`);
       return { id };
     }
+    if (isUndescribed)
+      plan.refuse(
+        wanted.lifecycle,
+        id,
+        `rule ${id} has settings that the file cannot describe. Choose another ID, or remove it first with none`,
+      );
     const {
       prefix = '',
       expireDays = null,
       expireVersionsDays = null,
       expireUploadsDays = null,
-    } = rule;
+    } = { ...before, ...rule };
     const days = { expireDays, expireVersionsDays, expireUploadsDays };
     const given = Object.entries(days).filter(([, count]) => count !== null);
     if (given.length === 0)
@@ -130,6 +137,7 @@ function planRules(
       before?.prefix === prefix ? before : undefined,
     );
     if (difference.details.length === 0) return [];
+    if (before?.prefix && prefix === '') difference.details.unshift('without its prefix');
     details.push(`rule ${id} (${difference.details.join(', ')})`);
     asks.push(...difference.asks.map((one) => `by rule ${id}, ${one}`));
     return { id, prefix, ...Object.fromEntries(given) };

@@ -64,9 +64,17 @@ const defaultSite = {
   rules: [],
 };
 
+/** An S3 client may have narrowed the rule of an option, which then says nothing of the bucket. */
+const isOfOption = ({ id, enabled, filter }: LifecycleRule): boolean =>
+  (id === ruleIds.objects || id === ruleIds.versions) &&
+  enabled &&
+  filter.prefix === '' &&
+  filter.tags.length === 0 &&
+  (filter.sizeAbove ?? filter.sizeBelow) === undefined;
+
 export function optionsOf(container: Container) {
   const rules = documentOf(lifecycleDocument, container) ?? [];
-  const ruleOf = (id: string) => rules.find((rule) => rule.id === id && rule.enabled);
+  const ruleOf = (id: string) => rules.find((rule) => rule.id === id && isOfOption(rule));
   const lock = documentOf(objectLockDocument, container);
   return {
     object_lock: lock === undefined ? null : ({ ...lock.retention } satisfies LockOption),
@@ -87,7 +95,7 @@ export function ownOptionsOf(container: Container) {
   const { system } = container;
   const { object_lock, expire_days, expire_versions_days, is_website } = optionsOf(container);
   const rules = (documentOf(lifecycleDocument, container) ?? []).filter(
-    ({ id }) => id !== ruleIds.objects && id !== ruleIds.versions,
+    (rule) => !isOfOption(rule),
   );
   const cors = documentOf(corsDocument, container) ?? [];
   const encryption = documentOf(encryptionDocument, container);
@@ -190,6 +198,7 @@ function findRuleOption(rule: LifecycleRule): RuleOption | undefined {
   const others = [filter.sizeAbove, filter.sizeBelow, expiration?.dateMs, rule.newerNoncurrent];
   const lists = [filter.tags, rule.transitions, rule.noncurrentTransitions];
   const isPlain = others.every((one) => one === undefined) && lists.flat().length === 0;
+  if (id === ruleIds.objects || id === ruleIds.versions) return undefined;
   if (!isPlain || !rule.enabled || rule.expiredMarkers) return undefined;
   return {
     ...{ id, prefix: filter.prefix, expireDays: expiration?.days },

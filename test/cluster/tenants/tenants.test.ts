@@ -194,6 +194,31 @@ projects:
   );
 });
 
+test('a lifecycle rule is never widened by what the file omits', async () => {
+  const bucket = (fields: string) => `projects: {shop: {buckets: {ruled: {${fields}}}}}`;
+  await apply(bucket('lifecycle: {tmp: {prefix: tmp/, expireDays: 7, expireUploadsDays: 2}}'));
+  await apply(bucket('lifecycle: {tmp: {expireDays: 8}}'));
+  expect(
+    await titles(bucket('lifecycle: {tmp: {prefix: tmp/, expireDays: 8, expireUploadsDays: 2}}')),
+  ).toEqual([]);
+  const rule = (id: string, filter: string) =>
+    `<Rule><ID>${id}</ID><Filter>${filter}</Filter><Status>Enabled</Status><Expiration><Days>7</Days></Expiration></Rule>`;
+  const body = `<LifecycleConfiguration>${rule('pileus-expire', '<Prefix>tmp/</Prefix>')}${rule('big', '<ObjectSizeGreaterThan>9</ObjectSizeGreaterThan>')}</LifecycleConfiguration>`;
+  await apply(shop('NAME-key: {secretEnv: ONE}', ''));
+  const s3 = new S3Client(first.info.endpoints.s3, {
+    access_key: 'owner-key',
+    secret_key: secrets.ONE,
+  });
+  const put = await s3
+    .send({ method: 'PUT', path: '/ruled?lifecycle', body })
+    .finally(() => s3.close());
+  expect(put.status).toBe(200);
+  expect(await titles(bucket('expireDays: 30'))).toEqual(['change bucket ruled!']);
+  await expect(plan(bucket('lifecycle: {big: {expireDays: 7}}'))).rejects.toThrow(
+    withCode('bad-tenants-file', 'cannot describe'),
+  );
+});
+
 test.each([
   ['projects: {shop: {buckets: {ci-cache: {}}}}', 'belongs to project ci'],
   ['projects: {shop: {buckets: {goods: {grants: {nobody: read}}}}}', 'there is no user nobody'],
