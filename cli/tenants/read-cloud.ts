@@ -1,7 +1,7 @@
 /** Describes a running cloud in the terms of the file. */
 import { inParallel } from '#common';
 import type { UserSummary } from '#core/control/calls/call-results';
-import type { CallPage, Cursor } from '#core/control/calls/storage-call-table';
+import type { Cursor } from '#core/control/calls/storage-call-table';
 import type { ProjectPage, VolumeSettings } from '#core/control/calls/tenant-call-table';
 import type { BucketSettings } from '#proxy';
 import { isBucketName } from '#proxy/s3/request/bucket-name';
@@ -45,7 +45,7 @@ export const passwordOf = (user: User) => (user.passwordEnv ?? user.passwordFile
 /** The secrets of `wanted` are compared by the cloud, which gives out none. */
 export async function readCloud(call: Call, wanted: Tenants = {}): Promise<Cloud> {
   const cloud = await readProjects(call);
-  const summaries = await listUsers(call);
+  const summaries = await listUsers(call, [...cloud.projects.keys()]);
   const names = new Map(summaries.map((one) => [one.id, referenceOf(one)]));
   const byProject = Map.groupBy(summaries, (one) => one.iam && one.projects[0]?.name);
   const iamUsers = new Map(
@@ -96,7 +96,7 @@ async function readProjects(call: Call): Promise<Cloud> {
   };
 }
 
-async function listUsers(call: Call): Promise<UserSummary[]> {
+async function listUsers(call: Call, projects: readonly string[]): Promise<UserSummary[]> {
   const all: UserSummary[] = [];
   let after: Cursor | undefined;
   do {
@@ -105,11 +105,9 @@ async function listUsers(call: Call): Promise<UserSummary[]> {
     const last = page[usersPageMax - 1];
     after = last && { id: last.id, name: last.name };
   } while (after);
-  do {
-    const page: CallPage<UserSummary> = await call('user-iam-list', { after });
-    all.push(...page.entries);
-    after = page.next;
-  } while (after);
+  await inParallel(projects, callsInFlightMax, async (project) => {
+    all.push(...(await call('tenant-iam-list', { project })));
+  });
   return all;
 }
 
@@ -128,16 +126,16 @@ async function readUser(
     return secret === undefined ? [] : { accessKey, secret };
   });
   const request = { name: summary.name, iam, password: passwordOf(wanted), secrets };
-  const { keys, policies, matches } = await call('tenant-user-show', request);
+  const { roles: held, keys, policies, matches } = await call('tenant-user-show', request);
   const ofKeys = matches.keys.flatMap((one) => wanted.keys?.get(one) ?? []);
   for (const one of matches.password ? [wanted, ...ofKeys] : ofKeys) cloud.matching.add(one);
   for (const one of summary.iam?.policies ?? []) if (!Object.hasOwn(policies, one)) note(one);
   const ofRoles = new Map<string, (typeof roles)[number]>();
   // Each of the roles includes those after it.
   for (const role of roles.toReversed())
-    for (const { name } of summary.projects.filter((one) => one.role === role))
+    for (const { name } of held.filter((one) => one.role === role))
       if (cloud.projects.has(name)) ofRoles.set(name, role);
-  for (const { name, role } of iam === undefined ? summary.projects : [])
+  for (const { name, role } of held)
     if (ofRoles.get(name) !== role) note(`role ${role} in project ${name}`);
   for (const key of keys) if (key.is_suspended) note(`the suspension of key ${key.access_key}`);
   const described = new Map<string, Key>();
@@ -176,6 +174,8 @@ async function readBuckets(call: Call, cloud: Cloud, { project, names, iam }: Bu
       for (const what of others) cloud.undescribed.push(`bucket ${one.name}: ${what}`);
       const grants = [...one.grants, ...(ofIam.get(one.name) ?? [])].flatMap((grant) => {
         const user = names.get(grant.user_id);
+        if (user === undefined)
+          cloud.undescribed.push(`bucket ${one.name}: the grant to ${grant.user_id}`);
         return user === undefined ? [] : [[user, grant.read_only ? 'read' : 'write'] as const];
       });
       const policy = one.policy === null ? null : cloud.policyOf(one.policy);

@@ -9,7 +9,7 @@ const route = routesFor<Caller>();
 
 const reads = [
   ...['tenant-project-list', 'tenant-bucket-list', 'tenant-user-show', 'tenant-volume-list'],
-  ...['user-list', 'user-iam-list', 'forecast-code'],
+  ...['user-list', 'tenant-iam-list', 'forecast-code'],
 ] as const satisfies readonly CallName[];
 
 /** None deletes a bucket or a volume. */

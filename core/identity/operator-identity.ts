@@ -200,10 +200,23 @@ export class OperatorIdentity {
     });
   }
 
-  async listKeys(user: string): Promise<UserKey[]> {
+  /** With `isExact`, a project of another domain is given by its ID. */
+  async listKeys(user: string, isExact = false): Promise<UserKey[]> {
     const { id } = await this.get('user', user);
     const rows = await findRows(this.core.db, 'identity_credential', { user_id: id });
-    return await this.describe(rows.filter(({ type }) => keyTypes.includes(type)));
+    return await this.describe(
+      rows.filter(({ type }) => keyTypes.includes(type)),
+      isExact,
+    );
+  }
+
+  /** The user's own. A project goes by its ID if it is of another domain, or passes the role on. */
+  async listRoles(user: string): Promise<UserRoles['projects']> {
+    const rows = await this.assignmentsOf([(await this.get('user', user)).id]);
+    return rows.map(({ name, role, target_id, domain_id, inherited }) => ({
+      name: domain_id === defaultDomainId && inherited === 0 ? name : target_id,
+      role,
+    }));
   }
 
   async createKey(user: string, { project, name, expiresAtMs }: NewKey) {
@@ -299,13 +312,15 @@ export class OperatorIdentity {
     });
   }
 
-  private async describe(rows: readonly CredentialRow[]): Promise<UserKey[]> {
+  private async describe(rows: readonly CredentialRow[], isExact = false): Promise<UserKey[]> {
     const details = await describeKeys(this.core, rows);
     const keys: UserKey[] = [];
     for (const [at, row] of rows.entries()) {
       const [pair, detail] = [keyPairOf(this.core, row), details[at]];
       if (pair === undefined || detail === undefined) continue;
-      const project = (await this.find('project', row.project_id ?? ''))?.name ?? '-';
+      const home = await findRow(this.core.db, 'identity_project', { id: row.project_id ?? '' });
+      const project =
+        (isExact && home?.domain_id !== defaultDomainId ? home?.id : home?.name) ?? '-';
       keys.push({ ...detail, access_key: pair.accessKey, project });
     }
     return keys;
@@ -315,18 +330,22 @@ export class OperatorIdentity {
     return this.core.db.selectFrom('identity_user').select(['id', 'name', 'enabled']);
   }
 
-  private async withRoles(users: readonly (Named & { enabled: number })[]): Promise<UserRoles[]> {
-    if (users.length === 0) return [];
-    const ids = users.map(({ id }) => id);
-    const rows = await this.core.db
+  private assignmentsOf(ids: readonly string[]) {
+    return this.core.db
       .selectFrom('identity_assignment')
       .innerJoin('identity_role', 'identity_role.id', 'identity_assignment.role_id')
       .innerJoin('identity_project', 'identity_project.id', 'identity_assignment.target_id')
       .select(['actor_id', 'identity_project.name as name', 'identity_role.name as role'])
+      .select(['target_id', 'inherited', 'identity_project.domain_id'])
       .where('target_type', '=', 'project')
       .where('actor_id', 'in', ids)
       .orderBy('identity_project.name')
       .execute();
+  }
+
+  private async withRoles(users: readonly (Named & { enabled: number })[]): Promise<UserRoles[]> {
+    if (users.length === 0) return [];
+    const rows = await this.assignmentsOf(users.map(({ id }) => id));
     const held = Map.groupBy(rows, (row) => row.actor_id);
     return users.map(({ id, name, enabled }) => ({
       id,

@@ -2,7 +2,7 @@
 import { Type } from 'typebox';
 import type { BucketSettings } from '#proxy';
 import { integer, name, optional, takes, text } from '#wire/operator/call-table';
-import type { UserKey } from './call-results.ts';
+import type { UserKey, UserSummary } from './call-results.ts';
 import { type CallPage, cursor } from './storage-call-table.ts';
 
 /** By quota, such as `object.bytes`. Null means no limit. */
@@ -15,7 +15,9 @@ export interface ProjectPage
   readonly administrator: string;
 }
 
+/** A project for which the file has no name is given by its ID. */
 export interface UserSettings {
+  readonly roles: UserSummary['projects'];
   readonly keys: readonly UserKey[];
   /** The inline policies of an IAM user, without those that are its grants. */
   readonly policies: Readonly<Record<string, string>>;
@@ -43,6 +45,7 @@ export const tenantCallTable = {
   'tenant-project-list': takes({ after: cursor }).returns<ProjectPage>(),
   /** Returns the project if it exists. */
   'tenant-project-create': takes({ name }).returns<{ id: string; name: string }>(),
+  'tenant-iam-list': takes({ project: name }).returns<readonly UserSummary[]>(),
   'tenant-bucket-list': takes({ project: name, marker: optional(text(256)) }).returns<{
     readonly buckets: readonly BucketSettings[];
     readonly next?: string | undefined;

@@ -15,7 +15,7 @@ export type KeystoneCalls = Omit<
   'user-iam-create' | 'user-iam-list' | 'user-key-suspend' | 'user-key-resume'
 >;
 
-const summaryOf = (user: IamUserState, project: Named): UserSummary => ({
+export const summaryOf = (user: IamUserState, project: Named): UserSummary => ({
   ...{ id: user.id, name: user.name, enabled: user.enabled },
   projects: [{ name: project.name, role: 'iam' }],
   iam: { buckets: user.buckets, policies: user.policies },

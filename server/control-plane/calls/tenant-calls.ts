@@ -7,6 +7,7 @@ import { serviceProjectName } from '../service-project.ts';
 import { findBucket } from './bucket-calls.ts';
 import { setGrant } from './bucket-grants.ts';
 import { projectsPageMax } from './find-iam-user.ts';
+import { summaryOf } from './iam-user-calls.ts';
 import { defaultLimits, limitsOf, type QuotaCallParts } from './quota-calls.ts';
 
 interface Parts extends QuotaCallParts {
@@ -37,6 +38,10 @@ export function tenantCalls(parts: Parts): TenantCalls {
       return { entries, next, defaults: defaultLimits(parts), administrator: admin.username };
     },
     'tenant-project-create': ({ name }) => operator.ensureProject(name),
+    'tenant-iam-list': async ({ project }) => {
+      const owner = await operator.get('project', project);
+      return (await objects.iamUsers.list(accountOf(owner.id))).map((one) => summaryOf(one, owner));
+    },
     'tenant-bucket-list': async ({ project, marker }) =>
       await objects.settings.list(await accountIn(project), marker),
     'tenant-policy-set': async (args) =>
@@ -53,13 +58,14 @@ export function tenantCalls(parts: Parts): TenantCalls {
           project: iam,
         }));
         const { policies, matching } = await objects.iamUsers.compare(path, secrets);
-        return { keys, policies, matches: { password: false, keys: matching } };
+        return { roles: [], keys, policies, matches: { password: false, keys: matching } };
       }
       const matches = {
         password: password !== undefined && (await identity.hasPassword(name, password)),
         keys: await operator.matchingKeys(name, secrets),
       };
-      return { keys: await operator.listKeys(name), policies: {}, matches };
+      const roles = await operator.listRoles(name);
+      return { roles, keys: await operator.listKeys(name, true), policies: {}, matches };
     },
     'tenant-user-create': async ({ name, iam, project }) => {
       if (iam === undefined) await operator.createUser(name, project);

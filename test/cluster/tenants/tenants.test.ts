@@ -9,6 +9,8 @@ import { withCode } from '#common/testing/failures';
 import { fetch } from '#common/testing/http';
 import { dataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
+import { credentialsIn } from '../../../cli/servers/credentials.ts';
+import { Session } from '../../../cli/servers/session.ts';
 import { makeChanges, planFile } from '../../../cli/tenants/apply-file.ts';
 import { type Call, localConnection, remoteConnection } from '../../../cli/tenants/connection.ts';
 import { exportCloud } from '../../../cli/tenants/export-cloud.ts';
@@ -117,6 +119,22 @@ test('without a terminal, a change that must be confirmed keeps all others from 
   });
 });
 
+async function keystone() {
+  const session = await Session.open(await credentialsIn(loginTo(first)));
+  const url = session.credentials.identityUrl;
+  const idOf = async (kind: string, name: string): Promise<string> =>
+    Object(await session.send('GET', `${url}/${kind}?name=${name}`))[kind][0].id;
+  return {
+    idOf,
+    create: (kind: string, fields: object) => session.create(`${url}/${kind}s`, kind, fields),
+    assign: async (project: string, user: string, role: string) =>
+      await session.send(
+        'PUT',
+        `${url}/projects/${project}/users/${user}/roles/${await idOf('roles', role)}`,
+      ),
+  };
+}
+
 const shop = (keys: string, bucket: string) => `
 users: {owner: {roles: {shop: member}, keys: {${keys.replaceAll('NAME', 'owner')}}}}
 projects:
@@ -217,6 +235,28 @@ test('a lifecycle rule is never widened by what the file omits', async () => {
   await expect(plan(bucket('lifecycle: {big: {expireDays: 7}}'))).rejects.toThrow(
     withCode('bad-tenants-file', 'cannot describe'),
   );
+});
+
+test('a project of another domain is not taken for the one of the same name', async () => {
+  const { create, assign } = await keystone();
+  const project = await create('project', {
+    name: 'ops',
+    domain_id: await create('domain', { name: 'other' }),
+  });
+  await assign(project, await create('user', { name: 'guest' }), 'member');
+  const { call: send } = local(first);
+  await send('tenant-key-set', { name: 'guest', key: 'guest-key', project });
+  await send('tenant-user-create', { name: 'stranger', iam: project });
+  const { text, undescribed } = await exportCloud(send);
+  expect(text).toContain('guest: {}');
+  expect(text).not.toContain('stranger');
+  expect(undescribed).toEqual(
+    expect.arrayContaining([
+      'user guest: key guest-key',
+      `user guest: role member in project ${project}`,
+    ]),
+  );
+  expect(await titles(text, true)).toEqual([]);
 });
 
 test.each([
