@@ -46,6 +46,10 @@ export class Session {
     return this.login.project;
   }
 
+  get user(): Login['user'] {
+    return this.login.user;
+  }
+
   get isAdmin(): boolean {
     return this.login.roles.some(({ name }) => name === 'admin');
   }

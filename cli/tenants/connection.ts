@@ -14,7 +14,7 @@ export interface Connection {
   readonly call: Call;
   /** The data folder or the address. */
   readonly place: string;
-  /** The user who is logged in. */
+  /** The user who is logged in, if it is of the default domain. */
   readonly user?: string | undefined;
 }
 
@@ -42,5 +42,6 @@ export async function remoteConnection(env: NodeJS.ProcessEnv): Promise<Connecti
       throw new Failure('conflict', 'old-controller', message, { cause });
     }
   };
-  return { call: send, place, user: env.OS_USERNAME };
+  const { name, domain } = session.user;
+  return { call: send, place, user: domain.id === 'default' ? name : undefined };
 }

@@ -2,19 +2,16 @@
 import { inParallel } from '#common';
 import type { UserSummary } from '#core/control/calls/call-results';
 import type { Cursor } from '#core/control/calls/storage-call-table';
-import type { ProjectPage, VolumeSettings } from '#core/control/calls/tenant-call-table';
+import {
+  type ProjectPage,
+  type TenantRole,
+  tenantRoles,
+  type VolumeSettings,
+} from '#core/control/calls/tenant-call-table';
 import type { BucketSettings } from '#proxy';
 import { isBucketName } from '#proxy/s3/request/bucket-name';
 import type { Call } from './connection.ts';
-import {
-  type Bucket,
-  type Key,
-  type Project,
-  roles,
-  type Tenants,
-  type User,
-  type Volume,
-} from './file/declarations.ts';
+import type { Bucket, Key, Project, Tenants, User, Volume } from './file/declarations.ts';
 import { namingProjects, type Policy } from './file/policy.ts';
 import { quotasOf } from './file/quotas.ts';
 import { countsOf } from './file/values.ts';
@@ -130,9 +127,9 @@ async function readUser(
   const ofKeys = matches.keys.flatMap((one) => wanted.keys?.get(one) ?? []);
   for (const one of matches.password ? [wanted, ...ofKeys] : ofKeys) cloud.matching.add(one);
   for (const one of summary.iam?.policies ?? []) if (!Object.hasOwn(policies, one)) note(one);
-  const ofRoles = new Map<string, (typeof roles)[number]>();
+  const ofRoles = new Map<string, TenantRole>();
   // Each of the roles includes those after it.
-  for (const role of roles.toReversed())
+  for (const role of tenantRoles.toReversed())
     for (const { name } of held.filter((one) => one.role === role))
       if (cloud.projects.has(name)) ofRoles.set(name, role);
   for (const { name, role } of held)

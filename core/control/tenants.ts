@@ -15,7 +15,7 @@ const reads = [
 /** None deletes a bucket or a volume. */
 const changes = [
   ...['tenant-project-create', 'tenant-policy-set', 'tenant-grant-set', 'tenant-user-create'],
-  ...['tenant-user-policy-set', 'tenant-key-set', 'quota-set'],
+  ...['tenant-user-policy-set', 'tenant-role-set', 'tenant-key-set', 'quota-set'],
   ...['bucket-create', 'bucket-quota', 'bucket-set'],
   ...['user-role', 'user-password', 'user-enable', 'user-disable', 'user-key-delete'],
   ...['volume-create', 'volume-set', 'volume-extend'],

@@ -183,8 +183,13 @@ export class OperatorIdentity {
     });
   }
 
-  /** Replaces the user's own roles in the project. */
-  setRole(user: string, project: string, role: string | undefined): Promise<void> {
+  /** Replaces the user's own roles in the project: all, or those that `among` names. */
+  setRole(
+    user: string,
+    project: string,
+    role: string | undefined,
+    among?: readonly string[],
+  ): Promise<void> {
     return this.core.change(async (transaction) => {
       const assignment = {
         actor_type: 'user',
@@ -193,7 +198,10 @@ export class OperatorIdentity {
         target_id: (await this.get('project', project, transaction)).id,
         inherited: 0,
       } as const;
-      await deleteRows(transaction, 'identity_assignment', assignment);
+      if (among === undefined) await deleteRows(transaction, 'identity_assignment', assignment);
+      for (const name of among ?? [])
+        for (const { id } of await findRows(transaction, 'identity_role', { name }))
+          await deleteRows(transaction, 'identity_assignment', { ...assignment, role_id: id });
       if (role === undefined) return;
       const roleId = await roleNamed(transaction, role);
       await insertRows(transaction, 'identity_assignment', { ...assignment, role_id: roleId });

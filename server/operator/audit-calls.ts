@@ -54,6 +54,7 @@ const described: Partial<Record<CallName, string>> = {
   'tenant-grant-set': 'set grant of bucket',
   'tenant-user-create': 'create user',
   'tenant-user-policy-set': 'set policy of IAM user',
+  'tenant-role-set': 'set role of user',
   'tenant-key-set': 'set key of user',
   'backup-protect': 'schedule backups',
   'backup-unprotect': 'end scheduled backups',

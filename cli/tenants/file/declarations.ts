@@ -1,6 +1,7 @@
 /** Every field of the file. The check, the schema, the comparison and the export derive from it. */
 import { badInput } from '#common/input/bad-input';
 import { parseOrigin } from '#common/input/urls';
+import { tenantRoles } from '#core/control/calls/tenant-call-table';
 import { checkTags } from '#proxy/s3/config/tags';
 import { checkBucketName } from '#proxy/s3/request/bucket-name';
 import { checkAccessKey } from '#server/control-plane/first-start';
@@ -21,8 +22,6 @@ const plainName = (lengthMax: number) =>
   );
 const projectName = plainName(64);
 const iamName = matching(/^[\w+=,.@-]{1,128}$/, 'a name of letters, digits and + = , . @ _ -');
-
-export const roles = ['admin', 'manager', 'member', 'reader'] as const;
 
 export const keyFields = {
   secretEnv: field('The environment variable that holds its secret', values.secretInVariable),
@@ -50,7 +49,7 @@ const enabled = field("False refuses the user's password, tokens and keys", flag
 });
 
 export const userFields = {
-  roles: field('Its role, by project', mapOf(projectName, orNone(oneOf(roles)))),
+  roles: field('Its role, by project', mapOf(projectName, orNone(oneOf(tenantRoles)))),
   enabled,
   passwordEnv: field('The environment variable that holds its password', values.secretInVariable),
   passwordFile: field('The file that holds its password', values.secretInFile),

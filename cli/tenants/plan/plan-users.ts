@@ -1,4 +1,5 @@
 /** The changes of users, and of their roles, keys and policies. */
+import type { TenantRole } from '#core/control/calls/tenant-call-table';
 import {
   type Key,
   keyFields,
@@ -31,6 +32,7 @@ export function planUsers(plan: Plan, caller: string | undefined): void {
       cloud.administrator,
       `${cloud.administrator} is the cloud's own administrator, which the file cannot change. Choose another name`,
     );
+  refuseLockout(plan, caller);
   const subjects = [
     ...subjectsOf(undefined, users, cloud.users),
     ...[...new Set([...(projects?.keys() ?? []), ...cloud.projects.keys()])].flatMap((name) =>
@@ -49,6 +51,17 @@ export function planUsers(plan: Plan, caller: string | undefined): void {
     } else if (iam === undefined || projects?.has(iam)) plan.omitted.push(`user ${reference}`);
     if (reference !== caller) planOmitted(plan, subject);
   }
+}
+
+/** The run would stop halfway, and the same login could not complete it. */
+function refuseLockout(plan: Plan, caller: string | undefined): void {
+  if (caller === undefined) return;
+  const [wanted, present] = [plan.file.tenants, plan.cloud].map(({ users }) => users?.get(caller));
+  const cause = `${caller} is applying this file, and would lose its access. Apply it as another administrator`;
+  if (wanted?.enabled === false) plan.refuse(wanted, 'enabled', cause);
+  for (const [project, role] of wanted?.roles ?? [])
+    if (role !== 'admin' && present?.roles?.get(project) === 'admin')
+      plan.refuse(wanted?.roles, project, cause);
 }
 
 const subjectsOf = (iam: string | undefined, wanted: Users, present: Users): Subject[] =>
@@ -120,14 +133,24 @@ const rolesOf = (wanted: User | undefined, present: User | undefined): string[] 
     role === null ? [] : project,
   );
 
-const roleChange = ({ name, present }: Subject, project: string, role: string | null): Change => {
+const roleChange = (
+  { name, present }: Subject,
+  project: string,
+  role: TenantRole | null,
+): Change => {
   const before = present?.roles?.get(project);
   return {
     action: role === null ? 'remove' : before ? 'change' : 'create',
     kind: 'role',
     name: `of ${name} in ${project}`,
     details: [[before, role].filter(Boolean).join(' -> ')],
-    make: (call) => call('user-role', { name, project, role: role ?? 'none' }),
+    asks: [before, role].includes('admin')
+      ? [`it ${role === 'admin' ? 'gains' : 'loses'} a role that administers the whole cloud`]
+      : [],
+    make: (call) =>
+      role === null
+        ? call('user-role', { name, project, role: 'none' })
+        : call('tenant-role-set', { name, project, role }),
   };
 };
 

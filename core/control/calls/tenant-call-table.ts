@@ -37,6 +37,9 @@ export interface VolumeSettings {
   readonly has_limits: boolean;
 }
 
+export const tenantRoles = ['admin', 'manager', 'member', 'reader'] as const;
+export type TenantRole = (typeof tenantRoles)[number];
+
 const secret = text(4_096);
 const policy = Type.Union([text(100_000), Type.Null()]);
 
@@ -76,6 +79,8 @@ export const tenantCallTable = {
     iam: optional(name),
     project: optional(name),
   }).returns<void>(),
+  /** The user keeps its custom roles. */
+  'tenant-role-set': takes({ name, project: name, role: Type.Enum(tenantRoles) }).returns<void>(),
   'tenant-user-policy-set': takes({ name, iam: name, policyName: name, policy }).returns<void>(),
   /** Creates or changes a key. What is absent stays, and a new key's secret is then random. */
   'tenant-key-set': takes({

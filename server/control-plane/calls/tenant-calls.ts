@@ -1,5 +1,7 @@
 /** The calls with which `pileus apply` and `pileus export` read and change tenants. */
+import { Failure } from '#common';
 import type { Handlers } from '#core/control/calls/call-table';
+import { tenantRoles } from '#core/control/calls/tenant-call-table';
 import type { Identity } from '#core/identity';
 import { accountOf } from '#proxy/authenticator';
 import type { ObjectStore } from '../../interfaces/storage-calls.ts';
@@ -70,6 +72,14 @@ export function tenantCalls(parts: Parts): TenantCalls {
     'tenant-user-create': async ({ name, iam, project }) => {
       if (iam === undefined) await operator.createUser(name, project);
       else await objects.iamUsers.create(await pathOf(iam, name), '', 'none');
+    },
+    'tenant-role-set': async ({ name, project, role }) => {
+      const { id } = await operator.get('user', name);
+      if (id === (await operator.find('user', admin.username))?.id) {
+        const message = `${name} is the cloud's own administrator. Use \`pileus user role\``;
+        throw new Failure('conflict', 'own-administrator', message);
+      }
+      await operator.setRole(name, project, role, tenantRoles);
     },
     'tenant-user-policy-set': async ({ name, iam, policyName, policy }) => {
       await objects.iamUsers.setPolicy(await pathOf(iam, name), policyName, policy);

@@ -259,6 +259,46 @@ test('a project of another domain is not taken for the one of the same name', as
   expect(await titles(text, true)).toEqual([]);
 });
 
+test('a change of role keeps custom roles, and the role admin must be confirmed', async () => {
+  const { create, assign, idOf } = await keystone();
+  const role = (name: string) => `users: {clerk: {roles: {shop: ${name}}}}`;
+  await apply(role('member'));
+  await create('role', { name: 'auditor' });
+  await assign(await idOf('projects', 'shop'), await idOf('users', 'clerk'), 'auditor');
+  await apply(role('reader'));
+  const { roles } = await local(first).call('tenant-user-show', { name: 'clerk' });
+  expect(roles.map((one) => one.role).sort()).toEqual(['auditor', 'reader']);
+  expect(await titles(role('admin'))).toEqual(['change role of clerk in shop!']);
+});
+
+test('the user who applies the file keeps its access, also with an application credential', async () => {
+  await apply(
+    'projects: {cd: {}}\nusers: {deployer: {passwordEnv: ONE, roles: {cd: admin}, keys: {deploy-key: {}}}}',
+  );
+  const login = { OS_USERNAME: 'deployer', OS_PASSWORD: secrets.ONE, OS_PROJECT_NAME: 'cd' };
+  const { OS_AUTH_URL } = loginTo(first);
+  const session = await Session.open(await credentialsIn({ OS_AUTH_URL, ...login }));
+  const user = await (await keystone()).idOf('users', 'deployer');
+  const id = await session.create(
+    `${session.credentials.identityUrl}/users/${user}/application_credentials`,
+    'application_credential',
+    { name: 'pipeline', secret: secrets.TWO },
+  );
+  const remote = await remoteConnection({
+    OS_AUTH_URL,
+    OS_AUTH_TYPE: 'v3applicationcredential',
+    OS_APPLICATION_CREDENTIAL_ID: id,
+    OS_APPLICATION_CREDENTIAL_SECRET: secrets.TWO,
+  });
+  const planned = (text: string) =>
+    planFile(parseTenants(text, 'tenants.yaml', {}), remote, { prune: true });
+  expect((await planned('projects: {cd: {}}')).changes).toEqual([]);
+  for (const fields of ['enabled: false', 'roles: {cd: member}'])
+    await expect(planned(`users: {deployer: {${fields}}}`)).rejects.toThrow(
+      withCode('bad-tenants-file', 'would lose its access'),
+    );
+});
+
 test.each([
   ['projects: {shop: {buckets: {ci-cache: {}}}}', 'belongs to project ci'],
   ['projects: {shop: {buckets: {goods: {grants: {nobody: read}}}}}', 'there is no user nobody'],
