@@ -10,7 +10,7 @@ import {
 } from '#objects';
 import { entriesOf } from '../access/entries.ts';
 import { shownText, storedIn } from '../access/names/bind-names.ts';
-import { policyField } from '../s3/access/bucket-rights.ts';
+import { policyField, rightsOf, withStatements } from '../s3/access/bucket-rights.ts';
 import { withChanges } from '../s3/config/bucket-document.ts';
 import { ownOptionsOf } from '../s3/config/bucket-options.ts';
 import { Accounts, type AccountsOptions } from '../s3/iam/accounts.ts';
@@ -28,6 +28,10 @@ export interface BucketSettings
 
 const pageMax = 200;
 const readsInFlightMax = 16;
+
+/** `public: off` does not block a policy that admits by address, so it is met beside one. */
+const blockable = (bucket: Container): Container =>
+  rightsOf(bucket).isPolicyPublic ? bucket : withStatements(bucket, () => false);
 
 export function bucketSettings(service: ObjectService, options: AccountsOptions) {
   const { containers, conversions } = service;
@@ -54,7 +58,7 @@ export function bucketSettings(service: ObjectService, options: AccountsOptions)
         if (bucket === undefined) return;
         buckets.push({
           ...{ name, quota: quotaIn(bucket.metadata), grants: grantsOf(bucket) },
-          public: aclAccessOf(bucket) ?? publicLevelOf(bucket, metadata),
+          public: aclAccessOf(bucket) ?? publicLevelOf(blockable(bucket), metadata),
           versioning: versioningOf(bucket),
           ...ownOptionsOf(bucket),
           erasure_code: (await conversions.show(bucket)).erasure_code,

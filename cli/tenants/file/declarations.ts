@@ -177,10 +177,13 @@ export const volumeFields = {
   }),
   snapshots: field('The snapshots to keep, as in {hourly: 24, daily: 7}', values.schedule, {
     initial: new Map(),
-    asks: (wanted, present = new Map()) =>
+    // A schedule that has ended leaves its snapshots to the next one.
+    asks: (wanted, present = new Map(), isNew) =>
+      !isNew &&
       wanted.size > 0 &&
-      [...present].some(([period, count]) => count > (wanted.get(period) ?? 0)) &&
-      'the snapshots beyond the new counts are deleted',
+      (present.size === 0 ||
+        [...present].some(([period, count]) => count > (wanted.get(period) ?? 0))) &&
+      'any scheduled snapshots beyond the new counts are deleted',
   }),
   retention: field('Seconds of point-in-time recovery', integer(0, 31_622_400), {
     initial: 0,

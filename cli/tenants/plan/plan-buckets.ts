@@ -76,7 +76,10 @@ function planBucket(plan: Plan, subject: Subject): void {
   if (policy !== undefined)
     plan.changes.push({
       ...{ action: policy.action, kind: 'policy', name: `of bucket ${container}` },
-      asks: policy.isPublic && isOpened ? ['it admits anyone'] : [],
+      asks: [
+        ...(policy.isPublic && isOpened ? ['it admits anyone'] : []),
+        ...(policy.isByAddress ? ['it admits anyone from the addresses that it names'] : []),
+      ],
       make: (call) => call('tenant-policy-set', { ...named, policy: policy.render(), isOpened }),
     });
 }

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { badInput } from '#common/input/bad-input';
 import { parsePolicy } from '#proxy/s3/access/policy-document';
-import { isPublicPolicy } from '#proxy/s3/access/public-policy';
+import { admitsByAddress, isPublicPolicy } from '#proxy/s3/access/public-policy';
 import { attempt } from '../file/forms.ts';
 import { type Policy, renderPolicy } from '../file/policy.ts';
 import type { Change, Plan } from './plan.ts';
@@ -16,6 +16,8 @@ interface Compared {
 
 interface PolicyChange extends Pick<Change, 'action'> {
   readonly isPublic: boolean;
+  /** Anyone from certain addresses, which `public: off` does not block. */
+  readonly isByAddress?: boolean;
   /** A new project has its ID only after it was created. */
   readonly render: () => string | null;
 }
@@ -32,6 +34,7 @@ export function findPolicyChange(
   const document = plan.cloud.policyOf(JSON.stringify(wanted));
   if (isDeepStrictEqual(document, present)) return undefined;
   let isPublic = false;
+  let isByAddress = false;
   const check = () => {
     const json = renderPolicy(document, (name) => {
       if (plan.hasProject(name)) return anyId;
@@ -41,10 +44,11 @@ export function findPolicyChange(
     const bounds = bucket === undefined ? { project: anyId } : { bucket };
     const statements = parsePolicy(json, { ...bounds, isNew: true });
     isPublic = bucket !== undefined && isPublicPolicy(statements);
+    isByAddress = bucket !== undefined && !isPublic && admitsByAddress(statements);
   };
   attempt(plan, line, check, 'policy');
   const render = () => renderPolicy(document, (name) => plan.cloud.projectIds.get(name) ?? name);
-  return { action: present ? 'change' : 'create', isPublic, render };
+  return { action: present ? 'change' : 'create', isPublic, isByAddress, render };
 }
 
 /** The cloud would refuse such a principal too, but only after other changes were made. */

@@ -175,6 +175,7 @@ test('a volume grows, and fewer snapshots must be confirmed', async () => {
   expect(await titles(volume('snapshots: {daily: 4}'))).toEqual(['change volume shop:disk']);
   expect(await titles(volume('snapshots: {daily: 2}'))).toEqual(['change volume shop:disk!']);
   await apply(volume('size: 2500MiB, snapshots: none, retention: 60, durability: local'));
+  expect(await titles(volume('snapshots: {daily: 1}'))).toEqual(['change volume shop:disk!']);
 });
 
 test("--prune removes keys and grants of the file's projects, and nothing else", async () => {
@@ -297,6 +298,13 @@ test('the user who applies the file keeps its access, also with an application c
     await expect(planned(`users: {deployer: {${fields}}}`)).rejects.toThrow(
       withCode('bad-tenants-file', 'would lose its access'),
     );
+});
+
+test('a policy that admits by address must be confirmed, and is applied once', async () => {
+  const statement = `{Effect: Allow, Principal: "*", Action: "s3:GetObject", Resource: "arn:aws:s3:::office/*", Condition: {IpAddress: {"aws:SourceIp": 10.0.0.0/8}}}`;
+  const text = `projects: {shop: {buckets: {office: {public: off, policy: {Version: "2012-10-17", Statement: [${statement}]}}}}}`;
+  expect(await titles(text)).toEqual(['create bucket office', 'create policy of bucket office!']);
+  await apply(text);
 });
 
 test.each([
