@@ -19,9 +19,9 @@ export function volumeCalls(parts: SourceParts): Handlers<'volume-' | 'tenant-vo
   const { volumes } = parts.gateway;
   return {
     'volume-create': async (request, report) => {
-      const project = await (request.project
-        ? projectIdOf(parts, request.project)
-        : adminProjectOf(parts));
+      const project = request.project
+        ? (await parts.identity.operator.get('project', request.project)).id
+        : await adminProjectOf(parts);
       await checkNameFree(parts, request.name, project);
       const { size, encrypt, retentionS, durability, snapshots } = request;
       const schedule = parts.records.prepareSchedule(snapshots);

@@ -307,6 +307,13 @@ test('a policy that admits by address must be confirmed, and is applied once', a
   await apply(text);
 });
 
+test('a volume is created only in a project that exists', async () => {
+  const request = { name: 'orphan', size: 2 ** 20, project: '0'.repeat(32) };
+  await expect(local(first).call('volume-create', request)).rejects.toThrow(
+    withCode('project-missing'),
+  );
+});
+
 test.each([
   ['projects: {shop: {buckets: {ci-cache: {}}}}', 'belongs to project ci'],
   ['projects: {shop: {buckets: {goods: {grants: {nobody: read}}}}}', 'there is no user nobody'],
