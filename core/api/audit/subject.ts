@@ -172,7 +172,7 @@ const textOf = (value: unknown) => (typeof value === 'string' && value !== '' ? 
 
 /** The only fields, besides booleans, whose values are recorded. */
 const shown =
-  /^(name|container|visibility|status|state|member|tenant|target_tenant|action|direction|protocol|remote_ip_prefix|host|new_size|size|(user|project|domain|image|volume|snapshot|backup|network|subnet|port|security_group|object|trustee_user)_id)$/;
+  /^(name|container|project|user|iam|role|right|visibility|status|state|member|tenant|target_tenant|action|direction|protocol|remote_ip_prefix|host|new_size|size|(user|project|domain|image|volume|snapshot|backup|network|subnet|port|security_group|object|trustee_user)_id)$/;
 
 export interface Outcome {
   readonly body: unknown;

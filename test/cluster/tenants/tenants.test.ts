@@ -7,6 +7,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Failure, seededRandom } from '#common';
 import { withCode } from '#common/testing/failures';
 import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
 import { credentialsIn } from '../../../cli/servers/credentials.ts';
@@ -305,6 +306,14 @@ test('a policy that admits by address must be confirmed, and is applied once', a
   const text = `projects: {shop: {buckets: {office: {public: off, policy: {Version: "2012-10-17", Statement: [${statement}]}}}}}`;
   expect(await titles(text)).toEqual(['create bucket office', 'create policy of bucket office!']);
   await apply(text);
+});
+
+test('the audit log says which role was given through the API', async () => {
+  const remote = await remoteConnection(loginTo(first));
+  await remote.call('tenant-role-set', { name: 'clerk', project: 'shop', role: 'manager' });
+  const records = async () => JSON.stringify(await call(dataFolder(first.data), 'audit-list', {}));
+  await until(async () => (await records()).includes('"role":"manager"'));
+  expect(await records()).toContain('"project":"shop","role":"manager"');
 });
 
 test('a volume is created only in a project that exists', async () => {
