@@ -95,6 +95,19 @@ test('four devices free a seventh of log files that are each as large as the res
   }
 });
 
+test('a full device accepts writes again when a fiftieth of each log file is deleted', async () => {
+  const machine = new Machine();
+  machine.disk.faults.capacityBytes = 5 * 1024 * kib;
+  const device = await machine.open('/a');
+  const put = (i: number) => device.putBlob(blobOf(i), [Buffer.alloc(5 * kib)], {});
+  let count = 0;
+  await countAccepted(() => put(count++));
+  for (const i of upTo(count)) if (i % 50 === 0) await device.deleteBlob(blobOf(i));
+  await machine.clock.advance(20_000);
+  expect(await countAccepted(() => put(count++))).toBeGreaterThan(count / 100);
+  await device.close();
+});
+
 test('a device deletes and opens on a disk that another program keeps full', async () => {
   const machine = new Machine();
   const first = await machine.open('/a', { hasBallast: true });

@@ -21,7 +21,12 @@ import { type LogItem, walkLog } from '../../log/walk-log.ts';
 import type { CompactionSpace, Space } from '../../space/space.ts';
 import { Churn } from './churn.ts';
 import { CutPlan, type Stretch } from './cut-plan.ts';
-import { FileChoice, gainBytesMin, liveFractionOfFull } from './file-choice.ts';
+import {
+  FileChoice,
+  gainBytesMin,
+  liveFractionOfFull,
+  liveFractionOfTight,
+} from './file-choice.ts';
 import { copyIfLive, isLive, isTombstone, type LiveRecordParts } from './live-records.ts';
 
 export interface CompactionOptions extends LiveRecordParts {
@@ -161,7 +166,8 @@ export class Compaction {
   /** The less free space there is, the fuller the files that are compacted. */
   private liveFractionAt(pressure: number): number {
     const { compactBelowFraction: least } = this.options;
-    return least + Math.max(0, liveFractionOfFull - least) * pressure;
+    if (pressure === 1) return Math.max(least, liveFractionOfFull);
+    return least + Math.max(0, liveFractionOfTight - least) * pressure;
   }
 
   /** On a full or idle device the tail never fills, so its dead records would stay. */

@@ -10,8 +10,10 @@ export interface FileChoiceParts {
   readonly logFileBytes: number;
 }
 
-/** A fuller file is never compacted for its space. */
-export const liveFractionOfFull = 0.95;
+/** A fuller file is compacted for its space only while the device refuses writes. */
+export const liveFractionOfTight = 0.95;
+/** A disk that is added to many takes only a small share off each. */
+export const liveFractionOfFull = 0.99;
 /** What a store at rest may keep, as shares of its live records and blob files. */
 const [deadShareMax, tombstoneShareMax] = [1 / 10, 1 / 32];
 /** Less than this is not worth a new file. */
@@ -68,8 +70,8 @@ export class FileChoice {
       return undefined;
     const hasGain = tailBytes - this.bytesToCopy(tail) >= gainBytesMin;
     const tailFraction = hasGain ? this.fractionOf(tail) : 1;
-    const sealed = this.emptiest(Math.min(tailFraction, liveFractionOfFull));
-    return sealed ?? (tailFraction <= liveFractionOfFull ? tail : undefined);
+    const sealed = this.emptiest(Math.min(tailFraction, liveFractionOfTight));
+    return sealed ?? (tailFraction <= liveFractionOfTight ? tail : undefined);
   }
 
   qualifies(number: number, liveFractionMax: number): boolean {
