@@ -15,6 +15,15 @@ export interface Candidate {
 /** Entries differ in size, and a wave that fills a device is copied in vain. */
 const entryMargin = 2;
 
+/**
+ * The share of its data that a device must give up to accept writes again: twice that from which
+ * its log files are compacted. A small one must also make up for what rows took of its reserve.
+ */
+function shareToFree({ usedBytes, freeBytes }: DeviceSpace): number {
+  const wantedBytes = Math.min(Math.max(usedBytes / 50, 8 * 2 ** 20), usedBytes / 12);
+  return wantedBytes > freeBytes ? (wantedBytes - freeBytes) / usedBytes : 0;
+}
+
 export class Relief {
   private readonly space: ReadonlyMap<number, DeviceSpace>;
   /** The estimated size of an entry of any table. */
@@ -26,6 +35,13 @@ export class Relief {
     const entries = [rows, ...tables.map((table) => table.rows)].flat().map(({ length }) => length);
     this.space = space;
     this.entryBytes = sumOf([...space.values()].map((one) => one.usedBytes)) / sumOf(entries);
+  }
+
+  /** How many entries of a table have to move so that the full devices accept writes again. */
+  countToFree(rows: readonly Uint16Array[]): number {
+    const shares = new Map([...this.space].map(([id, one]) => [id, shareToFree(one)]));
+    const sumOfRow = (row: Uint16Array) => row.reduce((sum, id) => sum + (shares.get(id) ?? 0), 0);
+    return Math.ceil(sumOf(rows.map(sumOfRow)));
   }
 
   /** Up to `count` of them. Those that lack room wait for a later wave, which may have it. */

@@ -194,3 +194,24 @@ test.each([0, 2])('of two devices that leave, the dead one goes first: %i', (dea
   const left = new Set(wave.rows.flatMap((row) => [...row]));
   expect([left.has(dead), left.has(2 - dead)]).toEqual([false, true]);
 });
+
+test.for([
+  { gib: 1000, freeGib: 0, partitionsMax: 0, share: 1 / 50 },
+  { gib: 0.05, freeGib: 0, partitionsMax: 0, share: 1 / 12 },
+  { gib: 1000, freeGib: 100, partitionsMax: 0, share: 1 / 96 },
+  { gib: 1000, freeGib: 0, partitionsMax: 64, share: 1 / 50 },
+])('a wave takes enough off each full device to make it writable: %o', (one) => {
+  const specWith = (length: number) => ({
+    ...specOf({ weights: Array.from({ length }, () => 100), replicas: 6 }),
+    partPower: 10,
+  });
+  const { ring } = buildRing(specWith(8));
+  const [usedBytes, freeBytes] = [one.gib * 2 ** 30, one.freeGib * 2 ** 30];
+  const space = new Map(Array.from({ length: 8 }, (_, id) => [id, { usedBytes, freeBytes }]));
+  const target = buildRing(specWith(12), ring).ring;
+  const wave = nextWave(ring, target, { partitionsMax: one.partitionsMax, space }) ?? ring;
+  const entriesOf = ({ rows }: Ring, id: number) =>
+    rows.flatMap((row) => [...row]).filter((device) => device === id).length;
+  for (const id of space.keys())
+    expect(1 - entriesOf(wave, id) / entriesOf(ring, id)).toBeCloseTo(one.share, 2);
+});

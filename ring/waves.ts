@@ -14,7 +14,8 @@ import { fragmentMovesAt } from './tables.ts';
 export interface WaveOptions {
   /**
    * How many partitions a wave may touch; 0 for a number that grows with the ring. The parts of a
-   * doubled partition count as one, so that a doubling adds no waves.
+   * doubled partition count as one, so that a doubling adds no waves. A wave touches more if full
+   * devices need that to become writable.
    */
   readonly partitionsMax: number;
   /** These leave first, because a wave waits for every device that stays. */
@@ -74,15 +75,20 @@ function assignments(
   options: WaveOptions,
 ): Pick<Ring, 'rows' | 'tables'> | undefined {
   const { dead = [], space } = options;
-  const wave = { size: waveSizeOf(target, options), dead, relief: new Relief(current, space) };
+  const [size, relief] = [waveSizeOf(target, options), new Relief(current, space)];
+  const waveOf = ({ rows }: Pick<Ring, 'rows'>): Wave => ({
+    size: Math.max(size, relief.countToFree(rows)),
+    dead,
+    relief,
+  });
   const replicas = pendingMoves(current, target);
   const rows =
     replicas.size > 0
-      ? replaced(current, target, { ...wave, pending: replicas })
+      ? replaced(current, target, { ...waveOf(current), pending: replicas })
       : countSlots(target) < countSlots(current)
-        ? shrunk(current, target, wave.size, dead)
-        : grown(current, target, wave.size);
-  const tables = current.tables.map((table) => movedFragments(table, target, wave));
+        ? shrunk(current, target, size, dead)
+        : grown(current, target, size);
+  const tables = current.tables.map((table) => movedFragments(table, target, waveOf(table)));
   if (rows === undefined && tables.every((table, at) => table === current.tables[at]))
     return undefined;
   return { rows: rows ?? current.rows, tables };

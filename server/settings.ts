@@ -89,7 +89,7 @@ const cloudSettings = declareSettings({
     min: 0,
     max: 65_536,
     about:
-      'Maximum number of partitions that move in one wave of a ring change; the parts of a doubled partition count as one. 0 means a sixteenth of the ring, and at least 64 and four per device.',
+      'Maximum number of partitions that move in one wave of a ring change; the parts of a doubled partition count as one. 0 means a sixteenth of the ring, and at least 64 and four per device. A wave is larger if full devices need that to become writable.',
   },
   processes: {
     type: 'choice',

@@ -242,10 +242,7 @@ export class RingChange {
 
   undo(): void {
     const change = this.stoppableChange();
-    const { partitionsMax = this.parts.partitionsMax } = change;
-    const origin = ringIn(change.from);
-    const ring = alignedWith(this.parts.membership.map.ring, origin);
-    const waves = countWaves(ring, alignedWith(origin, ring), { partitionsMax });
+    const waves = this.countWavesTo(change.from, change);
     const abandonsWave = change.state === 'running' || change.abandonsWave === true;
     this.forgetObstacles();
     this.save({ ...change, state: 'undoing', paused: false, abandonsWave, waves, wavesDone: 0 });
@@ -408,9 +405,20 @@ export class RingChange {
     const { change } = this;
     if (change === undefined || !this.isRunning || change.abandonsWave === true) return;
     const wavesDone = change.wavesDone + 1;
-    // Waves that leave out moves for lack of room are more than were planned.
-    this.save({ ...change, wavesDone, waves: Math.max(change.waves, wavesDone) });
+    // A wave is smaller than planned if it lacks room, and larger if it relieves full devices.
+    const left = this.countWavesTo(
+      change.state === 'running' ? change.target : change.from,
+      change,
+    );
+    this.save({ ...change, wavesDone, waves: wavesDone + left });
     if (isTight(await surveyDisks(membership))) this.release = 'due';
+  }
+
+  private countWavesTo(stored: string, change: ChangeFile): number {
+    const { partitionsMax = this.parts.partitionsMax } = change;
+    const goal = ringIn(stored);
+    const ring = alignedWith(this.parts.membership.map.ring, goal);
+    return countWaves(ring, alignedWith(goal, ring), { partitionsMax });
   }
 
   private async avoidFull(signal: AbortSignal): Promise<void> {

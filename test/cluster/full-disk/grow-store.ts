@@ -32,18 +32,13 @@ const objectBytes = 128 * 1024;
 const sizeOf = (random: Random) => objectBytes + random.below(objectBytes);
 /** What it overwrites is freed only minutes later, so it must not grow with the test's duration. */
 const loadOptions = { sizes: [100, 70_000], namesPerClient: 5, restMs: 200, storedBytesMax: 4e6 };
-/** A wave takes 7 % or more off each disk, since a log file is compacted only from 5 % on. */
-const settingsOf = (data: GrowOptions['data']) =>
-  JSON.stringify({
-    cloud: {
-      ...{ workers: 1, partPower: 6, memberTimeoutMs: 60_000 },
-      waveMovesMax: data === 'replicas' ? 16 : 28,
-    },
-    proxy: { httpWorkersMin: 0, erasurePolicies: 'coded=4+2' },
-  });
+const settings = JSON.stringify({
+  cloud: { workers: 1, memberTimeoutMs: 60_000 },
+  proxy: { httpWorkersMin: 0, erasurePolicies: 'coded=4+2' },
+});
 
 export async function growFullStore({ data, added }: GrowOptions): Promise<void> {
-  const store = await Store.start(added === 'machine' ? 3 : 1, settingsOf(data));
+  const store = await Store.start(added === 'machine' ? 3 : 1);
   const { cloud, first } = store;
   const random = seededRandom(seed);
   // The load uses both buckets.
@@ -105,7 +100,7 @@ class Store {
     this.first = new LoopbackMember(cloud);
   }
 
-  static async start(machines: 1 | 3, settings: string): Promise<Store> {
+  static async start(machines: 1 | 3): Promise<Store> {
     const devices = await deviceOptions(6 / machines);
     const cloud = await TestCloud.start('grow', settings, ['--only', 'storage', ...devices]);
     const store = new Store(cloud);
