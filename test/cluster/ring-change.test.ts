@@ -12,6 +12,7 @@ import { dataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
 import { launcher, runOk, type TestCloud } from '../support/cloud.ts';
 import { cloudStatus, startStorage } from '../support/light-clouds.ts';
+import { RingGate } from '../support/ring-gate.ts';
 import { MixedLoad } from './mixed-load.ts';
 
 const settings = { cloud: { partPower: 6, waveMovesMax: 16 }, replicator: { passEveryMs: 1000 } };
@@ -35,10 +36,14 @@ interface Progress {
 
 let cloud: TestCloud;
 let load: MixedLoad;
+let gate: RingGate;
 const kept = new Map<string, Buffer>();
 
 beforeAll(async () => {
   cloud = await startStorage('ring-change', settings);
+  gate = new RingGate(cloud);
+  await cloud.down();
+  await restart();
   const { url, token } = await cloud.session();
   load = new MixedLoad(
     { url, token, s3: cloud.info.endpoints.s3, keys: cloud.info.s3 },
@@ -59,17 +64,20 @@ afterAll(async () => {
   await cloud.remove();
 });
 
+const restart = () => cloud.restart([], { env: gate.env });
+
 const ring = async <T>(...args: string[]): Promise<T> =>
   JSON.parse(await cloud.pileus(['ring', ...args, '--json'])) as T;
 
-/** A direct call, because a change may finish before a command has started. */
+/** A direct call, which is cheaper than a command. */
 const control = async <T>(
   name: 'apply' | 'status' | 'pause' | 'resume' | 'undo',
   args: Record<string, unknown> = {},
 ): Promise<T> => (await call(dataFolder(cloud.data), `ring-${name}`, args)) as T;
 
 const progress = () => control<Progress>('status');
-const firstWave = () => until(progress, ({ wave }) => wave > 0);
+const applyHeld = (request: object, meanwhile: () => Promise<unknown>) =>
+  gate.hold(() => control<Plan>('apply', { weights: {}, remove: [], ...request }), meanwhile);
 const done = () => until(progress, ({ state }) => state !== 'running' && state !== 'undoing');
 
 async function underLoad(work: () => Promise<void>): Promise<void> {
@@ -121,16 +129,13 @@ test('a device is added, drained and removed without a client error', async () =
 
 test('a change to four replicas is paused and undone', async () => {
   await underLoad(async () => {
-    const wish = { weights: {}, remove: [] };
-    const more = await control<Plan>('apply', { ...wish, replicas: 4 });
-    expect((await control<Progress>('pause')).state).toBe('paused');
+    const more = await applyHeld({ replicas: 4 }, () => control('pause'));
     const held = await progress();
+    expect(held).toMatchObject({ state: 'paused', wave: 1 });
     await control('resume');
     expectForetold(more, await done());
     expect(held.waves).toBe(more.waves);
-    await control('apply', { ...wish, replicas: 3 });
-    await firstWave();
-    await control('undo');
+    await applyHeld({ replicas: 3 }, () => control('undo'));
     expect((await done()).state).toBe('undone');
     await ring<Plan>('apply', '--replicas', '3');
     expect((await done()).state).toBe('done');
@@ -140,25 +145,22 @@ test('a change to four replicas is paused and undone', async () => {
 });
 
 test('a change resumes after a kill, and a dead device is removed', async () => {
-  await ring<Plan>('apply', '--weight', 'd1=50');
-  await firstWave();
-  cloud.killNine();
-  await cloud.restart();
+  await applyHeld({ weights: { d1: 50 } }, async () => cloud.killNine());
+  await restart();
   expect((await done()).state).toBe('done');
   await expectAllStored();
   cloud.killNine();
   const dead = join(cloud.data, 'devices', 'd3');
   fs.rmSync(dead, { recursive: true });
   fs.writeFileSync(dead, 'what was a folder is a disk that died');
-  await cloud.restart();
+  await restart();
   await cloud.pileus(['ring', 'apply', '--remove', 'd3']);
   expect((await done()).state).toBe('done');
   await expectAllStored();
 });
 
 test('a new device takes over a running change', async () => {
-  await control('apply', { weights: { d1: 100 }, remove: [] });
-  await control('pause');
+  await applyHeld({ weights: { d1: 100 } }, () => control('pause'));
   expect((await cloud.pileus(['ring', 'add-device', '--zone', '6'])).trim()).toBe('d6');
   await ring<Plan>('apply');
   expect((await done()).state).toBe('done');
@@ -170,8 +172,7 @@ test('a new device takes over a running change', async () => {
 
 test('a storage node joins during a change, and is in the ring after it', async () => {
   const token = /join (\S+)/.exec(await cloud.pileus(['node', 'add', 'far', '--zone', '9']))?.[1];
-  await control('apply', { weights: { d1: 50 }, remove: [] });
-  await control('pause');
+  await applyHeld({ weights: { d1: 50 } }, () => control('pause'));
   const place = ['--host', '127.0.0.1', '--port', String(cloud.portBase + 12)];
   await runOk(launcher, ['join', token ?? '', ...place, '--data', `${cloud.data}-far`]);
   await control('resume');

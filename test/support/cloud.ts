@@ -231,8 +231,8 @@ export class TestCloud {
   }
 
   /** Starts again on the same data after `down` or `killNine`. */
-  async restart(args: readonly string[] = []): Promise<CloudInfo> {
-    this.info = await up(this.data, args);
+  async restart(args: readonly string[] = [], options?: RunOptions): Promise<CloudInfo> {
+    this.info = await up(this.data, args, options);
     return this.info;
   }
 
@@ -333,15 +333,16 @@ export async function openSwiftSession({ admin, endpoints }: CloudInfo): Promise
 /** Only for hangs: a failed start exits by itself, and a start on a busy host is slow. */
 const startMsMax = 580_000;
 
-async function up(data: string, args: readonly string[]): Promise<CloudInfo> {
-  return JSON.parse(await runUntilDone(['up', '--data', data, '--json', ...args])) as CloudInfo;
+async function up(data: string, args: readonly string[], options?: RunOptions): Promise<CloudInfo> {
+  const printed = await runUntilDone(['up', '--data', data, '--json', ...args], options);
+  return JSON.parse(printed) as CloudInfo;
 }
 
 /** Repeats `up` or `down` while it reports that the cloud is still starting or stopping. */
-async function runUntilDone(args: readonly string[]): Promise<string> {
+async function runUntilDone(args: readonly string[], options?: RunOptions): Promise<string> {
   const endMs = performance.now() + startMsMax;
   for (;;) {
-    const ran = await run(launcher, args, { timeoutMs: startMsMax });
+    const ran = await run(launcher, args, { ...options, timeoutMs: startMsMax });
     const takesLonger = /is still starting|has not stopped within/.test(ran.stderr);
     if (!takesLonger || performance.now() > endMs) return printedBy(launcher, args, ran);
   }
