@@ -3,8 +3,8 @@ import { Buffer } from 'node:buffer';
 import { constants, crc32, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import { Failure } from '#common/failure';
 
-/** Requests without valid credentials have their own files, so they cannot displace the others. */
-export const requestStreams = ['authenticated', 'anonymous'] as const;
+/** Each has its own files and bound, so that a flood displaces only its like (DESIGN.md). */
+export const requestStreams = ['authenticated', 'busy', 'anonymous'] as const;
 export type RequestStream = (typeof requestStreams)[number];
 
 /** What only some requests have. */

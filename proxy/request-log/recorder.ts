@@ -6,8 +6,8 @@ import type { Buffer } from 'node:buffer';
 import type { Clock, Timer } from '#common';
 import { type SlowCalls, slowCallMsMin } from '#common/work/slow-calls';
 import type { Identity } from '../authenticator.ts';
-import type { Ended } from '../exchange.ts';
-import { type CallerRow, encodeBlock, type RequestStream, valuesPerRecord } from './blocks.ts';
+import type { Ended, Trace } from '../exchange.ts';
+import { type CallerRow, encodeBlock, type RequestStream } from './blocks.ts';
 import { cut, rareFieldsOf, requestIdOf } from './rare-fields.ts';
 
 export interface RecorderParts {
@@ -18,8 +18,12 @@ export interface RecorderParts {
 }
 
 const flushMs = 2_000;
-/** Values in a batch. A further object of a request counts as a record. */
-const batchSizeMax = 512 * valuesPerRecord;
+/** A record's size is the length of the texts that its client chose, and this for the rest. */
+const recordSizeMin = 128;
+const batchSizeMax = 96 * 1024;
+/** What a project may add to the stream `authenticated` in a period. The rest goes to `busy`. */
+const allowedSize = 2 * 1024 * 1024;
+const periodMs = 3_600_000;
 
 const microseconds = (ms: number): number => Math.round(ms * 1000);
 
@@ -29,7 +33,7 @@ class OpenBatch {
   readonly values: unknown[] = [];
   firstMs: number;
   lastMs: number;
-  othersSize = 0;
+  size = 0;
   private readonly indexes = new Map<Identity, number>();
 
   constructor(nowMs: number) {
@@ -51,6 +55,9 @@ class OpenBatch {
 export class RequestRecorder {
   private readonly parts: RecorderParts;
   private readonly open = new Map<RequestStream, OpenBatch>();
+  /** By project, since `periodStartMs`. */
+  private readonly usedSizes = new Map<string | undefined, number>();
+  private periodStartMs = 0;
   private timer: Timer | undefined;
 
   constructor(parts: RecorderParts) {
@@ -60,18 +67,21 @@ export class RequestRecorder {
   add(api: string, ended: Ended): void {
     const { clock, slowCalls } = this.parts;
     const { exchange, trace, reply, body } = ended;
-    const { caller } = trace;
+    const { caller, account = '', bucket = '', object = '' } = trace;
     const exactMs = clock.nowUs() / 1000;
     const nowMs = Math.floor(exactMs);
-    const totalMs = clock.monotonicMs() - exchange.startedMs;
+    const endedMs = clock.monotonicMs();
+    const totalMs = endedMs - exchange.startedMs;
     const slowest = totalMs < slowCallMsMin ? undefined : slowCalls.findSlowest(exactMs, totalMs);
-    const isKnown = caller?.identity !== undefined || trace.isGranted === true;
-    const stream = isKnown ? 'authenticated' : 'anonymous';
+    const rare = rareFieldsOf(ended);
+    const rareSize = rare === undefined ? 0 : JSON.stringify(rare).length;
+    const size = recordSizeMin + account.length + bucket.length + object.length + rareSize;
+    const stream = this.chooseStream(trace, size, endedMs);
     const batch = this.open.get(stream) ?? this.begin(stream, nowMs);
     if (nowMs > batch.lastMs) batch.lastMs = nowMs;
     else if (nowMs < batch.firstMs) batch.firstMs = nowMs;
     // In the order of `recordsIn`.
-    const size = batch.values.push(
+    batch.values.push(
       batch.indexOf(caller?.identity),
       nowMs - batch.baseMs,
       requestIdOf(ended),
@@ -81,9 +91,9 @@ export class RequestRecorder {
       reply.status,
       caller?.session?.base ?? caller?.accessKey ?? trace.claimedKey ?? '',
       exchange.peer?.remoteAddress ?? '',
-      cut(trace.account ?? ''),
-      cut(trace.bucket ?? ''),
-      cut(trace.object ?? ''),
+      cut(account),
+      cut(bucket),
+      cut(object),
       body.takenBytes,
       body.sentBytes,
       microseconds(totalMs),
@@ -92,10 +102,10 @@ export class RequestRecorder {
       microseconds(exchange.queuedMs ?? 0),
       microseconds(slowest?.ms ?? 0),
       slowest === undefined ? '' : `d${slowest.device + 1}`,
-      rareFieldsOf(ended) ?? 0,
+      rare ?? 0,
     );
-    batch.othersSize += (trace.others?.length ?? 0) * valuesPerRecord;
-    if (size + batch.othersSize >= batchSizeMax) void this.close(stream, batch);
+    batch.size += size;
+    if (batch.size >= batchSizeMax) void this.close(stream, batch);
   }
 
   /** Hands on what it holds. */
@@ -103,6 +113,20 @@ export class RequestRecorder {
     this.timer?.cancel();
     this.timer = undefined;
     await Promise.all([...this.open].map(([stream, batch]) => this.close(stream, batch)));
+  }
+
+  private chooseStream(trace: Trace, size: number, nowMs: number): RequestStream {
+    const identity = trace.caller?.identity;
+    if (identity === undefined && trace.isGranted !== true) return 'anonymous';
+    if (nowMs - this.periodStartMs >= periodMs) {
+      this.usedSizes.clear();
+      this.periodStartMs = nowMs;
+    }
+    const project = identity ? (identity.projectId ?? identity.userId) : trace.account;
+    const used = (this.usedSizes.get(project) ?? 0) + size;
+    if (used > allowedSize) return 'busy';
+    this.usedSizes.set(project, used);
+    return 'authenticated';
   }
 
   private begin(stream: RequestStream, nowMs: number): OpenBatch {

@@ -18,6 +18,10 @@ import type { RequestPage } from './search.ts';
 const hourMs = 3_600_000;
 const identity = { ...memberOf('p1'), userName: 'ann', userId: 'u1', projectName: 'shop' };
 const ofAnn = { caller: { identity, accessKey: 'K1' }, account: 'AUTH_p1', bucket: 'photos' };
+const bulkOf = (object: string): Trace => ({
+  ...ofAnn,
+  others: [['s3:DeleteObject', 'photos', object]],
+});
 
 function open(settings: Partial<ProxySettings> = {}) {
   const virtual = new VirtualClock();
@@ -64,6 +68,31 @@ test('a flood stays within the bound, and an anonymous one displaces no caller',
   expect(totalBytes - freeBytes).toBeLessThan(64 * 1024 * 1.1);
 });
 
+test('bulk requests displace neither other projects nor what their key did before', async () => {
+  const { add, ids, log, clock, first } = open({ requestLogBytesMax: 8 * 1024 ** 2 });
+  const random = seededRandom(3);
+  const ofBob = { caller: { identity: memberOf('p2'), accessKey: 'K2' } };
+  add('theft');
+  add('before', { trace: ofBob });
+  for (let count = 0; count < 14; count++) {
+    add(`bulk-${count}`, { trace: bulkOf(random.bytes(750_000).toString('base64')) });
+    await first();
+  }
+  add('after', { trace: ofBob });
+  const kept = await ids();
+  expect(kept).toEqual(expect.arrayContaining(['theft', 'before', 'bulk-13', 'after']));
+  expect(kept).not.toContain('bulk-5');
+  await clock.advance(hourMs);
+  add('next hour', { trace: bulkOf('x'.repeat(500_000)) });
+  const page = await log.search({
+    stream: 'authenticated',
+    filter: {},
+    isBackward: true,
+    limit: 1,
+  });
+  expect(page.records).toMatchObject([{ id: 'next hour' }]);
+});
+
 test('old records are deleted, also without new requests, and the reach follows', async () => {
   const { add, ids, clock, first } = open({ requestLogKeepMs: 16 * hourMs });
   add('old');
@@ -102,8 +131,8 @@ test('a hung disk holds a bounded number of blocks', async () => {
   const { add, disk, recorder, metrics } = open();
   disk.space = () => new Promise(() => {});
   const object = seededRandom(2).bytes(400_000).toString('base64');
-  for (let count = 0; count < 14; count++) {
-    add('large', { trace: { ...ofAnn, others: [['s3:DeleteObject', 'photos', object]] } });
+  for (let count = 0; count < 17; count++) {
+    add('large', { trace: bulkOf(object) });
     await recorder.flush();
   }
   expect(await metrics.metrics()).toMatch(/pileus_request_log_dropped_total [1-3]\n/);

@@ -27,7 +27,6 @@ export interface RequestLogParts {
   collect(): Promise<unknown>;
 }
 
-const anonymousShare = 0.25;
 const expireEveryMs = 3_600_000;
 /** A slow disk delays a search or a shutdown only so long. */
 const writeMsMax = 2_000;
@@ -59,8 +58,9 @@ export class RequestLog {
         onDropped: (records) => dropped.inc(records),
       });
     this.files = {
-      authenticated: open('authenticated', 1 - anonymousShare),
-      anonymous: open('anonymous', anonymousShare),
+      authenticated: open('authenticated', 1 / 4),
+      busy: open('busy', 1 / 2),
+      anonymous: open('anonymous', 1 / 4),
     };
     this.expireLater();
   }

@@ -16,7 +16,7 @@ const recordAt = (second: number): RequestRecord => ({
 const logsOf = (seconds: Record<string, number[] | undefined>): RequestLogs => ({
   machines: Object.keys(seconds),
   search: async (machine, { stream, from, isBackward }) => {
-    const all = stream === 'anonymous' ? [] : seconds[machine];
+    const all = stream === 'authenticated' ? seconds[machine] : [];
     if (all === undefined) throw new Failure('unreachable', 'member-unreachable', 'it is down');
     const at = from?.offset ?? (isBackward ? all.length : 0);
     const to = isBackward ? Math.max(0, at - 2) : Math.min(all.length, at + 2);

@@ -52,7 +52,11 @@ export const requestCallTable = {
   'request-machine-list': takes({}).returns<readonly string[]>(),
   'request-list': takes({
     machine: Type.String({ maxLength: 256 }),
-    stream: Type.Union([Type.Literal('authenticated'), Type.Literal('anonymous')]),
+    stream: Type.Union([
+      Type.Literal('authenticated'),
+      Type.Literal('busy'),
+      Type.Literal('anonymous'),
+    ]),
     filter,
     isBackward: flag,
     from: optional(Type.Object({ file: count, offset: count })),

@@ -93,7 +93,7 @@ export class RequestCalls {
 }
 
 async function findRefusal(log: RequestLog, id: string): Promise<LoggedRefusal | undefined> {
-  // Both streams advance together, since the request is probably recent.
+  // The streams advance together, since the request is probably recent.
   let queries: RequestQuery[] = requestStreams.map((stream) => ({
     stream,
     filter: { id },
