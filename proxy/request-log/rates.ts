@@ -56,6 +56,8 @@ export interface RequestRates extends Readonly<Record<RateGroup, readonly RateRo
 
 /** More records are sampled, so that watching a flood adds little to it. */
 const parsedMax = 20_000;
+/** Of JSON. Other work gets a turn after a larger block. */
+const smallBlockBytes = 16 * 1024;
 /** The busiest of a group, and those with the most bytes. */
 const rowsMax = 100;
 
@@ -116,9 +118,9 @@ export async function tallyBlocks(recent: readonly Block[], clock: Clock): Promi
   const weight = countIn(blocks) / countIn(sample);
   const tallying = new Tallying();
   for (const block of sample) {
-    for (const record of recordsIn(textOf(block)))
-      if (record.time >= since) count(tallying, record, weight);
-    if (block.count > 100) await clock.sleep(1);
+    const json = textOf(block);
+    for (const record of recordsIn(json)) if (record.time >= since) count(tallying, record, weight);
+    if (json.length > smallBlockBytes) await clock.sleep(1);
   }
   return tallying.result(step > 1);
 }

@@ -175,6 +175,13 @@ test('pages in both directions have every record once, across files', async () =
   expect(followed.flatMap(({ records }) => records)).toMatchObject([{ id: 'new' }]);
 });
 
+test('a page of large records is short, and the next pages have the rest', async () => {
+  const { add, ids, log } = open();
+  for (let count = 0; count < 5; count++) add('bulk', { trace: bulkOf('x'.repeat(2_200_000)) });
+  expect((await log.search({ stream: 'busy', filter: {}, limit: 1_000 })).records).toHaveLength(2);
+  expect(await ids()).toHaveLength(5);
+});
+
 test('a search by status, slowness and session', async () => {
   const { add, ids } = open();
   add('fast');

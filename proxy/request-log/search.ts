@@ -16,7 +16,7 @@ export interface RequestQuery {
   readonly isBackward?: boolean | undefined;
   /** By default the end from which the search starts. */
   readonly from?: LogPosition | undefined;
-  /** A page ends with the block that reaches it. */
+  /** A page ends with the block that reaches it, or earlier if the records are large. */
   readonly limit: number;
 }
 
@@ -37,6 +37,9 @@ type Parts = Omit<StreamFolder, 'stream'> & { readonly clock: Clock };
 
 /** A search rests as long as it has worked, so that requests come first. */
 const sliceMs = 5;
+/** Of JSON: one record of a bulk request can have megabytes, and compress to almost nothing. */
+const readBytesMax = 64 * 1024 * 1024;
+const foundBytesMax = 4 * 1024 * 1024;
 const beginning: LogPosition = { file: 0, offset: 0 };
 
 /** A page has the records of at most one file. */
@@ -83,15 +86,18 @@ async function scan({ clock }: Parts, blocks: readonly Block[], { filter, limit 
   const { sinceMs = 0, untilMs = Number.POSITIVE_INFINITY } = filter;
   const matches = matcherOf(filter);
   const records: RequestRecord[] = [];
-  let dropped = 0;
+  let [dropped, readBytes, foundBytes] = [0, 0, 0];
   let stoppedAt: Block | undefined;
   let restedMs = clock.monotonicMs();
   for (const block of blocks) {
     if (block.lastMs < sinceMs || block.firstMs > untilMs) continue;
     dropped += block.dropped;
     const json = textOf(block);
-    if (mayMatch(json, filter)) records.push(...recordsIn(json).filter(matches));
-    if (records.length >= limit) {
+    const found = mayMatch(json, filter) ? recordsIn(json).filter(matches) : [];
+    records.push(...found);
+    readBytes += json.length;
+    if (found.length > 0) foundBytes += json.length;
+    if (records.length >= limit || readBytes >= readBytesMax || foundBytes >= foundBytesMax) {
       stoppedAt = block;
       break;
     }
