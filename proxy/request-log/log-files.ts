@@ -11,6 +11,8 @@ export interface LogFilesParts {
   readonly stream: RequestStream;
   readonly bytesMax: number;
   readonly keepMs: number;
+  /** The free space that devices keep for deletions. The log does not grow into it. */
+  readonly reserveBytes: number;
   readonly clock: Clock;
   readonly log: Logger;
   onDropped(records: number): void;
@@ -25,6 +27,8 @@ const fileBytesMax = 4 * 1024 * 1024;
 /** The devices and the database may be on this file system, and need its last space more. */
 const freeBytesMin = 32 * 1024 * 1024;
 const fileSystemShareMax = 0.02;
+/** A stream may have this part of the reserve, so that a full store still logs. */
+const reserveShare = 1 / 128;
 
 export class LogFiles {
   /** The records that were lost since the last block that was written. */
@@ -34,6 +38,8 @@ export class LogFiles {
   private waitingBytes = 0;
   private writing: Promise<void> | undefined;
   private isPruneDue = false;
+  /** The stream's size when the free space fell below the reserve. */
+  private heldBytes: number | undefined;
   private current: { readonly startMs: number; bytes: number } | undefined;
 
   constructor(parts: LogFilesParts) {
@@ -85,10 +91,16 @@ export class LogFiles {
 
   /** Takes each block from the list once it is written. */
   private async write(blocks: Buffer[]): Promise<void> {
-    const { disk, path } = this.parts;
+    const { disk, path, reserveBytes } = this.parts;
     // Not the log's own folder, which a cloud without requests does not have.
     const { totalBytes, freeBytes } = await disk.space(dirname(dirname(path)));
-    const bytesMax = Math.min(this.parts.bytesMax, totalBytes * fileSystemShareMax);
+    if (freeBytes >= reserveBytes) this.heldBytes = undefined;
+    else this.heldBytes ??= (await this.measure()).reduce((sum, { bytes }) => sum + bytes, 0);
+    const bytesMax = Math.min(
+      this.parts.bytesMax,
+      totalBytes * fileSystemShareMax,
+      Math.max(this.heldBytes ?? Number.POSITIVE_INFINITY, reserveBytes * reserveShare),
+    );
     if (this.isPruneDue) await this.prune(bytesMax);
     if (blocks.length > 0 && freeBytes < freeBytesMin)
       throw new Failure('busy', 'disk-full', "The data folder's disk is full. Free space on it");
@@ -129,14 +141,23 @@ export class LogFiles {
   private async prune(bytesMax: number): Promise<number> {
     const { disk, clock, keepMs } = this.parts;
     this.isPruneDue = false;
-    const files = await listLogFiles(this.parts);
+    const files = await this.measure();
     const oldMs = clock.earliestUs() / 1000 - keepMs - keepMs / filesMin;
-    let bytes = 0;
-    for (const { path, startMs } of files.toReversed()) {
-      const file = await disk.open(path, 'read');
-      bytes += await file.size().finally(() => file.close());
-      if (bytes > bytesMax || startMs < oldMs) await disk.remove(path);
+    let sum = 0;
+    for (const { path, startMs, bytes } of files.toReversed()) {
+      sum += bytes;
+      if (sum > bytesMax || startMs < oldMs) await disk.remove(path);
     }
     return files.at(-1)?.startMs ?? 0;
+  }
+
+  /** Oldest first. */
+  private async measure() {
+    const files = [];
+    for (const listed of await listLogFiles(this.parts)) {
+      const file = await this.parts.disk.open(listed.path, 'read');
+      files.push({ ...listed, bytes: await file.size().finally(() => file.close()) });
+    }
+    return files;
   }
 }

@@ -127,6 +127,20 @@ test('a full or faulty disk drops records, which are counted, and the rates go o
   expect(ratesOf([await log.tally()]).total.requests_per_second).toBe(0.4);
 });
 
+test("the log goes on in the devices' reserve, but does not grow into it", async () => {
+  const { add, ids, disk, first } = open();
+  const space = disk.space.bind(disk);
+  disk.space = async () => ({ totalBytes: 2 ** 40, freeBytes: 60 * 1024 ** 2 });
+  const random = seededRandom(4);
+  for (let count = 0; count < 100; count++) {
+    add(`id-${count}`, { trace: bulkOf(random.bytes(14_000).toString('base64')) });
+    await first();
+  }
+  expect((await ids()).at(-1)).toBe('id-99');
+  const { totalBytes, freeBytes } = await space();
+  expect(totalBytes - freeBytes).toBeLessThan(640 * 1024);
+});
+
 test('a hung disk holds a bounded number of blocks', async () => {
   const { add, disk, recorder, metrics } = open();
   disk.space = () => new Promise(() => {});

@@ -20,6 +20,8 @@ export interface RequestLogParts {
   /** Its folder, two levels below the data folder. */
   readonly path: string;
   readonly settings: Pick<ProxySettings, 'requestLogBytesMax' | 'requestLogKeepMs'>;
+  /** The devices' setting. */
+  readonly reserveBytes: number;
   readonly clock: Clock;
   readonly log: Logger;
   readonly metrics: Metrics;

@@ -16,6 +16,7 @@ export function memoryRequestLog(given: Partial<ProxySettings> = {}, clock: Cloc
     disk,
     path,
     settings: { ...defaultsOf(proxySettings), ...given },
+    reserveBytes: 64 * 1024 ** 2,
     clock,
     log: silentLogger,
     metrics,

@@ -60,6 +60,7 @@ export class ObjectWorkers implements RingFollower {
       disk: folder.disk,
       path: folder.path('log', 'requests'),
       settings: settings.proxy,
+      reserveBytes: settings.storage.reserveBytes,
       clock,
       log,
       metrics,
