@@ -292,8 +292,13 @@ function createAnswer(options: HttpServerOptions, closing: AbortSignal): Answer 
       const isLast = closing.aborted || balance?.sheds(channel.socket) === true;
       isAborted = channel.socket.destroyed;
       if (!isAborted && method !== 'HEAD') body.sentBytes = wholeBytesOf(reply);
-      const send = () => channel.send(reply, isLast);
-      await (memory === undefined ? send() : memory.run(send));
+      // Only a stream asks for memory while it is sent, and entering its context is not free.
+      const isStream = typeof reply.body === 'object' && !Buffer.isBuffer(reply.body);
+      const sending =
+        isStream && memory !== undefined
+          ? memory.run(() => channel.send(reply, isLast))
+          : channel.send(reply, isLast);
+      if (sending !== undefined) await sending;
     } catch (error) {
       const fields = { transaction: exchange.transactionId, reason: messageOf(error) };
       log.info(fields, 'response aborted');
