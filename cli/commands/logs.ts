@@ -71,9 +71,14 @@ export function logsCommand(): Command {
       (key) => !['pileus', 'refusals'].includes(name) && options[key] !== undefined,
     );
     if (unfit !== undefined) command.error(`error: ${name} is plain text, and has no --${unfit}`);
-    if (name === 'refusals') return await printRefusals(options);
     const reader = openLog(folderOf(options), name);
-    await printLog(reader, options).finally(() => reader.close());
+    if (reader.isEmpty && !fs.existsSync(folderOf(options).path('log'))) {
+      const message = `There is no log in ${folderOf(options).root}. Specify the cloud's data folder with --data`;
+      throw new Failure('missing', 'no-log', message);
+    }
+    await (name === 'refusals' ? printRefusals : printLog)(reader, options).finally(() =>
+      reader.close(),
+    );
     if (name === 'pileus') noteFailedStart(folderOf(options));
   });
 }
@@ -91,10 +96,6 @@ export function openLog(folder: DataFolder, name: string): LogReader {
 
 async function printLog(reader: LogReader, options: Options): Promise<void> {
   const { follow = false, since, lines = since === undefined ? linesDefault : undefined } = options;
-  if (reader.isEmpty && !fs.existsSync(folderOf(options).path('log'))) {
-    const message = `There is no log in ${folderOf(options).root}. Specify the cloud's data folder with --data`;
-    throw new Failure('missing', 'no-log', message);
-  }
   const components = new Set<string>();
   const matches = (entry: LogEntry) => {
     components.add(componentOf(entry));
@@ -119,24 +120,30 @@ async function printLog(reader: LogReader, options: Options): Promise<void> {
   process.stderr.write(`${printableLine(`No line matches.${known}`)}\n`);
 }
 
-/** They are in the request log. */
-async function printRefusals(options: Options): Promise<void> {
+/** They are in the request log. `former` reads the file that releases before 0.7 wrote. */
+async function printRefusals(former: LogReader, options: Options): Promise<void> {
   const { follow = false, since, lines = since === undefined ? linesDefault : undefined } = options;
   const logs = new MergedLogs(localRequestLog(folderOf(options)), { refused: true });
-  const show = (entry: LogEntry) =>
+  let count = 0;
+  const show = (entry: LogEntry) => {
+    count += 1;
     print(options.json === true ? JSON.stringify(entry) : renderEntry(entry));
+  };
   let kept = lines;
+  const last: LogEntry[] = [];
+  const take = (entry: LogEntry) => {
+    if (!matchesFilter(entry, options)) return;
+    if (kept === undefined) show(entry);
+    else if (last.push(entry) > kept) last.shift();
+  };
+  for (const line of former.read()) take(parseEntry(line));
   do {
-    let last: LogEntry[] = [];
-    for await (const found of logs.onward()) {
-      const entries = found.map(entryOf).filter((entry) => matchesFilter(entry, options));
-      if (kept === undefined) entries.forEach(show);
-      else if (kept > 0) last = [...last, ...entries].slice(-kept);
-    }
-    last.forEach(show);
+    for await (const found of logs.onward()) found.map(entryOf).forEach(take);
+    last.splice(0).forEach(show);
     kept = undefined;
     if (follow) await sleep(followMs);
   } while (follow && isOutputOpen());
+  if (count === 0 && lines !== 0) process.stderr.write('No line matches.\n');
 }
 
 function entryOf({ time, id, method, path, address, refusal, reason, status }: FoundRequest) {

@@ -1,9 +1,11 @@
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { VirtualClock } from '#common/clock';
+import { withCode } from '#common/testing/failures';
 import { until } from '#common/testing/until';
+import { logsCommand } from '../commands/logs.ts';
 import { echoLog } from './echo-log.ts';
 import { type LogFilter, matchesFilter, parseEntry, renderEntry } from './log-entries.ts';
 import { LogReader } from './log-reader.ts';
@@ -68,6 +70,23 @@ test("a tenant's text stays on its line, and cannot act on the terminal", () => 
   expect(renderEntry({ ...entry, err })).toBe(
     `${time} warn  storage    Slow  device=d2  err="no space"`,
   );
+});
+
+test('`logs refusals` names a wrong folder, and reads the file of release 0.6', async () => {
+  const data = fs.mkdtempSync(join(tmpdir(), 'pileus-refusals-'));
+  const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+  onTestFinished(() => {
+    write.mockRestore();
+    fs.rmSync(data, { recursive: true });
+  });
+  const words = ['refusals', '--json', '-n', '1', '--data', data];
+  const run = () => logsCommand().parseAsync(words, { from: 'user' });
+  await expect(run()).rejects.toThrow(withCode('no-log'));
+  const lines = ['A', 'B'].map((id) => `${JSON.stringify({ ...entry, request_id: id })}\n`);
+  fs.mkdirSync(join(data, 'log'));
+  fs.writeFileSync(join(data, 'log', 'refusals.log'), lines.join(''));
+  await run();
+  expect(write.mock.calls.map(([text]) => JSON.parse(String(text)).request_id)).toEqual(['B']);
 });
 
 test('only new warnings and errors are copied to the output of a container', async () => {
