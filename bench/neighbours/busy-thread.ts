@@ -20,7 +20,8 @@ export interface BusyResult {
 const { session, durationS, ...job }: BusyJob = workerData;
 const load = loads.find(({ name }) => name === job.load);
 assert(parentPort !== null && load !== undefined, 'busy-thread.ts runs a load as a thread');
-const { send, concurrency, unitsEach, requestsMax = Number.POSITIVE_INFINITY } = load;
+const { send, concurrency, unitsEach } = load;
+const requestsMax = load.requestsMax?.(durationS) ?? Number.POSITIVE_INFINITY;
 const startMs = performance.now();
 let [sent, refused] = [0, 0];
 

@@ -7,10 +7,10 @@ export interface Load {
   /** What its rate counts, and how many of them one request has. */
   readonly unit: string;
   readonly unitsEach: number;
-  /** The objects that it needs, by `keyOf`. */
-  readonly objects: number;
+  /** The objects that it needs for a run of so many seconds, by `keyOf`. */
+  readonly objects?: (durationS: number) => number;
   /** It ends early after so many requests. */
-  readonly requestsMax?: number;
+  readonly requestsMax?: (durationS: number) => number;
   /** Sends request number `at`. */
   readonly send: (client: S3Client, at: number) => Promise<unknown>;
 }
@@ -21,14 +21,14 @@ export const smallBody = Buffer.alloc(4096, 'x');
 let largeBody: Buffer | undefined;
 
 const bucket = busyBucket;
-const pages = 48;
+/** Storing a page takes longer than deleting it, and so most of the run. */
+const pagesFor = (durationS: number): number => Math.ceil(4 * durationS);
 
 const smallPuts = (concurrency: number): Load => ({
   name: `${concurrency.toLocaleString('en-US')} PUTs of 4 KiB`,
   concurrency,
   unit: 'PUTs',
   unitsEach: 1,
-  objects: 0,
   send: (client, at) => client.put({ bucket, key: `small-${concurrency}/${at}` }, smallBody),
 });
 
@@ -40,7 +40,6 @@ export const loads: readonly Load[] = [
     concurrency: 32,
     unit: 'MiB',
     unitsEach: 8,
-    objects: 0,
     send: (client, at) => {
       largeBody ??= Buffer.alloc(8 * 1024 * 1024, 'x');
       return client.put({ bucket, key: `large/${at % 32}` }, largeBody);
@@ -51,7 +50,7 @@ export const loads: readonly Load[] = [
     concurrency: 64,
     unit: 'listings',
     unitsEach: 1,
-    objects: 1000,
+    objects: () => 1000,
     send: (client) => client.call('GET', `${bucket}?list-type=2&prefix=stored`),
   },
   {
@@ -59,8 +58,8 @@ export const loads: readonly Load[] = [
     concurrency: 16,
     unit: 'keys',
     unitsEach: 1000,
-    objects: pages * 1000,
-    requestsMax: pages,
+    objects: (durationS) => pagesFor(durationS) * 1000,
+    requestsMax: pagesFor,
     send: (client, page) =>
       client.deleteMany(
         bucket,

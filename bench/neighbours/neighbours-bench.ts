@@ -24,7 +24,7 @@ export interface NeighbourOptions {
   readonly duration: number;
   readonly portBase: number;
   readonly folder: string;
-  readonly minio: boolean;
+  readonly stores: readonly string[];
   readonly workers?: number;
   readonly programs?: string;
   readonly checkout?: string;
@@ -69,12 +69,12 @@ export async function* benchNeighbours(
   running.defer(() => fs.rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
   log('starting the stores');
   const stores = await startStores({ ...options, folder }, running);
-  for (const store of stores) await prepare(store);
+  for (const store of stores) await prepare(store, Math.min(2000, 250 * options.duration));
   for (const load of loads)
     for (const store of stores) {
       signal.throwIfAborted();
       log(`measuring ${load.name} on ${store.name}`);
-      await fill(store.busy, busyBucket, load.objects);
+      await fill(store.busy, busyBucket, load.objects?.(options.duration) ?? 0);
       await settle({ location: { pids: [...store.pids] }, settleS: 1 });
       yield await measureLoad(store, load, options.duration);
     }
@@ -82,12 +82,14 @@ export async function* benchNeighbours(
 
 async function startStores(options: NeighbourOptions, running: AsyncDisposableStack) {
   const { folder, portBase, checkout, workers } = options;
-  const minio = options.minio ? findProgram('minio', options.programs, 'neighbours') : undefined;
+  const has = (store: string) => options.stores.includes(store);
+  const minio = has('minio') ? findProgram('minio', options.programs, 'neighbours') : undefined;
+  const checkouts = [
+    ...(has('pileus') ? [undefined] : []),
+    ...(has('checkout') && checkout !== undefined ? [checkout] : []),
+  ];
   const stores: Store[] = [];
-  for (const [at, from] of (checkout === undefined
-    ? [undefined]
-    : [undefined, checkout]
-  ).entries()) {
+  for (const [at, from] of checkouts.entries()) {
     const data = join(folder, `cloud-${at}`);
     const cloud = new BenchCloud({
       data,
@@ -121,7 +123,7 @@ async function startStores(options: NeighbourOptions, running: AsyncDisposableSt
 }
 
 /** `warmUps` lets V8 compile the quiet project's requests. */
-export async function prepare({ busy, quiet }: Store, warmUps = 2000): Promise<void> {
+export async function prepare({ busy, quiet }: Store, warmUps: number): Promise<void> {
   const one = { count: 1, concurrency: 1 };
   await sendRequests(busy, { ...one, send: (client) => client.createBucket(busyBucket) });
   await sendRequests(quiet, { ...one, send: (client) => client.createBucket(bucket) });

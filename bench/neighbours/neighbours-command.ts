@@ -1,7 +1,7 @@
 /** `pileus bench neighbours`: its options and its table. */
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { Failure } from '#common';
 import { integerOption, numberOption } from '../scale/number-options.ts';
 import { interruptibly } from '../scale/stores/interruption.ts';
@@ -14,6 +14,8 @@ interface Options extends NeighbourOptions {
   readonly json?: string;
 }
 
+const stores = ['pileus', 'checkout', 'minio'];
+
 const help = `
 Loads of the busy project, with so many requests at a time:
 ${loads.map(({ name }) => `  ${name}`).join('\n')}
@@ -22,7 +24,7 @@ The quiet project sends a GET and a PUT of 4 KiB and a listing of 100 keys, each
 table has their median latencies as multiples of those just before the load. MinIO has one drive and
 one user.
 
-It needs curl, and MinIO unless --no-minio is given:
+It needs curl, and MinIO unless --stores leaves it out:
   micromamba create --yes --prefix ./peers -c conda-forge minio-server
   pileus bench neighbours --programs ./peers/bin`;
 
@@ -30,9 +32,11 @@ export function neighboursCommand(print: (text: string) => void, log: (line: str
   return new Command('neighbours')
     .description("start Pileus and MinIO, and measure a quiet project's latency beside a busy one")
     .option('--only <text...>', 'run the loads whose names contain one of these')
-    .option('--duration <seconds>', 'time of each load', numberOption(0.2, 600), 8)
+    .option('--duration <seconds>', 'time of each load', numberOption(0.2, 600), 4)
     .option('--checkout <dir>', 'another checkout of Pileus to compare with')
-    .option('--no-minio', 'leave out MinIO')
+    .addOption(
+      new Option('--stores <name...>', 'stores to measure').choices(stores).default(stores),
+    )
     .option('--programs <dir>', 'folder to search for MinIO before PATH')
     .option('--workers <n>', 'value of cloud.workers', integerOption(1, 64))
     .option('--port-base <n>', 'first port', integerOption(1024, 64_000), 18_000)
@@ -44,6 +48,8 @@ export function neighboursCommand(print: (text: string) => void, log: (line: str
       const chosen = loads.filter(({ name }) => only.some((text) => name.includes(text)));
       if (chosen.length === 0)
         throw new Failure('invalid', 'bench-empty', 'No load matches. Change --only');
+      if (options.checkout === undefined && options.stores.every((name) => name === 'checkout'))
+        throw new Failure('invalid', 'bench-empty', 'No store is selected. Give --checkout');
       const { benchNeighbours } = await import('./neighbours-bench.ts');
       const rows: NeighbourRow[] = [];
       await interruptibly(async (signal) => {

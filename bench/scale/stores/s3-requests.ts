@@ -119,7 +119,12 @@ export class S3Client {
     if (status < 300) return body;
     const code = /<Code>(\w+)</.exec(body.toString())?.[1] ?? '';
     const message = `${request.method} ${request.path} failed with status ${status} ${code}. See the log in the cloud's data folder`;
-    throw new Failure(status === 503 ? 'busy' : 'invalid', 'bench-request', message);
+    // MinIO answers 429 beyond its limit of requests.
+    throw new Failure(
+      status === 503 || status === 429 ? 'busy' : 'invalid',
+      'bench-request',
+      message,
+    );
   }
 }
 
