@@ -39,6 +39,15 @@ test.each([[[8, 0, 0]], [[8, 8, 8]], [[64, 1, 8]]])(
   },
 );
 
+test.each([0, 5_000])('a limit that is lowered after %i ms leaves no debt', async (idleMs) => {
+  const clock = new VirtualClock();
+  const meters = new RateMeters(clock, () => new Map());
+  meters.spend([limit], { requests: 100, bytes: 0 }, null);
+  await clock.advance(idleMs);
+  const waitMs = meters.spend([{ ...limit, requests: 1 }], { requests: 1, bytes: 0 }, 20_000);
+  expect(waitMs).toBe(idleMs === 0 ? 1_000 : 0);
+});
+
 test('any bucket name survives in the fields, and removing all limits leaves none', () => {
   const name = 'a b+c&d=e,ü%';
   const fields = withRates(withRates({ other: '' }, { bytes: 5 }), { requests: 7 }, name);

@@ -34,10 +34,13 @@ class Meter {
 
   drain(nowMs: number, limit = this.limit): void {
     const seconds = (nowMs - this.drainedMs) / 1000;
-    const left = (level: number, rate: number | null) =>
-      rate === null ? 0 : Math.max(0, level - rate * seconds);
-    this.requests = left(this.requests, limit.requests);
-    this.bytes = left(this.bytes, limit.bytes);
+    // A lowered limit keeps the backlog's time, or what the old one allowed would block for minutes.
+    const left = (level: number, rate: number | null, newRate: number | null) =>
+      rate === null || newRate === null
+        ? 0
+        : Math.max(0, level - rate * seconds) * Math.min(1, newRate / rate);
+    this.requests = left(this.requests, this.limit.requests, limit.requests);
+    this.bytes = left(this.bytes, this.limit.bytes, limit.bytes);
     this.drainedMs = nowMs;
     this.limit = limit;
   }
