@@ -99,6 +99,10 @@ export interface AccessTrace {
   object?: string | undefined;
   /** The further objects on which it was allowed to act. */
   others?: [action: string, bucket: string, object: string][];
+  /** The account of `bucket`, if the request names it, and in the end its owner. */
+  account?: string | undefined;
+  /** It was allowed to do something there. */
+  isAllowed?: true;
   /** A signature admitted it, in place of an identity. */
   isGranted?: true;
   /** The last one. */

@@ -10,10 +10,14 @@ export function enforce(principal: Principal, action: Action, resource: Resource
   if (decision.effect !== 'allow') trace.refusal = { caller, action, resource, decision };
   else {
     if (caller.grant !== undefined) trace.isGranted = true;
+    if (isAddressed(trace, resource)) trace.isAllowed = true;
     noteObject(trace, action, resource);
   }
   return decision;
 }
+
+const isAddressed = ({ account, bucket }: AccessTrace, resource: Resource): boolean =>
+  account === undefined ? resource.bucket?.name === bucket : resource.account === account;
 
 /** As many as a bulk request has by default. */
 const othersMax = 10_000;

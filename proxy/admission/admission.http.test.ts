@@ -1,6 +1,6 @@
 // @covers proxy
 /** Both APIs take turns and obey rate limits. */
-import { hash } from 'node:crypto';
+import { createHmac, hash } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { rateLimitsOf, withRates } from '#objects';
@@ -53,6 +53,31 @@ test('a bulk deletion counts a request for each key', async () => {
   const plain = { 'content-type': 'text/plain' };
   await send('POST', `${world.swift}/${account}?bulk-delete`, plain, names);
   expect(spent() - before).toBe(31 + 21);
+});
+
+test('strangers spend the limits of a bucket only with permission', async () => {
+  const spent = () => ({ ...world.objects.quotas.tally(`rate ${account}/files`).admitted });
+  const [s3, swift] = [`${world.endpoint}/files`, `${world.swift}/${account}/files`];
+  await send('PUT', `${s3}/open`, { 'x-amz-acl': 'public-read' }, 'small');
+  await send('POST', swift, { 'x-container-meta-temp-url-key': 'key' });
+  const before = spent();
+  const form = { 'content-type': 'multipart/form-data; boundary=x' };
+  const document = `<Delete>${keys(1)}</Delete>`;
+  const red = { 'x-auth-token': 'token-red', 'content-md5': hash('md5', document, 'base64') };
+  const answers = [
+    await fetch(`${s3}/a`),
+    await fetch(`${s3}/a`, { method: 'PATCH' }),
+    await fetch(s3, { method: 'POST', headers: form, body: 'x'.repeat(100_000) }),
+    await fetch(`${swift}/a`, { method: 'OPTIONS' }),
+    await send('POST', `${s3}?delete`, red, document),
+  ];
+  expect(answers.map(({ status }) => status)).toEqual([403, 405, 400, 200, 200]);
+  expect(spent()).toEqual(before);
+  const signed = `GET\n4000000000\n${new URL(swift).pathname}/open`;
+  const signature = createHmac('sha256', 'key').update(signed).digest('hex');
+  const link = `${swift}/open?temp_url_sig=${signature}&temp_url_expires=4000000000`;
+  for (const url of [`${s3}/open`, link]) expect(await (await fetch(url)).text()).toBe('small');
+  expect(spent()).toMatchObject({ objects: before.objects + 2, bytes: before.bytes + 10 });
 });
 
 test('a tenant cannot change its limits', async () => {

@@ -26,7 +26,7 @@ async function createWorld() {
   const payerOf = async (caller: string | undefined, bucket = '') =>
     await admission.payers.find({ caller, bucket, hasKey: true });
   const turnOf = async (caller: string | undefined, bucket = '') => {
-    const exchange: Pick<Exchange, 'queuedMs'> = {};
+    const exchange: Pick<Exchange, 'queuedMs' | 'trace'> = {};
     return { exchange, turn: new RequestTurn(admission, exchange, await payerOf(caller, bucket)) };
   };
   /** Starts requests that keep their turns, and returns those that have started. */
@@ -250,6 +250,7 @@ test("anonymous requests count against the bucket's project, unless they are den
   const request = async (status: number) => {
     const { turn, exchange } = await turnOf(undefined, 'site');
     await turn.begin(costs.read, 0);
+    if (status === 200) exchange.trace = { isAllowed: true };
     await turn.end({ status, headers: {} }, true);
     return exchange.queuedMs;
   };

@@ -31,17 +31,17 @@ const nothing: Spending = { requests: 0, bytes: 0 };
 
 export class RequestTurn implements Turn, BodyPace {
   private readonly admission: Admission;
-  private readonly exchange: Pick<Exchange, 'queuedMs'>;
+  private readonly exchange: Pick<Exchange, 'queuedMs' | 'trace'>;
   private readonly payer: Payer;
   private isLimited = false;
   private hold: Hold | undefined;
-  /** What a stranger pays once it is known not to be refused. */
+  /** What a stranger pays once it has been allowed something. */
   private owed = nothing;
   /** The steps that wait, and since when any has. */
   private waiting = 0;
   private waitingSinceMs = 0;
 
-  constructor(admission: Admission, exchange: Pick<Exchange, 'queuedMs'>, payer: Payer) {
+  constructor(admission: Admission, exchange: Pick<Exchange, 'queuedMs' | 'trace'>, payer: Payer) {
     this.admission = admission;
     this.exchange = exchange;
     this.payer = payer;
@@ -69,9 +69,10 @@ export class RequestTurn implements Turn, BodyPace {
     const paid = isWhole ? reply : { ...reply, body: this.stream(body, true) };
     const bytes = isWhole && isSent ? body.length : 0;
     if (bytes > 0) this.charge(costOfBytes(bytes));
-    if (!this.isLimited || status === 401 || status === 403) return paid;
-    const owed = { ...this.owed, bytes: this.owed.bytes + (status < 300 ? bytes : 0) };
-    return owed.requests + owed.bytes === 0 ? paid : this.spend(owed).then(() => paid);
+    const sent = { requests: 0, bytes: status < 300 ? bytes : 0 };
+    if (!this.isLimited || !this.mustPay() || (sent.bytes === 0 && this.owed === nothing))
+      return paid;
+    return this.spend(sent).then(() => paid);
   }
 
   pause(): void {
@@ -121,10 +122,7 @@ export class RequestTurn implements Turn, BodyPace {
   }
 
   private async beginLimited(cost: number, bytes: number): Promise<void> {
-    const amount = { requests: 1, bytes };
-    if (this.payer.isStranger) this.owed = amount;
-    if (!(await this.spend(this.payer.isStranger ? nothing : amount, backlogMsMax))) {
-      this.owed = nothing;
+    if (!(await this.spend({ requests: 1, bytes }, backlogMsMax))) {
       await this.refuse(
         'rate-limit',
         'The rate limit of the project or bucket is exceeded. Retry with lower concurrency, or ask for a higher limit',
@@ -166,10 +164,18 @@ export class RequestTurn implements Turn, BodyPace {
     this.pause();
     const limits = this.payer.limits();
     if (limits.length === 0) return true;
-    const waitMs = await this.admission.quotas.spend(limits, amount, msMax);
+    const { requests, bytes } = this.owed;
+    const total = { requests: requests + amount.requests, bytes: bytes + amount.bytes };
+    const [paid, owed] = this.mustPay() ? [total, nothing] : [nothing, total];
+    this.owed = owed;
+    const waitMs = await this.admission.quotas.spend(limits, paid, msMax);
     if (waitMs !== null && waitMs > 0)
       await this.queued(this.sleepUnder(limits, waitMs), 'rate-limit');
     return waitMs !== null;
+  }
+
+  private mustPay(): boolean {
+    return !this.payer.isStranger || this.exchange.trace?.isAllowed === true;
   }
 
   /** Ends early if the limits change, so that lifting a low one takes effect soon. */
