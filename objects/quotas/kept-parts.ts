@@ -25,7 +25,7 @@ const reuseMsMin = 10_000;
 const reuseRatio = 20;
 
 export class KeptParts implements PartCounter {
-  /** An upload has been completed or aborted since its scan. */
+  /** An upload may have been completed or aborted since its scan. */
   mayBeTooHigh = false;
   private readonly clock: Clock;
   private readonly before: EndedClaims;
@@ -45,6 +45,18 @@ export class KeptParts implements PartCounter {
 
   get isExpired(): boolean {
     return this.clock.monotonicMs() >= this.expiresMs;
+  }
+
+  /** The least that a count of `found` proves, given what `findMissed` returned. */
+  leastOf(found: Amount, missed: Amount): Amount {
+    // A new part may have replaced a larger one.
+    if (!this.mayBeTooHigh && !this.isExpired && missed.entries === 0) return found;
+    let { bytes, entries } = found;
+    for (const { parts } of this.scans.values()) {
+      bytes -= parts.bytes;
+      entries -= parts.rows;
+    }
+    return { ...found, bytes, entries };
   }
 
   async count(

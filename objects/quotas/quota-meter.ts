@@ -40,7 +40,7 @@ export interface Excess {
 interface Count {
   /** At most. */
   readonly used: Amount;
-  /** Less than `used` where earlier scans were reused, and nothing if those may be too high. */
+  /** Less than `used` where earlier scans were reused. */
   readonly usedMin: Amount;
   /** The earlier scans. */
   readonly reused: KeptParts | undefined;
@@ -136,6 +136,8 @@ export class QuotaMeter implements QuotaTally {
 
   end(amount: Amount): void {
     this.ended = plus(this.ended, amount);
+    // A new upload hides from the next count that another has ended.
+    if (this.kept && amount.objects > 0 && amount.bytes === 0) this.kept.mayBeTooHigh = true;
   }
 
   private isWithinShare(amount: Amount, limit: Amount): boolean {
@@ -230,8 +232,7 @@ export class QuotaMeter implements QuotaTally {
       return { used, usedMin: used, reused: undefined };
     }
     if (kept.isExpired) this.rescan(written, claims);
-    const usedMin = kept.mayBeTooHigh || kept.isExpired ? noAmount : found;
-    return { used: plus(found, missed), usedMin, reused: kept };
+    return { used: plus(found, missed), usedMin: kept.leastOf(found, missed), reused: kept };
   }
 
   private async scan(written: readonly CountedContainer[], claims: EndedClaims): Promise<Amount> {

@@ -215,3 +215,25 @@ test('uploads that were begun while the quota was lifted count at once', async (
   await abandon(other.uploads);
   expect([await accepts(put(main, 101)), await accepts(put(main, 100))]).toEqual([false, true]);
 });
+
+test.each(['aborted', 'completed', 'made smaller'])(
+  'an upload that was %s counts no longer as it did, while as many stay open',
+  async (change) => {
+    const { main, container, accepts, put } = await project({ 'quota-bytes': '1000000' });
+    const fields = { contentType: '', metadata: {}, headers: {}, system: {} };
+    const ref = { container, name: 'large' };
+    const upload = { ...ref, uploadId: (await main.uploads.create(ref, fields)).uploadId };
+    const putPart = (bytes: number) =>
+      main.uploads.putPart({ ...upload, number: 1, body: Buffer.alloc(bytes) });
+    const { etag } = await putPart(400_000);
+    for (let at = 0; at < 40; at++) await main.uploads.create(ref, fields);
+    expect(await accepts(put(main, 1))).toBe(true);
+    if (change === 'made smaller') await putPart(1);
+    else {
+      if (change === 'aborted') await main.uploads.abort(upload);
+      else await main.uploads.complete({ ...upload, parts: [{ number: 1, etag }] });
+      await main.uploads.create(ref, fields);
+    }
+    expect(await accepts(put(main, change === 'completed' ? 500_000 : 800_000))).toBe(true);
+  },
+);
