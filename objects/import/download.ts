@@ -16,6 +16,7 @@ export type Throttle = (bytes: number) => Promise<void>;
 const heldBytesMax = 8 * 1024 * 1024;
 const storableEtag = /^[0-9a-f]{32}(-([1-9]\d{0,3}|10000))?$/;
 
+/** Without `throttle`, a client waits for the result, and its request has the memory. */
 export async function download(
   { context, container, host }: ActiveImport,
   object: SourceObject,
@@ -49,11 +50,9 @@ export async function download(
   const code = context.coding.findCodeFor(container.policy, system);
   const body = key ? encryptBody(key, chunks()) : chunks();
   const limits = { ...context.settings, objectBytesMax: Number.MAX_SAFE_INTEGER };
-  const { md5, blobs, inline } = await jobStep(
-    context.log,
-    { job: 'import', bytes: Math.min(2 * size, heldBytesMax) },
-    () => storeBody(context, limits, { container, body, length: size, code }, discard),
-  );
+  const store = () => storeBody(context, limits, { container, body, length: size, code }, discard);
+  const step = { job: 'import', bytes: Math.min(2 * size, heldBytesMax) };
+  const { md5, blobs, inline } = await (throttle ? jobStep(context.log, step, store) : store());
   if (stored) return { info: { ...object.info, system: stored }, blobs, body: inline };
   const isMultipart = kind === 'multipart';
   const computed = isMultipart ? sizes && combinedEtag(parts) : md5;

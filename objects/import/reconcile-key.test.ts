@@ -1,5 +1,6 @@
 /** What one pass over a key copies, replaces and removes, and what it asks the source. */
 import { expect, test, vi } from 'vitest';
+import { MemoryBudget } from '#common';
 import { withCode } from '#common/testing/failures';
 import type { ObjectInfo } from '../object-service.ts';
 import { objectRef, objectTable } from '../rows/tables.ts';
@@ -228,3 +229,16 @@ test.each(['off', 'enabled'] as const)(
     expect(await ids()).toEqual([versionId]);
   },
 );
+
+test("a client's copy does not wait for the steps of a background import", async () => {
+  const { context, source, pass, ids } = await start('off');
+  const memory = new MemoryBudget({ clock: context.clock, bytes: 2 ** 25 });
+  Object.assign(context, { log: Object.assign(context.log.child({}), { memory }) });
+  source.put(name, 'one');
+  const slowSource = Promise.withResolvers<void>();
+  const background = memory.step('import', 2 ** 23, () => slowSource.promise);
+  await pass();
+  expect(await ids()).toHaveLength(1);
+  slowSource.resolve();
+  await background;
+});
