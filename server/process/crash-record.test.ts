@@ -18,9 +18,11 @@ function machine() {
   const start = async (
     jobs: string[],
     ended: Pick<CrashRecordParts, 'lastEnd' | 'limitBytes'> = killed,
+    bootId = 'first',
   ) => {
     const clock = new VirtualClock();
-    const [work, record] = [new WorkHealth(clock), new CrashRecord({ folder, clock, ...ended })];
+    const work = new WorkHealth(clock);
+    const record = new CrashRecord({ folder, clock, bootId, ...ended });
     const log = Object.assign(silentLogger.child({}), { work, pauses: record.pauses });
     record.start(log);
     const running: string[] = [];
@@ -83,4 +85,12 @@ test('deaths with the supervisor do not count while no job runs', async () => {
   const { start } = machine();
   for (let death = 0; death < 5; death++)
     expect((await start([], { ...killed, lastEnd: undefined })).problems()).toEqual([]);
+});
+
+test('power cuts do not count, whatever ran', async () => {
+  const { start } = machine();
+  for (let boot = 0; boot < 5; boot++) {
+    const started = await start(['backup'], { ...killed, lastEnd: undefined }, `${boot}`);
+    expect([started.running, started.problems()]).toEqual([['backup'], []]);
+  }
 });

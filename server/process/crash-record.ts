@@ -22,13 +22,16 @@ import { dataPlaneWork } from '#membership/status/failing-work';
 const Jobs = Type.Array(Type.String());
 const Death = Type.Object({ atUs: Type.Number(), how: Type.String(), working: Jobs });
 type Death = Static<typeof Death>;
-const recordFile = Compile(Type.Object({ working: Jobs, deaths: Type.Array(Death) }));
+const recordFile = Compile(
+  Type.Object({ bootId: Type.String(), working: Jobs, deaths: Type.Array(Death) }),
+);
 
 export interface CrashRecordParts {
   readonly folder: Pick<DataFolder, 'path' | 'files'>;
   readonly clock: Clock;
   /** How the last process ended, if the supervisor has outlived it. */
   readonly lastEnd: string | undefined;
+  readonly bootId: string;
   /** Of the cgroup. */
   readonly limitBytes: number | undefined;
 }
@@ -46,13 +49,13 @@ export class CrashRecord {
   private isClosed = false;
 
   constructor(parts: CrashRecordParts) {
-    const { folder, clock, limitBytes } = parts;
+    const { folder, clock, limitBytes, bootId } = parts;
     this.parts = parts;
     this.path = folder.path('run', 'crashes.json');
     const found = this.read();
-    // The kernel may kill a whole cgroup. Otherwise this was a reboot, or the operator.
+    // The kernel may kill a whole cgroup. Otherwise this was the operator, or a power cut.
     const isSuspicious =
-      limitBytes !== undefined && found !== undefined && found.working.length > 0;
+      limitBytes !== undefined && found?.bootId === bootId && found.working.length > 0;
     const how = parts.lastEnd ?? (isSuspicious && 'was killed together with its supervisor');
     const last = found && how ? [{ atUs: clock.nowUs(), how, working: found.working }] : [];
     this.deaths = [...(found?.deaths ?? []), ...last].filter((death) => this.isRecent(death));
@@ -77,7 +80,7 @@ export class CrashRecord {
     if (suspects.length > 0)
       what += `. These jobs ran each time, and are paused for an hour: ${suspects.join(', ')}`;
     const cause = /SIGKILL|killed/.test(last.how)
-      ? 'the kernel kills a process when memory runs out, so give it more (docs/operator/sizing.md)'
+      ? 'unless somebody killed it, memory probably ran out (`dmesg` tells), so give it more (docs/operator/sizing.md)'
       : `see the cause in \`${commandName} logs start\``;
     const effect = suspects.length > 0 ? 'resume the jobs' : 'clear this line';
     const remedy = `${cause}. To ${effect} now, restart in order: \`${commandName} down\`, then \`${commandName} up\``;
@@ -120,16 +123,15 @@ export class CrashRecord {
     } catch (error) {
       if (!(error instanceof SyntaxError)) throw error;
     }
-    return { working: [], deaths: [] };
+    return { bootId: '', working: [], deaths: [] };
   }
 
   private write(working: readonly string[]): void {
     if (this.isClosed) return;
     const { files } = this.parts.folder;
+    const text = JSON.stringify({ bootId: this.parts.bootId, working, deaths: this.deaths });
     this.unlessUnwritable(() => {
-      files.writeFileSync(`${this.path}.new`, JSON.stringify({ working, deaths: this.deaths }), {
-        mode: 0o600,
-      });
+      files.writeFileSync(`${this.path}.new`, text, { mode: 0o600 });
       files.renameSync(`${this.path}.new`, this.path);
     });
   }

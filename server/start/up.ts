@@ -4,6 +4,7 @@ import * as fs from 'node:fs';
 import { totalmem } from 'node:os';
 import { dieWithParent, messageOf, systemClock } from '#common';
 import { burstPauseMs, watchIdleMemory } from '#common/system/idle-memory';
+import { machineTime } from '#common/system/machine-time';
 import type { CloudInfo } from '#core/control/calls/call-results';
 import { type DataFolder, releaseDataFolder } from '#membership/folder/data-folder';
 import type { CloudStatus } from '#membership/status/cloud-status';
@@ -91,7 +92,8 @@ export async function runCloud(
 function recordCrashes(folder: DataFolder, { lastEnd }: Supervisor): CrashRecord {
   const limit = process.constrainedMemory();
   const limitBytes = limit > 0 && limit < totalmem() ? limit : undefined;
-  const crashes = new CrashRecord({ folder, clock: systemClock, lastEnd, limitBytes });
+  const { bootId } = machineTime();
+  const crashes = new CrashRecord({ folder, clock: systemClock, lastEnd, limitBytes, bootId });
   process.once('uncaughtExceptionMonitor', () => crashes.noteExit());
   return crashes;
 }
