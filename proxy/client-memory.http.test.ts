@@ -35,12 +35,14 @@ function open(): Socket {
 
 /** Sends only the head, and adds the response's status to `statuses`. */
 function stallUpload(statuses: string[], call: Call = { path: '/blue/a' }): void {
+  const { method = 'PUT' } = call;
   const unsigned = { 'content-length': `${8 * mib}`, 'x-amz-content-sha256': 'UNSIGNED-PAYLOAD' };
-  const { headers = {} } = signCall(world, { ...call, method: 'PUT', headers: unsigned });
+  const signed = { ...call, method, headers: { ...unsigned, ...call.headers } };
+  const { headers = {} } = signCall(world, signed);
   const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
   open()
     .once('data', (data) => statuses.push(data.toString('latin1', 9, 12)))
-    .write(`PUT ${call.path} HTTP/1.1\r\n${lines.join('')}\r\n`);
+    .write(`${method} ${call.path} HTTP/1.1\r\n${lines.join('')}\r\n`);
 }
 
 test('uploads that do not fit wait and then get 503, beside a project that is served', async () => {
@@ -80,4 +82,21 @@ test('idle connections make room for a request', async () => {
   expect((await send(world, { path: '/blue' })).status).toBe(200);
   await until(() => sockets.filter(({ closed }) => closed).length > 10);
   expect(sockets.at(-1)?.closed).toBe(false);
+});
+
+test.each([
+  { who: 'one project', call: { path: '/blue/a' } },
+  { who: 'strangers', call: { method: 'POST', path: '/', anonymous: true } },
+])('the stalled small requests of $who leave connections to others', async ({ call }) => {
+  const statuses: string[] = [];
+  const headers = { 'content-length': '9', expect: '100-continue' };
+  for (let count = 1; count <= 180; count++) {
+    stallUpload(statuses, { ...call, headers });
+    await new Promise((resolve) => sockets.at(-1)?.once('data', resolve).once('close', resolve));
+  }
+  expect([statuses.length, [...new Set(statuses)]]).toEqual([180, ['100', '503']]);
+  expect((await send(world, { path: '/minio/health/live', anonymous: true })).status).toBe(200);
+  expect((await send(world, { path: '/red', key: redKey })).status).toBe(200);
+  for (const socket of sockets) socket.destroy();
+  await until(() => memory.connections.busy.inUse === 0);
 });

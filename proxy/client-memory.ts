@@ -33,14 +33,22 @@ export function countConnections(server: Server, memory: MemoryBudget): void {
 /** The memory of one request, from its arrival until its response is sent. */
 export class RequestMemory {
   private readonly transfer: Transfer;
-  private readonly connection: Connection | undefined;
   private unlimit: (() => void) | undefined;
+  private vacate: (() => void) | undefined;
 
-  constructor(memory: MemoryBudget, { peer, body }: Exchange, socket: Socket) {
+  constructor(memory: MemoryBudget, exchange: Exchange, socket: Socket) {
+    const { peer, body } = exchange;
     this.transfer = memory.begin(`address ${peer?.remoteAddress ?? ''}`);
     // A TLS socket wraps the one that was accepted.
-    this.connection = connections.get(Reflect.get(socket, '_parent') ?? socket);
-    this.connection?.setIdle(false);
+    const connection = connections.get(Reflect.get(socket, '_parent') ?? socket);
+    if (connection !== undefined) {
+      // Until its sender is known, a request must not keep other clients from connecting.
+      connection.setIdle(true);
+      exchange.keepConnection = (tenant) => {
+        this.vacate ??= connection.occupy(tenant);
+        return this.vacate !== undefined;
+      };
+    }
     if (!body.isDone)
       this.transfer.onScarce = () => {
         this.unlimit ??= limitReceivedBytes(socket, unreadBodyBytesMax);
@@ -55,6 +63,7 @@ export class RequestMemory {
     this.transfer.end();
     this.unlimit?.();
     this.unlimit = undefined;
-    this.connection?.setIdle(true);
+    this.vacate?.();
+    this.vacate = undefined;
   }
 }

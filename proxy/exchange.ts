@@ -40,6 +40,8 @@ export interface Exchange {
   readonly secure: boolean;
   /** Waits for the request's first turn, or fails `busy`. A dialect calls it at most once. */
   admit?(arrival: Arrival): Turn | Promise<Turn>;
+  /** Keeps the connection from being closed for room. False if the tenant has too many. */
+  keepConnection?(tenant: string): boolean;
   /** Set by Swift, and shared with subrequests. */
   turn?: Turn | undefined;
   /** How long the request has waited for its turns and rate limits. Absent if it has not. */

@@ -1,10 +1,13 @@
 /** Counts the memory of open connections. A new one that does not fit replaces the longest idle. */
-import type { Shares } from '../shares/shares.ts';
+import { Shares } from '../shares/shares.ts';
 
 export interface Connection {
   /** The kernel may fill its send buffer, which the spare memory then covers. */
   readonly isWide: boolean;
+  /** True also makes it the last of the idle ones to be closed. */
   setIdle(isIdle: boolean): void;
+  /** Keeps it open until the result is called. Undefined if the tenant has its share of them. */
+  occupy(tenant: string): (() => void) | undefined;
   /** Call it when the connection has closed. */
   release(): void;
 }
@@ -14,6 +17,8 @@ const wideBytes = 4 * 1024 * 1024;
 const wideTenant = 'connections';
 
 export class ConnectionMemory {
+  /** Those that serve a request. The rest stay free, so that other tenants can connect. */
+  readonly busy: Shares;
   private freeBytes: number;
   private readonly spare: Shares;
   /** How to close each, the longest idle first. */
@@ -21,12 +26,13 @@ export class ConnectionMemory {
 
   constructor(bytes: number, spare: Shares) {
     this.freeBytes = bytes;
+    this.busy = new Shares(bytes);
     this.spare = spare;
   }
 
   /** A connection begins idle. Undefined if it does not fit, and all others are busy. */
   open(bytes: number, close: () => void): Connection | undefined {
-    const { idle, spare } = this;
+    const { idle, spare, busy } = this;
     while (this.freeBytes < bytes) {
       const [[oldest, closeOldest] = []] = idle;
       if (oldest === undefined) return undefined;
@@ -41,8 +47,16 @@ export class ConnectionMemory {
     const connection: Connection = {
       isWide,
       setIdle: (isIdle) => {
+        idle.delete(connection);
         if (isIdle && isOpen) idle.set(connection, close);
-        else idle.delete(connection);
+      },
+      occupy: (tenant) => {
+        if (!busy.tryTake(tenant, bytes)) return undefined;
+        connection.setIdle(false);
+        return () => {
+          busy.release(tenant, bytes);
+          connection.setIdle(true);
+        };
       },
       release: () => {
         if (!isOpen) return;

@@ -43,7 +43,8 @@ export function createAdmissionStage(options: PipelineOptions): Stage {
       const own = new RequestTurn(admission, exchange, payer);
       turn = own;
       currentTransfer()?.chargeTo(tenant, () => own.pause());
-      if (count(tenant, 1) > fewMax && inFlight > requestsInFlightMax) {
+      const isTooMany = count(tenant, 1) > fewMax && inFlight > requestsInFlightMax;
+      if (isTooMany || exchange.keepConnection?.(tenant) === false) {
         leave();
         return own.refuse(
           'concurrency',
