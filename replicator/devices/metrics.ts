@@ -8,7 +8,7 @@ import type { ReplicatorStatus } from './replicator.ts';
 export function declareMetrics(
   metrics: Metrics,
   status: () => ReplicatorStatus,
-  layout: Layout,
+  { layout, isCoordinator }: { layout: Layout; isCoordinator(): boolean },
 ): void {
   const gauge = (name: string, help: string, of: (now: ReplicatorStatus) => number) =>
     new Gauge({
@@ -19,10 +19,13 @@ export function declareMetrics(
         this.set(of(status()));
       },
     });
+  // What a former coordinator last found would only grow older.
+  const lagOf = ({ lagMs }: { lagMs: number | undefined }) =>
+    lagMs === undefined || !isCoordinator() ? -1 : lagMs / 1000;
   gauge(
     'lag_seconds',
     'Time since the last complete replication pass started; -1 before the first',
-    (now) => (now.lagMs === undefined ? -1 : now.lagMs / 1000),
+    lagOf,
   );
   gauge('partitions_compared', 'Ring partitions compared in this pass', ({ done }) => done);
   gauge('partitions', 'Ring partitions', ({ partitions }) => partitions);
@@ -44,15 +47,13 @@ export function declareMetrics(
     'Erasure-coded fragments that were reconstructed',
     (now) => now.fragments.rebuilt,
   );
-  gauge(
-    'fragments_missing',
-    'Fragments missing from their primary device',
-    (now) => now.fragments.lacking,
+  gauge('fragments_missing', 'Fragments missing from their primary device', (now) =>
+    isCoordinator() ? now.fragments.lacking : 0,
   );
   gauge(
     'rebuild_lag_seconds',
     'Time since the last complete fragment pass started; -1 before the first',
-    (now) => (now.fragments.lagMs === undefined ? -1 : now.fragments.lagMs / 1000),
+    (now) => lagOf(now.fragments),
   );
   gauge(
     'handed_back',
@@ -63,13 +64,13 @@ export function declareMetrics(
   gauge(
     'scrub_completed_timestamp_seconds',
     'The oldest of the times at which the devices last completed a scrub; 0 while one has not',
-    (now) => (now.scrubbedUs ?? 0) / 1e6,
+    (now) => (isCoordinator() ? (now.scrubbedUs ?? 0) / 1e6 : 0),
   );
   gauge('scrubbed_bytes', 'Bytes verified by the scrub', (now) => now.scrubbedBytes);
   gauge(
     'reclaim_lag_seconds',
     'Time since the last complete garbage collection started; -1 before the first',
-    (now) => (now.reclaim.lagMs === undefined ? -1 : now.reclaim.lagMs / 1000),
+    (now) => lagOf(now.reclaim),
   );
   gauge('reclaim_suspects', 'Unreferenced blobs under observation', (now) => now.reclaim.suspects);
   gauge(

@@ -281,7 +281,7 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
       fragments: { ...rebuild.progress(), rebuilt: sum.rebuilt },
     };
   };
-  declareMetrics(parts.metrics, status, layout);
+  declareMetrics(parts.metrics, status, { layout, isCoordinator });
   const start = (
     name: string,
     duty: Pick<BackgroundWork, 'step' | 'lastError'>,

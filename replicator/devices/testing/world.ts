@@ -52,6 +52,10 @@ export class ReplicatorFixture {
   readonly remotes = new Map<number, Pick<DeviceService, 'contact' | 'connections'>>();
   readonly warnings: string[] = [];
   loss = 0;
+  /** Whether another machine coordinates. */
+  isPaused = false;
+  /** Of the last replicator. */
+  metrics = createMetrics();
   /** The clock of replicators that are created later. */
   clock: Clock = systemClock;
   readonly calls = new Map<string, number>();
@@ -148,6 +152,7 @@ export class ReplicatorFixture {
     orphanRows?: RowSweep,
   ): Replicator {
     const quick = { enabled: false, settleMs: 0, passEveryMs: 10, restRatio: 0, scrubRestRatio: 0 };
+    this.metrics = createMetrics();
     return createReplicator({
       ring: this.ring,
       devices: this.devices,
@@ -157,7 +162,8 @@ export class ReplicatorFixture {
       clock: this.clock,
       settings: { ...defaultsOf(replicatorSettings), ...quick, ...settings },
       log: pino({ level: 'warn' }, { write: (line) => this.warnings.push(JSON.parse(line).msg) }),
-      metrics: createMetrics(),
+      metrics: this.metrics,
+      isPaused: () => this.isPaused,
       stillNeeded,
       ...(orphanRows === undefined ? {} : { orphanRows }),
       ...(renew === undefined ? {} : { renew }),
