@@ -59,7 +59,9 @@ groups:
         expr: |-
           max without (instance, pod) (pileus_problem{kind!~"quorum|restarts|lost-data|background-work|snapshot-schedule|backup"})
           unless on (job, subject) label_replace(
-            pileus_node_up == 0 or pileus_machine_maintenance, "subject", "$1", "node", "(.+)")
+            pileus_node_up == 0 or pileus_machine_maintenance{node!=""}, "subject", "$1", "node", "(.+)")
+          unless on (job, kind) label_replace(
+            pileus_node_up == 0 and on (job, node) pileus_machine_maintenance, "kind", "failover", "", "")
           unless on (job, subject) label_replace(
             pileus_disk_condition{condition!="ok"}, "subject", "$1", "device", "(.+)")
         for: 15m
@@ -154,7 +156,9 @@ groups:
           runbook: docs/operator/monitoring.md#space
 
       - alert: PileusDiskUnhealthy
-        expr: pileus_disk_condition{condition!~"ok|refilling|catching-up"}
+        expr: |-
+          pileus_disk_condition{condition!~"ok|refilling|catching-up"}
+          unless on (job, node) pileus_machine_maintenance
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -322,7 +326,8 @@ groups:
           runbook: docs/operator/monitoring.md#background-jobs
 
       - alert: PileusJobPaused
-        expr: max without (instance, pod) (pileus_background_work_paused) == 1
+        # Tombstones always wait for the next pass of garbage collection.
+        expr: max without (instance, pod) (pileus_background_work_paused{work!="tombstone purging"}) == 1
         for: 1h
         labels: {severity: warning}
         annotations:

@@ -45,7 +45,7 @@ test('a fault that all members report is one alert, and maintenance is none', as
   const ofMembers = (name: string, labels: string, value: number) =>
     ['a', 'b'].map((instance) => ({
       series: `pileus_${name}{job="cloud",instance="${instance}",${labels}}`,
-      values: `${value}+0x30`,
+      values: `${value}+0x90`,
     }));
   const input_series = [
     ...['m3', 'm4'].flatMap((node) => [
@@ -53,7 +53,14 @@ test('a fault that all members report is one alert, and maintenance is none', as
       ...ofMembers('problem', `kind="node",subject="${node}"`, 1),
     ]),
     ...ofMembers('machine_maintenance', 'node="m4"', 1),
+    // Its database standby and its disk are down with it.
+    ...ofMembers('problem', 'kind="failover"', 1),
+    ...ofMembers('disk_condition', 'node="m4",device="d4",condition="offline"', 1),
+    // A member of release 0.6 has another label, which must not silence other problems.
+    ...ofMembers('machine_maintenance', 'machine="m4"', 1),
     ...ofMembers('problem', 'kind="other"', 1),
+    // It waits for the next pass of garbage collection.
+    ...ofMembers('background_work_paused', 'node="m1",work="tombstone purging"', 1),
     // Only the controller knows it.
     ...ofMembers('replicator_scrub_completed_timestamp_seconds', '', 0),
   ];
@@ -65,7 +72,7 @@ test('a fault that all members report is one alert, and maintenance is none', as
     alert('alertname="PileusMachineDown",severity="critical",kind="member",node="m3"'),
     alert('alertname="PileusProblem",severity="warning",kind="other"'),
   ];
-  const promql_expr_test = [{ expr: 'ALERTS', eval_time: '20m', exp_samples }];
+  const promql_expr_test = [{ expr: 'ALERTS', eval_time: '80m', exp_samples }];
   const tests = [{ interval: '1m', input_series, promql_expr_test }];
   const file = scratchFile({ rule_files: [rulesFile], tests });
   expect(await runOk('promtool', ['test', 'rules', file])).toContain('SUCCESS');
