@@ -47,11 +47,11 @@ export function ensurePackages(names: readonly string[], why: string): void {
     step = steps.next(outcomeOf(tryToolSync(step.value, { ...aptTool, timeoutMs: Infinity })));
 }
 
-/** These packages start services of the same name, but the cloud runs its own daemons. */
+/** These packages start services of the same name, but the cloud and the tests run their own. */
 const unitsOf = (packages: readonly string[]): string[] =>
   fs.existsSync('/run/systemd/system')
     ? packages.filter((name) =>
-        /^(ovn|openvswitch)-|^(tgt|haproxy|suricata|strongswan-starter)$/.test(name),
+        /^(ovn|openvswitch)-|^(tgt|haproxy|prometheus|suricata|strongswan-starter)$/.test(name),
       )
     : [];
 
