@@ -34,7 +34,7 @@ class Meter {
 
   drain(nowMs: number, limit = this.limit): void {
     const seconds = (nowMs - this.drainedMs) / 1000;
-    // A lowered limit keeps the backlog's time, or what the old one allowed would block for minutes.
+    // A lowered limit keeps the backlog's time, or what the old one allowed would block it.
     const left = (level: number, rate: number | null, newRate: number | null) =>
       rate === null || newRate === null
         ? 0
