@@ -38,7 +38,7 @@ export interface Exchange {
   /** The client: the other end of the connection, or the one that a trusted proxy names. */
   readonly peer?: { readonly remoteAddress?: string | undefined } | undefined;
   readonly secure: boolean;
-  /** Waits for the request's first turn, or fails `busy`. A dialect calls it at most once. */
+  /** Waits for the request's first turn, or fails `busy`. A further call names a new sender. */
   admit?(arrival: Arrival): Turn | Promise<Turn>;
   /** Keeps the connection from being closed for room. False if the tenant has too many. */
   keepConnection?(tenant: string): boolean;

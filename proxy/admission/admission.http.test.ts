@@ -1,8 +1,10 @@
 // @covers proxy
 /** Both APIs take turns and obey rate limits. */
 import { createHmac, hash } from 'node:crypto';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { connect } from 'node:net';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { rateLimitsOf, withRates } from '#objects';
 import { type S3TestServer, startS3TestServer } from '../s3/testing/s3-test-server.ts';
 
@@ -90,6 +92,26 @@ test('a tenant cannot change its limits', async () => {
     await post(`x-account-meta-quota-${name}`);
   }
   expect(await limits()).toEqual(before);
+});
+
+test.each([
+  ['no bucket', () => ''],
+  ['many buckets', (at: number) => `bucket-${at}`],
+])('unfinished anonymous forms for %s leave room for projects', async (_, bucketOf) => {
+  const busy = await startS3TestServer({ proxy: { requestsInFlightMax: 8 } });
+  onTestFinished(() => busy.close());
+  for (let at = 0; at < 20; at++) await send('PUT', `${busy.endpoint}/bucket-${at}`);
+  let refused = 0;
+  for (let at = 0; at < 20; at++) {
+    const socket = connect(Number(new URL(busy.endpoint).port), '127.0.0.1');
+    onTestFinished(() => void socket.destroy());
+    socket.on('error', () => undefined).once('data', () => refused++);
+    const form = 'Content-Type: multipart/form-data; boundary=x\r\nContent-Length: 100';
+    socket.write(`POST /${bucketOf(at)} HTTP/1.1\r\nHost: 127.0.0.1\r\n${form}\r\n\r\n-`);
+  }
+  // At most the maximum and an eighth stay open.
+  await until(() => expect(refused).toBeGreaterThanOrEqual(11));
+  expect((await send('GET', `${busy.endpoint}/bucket-0`)).status).toBe(200);
 });
 
 test('far beyond a limit both APIs answer 503, and other projects are served', async () => {

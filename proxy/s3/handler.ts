@@ -346,6 +346,8 @@ function hidesBodyHash({ method, headers }: RequestHead, { bucket }: S3Address):
 }
 
 async function readForm(head: RequestHead, exchange: Exchange) {
+  // Its sender may take any time, and is not known before the end.
+  await exchange.admit?.({ caller: undefined, bucket: '', hasKey: false });
   const pieces: Buffer[] = [];
   let size = 0;
   for await (const piece of exchange.body) {

@@ -2,7 +2,7 @@
  * Gives a request its turn once the dialect knows who sent it, and makes its reply pay
  * (../admission/DESIGN.md). It also bounds the number of requests.
  */
-import { currentTransfer } from '#common';
+import { currentTransfer, Shares } from '#common';
 import { costs } from '../admission/costs.ts';
 import { type Arrival, nobody, type Payer } from '../admission/find-payer.ts';
 import { RequestTurn } from '../admission/request-turn.ts';
@@ -15,14 +15,10 @@ export function createAdmissionStage(options: PipelineOptions): Stage {
   const { requestsInFlightMax } = options.settings;
   // Slots cannot be taken back, so beyond the maximum a tenant with few is still served.
   const fewMax = Math.floor(requestsInFlightMax / 8);
-  const ofTenants = new Map<string, number>();
+  const ofTenants = new Shares(Number.MAX_SAFE_INTEGER);
+  /** The anonymous requests beyond the maximum. Each bucket's name would give a client more. */
+  const ofAddresses = new Shares(Number.MAX_SAFE_INTEGER);
   let inFlight = 0;
-  const count = (tenant: string, change: number): number => {
-    const requests = (ofTenants.get(tenant) ?? 0) + change;
-    if (requests === 0) ofTenants.delete(tenant);
-    else ofTenants.set(tenant, requests);
-    return requests;
-  };
   return async (exchange, next) => {
     if (inFlight >= 2 * requestsInFlightMax) {
       admission.meters.refused.concurrency.value += 1;
@@ -31,19 +27,34 @@ export function createAdmissionStage(options: PipelineOptions): Stage {
     inFlight += 1;
     let isCounted = true;
     let tenant: string | undefined;
+    let address: string | undefined;
     let turn: RequestTurn | undefined;
+    const release = () => {
+      turn?.pause();
+      if (tenant !== undefined) ofTenants.release(tenant);
+      if (address !== undefined) ofAddresses.release(address);
+      tenant = address = undefined;
+    };
     const leave = () => {
       if (isCounted) inFlight -= 1;
-      if (isCounted && tenant !== undefined) count(tenant, -1);
+      release();
       isCounted = false;
     };
     const begin = (payer: Payer, arrival: Arrival): Turn | Promise<Turn> => {
       const { body } = exchange;
+      release();
+      const isFull = inFlight > requestsInFlightMax;
       tenant = payer.tenant;
+      ofTenants.tryTake(tenant);
+      if (isFull && arrival.caller === undefined) {
+        address = exchange.peer?.remoteAddress ?? '';
+        ofAddresses.tryTake(address);
+      }
       const own = new RequestTurn(admission, exchange, payer);
       turn = own;
       currentTransfer()?.chargeTo(tenant, () => own.pause());
-      const isTooMany = count(tenant, 1) > fewMax && inFlight > requestsInFlightMax;
+      const ofAddress = address === undefined ? 0 : ofAddresses.heldBy(address);
+      const isTooMany = isFull && Math.max(ofTenants.heldBy(tenant), ofAddress) > fewMax;
       if (isTooMany || exchange.keepConnection?.(tenant) === false) {
         leave();
         return own.refuse(
@@ -73,7 +84,6 @@ export function createAdmissionStage(options: PipelineOptions): Stage {
       const paid = turn.end(reply, exchange.method !== 'HEAD');
       return paid instanceof Promise ? await paid : paid;
     } finally {
-      turn?.pause();
       leave();
     }
   };
