@@ -82,9 +82,16 @@ describe('the waves of a change with fragments', () => {
   });
 
   test('begin with the fullest disk, and leave out a disk without room', () => {
-    const space = spaceOf([5e5, 5e5, 5e5, 0, 5e5, 5e5, 0, 1e6]);
+    const space = spaceOf([5e5, 5e5, 5e5, 1e5, 5e5, 5e5, 0, 1e6]);
     const moves = movesOf(start, nextWave(start, target, { partitionsMax: 10, space }) ?? start);
     expect(new Set(moves.map(({ from, to }) => `${from} to ${to}`))).toEqual(new Set(['3 to 7']));
+  });
+
+  test('exceed their limit for a disk that is full, and still leave out one without room', () => {
+    const space = spaceOf([5e5, 5e5, 5e5, 0, 5e5, 5e5, 0, 1e6]);
+    const moves = movesOf(start, nextWave(start, target, { partitionsMax: 10, space }) ?? start);
+    expect(new Set(moves.map(({ to }) => to))).toEqual(new Set([7]));
+    expect(moves.filter(({ from }) => from === 3).length).toBeGreaterThan(60);
   });
 
   test('relieve all disks alike if they are equally full', () => {
