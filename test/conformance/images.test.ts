@@ -208,16 +208,7 @@ describe('openstack image', () => {
   });
 
   test('shares with another project, which accepts', async () => {
-    await cloud.pileus([
-      'user',
-      'create',
-      '--project',
-      'beta',
-      '--name',
-      'bea',
-      '--password',
-      'secret-bea',
-    ]);
+    await cloud.pileus(['user', 'create', 'bea', '--project', 'beta', '--password', 'secret-bea']);
     const beta = { OS_USERNAME: 'bea', OS_PASSWORD: 'secret-bea', OS_PROJECT_NAME: 'beta' };
     await openstack([
       'image create --disk-format raw --file disk.raw --shared lent',
