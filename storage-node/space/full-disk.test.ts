@@ -108,6 +108,20 @@ test('a full device accepts writes again when a fiftieth of each log file is del
   await device.close();
 });
 
+test('a write does not wait for a store that has too little to free', async () => {
+  const machine = new Machine();
+  const [writing, other] = [await machine.open('/a'), await machine.open('/b')];
+  for (const i of upTo(250)) await other.putBlob(blobOf(i), [Buffer.alloc(5 * kib)], {});
+  for (const i of upTo(5)) await other.deleteBlob(blobOf(50 * i));
+  await machine.fill(reserveBytes + 100 * kib);
+  await Promise.all([writing.status(), other.status(), machine.clock.advance(2000)]);
+  const refusal = writing.putBlob(blobOf(0), [Buffer.alloc(200 * kib)], {}).catch((error) => error);
+  await machine.clock.advance(20_000);
+  expect(await refusal).toMatchObject({ code: 'device-full' });
+  expect((await refusal).facts.isReclaiming).toBeUndefined();
+  await Promise.all([writing.close(), other.close()]);
+});
+
 test('a device deletes and opens on a disk that another program keeps full', async () => {
   const machine = new Machine();
   const first = await machine.open('/a', { hasBallast: true });

@@ -99,8 +99,11 @@ export class Compaction {
   /** Whether it would free space on a full disk. */
   get canReclaim(): boolean {
     if (this.isStalled) return false;
-    const hasFile = this.choice.emptiest(liveFractionOfFull) !== undefined;
-    return hasFile || this.walk !== undefined || this.isTailWorthEnding(1);
+    // A write that another store refuses must not wait for files that this one will not compact.
+    const isFull = this.options.space.pressure === 1;
+    const fractionMax = isFull ? liveFractionOfFull : liveFractionOfTight;
+    const hasFile = this.choice.emptiest(fractionMax) !== undefined;
+    return hasFile || this.walk !== undefined || this.isTailWorthEnding(1, fractionMax);
   }
 
   /** Processes up to `stepBytes`, within about `msMax`. Concurrent calls are serialized. */
@@ -179,7 +182,7 @@ export class Compaction {
   }
 
   /** With plenty of space, sealing is worthwhile only if it doubles the free space. */
-  private isTailWorthEnding(pressure: number): boolean {
+  private isTailWorthEnding(pressure: number, fractionMax = this.liveFractionAt(pressure)) {
     const { log, space, logFileBytes } = this.options;
     const { file, offset: bytes } = log.position;
     const liveBytes = this.choice.bytesToCopy(file);
@@ -188,7 +191,7 @@ export class Compaction {
       gainBytesMin,
       pressure > 0 ? 0 : space.freeBytes,
     );
-    return bytes - liveBytes >= worthBytes && liveBytes <= bytes * this.liveFractionAt(pressure);
+    return bytes - liveBytes >= worthBytes && liveBytes <= bytes * fractionMax;
   }
 
   /** Undefined while there is no space to claim. */
