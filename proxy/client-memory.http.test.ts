@@ -1,4 +1,5 @@
 /** Stalled transfers of one project stay within the budget, and another project is served. */
+import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { MemoryBudget, silentLogger, VirtualClock } from '#common';
@@ -97,6 +98,11 @@ test.each([
   expect([statuses.length, [...new Set(statuses)]]).toEqual([180, ['100', '503']]);
   expect((await send(world, { path: '/minio/health/live', anonymous: true })).status).toBe(200);
   expect((await send(world, { path: '/red', key: redKey })).status).toBe(200);
+  const form = 'Action=AssumeRoleWithWebIdentity&Version=2011-06-15';
+  const head = `Content-Type: application/x-www-form-urlencoded\r\nContent-Length: ${form.length}`;
+  const login = open();
+  login.write(`POST / HTTP/1.1\r\nHost: 127.0.0.1\r\n${head}\r\n\r\n${form}`);
+  expect(String(await once(login, 'data'))).toMatch(/^HTTP\/1.1 400/);
   for (const socket of sockets) socket.destroy();
   await until(() => memory.connections.busy.inUse === 0);
 });

@@ -44,7 +44,8 @@ export function createAdmissionStage(options: PipelineOptions): Stage {
       const { body } = exchange;
       release();
       const isFull = inFlight > requestsInFlightMax;
-      tenant = payer.tenant;
+      // Stalled forms must not use up the share of anonymous requests, such as web identity logins.
+      tenant = payer === nobody && !body.isDone ? 'unfinished forms' : payer.tenant;
       ofTenants.tryTake(tenant);
       if (isFull && arrival.caller === undefined) {
         address = exchange.peer?.remoteAddress ?? '';
