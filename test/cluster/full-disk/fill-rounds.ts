@@ -110,8 +110,13 @@ async function expectSwiftRefusal(cloud: TestCloud): Promise<void> {
   const { url, token } = await cloud.session();
   const request = { method: 'PUT', headers: { 'x-auth-token': token } };
   const body = Buffer.alloc(60 * mebibyte);
-  const reply = await fetch(`${url}/filled/large`, { ...request, body });
-  expect(`${reply.status} ${await reply.text()}`).toMatch(/^507 .*The storage is full/s);
+  const put = async () => {
+    const reply = await fetch(`${url}/filled/large`, { ...request, body });
+    return `${reply.status} ${await reply.text()}`;
+  };
+  // A store that first refuses this write compacts its fullest files, and answers 503 meanwhile.
+  const answer = await until(put, (text) => !text.startsWith('503'));
+  expect(answer).toMatch(/^507 .*The storage is full/s);
 }
 
 /** Each of its regions is filled with one byte, which is 0 after a trim. */
