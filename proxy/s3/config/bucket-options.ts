@@ -65,12 +65,12 @@ const defaultSite = {
 };
 
 /** An S3 client may have narrowed the rule of an option, which then says nothing of the bucket. */
-const isOfOption = ({ id, enabled, filter }: LifecycleRule): boolean =>
+const isOfOption = ({ id, enabled, filter, newerNoncurrent }: LifecycleRule): boolean =>
   (id === ruleIds.objects || id === ruleIds.versions) &&
   enabled &&
   filter.prefix === '' &&
   filter.tags.length === 0 &&
-  (filter.sizeAbove ?? filter.sizeBelow) === undefined;
+  (filter.sizeAbove ?? filter.sizeBelow ?? newerNoncurrent) === undefined;
 
 export function optionsOf(container: Container) {
   const rules = documentOf(lifecycleDocument, container) ?? [];

@@ -217,13 +217,15 @@ projects:
 test('a lifecycle rule is never widened by what the file omits', async () => {
   const bucket = (fields: string) => `projects: {shop: {buckets: {ruled: {${fields}}}}}`;
   await apply(bucket('lifecycle: {tmp: {prefix: tmp/, expireDays: 7, expireUploadsDays: 2}}'));
-  await apply(bucket('lifecycle: {tmp: {expireDays: 8}}'));
+  await apply(bucket('versioning: on, lifecycle: {tmp: {expireDays: 8}}'));
   expect(
     await titles(bucket('lifecycle: {tmp: {prefix: tmp/, expireDays: 8, expireUploadsDays: 2}}')),
   ).toEqual([]);
   const rule = (id: string, filter: string) =>
     `<Rule><ID>${id}</ID><Filter>${filter}</Filter><Status>Enabled</Status><Expiration><Days>7</Days></Expiration></Rule>`;
-  const body = `<LifecycleConfiguration>${rule('pileus-expire', '<Prefix>tmp/</Prefix>')}${rule('big', '<ObjectSizeGreaterThan>9</ObjectSizeGreaterThan>')}</LifecycleConfiguration>`;
+  const keepsThree =
+    '<Rule><ID>pileus-expire-versions</ID><Filter/><Status>Enabled</Status><NoncurrentVersionExpiration><NoncurrentDays>7</NoncurrentDays><NewerNoncurrentVersions>3</NewerNoncurrentVersions></NoncurrentVersionExpiration></Rule>';
+  const body = `<LifecycleConfiguration>${rule('pileus-expire', '<Prefix>tmp/</Prefix>')}${rule('big', '<ObjectSizeGreaterThan>9</ObjectSizeGreaterThan>')}${keepsThree}</LifecycleConfiguration>`;
   await apply(shop('NAME-key: {secretEnv: ONE}', ''));
   const s3 = new S3Client(first.info.endpoints.s3, {
     access_key: 'owner-key',
@@ -233,7 +235,8 @@ test('a lifecycle rule is never widened by what the file omits', async () => {
     .send({ method: 'PUT', path: '/ruled?lifecycle', body })
     .finally(() => s3.close());
   expect(put.status).toBe(200);
-  expect(await titles(bucket('expireDays: 30'))).toEqual(['change bucket ruled!']);
+  for (const fields of ['expireDays: 30', 'expireVersionsDays: 30'])
+    expect(await titles(bucket(fields))).toEqual(['change bucket ruled!']);
   await expect(plan(bucket('lifecycle: {big: {expireDays: 7}}'))).rejects.toThrow(
     withCode('bad-tenants-file', 'cannot describe'),
   );
@@ -312,8 +315,7 @@ test('the audit log says which role was given through the API', async () => {
   const remote = await remoteConnection(loginTo(first));
   await remote.call('tenant-role-set', { name: 'clerk', project: 'shop', role: 'manager' });
   const records = async () => JSON.stringify(await call(dataFolder(first.data), 'audit-list', {}));
-  await until(async () => (await records()).includes('"role":"manager"'));
-  expect(await records()).toContain('"project":"shop","role":"manager"');
+  await until(async () => expect(await records()).toContain('"project":"shop","role":"manager"'));
 });
 
 test('a volume is created only in a project that exists', async () => {
