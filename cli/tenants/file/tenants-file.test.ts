@@ -51,7 +51,7 @@ test.each([
   [withBucket('quota: 10'), 'line 5: quota: The size 10 has no unit'],
   [withBucket('quota:'), 'line 5: quota: it has no value'],
   [withBucket('encryption: maybe'), 'line 5: encryption: expected true or false'],
-  [withBucket('quota: !!float 1'), 'line 5: tags are not supported'],
+  [withBucket('quota: !!float 1'), 'line 5: a YAML tag is not allowed'],
   [withBucket('cors: *.example.org'), 'line 5: no anchor'],
   ['projects:\n  p:\n    buckets: [abc]', 'line 3: buckets: expected lines'],
   ['projects:\n  p:\n    buckets: {Abc: {}}', 'line 3: '],

@@ -70,7 +70,7 @@ type Convert = (node: unknown, line: number) => YamlNode;
 
 function nodeOf(node: Node, line: number, convert: Convert): YamlNode {
   if (node.tag !== undefined && node.tag !== 'tag:yaml.org,2002:str')
-    throw new Mistake(line, 'tags are not supported. Quote a value that begins with !');
+    throw new Mistake(line, 'a YAML tag is not allowed. Quote a value that begins with !');
   if (isSeq(node)) {
     const items = node.items.map((item) => convert(item, line));
     return { kind: 'list', line, items, size: items.reduce((sum, one) => sum + one.size, 1) };
