@@ -176,7 +176,7 @@ export const buckets = {
   stillOpen:
     'The bucket policy still admits anyone from certain addresses. Remove that statement under Advanced on the Access tab.',
   links: 'Links',
-  linksHint: 'Whoever has a share link or a presigned URL needs no key until it expires.',
+  linksHint: 'Anyone with a share link or a presigned URL needs no key until it expires.',
   endLinks: 'End all links',
   endLinksWhy:
     'All share links, presigned URLs and upload forms of this bucket stop working, and cannot be restored. New links of this dashboard work. Programs must sign new ones with Signature Version 4, or with a new key for temporary URLs.',
