@@ -61,6 +61,8 @@ export interface Quotas {
   /** The lock that serializes a scope's changes, which avoids transaction retries. */
   lockOf(scope: string): string;
   usage(scope: string, service?: string): Promise<Readonly<Record<string, QuotaUsage>>>;
+  /** Each holder's reservation of one resource, without those that are set aside. */
+  holdings(scope: string, resource: string): Promise<ReadonlyMap<string, number>>;
   /** The scope '' sets the defaults. An undefined limit reverts to the default. */
   setLimits(scope: string, limits: Readonly<Record<string, number | undefined>>): Promise<void>;
   clearLimits(scope: string, service?: string): Promise<void>;
@@ -249,6 +251,11 @@ class StoredQuotas implements Quotas {
         { limit, used: used.get(resource) ?? 0 },
       ]),
     );
+  }
+
+  async holdings(scope: string, resource: string): Promise<ReadonlyMap<string, number>> {
+    const rows = await findRows(this.db, 'quota_reservation', { scope, resource });
+    return new Map(rows.map(({ holder, amount }) => [holder, amount]));
   }
 
   async listLimits(service: string): Promise<ReadonlyMap<string, QuotaAmounts>> {

@@ -81,8 +81,8 @@ export class VolumeCore extends ServiceCore<VolumeTables> {
   readonly serversOf: VolumeCoreOptions['serversOf'];
   /** Called before an extension completes, so that attached guests see the new size. */
   readonly onGrown: OnGrown[] = [];
-  /** Called when a volume of the project has been deleted. */
-  readonly onDeleted: ((projectId: string) => void)[] = [];
+  /** Called when a deletion or a schedule may have changed what `kept-data.ts` counts. */
+  readonly onKeptChange: ((projectId: string) => void)[] = [];
   /** Called when a snapshot schedule has been set. */
   readonly onScheduled: (() => void)[] = [];
   readonly regions: MirrorLink | undefined;

@@ -1,7 +1,6 @@
 /** The block storage service (Cinder v3). */
 export type { VolumeKeys } from '#core/api';
 export type { VolumeCaller } from './caller.ts';
-export { keptBytesOf } from './deleted-parents.ts';
 export type {
   BackupStores,
   Projects,
@@ -12,6 +11,7 @@ export type {
 export { protocolFor } from './exports/export-rows.ts';
 export type { ExportConnection, VolumeExport } from './exports/export-views.ts';
 export type { ExportListeners } from './exports/listeners.ts';
+export { keptBytesOf } from './kept-data.ts';
 export { volumeMigrations } from './migrations/index.ts';
 export type { MirrorLink, MirrorPeer, VolumeMirrors } from './mirrors/mirror-link.ts';
 export { mirrorRecord } from './mirrors/mirror-record.ts';

@@ -47,17 +47,19 @@ export function volumeAmounts(typeName: string, gib: number): VolumeQuotaAmounts
   };
 }
 
-/** Scheduled snapshots count only with their size, since their schedule limits their number. */
+/** A schedule limits the number of its snapshots, and they count what they store, once measured. */
 export function snapshotAmounts(
   typeName: string,
   { size_gib: gib, scheduled }: Pick<SnapshotRow, 'size_gib' | 'scheduled'>,
 ): VolumeQuotaAmounts {
-  return {
-    ...(scheduled !== 1 && { snapshots: 1, [`snapshots_${typeName}`]: 1 }),
-    gigabytes: gib,
-    [`gigabytes_${typeName}`]: gib,
-  };
+  if (scheduled === 1) return gigabyteAmounts(typeName, 0);
+  return { snapshots: 1, [`snapshots_${typeName}`]: 1, ...gigabyteAmounts(typeName, gib) };
 }
+
+export const gigabyteAmounts = (typeName: string, gib: number): VolumeQuotaAmounts => ({
+  gigabytes: gib,
+  [`gigabytes_${typeName}`]: gib,
+});
 
 /** The holder of a volume's `kept_gib`. */
 export const keptHolderOf = (volumeId: string): string => `${volumeId}/kept`;
@@ -86,6 +88,26 @@ export async function reserveVolumeQuota(
   await withCinderMessage(
     core.quotas.reserve(transaction, { scope: projectId, holder, exempt }, declared(core, amounts)),
   );
+}
+
+/** Fails if the project uses more gigabytes than its quota, or that of the type, allows. */
+export async function refuseOverQuota(
+  core: VolumeCore,
+  transaction: Tx,
+  { projectId, typeName }: { readonly projectId: string; readonly typeName: string },
+): Promise<void> {
+  const holder = core.newId();
+  for (const name of Object.keys(gigabyteAmounts(typeName, 1))) {
+    // Only a reservation that fails tells the usage without the operator's part.
+    await reserveVolumeQuota(core, transaction, projectId, holder, { [name]: 1 }).catch((error) => {
+      if (!isFailure(error) || error.code !== 'over-quota' || !isFailure(error.cause)) throw error;
+      const { used, limit } = error.cause.facts;
+      if (Number(used) <= Number(limit)) return;
+      const why = `The project uses ${used} GiB, which exceeds its quota '${name}' of ${limit} GiB, so it gets no scheduled snapshots. Delete snapshots or volumes, or ask an administrator to raise the quota.`;
+      throw volumeFailure('over-quota', { why }, error);
+    });
+    await core.quotas.release(transaction, holder);
+  }
 }
 
 /** Like `reserveVolumeQuota`, for a resource that exists already. It may exceed the quota. */

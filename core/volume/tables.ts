@@ -47,7 +47,7 @@ export type VolumeRow = ResourceColumns & {
   readonly mirror_of?: string | null | undefined;
   /** 1 until what an earlier release changed only in the engine has been adopted. */
   readonly needs_adoption?: number | undefined;
-  /** What it counts against the quota beyond its size (`deleted-parents.ts`). */
+  /** What it counts against the quota beyond its size (`kept-data.ts`). */
   readonly kept_gib?: number | undefined;
   readonly updated_at_us: number;
 };

@@ -2,10 +2,10 @@
 
 import type { MountableService, ServerVolumes } from '#core/api';
 import { type OnGrown, VolumeCore, type VolumeCoreOptions } from './core.ts';
-import { DeletedParents } from './deleted-parents.ts';
 import { ExportCreators } from './exports/export-creators.ts';
 import { volumeFailure } from './failures.ts';
 import { volumesForServers } from './for-servers.ts';
+import { KeptData } from './kept-data.ts';
 import type { VolumeMirrors } from './mirrors/mirror-link.ts';
 import { type OperatorVolumes, volumesForOperator } from './operator/for-operator.ts';
 import type { OperatorParts } from './operator/parts.ts';
@@ -41,7 +41,7 @@ export interface BlockStorage {
   recordLocalDurability(): Promise<void>;
   /** The background jobs, which run once they are started. */
   readonly scheduler: Scheduler;
-  readonly deletedParents: DeletedParents;
+  readonly keptData: KeptData;
   readonly exportCreators: ExportCreators;
   /** The listener is called for each extended volume, before the extension completes. */
   onGrown(listener: OnGrown): void;
@@ -86,7 +86,7 @@ export async function createBlockStorage(options: BlockStorageOptions): Promise<
     recovery: volumeRecovery(core),
     recordLocalDurability: () => recordLocalDurability(core),
     scheduler: new Scheduler(core),
-    deletedParents: new DeletedParents(core),
+    keptData: new KeptData(core),
     exportCreators: new ExportCreators(core),
     onGrown: (listener) => core.onGrown.push(listener),
     mirrors: core.mirrors,

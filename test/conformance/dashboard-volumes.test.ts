@@ -183,7 +183,7 @@ test('a form sets a schedule, whose snapshot can be exported', async () => {
   await person.show('volumes');
   await person.link('from snapshot').first().click();
   await person.button('Snapshot schedule').click();
-  await sees('They count as 31 GiB');
+  await sees('at most 31 GiB');
   await checkPage(person, 'volume-schedule');
   await person.submit();
   await sees('Hourly: 24 · Daily: 7');

@@ -4,8 +4,10 @@
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
 import { Failure, systemClock, systemRandom } from '#common';
 import { withCode } from '#common/testing/failures';
+import { updateRows } from '#core/state';
 import { MemoryStore } from '../../block-gateway/testing/memory-store.ts';
 import { volumeExports } from '../../block-gateway/volumes/nbd-exports.ts';
+import type { VolumeTables } from '../../core/volume/tables.ts';
 import {
   newVolumeTestStorage,
   projects,
@@ -136,7 +138,7 @@ test('a schedule keeps its count through a restart, and deletes only its own sna
   await runAt(3, 4, 5);
   expect(await names()).toEqual(['auto-mine', 'keeper', '04', '05']);
   expect((await engine.listSnapshots(id)).length).toBe(4);
-  expect(await usage()).toEqual({ snapshots: 2, gigabytes: 5 });
+  expect(await usage()).toEqual({ snapshots: 2, gigabytes: 3 });
   expect(await cloud.scheduler.status()).toEqual({ problems: [], subjects: [], notes: [] });
 
   const [, , scheduled] = await listed();
@@ -191,18 +193,62 @@ test('a schedule continues after the clock has gone back, and rests with a delet
   await act(202, id, { restore: null });
 });
 
-test("a project's schedule stays within its quota, and the operator's need not", async () => {
-  const id = await scheduledVolume('hourly=3');
-  await ask(200, 'PUT', `/os-quota-sets/${projects.one}`, { quota_set: { gigabytes: 2 } }, 'admin');
+test("a schedule counts what it stores, and only the operator's exceeds the quota", async () => {
+  const limit = (gigabytes: number) =>
+    ask(200, 'PUT', `/os-quota-sets/${projects.one}`, { quota_set: { gigabytes } }, 'admin');
+  const measured = async () => {
+    while ((await cloud.keptData.step()) === 'busy');
+    return (await usage()).gigabytes;
+  };
+  await limit(1);
+  const id = await scheduledVolume('hourly=24,daily=7');
+  await runAt(2, 3);
+  expect([await names(), await measured()]).toEqual([['01', '02', '03'], 1]);
+
+  const space = { liveBytes: 0, pinnedBytes: 1.5 * gib };
+  vi.spyOn(gateway, 'report').mockImplementation(async (ids) => {
+    const reports = await engine.report(ids);
+    return { ...reports, volumes: reports.volumes.map((one) => ({ ...one, space })) };
+  });
+  await limit(3);
+  await runAt(4);
+  expect(await measured()).toBe(3);
+  await runAt(5);
+  expect(await measured()).toBe(3);
+  await ask(413, 'POST', '/volumes', { volume: { size: 1 } });
+
+  space.pinnedBytes = 2.5 * gib;
+  await runAt(6);
+  expect(await measured()).toBe(4);
   await schedule(id, 'hourly=1', 413);
   await schedule(id, 'hourly', 400);
   await schedule(id, 'none', 403, 'reader');
   await schedule(id, 'none', 404, 'other');
-  await runAt(2, 3);
+  await runAt(7, 8);
   expect((await cloud.scheduler.status()).problems).toEqual([expect.stringContaining('quota')]);
-  await operator().prepareSchedule('hourly=3')?.(id);
+  await operator().prepareSchedule('hourly=9')?.(id);
   await runScheduler();
-  expect(await names()).toEqual(['01', '03']);
+  expect((await names()).at(-1)).toBe('08');
+});
+
+test('a schedule takes one snapshot at a time, and gives it a name of its own', async () => {
+  const id = await scheduledVolume('hourly=3');
+  const [first] = await listed();
+  const taking = { operation_id: 'running', operation_kind: 'snapshot.create' };
+  const set = (table: 'volume_snapshot' | 'volume_schedule', key: string, change: object) =>
+    updateRows(cloud.state.db.$extendTables<VolumeTables>(), table, { id: key }, change);
+  // Its data is stored, but its operation has not ended.
+  await set('volume_snapshot', first?.id ?? '', taking);
+  await set('volume_schedule', id, { due_at_us: clock.nowUs(), visit_at_us: 0 });
+  await runScheduler();
+  await set('volume_snapshot', first?.id ?? '', { operation_id: null });
+  expect(await listed()).toHaveLength(1);
+
+  goTo(2);
+  const name = `auto-${new Date(clock.nowUs() / 1000).toISOString().slice(0, 10)}-0200`;
+  await snapshot(id, name);
+  await runScheduler();
+  expect((await listed()).map((one) => one.name)).toEqual([first?.name, name, `${name}-2`]);
 });
 
 test('nothing is pruned during a recovery', async () => {
@@ -382,7 +428,7 @@ test('what a deleted parent keeps is shown, and counted beyond the size of its c
   const measure = async () => {
     aheadUs += hourUs;
     await ask(202, 'DELETE', `/volumes/${await newVolume()}`);
-    while ((await cloud.deletedParents.step()) === 'busy');
+    while ((await cloud.keptData.step()) === 'busy');
     return (await ask(200, 'GET', `/volume-statistics?ids=${clones[0]}`)).statistics[0];
   };
   expect((await measure()).deleted_parent_bytes).toBeGreaterThanOrEqual(4096);

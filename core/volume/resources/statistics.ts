@@ -2,11 +2,11 @@
 import type { Route } from '#core/api';
 import { isVisible, scoped, type VolumeCaller } from '../caller.ts';
 import type { VolumeCore } from '../core.ts';
-import { keptBytesOf } from '../deleted-parents.ts';
 import type { EngineConnection, EngineIoPoint, EngineReport } from '../engine.ts';
 import { engineIdOf } from '../exports/export-rows.ts';
 import { volumeFailure } from '../failures.ts';
 import { timeOf } from '../fields.ts';
+import { keptBytesOf } from '../kept-data.ts';
 import type { MirrorLag } from '../mirrors/mirror-link.ts';
 import type { AttachmentRow, VolumeRow } from '../tables.ts';
 import type { View } from '../views.ts';

@@ -1,16 +1,15 @@
 /** Sets and shows the snapshot schedules of volumes. */
 
-import { assert, Failure, isFailure } from '#common';
+import { assert, Failure } from '#common';
 import { deleteRows, findRows, insertRows, updateRows } from '#core/state';
 import type { Tx, VolumeCore } from '../core.ts';
-import { volumeFailure } from '../failures.ts';
 import { refuseMirror } from '../mirrors/mirror-rules.ts';
 import { operatorUser } from '../operator/parts.ts';
-import { reserveVolumeQuota, snapshotAmounts } from '../quotas.ts';
+import { refuseOverQuota } from '../quotas.ts';
 import { findRow, type Reader } from '../rows.ts';
 import type { ScheduleRow, SnapshotRow, VolumeRow } from '../tables.ts';
 import { typeNameOf } from '../workflows/change-volume.ts';
-import { countOf, formatSchedule, isMissed, parseSchedule, type Schedule } from './schedule.ts';
+import { formatSchedule, isMissed, parseSchedule, type Schedule } from './schedule.ts';
 
 export interface ScheduleView {
   /** As in `hourly=24,daily=7`. */
@@ -55,7 +54,7 @@ export async function setSchedule(
     const present = await findScheduleRow(transaction, id);
     const counts = formatSchedule(schedule);
     if (present?.counts === counts && present.user_id === userId) return;
-    if (userId !== operatorUser) await checkFits(core, transaction, volume, schedule);
+    await checkQuota(core, transaction, { volume, userId });
     const nowUs = core.clock.nowUs();
     const times = { set_at_us: nowUs, due_at_us: nowUs, visit_at_us: nowUs };
     const set = { counts, user_id: userId, failure: null, ...times };
@@ -73,28 +72,15 @@ async function recordedVolume(db: Reader, id: string): Promise<VolumeRow> {
   throw new Failure('conflict', 'volume-unmanaged', message);
 }
 
-/** Reserves nothing. It refuses a schedule that would stop before it has all its snapshots. */
-async function checkFits(
+/** The operator's schedules may exceed the quota, like the operator's other snapshots. */
+export async function checkQuota(
   core: VolumeCore,
   transaction: Tx,
-  volume: VolumeRow,
-  schedule: Schedule,
+  { volume, userId }: { readonly volume: VolumeRow; readonly userId: string },
 ): Promise<void> {
-  // A new snapshot is taken before the oldest is deleted.
-  const count = countOf(schedule) + 1;
-  const more = count - (await scheduledSnapshots(transaction, volume.id)).length;
-  if (more <= 0) return;
+  if (userId === operatorUser) return;
   const typeName = await typeNameOf(transaction, volume.type_id);
-  const amounts = snapshotAmounts(typeName, { size_gib: more * volume.size_gib, scheduled: 1 });
-  const holder = core.newId();
-  try {
-    await reserveVolumeQuota(core, transaction, volume.project_id, holder, amounts);
-  } catch (error) {
-    if (!isFailure(error) || error.code !== 'over-quota') throw error;
-    const why = `The schedule needs room for ${count} snapshots of ${volume.size_gib} GiB, which exceeds the project's quota of gigabytes. Keep fewer, or ask an administrator to raise the quota.`;
-    throw volumeFailure('over-quota', { why }, error);
-  }
-  await core.quotas.release(transaction, holder);
+  await refuseOverQuota(core, transaction, { projectId: volume.project_id, typeName });
 }
 
 export async function findSchedule(

@@ -45,8 +45,7 @@ export const formatSchedule = (schedule: Schedule): string =>
   schedule.map(({ period, count }) => `${period}=${count}`).join(',');
 
 /** The most snapshots that it keeps. */
-export const countOf = (schedule: Schedule): number =>
-  schedule.reduce((sum, { count }) => sum + count, 0);
+const countOf = (schedule: Schedule): number => schedule.reduce((sum, { count }) => sum + count, 0);
 
 /** The start of the period after the one that contains `us`. */
 function endOf(period: Period, us: number): number {

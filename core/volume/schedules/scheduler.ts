@@ -7,7 +7,7 @@
  */
 
 import { isFailure, type StepOutcome, startJob, type Undo } from '#common';
-import { updateRows } from '#core/state';
+import { findRows, updateRows } from '#core/state';
 import type { Tx, VolumeCore } from '../core.ts';
 import { recordSnapshot } from '../operator/adoption.ts';
 import { refuseChanging } from '../operator/changes.ts';
@@ -19,6 +19,7 @@ import { snapshotStatus } from '../status/status.ts';
 import type { ScheduleRow, SnapshotRow, VolumeRow } from '../tables.ts';
 import { isMissed, nextDueUs, planPruning } from './schedule.ts';
 import {
+  checkQuota,
   findScheduleRow,
   scheduledSnapshots,
   scheduleOf,
@@ -99,6 +100,8 @@ export class Scheduler {
       const retry = retryOf(row, core.clock.nowUs(), error.message);
       await updateRows(core.db, 'volume_schedule', { id: row.id }, retry);
     }
+    const projectId = (await findRow(core.db, 'volume', row.id))?.project_id;
+    if (projectId !== undefined) for (const listener of core.onKeptChange) listener(projectId);
   }
 }
 
@@ -128,13 +131,17 @@ const isDormant = ({ operation_id, operation_kind, mirror_of }: VolumeRow): bool
 
 const isAvailable = (row: SnapshotRow): boolean => snapshotStatus(row) === 'available';
 
+/** The row is marked as made before its operation ends. */
+const isBeingTaken = ({ operation_id, operation_kind }: SnapshotRow): boolean =>
+  operation_id !== null && operation_kind === 'snapshot.create';
+
 /** Returns the snapshots to prune. */
 async function advance(core: VolumeCore, scene: Scene): Promise<readonly SnapshotRow[]> {
   const { transaction, volume, snapshots, by, nowUs } = scene;
   const row = withDueTime(scene);
   const save = (change: Partial<ScheduleRow>) =>
     updateRows(transaction, 'volume_schedule', { id: row.id }, { ...row, ...change });
-  const unmade = snapshots.find(({ made }) => made === 0);
+  const unmade = snapshots.find((one) => one.made === 0 || isBeingTaken(one));
   if (isDormant(volume)) {
     const us = nowUs + 60 * secondUs;
     await save({ due_at_us: us, visit_at_us: us, failure: null });
@@ -173,11 +180,21 @@ function surplusOf({ row, snapshots, nowUs }: Scene): SnapshotRow[] {
   return planPruning(scheduleOf(row), available, nowUs);
 }
 
-/** The operator's schedules may exceed the quota, like the operator's other snapshots. */
+/** The minute, and a number if the clock has gone back or somebody has taken that name. */
+async function newName({ transaction, volume, nowUs }: Scene): Promise<string> {
+  const snapshots = await findRows(transaction, 'volume_snapshot', { volume_id: volume.id });
+  const taken = new Set(snapshots.map(({ name }) => name));
+  const minute = `auto-${secondOf(nowUs).slice(0, 16).replace('T', '-').replace(':', '')}`;
+  let name = minute;
+  for (let number = 2; taken.has(name); number++) name = `${minute}-${number}`;
+  return name;
+}
+
 async function beginSnapshot(core: VolumeCore, scene: Scene): Promise<void> {
   const { transaction, row, volume, by, nowUs } = scene;
   await refuseChanging(transaction, volume);
-  const name = `auto-${secondOf(nowUs).slice(0, 16).replace('T', '-').replace(':', '')}`;
+  await checkQuota(core, transaction, { volume, userId: row.user_id });
+  const name = await newName(scene);
   let id = core.newId();
   if (row.user_id === operatorUser) {
     const own = { id, name, size_gib: volume.size_gib, created_at_us: nowUs, made: 0 };

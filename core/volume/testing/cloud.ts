@@ -31,7 +31,7 @@ export interface VolumeCloud {
   readonly forOperator: BlockStorage['forOperator'];
   readonly recordLocalDurability: BlockStorage['recordLocalDurability'];
   readonly scheduler: BlockStorage['scheduler'];
-  readonly deletedParents: BlockStorage['deletedParents'];
+  readonly keptData: BlockStorage['keptData'];
   /** A test changes them as a restart with other settings would. */
   readonly listeners: ExportListeners;
   readonly exportCreators: BlockStorage['exportCreators'];
@@ -213,7 +213,7 @@ export async function startVolumeCloud(
     forOperator: made.forOperator,
     recordLocalDurability: made.recordLocalDurability,
     scheduler: made.scheduler,
-    deletedParents: made.deletedParents,
+    keptData: made.keptData,
     exportCreators: made.exportCreators,
     mirrors: made.mirrors,
     call: async (token, method, path, body, version) => {

@@ -202,7 +202,7 @@ export async function removeData(core: VolumeCore, input: Deletion): Promise<voi
   await ignoreMissingResource(() => core.engine.delete(volumeId, how));
   const row = await findRow(core.db, 'volume', volumeId);
   await releaseKey(core, row?.encryption_key_id, { kind: 'volumes', id: volumeId });
-  if (row !== undefined) for (const listener of core.onDeleted) listener(row.project_id);
+  if (row !== undefined) for (const listener of core.onKeptChange) listener(row.project_id);
 }
 
 async function snapshotsOf(core: VolumeCore, volumeId: string): Promise<string[]> {

@@ -92,7 +92,8 @@ export const volumes: PageWords['volumes'] = {
     },
     next: (time) => `اللقطة التالية: ${time}`,
     missed: (time) => `فاتت لقطة ${time} وتُعاد المحاولة. تبقى اللقطات السابقة.`,
-    quota: (count, gibs) => `عدد اللقطات المحفوظة: حتى ${count}. تُحتسب ${gibs} GiB من الحصة.`,
+    quota: (count, gibs) =>
+      `عدد اللقطات المحفوظة: حتى ${count}. يُحتسب ما تخزّنه من الحصة، بحد أقصى ${gibs} GiB.`,
     ends: 'لن تُؤخذ لقطات أخرى. تبقى اللقطات الموجودة.',
   },
   exports: {

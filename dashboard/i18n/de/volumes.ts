@@ -98,7 +98,7 @@ export const volumes: PageWords['volumes'] = {
     missed: (time) =>
       `Der Snapshot vom ${time} fehlt und wird erneut versucht. Die früheren bleiben.`,
     quota: (count, gibs) =>
-      `Aufbewahrte Snapshots: bis zu ${count}. Sie zählen mit ${gibs} GiB zum Kontingent.`,
+      `Aufbewahrte Snapshots: bis zu ${count}. Was sie speichern, zählt zum Kontingent, höchstens ${gibs} GiB.`,
     ends: 'Es entstehen keine weiteren Snapshots. Die vorhandenen bleiben.',
   },
   exports: {

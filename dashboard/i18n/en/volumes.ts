@@ -93,7 +93,7 @@ export const volumes = {
     missed: (time: string) =>
       `The snapshot of ${time} was missed, and is retried. The earlier ones stay.`,
     quota: (count: number, gibs: number) =>
-      `Snapshots kept: up to ${count}. They count as ${gibs} GiB against the quota.`,
+      `Snapshots kept: up to ${count}. What they store counts against the quota, at most ${gibs} GiB.`,
     ends: 'No more snapshots are taken. The existing ones stay.',
   },
   exports: {

@@ -84,7 +84,7 @@ export const open: OpenService<'volume'> = async (parts) => {
     listen: { beforeApi: (opened) => startAdoption(records, parts, opened) },
     startWork: async () => {
       blockStorage.scheduler.start(parts.opened);
-      blockStorage.deletedParents.start(parts.opened);
+      blockStorage.keptData.start(parts.opened);
       blockStorage.exportCreators.start(parts.opened);
     },
     status: async () => {

@@ -87,7 +87,7 @@ export async function startSimulatedCloud(
     recordLocalDurability: storage.recordLocalDurability,
     scheduler: storage.scheduler,
     exportCreators: storage.exportCreators,
-    deletedParents: storage.deletedParents,
+    keptData: storage.keptData,
     call: async (token, method, path, body, version = '3.0') => {
       const { status, text } = await server.callFor({
         from: '127.0.0.1',

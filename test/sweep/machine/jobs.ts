@@ -76,10 +76,10 @@ export const jobs = {
   },
   backup: runBackups,
   volumeOperations,
-  deletedParents: async (cloud: MemoryCloud) => {
+  keptData: async (cloud: MemoryCloud) => {
     await volumeOperations(cloud);
-    const { deletedParents } = await cloud.volumeApi('');
-    while ((await deletedParents.step()) === 'busy');
+    const { keptData } = await cloud.volumeApi('');
+    while ((await keptData.step()) === 'busy');
   },
   // Every schedule of the sweep keeps one snapshot.
   snapshotSchedules: async (cloud: MemoryCloud) => {

@@ -118,7 +118,7 @@ export async function openVolumeApi(cloud: MemoryCloud, sql: MemorySql) {
     project,
     records,
     scheduler: storage.scheduler,
-    deletedParents: storage.deletedParents,
+    keptData: storage.keptData,
     keys,
     quotas,
     workflows: operations.workflowNames(),

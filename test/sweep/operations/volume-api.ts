@@ -92,7 +92,7 @@ export const volumeCallTable: Readonly<Partial<Record<CallName, Entry<MemoryClou
   'volume-delete': {
     variants: {
       any: { ...deleting, on: 'volume' },
-      counted: { ...deleting, job: 'deletedParents' },
+      counted: { ...deleting, job: 'keptData' },
     },
   },
   'volume-snapshot': recorded(['snapshot new', ...source], snapshotting),

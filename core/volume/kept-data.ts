@@ -1,7 +1,9 @@
 /**
- * Counts against a project's gigabytes what deleted volumes still keep for its clones. A clone's
- * size covers its own data and its share of theirs, and the rest is reserved in addition. That is
- * measured soon after each deletion and every hour, since the clones' writes change it.
+ * Counts against a project's gigabytes the data that no size covers. Writes change it, so it is
+ * measured every hour, and soon after each deletion and scheduled snapshot:
+ *   - What deleted volumes still keep for its clones. A clone's size covers its own data and its
+ *     share of theirs, and the rest is reserved in addition.
+ *   - What scheduled snapshots store (`schedules/stored-quota.ts`).
  */
 
 import { type StepOutcome, startJob, type Undo } from '#common';
@@ -11,6 +13,7 @@ import type { EngineReport } from './engine.ts';
 import { countExisting, keptHolderOf } from './quotas.ts';
 import { gibOf } from './recovery/comparison.ts';
 import { findRow } from './rows.ts';
+import { countScheduled } from './schedules/stored-quota.ts';
 
 const roundMs = 3_600_000;
 const reportedMax = 100;
@@ -19,22 +22,22 @@ const gib = 2 ** 30;
 export const keptBytesOf = ({ deletedParents }: Pick<EngineReport, 'deletedParents'>): number =>
   deletedParents.reduce((sum, { keptBytes }) => sum + keptBytes, 0);
 
-export class DeletedParents {
+export class KeptData {
   private readonly core: VolumeCore;
   private readonly projects = new Set<string>();
   private roundDueMs = 0;
 
   constructor(core: VolumeCore) {
     this.core = core;
-    core.onDeleted.push((projectId) => this.projects.add(projectId));
+    core.onKeptChange.push((projectId) => this.projects.add(projectId));
   }
 
   start(opened: Undo): void {
-    const { clock, log, onDeleted } = this.core;
-    const work = { name: 'deleted-parents', step: () => this.step() };
+    const { clock, log, onKeptChange } = this.core;
+    const work = { name: 'kept-volume-data', step: () => this.step() };
     const idleMs = () => Math.max(1, this.roundDueMs - clock.monotonicMs());
     const job = startJob(work, { clock, log, restRatio: 3, idleMs });
-    onDeleted.push(job.wake);
+    onKeptChange.push(job.wake);
     opened.add(() => job.stop());
   }
 
@@ -77,6 +80,7 @@ async function countProject(core: VolumeCore, projectId: string): Promise<void> 
     const keptGib = excess.get(id);
     if (keptGib !== undefined && keptGib !== counted) await count(core, projectId, id, keptGib);
   }
+  await countScheduled(core, projectId, reports);
 }
 
 /**
@@ -97,7 +101,7 @@ function planExcess(
           .filter(({ project }) => (project === projectId) === isOwn)
           .reduce((sum, one) => sum + one.keptBytes * (sizeBytes / (sharing.get(one.id) ?? 1)), 0);
       const shareBytes = shareOf(true) + Math.min(shareOf(false), sizeBytes);
-      // Snapshots have reservations of their own, and dead data is left to the cleaner.
+      // Snapshots are counted by themselves, and dead data is left to the cleaner.
       const storedBytes = (space?.storedBytes ?? 0) - (space?.pinnedBytes ?? 0);
       const ownBytes = Math.min(Math.max(storedBytes, 0), space?.liveBytes ?? 0, sizeBytes);
       return [id, gibOf(Math.max(0, Math.floor(shareBytes) + ownBytes - sizeBytes))];
