@@ -290,8 +290,8 @@ export class Volume {
 
   /** Whether an idle volume should stay open until its cleaner has finished. */
   async isCleaning(): Promise<boolean> {
-    if (!this.cleaner.hasWork && !this.releaser.hasWork) return false;
     try {
+      if (!this.cleaner.hasWork && !(await this.releaser.hasWorkBeforeClosing())) return false;
       const head = await findHead(this.context.tables, this.id);
       return head?.epoch === this.epoch && head.awaitedEpoch !== this.epoch;
     } catch (error) {

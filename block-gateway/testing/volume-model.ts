@@ -28,6 +28,7 @@ export type Step = (typeof steps)[number];
 const units = 12;
 const retentionS = 20;
 const idleSealMs = 5000;
+const idleCloseMs = 600_000;
 
 /** Three segments fill the volume, and the cleaner moves whatever it may. */
 const settingsFor = (unitBytes: number) => ({
@@ -40,7 +41,7 @@ const settingsFor = (unitBytes: number) => ({
   idleSealMs,
   writeBackMs: 5000,
   leaseMs: 600_000,
-  idleCloseMs: 600_000,
+  idleCloseMs,
 });
 
 interface Known {
@@ -169,6 +170,18 @@ export class VolumeModel {
       this.set({ volumes: this.state.volumes.slice(1), snapshots: [], instant: undefined });
     },
   };
+
+  /** Discards the first volume's data, and lets it close. Returns whether it keeps a parent. */
+  async outgrow(): Promise<boolean> {
+    const { volumes, cluster } = this;
+    await this.write(0, units, 0);
+    await this.apply('clean');
+    for (let round = 0; round < 3; round++) {
+      await cluster.clock.advance(idleCloseMs);
+      await runToIdle(volumes.expiry.work());
+    }
+    return (await volumes.usage(this.own.id)).deletedParents.length > 0;
+  }
 
   /** Reads what is new, and everything if a blob was deleted. */
   async check(): Promise<void> {

@@ -134,6 +134,26 @@ test('it goes when a clone that was open at its deletion is closed soon after', 
   expect(await cloud.read(clone)).toBe(over(2, segments));
 });
 
+test.each(['discards', 'overwrites'])(
+  'it goes when a clone later %s it in a short use',
+  async (how) => {
+    const { cloud, parent, clone, isKept, settle } = await start();
+    await cloud.volumes.delete(parent);
+    for (let round = 0; round < 2; round++) await settle();
+    expect([await isKept(), cloud.expiryRows]).toEqual([true, []]);
+    let wakes = 0;
+    cloud.volumes.expiry.onRelease(() => wakes++);
+    const { volume, release } = await cloud.volumes.open(clone);
+    await cloud.clock.advance(1000);
+    if (how === 'overwrites') await cloud.write(clone, 2);
+    else await cloud.cluster.ended(volume.zero(0, volume.sizeBytes));
+    release();
+    await cloud.expireAfter(60);
+    expect([await isKept(), wakes > 0]).toEqual([false, true]);
+    expect(await cloud.read(clone)).toBe(over(how === 'overwrites' ? 2 : 0, segments));
+  },
+);
+
 test('clones do not copy what takes less space when they share it', async () => {
   const { cloud, parent, clone, settle } = await start();
   const second = await cloud.create({ from: { volume: parent } });

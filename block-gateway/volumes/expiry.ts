@@ -9,6 +9,7 @@ import { findHead } from '../engine/head/head-row.ts';
 import { deletedParentsOf } from '../engine/points/deleted-parents.ts';
 import {
   type ExpiryRow,
+  expiryWakers,
   listExpiries,
   scheduleExpiry,
   settleExpiry,
@@ -45,6 +46,12 @@ export class Expiry {
   async noteHead(head: VolumeHead): Promise<void> {
     const dueUs = historyExpiryUs(head);
     if (dueUs !== undefined) await scheduleExpiry(this.options.context.tables, head.id, dueUs);
+  }
+
+  /** Calls `wake` when a clone has released its parent, until the result is called. */
+  onRelease(wake: () => void): () => void {
+    const wakers = expiryWakers(this.options.context.tables).add(wake);
+    return () => void wakers.delete(wake);
   }
 
   /** A round reads the expiry list. A volume that fails is tried again in the next. */

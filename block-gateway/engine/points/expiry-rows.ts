@@ -5,6 +5,7 @@
  * It shares the table of the pins' users, because the garbage collection of an earlier release
  * stops at a table that it does not know.
  */
+import { memoizeWeakly } from '#common';
 import type { RowRef, RowValue, StoredRow, Tables } from '#quorum';
 import { sameVersion } from '#wire';
 import { Fields, parseObject } from '../fields.ts';
@@ -41,6 +42,14 @@ export async function scheduleExpiry(tables: Tables, volume: string, dueUs: numb
     (row) => rowOf(row === undefined ? dueUs : Math.min(dueUs, decodeExpiry(row.meta))),
     { frees: true },
   );
+}
+
+/** What `wakeExpiry` calls. Only one thread of one member runs the job. */
+export const expiryWakers = memoizeWeakly<Tables, Set<() => void>>(() => new Set());
+
+/** Spares a row that is due the wait for the next round, if the job runs here. */
+export function wakeExpiry(tables: Tables): void {
+  for (const wake of expiryWakers(tables)) wake();
 }
 
 export async function* listExpiries(tables: Tables): AsyncGenerator<ExpiryRow, void> {

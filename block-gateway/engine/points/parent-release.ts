@@ -20,7 +20,7 @@ import type { SegmentQueue } from '../segments/segment-queue.ts';
 import type { Segment } from '../segments/segments.ts';
 import { sectorBytes } from '../units.ts';
 import { deletedParentsOf } from './deleted-parents.ts';
-import { scheduleExpiry } from './expiry-rows.ts';
+import { scheduleExpiry, wakeExpiry } from './expiry-rows.ts';
 import { listUsers, stopUsing } from './pin-rows.ts';
 import type { PinSet } from './pin-set.ts';
 
@@ -45,6 +45,7 @@ export class ParentRelease {
   private readonly verdicts = new Map<string, boolean>();
   private isCopying = false;
   private isCheckpointing = false;
+  private reviewedBytes = 0;
 
   constructor(options: ParentReleaseOptions, wake: () => void) {
     this.options = options;
@@ -55,9 +56,17 @@ export class ParentRelease {
     return this.isCopying || this.isCheckpointing;
   }
 
+  /** Whether the clone has overwritten or discarded a deleted parent's data since the review. */
+  async isDue(): Promise<boolean> {
+    const { context, headWriter, state } = this.options;
+    if (this.reviewedBytes === 0 || bytesOf(borrowedOf(state)) >= this.reviewedBytes) return false;
+    return (await deletedParentsOf(context.tables, headWriter.now)).length > 0;
+  }
+
   async review(): Promise<void> {
     const { context, headWriter, state, cleaner } = this.options;
     const { parent } = headWriter.now;
+    this.reviewedBytes = bytesOf(borrowedOf(state));
     const wasCopying = this.isCopying;
     this.isCopying &&= cleaner.isCopyingBorrowed;
     if (parent === undefined || this.isUnderWay) return;
@@ -85,8 +94,7 @@ export class ParentRelease {
       sharers *= Math.max(1, (await listUsers(context.tables, id)).length);
       freedBytes += keptBytes / sharers;
     }
-    const bytes = borrowed.reduce((sum, { liveSectors }) => sum + liveSectors * sectorBytes, 0);
-    return bytes <= copiedShareMax * (freedBytes - context.settings.segmentBytes);
+    return bytesOf(borrowed) <= copiedShareMax * (freedBytes - context.settings.segmentBytes);
   }
 
   private async finish({ volume, pin, user }: Parent): Promise<void> {
@@ -98,6 +106,7 @@ export class ParentRelease {
       await stopUsing(context.tables, volume, pin, user ?? volumeId);
       // The job may have looked in between.
       await scheduleExpiry(context.tables, volume, 0);
+      wakeExpiry(context.tables);
     } else if (queue.newest >= checkpointer.next && !queue.isRefused) {
       if (!(await pins.exclusive(() => this.borrows(headWriter.now)))) return;
       // It may wait for uploads, and closing the volume waits for this step.
@@ -137,6 +146,9 @@ export class ParentRelease {
     }
   }
 }
+
+const bytesOf = (segments: readonly Segment[]): number =>
+  segments.reduce((sum, { liveSectors }) => sum + liveSectors * sectorBytes, 0);
 
 const borrowedOf = ({ segments }: VolumeState): Segment[] =>
   [...segments.all()].filter(({ owner, liveSectors }) => owner !== undefined && liveSectors > 0);

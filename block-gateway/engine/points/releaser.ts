@@ -39,8 +39,11 @@ export class Releaser {
     this.job?.wake();
   }
 
-  get hasWork(): boolean {
-    return this.isStepping || this.parent.isUnderWay;
+  /** For an idle volume. A clone that is closed is not looked at again, so it looks once more. */
+  async hasWorkBeforeClosing(): Promise<boolean> {
+    const isDue = this.options.queue.failure === undefined && (await this.parent.isDue());
+    if (isDue) this.wake();
+    return isDue || this.isStepping || this.parent.isUnderWay;
   }
 
   private async step(): Promise<'idle'> {

@@ -14,6 +14,7 @@ export function startVolumeExpiry(
 ): void {
   const timer = startJob(expiry.work(), { clock, log, isPaused, restRatio: 3, idleMs: 60_000 });
   opened.add(() => timer.stop());
+  opened.add(expiry.onRelease(timer.wake));
   const review = startJob(expiry.reviewWork(projectIds), {
     clock,
     log,
