@@ -1,14 +1,5 @@
 /** The fixed newstyle handshake: handles options until the client selects an export. */
 import { Failure, isFailure } from '#common';
-import type {
-  ExportRequest,
-  NbdAttachment,
-  NbdClient,
-  NbdExportInfo,
-  NbdExports,
-  NbdRelay,
-} from './exports.ts';
-import type { HandshakeInput } from './input.ts';
 import {
   baseAllocation,
   baseAllocationId,
@@ -25,7 +16,16 @@ import {
   readOnlyFlags,
   structuredFlags,
   transmissionFlags,
-} from './protocol.ts';
+} from '#common/nbd/protocol';
+import type {
+  ExportRequest,
+  NbdAttachment,
+  NbdClient,
+  NbdExportInfo,
+  NbdExports,
+  NbdRelay,
+} from './exports.ts';
+import type { HandshakeInput } from './input.ts';
 
 export interface Negotiated extends Pick<ExportRequest, 'structured' | 'contexts'> {
   readonly attachment: NbdAttachment | NbdRelay;

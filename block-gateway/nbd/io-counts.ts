@@ -1,7 +1,7 @@
 /** Metrics for NBD reads, writes and flushes. A relayed connection counts at the holder. */
 import { type CounterSeries, Counts, type Metrics } from '#common';
+import { command } from '#common/nbd/protocol';
 import { offsetsByCommand } from './io-meter.ts';
-import { command } from './protocol.ts';
 
 /** By NBD command. */
 export type IoCounts = Readonly<

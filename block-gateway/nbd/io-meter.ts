@@ -4,7 +4,7 @@
  * together, so the clock is read twice for each receive, and twice for each request that waits.
  */
 import type { Clock } from '#common';
-import { command } from './protocol.ts';
+import { command } from '#common/nbd/protocol';
 
 export const ioSpans = {
   minutes: { lengthS: 300, stepS: 10 },

@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { defaultsOf, seededRandom, VirtualClock } from '#common';
+import { command } from '#common/nbd/protocol';
 import { until } from '#common/testing/until';
 import { blockGatewaySettings } from '../settings.ts';
 import { type NbdFixture, startNbdFixture } from '../testing/nbd-fixture.ts';
 import { Client, request } from '../testing/raw-nbd-client.ts';
-import { command } from './protocol.ts';
 
 const mib = 1024 * 1024;
 const random = seededRandom(5);

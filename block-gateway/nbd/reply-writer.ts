@@ -15,8 +15,8 @@ import {
   poison,
   shrinkWhenIdle,
 } from '#common';
+import { chunk, replyFlagDone, simpleReplyMagic, structuredReplyMagic } from '#common/nbd/protocol';
 import type { StatusRun } from './exports.ts';
-import { chunk, replyFlagDone, simpleReplyMagic, structuredReplyMagic } from './protocol.ts';
 
 const bufferBytes = 1024 * 1024 + 4096;
 const sparesMax = 24;

@@ -1,6 +1,6 @@
 /** The header of a request in the transmission phase. */
 import { Failure } from '#common';
-import { command, commandFlag, requestMagic } from './protocol.ts';
+import { command, commandFlag, requestMagic } from '#common/nbd/protocol';
 import type { Cookie } from './reply-writer.ts';
 
 export interface Request extends Cookie {

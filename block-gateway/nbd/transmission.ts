@@ -4,11 +4,6 @@
  */
 
 import { isFailure, type Logger } from '#common';
-import { ByteDevice, containedSectors, enclosingSectors, trimRuns } from './byte-device.ts';
-import type { ExportRequest, NbdAttachment, NbdDevice, StatusRun } from './exports.ts';
-import type { IoCounts } from './io-counts.ts';
-import type { IoMeter } from './io-meter.ts';
-import { Payload } from './payload.ts';
 import {
   baseAllocationId,
   blockSizes,
@@ -19,7 +14,12 @@ import {
   holeStatus,
   requestBytes,
   simpleReplyMagic,
-} from './protocol.ts';
+} from '#common/nbd/protocol';
+import { ByteDevice, containedSectors, enclosingSectors, trimRuns } from './byte-device.ts';
+import type { ExportRequest, NbdAttachment, NbdDevice, StatusRun } from './exports.ts';
+import type { IoCounts } from './io-counts.ts';
+import type { IoMeter } from './io-meter.ts';
+import { Payload } from './payload.ts';
 import { type IoBuffers, type ReplyWriter, writeChunkHeader, writeOffset } from './reply-writer.ts';
 import { badRequest, knownFlags, parseRequest, type Request } from './request.ts';
 

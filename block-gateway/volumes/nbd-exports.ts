@@ -9,6 +9,7 @@
  */
 
 import { Failure, isFailure } from '#common';
+import { dirtyBitmapPrefix, dirtyFlag } from '#common/nbd/protocol';
 import { missingVolume } from '../engine/head/head-row.ts';
 import type {
   AttachOptions,
@@ -20,7 +21,6 @@ import type {
   NbdRelay,
   StatusRun,
 } from '../nbd/exports.ts';
-import { dirtyBitmapPrefix, dirtyFlag } from '../nbd/protocol.ts';
 import type { AuthenticatedAttachment } from './attachments.ts';
 import { isMovable } from './holder/held-volume.ts';
 import type { ConnectionFilter } from './holder/holder-calls.ts';

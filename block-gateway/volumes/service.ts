@@ -236,8 +236,8 @@ export interface VolumeService {
   settleReplacement(volume: string, replacement: string, keep: 'new' | 'old'): Promise<void>;
   /** Takes effect immediately, also while attached. Fails with `shrink` for a smaller size. */
   extend(id: string, sizeBytes: number): Promise<VolumeInfo>;
-  /** Disconnects the volume's clients, since NBD reports the size only in the handshake. */
-  reconnect(id: string): Promise<void>;
+  /** Disconnects its clients, or one attachment's. NBD reports the size only in the handshake. */
+  reconnect(id: string, attachment?: string): Promise<void>;
   /** Takes effect immediately, also while attached. Changing the project is a transfer. */
   change(id: string, change: ChangeVolume): Promise<VolumeInfo>;
   /** Wraps the volume's data keys with another key, in constant time. */

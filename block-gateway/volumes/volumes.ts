@@ -449,8 +449,8 @@ export class VolumesOfGateway implements Volumes {
     await this.router.disconnect(volume, { attachment, butNonce });
   }
 
-  reconnect(id: string): Promise<void> {
-    return this.router.disconnect(id, {});
+  reconnect(id: string, attachment?: string): Promise<void> {
+    return this.router.disconnect(id, attachment === undefined ? {} : { attachment });
   }
 
   /** Returns a function that removes the listener. */

@@ -1,6 +1,10 @@
 /** The machine's loop devices. Other programs attach and detach theirs at any time. */
 import * as fs from 'node:fs';
-import { systemCodeOf } from '../failure.ts';
+import { basename } from 'node:path';
+import { promisify } from 'node:util';
+import { Failure, systemCodeOf } from '../failure.ts';
+import { ifThere } from '../if-there.ts';
+import { loadKoffi } from './koffi.ts';
 
 /** The device is unused, or was detached after its attribute had been looked up. */
 const detachedCodes = ['ENOENT', 'ENXIO', 'ENODEV'];
@@ -16,4 +20,28 @@ export function loopDevicesOn(isWanted: (backingFile: string) => boolean): strin
       throw error;
     }
   });
+}
+
+/** A number that no other attachment of any device has until the next boot. Needs Linux 5.15. */
+export function attachmentOf(device: string): string | undefined {
+  const folder = `/sys/block/${basename(device)}`;
+  if (!fs.existsSync(`${folder}/loop`)) return undefined;
+  return ifThere(() => fs.readFileSync(`${folder}/diskseq`, 'utf8').trim());
+}
+
+/** `struct loop_info64` and its requests, from linux/loop.h. */
+const status = { bytes: 232, sizeLimitAt: 32, set: 0x4c04, get: 0x4c05 } as const;
+
+/** Changes the size limit of a device in use, which `losetup` cannot. It waits for pending I/O. */
+export async function limitLoopDevice(path: string, sizeBytes: number): Promise<void> {
+  const ioctl = loadKoffi().load(null).func('int ioctl(int, unsigned long, void *)');
+  const call = promisify(ioctl.async) as (...values: unknown[]) => Promise<number>;
+  const info = Buffer.alloc(status.bytes);
+  await using device = await fs.promises.open(path, 'r');
+  if (ioctl(device.fd, status.get, info) === 0) {
+    info.writeBigUInt64LE(BigInt(sizeBytes), status.sizeLimitAt);
+    if ((await call(device.fd, status.set, info)) === 0) return;
+  }
+  const message = `The kernel did not resize ${path}, which needs Linux 5.19 while it is in use. Unmount the volume and mount it again`;
+  throw new Failure('conflict', 'mount-busy', message);
 }

@@ -22,19 +22,14 @@ import { findProcess, signalProcess } from './processes.ts';
 import { runScript, runTool } from './tools.ts';
 
 export interface NbdExport {
-  /** Either this or `server`. */
-  readonly socketPath?: string;
-  /** With `psk`, which is `IDENTITY:KEY`, the connection uses TLS. */
-  readonly server?: {
-    readonly host: string;
-    readonly port: string;
-    readonly psk?: string | undefined;
-  };
+  readonly socketPath: string;
   /** A secret, which never appears on a command line. */
   readonly exportName: string;
   readonly readOnly: boolean;
   /** The file accepts writes, and keeps them in its folder until it is closed. */
   readonly overlay?: boolean;
+  /** The socket serves it under the empty name and never disconnects, so QEMU is left out. */
+  readonly isLasting?: boolean;
   /** For an export that will not return, so that nothing keeps waiting for it. */
   readonly endsWithProcess?: boolean;
 }
@@ -66,9 +61,10 @@ export class NbdFile {
   }
 
   get isOpen(): boolean {
+    const started = daemons.map((name) => join(this.folder, name)).filter(fs.existsSync);
     return (
       fs.existsSync(join(this.folder, 'ready')) &&
-      daemons.every((name) => findProcess(join(this.folder, name)) !== undefined)
+      started.every((pidFile) => findProcess(pidFile) !== undefined)
     );
   }
 
@@ -120,7 +116,7 @@ export class NbdFile {
     fs.mkdirSync(join(this.folder, 'mount'), { recursive: true, mode: 0o700 });
     const deadline = this.clock.after(openMs, () => this.disconnect());
     try {
-      await this.connect(source);
+      if (source.isLasting !== true) await this.connect(source);
       await then();
     } catch (error) {
       await this.close();
@@ -164,22 +160,12 @@ export class NbdFile {
   }
 
   private async configure(source: NbdExport, execute: Execute): Promise<void> {
-    const { socketPath, server, exportName, readOnly, overlay = false } = source;
+    const { socketPath, exportName, readOnly, overlay = false } = source;
     await execute('qmp_capabilities');
-    const psk = server?.psk;
-    if (psk !== undefined) {
-      fs.writeFileSync(join(this.folder, 'keys.psk'), `${psk}\n`, { mode: 0o600 });
-      const credentials = { id: 'psk', endpoint: 'client', dir: '.', username: psk.split(':')[0] };
-      await execute('object-add', { 'qom-type': 'tls-creds-psk', ...credentials });
-    }
     await execute('blockdev-add', {
       'node-name': 'disk',
       driver: 'nbd',
-      server:
-        server === undefined
-          ? { type: 'unix', path: socketPath }
-          : { type: 'inet', host: server.host, port: server.port, 'keep-alive': true },
-      ...(psk !== undefined && { 'tls-creds': 'psk' }),
+      server: { type: 'unix', path: socketPath },
       export: exportName,
       'reconnect-delay': reconnectS,
       'read-only': readOnly,
@@ -206,7 +192,8 @@ export class NbdFile {
   private async mount(source: NbdExport): Promise<void> {
     const readOnly = source.readOnly && source.overlay !== true;
     const options = ['-C', '1', '-o', 'allow_other', '-P', 'ready', ...(readOnly ? ['-r'] : [])];
-    await this.start('nbdfuse', source, [...options, this.path, '--unix', 'socket']);
+    const socket = source.isLasting === true ? source.socketPath : 'socket';
+    await this.start('nbdfuse', source, [...options, this.path, '--unix', socket]);
     // The deadline in `open` kills nbdfuse, which ends this wait.
     await pollUntil({ clock: this.clock, everyMs: 5, limitMs: Infinity }, () => {
       if (fs.existsSync(join(this.folder, 'ready'))) return true;

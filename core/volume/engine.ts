@@ -208,6 +208,8 @@ export interface VolumeEngine {
   /** Forgets the writers and the fenced clients that have no connection, and returns them. */
   releaseWriters(id: string): Promise<readonly EngineWriter[]>;
   extend(id: string, sizeBytes: number): Promise<EngineVolume>;
+  /** Disconnects the clients of an attachment, so that they see the volume's new size. */
+  reconnect(id: string, attachment: string): Promise<void>;
   change(
     id: string,
     change: Partial<EngineTypeSettings> & {

@@ -33,6 +33,12 @@ type Attachment = Pick<AttachmentRow, 'mode' | 'export_name'>;
 export const isMount = ({ export_name: name, mode }: Attachment): boolean =>
   mode === 'rw' && name?.startsWith('mount-') === true;
 
+/** A mount learns its volume's size when it connects, and reconnects by itself. */
+export async function reconnectMounts({ db, engine }: VolumeCore, id: string): Promise<void> {
+  const rows = await findRows(db, 'volume_attachment', { volume_id: id });
+  for (const row of rows.filter(isMount)) await engine.reconnect(id, engineIdOf(row));
+}
+
 export const whyConnected = (id: string, change: Change): string =>
   `Volume ${id} is in use by an NBD or iSCSI client, so it cannot be ${change}. Stop that client, or delete its export.`;
 

@@ -3,8 +3,9 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { withNbd } from '../../cli/storm/nbd-client.ts';
 import { launcher, type RunOptions, run, runOk, TestCloud } from '../support/cloud.ts';
 import { LoopbackMember } from '../support/loopback-member.ts';
@@ -43,7 +44,10 @@ const isMounted = (folder: string) => mountTable().includes(at(folder).replaceAl
 
 /** Its state, its FUSE mount and its loop device are all named after the folder. */
 async function expectNothingOf(folder: string): Promise<void> {
-  const traces = await runOk('sh', ['-c', 'ls /run/pileus-mounts; losetup -a']);
+  const traces = await runOk('sh', [
+    '-c',
+    'ls /run/pileus-mounts /run/systemd/system.control 2>&1; losetup -a',
+  ]);
   expect(traces + mountTable()).not.toContain(`${folder.replace(' ', '')}-`);
   expect(isMounted(folder)).toBe(false);
 }
@@ -63,7 +67,9 @@ test('a refused mount keeps an export that it did not create', async () => {
   const path = join('/run/pileus-mounts', state, 'record');
   const record = fs.readFileSync(path, 'utf8');
   // As if the cloud had moved to another address since.
-  fs.writeFileSync(path, record.replace('127.0.0.1', 'localhost'));
+  fs.writeFileSync(path, record.replaceAll('127.0.0.1', 'localhost'));
+  expect(await mount('disk', first)).toContain('Mounted on');
+  fs.writeFileSync(path, record.replace('"readOnly":false', '"readOnly":true'));
   await expect(mount('disk', first)).rejects.toThrow('is in use for another file system');
   fs.writeFileSync(path, record);
   expect(await attachmentsOf('disk')).toEqual(before);
@@ -126,6 +132,26 @@ test("an export's address mounts the same files over TLS", async () => {
   await machine.call('volume-detach', { volume: 'disk', attachment: 'nbd-tls' });
 });
 
+test('a mount grows with its volume, and fails once its export is revoked', async () => {
+  const volume = 'growing';
+  await machine.call('volume-create', { name: volume, size });
+  await mount(volume, second);
+  const device = await inside(['findmnt', '-no', 'SOURCE', at(second)]);
+  await machine.call('volume-extend', { volume, size: 2 * size });
+  const sectors = `/sys/block/${basename(device.trim())}/size`;
+  await until(() => expect(Number(fs.readFileSync(sectors, 'utf8')) * 512).toBe(2 * size));
+
+  const [{ id: attachment = '' } = {}] = await attachmentsOf(volume);
+  const input = JSON.stringify(await machine.call('volume-export', { volume, id: attachment }));
+  await machine.call('volume-detach', { volume, attachment, force: true });
+  const write = ['dd', 'if=/dev/zero', `of=${at(second, 'file')}`, 'count=1', 'conv=fsync'];
+  await expect(inside(write)).rejects.toThrow(/Input\/output error|Read-only file system/);
+  const repeat = () => inside([launcher, 'volume', 'mount', '-', at(second)], { input });
+  await expect(repeat()).rejects.toThrow('has been revoked');
+  await unmount(second);
+  await expectNothingOf(second);
+});
+
 test('a volume with one written sector is not formatted, and nothing is left', async () => {
   const { nbd = '' } = await machine.call('volume-create', { name: 'used', size });
   await withNbd(nbd, (disk) => disk.write(size - 4096, Buffer.alloc(512, 1)));
@@ -162,7 +188,7 @@ test("the boot unit's commands unmount and mount the volume", async () => {
     trap '"$0" volume unmount "$1"; ls /etc/pileus-mounts; find /etc/systemd -name "pileus-mount*"' EXIT
     "$0" volume mount disk "$1" --boot --data data >&2
     unit=$(ls /etc/systemd/system/multi-user.target.wants/pileus-mount-firstone-*)
-    systemd-analyze verify "$unit"
+    systemd-analyze verify "$unit" /run/systemd/system.control/pileus-unmount-*
     line() { sed -n "s/^$1//p" "$unit"; }
     eval "$(line ExecStop=)"
     ls "$1"

@@ -26,6 +26,7 @@ const entries = [
   'cloud/metering/work/thread.ts',
   'cloud/orchestration/jobs/thread.ts',
   'core/state/sqlite/thread.ts',
+  'common/mounts/link/link-main.ts',
   'common/work/task-thread.ts',
   'server/member/copier-main.ts',
   'server/planes/control-plane-main.ts',

@@ -1,8 +1,8 @@
 /** The I/O history of volumes, on virtual time. */
 import { expect, test } from 'vitest';
 import { VirtualClock } from '#common';
+import { command } from '#common/nbd/protocol';
 import { type IoMeter, type IoSpan, stepStartOf } from '../../nbd/io-meter.ts';
-import { command } from '../../nbd/protocol.ts';
 import { ioSeriesOf } from './io-series.ts';
 import { Traffic } from './traffic.ts';
 

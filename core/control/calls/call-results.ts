@@ -214,6 +214,8 @@ export interface VolumeExportInfo extends Pick<ExportConnection, 'snippets' | 'w
   /** With `--tls`: a line of a `keys.psk` file. */
   readonly psk?: string;
   readonly uri: string;
+  /** In a cluster without a shared address: all gateways that serve it, as `HOST:PORT`. */
+  readonly addresses?: readonly string[];
 }
 
 export interface RoundReport {

@@ -46,6 +46,8 @@ export interface NbdConnection {
   /** Hexadecimal, as in a `keys.psk` file. */
   readonly psk_key: string;
   readonly uri: string;
+  /** In a cluster without a shared address: all gateways that serve it, as `HOST:PORT`. */
+  readonly addresses?: readonly string[];
 }
 
 export interface IscsiConnection {
@@ -121,6 +123,7 @@ export async function exportConnection(
     psk_identity: pskIdentity,
     psk_key: pskKey,
     uri,
+    ...(listeners.gateways && { addresses: await listeners.gateways() }),
     snippets: nbdSnippets({ ...disk, host, port, exportName, tls }),
     ...warningOf(listeners, isTls ? 'nbd-tls' : 'nbd'),
   };

@@ -8,6 +8,8 @@ export interface ExportListeners {
    * printed address is that of one member of a cluster.
    */
   readonly reach: 'loopback' | 'unnamed' | 'member' | 'public';
+  /** Unless the cluster has one address for all: each member's gateway, as `HOST:PORT`. */
+  gateways?(): Promise<readonly string[]>;
   /** The setting `gateway.nbdTls`. */
   readonly nbdTls: 'offered' | 'required' | 'mutual';
   /** The setting `api.tls`. */
@@ -53,7 +55,7 @@ const reachWarnings: Readonly<Record<ExportListeners['reach'], string | undefine
   unnamed:
     "This is the loopback address. On another machine, replace it with the cloud's address, or have the operator set api.publicHost.",
   member:
-    'This is the address of one member, so the export stops while that member is down. The operator can give the cluster a shared address with `pileus address set ADDRESS`.',
+    'This is the address of one member, so the export stops while that member is down. Only `pileus volume mount` then turns to another member. The operator can give the cluster a shared address with `pileus address set ADDRESS`.',
   public: undefined,
 };
 

@@ -88,6 +88,7 @@ export function memoryEngine(): MemoryEngine {
     connected: async () => [],
     writers: async () => [],
     releaseWriters: async () => [],
+    reconnect: async () => {},
     extend: async (id, sizeBytes) => {
       check('extend');
       the(id).sizeBytes = sizeBytes;

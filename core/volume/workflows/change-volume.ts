@@ -10,6 +10,7 @@ import { finishRowOperation } from '../status/operations.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
 import type { VolumeTables } from '../tables.ts';
 import { limitUndoPoints, revertWithUndo } from '../undo-points.ts';
+import { reconnectMounts } from '../writers.ts';
 import { requireVolumeRow } from './create-volume.ts';
 
 const oneVolume = { volumeId: Type.String() };
@@ -45,6 +46,7 @@ function extendWorkflow(core: VolumeCore): Workflow {
           // A snapshot that was requested earlier has been given the present size.
           if (await isBeingSnapshotted(core, volumeId)) return rerunLater(operation, core.clock);
           const { sizeBytes } = await core.engine.extend(volumeId, toBytes);
+          await reconnectMounts(core, volumeId);
           for (const listener of core.onGrown) await listener(volumeId, sizeBytes / 2 ** 30);
           return recordingSize(volumeId, toGib);
         },

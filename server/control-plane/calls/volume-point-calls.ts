@@ -127,7 +127,13 @@ async function exportVolume(
   const advice = { snippets, ...(warning !== undefined && { warning }) };
   if (connection.protocol === 'nbd') {
     const psk = `${connection.psk_identity}:${connection.psk_key}`;
-    return { ...names, ...(uri.startsWith('nbds:') && { psk }), uri, ...advice };
+    const { addresses } = connection;
+    const access = {
+      ...(uri.startsWith('nbds:') && { psk }),
+      uri,
+      ...(addresses && { addresses }),
+    };
+    return { ...names, ...access, ...advice };
   }
   const { portal, target, lun, username, password } = connection;
   return { ...names, portal, target, lun, username, password, uri, ...advice };

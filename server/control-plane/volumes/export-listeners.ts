@@ -1,6 +1,7 @@
 /** Tells the volume service how the gateways listen. */
+import { renderAddress } from '#common';
 import type { ExportListeners } from '#core/volume';
-import { isLoopback, isWildcard } from '#membership/ports';
+import { addressOf, isLoopback, isWildcard } from '#membership/ports';
 import { trustedCas } from '#membership/tls/certificates';
 import type { Settings } from '../../settings.ts';
 import type { ControlPlaneParts } from '../control-plane.ts';
@@ -17,6 +18,12 @@ export function exportListeners(
   };
   return {
     reach: reach(),
+    ...(member !== undefined &&
+      member.sharedAddress === undefined &&
+      api.publicHost === '' && {
+        gateways: async () =>
+          (await member.members()).map((one) => renderAddress(addressOf(one, 'nbd'))),
+      }),
     nbdTls: gateway.nbdTls,
     apiTls: api.tls,
     authority: () => trustedCas(folder) ?? '',

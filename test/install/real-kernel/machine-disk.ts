@@ -8,9 +8,12 @@ export const machineName = 'cloud.example.org';
 export const machineAddress = '192.0.2.2';
 export const clientAddress = '192.0.2.1';
 
-export const machinePackages = [
+const systemPackages = [
   ...['linux-image-cloud-amd64', 'zstd', 'systemd-sysv', 'dbus', 'udev', 'adduser', 'procps'],
-  ...['iptables', 'iputils-ping', 'openssh-server', 'qemu-system-x86', 'qemu-utils', 'e2fsprogs'],
+  ...['iptables', 'iputils-ping', 'openssh-server'],
+];
+const serverPackages = [
+  ...['qemu-system-x86', 'qemu-utils', 'e2fsprogs'],
   ...['openvswitch-switch', 'ovn-central', 'ovn-host', 'iproute2', 'ethtool', 'nftables'],
 ];
 
@@ -39,6 +42,8 @@ export interface DiskAdditions {
   readonly packages: readonly string[];
   /** Runs in the chroot after our package is installed, and can reach Debian's mirror. */
   readonly script: string;
+  /** Leaves out what servers and networks need. */
+  readonly isStorageOnly?: boolean;
 }
 
 /** Writes `disk`, `vmlinuz`, `initrd.img` and root's SSH `key` into `folder`. */
@@ -47,7 +52,13 @@ export async function buildMachineDisk(
   deb: string,
   more: DiskAdditions = { packages: [], script: '' },
 ): Promise<void> {
-  const packages = [...new Set([...machinePackages, ...more.packages])];
+  const packages = [
+    ...new Set([
+      ...systemPackages,
+      ...(more.isStorageOnly ? [] : serverPackages),
+      ...more.packages,
+    ]),
+  ];
   const debian = await DebianRoot.make(join(folder, 'root'), packages, 'trixie');
   fs.copyFileSync(deb, debian.path('tmp/pileus.deb'));
   debian.connect();

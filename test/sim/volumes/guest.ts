@@ -1,6 +1,6 @@
 /** A simulated guest. It verifies the whole volume, then reads, writes, flushes and trims. */
 import type { Random, VirtualClock } from '#common';
-import { commandFlag } from '../../../block-gateway/nbd/protocol.ts';
+import { commandFlag } from '#common/nbd/protocol';
 import type { Moments } from './content.ts';
 import type { Gateway } from './gateway.ts';
 import { MultiConnDisk } from './multi-conn-disk.ts';

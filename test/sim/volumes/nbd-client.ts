@@ -12,7 +12,7 @@ import {
   requestMagic,
   simpleReplyMagic,
   structuredReplyMagic,
-} from '../../../block-gateway/nbd/protocol.ts';
+} from '#common/nbd/protocol';
 import { togetherMs } from '../../../block-gateway/volumes/holder/sole-writer.ts';
 import { End, type HeldBytes, type SimProcess } from './wire.ts';
 

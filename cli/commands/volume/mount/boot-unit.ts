@@ -2,9 +2,11 @@
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { Failure } from '#common/failure';
+import { ifThere } from '#common/if-there';
 import { launcherPath } from '#common/system/environment';
 import { runTool } from '#common/system/tools';
 import { type MountOptions, type MountPoint, type MountRecord, readRecord } from './mount-point.ts';
+import { isSystemdRunning, neededUnits, quoted } from './systemd.ts';
 
 export class BootUnit {
   readonly name: string;
@@ -28,6 +30,11 @@ export class BootUnit {
     fs.writeFileSync(this.recordPath, JSON.stringify(record), { mode: 0o600, flush: true });
     fs.writeFileSync(this.path, this.textOf(record, how), { flush: true });
     await runTool(['systemctl', 'enable', this.name]);
+  }
+
+  /** Whether a command's input is this unit's record, so that the unit is running it. */
+  isInput(text: string): boolean {
+    return text === ifThere(() => fs.readFileSync(this.recordPath, 'utf8'));
   }
 
   /** Only a started unit is stopped at shutdown. Its own commands take the mount point's lock. */
@@ -55,7 +62,7 @@ export class BootUnit {
       [launcherPath, 'volume', ...words].map(quoted).join(' ');
     return `[Unit]
 Description=Pileus volume on ${quoted(folder)}
-After=network-online.target pileus.service pileus-objects.service
+After=${neededUnits.join(' ')}
 Wants=network-online.target
 RequiresMountsFor=${quoted(dirname(folder))}
 StartLimitIntervalSec=0
@@ -74,9 +81,3 @@ WantedBy=multi-user.target
 `;
   }
 }
-
-const isSystemdRunning = (): boolean => fs.existsSync('/run/systemd/system');
-
-/** systemd.syntax(7) has the escapes of JSON, and expands specifiers and variables. */
-const quoted = (word: string): string =>
-  /^[\w/.,=-]+$/.test(word) ? word : JSON.stringify(word).replace(/[%$]/g, '$&$&');

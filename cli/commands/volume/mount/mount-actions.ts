@@ -2,7 +2,7 @@
  * What `pileus volume mount` and `unmount` do. A mount:
  *   1. For a volume's name, creates an export of its own.
  *   2. Connects, formats a volume without data, and mounts.
- *   3. Installs the unit for boot.
+ *   3. Orders the mount for shutdown, and installs the unit for boot.
  * A failure or a signal undoes the steps, apart from a completed formatting.
  */
 import { hash } from 'node:crypto';
@@ -10,18 +10,29 @@ import * as fs from 'node:fs';
 import { hostname } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { Failure, ifThere, isFailure } from '#common';
+import { Failure, ifThere, isFailure, renderAddress, retry, systemClock } from '#common';
+import { isAddress, isSameExport, parseAddress, volumeIdOf } from '#common/mounts/export-address';
+import { waiting } from '#common/mounts/export-device';
 import { ensurePackages, packagesFor } from '#common/system/packages';
+import { runTool } from '#common/system/tools';
+import { findCluster } from '#membership/folder/cluster-file';
+import { dataFolder, findRunningPid } from '#membership/folder/data-folder';
+import { addressOf, isWildcard } from '#membership/ports';
 import { call } from '#server/operator/client';
 import { type DataOptions, folderOf, print } from '../../options.ts';
 import { BootUnit } from './boot-unit.ts';
-import { isAddress, parseAddress, volumeIdOf } from './export-address.ts';
 import { type MountOptions, MountPoint, type MountRecord, type OwnExport } from './mount-point.ts';
+import { ShutdownOrder } from './shutdown-order.ts';
+import { isShuttingDown } from './systemd.ts';
 
 export interface MountRequest extends MountOptions, DataOptions {
   readonly snapshot?: string;
   readonly boot?: boolean;
 }
+
+/** Less than the 90 s after which systemd kills a unit's command. */
+const usersMs = 60_000;
+const everySecond = { clock: systemClock, firstMs: 1_000, maxMs: 1_000, attemptsMax: Infinity };
 
 export async function mountVolume(source: string, folder: string, how: MountRequest) {
   const isNamed = source !== '-' && !isAddress(source);
@@ -40,24 +51,25 @@ export async function mountVolume(source: string, folder: string, how: MountRequ
       'With --options ro the file system may still write to the volume. Use --snapshot, or --read-only for an address';
     throw new Failure('invalid', 'bad-arguments', message);
   }
-  const address = isNamed
-    ? undefined
-    : parseAddress(source === '-' ? await text(process.stdin) : source);
+  const input = source === '-' ? await text(process.stdin) : source;
+  const address = isNamed ? undefined : parseAddress(input);
   const point = mountPointOf(folder);
   ensurePackages(packagesFor.mounts, 'mounting volumes');
   const unit = new BootUnit(point);
+  const order = new ShutdownOrder(point, unit);
   const readOnly = how.readOnly === true || how.snapshot !== undefined;
   await point.locked(() =>
-    withUndo(point, async (undo) => {
+    withUndo(point, async (undo, signal) => {
       const known = point.record ?? unit.record;
       if (point.mountedDevice !== undefined && !point.isMounted)
         throw occupied(point, 'Unmount that first');
       const found = address ?? (await exportOf(source, { ...how, point, undo }));
-      const record = { own: known?.own, ...found, folder: point.folder, readOnly };
-      if (known !== undefined && (known.uri !== record.uri || known.readOnly !== readOnly))
+      const record = withOwnGateway({ own: known?.own, ...found, folder: point.folder, readOnly });
+      if (known !== undefined && (!isSameExport(known, record) || known.readOnly !== readOnly))
         throw occupied(point, `Release it with: pileus volume unmount ${point.folder}`);
-      if (point.isMounted) point.requireConnected();
-      else await mountNew(point, { record, how, undo });
+      if (point.isMounted) await point.confirm(record);
+      else await mountNew(point, { record, how, undo, signal, isPatient: unit.isInput(input) });
+      await order.install(record.own && findRunningPid(dataFolder(record.own.data)));
       if (how.boot !== true) return;
       if (unit.record === undefined) undo.push(() => unit.remove());
       await unit.install(record, how);
@@ -77,26 +89,56 @@ export async function unmountVolume(folder: string, how: { force?: boolean; keep
     throw new Failure('missing', 'not-mounted', message);
   }
   if (how.force === true) point.disconnect();
-  await point.locked(() => point.release(how));
+  const release = () => point.locked(() => point.release(how));
+  await ((await isShuttingDown()) ? outlastUsers(point, release) : release());
   if (how.keep === true) return;
   await unit.remove();
+  await new ShutdownOrder(point, unit).remove();
   if (record.own !== undefined) await revoke(record.own);
+}
+
+/** At shutdown the folder's users are being stopped too. One that stays finds its data synced. */
+async function outlastUsers(point: MountPoint, release: () => Promise<void>): Promise<void> {
+  const endMs = systemClock.monotonicMs() + usersMs;
+  const isRetryable = (error: unknown) =>
+    isFailure(error) && error.kind !== 'bug' && systemClock.monotonicMs() < endMs;
+  await retry({ ...everySecond, isRetryable }, () =>
+    release().catch(async (error: unknown) => {
+      // A container may still have the file system, under a path of its own.
+      await runTool(['sync', ...(point.isMounted ? ['-f', point.folder] : [])], waiting);
+      throw error;
+    }),
+  );
+}
+
+/** A mount on a machine of the cloud then depends on no other machine. */
+function withOwnGateway(record: MountRecord): MountRecord {
+  const folder = record.own && dataFolder(record.own.data);
+  // At boot, the folder's disk may not be there yet.
+  const cloud = folder && fs.existsSync(folder.path('pileus.json')) && findCluster(folder);
+  if (!cloud) return record;
+  const { host, port } = addressOf(cloud, 'nbd');
+  const own = renderAddress({ host: isWildcard(host) ? '127.0.0.1' : host, port });
+  return { ...record, addresses: [...new Set([own, ...(record.addresses ?? [])])] };
 }
 
 type UndoSteps = (() => unknown)[];
 
-async function withUndo(point: MountPoint, work: (undo: UndoSteps) => Promise<void>) {
+type UndoableWork = (undo: UndoSteps, signal: AbortSignal) => Promise<void>;
+
+async function withUndo(point: MountPoint, work: UndoableWork) {
   const undo: UndoSteps = [];
   const wasMounted = point.isMounted;
-  let isStopped = false;
+  const stopped = new AbortController();
   const stop = () => {
-    isStopped = true;
+    stopped.abort();
     if (!wasMounted) point.disconnect();
   };
   process.once('SIGINT', stop).once('SIGTERM', stop);
   try {
-    await work(undo);
-    if (isStopped) throw new Failure('closed', 'interrupted', 'The mount was interrupted');
+    await work(undo, stopped.signal);
+    if (stopped.signal.aborted)
+      throw new Failure('closed', 'interrupted', 'The mount was interrupted');
   } catch (error) {
     for (const step of undo.reverse()) await step();
     throw error;
@@ -105,10 +147,16 @@ async function withUndo(point: MountPoint, work: (undo: UndoSteps) => Promise<vo
   }
 }
 
-async function mountNew(
-  point: MountPoint,
-  { record, how, undo }: { record: MountRecord; how: MountOptions; undo: UndoSteps },
-): Promise<void> {
+interface NewMount {
+  readonly record: MountRecord;
+  readonly how: MountOptions;
+  readonly undo: UndoSteps;
+  readonly signal: AbortSignal;
+  /** It waits for the cloud, because systemd never starts what required a unit that failed. */
+  readonly isPatient: boolean;
+}
+
+async function mountNew(point: MountPoint, { record, how, undo, signal, isPatient }: NewMount) {
   // What a killed command or a plain `umount` has left.
   await point.release();
   if (!fs.existsSync(point.folder)) {
@@ -119,7 +167,19 @@ async function mountNew(
     undo.push(() => fs.rmdirSync(point.folder));
   }
   undo.push(() => point.release());
-  if (await point.mount(record, how)) print('The volume was empty, and is now formatted as ext4.');
+  const isRetryable = (error: unknown, attempt: number) => {
+    if (!isPatient || !isFailure(error) || error.code !== 'export-unreachable') return false;
+    if (attempt === 1) print(`Waiting for the cloud. ${error.sentence}.`);
+    return true;
+  };
+  const isNew = await retry(
+    { ...everySecond, maxMs: 5_000, isRetryable, signal },
+    async (attempt) => {
+      if (attempt > 1) await point.release();
+      return await point.mount(withOwnGateway(record), how);
+    },
+  );
+  if (isNew) print('The volume was empty, and is now formatted as ext4.');
 }
 
 type ExportParts = MountRequest & { point: MountPoint; undo: UndoSteps };
@@ -141,7 +201,7 @@ async function exportOf(name: string, { data, snapshot, point, undo }: ExportPar
   const attachment = `${mountPrefix}${hostLabel()}-${point.name}${snapshot === undefined ? '' : '-ro'}`;
   const request = { volume: name, id: attachment, ...(snapshot !== undefined && { snapshot }) };
   const exported = await call(cloud, 'volume-export', request);
-  const address = parseAddress(`${exported.uri} ${exported.psk ?? ''}`);
+  const address = { uri: exported.uri, psk: exported.psk, addresses: exported.addresses };
   const own = { data: cloud.root, volume: volumeIdOf(address), attachment };
   if (!attachments.some(({ id }) => id === attachment)) undo.push(() => revoke(own));
   return { ...address, own };

@@ -1,0 +1,276 @@
+/**
+ * An NBD export as a block device: loop device → FUSE or the kernel's nbd → link → gateway. Its
+ * daemons outlive this process, and all its state is in one folder under `/run`, so any process can
+ * continue after a kill. Callers must not use one folder at the same time.
+ *
+ * A device that release 0.6 attached has QEMU in place of the link. It can be inspected and
+ * detached, but does not grow.
+ */
+import { hash } from 'node:crypto';
+import { once } from 'node:events';
+import * as fs from 'node:fs';
+import { basename, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import type { Clock } from '../clock.ts';
+import { Cgroup } from '../confinement/cgroups.ts';
+import { assert, Failure } from '../failure.ts';
+import { ifThere } from '../if-there.ts';
+import { systemNet } from '../net.ts';
+import { startDaemon, stopDaemon } from '../system/daemon.ts';
+import { attachmentOf, limitLoopDevice } from '../system/loop-devices.ts';
+import { NbdFile } from '../system/nbd-file.ts';
+import { findProcess, signalProcess } from '../system/processes.ts';
+import { runTool, tryTool } from '../system/tools.ts';
+import { pollUntil } from '../time/poll.ts';
+import { isSameExport } from './export-address.ts';
+import { type DeviceSource, LinkFiles } from './link/link-files.ts';
+import { isUnwritten } from './link/unwritten.ts';
+
+export type { DeviceSource };
+
+/** For tools that wait for the cloud, as every request to the device does. */
+export const waiting = { timeoutMs: Infinity } as const;
+
+const linkMain = new URL('./link/link-main.ts', import.meta.url);
+const linkFlags = ['--disable-warning=ExperimentalWarning', '--max-semi-space-size=2'];
+/** Of the link, and of the tools that format and grow a file system. */
+const limits = { memoryBytes: 2 ** 30, cpus: 2, tasks: 256 } as const;
+const releaseMs = 5_000;
+const growMs = 30_000;
+
+export class ExportDevice {
+  readonly folder: string;
+  private readonly clock: Clock;
+  private readonly link: LinkFiles;
+  private readonly file: NbdFile;
+  private readonly cgroup: Cgroup;
+
+  /** `folder` is removed with the device. Its path must be short enough for a socket in it. */
+  constructor(folder: string, clock: Clock) {
+    this.folder = folder;
+    this.clock = clock;
+    this.link = new LinkFiles(folder);
+    this.file = new NbdFile(join(folder, 'nbd'), clock);
+    this.cgroup = new Cgroup('helpers', `link-${hash('sha256', folder).slice(0, 24)}`);
+  }
+
+  /** The loop device, while it is attached. */
+  get path(): string | undefined {
+    return this.loops[0];
+  }
+
+  get sizeBytes(): number {
+    const sectors = fs.readFileSync(`/sys/block/${basename(this.attached)}/size`, 'utf8');
+    return Number(sectors) * 512;
+  }
+
+  get isReadOnly(): boolean {
+    return this.link.source?.readOnly === true;
+  }
+
+  /** Whether it has grown since it was attached. */
+  get hasGrown(): boolean {
+    return fs.existsSync(join(this.folder, 'grown'));
+  }
+
+  /** All its I/O fails, until it is detached and attached again. */
+  get isDead(): boolean {
+    return !this.hasDaemons || this.link.status?.condition === 'revoked';
+  }
+
+  /** Why its I/O waits or fails, as a clause. It does not touch the device. */
+  get problem(): string | undefined {
+    if (!this.hasDaemons) return 'its helper processes have ended';
+    const { condition = 'connected', detail } = this.link.status ?? {};
+    return {
+      connected: undefined,
+      full: 'the cloud is full',
+      unreachable: `no gateway opens the volume (${detail})`,
+      revoked: 'its export has been revoked',
+    }[condition];
+  }
+
+  /** Never writes. A repetition returns the same device, and applies the source's addresses. */
+  async attach(source: DeviceSource): Promise<string> {
+    const { path } = this;
+    if (path !== undefined) {
+      this.readdress(source);
+      if (!this.isDead) return path;
+      throw inUse(`${path} is unusable: ${this.problem}. Detach it first`);
+    }
+    await this.stop({ force: true });
+    fs.mkdirSync(this.folder, { recursive: true, mode: 0o700 });
+    this.link.write('source', source);
+    try {
+      const sizeBytes = await this.startLink();
+      const disk = await this.openDisk(source);
+      const { partition } = source;
+      const range =
+        partition === undefined ? [`--sizelimit=${sizeBytes}`] : await rangeOf(disk, partition);
+      const attach = ['losetup', '--find', '--show', '--direct-io=on', ...range, disk];
+      const device = (await runTool(attach, waiting)).trim();
+      fs.writeFileSync(join(this.folder, 'loop'), `${device} ${attachmentOf(device)}`);
+      return device;
+    } catch (error) {
+      await this.stop({ force: false });
+      throw error;
+    }
+  }
+
+  /** The link uses the source's addresses from its next connection on. */
+  readdress(source: DeviceSource): void {
+    const known = this.link.source;
+    if (known === undefined) return;
+    if (!isSameExport(known, source) || known.readOnly !== source.readOnly)
+      throw inUse(`${this.path} serves another export. Detach it first`);
+    this.link.write('source', { ...known, uri: source.uri, addresses: source.addresses });
+  }
+
+  /** By the gateway's block status. */
+  async isUnwritten(): Promise<boolean> {
+    const { source, status } = this.link;
+    if (source === undefined || status === undefined || this.problem !== undefined)
+      throw unreachable(this.problem ?? 'it is not attached');
+    const dialing = { net: systemNet, clock: this.clock, greetingMs: growMs };
+    return await isUnwritten(source, { ...dialing, gateway: status.detail });
+  }
+
+  /** Gives the device the size of its volume, and returns whether that is larger. */
+  async grow(atLeastBytes = 0): Promise<boolean> {
+    const { source } = this.link;
+    if (source === undefined || source.readOnly || source.partition !== undefined) return false;
+    const volumeBytes = () => this.link.status?.sizeBytes ?? 0;
+    if (volumeBytes() < atLeastBytes) {
+      signalProcess(this.link.pid, 'SIGHUP');
+      const polling = { clock: this.clock, everyMs: 20, limitMs: growMs };
+      if (!(await pollUntil(polling, () => volumeBytes() >= atLeastBytes)))
+        throw unreachable(this.problem ?? `it has fewer than ${atLeastBytes} bytes`);
+    }
+    if (volumeBytes() <= this.sizeBytes) return false;
+    fs.writeFileSync(join(this.folder, 'grown'), '');
+    await limitLoopDevice(this.attached, volumeBytes());
+    return true;
+  }
+
+  /** The prefix that runs a tool with the daemons, so that it outlives this process's cgroup. */
+  get besideDaemons(): string[] {
+    return this.cgroup.ensure(limits);
+  }
+
+  /** Fails all waiting and later I/O. */
+  disconnect(): void {
+    this.file.disconnect();
+    signalProcess(this.link.pid, 'SIGKILL');
+  }
+
+  /** Undoes whatever part of `attach` has happened. Without `force`, a device in use stays. */
+  async detach({ force = false } = {}): Promise<void> {
+    if (!fs.existsSync(this.folder)) return;
+    for (const device of this.loops) await runTool(['losetup', '--detach', device], waiting);
+    // A loop device outlasts its detachment while a mount uses it, as in a container.
+    const polling = { clock: this.clock, everyMs: 20, limitMs: releaseMs };
+    if (!force && !(await pollUntil(polling, () => this.loops.length === 0))) {
+      const message = `The file system on ${this.path} is still mounted elsewhere, as in a container. Unmount it there and repeat this command, or run sync and add --force`;
+      throw new Failure('busy', 'mount-busy', message);
+    }
+    await this.stop({ force });
+    fs.rmSync(this.folder, { recursive: true });
+  }
+
+  /** `path`, for a caller that has attached it. */
+  get attached(): string {
+    const { path } = this;
+    assert(path !== undefined, 'the device is attached');
+    return path;
+  }
+
+  private get kernelDevice(): string | undefined {
+    return ifThere(() => fs.readFileSync(join(this.folder, 'device'), 'utf8'));
+  }
+
+  /** The kernel forgets a backing file's path when the mount namespace that attached it ends. */
+  private get loops(): string[] {
+    const recorded = ifThere(() => fs.readFileSync(join(this.folder, 'loop'), 'utf8')) ?? '';
+    const [device = '', attachment] = recorded.split(' ');
+    const isOurs = attachment !== undefined && attachmentOf(device) === attachment;
+    return [...new Set([...this.file.loopDevices(this.kernelDevice), ...(isOurs ? [device] : [])])];
+  }
+
+  private get hasDaemons(): boolean {
+    const { source, pid } = this.link;
+    if (source !== undefined && findProcess(pid) === undefined) return false;
+    if (this.kernelDevice === undefined) return this.file.isOpen;
+    return (source !== undefined && source.overlay !== true) || this.file.isServed;
+  }
+
+  /** Returns the volume's size. */
+  private async startLink(): Promise<number> {
+    const { link, clock } = this;
+    const command = [process.execPath, ...linkFlags, fileURLToPath(linkMain), this.folder];
+    const options = { pidFile: link.pid, logFile: link.log };
+    await once(startDaemon([...this.besideDaemons, ...command], options), 'spawn');
+    // The link limits each attempt, and exits after the last.
+    const hasSettled = () => !!link.status?.sizeBytes || findProcess(link.pid) === undefined;
+    await pollUntil({ clock, everyMs: 10, limitMs: Infinity }, hasSettled);
+    const { condition, detail, sizeBytes = 0 } = link.status ?? {};
+    if (sizeBytes > 0) return sizeBytes;
+    if (condition !== 'revoked')
+      throw unreachable(detail ?? (fs.readFileSync(link.log, 'utf8').slice(-300) || 'interrupted'));
+    const message = `The export has been revoked, or its address is wrong (${detail}). Export the volume again`;
+    throw new Failure('denied', 'export-revoked', message);
+  }
+
+  /** The file or device under the loop device. */
+  private async openDisk({ readOnly, overlay = false, kernelNbd }: DeviceSource): Promise<string> {
+    const socketPath = this.link.socket;
+    const local = { socketPath, exportName: '', readOnly, overlay, isLasting: !overlay };
+    if (kernelNbd !== true) {
+      await this.file.open(local);
+      return this.file.path;
+    }
+    if (!fs.existsSync('/sys/module/nbd')) {
+      const { failure } = await tryTool(['modprobe', 'nbd']);
+      const message = 'This kernel has no nbd driver. Omit --kernel-nbd';
+      if (failure) throw new Failure('missing', 'tool-missing', message, { cause: failure });
+    }
+    if (overlay) await this.file.serve(local);
+    const socket = overlay ? this.file.socketPath : socketPath;
+    const said = await runTool(['nbd-client', '-unix', socket, '-name', '']);
+    const [device] = /\/dev\/nbd\d+/.exec(said) ?? [];
+    if (device === undefined)
+      throw new Failure('unreachable', 'tool-failed', `nbd-client named no device: ${said}`);
+    fs.writeFileSync(join(this.folder, 'device'), device);
+    return device;
+  }
+
+  /** Ends the daemons. Without `force`, the gateway learns that its client has stopped. */
+  private async stop({ force }: { readonly force: boolean }): Promise<void> {
+    const { kernelDevice, clock } = this;
+    if (kernelDevice !== undefined) await runTool(['nbd-client', '-d', kernelDevice], waiting);
+    if (!force) await this.file.leave();
+    const grace = force ? {} : { graceMs: releaseMs };
+    await stopDaemon(this.link.pid, { clock, ...grace, killMs: releaseMs });
+    await this.file.close();
+    await this.cgroup.remove(clock);
+    for (const name of ['device', 'loop', 'status', 'source', 'grown', 'formatting'])
+      fs.rmSync(join(this.folder, name), { force: true });
+  }
+}
+
+/** The options of `losetup` for one partition. */
+async function rangeOf(disk: string, partition: number): Promise<string[]> {
+  const list = ['partx', '--noheadings', '--output=START,SECTORS', `--nr=${partition}`, disk];
+  const [start = '', sectors] = (await runTool(list, waiting)).trim().split(/\s+/);
+  const message = `The volume has no partition ${partition}. Check its number`;
+  if (sectors === undefined) throw new Failure('missing', 'no-file-system', message);
+  return [`--offset=${BigInt(start) * 512n}`, `--sizelimit=${BigInt(sectors) * 512n}`];
+}
+
+const inUse = (message: string) => new Failure('conflict', 'mount-busy', message);
+
+const unreachable = (cause: string) =>
+  new Failure(
+    'unreachable',
+    'export-unreachable',
+    `The volume could not be opened: ${cause}. Check the export and pileus status`,
+  );

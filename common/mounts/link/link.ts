@@ -1,0 +1,218 @@
+/**
+ * Carries NBD requests to an export until each has an answer:
+ *   1. It connects to the first gateway that opens the export, and sends all unanswered requests.
+ *      The volume's holder drops what an abandoned connection still delivers.
+ *   2. A request that finds the cloud full is sent again after a pause.
+ *   3. A silent connection is abandoned if its gateway no longer greets, or after a long time.
+ *   4. If gateways deny the export and none opens it, several times in a row, it is revoked. All
+ *      requests fail from then on, because another host may have written the volume since.
+ */
+import type { Clock } from '../../clock.ts';
+import { isFailure } from '../../failure.ts';
+import { command, errorNumber, simpleReplyMagic } from '../../nbd/protocol.ts';
+import { type Net, renderAddress } from '../../net.ts';
+import { type ExportAddress, gatewaysOf } from '../export-address.ts';
+import {
+  disconnect,
+  type GatewayConnection,
+  isAnswering,
+  openExport,
+} from './gateway-connection.ts';
+import { broken } from './peer.ts';
+
+export interface LinkStatus {
+  readonly condition: 'connected' | 'full' | 'unreachable' | 'revoked';
+  /** The gateway while it is connected, and otherwise what each gateway answered. */
+  readonly detail: string;
+  /** At the last connection. 0 before the first. */
+  readonly sizeBytes: number;
+}
+
+export interface LinkParts {
+  readonly net: Net;
+  readonly clock: Clock;
+  /** Read before each attempt, since the addresses may change. */
+  source(): ExportAddress;
+  onStatus(status: LinkStatus): void;
+}
+
+export interface LinkRequest {
+  /** The link replaces the cookie in it. */
+  readonly header: Buffer;
+  readonly data: Buffer | undefined;
+  answer(error: number, data?: Buffer): void;
+}
+
+const greetingMs = 5_000;
+/** A failure of the first attempt is final, so a slow gateway gets more time. */
+const firstGreetingMs = 30_000;
+const pauseMs = 1_000;
+/** Keeps a gateway that closes each connection at once from being flooded. */
+const returnMs = 50;
+const silenceMs = 5_000;
+const silenceMsMax = 120_000;
+const denialsMax = 3;
+
+export class Link {
+  /** The export's transmission flags. */
+  flags = 0;
+  status: LinkStatus = { condition: 'unreachable', detail: '', sizeBytes: 0 };
+  private readonly parts: LinkParts;
+  /** By cookie. The sender limits their number. */
+  private readonly unanswered = new Map<bigint, LinkRequest>();
+  private readonly refused = new Set<LinkRequest>();
+  private lastCookie = 0n;
+  private connection: GatewayConnection | undefined;
+  private gateway = '';
+  /** The last gateway's IP address, for when names no longer resolve. */
+  private resolved: string[] = [];
+  /** It stayed silent, and is tried last. */
+  private suspect = '';
+  private isClosed = false;
+
+  constructor(parts: LinkParts) {
+    this.parts = parts;
+  }
+
+  /** Tries each gateway once. If that fails, `status` says why. */
+  async open(): Promise<boolean> {
+    if ((await this.connect(firstGreetingMs)) === 'denied') this.report({ condition: 'revoked' });
+    return this.connection !== undefined;
+  }
+
+  /** Follows `open`. Resolves when the link is closed, or the export revoked. */
+  async run(): Promise<void> {
+    for (let denials = 0; denials < denialsMax; ) {
+      if (this.connection !== undefined) await this.serve(this.connection);
+      await this.parts.clock.sleep(this.status.condition === 'unreachable' ? pauseMs : returnMs);
+      if (this.isClosed) return;
+      const outcome = await this.connect(greetingMs);
+      denials = outcome === 'denied' ? denials + 1 : 0;
+    }
+    this.report({ condition: 'revoked' });
+    for (const request of this.unanswered.values()) request.answer(errorNumber.io);
+    this.unanswered.clear();
+  }
+
+  submit(request: LinkRequest): void {
+    if (this.status.condition === 'revoked') {
+      request.answer(errorNumber.io);
+      return;
+    }
+    request.header.writeBigUInt64BE(++this.lastCookie, 8);
+    this.unanswered.set(this.lastCookie, request);
+    this.connection?.peer.send(request.header, request.data);
+  }
+
+  /** NBD tells an export's size only to a new connection. */
+  reconnect(): void {
+    this.connection?.peer.cut('reconnecting');
+  }
+
+  close(): void {
+    this.isClosed = true;
+    if (this.connection !== undefined) disconnect(this.connection);
+  }
+
+  private async connect(greetingMs: number): Promise<'connected' | 'denied' | 'unreachable'> {
+    const { net, clock } = this.parts;
+    const source = this.parts.source();
+    const gateways = [...new Set([...gatewaysOf(source), ...this.resolved])];
+    gateways.sort((one, other) => Number(one === this.suspect) - Number(other === this.suspect));
+    const causes: string[] = [];
+    let isDenied = false;
+    for (const gateway of gateways)
+      try {
+        this.adopt(gateway, await openExport(source, { net, clock, gateway, greetingMs }));
+        return 'connected';
+      } catch (error) {
+        if (!isFailure(error) || error.kind === 'bug') throw error;
+        isDenied ||= error.kind === 'denied';
+        causes.push(`${gateway}: ${error.message}`);
+      }
+    this.report({ condition: 'unreachable', detail: causes.join('; ') });
+    return isDenied ? 'denied' : 'unreachable';
+  }
+
+  private adopt(gateway: string, connection: GatewayConnection): void {
+    const { peer, sizeBytes, flags } = connection;
+    const { remoteAddress: host, remotePort: port } = peer.socket;
+    if (host !== undefined && port !== undefined) this.resolved = [renderAddress({ host, port })];
+    this.connection = connection;
+    this.gateway = gateway;
+    this.flags = flags;
+    this.suspect = '';
+    this.refused.clear();
+    for (const { header, data } of this.unanswered.values()) peer.send(header, data);
+    this.report({ condition: 'connected', detail: gateway, sizeBytes });
+    if (this.isClosed) disconnect(connection);
+  }
+
+  private async serve(connection: GatewayConnection): Promise<void> {
+    const stopWatching = this.watch(connection);
+    try {
+      for (;;) await this.receive(connection);
+    } catch (error) {
+      if (!isFailure(error, 'unreachable')) throw error;
+    } finally {
+      stopWatching();
+      connection.peer.socket.destroy();
+      this.connection = undefined;
+    }
+  }
+
+  private async receive({ peer, sizeBytes }: GatewayConnection): Promise<void> {
+    const reply = await peer.take(16);
+    const [error, cookie] = [reply.readUInt32BE(4), reply.readBigUInt64BE(8)];
+    const request = this.unanswered.get(cookie);
+    if (reply.readUInt32BE(0) !== simpleReplyMagic || request === undefined)
+      throw broken('its reply is malformed');
+    if (error === errorNumber.shutdown) throw broken('it is stopping');
+    const { header } = request;
+    const length = header.readUInt32BE(24);
+    // A write beyond the end gets the same error as one to a full cloud.
+    if (error === errorNumber.noSpace && Number(header.readBigUInt64BE(16)) + length <= sizeBytes) {
+      this.refused.add(request);
+      this.report({ condition: 'full' });
+      this.parts.clock.after(pauseMs, () => peer.send(header, request.data));
+      return;
+    }
+    const hasData = error === 0 && header.readUInt16BE(6) === command.read;
+    const data = hasData ? await peer.take(length) : undefined;
+    this.unanswered.delete(cookie);
+    if (this.refused.delete(request) && this.refused.size === 0)
+      this.report({ condition: 'connected' });
+    request.answer(error, data);
+  }
+
+  /** TCP would take a quarter of an hour to notice a machine that has lost power. */
+  private watch({ peer }: GatewayConnection): () => void {
+    const { net, clock } = this.parts;
+    const { gateway } = this;
+    const { socket } = peer;
+    let [heardBytes, silentMs] = [socket.bytesRead, 0];
+    const look = async () => {
+      const isSilent = () => this.unanswered.size > 0 && socket.bytesRead === heardBytes;
+      silentMs = isSilent() ? silentMs + silenceMs : 0;
+      const isGone =
+        silentMs >= silenceMsMax ||
+        (silentMs > 0 && !(await isAnswering({ net, clock, gateway, greetingMs })));
+      if (socket.destroyed) return;
+      if (isGone && isSilent()) {
+        this.suspect = gateway;
+        return peer.cut('it does not answer');
+      }
+      heardBytes = socket.bytesRead;
+      timer = clock.after(silenceMs, look);
+    };
+    let timer = clock.after(silenceMs, look);
+    return () => timer.cancel();
+  }
+
+  private report(change: Partial<LinkStatus>): void {
+    const status = { ...this.status, ...change };
+    if (JSON.stringify(status) === JSON.stringify(this.status)) return;
+    this.status = status;
+    this.parts.onStatus(status);
+  }
+}
