@@ -68,6 +68,7 @@ export { type RepeatableTask, runInlineFirst } from './work/inline-first.ts';
 export { JobPauses } from './work/job-pauses.ts';
 export * from './work/jobs.ts';
 export type { ProcessContext } from './work/process-context.ts';
+export { readAhead } from './work/read-ahead.ts';
 export {
   inProcessPool,
   type Task,

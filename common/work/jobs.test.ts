@@ -67,3 +67,20 @@ test('a job that is woken during its pause or its step runs again at once', asyn
   expect(begun).toEqual([0, 100, 110]);
   await job.stop();
 });
+
+test('a job does not rest for the time in which it has waited for another site', async () => {
+  const clock = new VirtualClock();
+  const begun: number[] = [];
+  let waitedMs = 0;
+  const step = async () => {
+    begun.push(clock.monotonicMs());
+    await clock.sleep(1_000);
+    waitedMs += 900;
+    return begun.length < 2 ? 'busy' : 'idle';
+  };
+  const options = { clock, log: silentLogger, restRatio: 1, idleMs: 60_000 };
+  const job = startJob({ name: 'test', step, waitedMs: () => waitedMs }, options);
+  await clock.advance(5_000);
+  expect(begun.map((atMs) => atMs - (begun[0] ?? 0))).toEqual([0, 1_100]);
+  await job.stop();
+});

@@ -21,6 +21,8 @@ export interface BackgroundWork extends Omit<Work, 'subject'> {
   progress?(): RoundProgress | undefined;
   /** Its name in that list, where `name` is not the manual's term. */
   readonly job?: string;
+  /** How long it has waited for another site in all. That is no work, and earns no rest. */
+  waitedMs?(): number;
 }
 
 export interface JobOptions {
@@ -106,9 +108,10 @@ async function run(work: BackgroundWork, options: JobOptions, signals: Signals):
   // Other work, such as renewing a lease, is light, and the cloud cannot do without it.
   const pauses = work.progress === undefined ? undefined : options.log.pauses;
   const step = () => attempts.next(signal);
+  const workingMs = () => clock.monotonicMs() - (work.waitedMs?.() ?? 0);
   while (!signal.aborted) {
     if (alarm.controller.signal.aborted) alarm.controller = new AbortController();
-    const startedMs = clock.monotonicMs();
+    const startedMs = workingMs();
     const isSuspected = pauses?.isPaused(name) === true;
     const isPaused = isSuspected || options.isPaused?.() === true;
     if (isPaused) attempts.end();
@@ -117,7 +120,7 @@ async function run(work: BackgroundWork, options: JobOptions, signals: Signals):
     if (isSuspected) job.report({ done: 0, pausedBecause });
     else if (isPaused) job.close();
     else if (work.progress !== undefined) job.report(progress);
-    const workedMs = clock.monotonicMs() - startedMs;
+    const workedMs = Math.max(0, workingMs() - startedMs);
     const idleMs = typeof options.idleMs === 'number' ? options.idleMs : options.idleMs();
     const waitMs = isPaused ? pausedMs : idleMs;
     const pauseMs = outcome === 'failed' ? Math.min(idleMs, retryMsMax) : waitMs;
