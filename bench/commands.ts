@@ -2,6 +2,7 @@
 
 import { Command, Option } from 'commander';
 import { agingCommand } from './aging/aging-command.ts';
+import { backupBenchCommand } from './backup/backup-command.ts';
 import { readChartRows, writeCharts } from './cluster/charts.ts';
 import { clusterCommand } from './cluster/cluster-command.ts';
 import { compareRows, renderComparison } from './compare.ts';
@@ -137,6 +138,7 @@ export function benchProgram(print: (text: string) => void, log: (line: string) 
   );
   program.addCommand(scaleCommand(print, log));
   program.addCommand(transfersCommand(print, log));
+  program.addCommand(backupBenchCommand(print, log));
   program.addCommand(neighboursCommand(print, log));
   program.addCommand(clusterCommand(print, log));
   program.addCommand(
