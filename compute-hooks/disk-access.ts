@@ -7,6 +7,8 @@ import type { ComputeTables } from './tables.ts';
 export interface ServerDisks {
   isAt(host: string, disk: Disk): Promise<boolean>;
   hasVolume(volumeId: string): Promise<boolean>;
+  /** The IDs of each server's volumes. */
+  byServer(): Promise<string[][]>;
   /** The servers that have the volume as a disk. A stopped one has no cache of it. */
   serversOf(
     volumeId: string,
@@ -26,6 +28,14 @@ export function serverDisksOf(state: State): ServerDisks {
     hasVolume: async (volumeId) => {
       const disks = db.selectFrom('compute_disk').select('id').where('volume_id', '=', volumeId);
       return (await disks.unionAll(undoPointOf(db, volumeId)).executeTakeFirst()) !== undefined;
+    },
+    byServer: async () => {
+      const disks = await db
+        .selectFrom('compute_disk')
+        .select(['server_id', 'volume_id'])
+        .execute();
+      const servers = Map.groupBy(disks, ({ server_id }) => server_id);
+      return [...servers.values()].map((own) => own.map(({ volume_id }) => volume_id));
     },
     serversOf: async (volumeId, transaction) => {
       const servers = await (transaction === undefined ? db : tablesOf<ComputeTables>(transaction))

@@ -115,7 +115,7 @@ export async function segmentContainersOf(
   const paths = isDynamic(info)
     ? [decodeManifest(info.system[manifestField] ?? '')]
     : (await readSegments(await open())).flatMap(({ name }) => name ?? []);
-  return [...new Set(paths.map((path) => splitName(path).container))];
+  return [...new Set(paths.map((path) => splitSegmentName(path).container))];
 }
 
 /** The range of the segment object that belongs to the large object. */
@@ -170,7 +170,7 @@ async function* readList(
   }
 }
 
-function splitName(name: string): { container: string; object: string } {
+export function splitSegmentName(name: string): { container: string; object: string } {
   const path = name.replace(/^\/+/, '');
   const cut = path.indexOf('/');
   return { container: path.slice(0, cut), object: path.slice(cut + 1) };
@@ -207,7 +207,7 @@ async function* readSegment(
   length: number,
   depth: number,
 ): AsyncIterable<Buffer> {
-  const { container: name, object } = splitName(segment.name ?? '');
+  const { container: name, object } = splitSegmentName(segment.name ?? '');
   const { stored } = await openSegment(options, name, object);
   checkSegment(segment, stored);
   if (stored.info.kind === 'slo') yield* readManifest(options, stored, at, length, depth + 1);
@@ -233,6 +233,9 @@ function decodeManifest(manifest: string): string {
   }
 }
 
+export const dynamicPrefixOf = ({ system }: ObjectInfo) =>
+  splitSegmentName(decodeManifest(system[manifestField] ?? ''));
+
 interface DynamicSegments {
   readonly segments: readonly ManifestSegment[];
   readonly size: number;
@@ -243,8 +246,7 @@ async function dynamicSegments(
   options: AssembleOptions,
   stored: StoredObject,
 ): Promise<DynamicSegments> {
-  const manifest = decodeManifest(stored.info.system[manifestField] ?? '');
-  const { container: name, object: prefix } = splitName(manifest);
+  const { container: name, object: prefix } = dynamicPrefixOf(stored.info);
   const container = await options.service.containers.open(options.account, name);
   await options.mayRead(container, prefix);
   const segments: ManifestSegment[] = [];
@@ -281,17 +283,17 @@ export async function* openSegments(
   options: AssembleOptions,
   manifest: StoredObject,
   { seen, depth } = { seen: new Set<string>(), depth: 1 },
-): AsyncIterable<{ readonly name: string; readonly stored: StoredObject }> {
+): AsyncIterable<FollowedObject & { readonly name: string }> {
   checkDepth(manifest, depth);
   for (const segment of await segmentsOf(options, manifest)) {
     const { name, hash, bytes } = segment;
     const id = `${hash} ${bytes} ${name}`;
     if (name === undefined || segmentBounds(segment).length === 0 || seen.has(id)) continue;
     seen.add(id);
-    const { container, object } = splitName(name);
-    const { stored } = await openSegment(options, container, object);
+    const { container, object } = splitSegmentName(name);
+    const { stored, at } = await openSegment(options, container, object);
     checkSegment(segment, stored);
-    yield { name, stored };
+    yield { name, stored, at };
     if (stored.info.kind === 'slo')
       yield* openSegments(options, stored, { seen, depth: depth + 1 });
   }
@@ -305,7 +307,7 @@ export async function wholeSegments(
   const refs: SharedSource[] = [];
   for (const segment of await segmentsOf(options, stored)) {
     if (segment.data !== undefined || segment.range !== undefined) return undefined;
-    const { container: name, object } = splitName(segment.name ?? '');
+    const { container: name, object } = splitSegmentName(segment.name ?? '');
     const opened = await openSegment(options, name, object);
     checkSegment(segment, opened.stored);
     if (isManifest(opened.stored.info)) return undefined;

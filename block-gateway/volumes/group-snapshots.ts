@@ -7,6 +7,8 @@ import { isSnapshot, type Points, type PointsOptions } from './points.ts';
 /** Snapshot IDs by volume. */
 type SnapshotIds = ReadonlyMap<string, string>;
 
+type Label = Pick<PinRequest, 'name' | 'expiresUs'>;
+
 export class GroupSnapshots {
   private readonly points: Points;
   private readonly options: Pick<PointsOptions, 'context' | 'router'>;
@@ -24,12 +26,16 @@ export class GroupSnapshots {
    * it found the set incomplete, and that are unchanged since. So no attempt rolls back a snapshot
    * that another has returned.
    */
-  async take(heads: readonly VolumeHead[], ids: SnapshotIds): Promise<readonly Pin[]> {
+  async take(
+    heads: readonly VolumeHead[],
+    ids: SnapshotIds,
+    label: Label,
+  ): Promise<readonly Pin[]> {
     const left = await this.findAll(ids);
     const present = await this.publish(ids);
     if (present !== undefined) return present;
     for (const pin of left) await this.takeBack(pin);
-    const mine = this.together.then(() => this.pinAll(heads, ids));
+    const mine = this.together.then(() => this.pinAll(heads, ids, label));
     this.together = mine.catch(() => undefined);
     await mine;
     const created = await this.publish(ids);
@@ -37,14 +43,18 @@ export class GroupSnapshots {
     return created;
   }
 
-  private async pinAll(heads: readonly VolumeHead[], ids: SnapshotIds): Promise<void> {
+  private async pinAll(
+    heads: readonly VolumeHead[],
+    ids: SnapshotIds,
+    label: Label,
+  ): Promise<void> {
     const meeting = this.options.router().groupCut(heads.length);
     const outcomes = await Promise.allSettled(
       heads.map(async (head) => {
         try {
           const request: PinRequest = {
             id: ids.get(head.id) ?? '',
-            name: '',
+            ...label,
             state: 'live',
             meeting: meeting.join(),
           };

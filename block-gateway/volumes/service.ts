@@ -250,7 +250,10 @@ export interface VolumeService {
    * Snapshots several volumes at one instant, all or none, given a snapshot ID per volume. A retry
    * with the same IDs returns the existing snapshots, or recreates all if only some exist.
    */
-  snapshotTogether(request: ReadonlyMap<string, string>): Promise<readonly SnapshotInfo[]>;
+  snapshotTogether(
+    request: ReadonlyMap<string, string>,
+    options?: Pick<CreateSnapshot, 'name' | 'keepS'>,
+  ): Promise<readonly SnapshotInfo[]>;
   findSnapshot(volume: string, snapshot: string): Promise<SnapshotInfo | undefined>;
   listSnapshots(volume: string): Promise<readonly SnapshotInfo[]>;
   /** Its clones are not affected. */

@@ -38,18 +38,23 @@ export class Snapshots {
   async takeTogether(
     request: ReadonlyMap<string, string>,
     headOf: (id: string) => Promise<VolumeHead>,
+    { name = '', keepS }: Pick<CreateSnapshot, 'name' | 'keepS'> = {},
   ): Promise<readonly SnapshotInfo[]> {
+    const { clock, tables } = this.parts.context;
     const heads: VolumeHead[] = [];
     const byContent = new Map<string, string>();
     for (const [id, snapshot] of request) {
-      checkSnapshot(snapshot, '');
+      checkSnapshot(snapshot, name);
       const head = await headOf(id);
       checkReady(head);
       heads.push(head);
       byContent.set(head.id, snapshot);
     }
     const volumes = new Map(heads.map((head) => [head.id, volumeIdOf(head)]));
-    const pins = await this.groups.take(heads, byContent);
+    const expiry = keepS !== undefined && { expiresUs: expiryAfter(clock, keepS) };
+    const pins = await this.groups.take(heads, byContent, { name, ...expiry });
+    for (const { volume, expiresUs } of pins)
+      if (expiresUs !== undefined) await scheduleExpiry(tables, volume, expiresUs);
     return pins.map((pin) => snapshotOf(volumes.get(pin.volume) ?? pin.volume, pin));
   }
 }

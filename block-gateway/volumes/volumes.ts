@@ -310,8 +310,8 @@ export class VolumesOfGateway implements Volumes {
     return await this.snapshots.take(await this.head(id), request);
   }
 
-  snapshotTogether(request: ReadonlyMap<string, string>): Promise<readonly SnapshotInfo[]> {
-    return this.snapshots.takeTogether(request, (id) => this.head(id));
+  snapshotTogether(...[request, options]: Parameters<Volumes['snapshotTogether']>) {
+    return this.snapshots.takeTogether(request, (id) => this.head(id), options);
   }
 
   async findSnapshot(volume: string, snapshot: string): Promise<SnapshotInfo | undefined> {

@@ -57,6 +57,8 @@ const Progress = Type.Object({
   transferredBytes: Type.Number(),
   /** Why the pass is stalled; empty if it is not. */
   error: Type.String(),
+  /** That error ends by itself when the source is back. */
+  isOutage: Type.Optional(Type.Boolean()),
   updatedUs: Type.Number(),
 });
 export type ImportProgress = Static<typeof Progress>;

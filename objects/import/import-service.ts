@@ -31,6 +31,10 @@ export const sourceFailure = (message: string, options?: FailureOptions): Failur
 export const isChangedAtSource = (error: unknown): boolean =>
   isFailure(error) && error.facts.hasChanged === true;
 
+/** The whole source is away, so no key is at fault. */
+export const isSourceOutage = (error: unknown): boolean =>
+  isFailure(error) && error.facts.isOutage === true;
+
 /** Its `versionId` is `null` in a listing of current objects. */
 export interface SourceVersion extends Omit<VersionSummary, 'position'> {
   /** The system fields of a delete marker that a Pileus cloud stored. */
@@ -39,6 +43,8 @@ export interface SourceVersion extends Omit<VersionSummary, 'position'> {
   readonly createdUs?: number;
   /** The order that it had in the cloud that was backed up. */
   readonly order?: string;
+  /** The version itself, if it has been fetched together with others. */
+  readonly fetched?: SourceObject | undefined;
 }
 
 export type SourceEntry = SourceVersion | PrefixEntry;
@@ -88,6 +94,10 @@ export interface ImportSource {
   /** Sorted pages, which may exceed the range. Fails if the bucket does not exist. */
   list(range: SourceRange): AsyncIterable<readonly SourceEntry[]>;
   find(name: string, versionId?: string): Promise<SourceObject | undefined>;
+  /** It never changes, and lists exactly what it has, so its listing needs no other witness. */
+  readonly isFixed?: boolean;
+  /** Finds small versions and reads their bodies, with far fewer requests than one for each. */
+  fetch?(versions: readonly SourceVersion[]): Promise<ReadonlyMap<SourceVersion, SourceObject>>;
 }
 
 export interface OpenSourceRequest {
@@ -95,6 +105,7 @@ export interface OpenSourceRequest {
   readonly bucket: string;
   /** Whether manifests and symlinks can refer to this container of the source. */
   readonly isImported: (container: string) => Promise<boolean>;
+  /** Only the background copy has one. */
   readonly signal?: AbortSignal | undefined;
 }
 

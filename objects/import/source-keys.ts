@@ -142,10 +142,11 @@ function keepsOrders(versions: readonly SourceVersion[], restoredUs = 0): versio
 
 /** Undefined if the version was deleted after it was listed. */
 export async function findAtSource(
-  { source, config }: ActiveImport,
-  { name, versionId, modifiedUs }: SourceVersion,
+  active: ActiveImport,
+  { name, versionId, modifiedUs, fetched }: SourceVersion,
 ): Promise<SourceObject | undefined> {
-  const sourceObject = await source.find(name, config.hasVersions ? versionId : undefined);
+  const sourceObject =
+    fetched ?? (await active.source.find(name, active.config.hasVersions ? versionId : undefined));
   if (sourceObject === undefined) return undefined;
   const { versionId: _, ...info } = sourceObject.info;
   // Headers have whole seconds, listings have fractions.

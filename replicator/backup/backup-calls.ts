@@ -6,8 +6,9 @@ import type { BackupActivity, backupCallTable } from './call-table.ts';
 import { type CloudParts, openRepository } from './cloud-parts.ts';
 import { notProtected, protect, releaseVolumes } from './protect.ts';
 import { type BackupChoice, getManifest, listBackups } from './repository/manifests.ts';
+import { listContents, listObjects } from './restoring/list-contents.ts';
 import { restoreNamedBucket, restoreNamedVolume } from './restoring/restore-by-name.ts';
-import { listCancelledBuckets, listRestoringBuckets } from './restoring/source-name.ts';
+import { readRestoreStatus } from './restoring/restore-status.ts';
 import { withProof } from './schedule.ts';
 import type { Access } from './schemas.ts';
 import { verifyBackup } from './verify-backup.ts';
@@ -82,16 +83,22 @@ export function backupCalls(
           return value;
         }
       }),
+    'backup-content-list': async (choice) => listContents((await open()).repository, choice),
+    'backup-object-list': async (request) => listObjects((await open()).repository, request),
     'backup-restore-bucket': (request) =>
       job.whileReading(async () => {
         const chosen = await choose(request);
         const restored = await restoreNamedBucket(parts, { ...request, ...chosen });
         return { ...restored, from: chosen.manifest.summary };
       }),
-    'backup-restore-volume': (request) =>
+    'backup-restore-volume': (request, report) =>
       job.whileReading(async () => {
         const chosen = await choose(request);
-        const restored = await restoreNamedVolume(parts, { ...request, ...chosen });
+        const onChange = async (outage?: Error) => {
+          const what = outage ? `waiting for the target (${outage.message})` : 'restoring';
+          report({ what, done: 0, total: 0, unit: 'steps' });
+        };
+        const restored = await restoreNamedVolume(parts, { ...request, ...chosen, onChange });
         return { ...restored, from: chosen.manifest.summary };
       }),
   };
@@ -99,25 +106,7 @@ export function backupCalls(
 
 async function activityOf(parts: CloudParts, job: BackupJob): Promise<BackupActivity> {
   const status = await readBackupStatus(parts.records, parts.objects.internals.context.clock);
-  const buckets = await listRestoringBuckets(parts);
-  const stuck = buckets.flatMap(({ container, error, failedPasses, lastPass }) => {
-    const reason = error || (failedPasses > 1 && lastPass.failures[0]?.reason);
-    return reason
-      ? `the restore of bucket ${container} is held up: ${reason}. To go on without the rest: pileus bucket import cancel`
-      : [];
-  });
-  const { volumesLeft = 0, error } = status.restore ?? {};
-  const cancelled = status.restore ? await listCancelledBuckets(parts) : [];
-  return {
-    ...status,
-    problems: [
-      ...status.problems,
-      ...stuck,
-      ...cancelled.map((what) => `the restore has left out ${what}`),
-    ],
-    running: job.activity,
-    restoringBuckets: buckets.length,
-    isRestoreStuck:
-      stuck.length === buckets.length && (volumesLeft > 0 ? error !== undefined : stuck.length > 0),
-  };
+  const restores = await readRestoreStatus(parts, status.restore);
+  const problems = [...status.problems, ...restores.problems];
+  return { ...status, ...restores, problems, running: job.activity };
 }

@@ -69,8 +69,10 @@ const Restore = Type.Object({
   deferredUs: Type.Optional(Type.Number()),
   volumesLeft: Type.Number(),
   failures: Findings,
-  /** Why the last attempt to restore the volumes has ended. */
+  /** Why the restore of the volumes does not advance. */
   error: Type.Optional(Type.String()),
+  /** That error ends by itself when the target is back. */
+  isOutage: Type.Optional(Type.Boolean()),
 });
 export type Restore = Static<typeof Restore>;
 

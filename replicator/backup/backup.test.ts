@@ -296,11 +296,17 @@ describe('a backup', () => {
 
   test('has an object that is replaced between its listing and its read', async () => {
     const site = await protectedSite();
-    for (let at = 10; at < 30; at++)
-      await site.put(`key-${at}`, 'old', { metadata: { a: 'f'.repeat(60_000) } });
-    await site.job.step(site.signal);
+    for (let at = 10; at < 30; at++) await site.put(`key-${at}`, 'old');
     await site.clock.advance(1);
-    await site.put('key-29', 'newer');
+    // The first objects are encoded after the listing, and before the last is read.
+    const { encryption } = site.objects.internals.context;
+    const unwrap = encryption.unwrap.bind(encryption);
+    let replacing: Promise<unknown> | undefined;
+    encryption.unwrap = async (fields) => {
+      replacing ??= site.put('key-29', 'newer');
+      await replacing;
+      return await unwrap(fields);
+    };
     await site.work();
     expect((await (await restored(site)).read()).at(-1)).toBe('key-29 null true {} newer');
   });

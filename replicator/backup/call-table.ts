@@ -3,6 +3,7 @@ import { Type } from 'typebox';
 import { flag, integer, name, optional, takes, text } from '#wire/operator/call-table';
 import type { Task } from './backup-records.ts';
 import type { BackupStatus } from './backup-status.ts';
+import type { BackupContents, ObjectsPage } from './restoring/list-contents.ts';
 import { Access, type BackupSummary, Exclusion, type Proof } from './schemas.ts';
 
 export interface BackupActivity extends BackupStatus {
@@ -15,12 +16,10 @@ export interface BackupActivity extends BackupStatus {
 }
 
 const duration = optional(integer(1_000, 100 * 366 * 86_400_000));
+const ownChoice = { id: optional(name), atMs: optional(integer(0, 9e12)) };
 /** Without `repository`, that of the protection. */
-const choice = {
-  repository: optional(Access),
-  id: optional(name),
-  atMs: optional(integer(0, 9e12)),
-};
+const choice = { repository: optional(Access), ...ownChoice };
+const key = optional(text(1_024));
 const named = { ...choice, name: text(512), to: optional(name), project: optional(name) };
 
 export const backupCallTable = {
@@ -37,7 +36,15 @@ export const backupCallTable = {
   'backup-status': takes({}).returns<BackupActivity>(),
   'backup-list': takes({}).returns<{ id: string; summary: BackupSummary | undefined }[]>(),
   'backup-verify': takes({ ...choice, isFull: flag }).returns<Proof>(),
-  'backup-restore-bucket': takes({ ...named, keepsAccess: flag }).returns<{
+  'backup-content-list': takes(ownChoice).returns<BackupContents>(),
+  'backup-object-list': takes({
+    ...ownChoice,
+    name: named.name,
+    prefix: key,
+    marker: key,
+    versions: flag,
+  }).returns<ObjectsPage>(),
+  'backup-restore-bucket': takes({ ...named, key, prefix: key, keepsAccess: flag }).returns<{
     readonly from: BackupSummary;
     readonly account: string;
     readonly name: string;

@@ -1,5 +1,5 @@
 /** What a cloud's backup needs from the workflow of volume backups. `server/` provides it. */
-import type { FileStore } from './repository/file-store.ts';
+import type { VolumeStore } from './repository/file-store.ts';
 
 export interface BackedUpVolume {
   /** As users know it. */
@@ -11,13 +11,15 @@ export interface BackedUpVolume {
 
 export interface VolumeWork {
   /** It encrypts, and holds nothing but the backups of volumes. */
-  readonly store: FileStore;
+  readonly store: VolumeStore;
   readonly signal: AbortSignal;
 }
 
 interface VolumeRequest {
   readonly id: string;
   readonly backupId: string;
+  /** The time of `pinTogether`. `onLate` is called if the volume has lost that state. */
+  readonly pinned?: { readonly atMs: number; onLate(): void } | undefined;
   /** Unless it is set, a backup that shares data is read in full, and fails if it is damaged. */
   readonly isTrusted?: boolean;
   /** Called as soon as data of an earlier backup is found damaged. */
@@ -30,6 +32,10 @@ export interface CloudVolumes {
     project: string,
     afterId: string,
   ): Promise<{ readonly id: string; readonly name: string } | undefined>;
+  /** The IDs of each server's disks. */
+  serverDisks(): Promise<readonly (readonly string[])[]>;
+  /** Keeps their state of one instant for the backup that began at `atMs`. Can be repeated. */
+  pinTogether(ids: readonly string[], atMs: number): Promise<void>;
   /** Can be repeated. Undefined if the volume has been deleted. */
   backUp(work: VolumeWork, request: VolumeRequest): Promise<BackedUpVolume | undefined>;
   /**

@@ -43,6 +43,11 @@ export function addFinding(findings: Findings, text: string): void {
   if (findings.examples.length < examplesMax) findings.examples.push(text);
 }
 
+export function addFindings(findings: Findings, { count, examples }: Findings): void {
+  findings.count += count;
+  findings.examples = [...findings.examples, ...examples].slice(0, examplesMax);
+}
+
 export const BackupSummary = Type.Object({
   id: Type.String(),
   /** The ID of the epoch in which it began. */

@@ -8,6 +8,7 @@ import {
   type CreateBackup,
   type CreatedBackup,
   type OpenPlace,
+  pinTogether,
 } from './backup-series.ts';
 import type { RestoreRequest, Transfer } from './backup-types.ts';
 import type { Freed } from './delete-backup.ts';
@@ -47,6 +48,7 @@ export interface VerifiedBackup {
 export interface BackupCalls {
   /** Incremental if it can be. It continues the upload of a backup that was interrupted. */
   create(place: BackupPlace, request: CreateBackup): Promise<CreatedBackup>;
+  pinTogether(place: BackupPlace, request: Parameters<typeof pinTogether>[2]): Promise<void>;
   list(place: BackupPlace, volume?: string): Promise<ListedBackup[]>;
   /** Writes nothing to the place. After it finds damage, no backup builds on that data. */
   verify(place: BackupPlace, request: VerifyBackup): Promise<VerifiedBackup>;
@@ -73,6 +75,7 @@ export function backupCalls(volumes: VolumesOfGateway): BackupCalls {
       const series = new BackupSeries(volumes, opened, request.volume);
       return await running.within(`${request.volume} ${opened.id}`, () => series.create(request));
     },
+    pinTogether: async (place, request) => pinTogether(volumes, await open(place), request),
     list: async (place, volume) => listBackups((await open(place)).store, volume),
     verify: async (place, request) => verify(volumes, await open(place), request),
     delete: async (place, { volume, backups }) => (await seriesOf(place, volume)).delete(backups),

@@ -1,5 +1,5 @@
 /** Reads the points of a backup, each as the changes since the one read before it. */
-import { Failure, jobStep, type Logger } from '#common';
+import { Failure, jobStep, type Logger, readAhead } from '#common';
 import type { EngineContext } from '../../engine/context.ts';
 import { sectorBytes } from '../../engine/units.ts';
 import type { Volume } from '../../engine/volume.ts';
@@ -26,6 +26,20 @@ export interface BackupSink extends Pick<Volume, 'write'>, Partial<Pick<Volume, 
 
 export type ReaderParts = Pick<EngineContext, 'keys' | 'log'>;
 
+interface ChangedRegion {
+  readonly region: number;
+  readonly index: RegionIndex;
+  readonly earlier: RegionIndex;
+}
+
+interface UsedPack {
+  readonly region: number;
+  readonly pack: Pack;
+  readonly extents: RegionIndex;
+}
+
+const regionsInFlightMax = 2;
+const packsInFlightMax = 4;
 /** A pack is held as it was received, decrypted and unpacked, and beside its original. */
 const packCopies = 5;
 
@@ -34,7 +48,10 @@ export class BackupReader {
   private readonly reading: Reading;
   private readonly key: Buffer | undefined;
   private readonly log: Logger;
-  private before: Regions = new Map();
+  private before: Pick<SavedPoint, 'tables'> & { readonly regions: Regions } = {
+    tables: [],
+    regions: new Map(),
+  };
   private doneBytes = 0;
 
   static async open(
@@ -53,38 +70,65 @@ export class BackupReader {
     this.key = key;
   }
 
+  /** The packs of one point hold different sectors, so several are read and written at once. */
   async read(point: SavedPoint, sink: BackupSink): Promise<void> {
-    const { folder, before } = this;
-    const { signal, onProgress } = this.reading;
-    const regions = await folder.readRegions(point.tables);
-    for (const region of new Set([...regions.keys(), ...before.keys()])) {
-      if (regions.get(region) === before.get(region)) continue;
-      checkNotCancelled(signal, 'restore');
+    const isSame = point.tables.join() === this.before.tables.join();
+    const regions = isSame ? this.before.regions : await this.folder.readRegions(point.tables);
+    const packs = this.packsOf(this.changedRegions(point, regions), sink);
+    const limits = { inFlightMax: packsInFlightMax };
+    for await (const bytes of readAhead(packs, limits, (one) => this.copy(one, sink))) {
+      this.doneBytes += bytes;
+      const { doneBytes } = this;
+      this.reading.onProgress?.({ doneBytes, totalBytes: Math.max(doneBytes, point.dataBytes) });
+    }
+    this.before = { tables: point.tables, regions };
+  }
+
+  private changedRegions(point: SavedPoint, regions: Regions): AsyncIterable<ChangedRegion> {
+    const { folder } = this;
+    const before = this.before.regions;
+    const changed = [...new Set([...regions.keys(), ...before.keys()])].filter(
+      (region) => regions.get(region) !== before.get(region),
+    );
+    return readAhead(changed, { inFlightMax: regionsInFlightMax }, async (region) => {
+      checkNotCancelled(this.reading.signal, 'restore');
       const index = await folder.readIndex(region, regions.get(region));
-      const earlier = await folder.readIndex(region, before.get(region));
-      const offsetOf = ({ start }: Span) => region * regionBytes + start * sectorBytes;
       const last = index.at(-1);
-      if (last !== undefined && offsetOf(last) + last.sectors * sectorBytes > point.sizeBytes) {
+      if (last && offsetOf(region, last) + last.sectors * sectorBytes > point.sizeBytes) {
         const message = 'The backup has a range beyond the end of its volume. Use another backup';
         throw new Failure('corrupt', 'backup-range', message, { facts: { region } });
       }
+      return { region, index, earlier: await folder.readIndex(region, before.get(region)) };
+    });
+  }
+
+  private async *packsOf(regions: AsyncIterable<ChangedRegion>, sink: BackupSink) {
+    for await (const { region, index, earlier } of regions) {
       for (const gone of without(earlier, index))
-        await sink.zero?.(offsetOf(gone), gone.sectors * sectorBytes);
+        await sink.zero?.(offsetOf(region, gone), gone.sectors * sectorBytes);
       const packs = byPack(changedSince(index, earlier));
-      for (const pack of (await sink.select?.(region, packs)) ?? packs.keys()) {
-        checkNotCancelled(signal, 'restore');
-        const extents = packs.get(pack) ?? [];
-        const step = { job: 'volume restore', bytes: packCopies * pack.sectors * sectorBytes };
-        await jobStep(this.log, step, async () => {
-          const data = await folder.readPack(region, pack, this.key);
-          for (const one of extents)
-            await sink.write(offsetOf(one), data, one.at * sectorBytes, one.sectors * sectorBytes);
-        });
-        this.doneBytes += sectorsOf(extents) * sectorBytes;
-        const { doneBytes } = this;
-        onProgress?.({ doneBytes, totalBytes: Math.max(doneBytes, point.dataBytes) });
-      }
+      for (const pack of (await sink.select?.(region, packs)) ?? packs.keys())
+        yield { region, pack, extents: packs.get(pack) ?? [] };
     }
-    this.before = regions;
+  }
+
+  /** Returns the bytes that it has written. */
+  private async copy({ region, pack, extents }: UsedPack, sink: BackupSink): Promise<number> {
+    checkNotCancelled(this.reading.signal, 'restore');
+    const step = { job: 'volume restore', bytes: packCopies * pack.sectors * sectorBytes };
+    await jobStep(this.log, step, async () => {
+      const data = await this.folder.readPack(region, pack, this.key);
+      for (const one of extents)
+        await sink.write(
+          offsetOf(region, one),
+          data,
+          one.at * sectorBytes,
+          one.sectors * sectorBytes,
+        );
+    });
+    return sectorsOf(extents) * sectorBytes;
   }
 }
+
+const offsetOf = (region: number, { start }: Span): number =>
+  region * regionBytes + start * sectorBytes;

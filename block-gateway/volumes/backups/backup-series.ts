@@ -30,9 +30,16 @@ export interface CreateBackup extends Transfer {
   readonly full?: boolean | undefined;
   /** Includes the volume's snapshots and attachments. */
   readonly whole?: boolean | undefined;
+  /** Backs up the state that `pinTogether` kept under this time, if the volume still has it. */
+  readonly pinnedMs?: number | undefined;
 }
 
-export type CreatedBackup = BackupRecord & { fullReason?: string; repairedBytes?: number };
+export type CreatedBackup = BackupRecord & {
+  fullReason?: string;
+  repairedBytes?: number;
+  /** It has a later state than that of `pinnedMs`. */
+  isLate?: boolean;
+};
 
 /** The volume API knows these snapshots by the same prefix. */
 const pinPrefix = 'backup-';
@@ -48,6 +55,20 @@ const idOf = (name: string): string => name.slice(-idLength);
 const msOf = (id: string): number =>
   Date.parse(id.replace(/T(\d\d)-(\d\d)-(\d\d)-(\d{3})Z$/, 'T$1:$2:$3.$4Z'));
 
+const ownPinsOf = (placeId: string): string =>
+  `${pinPrefix}${hash('sha256', placeId).slice(0, 12)}-`;
+
+/** Keeps the state of several volumes at one instant for their next backups. Can be repeated. */
+export async function pinTogether(
+  volumes: VolumesOfGateway,
+  place: OpenPlace,
+  request: { readonly volumes: readonly string[]; readonly pinnedMs: number },
+): Promise<void> {
+  const id = idAt(request.pinnedMs);
+  const pins = new Map(request.volumes.map((volume) => [volume, ownPinsOf(place.id) + id]));
+  await volumes.snapshotTogether(pins, { name: `backup ${id}`, keepS: pinKeepS });
+}
+
 export class BackupSeries {
   private readonly volumes: VolumesOfGateway;
   private readonly volume: string;
@@ -61,7 +82,7 @@ export class BackupSeries {
     this.volume = volume;
     this.store = store;
     this.folder = new BackupFolder(store, `${volume}/`);
-    this.ownPins = `${pinPrefix}${hash('sha256', id).slice(0, 12)}-`;
+    this.ownPins = ownPinsOf(id);
   }
 
   async create(request: CreateBackup): Promise<CreatedBackup> {
@@ -70,14 +91,19 @@ export class BackupSeries {
     const hasPassphrase = request.passphrase !== undefined;
     if (isPlain && !hasPassphrase && request.full !== true && (await this.hadPassphrase()))
       throw passphraseOmitted();
-    const { id, parent, unfinished } = await this.survey();
-    await this.dropPins((pin) => unfinished.some((one) => pin === this.ownPins + idOf(one)));
+    const wanted = request.pinnedMs === undefined ? undefined : idAt(request.pinnedMs);
+    const made = wanted && (await this.findMade(wanted));
+    if (made) return made;
+    const { id, parent, unfinished } = await this.survey(wanted);
     const snapshot = this.ownPins + id;
+    await this.dropPins(
+      (pin) => pin !== snapshot && unfinished.some((one) => pin === this.ownPins + idOf(one)),
+    );
     const name = `backup ${id}${isPlain && hasPassphrase ? passphraseMark : ''}`;
     const notes: Pick<CreatedBackup, 'fullReason' | 'repairedBytes'> = {};
     let record: BackupRecord;
     try {
-      await volumes.snapshot(volume, { id: snapshot, name, keepS: pinKeepS });
+      if (id !== wanted) await volumes.snapshot(volume, { id: snapshot, name, keepS: pinKeepS });
       record = await volumes.backup({
         ...request,
         id,
@@ -91,7 +117,7 @@ export class BackupSeries {
         onRepaired: (repairedBytes) => Object.assign(notes, { repairedBytes }),
       });
     } catch (error) {
-      await this.tidy(() => this.dropPins((pin) => pin === snapshot));
+      if (id !== wanted) await this.tidy(() => this.dropPins((pin) => pin === snapshot));
       throw error;
     }
     await this.tidy(async () => {
@@ -103,7 +129,7 @@ export class BackupSeries {
       // An earlier release would take the backup that this object names for the newest.
       if (parent?.isOld === true) await store.delete(`${this.folder.path}latest`);
     });
-    return { ...record, ...notes };
+    return { ...record, ...notes, ...(wanted && id !== wanted && { isLate: true }) };
   }
 
   async delete(backups: readonly string[]): Promise<Freed> {
@@ -147,19 +173,41 @@ export class BackupSeries {
     }
   }
 
-  /** The parent is the newest backup that has its pin. `unfinished` begins with the newest. */
-  private async survey() {
+  /** The backup that an interrupted caller has already made of this pin. */
+  private async findMade(id: string): Promise<BackupRecord | undefined> {
+    const prefix = this.folder.path + id;
+    const { manifest } = await this.pinOf(prefix);
+    const pin = await this.volumes.findSnapshot(this.volume, this.ownPins + id);
+    if (manifest === undefined || manifest.pinnedUs !== pin?.createdUs) return undefined;
+    const { volume, snapshot, sizeBytes, createdUs } = manifest;
+    const sent = { objects: 0, changedBytes: 0, shippedBytes: 0 };
+    return { id, volume, snapshot, sizeBytes, createdUs, prefix, chain: [], ...sent };
+  }
+
+  /**
+   * The parent is the newest backup that has its pin. `unfinished` begins with the newest. The ID
+   * is `wanted` if that has a pin, and follows all backups.
+   */
+  private async survey(wanted: string | undefined) {
     const prefixes = (await this.folder.prefixes()).filter((prefix) => this.isOwn(prefix));
-    const pins = await this.pins();
-    const taken = [...prefixes, ...pins.filter((pin) => pin.startsWith(this.ownPins))];
+    const all = await this.pins();
+    const taken = [...prefixes, ...all.filter((pin) => pin.startsWith(this.ownPins))].map(idOf);
     const nowMs = this.volumes.options.clock.earliestUs() / 1000;
-    const id = idAt(taken.reduce((ms, one) => Math.max(ms, msOf(idOf(one)) + 1), nowMs));
     const unfinished: string[] = [];
     for (const prefix of prefixes.toReversed()) {
       if (await this.store.has(manifestName(prefix))) break;
       unfinished.push(prefix);
     }
     const finished = prefixes.slice(0, prefixes.length - unfinished.length);
+    const isUsable =
+      wanted !== undefined &&
+      all.includes(this.ownPins + wanted) &&
+      !finished.includes(this.folder.path + wanted) &&
+      taken.every((one) => one <= wanted);
+    const id = isUsable
+      ? wanted
+      : idAt(taken.reduce((ms, one) => Math.max(ms, msOf(one) + 1), nowMs));
+    const pins = all.filter((pin) => pin !== this.ownPins + id);
     const pinned = pins.map((pin) => this.folder.path + idOf(pin));
     // With a backup that has vanished as its parent, the new one reports why it is full.
     const own = pinned.filter((one) => pins.includes(this.ownPins + idOf(one)));

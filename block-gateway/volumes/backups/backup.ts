@@ -13,7 +13,7 @@ import type { OpenPoint } from '../service.ts';
 import { type BackupSource, findPoint } from './backup-source.ts';
 import type { BackupRecord, BackupRequest } from './backup-types.ts';
 import { orDamage, unlessDenied } from './failures.ts';
-import { type Base, Shipment } from './shipment.ts';
+import { type Base, Shipment, savedPointOf } from './shipment.ts';
 import { BackupFolder, folderOf } from './stored/backup-folder.ts';
 import {
   type BackupKey,
@@ -120,7 +120,9 @@ async function openParent(attempt: Attempt, prefix: string): Promise<Parent | st
   if (key === undefined) return 'The earlier backup has another key or passphrase';
   if (saved.sizeBytes > source.head.sizeBytes)
     return 'The earlier backup is larger than the volume';
-  await folder.readRegions(request.whole === undefined ? saved.tables : tablesOf(saved));
+  await folder.readRegions(
+    request.mayBeDamaged === true ? [...new Set(tablesOf(saved))] : saved.tables,
+  );
   const point = await findPoint(source, saved.snapshot);
   if (point?.pin.createdUs === saved.pinnedUs) return { saved, prefix, key, point };
   await point?.release();
@@ -155,7 +157,7 @@ async function begin({ source, request, secrets, random }: Attempt, parent: Pare
   return undefined;
 }
 
-/** Each new snapshot is sent as the changes since the one before it. */
+/** Each new snapshot is sent as the changes since the one before it. A known one costs nothing. */
 async function shipPoints(
   { source, request }: Attempt,
   shipment: Shipment,
@@ -175,10 +177,10 @@ async function shipPoints(
         const known = parent?.saved.snapshots.find(
           ({ snapshot, pinnedUs }) => snapshot === id && pinnedUs === point.pin.createdUs,
         );
-        const saved = await shipment.ship(
-          point,
-          known ? { point, saved: known } : (previous ?? parent),
-        );
+        const saved =
+          known && request.mayBeDamaged !== true
+            ? savedPointOf(point, known.tables)
+            : await shipment.ship(point, known ? { point, saved: known } : (previous ?? parent));
         snapshots.push(saved);
         if (known === undefined) [unneeded, previous] = [previous?.point, { point, saved }];
       } finally {

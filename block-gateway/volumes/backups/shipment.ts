@@ -1,5 +1,5 @@
 /** Sends snapshots region by region: the packs with the changed data, and a complete index. */
-import { inParallel, isFailure, jobStep } from '#common';
+import { Gate, inParallel, isFailure, jobStep, readAhead } from '#common';
 import type { ReadOnlyVolume } from '../../engine/reading/read-only-volume.ts';
 import { sectorBytes } from '../../engine/units.ts';
 import type { OpenPoint } from '../service.ts';
@@ -7,7 +7,7 @@ import { type BackupSource, changesOf } from './backup-source.ts';
 import type { Transfer } from './backup-types.ts';
 import { checkNotCancelled, orDamage, unlessDenied } from './failures.ts';
 import { allocationIn, type Change, inPacks, inRegions, planRepacking } from './plan-region.ts';
-import type { Area, BackupFolder } from './stored/backup-folder.ts';
+import type { Area, BackupFolder, Regions } from './stored/backup-folder.ts';
 import { encodeObject, nameOf, runLength } from './stored/data-object.ts';
 import type { OwnDraft } from './stored/draft.ts';
 import type { SavedPoint } from './stored/manifest.ts';
@@ -49,10 +49,29 @@ interface Region {
 
 /** Every inherited pack is read once in this many backups. */
 const rereadGenerations = 32;
-const packsInFlightMax = 2;
+const regionsInFlightMax = 4;
+/** Of a region that was written in scattered blocks. */
+const indexBytes = 4 * 2 ** 20;
+/** Of all regions together. */
+const packsInFlightMax = 4;
 /** A pack is held as it was read, compressed, encrypted and framed. */
 const packCopies = 6;
 const readsInFlightMax = 8;
+
+export function savedPointOf({ volume, pin }: OpenPoint, tables: readonly string[]): SavedPoint {
+  const { id: snapshot, name, sizeBytes, createdUs: pinnedUs, expiresUs } = pin;
+  return { snapshot, name, sizeBytes, dataBytes: volume.liveBytes, pinnedUs, expiresUs, tables };
+}
+
+/** The changed regions, and then the others of `all`. */
+async function* withUnchanged(changed: AsyncIterable<[number, Change[]]>, all: Iterable<number>) {
+  const others = new Set(all);
+  for await (const region of changed) {
+    others.delete(region[0]);
+    yield region;
+  }
+  for (const number of others) yield [number, []] as [number, Change[]];
+}
 
 export class Shipment {
   objects = 0;
@@ -61,8 +80,17 @@ export class Shipment {
   repairedBytes = 0;
   private doneBytes = 0;
   private readonly parts: ShipmentParts;
+  private readonly packs = new Gate({
+    name: 'volume backup',
+    inFlightMax: packsInFlightMax,
+    waitingMax: regionsInFlightMax * packsInFlightMax,
+  });
   /** Whether each pack that was read is sound. Snapshots share most of theirs. */
   private readonly verdicts = new Map<string, boolean>();
+  /** By region, the volume's size and the index that was last checked or written. */
+  private readonly settled = new Map<number, string>();
+  /** Of the last snapshot, from which the next one usually starts. */
+  private last: { readonly tables: string; readonly regions: Regions } | undefined;
 
   constructor(parts: ShipmentParts) {
     this.parts = parts;
@@ -70,22 +98,43 @@ export class Shipment {
 
   async ship(point: OpenPoint, base: Base | undefined): Promise<SavedPoint> {
     const { source, request, folder } = this.parts;
-    const { volume, pin } = point;
-    const before = await folder.readRegions(base?.saved.tables ?? []);
-    const after = new Map<number, string | undefined>();
+    const { volume } = point;
+    const tables = base?.saved.tables ?? [];
+    const before =
+      this.last?.tables === tables.join() ? this.last.regions : await folder.readRegions(tables);
     const ranges =
       base?.point === point ? [] : changesOf(source, point, base?.point, request.signal);
-    const send = async (number: number, changes: readonly Change[]) => {
-      await this.proceed();
-      const region = { volume, number, present: await unlessDenied(folder.present(number)) };
-      after.set(number, await this.shipRegion(region, before.get(number), changes));
-    };
-    for await (const [number, changes] of inRegions(ranges)) await send(number, changes);
-    for (const number of before.keys()) if (!after.has(number)) await send(number, []);
+    const limits = { inFlightMax: regionsInFlightMax, memory: source.context.log.memory };
+    const shipped = readAhead(
+      withUnchanged(inRegions(ranges), before.keys()),
+      { ...limits, bytesOf: () => indexBytes },
+      async ([number, changes]) => {
+        await this.proceed();
+        const earlier = before.get(number);
+        const idOf = (index: string | undefined) => `${volume.sizeBytes} ${index}`;
+        if (changes.length === 0 && this.settled.get(number) === idOf(earlier))
+          return [number, earlier] as const;
+        const region = { volume, number, present: await this.presentIn(number) };
+        const index = await this.shipRegion(region, earlier, changes);
+        this.settled.set(number, idOf(index));
+        return [number, index] as const;
+      },
+    );
+    const after = new Map<number, string | undefined>();
+    for await (const [number, index] of shipped) after.set(number, index);
     const isSame = [...after].every(([number, index]) => before.get(number) === index);
-    const tables = isSame ? (base?.saved.tables ?? []) : await this.putTables(after);
-    const { id: snapshot, name, sizeBytes, createdUs: pinnedUs, expiresUs } = pin;
-    return { snapshot, name, sizeBytes, dataBytes: volume.liveBytes, pinnedUs, expiresUs, tables };
+    const present = isSame && request.mayBeDamaged ? await this.presentIn('tables') : undefined;
+    const isKept = isSame && tables.every((name) => present?.has(name) ?? true);
+    const saved = savedPointOf(point, isKept ? tables : await this.putTables(after));
+    const regions = [...after].flatMap(([number, index]) =>
+      index ? [[number, index] as const] : [],
+    );
+    this.last = { tables: saved.tables.join(), regions: new Map(regions) };
+    return saved;
+  }
+
+  private presentIn(area: Area): Promise<ReadonlySet<string> | undefined> {
+    return unlessDenied(this.parts.folder.present(area));
   }
 
   /** Returns the name of the region's index, or undefined if the region has no data. */
@@ -116,7 +165,9 @@ export class Shipment {
       this.repairedBytes += sectorsOf(extents) * sectorBytes;
     }
     const staying = kept.filter(({ pack }) => !dropped.has(pack));
-    if (written.length === 0 && sectorsOf(staying) === sectorsOf(inherited)) return earlier;
+    const isListed = earlier === undefined || region.present?.has(earlier) !== false;
+    if (written.length === 0 && sectorsOf(staying) === sectorsOf(inherited) && isListed)
+      return earlier;
     const again = kept.filter(({ pack }) => dropped.has(pack));
     return await this.putRegion(region, staying, [...written, ...again].sort(byStart));
   }
@@ -154,7 +205,8 @@ export class Shipment {
     };
     await inParallel(inPacks(spans), packsInFlightMax, (pieces) => {
       const step = { job: 'volume backup', bytes: packCopies * sectorsOf(pieces) * sectorBytes };
-      return jobStep(this.parts.source.context.log, step, () => putPack(pieces));
+      const { log } = this.parts.source.context;
+      return this.packs.within(() => jobStep(log, step, () => putPack(pieces)));
     });
     return index.length === 0
       ? undefined

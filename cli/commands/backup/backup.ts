@@ -10,6 +10,7 @@ import { withSharedScratch } from '#server/operator/scratch';
 import { type BackupFlag, recordBackup } from '../../backup/last-backup.ts';
 import { readNewPassphrase } from '../../password-input.ts';
 import { type DataOptions, dataOption, folderOf, groupCommand, print } from '../options.ts';
+import { contentsCommand } from './contents.ts';
 import { inspectCommands } from './inspect.ts';
 import { protectCommands } from './protect.ts';
 import { locationHelp, restoreCommand } from './restore.ts';
@@ -20,6 +21,7 @@ export const backupCommand = (): Command =>
   groupCommand('backup', 'back up and restore the whole cloud, or its control plane', [
     ...protectCommands(),
     ...inspectCommands(),
+    contentsCommand(),
   ])
     .addCommand(createCommand().exitOverride())
     .addCommand(restoreCommand().exitOverride())

@@ -13,7 +13,8 @@ export interface ChoiceOptions extends OutputOptions {
   readonly at?: number;
 }
 
-const placeHelp = "s3://BUCKET/PREFIX, which needs the passphrase (default: the cloud's target)";
+export const placeHelp =
+  "s3://BUCKET/PREFIX, which needs the passphrase (default: the cloud's target)";
 
 export const withChoice = (command: Command): Command =>
   command

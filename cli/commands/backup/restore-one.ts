@@ -1,6 +1,7 @@
 /** `pileus backup restore --bucket` and `--volume`, into a running cloud. */
 import { call } from '#server/operator/client';
 import { runnable } from '../../hints.ts';
+import { progressLine } from '../../progress.ts';
 import { folderOf, print } from '../options.ts';
 import { printableLine } from '../printable.ts';
 import { timeText } from './backup-text.ts';
@@ -9,6 +10,8 @@ import { type ChoiceOptions, choiceOf } from './inspect.ts';
 export interface NamedOptions extends ChoiceOptions {
   readonly bucket?: string;
   readonly volume?: string;
+  readonly key?: string;
+  readonly prefix?: string;
   readonly to?: string;
   readonly project?: string;
   readonly keepAccess?: boolean;
@@ -16,18 +19,32 @@ export interface NamedOptions extends ChoiceOptions {
 
 export async function restoreOne(place: string | undefined, options: NamedOptions): Promise<void> {
   const folder = folderOf(options);
-  const { bucket, volume, to } = options;
+  const { bucket, volume, to, key, prefix } = options;
   const project =
     options.project && (await call(folder, 'quota-show', { name: options.project })).project_id;
   const request = { ...(await choiceOf(place, options)), name: bucket ?? volume, to, project };
   const kind = bucket === undefined ? 'volume' : 'bucket';
-  const restored = await call(folder, `backup-restore-${kind}`, {
-    ...request,
-    ...(options.keepAccess && { keepsAccess: true }),
-  });
+  const line = progressLine();
+  const restored = await call(
+    folder,
+    `backup-restore-${kind}`,
+    {
+      ...request,
+      ...(kind === 'bucket' && { key, prefix }),
+      ...(options.keepAccess && { keepsAccess: true }),
+    },
+    { onProgress: line.show },
+  ).finally(line.end);
   const { from, name } = restored;
+  const part = key
+    ? `has the key ${key}`
+    : prefix
+      ? `has the keys that begin with ${prefix}`
+      : 'is';
   print(
-    `The ${kind} ${printableLine(name)} is as in backup ${from.id} of ${timeText(from.startedUs)}.`,
+    printableLine(
+      `The ${kind} ${name} ${part} as in backup ${from.id} of ${timeText(from.startedUs)}.`,
+    ),
   );
   for (const failure of from.failures.examples)
     print(`Warning: that backup could not read ${printableLine(failure)}`);

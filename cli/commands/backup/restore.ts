@@ -23,7 +23,9 @@ export function restoreCommand(): Command {
   const one = (flags: string, about: string) =>
     new Option(flags, about).conflicts(['emptyDisks', 'controlOnly', 'takeOver']);
   return withChoice(new Command('restore'))
-    .description('restore a whole cloud, its control plane, one bucket or one volume')
+    .description(
+      'restore a whole cloud, its control plane, a volume, or a bucket or some of its keys',
+    )
     .argument(
       '[place]',
       `${locationHelp}; for a bucket or volume, the default is the cloud's target`,
@@ -32,6 +34,8 @@ export function restoreCommand(): Command {
       one('--bucket <name>', 'restore this bucket into the running cloud').conflicts('volume'),
     )
     .addOption(one('--volume <name>', 'restore this volume into the running cloud'))
+    .addOption(new Option('--key <key>', 'of the bucket, only this key').conflicts('prefix'))
+    .option('--prefix <text>', 'of the bucket, only the keys that begin so')
     .option('--to <name>', 'the name of the new bucket or volume (default: its own)')
     .option('--project <name>', 'its new owner (default: its own project)')
     .option('--keep-access', 'give the bucket the policy and ACLs of that time (default: private)')
@@ -45,6 +49,9 @@ export function restoreCommand(): Command {
 async function restore(place: string | undefined, options: RestoreOptions, command: Command) {
   if (options.keepAccess && options.bucket === undefined)
     command.error('error: --keep-access needs --bucket');
+  if ((options.key ?? options.prefix) !== undefined && options.bucket === undefined)
+    command.error('error: --key and --prefix need --bucket');
+  if ((options.key ?? options.prefix) === '') command.error('error: the key or prefix is empty');
   if ((options.bucket ?? options.volume) !== undefined) return await restoreOne(place, options);
   if (place === undefined) command.error("error: missing required argument 'place'");
   if ((options.to ?? options.project) !== undefined)

@@ -309,6 +309,8 @@ export const callTable = {
   >(),
   /** Records a volume that the data plane has restored from a backup of the cloud. */
   'volume-adopt': takes({ volume }).returns<void>(),
+  /** The IDs of each server's volumes, which a backup of the cloud pins together. */
+  'server-disk-list': takes({}).returns<string[][]>(),
   'volume-show': takes({ volume }).returns<answers.VolumeSummary>(),
   'volume-delete': takes({ volume, cascade: flag, project: filter }).returns<void>(),
   'volume-snapshot': takes({ volume, name: optional(name) }).returns<answers.SnapshotSummary>(),

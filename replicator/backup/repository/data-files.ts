@@ -1,7 +1,7 @@
 /** Lists the files of the folder `data`, and keeps sets of them in fixed memory. */
 import { hash } from 'node:crypto';
 import { type Random, randomHex } from '#common';
-import { dataFolder, type Repository } from './repository.ts';
+import { dataFolder, pathOf, type Repository } from './repository.ts';
 
 const setBits = 2 ** 28;
 const pageBytes = 4_096;
@@ -37,11 +37,11 @@ export class FileSet {
   }
 }
 
-/** One folder at a time. Files with other names are not the repository's. */
+/** One page at a time. Files with other names are not the repository's. */
 export async function* listDataFiles({ store }: Repository): AsyncGenerator<string[], void> {
-  for (const folder of await store.list(`${dataFolder}/`)) {
-    if (!/^[0-9a-f]{3}$/.test(folder.name)) continue;
-    const names = (await store.list(`${dataFolder}/${folder.name}/`)).map(({ name }) => name);
-    yield names.filter((name) => /^\d{8}-[0-9a-f]{24}(\.\d+)?$/.test(name));
-  }
+  for await (const page of store.pages({ prefix: `${dataFolder}/` }))
+    yield page.flatMap(({ name: path }) => {
+      const name = path.slice(path.lastIndexOf('/') + 1);
+      return /^\d{8}-[0-9a-f]{24}(\.\d+)?$/.test(name) && pathOf(name) === path ? name : [];
+    });
 }

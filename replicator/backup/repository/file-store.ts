@@ -6,6 +6,17 @@ export interface ByteRange {
   readonly length: number;
 }
 
+/** A folder has no size. */
+export interface ListedFile {
+  readonly name: string;
+  readonly bytes?: number;
+}
+
+export interface FileRange {
+  readonly prefix: string;
+  readonly startAfter?: string;
+}
+
 export interface FileStore {
   /** Resolves when the file is durable. */
   put(name: string, chunks: readonly Buffer[]): Promise<void>;
@@ -13,9 +24,13 @@ export interface FileStore {
   get(name: string, range?: ByteRange): Promise<Buffer>;
   has(name: string): Promise<boolean>;
   delete(name: string): Promise<void>;
-  /** The direct children of `folder`, which is empty or ends in a slash. Folders have no size. */
-  list(folder: string): Promise<readonly { readonly name: string; readonly bytes?: number }[]>;
+  /** The direct children of `folder`, which is empty or ends in a slash. */
+  list(folder: string): Promise<readonly ListedFile[]>;
+  /** The files of all levels, by their whole names. Each page costs one request. */
+  pages(range: FileRange): AsyncIterable<readonly ListedFile[]>;
 }
+
+export type VolumeStore = Omit<FileStore, 'pages'>;
 
 /** Every repository has these two files. */
 export const keyNames = ['key', 'key.copy'] as const;
@@ -47,5 +62,10 @@ export function below(store: FileStore, prefix: string): FileStore {
     has: (name) => store.has(prefix + name),
     delete: (name) => store.delete(prefix + name),
     list: (folder) => store.list(prefix + folder),
+    async *pages({ prefix: start, startAfter }) {
+      const after = startAfter ? { startAfter: prefix + startAfter } : {};
+      for await (const page of store.pages({ prefix: prefix + start, ...after }))
+        yield page.map((one) => ({ ...one, name: one.name.slice(prefix.length) }));
+    },
   };
 }

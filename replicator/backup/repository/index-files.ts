@@ -1,4 +1,5 @@
 /** A file of the index may serve all backups and a whole bucket, so it is stored twice. */
+import { inParallel } from '#common';
 import { pathOf, type Repository, unlessDamaged, type Validator } from './repository.ts';
 
 const copyOf = (file: string): string => `${file}.1`;
@@ -8,7 +9,7 @@ export const withCopies = (files: readonly string[]): string[] => [...files, ...
 /** Returns its name. */
 export async function writeIndexFile(repository: Repository, generation: string, value: unknown) {
   const file = repository.newFile(generation);
-  for (const name of withCopies([file])) await repository.writeJson(pathOf(name), value);
+  await inParallel(withCopies([file]), 2, (name) => repository.writeJson(pathOf(name), value));
   return file;
 }
 

@@ -5,7 +5,7 @@
 import { LRUCache } from 'lru-cache';
 import { type Static, Type } from 'typebox';
 import { Compile } from 'typebox/compile';
-import { compareUtf8, type Failure } from '#common';
+import { afterPrefix, compareUtf8, type Failure, readAhead } from '#common';
 import { Entry, type Keyed } from './entries.ts';
 import { indexFileReader } from './index-files.ts';
 import { type Repository, unlessDamaged } from './repository.ts';
@@ -15,6 +15,15 @@ export type IndexNode = Static<typeof IndexNode>;
 
 /** With it, a walk passes over the parts of the index that are damaged. */
 export type OnDamage = (damage: Failure) => void;
+
+export interface ReadLeaf {
+  readonly leaf: IndexNode;
+  readonly entries: readonly Keyed[];
+}
+
+const leavesAhead = 4;
+/** A scan reads ahead only after these: a lookup may begin at the very end of a leaf. */
+const singleLeaves = 2;
 
 const branchFile = Compile(Type.Array(IndexNode));
 const leafFile = Compile(Type.Array(Type.Tuple([Type.String(), Type.Union([Entry, Type.Null()])])));
@@ -41,15 +50,46 @@ export class IndexReader {
       yield* startingAt(await orNone(this.leavesOf(branch), onDamage), from, lastOf);
   }
 
+  /** As `leaves`, with their entries. It reads ahead. */
+  walk(from = '', onDamage?: OnDamage): AsyncGenerator<ReadLeaf, void> {
+    return this.withEntries(this.leaves(from, onDamage), onDamage);
+  }
+
   /** The entries with this prefix, from the key `from` on. */
   async *scan(prefix: string, from = prefix, onDamage?: OnDamage): AsyncGenerator<Keyed, void> {
-    for await (const leaf of this.leaves(from, onDamage)) {
-      const entries = await orNone(this.entriesOf(leaf), onDamage);
+    const leaves = upTo(this.leaves(from, onDamage), afterPrefix(prefix));
+    for await (const { entries } of this.withEntries(leaves, onDamage, singleLeaves))
       for (const keyed of startingAt(entries, from, ([key]) => key)) {
         if (!keyed[0].startsWith(prefix)) return;
         yield keyed;
       }
+  }
+
+  private async *withEntries(
+    leaves: AsyncGenerator<IndexNode, void>,
+    onDamage: OnDamage | undefined,
+    singles = 0,
+  ): AsyncGenerator<ReadLeaf, void> {
+    for (let count = 0; count < singles; count++) {
+      const { value: leaf } = await leaves.next();
+      if (!leaf) return;
+      yield { leaf, entries: await orNone(this.entriesOf(leaf), onDamage) };
     }
+    const read = async (leaf: IndexNode) => {
+      const reading = this.entriesOf(leaf);
+      await Promise.allSettled([reading]);
+      return { leaf, reading };
+    };
+    // Damage is reported in its turn, and only if the consumer gets that far.
+    for await (const { leaf, reading } of readAhead(leaves, { inFlightMax: leavesAhead }, read))
+      yield { leaf, entries: await orNone(reading, onDamage) };
+  }
+}
+
+async function* upTo(leaves: AsyncIterable<IndexNode>, until: string | undefined) {
+  for await (const leaf of leaves) {
+    yield leaf;
+    if (until !== undefined && compareUtf8(leaf.last, until) >= 0) return;
   }
 }
 

@@ -12,7 +12,7 @@ import {
   type Random,
   randomHex,
 } from '#common';
-import { type ByteRange, below, type FileStore } from './file-store.ts';
+import { type ByteRange, below, type FileStore, type VolumeStore } from './file-store.ts';
 import { unreadableAsDamaged } from './unreadable-files.ts';
 
 export interface Validator<T> {
@@ -91,11 +91,23 @@ export class Repository {
   /** `range` selects one message of a pack, by the length of its plaintext. */
   async read(name: string, range?: ByteRange): Promise<Buffer> {
     const stored = range && { offset: range.offset, length: range.length + overheadBytes };
-    try {
-      return this.decrypt(name, range?.offset ?? 0, await this.store.get(name, stored));
-    } catch (error) {
-      throw isFailure(error, 'missing') ? damaged(name, 'is missing') : error;
-    }
+    return this.decrypt(name, range?.offset ?? 0, await this.get(name, stored));
+  }
+
+  /** Fetches messages of a pack with one request. The result opens each, as `read` does. */
+  async readMessages(
+    name: string,
+    ranges: readonly ByteRange[],
+  ): Promise<(range: ByteRange) => Buffer> {
+    const endOf = ({ offset, length }: ByteRange) => offset + length + overheadBytes;
+    const first = ranges.reduce((least, { offset }) => Math.min(least, offset), Infinity);
+    const end = ranges.reduce((most, range) => Math.max(most, endOf(range)), first);
+    const bytes = await this.get(name, { offset: first, length: end - first });
+    const key = this.keyOf(name);
+    return (range) => {
+      const message = bytes.subarray(range.offset - first, endOf(range) - first);
+      return this.decrypt(name, range.offset, message, key);
+    };
   }
 
   writeJson(name: string, value: unknown): Promise<void> {
@@ -110,9 +122,9 @@ export class Repository {
   }
 
   /** For the workflow of volume backups, which sees only plaintext. */
-  volumeStore(): FileStore {
+  volumeStore(): VolumeStore {
     const nameOf = (name: string) => volumesFolder + name;
-    const stored = below(this.store, volumesFolder);
+    const { pages: _, ...stored } = below(this.store, volumesFolder);
     return {
       ...stored,
       put: (name, chunks) => this.write(nameOf(name), joinChunks(chunks)),
@@ -127,8 +139,16 @@ export class Repository {
     };
   }
 
-  private decrypt(name: string, offset: number, message: Buffer): Buffer {
-    const bytes = decryptGcm(this.keyOf(name), message, String(offset));
+  private async get(name: string, range: ByteRange | undefined): Promise<Buffer> {
+    try {
+      return await this.store.get(name, range);
+    } catch (error) {
+      throw isFailure(error, 'missing') ? damaged(name, 'is missing') : error;
+    }
+  }
+
+  private decrypt(name: string, offset: number, message: Buffer, key = this.keyOf(name)): Buffer {
+    const bytes = decryptGcm(key, message, String(offset));
     if (bytes === undefined) throw damaged(name, 'is damaged');
     return bytes;
   }

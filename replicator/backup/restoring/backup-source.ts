@@ -10,6 +10,7 @@ import {
   type SourceEntry,
   type SourceObject,
   type SourceRange,
+  type SourceVersion,
   sourceFailure,
   versioningOf,
   withoutEncryption,
@@ -21,18 +22,29 @@ import {
   holdsObject,
   toVersionRow,
 } from '#objects/for-replicator';
-import { type Body, readBody } from '../repository/bodies.ts';
+import {
+  type Body,
+  type BodyReading,
+  chunkBytes,
+  readBody,
+  readPacked,
+} from '../repository/bodies.ts';
 import { bucketKey, type Entry, parseObjectKey } from '../repository/entries.ts';
-import type { ByteRange } from '../repository/file-store.ts';
 import { IndexReader } from '../repository/index-reader.ts';
 import type { Manifest } from '../repository/manifests.ts';
 import { isDamage, type Repository } from '../repository/repository.ts';
 import { decodeVersion, storedRowOf } from '../stored-versions.ts';
-import type { RestoreScope } from './source-name.ts';
+import { isOutage } from './outages.ts';
+import { type RestoreScope, type Selection, selectedPrefix } from './source-name.ts';
 
 type Version = Entry & { readonly currentUntilUs?: number };
 /** By version ID, the newest first. */
 type History = ReadonlyMap<string, Version>;
+
+interface BucketChoice extends Selection, Pick<BodyReading, 'memory' | 'attempt'> {
+  readonly bucket: ContainerName;
+  readonly scope: RestoreScope;
+}
 
 const cachedLeavesMax = 32;
 const pageMax = 1_000;
@@ -40,7 +52,7 @@ const pageMax = 1_000;
 /** What all imports from one backup share. */
 export class OpenBackup {
   readonly index: IndexReader;
-  private readonly repository: Repository;
+  readonly repository: Repository;
   private readonly finishedUs: number;
   private readonly onDamage: (body: Body) => Promise<void>;
   /** An import looks up each version of a key by itself. */
@@ -61,7 +73,7 @@ export class OpenBackup {
     this.index = new IndexReader(repository, branches, { cachedMax: cachedLeavesMax });
   }
 
-  async *read(body: Body, range: ByteRange): AsyncGenerator<Buffer, void> {
+  async *read(body: Body, range: BodyReading): AsyncGenerator<Buffer, void> {
     try {
       yield* readBody(this.repository, body, range);
     } catch (error) {
@@ -70,42 +82,55 @@ export class OpenBackup {
     }
   }
 
-  /** A key that changed while it was read may have a version twice, or two latest ones. */
   async historyOf(bucket: ContainerName, name: string): Promise<History> {
     const prefix = `${bucketKey(bucket)}${name}\0`;
     const known = this.histories.get(prefix);
     if (known !== undefined) return known;
-    const history = new Map<string, Version>();
-    let hasLatest = false;
-    for await (const [, entry] of this.index.scan(prefix)) {
-      const { versionId = 'null' } = decodeSummary(storedRowOf(name, entry.row ?? ''));
+    let history: History = new Map();
+    for await ([, history] of this.keys(prefix, prefix));
+    this.histories.set(prefix, history);
+    return history;
+  }
+
+  /** A key that changed while it was read may have a version twice, or two latest ones. */
+  async *keys(prefix: string, from: string): AsyncGenerator<[string, History], void> {
+    let [name, history, hasLatest] = ['', new Map<string, Version>(), false];
+    for await (const [key, entry] of this.index.scan(prefix, from)) {
+      const own = parseObjectKey(key).name;
+      if (own !== name) {
+        if (history.size > 0) yield [name, this.dated(name, history)];
+        [name, history, hasLatest] = [own, new Map(), false];
+      }
+      if (history.size === historyMax || entry.row === undefined) continue;
+      const { versionId = 'null' } = decodeSummary(storedRowOf(name, entry.row));
       if (history.has(versionId)) continue;
       history.set(versionId, hasLatest ? { ...entry, isLatest: false } : entry);
       hasLatest ||= entry.isLatest === true;
-      if (history.size === historyMax) break;
     }
+    if (history.size > 0) yield [name, this.dated(name, history)];
+  }
+
+  private dated(name: string, history: Map<string, Version>): History {
     for (const [versionId, entry] of undatedIn(name, history))
       history.set(versionId, { ...entry, currentUntilUs: this.finishedUs });
-    this.histories.set(prefix, history);
     return history;
   }
 }
 
 export class BackupSource implements ImportSource {
   readonly companions = [];
+  readonly isFixed = true;
   private readonly open: () => Promise<OpenBackup>;
-  private readonly bucket: ContainerName;
-  private readonly scope: RestoreScope;
+  private readonly choice: BucketChoice;
 
-  constructor(open: () => Promise<OpenBackup>, bucket: ContainerName, scope: RestoreScope) {
-    this.scope = scope;
+  constructor(open: () => Promise<OpenBackup>, choice: BucketChoice) {
     this.open = open;
-    this.bucket = bucket;
+    this.choice = choice;
   }
 
   async inspect(): Promise<SourceBucket | undefined> {
     const { index } = await this.open().catch(asSourceFailure);
-    const { value } = await index.scan(bucketKey(this.bucket)).next().catch(asSourceFailure);
+    const { value } = await index.scan(bucketKey(this.choice.bucket)).next().catch(asSourceFailure);
     const record = value ? value[1].bucket : undefined;
     return record && { ...record, versioning: versioningOf(record) };
   }
@@ -120,44 +145,84 @@ export class BackupSource implements ImportSource {
 
   async find(name: string, versionId?: string): Promise<SourceObject | undefined> {
     const backup = await this.open().catch(asSourceFailure);
-    const history = await backup.historyOf(this.bucket, name).catch(asSourceFailure);
-    const entry: Version = (versionId ? history.get(versionId) : latestOf(history)) ?? {};
+    return this.objectOf(backup, name, await this.findEntry(backup, name, versionId));
+  }
+
+  /** It leaves out what is damaged, which is then reported when it is read by itself. */
+  async fetch(versions: readonly SourceVersion[]): Promise<Map<SourceVersion, SourceObject>> {
+    const backup = await this.open().catch(asSourceFailure);
+    const entries = new Map<SourceVersion, Version>();
+    for (const version of versions) {
+      const { name, versionId, isLatest, size } = version;
+      const entry = await this.findEntry(backup, name, isLatest ? undefined : versionId);
+      // A manifest is listed with the size of its segments.
+      if ((entry.body?.size ?? 0) <= size) entries.set(version, entry);
+    }
+    const bodies = [...entries.values()].flatMap(({ body }) => body ?? []);
+    const held = await readPacked(backup.repository, bodies).catch(asSourceFailure);
+    const found = new Map<SourceVersion, SourceObject>();
+    for (const [version, entry] of entries) {
+      const bytes = entry.body ? held.get(entry.body) : Buffer.alloc(0);
+      const object = this.objectOf(backup, version.name, entry);
+      if (object === undefined || !Buffer.isBuffer(bytes)) continue;
+      const read = (at: number, length: number) =>
+        fromSource(length > 0 ? [bytes.subarray(at, at + length)] : []);
+      found.set(version, { ...object, read });
+    }
+    return found;
+  }
+
+  private async findEntry(backup: OpenBackup, name: string, versionId?: string): Promise<Version> {
+    if (!`${name}\0`.startsWith(selectedPrefix(this.choice))) return {};
+    const history = await backup.historyOf(this.choice.bucket, name).catch(asSourceFailure);
+    return (versionId ? history.get(versionId) : latestOf(history)) ?? {};
+  }
+
+  private objectOf(backup: OpenBackup, name: string, entry: Version): SourceObject | undefined {
     const { row, body, currentUntilUs } = entry;
     if (row === undefined) return undefined;
     const { info, version } = decodeVersion(name, row);
     if (version?.kind !== 'object') return undefined;
     // The expiry may be the reason for the restore of a bucket.
     const { deleteAtS: _, ...lasting } = info;
+    const { scope, memory } = this.choice;
+    // A body of one chunk loses nothing if its copy starts again.
+    const attempt = info.size > chunkBytes ? this.choice.attempt : undefined;
     return {
-      info: {
-        ...(this.scope === 'cloud' ? info : lasting),
-        system: withoutEncryption(info.system),
-      },
+      info: { ...(scope === 'cloud' ? info : lasting), system: withoutEncryption(info.system) },
       storedFields:
         currentUntilUs === undefined
           ? info.system
           : { ...info.system, [currentUntilField]: String(currentUntilUs) },
       isEncrypted: false,
       hasMd5Etag: false,
-      read: (offset, length) => fromSource(body ? backup.read(body, { offset, length }) : []),
+      read: (offset, length) =>
+        fromSource(body ? backup.read(body, { offset, length, memory, attempt }) : []),
     };
   }
 
   private async *entries(range: SourceRange): AsyncGenerator<SourceEntry, void> {
     const { prefix, delimiter, marker, versions } = range;
     const backup = await this.open();
-    const base = bucketKey(this.bucket);
-    // The byte 1 passes a name's versions, and for the empty name the bucket's own entry.
-    let from: string | undefined = compareUtf8(marker, prefix) < 0 ? prefix : `${marker}\u0001`;
+    const base = bucketKey(this.choice.bucket);
+    const selected = selectedPrefix(this.choice);
+    const scanned = selected.startsWith(prefix) ? selected : prefix;
+    if (!scanned.startsWith(selected)) return;
+    // The byte 1 passes a name's versions.
+    let from: string | undefined = `${marker}\u0001`;
+    if (compareUtf8(from, scanned) < 0) from = scanned;
     while (from !== undefined) {
-      const { value } = await backup.index.scan(base + prefix, base + from).next();
-      if (!value) return;
-      const { name } = parseObjectKey(value[0]);
-      const entries = summariesOf(name, await backup.historyOf(this.bucket, name), versions);
-      const cut = delimiter && entries.length > 0 ? name.indexOf(delimiter, prefix.length) : -1;
-      const folder = name.slice(0, cut + delimiter.length);
-      yield* cut < 0 ? entries : [{ prefix: folder }];
-      from = cut < 0 ? `${name}\u0001` : afterPrefix(folder);
+      const keys: AsyncIterable<[string, History]> = backup.keys(base + scanned, base + from);
+      from = undefined;
+      for await (const [name, history] of keys) {
+        const entries = summariesOf(name, history, versions);
+        const cut = delimiter && entries.length > 0 ? name.indexOf(delimiter, prefix.length) : -1;
+        const folder = name.slice(0, cut + delimiter.length);
+        yield* cut < 0 ? entries : [{ prefix: folder }];
+        if (cut < 0) continue;
+        from = afterPrefix(folder);
+        break;
+      }
     }
   }
 }
@@ -196,7 +261,9 @@ function summariesOf(name: string, history: History, hasVersions: boolean): Sour
 
 /** A missing file must never look like a missing object. */
 function asSourceFailure(cause: unknown): never {
-  throw isFailure(cause) ? sourceFailure(messageOf(cause), { cause }) : cause;
+  throw isFailure(cause)
+    ? sourceFailure(messageOf(cause), { cause, facts: { isOutage: isOutage(cause) } })
+    : cause;
 }
 
 async function* fromSource<T>(items: AsyncIterable<T> | Iterable<T>): AsyncGenerator<T, void> {

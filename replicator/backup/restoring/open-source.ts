@@ -8,6 +8,7 @@ import { recordDamage } from '../damage-recorder.ts';
 import { readManifest } from '../repository/manifests.ts';
 import { withLoss } from '../schedule.ts';
 import { BackupSource, OpenBackup } from './backup-source.ts';
+import { throughOutages } from './outages.ts';
 import { parseSourceName } from './source-name.ts';
 
 const openMax = 4;
@@ -19,7 +20,7 @@ export function withBackupSources(
   parts: Pick<CloudParts, 'objects' | 'openStore'> & { readonly secret: Buffer },
   openOther: ImportHost['open'],
 ): ImportHost['open'] {
-  const { clock, random } = parts.objects.internals.context;
+  const { clock, random, log } = parts.objects.internals.context;
   const records = backupRecords(parts.objects.records, parts.secret, random);
   const opened = new LRUCache<string, { atMs: number; open: () => Promise<OpenBackup> }>({
     max: openMax,
@@ -29,7 +30,8 @@ export function withBackupSources(
   return (request) => {
     const named = parseSourceName(request.source);
     if (named === undefined) return openOther(request);
-    let known = opened.get(request.source);
+    const backup = `${named.repositoryId} ${named.id}`;
+    let known = opened.get(backup);
     if (known === undefined || clock.monotonicMs() - known.atMs > openMsMax) {
       const open = onceSuccessful(async () => {
         const access = await records.source(named.repositoryId).find();
@@ -44,9 +46,12 @@ export function withBackupSources(
         });
       });
       known = { atMs: clock.monotonicMs(), open };
-      opened.set(request.source, known);
+      opened.set(backup, known);
     }
     const [account = '', name = ''] = request.bucket.split('/');
-    return new BackupSource(known.open, { account, name }, named.scope);
+    const { signal } = request;
+    const attempt = signal && throughOutages({ clock, random, signal });
+    const bucket = { account, name };
+    return new BackupSource(known.open, { ...named, bucket, memory: log.memory, attempt });
   };
 }

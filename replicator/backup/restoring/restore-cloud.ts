@@ -10,6 +10,7 @@ import { readManifest } from '../repository/manifests.ts';
 import { isUnreadable } from '../repository/unreadable-files.ts';
 import { addFinding, type RestoreOrder } from '../schemas.ts';
 import { bucketsOf, volumesOf } from './contents.ts';
+import { isOutage, patientStore } from './outages.ts';
 import { restoreBucket } from './restore-bucket.ts';
 import { sourceName } from './source-name.ts';
 
@@ -39,7 +40,7 @@ export async function restoreBuckets(parts: CloudParts, { access, id }: RestoreO
       continue;
     }
     await restoreBucket(parts, bucket, {
-      source: sourceName(access.id, id, 'cloud'),
+      source: sourceName(access.id, id, { scope: 'cloud' }),
       to: bucket,
     }).catch((error: unknown) => {
       // Its import has ended during an earlier attempt.
@@ -53,10 +54,19 @@ export async function restoreVolumes(parts: CloudParts, order: RestoreOrder, sig
   try {
     await copyVolumes(parts, order, signal);
   } catch (cause) {
-    const error = messageOf(cause);
-    if (!signal.aborted) await parts.records.restore.update((one) => one && { ...one, error });
+    if (!signal.aborted) await recordObstacle(parts, cause);
     throw cause;
   }
+}
+
+/** Without a cause, the restore goes on. */
+function recordObstacle({ records }: CloudParts, cause?: unknown): Promise<void> {
+  return records.restore.update((present) => {
+    if (present === undefined) return undefined;
+    const { error: _, isOutage: _was, ...rest } = present;
+    if (cause === undefined) return rest;
+    return { ...rest, error: messageOf(cause), isOutage: isOutage(cause) };
+  });
 }
 
 /** A volume whose backup is unusable is reported. One that fails otherwise is deferred. */
@@ -68,7 +78,11 @@ async function copyVolumes(parts: CloudParts, order: RestoreOrder, signal: Abort
   const repository = openRepository(parts, access, signal);
   const index = new IndexReader(repository, (await readManifest(repository, order.id)).branches);
   delete restore.error;
+  delete restore.isOutage;
   await records.restore.update(() => restore);
+  const { clock, random } = parts.objects.internals.context;
+  const onChange = (outage?: Failure) => recordObstacle(parts, outage);
+  const store = patientStore(repository.volumeStore(), { clock, random, signal, onChange });
   const deferred = new Set(restore.deferred);
   const damage: Failure[] = [];
   let obstacle: Failure | undefined;
@@ -78,7 +92,7 @@ async function copyVolumes(parts: CloudParts, order: RestoreOrder, signal: Abort
       if (deferred.size >= deferredMax && obstacle !== undefined) break;
       restore.cursor = volume.key;
     } else if (!deferred.delete(volume.key)) continue;
-    const failure = await tryVolume(parts, { store: repository.volumeStore(), signal }, volume);
+    const failure = await tryVolume(parts, { store, signal }, volume);
     if (failure === undefined || !defer(parts, restore, { failure, isFirst })) {
       if (failure !== undefined) addFinding(restore.failures, failure.message);
       restore.volumesLeft -= 1;

@@ -6,14 +6,31 @@ const prefix = '@backup';
 
 export type RestoreScope = 'cloud' | 'bucket';
 
-export const sourceName = (repositoryId: string, id: string, scope: RestoreScope): string =>
-  `${prefix}/${repositoryId}/${id}/${scope}`;
+/** The keys that are restored. Without either field, all. */
+export interface Selection {
+  readonly key?: string | undefined;
+  readonly prefix?: string | undefined;
+}
+
+export function sourceName(
+  repositoryId: string,
+  id: string,
+  { scope, key, prefix: start }: Selection & { readonly scope: RestoreScope },
+): string {
+  const selection = key !== undefined ? `/key/${key}` : start ? `/prefix/${start}` : '';
+  return `${prefix}/${repositoryId}/${id}/${scope}${selection}`;
+}
 
 export function parseSourceName(source: string) {
-  const [kind, repositoryId = '', id = '', last] = source.split('/');
+  const [kind, repositoryId = '', id = '', last, by, ...rest] = source.split('/');
   const scope: RestoreScope = last === 'cloud' ? last : 'bucket';
-  return kind === prefix ? { repositoryId, id, scope } : undefined;
+  const selection: Selection = by === undefined ? {} : { [by]: rest.join('/') };
+  return kind === prefix ? { repositoryId, id, scope, ...selection } : undefined;
 }
+
+/** What the index keys of the selected versions begin with, after their bucket's. */
+export const selectedPrefix = ({ key, prefix: start = '' }: Selection): string =>
+  key === undefined ? start : `${key}\0`;
 
 /** The buckets that the restore of the cloud has left incomplete on request. */
 export async function listCancelledBuckets({ imports }: CloudParts): Promise<string[]> {

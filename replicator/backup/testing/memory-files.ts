@@ -31,6 +31,12 @@ export function memoryFiles(files: Map<string, Buffer>): FileStore {
       }
       return [...children.values()];
     },
+    async *pages({ prefix, startAfter = '' }) {
+      const names = [...files.keys()].filter((one) => one.startsWith(prefix) && one > startAfter);
+      const all = names.sort().map((name) => ({ name, bytes: files.get(name)?.length ?? 0 }));
+      do yield all.splice(0, 1_000);
+      while (all.length > 0);
+    },
   };
 }
 
@@ -46,6 +52,8 @@ export const partsOfProject = (project: string) =>
     withControlArchive: (write) => write(Readable.from([Buffer.from('control plane')])),
     volumes: {
       findNext: async () => undefined,
+      serverDisks: async () => [],
+      pinTogether: noVolume,
       backUp: noVolume,
       verify: noVolume,
       restore: noVolume,

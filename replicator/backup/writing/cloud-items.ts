@@ -94,7 +94,10 @@ export async function* volumeItems(
   }
 }
 
-async function bucketItem(context: ObjectContext, container: Container): Promise<Item> {
+export async function bucketItem(
+  context: ObjectContext,
+  container: Container,
+): Promise<Item & { readonly kind: 'bucket' }> {
   const { createdUs, policy, metadata, system } = container;
   const ownsName = (await findNameOwner(context, container.name)) === container.account;
   return {
@@ -108,14 +111,15 @@ async function bucketItem(context: ObjectContext, container: Container): Promise
   };
 }
 
-async function* versionItems(
+export async function* versionItems(
   context: ObjectContext,
   container: Container,
-  start: { readonly name: string; readonly order: string },
-): AsyncGenerator<Item, void> {
+  start: { readonly name: string; readonly order: string; readonly prefix?: string },
+): AsyncGenerator<Item & VersionItem, void> {
+  const { prefix = '' } = start;
   let { name, order } = start;
   for (let [more, count] = [true, 0]; more; ) {
-    const request = { nameMarker: name, versionMarker: order, limit: pageRows };
+    const request = { prefix, nameMarker: name, versionMarker: order, limit: pageRows };
     const page = await listVersionRows(context, container, request);
     for (const { row, isTop: isLatest } of page.entries) {
       count = row.info.name === name ? count + 1 : 1;

@@ -10,6 +10,7 @@ import { verifyBody } from '../verify-backup.ts';
 import type { Planned } from './batches.ts';
 import { BodyWriter } from './body-writer.ts';
 import type { VersionItem } from './cloud-items.ts';
+import type { PinOf } from './server-pins.ts';
 
 export interface Writing extends CloudParts {
   readonly repository: Repository;
@@ -19,6 +20,7 @@ export interface Writing extends CloudParts {
   readonly isTrusted: boolean;
   readonly signal: AbortSignal;
   readonly failures: Findings;
+  readonly pinOf: PinOf;
   /** Called for damage in an earlier backup. */
   readonly onDamage: (damage?: Failure) => void;
 }
@@ -86,6 +88,7 @@ async function storeItem(storing: Storing, planned: Planned): Promise<Entry | un
     const volume = await storing.volumes.backUp(work, {
       id: item.id,
       backupId: storing.generation,
+      pinned: storing.pinOf(item),
       isTrusted: storing.isTrusted && old !== undefined && !old.isCarried,
       onDamage: storing.onDamage,
     });

@@ -3,28 +3,33 @@
  *
  * 1. Continue the draft if it follows the newest backup. Otherwise start one with the control
  *    plane, so that all that its database names is in the backup, unless it is deleted meanwhile.
- * 2. Write the leaves in order, each after its bodies, and save the draft from time to time.
- * 3. Write the manifest, if the newest backup is still the same.
+ *    Then pin the volumes of each server together.
+ * 2. Write a few leaves at a time, each after its bodies. Add them to the draft in order, and save
+ *    that from time to time.
+ * 3. Make the large objects whole.
+ * 4. Write the manifest, if the newest backup is still the same.
  */
 import { type Static, Type } from 'typebox';
 import { Compile } from 'typebox/compile';
-import { assert, compareUtf8, Failure, randomHex } from '#common';
+import { assert, compareUtf8, Failure, randomHex, readAhead } from '#common';
 import type { Protection } from '../backup-records.ts';
 import type { CloudParts } from '../cloud-parts.ts';
 import { damageRecorder } from '../damage-recorder.ts';
-import type { Keyed } from '../repository/entries.ts';
+import { chunkBytes } from '../repository/bodies.ts';
 import { writeIndexFile } from '../repository/index-files.ts';
 import { IndexNode, IndexReader } from '../repository/index-reader.ts';
 import { listBackupIds, Manifest, manifestPath, readManifest } from '../repository/manifests.ts';
 import { generationAfter, type Repository, unlessDamaged } from '../repository/repository.ts';
 import { checkWriter } from '../repository/writer.ts';
 import { withLoss, withOlderLoss } from '../schedule.ts';
-import { addFinding, type BackupSummary, noFindings } from '../schemas.ts';
+import { addFinding, addFindings, type BackupSummary, noFindings } from '../schemas.ts';
 import { type Batch, batchBytesMax, batchesOf } from './batches.ts';
 import { BodyWriter } from './body-writer.ts';
 import { cloudItems } from './cloud-items.ts';
+import { completeLargeObjects, isLargeObject } from './large-objects.ts';
+import { pinFinder, pinGroups, serverGroups } from './server-pins.ts';
 import { storeBatch, type Writing } from './store-batch.ts';
-import { writeLeaf } from './write-leaf.ts';
+import { countEntries, writeLeaf } from './write-leaf.ts';
 
 export interface BackupRun extends Protection {
   readonly repository: Repository;
@@ -38,6 +43,10 @@ const Draft = Type.Object({
   position: Type.Object({ key: Type.String(), containerId: Type.String() }),
   /** Those that are in no branch yet. */
   leaves: Type.Array(IndexNode),
+  /** The volumes that are pinned with others of their server. */
+  pinned: Type.Optional(Type.Array(Type.String())),
+  /** The key of the first large object in each leaf that has any. */
+  largeObjects: Type.Optional(Type.Array(Type.String())),
 });
 type Draft = Static<typeof Draft>;
 
@@ -45,6 +54,8 @@ const draftFile = Compile(Draft);
 const draftName = 'draft';
 const saveEveryMs = 30_000;
 const branchLeavesMax = 512;
+/** One is read while the next is sent and a third waits for its index. */
+const leavesInFlightMax = 3;
 
 /** Yields its counts after each leaf. */
 export async function* writeBackup(
@@ -65,9 +76,18 @@ export async function* writeBackup(
   const { manifest, position } = draft;
   const { summary } = manifest;
   const { failures } = summary;
+  const excluded = new Set(plan.excluded.map(({ id }) => id));
+  const groups = position.key === '' ? await serverGroups(parts, excluded) : [];
+  if (groups.length > 0) {
+    // Saved first, so that a repeat finds these pins instead of taking more.
+    draft.pinned = groups.flat();
+    await repository.writeJson(draftName, draft);
+    await pinGroups(parts, groups, summary);
+  }
+  const pinOf = pinFinder(draft.pinned ?? [], summary);
   const { parent, isTrusted, onDamage, flush } = await openParent(parts, run, manifest);
-  const writing = { ...parts, ...run, generation, isTrusted, onDamage, failures };
-  const items = cloudItems(parts, position, new Set(plan.excluded.map(({ id }) => id)));
+  const writing = { ...parts, ...run, generation, isTrusted, onDamage, failures, pinOf };
+  const items = cloudItems(parts, position, excluded);
   const batches = batchesOf(items, {
     index: new IndexReader(repository, parent?.branches ?? [], { needsBoth: true }),
     from: position.key,
@@ -76,8 +96,8 @@ export async function* writeBackup(
   });
   const sentBefore = summary.sentBytes;
   let [savedMs, savedBytes] = [clock.monotonicMs(), 0];
-  for await (const batch of batches) {
-    await addLeaf(writing, draft, batch).finally(flush);
+  for await (const leaf of storeLeaves(writing, batches, flush)) {
+    addLeaf(draft, leaf);
     if (draft.leaves.length >= branchLeavesMax) await closeBranch(writing, draft);
     summary.sentBytes = sentBefore + repository.sentBytes;
     const unsavedBytes = repository.sentBytes - savedBytes;
@@ -89,6 +109,9 @@ export async function* writeBackup(
     yield summary;
   }
   await closeBranch(writing, draft);
+  await completeLargeObjects(writing, { ...manifest, plan }, draft.largeObjects ?? []).finally(
+    flush,
+  );
   await checkWriter(repository, writer);
   if ((await listBackupIds(repository)).at(-1) !== newest) throw overtaken();
   // Two members may finish one draft. Neither manifest must replace the other.
@@ -149,24 +172,39 @@ async function startDraft(
   };
 }
 
-async function addLeaf(writing: Writing, draft: Draft, { planned, base }: Batch): Promise<void> {
+async function* storeLeaves(
+  writing: Writing,
+  batches: AsyncIterable<Batch>,
+  flush: () => Promise<void>,
+) {
+  const { memory } = writing.objects.internals.context.log;
+  const limits = { inFlightMax: leavesInFlightMax, memory, bytesOf: () => chunkBytes };
+  const leaves = readAhead(batches, limits, (batch) => storeLeaf(writing, batch).finally(flush));
+  // An interrupted job never asks for the next leaf.
+  writing.signal.addEventListener('abort', () => void Promise.allSettled([leaves.return()]));
+  yield* leaves;
+  writing.signal.throwIfAborted();
+}
+
+async function storeLeaf(writing: Writing, { planned, base }: Batch) {
+  const failures = noFindings();
+  const entries = await storeBatch({ ...writing, failures }, planned);
+  return { planned, entries, failures, files: await writeLeaf(writing, entries, base) };
+}
+
+function addLeaf(draft: Draft, leaf: Awaited<ReturnType<typeof storeLeaf>>): void {
   const { summary } = draft.manifest;
-  for (const { item } of planned) {
+  for (const { item } of leaf.planned) {
     // Invariant: a restore finds an entry by its place in the order.
     assert(compareUtf8(draft.position.key, item.key) < 0, 'the keys of a backup ascend');
     draft.position = { key: item.key, containerId: item.containerId };
     if (item.omission) addFinding(summary.omissions, item.omission);
   }
-  const entries = await storeBatch(writing, planned);
-  draft.leaves.push({ last: draft.position.key, files: await writeLeaf(writing, entries, base) });
-  count(summary, entries);
-}
-
-function count(summary: BackupSummary, entries: readonly Keyed[]): void {
-  for (const [, { bucket, volume, body }] of entries) {
-    summary[bucket ? 'buckets' : volume ? 'volumes' : 'objects'] += 1;
-    summary.objectBytes += body?.size ?? 0;
-  }
+  draft.leaves.push({ last: draft.position.key, files: leaf.files });
+  const [large] = leaf.entries.find(isLargeObject) ?? [];
+  if (large !== undefined) draft.largeObjects = [...(draft.largeObjects ?? []), large];
+  addFindings(summary.failures, leaf.failures);
+  countEntries(summary, leaf.entries);
 }
 
 async function closeBranch({ repository, generation }: Writing, draft: Draft): Promise<void> {

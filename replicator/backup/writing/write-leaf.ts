@@ -1,6 +1,7 @@
 /** Writes a leaf as the changes to one of its parent, or else whole. */
 import type { Entry, Keyed } from '../repository/entries.ts';
 import { writeIndexFile } from '../repository/index-files.ts';
+import type { BackupSummary } from '../schemas.ts';
 import type { OldLeaf } from './batches.ts';
 import type { Writing } from './store-batch.ts';
 
@@ -11,7 +12,7 @@ const filesMin = 8;
 export async function writeLeaf(
   { repository, generation }: Writing,
   entries: readonly Keyed[],
-  base: OldLeaf | undefined,
+  base: Pick<OldLeaf, 'files' | 'entries'> | undefined,
 ): Promise<string[]> {
   const keys = new Set(entries.map(([key]) => key));
   const changes: (readonly [string, Entry | null])[] = entries.filter(
@@ -25,4 +26,12 @@ export async function writeLeaf(
     below.length >= filesMin + repository.random.below(filesMin);
   const file = await writeIndexFile(repository, generation, isWhole ? entries : changes);
   return isWhole ? [file] : [...below, file];
+}
+
+/** A `sign` of -1 takes them out of the counts. */
+export function countEntries(summary: BackupSummary, entries: readonly Keyed[], sign = 1): void {
+  for (const [, { bucket, volume, body }] of entries) {
+    summary[bucket ? 'buckets' : volume ? 'volumes' : 'objects'] += sign;
+    summary.objectBytes += sign * (body?.size ?? 0);
+  }
 }

@@ -6,7 +6,8 @@
  * 3. `comparing` compares both listings and corrects the copies. It repeats until it finds no
  *    difference.
  * 4. `verifying` lists folder by folder, and also compares each object's fields. A difference leads
- *    back to step 3; without one the import is completed.
+ *    back to step 3; without one the import is completed. A fixed source, such as a backup, needs
+ *    only step 3.
  * 5. An import with peers goes on `verifying` until all have had a common last pass. Peers are the
  *    imports of a migration, which completes them itself, or of a Swift container and its segments.
  *    It rests between passes while a peer is not verified, which would otherwise lack the slots.
@@ -30,6 +31,7 @@ import {
   type ContainerService,
   type ImportStatus,
   importingField,
+  isSourceOutage,
 } from '#objects';
 import {
   ActiveImport,
@@ -55,6 +57,8 @@ const retryMs = 5_000;
 interface JobParts extends ImportParts {
   readonly containers: ContainerService;
   readonly slots: Gate;
+  /** The passes over fixed sources take turns, because each reads ahead. */
+  readonly turns: Gate;
   /** The other active imports that end with this one. `recent` is up to a few seconds old. */
   peersOf(own: ImportStatus, age: 'current' | 'recent'): Promise<readonly ImportStatus[]>;
 }
@@ -155,9 +159,12 @@ export class ImportJob {
     };
     for (;;) {
       const startedMs = clock.monotonicMs();
+      let isFixed = false;
       try {
         const active = new ActiveImport(parts, this.container, signal);
-        await runPass({ active, progress, throttle, signal, slots: parts.slots });
+        const run = () => runPass({ active, progress, throttle, signal, slots: parts.slots });
+        isFixed = active.source.isFixed === true;
+        await (isFixed ? parts.turns.within(run) : run());
       } catch (error) {
         if (signal.aborted || !isFailure(error)) throw error;
         if (progress.error === '')
@@ -166,6 +173,7 @@ export class ImportJob {
             'the import is stalled',
           );
         progress.error = messageOf(error);
+        progress.isOutage = isSourceOutage(error);
         await this.pause(Number(error.facts.retryAfterMs ?? 0), signal);
         continue;
       }
@@ -175,7 +183,7 @@ export class ImportJob {
       const { startedUs } = pass;
       const isEqual = pass.differences + pass.failed === 0 && !follows && startedUs !== undefined;
       if (!isEqual) delete progress.verifiedUs;
-      else if (phase === 'verifying')
+      else if (phase === 'verifying' || (isFixed && phase === 'comparing'))
         progress.verifiedUs = Math.min(progress.verifiedUs ?? Infinity, startedUs);
       const isVerified = progress.verifiedUs !== undefined;
       progress.phase = nextPhase(progress, follows);

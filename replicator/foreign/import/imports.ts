@@ -36,6 +36,7 @@ import { ImportJob, workOf } from './import-job.ts';
 
 /** For all imports of this process together. */
 const keysInFlightMax = 16;
+const turnsInFlightMax = 4;
 const keysWaitingMax = 100_000;
 const sharedListMs = 3_000;
 
@@ -46,6 +47,11 @@ export class Imports {
   private readonly slots = new Gate({
     name: 'import',
     inFlightMax: keysInFlightMax,
+    waitingMax: keysWaitingMax,
+  });
+  private readonly turns = new Gate({
+    name: 'restore',
+    inFlightMax: turnsInFlightMax,
     waitingMax: keysWaitingMax,
   });
   private readonly closing = new AbortController();
@@ -208,8 +214,8 @@ export class Imports {
   }
 
   private async run(target: ContainerName): Promise<void> {
-    const { parts, containers, slots } = this;
-    const shared = { containers, slots, peersOf: this.peersOf.bind(this) };
+    const { parts, containers, slots, turns } = this;
+    const shared = { containers, slots, turns, peersOf: this.peersOf.bind(this) };
     const container = await readContainer(parts.context, target);
     if (container !== undefined && isImporting(container))
       return await new ImportJob({ ...parts, ...shared }, container).run(this.closing.signal);

@@ -1,7 +1,7 @@
 /** One pass over the keys of the source and of the container, from the cursor on. */
 import { compareUtf8, type Gate, inParallel, isFailure, messageOf } from '#common';
 import { requestedDelayMs } from '#common/http/retry-after';
-import { sourceFailure, sourceFailureCode } from '#objects';
+import { isSourceOutage, sourceFailure, sourceFailureCode } from '#objects';
 import {
   type ActiveImport,
   type ImportProgress,
@@ -15,6 +15,7 @@ import {
   type Throttle,
   walkedPages,
 } from '#objects/for-replicator';
+import { withBodies } from './with-bodies.ts';
 
 export interface Pass {
   readonly active: ActiveImport;
@@ -34,18 +35,24 @@ const textMax = 1_024;
 
 export async function runPass(pass: Pass): Promise<void> {
   const { active, progress } = pass;
+  pass.signal.throwIfAborted();
   if (progress.cursor === '') progress.pass.startedUs = active.context.clock.nowUs();
   const range = { prefix: '', delimiter: '', marker: progress.cursor, limit: pageMax };
   const list = progress.phase === 'verifying' ? walkedPages : sourcePages;
+  const listed = sourceKeys(active, range, list);
   // A source's pages may be too small to fill the slots.
   const keys: SourceKey[] = [];
-  for await (const page of sourceKeys(active, range, list)) {
+  for await (const page of progress.phase === 'copying' ? withBodies(active, listed) : listed) {
     keys.push(...page.filter((key) => key.prefix === undefined));
-    while (keys.length >= batchMax) await runBatch(pass, keys.splice(0, batchMax));
+    while (keys.length >= batchMax || keys.some(isFetched))
+      await runBatch(pass, keys.splice(0, batchMax));
   }
   if (keys.length > 0) await runBatch(pass, keys);
   await runBatch(pass, []);
 }
+
+/** Such a key holds memory, and must not wait for others. */
+const isFetched = ({ history }: SourceKey): boolean => history.some(({ fetched }) => fetched);
 
 /** Without keys, it covers the local names after the source's last. */
 async function runBatch(pass: Pass, keys: readonly SourceKey[]): Promise<void> {
@@ -69,6 +76,7 @@ async function runBatch(pass: Pass, keys: readonly SourceKey[]): Promise<void> {
   progress.pass = tally;
   progress.cursor = keys.at(-1)?.name ?? progress.cursor;
   progress.error = '';
+  delete progress.isOutage;
 }
 
 function count(tally: PassCounts, history: SourceKey['history']): void {
@@ -113,7 +121,7 @@ async function reconcileInto(
     tally.differences += outcome.differences;
     tally.superseded += outcome.superseded;
   } catch (error) {
-    if (!isFailure(error)) throw error;
+    if (!isFailure(error) || isSourceOutage(error)) throw error;
     if (error.code !== sourceFailureCode && error.kind !== 'invalid' && error.kind !== 'conflict')
       throw error;
     // A source also sends `Retry-After` for one damaged object, which must not block later keys.

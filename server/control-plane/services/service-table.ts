@@ -59,6 +59,7 @@ export const serviceTable: { readonly [Name in ServiceName]: ServiceEntry<Name> 
       ...named('volume', 'attach', 'attachments', 'detach', 'export', 'adopt', 'clear-export-list'),
       ...named('volume', 'release'),
       'tenant-volume-list',
+      'server-disk-list',
     ],
   },
   compute: {

@@ -99,18 +99,22 @@ export const open: OpenService<'volume'> = async (parts) => {
       };
     },
     apis: { '/volume': blockStorage.service },
-    calls: volumeCalls({
-      gateway,
-      records,
-      objects,
-      identity,
-      admin,
-      folder,
-      endpoints,
-      context,
-      imports: async () => ({ scratch: await scratch(), settings }),
-      images: { volumeOf: async (image) => services.get('image').local.volumeOf(image) },
-    }),
+    calls: {
+      'server-disk-list': async () =>
+        services.isEnabled('host-registry') ? services.get('host-registry').disks.byServer() : [],
+      ...volumeCalls({
+        gateway,
+        records,
+        objects,
+        identity,
+        admin,
+        folder,
+        endpoints,
+        context,
+        imports: async () => ({ scratch: await scratch(), settings }),
+        images: { volumeOf: async (image) => services.get('image').local.volumeOf(image) },
+      }),
+    },
   };
 };
 

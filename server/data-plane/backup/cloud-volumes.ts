@@ -64,9 +64,20 @@ class GatewayVolumes implements CloudVolumes {
     return undefined;
   }
 
+  async serverDisks() {
+    return (await this.parts.control.call('server-disk-list', {}, () => undefined)) as string[][];
+  }
+
+  async pinTogether(ids: readonly string[], pinnedMs: number): Promise<void> {
+    const volumes: string[] = [];
+    for (const id of ids) if ((await this.findReady(id)) !== undefined) volumes.push(id);
+    if (volumes.length > 0)
+      await this.backups.pinTogether(placeOf({ store: noStore }), { volumes, pinnedMs });
+  }
+
   async backUp(
     work: VolumeWork,
-    { id, backupId, isTrusted, onDamage }: Parameters<CloudVolumes['backUp']>[1],
+    { id, backupId, pinned, isTrusted, onDamage }: Parameters<CloudVolumes['backUp']>[1],
   ): Promise<BackedUpVolume | undefined> {
     const volume = await this.findReady(id);
     if (volume === undefined) return undefined;
@@ -76,6 +87,7 @@ class GatewayVolumes implements CloudVolumes {
         volume: id,
         name: backupId,
         whole: true,
+        pinnedMs: pinned?.atMs,
         passphrase: key?.key,
         signal: work.signal,
         onDamage,
@@ -83,7 +95,11 @@ class GatewayVolumes implements CloudVolumes {
       // Even a full backup adopts the data of an unfinished one.
       const earlier = isTrusted ? [] : await this.backups.list(placeOf(work), id);
       const resumes = earlier.at(-1)?.state === 'unfinished';
-      const { prefix, sizeBytes, chain } = await this.backups.create(placeOf(work), request);
+      const { prefix, sizeBytes, chain, isLate } = await this.backups.create(
+        placeOf(work),
+        request,
+      );
+      if (isLate) pinned?.onLate();
       if ((await this.parts.gateway.volumes.get(id)).encryption?.keyId !== key?.id) {
         const message = `The key of volume ${id} changed during its backup. Back up again`;
         throw new Failure('conflict', 'volume-busy', message);
@@ -218,6 +234,10 @@ function recordOf({ name, record }: BackedUpVolume): VolumeRecord {
 
 const refuse = () =>
   Promise.reject(
-    new Failure('bug', 'no-store', 'Releasing a pin must not use the target. Report this as a bug'),
+    new Failure(
+      'bug',
+      'no-store',
+      'Taking or releasing a pin must not use the target. Report this as a bug',
+    ),
   );
 const noStore = { put: refuse, get: refuse, has: refuse, delete: refuse, list: refuse };

@@ -14,6 +14,7 @@ import type { BackupRecords } from '#replicator/backup/backup-records';
 import type { CloudParts } from '#replicator/backup/cloud-parts';
 import { restoreBuckets, restoreVolumes } from '#replicator/backup/restoring/restore-cloud';
 import { RestoreOrder } from '#replicator/backup/schemas';
+import { WaitingTime } from '#replicator/backup/waiting-time';
 import type { Verifier } from '#replicator/verify/index';
 import { targetOpener } from '../../interfaces/backup-target.ts';
 import type { Gateway } from '../../interfaces/gateway.ts';
@@ -37,13 +38,14 @@ export function loadBackups(
   closing: AbortSignal,
 ) {
   const { folder, objects, records, projectIds } = plane;
+  const waiting = new WaitingTime(context.clock);
   const parts: CloudParts = {
     objects,
     records,
     projectIds,
     accountOf,
     volumes: cloudVolumes(plane, context),
-    openStore: targetOpener(context, outgoingGateOf(folder)),
+    openStore: waiting.measuring(targetOpener(context, outgoingGateOf(folder))),
     pinBucket: holdContainer,
     imports: () => plane.imports.load(),
     owners: () => findOwners(plane),
@@ -52,6 +54,7 @@ export function loadBackups(
   const job = new BackupJob(parts);
   return {
     job,
+    waiting,
     calls: backupCalls(parts, job, closing),
     restoreBuckets: () => restoreBuckets(parts, readOrder(folder)),
     restoreVolumes: async (signal: AbortSignal) => {

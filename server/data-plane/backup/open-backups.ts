@@ -38,10 +38,12 @@ export async function openBackups(
   const closing = new AbortController();
   opened.add(() => closing.abort());
   let job: BackupJob | undefined;
+  let waitedMs = () => 0;
   const load = onceSuccessful(async () => {
     const { loadBackups } = await import('./load-backups.ts');
     const loaded = loadBackups({ ...plane, records }, context, closing.signal);
     job = loaded.job;
+    waitedMs = () => loaded.waiting.totalMs;
     return loaded;
   });
   const isRestoring = () => folder.files.existsSync(folder.path(restoringFile));
@@ -75,7 +77,7 @@ export async function openBackups(
     },
     start: (started) => {
       const running = startJob(
-        { name: 'backup', step, progress: () => job?.progress() },
+        { name: 'backup', step, progress: () => job?.progress(), waitedMs: () => waitedMs() },
         { clock, log, isPaused, restRatio: 1, idleMs: pollMs, isPoll: true },
       );
       wake = running.wake;

@@ -109,5 +109,7 @@ export const cloudBackupTable: Readonly<Record<string, Entry<MemoryCloud>>> = {
   'backup-restore-volume': { exempt: 'It finds a record, and restores as `volume-restore` does.' },
   'backup-verify': { exempt: 'The job of `backup-protect` runs it.' },
   'backup-list': readsOnly,
+  'backup-content-list': readsOnly,
+  'backup-object-list': readsOnly,
   'backup-status': readsOnly,
 };

@@ -80,6 +80,7 @@ export const backupTable: Readonly<Record<keyof BackupCalls, Entry<MemoryCloud>>
     ),
     changes: ['volume source', 'snapshot'],
   },
+  pinTogether: { exempt: 'It names the snapshots, and calls `snapshotTogether`.' },
   release: { exempt: 'It only calls `deleteSnapshot`.' },
   verify: readsOnly,
   list: readsOnly,

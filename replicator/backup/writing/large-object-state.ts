@@ -1,0 +1,80 @@
+/** What a Swift large object consists of at one moment. */
+import { isFailure } from '#common';
+import {
+  type ContainerName,
+  dynamicPrefixOf,
+  isDynamic,
+  isManifest,
+  type ObjectService,
+  openSegments,
+  type StoredObject,
+  splitSegmentName,
+} from '#objects';
+
+export interface ObjectName {
+  readonly bucket: ContainerName;
+  readonly name: string;
+}
+
+export interface Part extends ObjectName {
+  /** Of its current version. Absent for a symlink. */
+  readonly modifiedUs?: number;
+}
+
+export interface LargeObjectState {
+  /** The segments, and last the object itself. Empty if it is gone. */
+  readonly parts: readonly Part[];
+  /** Whatever begins so is a segment. */
+  readonly prefix?: ObjectName;
+}
+
+/** Undefined if it was replaced while it was read, so that its segments may have been deleted. */
+export async function findState(
+  objects: ObjectService,
+  object: ObjectName,
+): Promise<LargeObjectState | undefined> {
+  const stored = await findObject(objects, object);
+  if (stored === undefined) return { parts: [] };
+  const { info } = stored;
+  const { account } = object.bucket;
+  const segments = isManifest(info) ? await segmentsOf(objects, account, stored) : [];
+  if ((await findObject(objects, object))?.info.modifiedUs !== info.modifiedUs) return undefined;
+  return {
+    parts: [...segments, { ...object, modifiedUs: info.modifiedUs }],
+    ...(isDynamic(info) && { prefix: nameOf({ account, ...dynamicPrefixOf(info) }) }),
+  };
+}
+
+/** Of an object that the cloud itself cannot assemble, those before the first bad one. */
+async function segmentsOf(service: ObjectService, account: string, manifest: StoredObject) {
+  const parts: Part[] = [];
+  try {
+    for await (const one of openSegments({ service, account, mayRead: () => {} }, manifest)) {
+      const own = nameOf({ account, ...splitSegmentName(one.name) });
+      if (one.at !== undefined) parts.push(own);
+      parts.push({ ...(one.at ? nameOf(one.at) : own), modifiedUs: one.stored.info.modifiedUs });
+    }
+  } catch (error) {
+    if (!isFailure(error)) throw error;
+    if (error.kind !== 'missing' && !['segment-changed', 'row-malformed'].includes(error.code))
+      throw error;
+  }
+  return parts;
+}
+
+const nameOf = (at: Record<'account' | 'container' | 'object', string>): ObjectName => ({
+  bucket: { account: at.account, name: at.container },
+  name: at.object,
+});
+
+async function findObject({ containers, objects }: ObjectService, { bucket, name }: ObjectName) {
+  try {
+    return await objects.get({
+      container: await containers.open(bucket.account, bucket.name),
+      name,
+    });
+  } catch (error) {
+    if (isFailure(error, 'missing')) return undefined;
+    throw error;
+  }
+}

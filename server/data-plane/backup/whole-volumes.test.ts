@@ -1,0 +1,127 @@
+/** The backup job with real volumes: what it asks of the target, and which state it takes. */
+// @slow
+import { assert, expect, test, vi } from 'vitest';
+import { Failure } from '#common';
+import { openRepository } from '#replicator/backup/cloud-parts';
+import { IndexReader } from '#replicator/backup/repository/index-reader';
+import { getManifest } from '#replicator/backup/repository/manifests';
+import { volumesOf } from '#replicator/backup/restoring/contents';
+import {
+  backupFixture,
+  contentOf,
+  emptyCloud,
+} from '../../../block-gateway/testing/backup-fixture.ts';
+import { testAccess } from '../../../replicator/backup/testing/memory-files.ts';
+import { openSite, type Site } from '../../../replicator/backup/testing/site.ts';
+import { adapterOf } from './testing/volume-adapter.ts';
+
+async function protectedCloud(servers: string[][] = []) {
+  const source = await backupFixture({ project: 'a' });
+  const site = openSite();
+  const call = async (name: string) => (name === 'server-disk-list' ? servers : []);
+  Object.assign(site.parts, { volumes: adapterOf(source, { call }) });
+  await site.protect();
+  return { source, site };
+}
+
+async function restoredFrom(site: Site) {
+  const repository = openRepository(site.parts, testAccess);
+  const index = new IndexReader(repository, (await getManifest(repository, {})).branches);
+  const cloud = await emptyCloud();
+  for await (const volume of volumesOf(index, () => assert.fail()))
+    await adapterOf(cloud).restore(
+      { store: repository.volumeStore(), signal: site.signal },
+      volume,
+    );
+  return cloud.volumes;
+}
+
+test('31 unchanged snapshots at most double the requests of a backup', async () => {
+  const requestsWith = async (snapshots: number) => {
+    const { source, site } = await protectedCloud();
+    const contents: string[] = [];
+    for (let number = 0; number < 31; number++) {
+      await source.write(number, 2);
+      if (number < snapshots) await source.volumes.snapshot(source.id, { id: `s${number}` });
+      contents.push(await source.content());
+    }
+    await site.work();
+    await source.clock.advance(1_000);
+    // As a schedule does, although nothing has been written.
+    for (let number = 0; number < Math.min(snapshots, 24); number++) {
+      await source.volumes.deleteSnapshot(source.id, `s${number}`);
+      await source.volumes.snapshot(source.id, { id: `s${number}` });
+      contents[number] = await source.content();
+    }
+    const methods = ['get', 'put', 'has', 'list', 'pages', 'delete'] as const;
+    const spies = methods.map((method) => vi.spyOn(site.store, method));
+    await site.call('backup-run', {});
+    do await site.job.step(site.signal);
+    while (site.job.activity !== undefined);
+    const requests = spies.reduce((sum, { mock }) => sum + mock.calls.length, 0);
+    expect((await site.work()).problems).toEqual([]);
+    const volumes = await restoredFrom(site);
+    for (const [number, content] of contents.slice(0, snapshots).entries())
+      expect(await contentOf(volumes, source.id, `s${number}`)).toBe(content);
+    return requests;
+  };
+  expect(await requestsWith(31)).toBeLessThanOrEqual(2 * (await requestsWith(0)));
+});
+
+async function serverCloud() {
+  const second = 'ffffffff-0000-4000-8000-000000000000';
+  const servers: string[][] = [];
+  const { source, site } = await protectedCloud(servers);
+  const { volumes, id } = source;
+  await source.write(0, 2);
+  await volumes.snapshot(id, { id: 's' });
+  await volumes.create({
+    id: second,
+    name: 'log',
+    project: 'a',
+    from: { volume: id, snapshot: 's' },
+  });
+  servers.push([id, second]);
+  const { put } = site.store;
+  const onManifest = (act: () => Promise<void>) => {
+    site.store.put = async (name, chunks) => {
+      await put(name, chunks);
+      if (!name.endsWith('/manifest')) return;
+      site.store.put = put;
+      await act();
+    };
+  };
+  return { source, site, second, onManifest, content: await source.content() };
+}
+
+test.each(['goes on', 'is interrupted'])(
+  'the volumes of a server are of one instant if the backup %s',
+  async (how) => {
+    const { source, site, second, onManifest, content } = await serverCloud();
+    onManifest(async () => {
+      const { volume, release } = await source.volumes.open(second);
+      await volume.zero(0, volume.sizeBytes).finally(release);
+      await source.write(0, 2);
+      if (how !== 'goes on') throw new Failure('unreachable', 'backup-target-away', 'Down');
+    });
+    await site.work();
+    await site.clock.advance(60_000);
+    expect(await site.work()).toMatchObject({ problems: [], notes: [] });
+    const volumes = await restoredFrom(site);
+    for (const id of [source.id, second]) expect(await contentOf(volumes, id)).toBe(content);
+    expect(await source.volumes.listSnapshots(second)).toMatchObject([
+      { expiresUs: expect.any(Number) },
+    ]);
+  },
+);
+
+test('a volume that has lost the common instant is backed up later, and named', async () => {
+  const { source, site, second, onManifest } = await serverCloud();
+  onManifest(() => site.parts.volumes.release(second));
+  const { problems, notes } = await site.work();
+  expect(problems).toEqual([]);
+  expect(notes).toEqual([expect.stringContaining('lacks volume log as of the same instant')]);
+  expect(await contentOf(await restoredFrom(site), second)).toBe(
+    await contentOf(source.volumes, second),
+  );
+});
