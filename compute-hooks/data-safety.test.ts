@@ -108,6 +108,35 @@ test('a failed resize terminates, and does not revert the root disk', async () =
   expect(cloud.disks.kept.get(bootDisk(id) ?? '')?.snapshots).toEqual(new Set());
 });
 
+test('a reverted resize leaves one disk, which has the former size', async () => {
+  const id = await make();
+  const [before, count] = [cloud.disks.kept.get(bootDisk(id) ?? '')?.sizeBytes, diskIds().length];
+  await act(id, { resize: { flavorRef: '2' } });
+  const grown = bootDisk(id);
+  expect((await act(id, { revertResize: null })).status).toBe('ACTIVE');
+  expect(cloud.disks.kept.get(bootDisk(id) ?? '')).toMatchObject({
+    sizeBytes: before,
+    from: { volume: grown },
+  });
+  expect(diskIds()).toHaveLength(count);
+});
+
+test.each(['disk', 'guest'])('a revert whose %s fails leaves the server one disk', async (part) => {
+  const id = await make();
+  await act(id, { resize: { flavorRef: '2' } });
+  const count = diskIds().length;
+  if (part === 'disk') cloud.disks.failing = refusal;
+  else hypervisor.failing = { call: 'start', failure: refusal };
+  await act(id, { revertResize: null });
+  expect(diskIds()).toHaveLength(count);
+  cloud.disks.failing = undefined;
+  hypervisor.failing = undefined;
+  const { status } = (await cloud.call('member', 'GET', `/servers/${id}`)).body.server;
+  const retry = status === 'ERROR' ? { reboot: { type: 'HARD' } } : { revertResize: null };
+  expect((await act(id, retry)).status).not.toBe('ERROR');
+  expect(diskIds()).toContain(bootDisk(id));
+});
+
 test("a failed creation keeps the user's existing volumes", async () => {
   const uuid = volumes.add('00000000-0000-4000-8000-000000000002', 1, imageId);
   const mapping = { uuid, source_type: 'volume', destination_type: 'volume', boot_index: 0 };

@@ -13,7 +13,7 @@ export interface DiskEngine {
     readonly project: string;
     /** The default is the size of the source. */
     readonly sizeBytes?: number;
-    readonly from?: { readonly volume: string };
+    readonly from?: { readonly volume: string; readonly snapshot?: string };
   }): Promise<{ readonly id: string; readonly sizeBytes: number }>;
   delete(
     id: string,

@@ -231,17 +231,20 @@ describe('several hosts', () => {
     await cloud.close();
   });
 
-  test('a server with a grown disk can migrate after a reverted resize', async () => {
+  test('a server with a grown disk can migrate after a failed resize', async () => {
     const cloud = await startComputeCloud({ hosts: ['one', 'two'] });
     const created = await cloud.call('member', 'POST', '/servers', server('undecided'), '2.93');
     const path = `/servers/${created.body.server.id}`;
     await cloud.settled();
+    const failure = new Failure('conflict', 'refused', 'It does not start');
     for (const [action, status] of [
-      [{ resize: { flavorRef: '2' } }, 'VERIFY_RESIZE'],
-      [{ revertResize: null }, 'ACTIVE'],
+      [{ resize: { flavorRef: '2' } }, 'ERROR'],
+      [{ reboot: { type: 'HARD' } }, 'ACTIVE'],
       [{ migrate: null }, 'VERIFY_RESIZE'],
       [{ confirmResize: null }, 'ACTIVE'],
     ]) {
+      for (const hypervisor of cloud.hypervisors.values())
+        hypervisor.failing = status === 'ERROR' ? { call: 'start', failure } : undefined;
       await cloud.call('admin', 'POST', `${path}/action`, action);
       await cloud.settled();
       expect((await cloud.call('admin', 'GET', path)).body.server.status).toBe(status);

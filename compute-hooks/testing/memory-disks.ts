@@ -17,6 +17,7 @@ export interface MemoryDisks extends DiskEngine {
 
 export function memoryDisks(): MemoryDisks {
   const stored = new Map<string, StoredDisk>();
+  const snapshotSizes = new Map<string | undefined, number>();
   const get = (id: string): StoredDisk => {
     const disk = stored.get(id);
     if (disk !== undefined) return disk;
@@ -25,7 +26,7 @@ export function memoryDisks(): MemoryDisks {
   const engine: MemoryDisks = {
     kept: stored,
     failing: undefined,
-    create: async ({ id, sizeBytes = 0, from }) => {
+    create: async ({ id, from, sizeBytes = snapshotSizes.get(from?.snapshot) ?? 0 }) => {
       if (engine.failing !== undefined) throw engine.failing;
       const created = stored.get(id) ?? {
         from,
@@ -51,6 +52,7 @@ export function memoryDisks(): MemoryDisks {
     },
     snapshot: async (volume, { id = '' }) => {
       get(volume).snapshots.add(id);
+      snapshotSizes.set(id, get(volume).sizeBytes);
     },
     deleteSnapshot: async (volume, snapshot) => {
       get(volume).snapshots.delete(snapshot);

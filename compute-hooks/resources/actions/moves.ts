@@ -27,6 +27,7 @@ import { inTurn } from '../../server-queue.ts';
 import { updateServers } from '../../server-rows.ts';
 import { vmState } from '../../status.ts';
 import type { ServerRow } from '../../tables.ts';
+import { planRevert } from '../../workflows/changes/moves.ts';
 import { requestedFlavor } from '../flavors.ts';
 import { checkDisksFit } from '../servers/server-disks.ts';
 import {
@@ -36,6 +37,7 @@ import {
   lazyValidator,
   refuseState,
   serverInState,
+  startChange,
   withIdleServer,
 } from './action.ts';
 import { setAdminPassword } from './rebuild.ts';
@@ -125,12 +127,21 @@ export async function reschedule(
   return placed;
 }
 
-const onResized = (change: 'confirm-resize' | 'revert-resize', action: string, status: number) =>
-  changeAction(
-    `servers:${change.replace('-', '_')}`,
-    { action, kind: `server.${change}`, change, states: ['resized'] },
-    status,
-  );
+const onResized = (change: 'confirm-resize' | 'revert-resize', action: string) =>
+  ({ action, kind: `server.${change}`, change, states: ['resized'] }) as const;
+
+const reverting = onResized('revert-resize', 'revertResize');
+
+const revertResize: Action = {
+  policy: 'os_compute_api:servers:revert_resize',
+  run: async (core, request, row) => {
+    await withIdleServer(core, request, row, reverting, async (transaction, server) => {
+      const input = await planRevert(core, transaction, server);
+      await startChange(core, transaction, request, server, { ...reverting, input });
+    });
+    return accepted;
+  },
+};
 
 interface Resize {
   readonly flavorRef: string | number;
@@ -162,8 +173,12 @@ export const moveActions: Readonly<Record<string, Action>> = {
       return accepted;
     },
   },
-  confirmResize: onResized('confirm-resize', 'confirmResize', 204),
-  revertResize: onResized('revert-resize', 'revertResize', 202),
+  confirmResize: changeAction(
+    'servers:confirm_resize',
+    onResized('confirm-resize', 'confirmResize'),
+    204,
+  ),
+  revertResize,
   migrate: {
     policy: 'os_compute_api:os-migrate-server:migrate',
     argumentFrom: 56,

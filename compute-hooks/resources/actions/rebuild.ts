@@ -73,7 +73,12 @@ async function newRoot(core: ComputeCore, transaction: Tx, server: ServerRow, im
     checkMinRam(parseFlavor(server.flavor_json), image);
     return undefined;
   }
-  checkImageFits(parseFlavor(server.flavor_json), image);
+  const flavor = parseFlavor(server.flavor_json);
+  // A failed resize leaves a disk that is larger than the flavor's.
+  checkImageFits(
+    { ...flavor, diskGib: flavor.diskGib && Math.max(flavor.diskGib, root.size_gib) },
+    image,
+  );
   const input = { ...swapOf(core, root), isRevert: isSnapshotOf(server, image) };
   return { change: 'rebuild', input: { ...input, ...sourceOf(image) } };
 }

@@ -4,9 +4,9 @@
  */
 
 import { isFailure } from '#common';
-import { findRow, updateRows } from '#core/state';
+import { findRow, findRows, updateRows } from '#core/state';
 import type { ComputeCore, Tx } from '../../core.ts';
-import { type FlavorSpec, quotaAmounts } from '../../guests/flavor-spec.ts';
+import { type FlavorSpec, parseFlavor, quotaAmounts } from '../../guests/flavor-spec.ts';
 import { settleMigration } from '../../moves.ts';
 import { holdQuota } from '../../quotas.ts';
 import { disksOf } from '../../rows.ts';
@@ -16,6 +16,7 @@ import type { Change, ChangeStep } from '../change-server.ts';
 import { ignoreMissing } from '../missing.ts';
 import { gib, removeGuest, startGuest } from '../parts.ts';
 import { claimCurrentHost } from './live-migrate.ts';
+import { checkRunning } from './rebuild.ts';
 
 export interface ResizeOrigin {
   readonly flavor: FlavorSpec;
@@ -99,7 +100,7 @@ export const moveChanges: Readonly<Record<string, Change>> = {
       if (server.mode !== 'resized') return undefined;
       const before = parseBefore(server);
       await removeGuest(core, server);
-      await revertRoot(core, server, before);
+      await revertRoot(core, step, before);
       const returned = await moveBack(core, step, before);
       if (before.power !== 'stopped') await startGuest(core, returned, signal);
       return {
@@ -114,6 +115,11 @@ export const moveChanges: Readonly<Record<string, Change>> = {
         },
       };
     },
+    undo: async (core, { input }) => {
+      await dropUnused(core, input.newVolumeId);
+      await dropUnused(core, input.oldVolumeId);
+    },
+    release: (core, { input }) => dropUnused(core, input.oldVolumeId),
   },
   relocate: {
     run: async (core, { server, input }) => {
@@ -130,18 +136,45 @@ async function setSize(core: ComputeCore, diskId: string, size_gib: number): Pro
   await updateRows(core.db, 'compute_disk', { id: diskId }, { size_gib });
 }
 
-/** As in Nova, writes since the resize are lost. The disk keeps its size: volumes cannot shrink. */
-async function revertRoot(
-  core: ComputeCore,
-  server: ServerRow,
-  before: ResizeOrigin,
-): Promise<void> {
+/** The input of a revert. It names a second volume if the resize has extended the root disk. */
+export async function planRevert(core: ComputeCore, transaction: Tx, server: ServerRow) {
+  const root = (await disksOf(transaction, server.id)).find(({ kind }) => kind === 'root');
+  const hasGrown = parseFlavor(server.flavor_json).diskGib > parseBefore(server).flavor.diskGib;
+  return root !== undefined && hasGrown
+    ? { oldVolumeId: root.volume_id, newVolumeId: core.newId() }
+    : {};
+}
+
+/**
+ * As in Nova, writes since the resize are lost. Volumes cannot shrink, so an extended disk is
+ * replaced by a clone of the snapshot, which has the former size.
+ */
+async function revertRoot(core: ComputeCore, step: ChangeStep, { snapshot }: ResizeOrigin) {
+  const { server, input } = step;
   const root = await rootOf(core, server.id);
-  if (root === undefined) return;
-  await ignoreMissing(() => core.engine.detach(root.volume_id, root.id, { force: true }));
-  await ignoreMissing(() =>
-    core.engine.revert(root.volume_id, { snapshot: before.snapshot }, before.snapshot),
-  );
+  if (root === undefined || root.volume_id === input.newVolumeId) return;
+  const volume = root.volume_id;
+  await ignoreMissing(() => core.engine.detach(volume, root.id, { force: true }));
+  const { newVolumeId: id } = input;
+  // The snapshot is gone if an earlier revert failed after it had rolled the disk back.
+  await ignoreMissing(async () => {
+    if (typeof id !== 'string')
+      return void (await core.engine.revert(volume, { snapshot }, snapshot));
+    const spec = { id, name: `${server.name} ${root.device}`, project: server.project_id };
+    const { sizeBytes } = await core.engine.create({ ...spec, from: { volume, snapshot } });
+    await core.change(async (transaction) => {
+      await checkRunning(transaction, step);
+      const disk = { volume_id: id, size_gib: Math.ceil(sizeBytes / gib) };
+      await updateRows(transaction, 'compute_disk', { id: root.id, volume_id: volume }, disk);
+    });
+  });
+}
+
+/** Deletes a volume of a revert, unless it is a server's disk. */
+async function dropUnused(core: ComputeCore, id: unknown): Promise<void> {
+  if (typeof id !== 'string') return;
+  if ((await findRows(core.db, 'compute_disk', { volume_id: id })).length === 0)
+    await ignoreMissing(() => core.engine.delete(id, { force: true, cascade: true }));
 }
 
 /** Restores the old flavor and host of a server without a guest, and returns its new row. */

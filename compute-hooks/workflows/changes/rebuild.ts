@@ -79,8 +79,11 @@ async function swapRoot(transaction: Tx, from: DiskRow, to: RootSource): Promise
   return numUpdatedRows === 1n;
 }
 
-/** A paused controller may resume after its rebuild has ended, and must then replace nothing. */
-async function checkRunning(transaction: Tx, { server, operation }: ChangeStep): Promise<void> {
+/** A paused controller may resume after its operation has ended, and must then replace nothing. */
+export async function checkRunning(
+  transaction: Tx,
+  { server, operation }: ChangeStep,
+): Promise<void> {
   if ((await findServer(transaction, server.id))?.operation_id !== operation.id)
     throw superseded(server.id);
 }
@@ -89,7 +92,7 @@ const superseded = (serverId: string) =>
   new Failure(
     'conflict',
     'rebuild-superseded',
-    'Another operation changed the server during the rebuild. Check its status and retry',
+    'Another operation changed the server while its disk was being replaced. Check its status and retry',
     {
       facts: { serverId },
     },
