@@ -1,7 +1,8 @@
 /** Deletes soft-deleted servers and undo points whose retention time has passed. */
 import { ownerOf } from '../availability/eligibility.ts';
 import type { ComputeCore, Db, Tx } from '../core.ts';
-import { beginDelete, softDeleteMs } from '../resources/servers/servers.ts';
+import { beginDelete } from '../resources/servers/servers.ts';
+import { softDeleteMs } from '../soft-delete.ts';
 import { deleteExpiredUndoPoints } from '../undo-points.ts';
 
 const atOnceMax = 100;

@@ -285,7 +285,10 @@ async function makeAll(core: ComputeCore, request: Request, plan: Plan): Promise
     const disks: DiskRequest[][] = [];
     try {
       // Volumes are created first, so that the transaction does not wait for another service.
-      for (let at = 0; at < count; at++) disks.push(await withVolumes(core, request, plan.disks));
+      for (let at = 0; at < count; at++) {
+        const serverName = nameOf(plan.spec, at, count);
+        disks.push(await withVolumes(core, request, { disks: plan.disks, serverName }));
+      }
       return await core.changeOf(plan.projectId, async (transaction) => {
         const created: ServerRow[] = [];
         let hosts = await hostViews(core, transaction);
@@ -315,6 +318,9 @@ async function refuseUnknownTarget(core: ComputeCore, plan: Plan): Promise<void>
   const known = await findRow(core.db, 'compute_aggregate', { zone: plan.zone }, ['id']);
   if (known === undefined) throw refused('The requested availability zone is not available');
 }
+
+const nameOf = ({ name }: Plan['spec'], at: number, count: number): string =>
+  count > 1 ? `${name.trim()}-${at + 1}` : name.trim();
 
 interface Making {
   readonly plan: Plan;
@@ -415,8 +421,7 @@ function rowOf(core: ComputeCore, plan: Plan, at: number, count: number): Server
   const { spec, flavor, image, key } = plan;
   const id = core.newId();
   const now = core.clock.nowUs();
-  const plain = spec.name.trim();
-  const name = count > 1 ? `${plain}-${at + 1}` : plain;
+  const name = nameOf(spec, at, count);
   return {
     id,
     project_id: plan.projectId,

@@ -54,6 +54,7 @@ export interface DiskRequest {
 }
 
 export interface NewVolume {
+  readonly name?: string;
   readonly size?: number;
   readonly imageRef?: string;
   readonly snapshot_id?: string;

@@ -12,6 +12,7 @@ import { parseFlavor } from '../../guests/flavor-spec.ts';
 import { driverOfServer } from '../../hosts/driver-choice.ts';
 import { isUp } from '../../hosts/host-views.ts';
 import type { ServerPort } from '../../neighbours.ts';
+import { restorableUntilUs } from '../../soft-delete.ts';
 import { isBroken, powerState, serverStatus, taskState, vmState } from '../../status.ts';
 import type { DiskRow, ServerRow } from '../../tables.ts';
 
@@ -114,6 +115,9 @@ export function serverDetail(
         'pileus:driver': row.driver,
         'pileus:capabilities': facts.capabilities,
       }),
+    ...(minor >= 93 &&
+      row.mode === 'soft-deleted' &&
+      !isDeleted && { 'pileus:restorable_until': isoSeconds(restorableUntilUs(core, row)) }),
     'OS-DCF:diskConfig': row.disk_config,
     ...(withProgress.has(serverStatus(row)) ? { progress: progressOf(core, row) } : {}),
     'OS-EXT-AZ:availability_zone': row.host === null ? '' : (row.zone ?? core.settings.zone),

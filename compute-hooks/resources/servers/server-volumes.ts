@@ -10,16 +10,18 @@ const version = 'volume 3.59';
 export async function withVolumes(
   core: ComputeCore,
   request: Request,
-  disks: readonly DiskRequest[],
+  { disks, serverName }: { readonly disks: readonly DiskRequest[]; readonly serverName: string },
 ): Promise<DiskRequest[]> {
   const created: DiskRequest[] = [];
   try {
-    for (const disk of disks)
+    for (const disk of disks) {
+      const name = `${serverName.slice(0, 240).toWellFormed()} ${disk.bootIndex === 0 ? 'boot' : disk.device}`;
       created.push(
         disk.newVolume === undefined
           ? disk
-          : { ...disk, ...(await make(core, request, disk.newVolume)) },
+          : { ...disk, ...(await make(core, request, { name, ...disk.newVolume })) },
       );
+    }
     return created;
   } catch (error) {
     await dropVolumes(core, request, created);

@@ -22,6 +22,7 @@ import { begin, type Initiator } from '../../operations.ts';
 import { serverInPath, serverTarget } from '../../rows.ts';
 import { inTurn } from '../../server-queue.ts';
 import { updateServers } from '../../server-rows.ts';
+import { softDeleteMs } from '../../soft-delete.ts';
 import type { ServerRow } from '../../tables.ts';
 import { listServers } from './server-list.ts';
 import { hostStatus, loadServers, serverDetail, serverSummary, type View } from './server-views.ts';
@@ -163,12 +164,6 @@ async function pageReply(
 export function refuseLocked(request: Request, row: ServerRow): void {
   if (row.locked_by === null || callerOf(request).isAdmin) return;
   throw computeFailure('locked', { id: row.id });
-}
-
-/** How long a deleted server stays restorable; 0 deletes it at once. */
-export function softDeleteMs({ settings }: ComputeCore, restorable: boolean): number {
-  const { reclaimAfterMs, restorableMs } = settings;
-  return reclaimAfterMs > 0 || !restorable ? reclaimAfterMs : restorableMs;
 }
 
 /** Preempts any running operation. Idempotent. */
