@@ -112,6 +112,9 @@ export function imagesForVolumes(
 async function contentOf(core: ImageCore, image: ImageRecord): Promise<ContentRow> {
   if (image.status !== 'active' || image.content_id === null)
     throw refused('image-not-active', `Image ${image.id} is ${image.status}, not active`);
+  // As in Glance, an upload with declared formats may be empty.
+  if (image.size === 0)
+    throw refused('image-without-disk', `Image ${image.id} is empty. Choose another image`);
   const content = await ensureImageDisk(core, image);
   if (content.volume_state === 'failed')
     throw refused(

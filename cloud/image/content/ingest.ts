@@ -65,6 +65,8 @@ export async function ingestImageData(
       if (chunk.length > 0) yield chunk;
     }
     // Runs before the store completes the object, so a rejected file is never stored.
+    if (isDetected && size === 0)
+      throw invalid('The file is empty, and so is no disk image. Upload another file.');
     inspection = inspector.finish();
     checkDeclared(core, intake.declared, inspection);
   };
