@@ -298,6 +298,37 @@ describe.each(engines)('the billing service on %s', (engine) => {
     expect(await serversOn(2)).toContain('-20.05 EUR');
   });
 
+  it('a price book can be corrected and withdrawn until it takes effect', async () => {
+    const books = '/v1/price_books';
+    const put = async (version: number, day: string, who = 'admin') =>
+      (await call(who, 'PUT', `${books}/${version}`, { text: book(day, '2') })).status;
+    for (const day of ['2026-01-01', '2026-05-01', '2026-07-01'])
+      await call('admin', 'POST', books, {
+        text: book(day, '1').replace('EUR', day < '2026-02' ? 'EUR' : 'USD'),
+      });
+    await use('volume', 'v', { size_gib: 10 }, '2026-02-01T00:00:00', undefined, two);
+    const wanted = { project_id: one, month: '2026-03' };
+    expect((await call('admin', 'POST', '/v1/invoices', wanted)).body.invoice.currency).toBe('EUR');
+    expect([
+      await put(1, '2026-04-30'),
+      await put(2, '2026-02-01'),
+      await put(2, '2026-07-01'),
+      await put(3, '2026-08-01', 'member'),
+      await put(3, '2026-08-01'),
+      (await call('admin', 'DELETE', `${books}/1`)).status,
+      (await call('admin', 'DELETE', `${books}/3`)).status,
+    ]).toEqual([409, 409, 409, 403, 200, 409, 204]);
+    nowUs = at('2026-06-01T00:00:00');
+    const query =
+      'begin=2026-04-01T00:00:00&groupby=currency&end=2026-06-01T00:00:00&response_format=object';
+    expect((await call('admin', 'GET', `/v2/summary?${query}`)).body.results).toMatchObject([
+      { currency: 'EUR', rate: 1 },
+      { currency: 'USD', rate: 1 },
+    ]);
+    const { verification } = (await call('member', 'GET', '/v1/invoices/1/verify')).body;
+    expect(verification.matches).toBe(true);
+  });
+
   it("reports each project's costs in CloudKitty's format", async () => {
     const running = { vcpus: 2, memory_mib: 2_048, state: 'running' };
     await use('server', 's', running, '2026-03-01T00:00:00', '2026-03-01T10:00:00');

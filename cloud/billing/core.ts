@@ -55,7 +55,7 @@ export class BillingCore extends ServiceCore<BillingTables> {
   readonly pool: TaskPool;
   readonly serverNames: ServerNames;
   private readonly events: BillingCoreOptions['events'];
-  /** Cached by text. Price books are few and immutable. */
+  /** Cached by text. Price books are few. */
   private readonly parsed = new Map<string, PriceBook>();
 
   constructor(options: BillingCoreOptions) {

@@ -26,6 +26,8 @@ export const billingRules: PolicyRules = {
 
   'price-book:get': '@',
   'price-book:create': 'role:admin',
+  'price-book:update': 'role:admin',
+  'price-book:delete': 'role:admin',
   'invoice:get': mayRead,
   'invoice:create': 'role:admin',
   'invoice:correct': 'role:admin',

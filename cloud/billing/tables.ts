@@ -21,7 +21,7 @@ export type InvoiceRow = {
   /** SHA-256 of the CSV, and of the usage that it was computed from. */
   readonly content_digest: string;
   readonly usage_digest: string;
-  /** The newest price book version at the time of issue. */
+  /** The newest price book version that the invoice uses. */
   readonly price_book: number;
   readonly issued_at_us: number;
   /** `Terms` as JSON; null for invoices of early releases. */

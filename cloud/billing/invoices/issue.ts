@@ -56,7 +56,12 @@ export async function issue(
     throw conflict(
       `The month ${month} has not ended and cannot be invoiced. Request a draft instead`,
     );
-  const head = { project_id: projectId, month, corrects: null, price_book: await newestBook(core) };
+  const head = {
+    project_id: projectId,
+    month,
+    corrects: null,
+    price_book: await lastBookOf(core, month),
+  };
   const customer = await customerOf(core.db, projectId);
   const content = await contentOf(core, head, customer);
   const servers = await serverShares(core, content);
@@ -111,13 +116,18 @@ export async function getInvoiceRow(db: Db, number: number): Promise<InvoiceRow>
   return row;
 }
 
-export async function newestBook(core: BillingCore): Promise<number> {
-  const { version } = await core.db
+/** The month's last price book, or else the first of all. Later ones may still be corrected. */
+export async function lastBookOf(core: BillingCore, month: string): Promise<number> {
+  const { toUs } = monthOf(month);
+  const books = await core.db
     .selectFrom('billing_price_book')
-    .select((select) => select.fn.max('version').as('version'))
-    .executeTakeFirstOrThrow();
-  if (version === null) throw missing('No price book exists. Create one with POST /v1/price_books');
-  return Number(version);
+    .select(['version', 'valid_from_us'])
+    .orderBy('version')
+    .execute();
+  const book = books.findLast(({ valid_from_us }) => valid_from_us < toUs) ?? books[0];
+  if (book === undefined)
+    throw missing('No price book exists. Create one with POST /v1/price_books');
+  return book.version;
 }
 
 async function add(

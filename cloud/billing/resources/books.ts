@@ -2,15 +2,16 @@
 import Type from 'typebox';
 import { isoDate } from '#common';
 import { closedObject, type Route } from '#core/api';
-import { type BillingCaller, parameter, route } from '../caller.ts';
-import type { BillingCore } from '../core.ts';
+import { deleteRows, findRow, insertRows, updateRows } from '#core/state';
+import { type BillingCaller, parameter, type Request, route } from '../caller.ts';
+import type { BillingCore, Db, Tx } from '../core.ts';
 import { conflict, missing } from '../failures.ts';
 import { acceptPriceBook } from '../money/check-price-book.ts';
 import { contentOf, parsePriceBook } from '../money/price-book.ts';
 import type { PriceBookRow } from '../tables.ts';
 
 const path = '/v1/price_books';
-const textMax = 100_000;
+const Text = closedObject({ text: Type.String({ maxLength: 100_000 }) });
 
 const view = ({ version, valid_from_us, text }: PriceBookRow) => ({
   version,
@@ -21,57 +22,112 @@ const view = ({ version, valid_from_us, text }: PriceBookRow) => ({
 });
 
 export function bookRoutes(core: BillingCore): Route<BillingCaller>[] {
-  const books = () => core.db.selectFrom('billing_price_book').selectAll().orderBy('version');
   return [
     route.get(path, {
       policy: 'price-book:get',
-      handle: async () => ({ body: { price_books: (await books().execute()).map(view) } }),
+      handle: async () => ({ body: { price_books: (await listBooks(core.db)).map(view) } }),
     }),
     route.get(`${path}/:version`, {
       policy: 'price-book:get',
-      handle: async (request) => {
-        const version = Number(parameter(request, 'version')) || 0;
-        const row = await books().where('version', '=', version).executeTakeFirst();
-        if (row === undefined)
-          throw missing(
-            `Price book ${version} was not found. List price books with GET /v1/price_books`,
-          );
-        return { body: { price_book: view(row) } };
-      },
+      handle: async (request) => ({ body: { price_book: view(await getBook(core.db, request)) } }),
     }),
     route.post(path, {
       policy: 'price-book:create',
-      body: closedObject({ text: Type.String({ maxLength: textMax }) }),
+      body: Text,
       handle: async ({ body }) => {
         const { book, text } = acceptPriceBook(body.text);
-        const { validFromUs } = book;
         const row = await core.change(async (tx) => {
-          const last = await tx
-            .selectFrom('billing_price_book')
-            .selectAll()
-            .orderBy('version', 'desc')
-            .limit(1)
-            .executeTakeFirst();
-          // The first price book may be backdated, since no earlier usage has a price.
-          if (last !== undefined && validFromUs <= core.nowUs())
-            throw conflict(
-              'A new price book cannot change current or past prices. Set valid_from to a future date',
-            );
-          if (last !== undefined && validFromUs <= last.valid_from_us)
-            throw conflict(
-              `Price book ${last.version} begins on or after this valid_from. Choose a later date`,
-            );
+          const others = await listBooks(tx);
           const added: PriceBookRow = {
-            version: (last?.version ?? 0) + 1,
-            valid_from_us: validFromUs,
+            version: (others.at(-1)?.version ?? 0) + 1,
+            valid_from_us: book.validFromUs,
             text,
             created_at_us: core.nowUs(),
           };
-          await tx.insertInto('billing_price_book').values(added).execute();
+          checkStart(core, added, others);
+          await insertRows(tx, 'billing_price_book', added);
           return added;
         });
         return { status: 201, body: { price_book: view(row) } };
       },
     }),
+    route.put(`${path}/:version`, {
+      policy: 'price-book:update',
+      body: Text,
+      handle: async (request) => {
+        const { book, text } = acceptPriceBook(request.body.text);
+        const row = await core.change(async (tx) => {
+          const stored = await getScheduledBook(core, tx, request);
+          const { version } = stored;
+          const changed = { ...stored, valid_from_us: book.validFromUs, text };
+          checkStart(
+            core,
+            changed,
+            (await listBooks(tx)).filter((one) => one.version !== version),
+          );
+          await updateRows(tx, 'billing_price_book', { version }, changed);
+          return changed;
+        });
+        return { body: { price_book: view(row) } };
+      },
+    }),
+    route.delete(`${path}/:version`, {
+      policy: 'price-book:delete',
+      handle: async (request) => {
+        await core.change(async (tx) => {
+          const { version } = await getScheduledBook(core, tx, request);
+          await deleteRows(tx, 'billing_price_book', { version });
+        });
+        return { status: 204 };
+      },
+    }),
   ];
+}
+
+const listBooks = (db: Db): Promise<PriceBookRow[]> =>
+  db.selectFrom('billing_price_book').selectAll().orderBy('version').execute();
+
+async function getBook(db: Db, request: Pick<Request, 'params'>): Promise<PriceBookRow> {
+  const text = parameter(request, 'version');
+  const version = /^\d{1,9}$/.test(text) ? Number(text) : 0;
+  const row = await findRow(db, 'billing_price_book', { version });
+  if (row !== undefined) return row;
+  throw missing(`Price book ${version} was not found. List price books with GET /v1/price_books`);
+}
+
+/** A price book on which no amount and no invoice depends yet. */
+async function getScheduledBook(core: BillingCore, tx: Tx, request: Pick<Request, 'params'>) {
+  const row = await getBook(tx, request);
+  const { version } = row;
+  if (row.valid_from_us <= core.nowUs())
+    throw conflict(
+      `Price book ${version} has taken effect and cannot be changed. Add one that begins on a future date`,
+    );
+  // An invoice without lines takes its issuer and currency from the version that it names.
+  const invoice = await findRow(tx, 'billing_invoice', { price_book: version, total: '0' });
+  if (invoice !== undefined)
+    throw conflict(
+      `Invoice ${invoice.number} has the issuer and currency of price book ${version}, which therefore cannot be changed. Add one that begins later`,
+    );
+  return row;
+}
+
+/** Invariant: price books begin in the order of their versions. */
+function checkStart(core: BillingCore, row: PriceBookRow, others: readonly PriceBookRow[]): void {
+  const { version, valid_from_us: fromUs } = row;
+  const earlier = others.findLast((one) => one.version < version);
+  const later = others.find((one) => one.version > version);
+  // The first price book may be backdated, since no earlier usage has a price.
+  if (others.length > 0 && fromUs <= core.nowUs())
+    throw conflict(
+      'A new price book cannot change current or past prices. Set valid_from to a future date',
+    );
+  if (earlier !== undefined && fromUs <= earlier.valid_from_us)
+    throw conflict(
+      `Price book ${earlier.version} begins on or after this valid_from. Choose a later date, or correct that price book`,
+    );
+  if (later !== undefined && fromUs >= later.valid_from_us)
+    throw conflict(
+      `Price book ${later.version} begins on or before this valid_from. Choose an earlier date, or withdraw that price book`,
+    );
 }

@@ -13,7 +13,7 @@ import {
   correct,
   getInvoiceRow,
   issue,
-  newestBook,
+  lastBookOf,
   verify,
 } from '../invoices/issue.ts';
 import { pageOf } from '../invoices/page.ts';
@@ -99,7 +99,8 @@ export function invoiceRoutes(core: BillingCore): Route<BillingCaller>[] {
         refuseUnknownArguments(request.query, ['project_id', 'format']);
         const project_id = String(ofProject(request).project_id ?? '');
         const head = { project_id, month: parameter(request, 'month'), corrects: null };
-        const draft = await computeInvoice(core, { ...head, price_book: await newestBook(core) });
+        const price_book = await lastBookOf(core, head.month);
+        const draft = await computeInvoice(core, { ...head, price_book });
         const format = formats.find((name) => name === (request.query.get('format') ?? 'csv'));
         if (format === undefined)
           throw invalid(`Unknown invoice format. Use one of ${formats.join(', ')}`);

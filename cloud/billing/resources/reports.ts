@@ -144,7 +144,7 @@ async function frames(core: BillingCore, request: Request): Promise<ApiReply> {
 }
 
 const groupsMax = 16;
-const groupable = ['project_id', 'type', 'id'] as const;
+const groupable = ['project_id', 'type', 'id', 'currency'] as const;
 /** `label:team` groups by that label; resources without it get null. */
 const labelled = /^label:(.+)$/;
 
@@ -175,14 +175,17 @@ async function table(core: BillingCore, request: Request): Promise<ApiReply> {
   const unknown = by.find((one) => !labelled.test(one) && !groupable.some((name) => name === one));
   if (unknown !== undefined)
     throw billingFailure('not-implemented', {
-      why: `Grouping by ${unknown.slice(0, 64)} is not implemented. Use project_id, type, id or label:NAME`,
+      why: `Grouping by ${unknown.slice(0, 64)} is not implemented. Use project_id, type, id, currency or label:NAME`,
     });
   const charges = await chargesFor(core, request, { ...filtersOf(request), label: labels[0] });
-  const groups = Map.groupBy(charges, ({ projectId, line, label = null }) =>
-    JSON.stringify(
-      by.map((name) => (name === 'type' ? line.kind : name === 'project_id' ? projectId : label)),
-    ),
-  );
+  const groups = Map.groupBy(charges, ({ projectId, line, book, label = null }) => {
+    const values: Readonly<Record<string, string>> = {
+      type: line.kind,
+      project_id: projectId,
+      currency: book.currency,
+    };
+    return JSON.stringify(by.map((name) => values[name] ?? label));
+  });
   const columns = ['begin', 'end', 'qty', 'rate', ...by];
   const idAt = columns.indexOf('id');
   const { offset, limit } = pageOf(request);
