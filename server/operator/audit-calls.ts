@@ -79,7 +79,7 @@ const shown = new Set([
   ...['account', 'project', 'role', 'snapshot', 'attachment', 'backup', 'image', 'source'],
   ...['bucket', 'regions', 'devices', 'ids', 'without', 'job', 'reason', 'durability', 'revision'],
   ...['path', 'folder', 'file', 'package', 'user', 'access', 'limits', 'keyName'],
-  ...['prefix', 'mode', 'iam', 'right', 'policyName'],
+  ...['prefix', 'mode', 'iam', 'right', 'policyName', 'paths', 'remove', 'retire', 'weights'],
 ]);
 
 const statuses: Partial<Record<FailureKind, number>> = {
@@ -164,4 +164,6 @@ function typeOf(name: CallName, args: object): string | undefined {
 const detailsOf = (key: string, value: unknown): string[][] =>
   typeof value === 'object' && value !== null && !Array.isArray(value)
     ? Object.entries(value).map(([name, one]) => [name, String(one)])
-    : [[key, String(value)]];
+    : Array.isArray(value) && value.length === 0
+      ? []
+      : [[key, String(value)]];

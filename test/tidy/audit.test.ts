@@ -61,6 +61,18 @@ test("a record has the resource's name and the changed fields, and no secret", (
   expect(outcome('PATCH', '/stacks/:id', { parameters: { host: 'hush' } }).details).toEqual({
     fields: 'parameters',
   });
+  expect(outcome('PATCH', '/os-quota-sets/:id', { quota_set: { cores: 7 } }).details).toEqual({
+    cores: '7',
+  });
+  expect(outcome('PATCH', '/v3/users/:id', { user: { password: 1234 } }).details).toEqual({
+    fields: 'password',
+  });
+  expect(outcome('POST', '/v1/cloud/disks', { paths: ['/a', '/b'] }).details).toEqual({
+    paths: '/a, /b',
+  });
+  expect(outcome('POST', '/v1/cloud/ring/apply', { weights: { d1: 0 } }).details).toEqual({
+    weights: 'd1=0',
+  });
   expect(claimedBy({ auth: { identity: { password: { user } } } }).resourceName).toBe('ann');
 });
 

@@ -33,6 +33,8 @@ const described: Readonly<Record<string, string>> = {
     'log in through an identity provider',
   'POST /v1/prometheus/write': 'write measures',
   'POST /prometheus/api/v1/write': 'write measures',
+  'POST /v1/cloud/disks': 'add disks',
+  'POST /v1/cloud/ring/apply': 'change ring',
   'PUT /v3/groups/:group_id/users/:user_id': 'add user to group',
   'DELETE /v3/groups/:group_id/users/:user_id': 'remove user from group',
 };
@@ -157,7 +159,8 @@ function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
 }
 
 /** Users choose the keys of these, so no key says that its value is harmless. */
-const freeForm = /^(parameters|environment|files|template|meta|metadata|extra_specs|config)$/;
+const freeForm =
+  /^(parameters|environment|files|template|meta|metadata|extra_specs|config|weights)$/;
 
 /** The fields of a body, without an envelope such as `{"volume": …}`. */
 function fieldsOf(body: unknown): Readonly<Record<string, unknown>> {
@@ -170,9 +173,9 @@ function fieldsOf(body: unknown): Readonly<Record<string, unknown>> {
 const isScalar = (value: unknown): boolean => typeof value !== 'object';
 const textOf = (value: unknown) => (typeof value === 'string' && value !== '' ? value : undefined);
 
-/** The only fields, besides booleans, whose values are recorded. */
+/** The only fields, besides booleans and quotas, whose values are recorded. */
 const shown =
-  /^(name|container|project|user|iam|role|right|visibility|status|state|member|tenant|target_tenant|action|direction|protocol|remote_ip_prefix|host|new_size|size|(user|project|domain|image|volume|snapshot|backup|network|subnet|port|security_group|object|trustee_user)_id)$/;
+  /^(name|container|project|user|iam|role|right|visibility|status|state|member|tenant|target_tenant|action|direction|protocol|remote_ip_prefix|host|zone|paths?|remove|retire|weights|replicas|month|amount|flavorRef|vcpus|ram|disk|port_range_m(in|ax)|new_size|size|(user|project|domain|image|volume|snapshot|backup|network|subnet|port|security_group|object|trustee_user)_id)$/;
 
 export interface Outcome {
   readonly body: unknown;
@@ -190,15 +193,17 @@ export function resourceOf({ addressed, creates }: AuditSubject, { body, reply }
       : {
           type: creates,
           id: textOf(made.id ?? made.uuid) ?? reference?.split('/').at(-1),
-          name: textOf(made.name) ?? textOf(given.name) ?? textOf(given.stack_name),
+          name: textOf(made.name ?? made.device) ?? textOf(given.name) ?? textOf(given.stack_name),
         };
   const parents = creates === undefined ? addressed.slice(0, -1) : addressed;
   const details = new Map(parents.map(({ type, id, name }) => [type, name ?? id]));
   const others: string[] = [];
   for (const [key, value] of Array.isArray(body) ? patchedBy(body) : Object.entries(given)) {
-    const isShown = typeof value === 'boolean' || (shown.test(key) && isScalar(value));
-    if (!isShown) others.push(key);
-    else if (value !== main?.name) details.set(key, String(value));
+    const isLimit = typeof value === 'number' && main?.type.includes('quota') === true;
+    const isShown = typeof value === 'boolean' || isLimit || shown.test(key);
+    const text = isShown ? valueText(key, value) : undefined;
+    if (text === undefined) others.push(key);
+    else if (value !== main?.name) details.set(key, text);
   }
   if (creates === undefined && others.length > 0) details.set('fields', others.join(','));
   return {
@@ -207,6 +212,16 @@ export function resourceOf({ addressed, creates }: AuditSubject, { body, reply }
     resourceName: main?.name,
     details: Object.fromEntries(details),
   };
+}
+
+/** Undefined for a nested value, which may hold anything. */
+function valueText(key: string, value: unknown): string | undefined {
+  if (isScalar(value)) return String(value);
+  if (Array.isArray(value)) return value.every(isScalar) ? value.join(', ') : undefined;
+  if (key !== 'weights' || !isObject(value)) return undefined;
+  return Object.entries(value)
+    .map(([device, weight]) => `${device}=${Number(weight)}`)
+    .join(', ');
 }
 
 /** Whom a login names, so that a refused one says so too. */
