@@ -1,6 +1,7 @@
 /** Validates request bodies against JSON schemas, with OpenStack's error messages. */
 import { Ajv, type ErrorObject, type ValidateFunction } from 'ajv';
 import type { TSchema } from 'typebox';
+import { patternInWords } from './pattern-words.ts';
 
 const ajv = new Ajv({
   strict: true,
@@ -70,7 +71,9 @@ function wordingOf(error: ErrorObject, body: unknown): string {
   const where = pathOf(error.instancePath);
   const value = JSON.stringify(valueAt(body, error.instancePath)) ?? 'undefined';
   const shown = /password|secret/i.test(where) ? 'The value' : value.slice(0, 200);
-  return `Invalid input for field '${where}': ${shown} ${error.message ?? 'is invalid'}`;
+  const why =
+    error.keyword === 'pattern' ? patternInWords(String(error.params.pattern)) : error.message;
+  return `Invalid input for field '${where}': ${shown} ${why ?? 'is invalid'}`;
 }
 
 export const pointerParts = (pointer: string) =>

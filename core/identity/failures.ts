@@ -34,7 +34,8 @@ export const identityFailures = {
   'password-weak': {
     kind: 'invalid',
     status: 400,
-    say: (facts) => `The password does not match the requirements: ${facts.detail}.`,
+    say: (facts) =>
+      `The password does not match the requirements: ${facts.detail || 'ask your administrator for them'}.`,
   },
   'password-used': {
     kind: 'invalid',
