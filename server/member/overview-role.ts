@@ -12,7 +12,7 @@ const answerMsMax = 2_000;
 
 export const overviewRole: MemberRole<RoleMember> = async (member) => {
   const { peers, recorder, folder, membership, context } = member;
-  recorder.machineName = peers.self.name;
+  recorder.nameMachine(peers.self.name);
   peers.offer<HistoryPeer>(service, recorder.asPeer());
   recorder.askPeers = async (ask) => {
     const others = peers

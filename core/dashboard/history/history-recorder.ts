@@ -44,9 +44,9 @@ const silenceMsMax = 60_000;
 export class HistoryRecorder {
   history: History = emptyHistory;
   askPeers: CallHistoryPeers = async () => [];
-  /** A machine that is not a member has this name in the status. */
-  machineName = 'controller';
   readonly loads = new MachineLoads();
+  /** A machine that is not a member has this name in the status. */
+  private machineName = 'controller';
   private ownLoad: MachineLoad | undefined;
   private readonly parts: RecorderParts;
   private readonly previous = new Map<string, Reading & { readonly atMs: number }>();
@@ -57,6 +57,12 @@ export class HistoryRecorder {
   constructor(parts: RecorderParts) {
     this.parts = parts;
     this.postpone('save');
+  }
+
+  /** The machine keeps its past load when it becomes a member. */
+  nameMachine(name: string): void {
+    this.loads.rename(this.machineName, name);
+    this.machineName = name;
   }
 
   asPeer(): HistoryPeer {

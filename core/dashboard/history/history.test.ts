@@ -120,6 +120,8 @@ test("a machine's CPU use is the busy share since its previous reading, also aft
   expect(loads.report()).toMatchObject([
     { name: 'm1', times: [4_001, 4_004], cpu_percent: [25, 90] },
   ]);
+  loads.rename('m1', 'm2');
+  expect(loads.report()).toMatchObject([{ name: 'm2', times: [4_001, 4_004] }]);
 });
 
 test('a sample whose date is not confirmed expires no others', () => {

@@ -62,6 +62,12 @@ export class MachineLoads {
     this.machines.set(name, { last: load, endS, points: points.filter(isRecent) });
   }
 
+  rename(from: string, to: string): void {
+    const machine = this.machines.get(from);
+    this.machines.delete(from);
+    if (machine !== undefined) this.machines.set(to, machine);
+  }
+
   report(): MachineLoadReport[] {
     return [...this.machines].map(([name, { last, points }]) => ({
       name,
