@@ -23,7 +23,7 @@ test.each([
   ['pileus logs start --follow', 'PROGRAM logs start --follow DATA'],
   ['`pileus clock` shows it', '`PROGRAM clock DATA` shows it'],
   ["PROGRAM up --data '/a b' again", "PROGRAM up --data '/a b' again"],
-  ['run `pileus up` on m2', 'run `PROGRAM up DATA` on m2'],
+  ['run `pileus disk start d1` on m2', 'run `PROGRAM disk start d1 DATA` on m2'],
   // These run in another cloud, or in none.
   ['run there: pileus volume delete 7a', 'run there: PROGRAM volume delete 7a'],
   ['pileus join TOKEN', 'PROGRAM join TOKEN'],
@@ -42,4 +42,10 @@ test('a shell reads a quoted word unchanged', () => {
   const script = `printf '%s\\n' ${words.map(shellWord).join(' ')}`;
   expect(execFileSync('sh', ['-c', script], { encoding: 'utf8' })).toBe(`${words.join('\n')}\n`);
   expect(shellWord('/srv/a-1.b')).toBe('/srv/a-1.b');
+});
+
+test("another machine is not started with this machine's data folder", () => {
+  expect(makeRunnable('run `pileus up` on m2', { ...invocation, program: 'pileus' })).toBe(
+    'run `pileus up --data ITS_DATA_FOLDER` on m2',
+  );
 });

@@ -48,6 +48,9 @@ export const runnable = (text: string): string =>
 /** A command for another cloud. Members of one cluster usually have the same data folder. */
 const elsewhere = /\bthere(?: as root)?:? (?:if )?`?$/;
 
+/** With a folder that is not that machine's, `up` would start a new cloud instead of failing. */
+const onMachine = /^` on /;
+
 export function makeRunnable(text: string, { root, program, data }: Invocation): string {
   const names = [program, './pileus', 'pileus'].map((name) => name.replace(/[^\w/]/g, '\\$&'));
   const mentions = new RegExp(`(?<![\\w./'-])(?:${names.join('|')})(?= [a-z])`, 'g');
@@ -61,7 +64,8 @@ export function makeRunnable(text: string, { root, program, data }: Invocation):
     const isHere = command.name() !== 'join' && !elsewhere.test(before);
     const addsData =
       data !== undefined && isHere && takesData(command) && !flags.includes('--data');
-    const option = addsData ? ` --data ${shellWord(data)}` : '';
+    const isRemoteStart = command.name() === 'up' && onMachine.test(text.slice(end));
+    const option = addsData ? ` --data ${isRemoteStart ? 'ITS_DATA_FOLDER' : shellWord(data)}` : '';
     result += text.slice(from, index) + program + text.slice(start, end) + option;
     from = end;
   }
