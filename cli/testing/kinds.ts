@@ -28,6 +28,7 @@ const release = [
     'client-options',
     'cloud-image',
     'dashboard-compute',
+    'dashboard-outcomes',
     'dashboard-storage',
     'days-work',
     'demo',

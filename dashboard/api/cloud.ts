@@ -232,9 +232,11 @@ export const planOf = async (request: RingRequest): Promise<Plan> =>
     })
   ).plan;
 
-export async function applyRingChange(request: RingRequest): Promise<void> {
-  await call(`${cloudPath}/ring/apply`, { method: 'POST', body: request });
+export async function applyRingChange(request: RingRequest): Promise<Plan> {
+  const options = { method: 'POST', body: request } as const;
+  const { plan } = await call<{ plan: Plan }>(`${cloudPath}/ring/apply`, options);
   health.touch();
+  return plan;
 }
 
 export async function controlRingChange(how: 'pause' | 'resume' | 'undo'): Promise<void> {

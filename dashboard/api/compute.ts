@@ -25,9 +25,16 @@ export interface Server extends Named {
     readonly vcpus: number;
     readonly ram: number;
     readonly disk: number;
+    readonly ephemeral: number;
   };
   readonly image: { readonly id: string } | '';
   readonly tenant_id: string;
+  readonly user_id: string;
+  readonly locked: boolean;
+  readonly tags: readonly string[];
+  readonly security_groups?: readonly { readonly name: string }[];
+  /** Only for a soft-deleted server. */
+  readonly 'pileus:restorable_until'?: string;
   readonly 'OS-EXT-SRV-ATTR:host'?: string | null;
   /** Absent for QEMU, which has all of them. */
   readonly 'pileus:capabilities'?: readonly string[];
@@ -44,6 +51,7 @@ export interface Flavor extends Named {
   readonly vcpus: number;
   readonly ram: number;
   readonly disk: number;
+  readonly 'OS-FLV-EXT-DATA:ephemeral'?: number;
   readonly extra_specs?: Readonly<Record<string, string>>;
 }
 
@@ -133,6 +141,7 @@ export interface ServerSpec {
   readonly bootGib: string;
   readonly securityGroups: readonly string[];
   readonly metadata: Server['metadata'];
+  readonly tags: Server['tags'];
   readonly userData: string;
   readonly hypervisorTypes: readonly string[];
 }
@@ -160,6 +169,7 @@ export function createServer(spec: ServerSpec): Promise<{ server: { id: string }
       security_groups:
         spec.securityGroups.length > 0 ? spec.securityGroups.map((name) => ({ name })) : undefined,
       metadata: spec.metadata,
+      tags: spec.tags.length > 0 ? spec.tags : undefined,
       user_data:
         btoa(
           Array.from(new TextEncoder().encode(spec.userData), (byte) =>

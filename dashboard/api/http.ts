@@ -128,10 +128,17 @@ export function fetchChecked(path: string, options: Call = {}): Promise<Response
 const refusal = 'X-Pileus-Refusal';
 const objectStore = /^\/api\/(s3|object-store)\//;
 
+/** The keys of creations whose outcome is unknown, so that submitting again repeats none. */
+const unanswered = new Map<string, string>();
+
 async function sendChecked(path: string, options: Call): Promise<Response> {
   const { method = 'GET', body, headers, keepalive = false, mayBeRefused = false } = options;
   // An idempotency key makes it safe to retry a creation.
   const isKeyed = method === 'POST' && !mayBeRefused && !path.endsWith('/action');
+  const request = isKeyed ? `${path} ${JSON.stringify(body)}` : undefined;
+  const key = request && (unanswered.get(request) ?? newKey());
+  // What a lost request has created may be gone now, and must then be created again.
+  if (method === 'DELETE') unanswered.clear();
   const init: RequestInit = {
     method,
     keepalive,
@@ -144,7 +151,7 @@ async function sendChecked(path: string, options: Call): Promise<Response> {
       ...(mayBeRefused ? { [refusal]: 'fine' } : {}),
       // Without a controller, reads fail at once. They repeat when the websocket reconnects.
       ...(method === 'GET' ? { Prefer: 'wait=0' } : {}),
-      ...(isKeyed ? { 'Idempotency-Key': newKey() } : {}),
+      ...(key ? { 'Idempotency-Key': key } : {}),
       ...(body === undefined || typeof body === 'string'
         ? {}
         : { 'Content-Type': 'application/json' }),
@@ -152,8 +159,19 @@ async function sendChecked(path: string, options: Call): Promise<Response> {
     },
     ...(body === undefined ? {} : { body: typeof body === 'string' ? body : JSON.stringify(body) }),
   };
-  const answer = await send(path, init, isKeyed || method !== 'POST' ? retryDelaysMs : []);
+  const settle = (isDone: boolean) => {
+    if (!request || !key) return;
+    if (isDone) unanswered.delete(request);
+    else unanswered.set(request, key);
+  };
+  const delaysMs = isKeyed || method !== 'POST' ? retryDelaysMs : [];
+  const answer = await send(path, init, delaysMs).catch((error: unknown) => {
+    settle(false);
+    throw error;
+  });
   const status = Number(answer.headers.get(refusal) ?? answer.status);
+  // 409 may mean that the first attempt is still running.
+  settle(status < 500 && status !== 409);
   const requestId = answer.headers.get('X-Openstack-Request-Id');
   const isChange = method !== 'GET' && method !== 'HEAD' && !objectStore.test(path);
   if (status < 400 && isChange && requestId !== null) acceptedRequest.value = requestId;

@@ -95,15 +95,41 @@ export const addGroupRule = (group: string, rule: Partial<Rule>): Promise<unknow
     body: { security_group_rule: { ...rule, security_group_id: group } },
   });
 
-export async function openPort(group: string, port: number): Promise<void> {
-  for (const ethertype of ['IPv4', 'IPv6'])
-    await addGroupRule(group, {
-      direction: 'ingress',
-      protocol: 'tcp',
-      port_range_min: port,
-      port_range_max: port,
-      ethertype,
-    });
+/** Whether the rule lets TCP connections to the port in, from some or from all addresses. */
+export const admits = (rule: Rule, port: number): boolean =>
+  rule.direction === 'ingress' &&
+  rule.remote_group_id === null &&
+  [null, 'tcp', '6'].includes(rule.protocol) &&
+  (rule.port_range_min ?? port) <= port &&
+  port <= (rule.port_range_max ?? port);
+
+/** The IP versions for which the group does not open the port to all addresses. */
+export const closedVersions = (group: SecurityGroup, port: number): readonly string[] =>
+  ['IPv4', 'IPv6'].filter((version) =>
+    group.security_group_rules.every(
+      (rule) =>
+        rule.ethertype !== version ||
+        !admits(rule, port) ||
+        rule.remote_address_group_id ||
+        rule.remote_ip_prefix?.endsWith('/0') === false,
+    ),
+  );
+
+/** One request, so that it is opened for both IP versions or for neither. */
+export async function openPort(group: SecurityGroup, port: number): Promise<void> {
+  const security_group_rules = closedVersions(group, port).map((ethertype) => ({
+    security_group_id: group.id,
+    direction: 'ingress',
+    protocol: 'tcp',
+    port_range_min: port,
+    port_range_max: port,
+    ethertype,
+  }));
+  if (security_group_rules.length === 0) return;
+  await call(`${networkApi}/security-group-rules`, {
+    method: 'POST',
+    body: { security_group_rules },
+  });
 }
 
 export const deleteGroupRule = (id: string): Promise<void> =>

@@ -5,7 +5,7 @@ import { call, headersAt, unless } from './http.ts';
 import { isStorageOnly, sessionIdOf } from './session.ts';
 
 export const quotaNames = [
-  'objectGib',
+  'objectBytes',
   'instances',
   'cores',
   'ram',
@@ -35,7 +35,7 @@ export async function quotasOf(project: string): Promise<Quotas> {
   const { volumes, gigabytes } = disks.quota_set;
   const bytes = account?.get('X-Account-Quota-Bytes') ?? account?.get('X-Account-Meta-Quota-Bytes');
   return {
-    objectGib: account && (bytes ? Number(bytes) / 1024 ** 3 : -1),
+    objectBytes: account && Number(bytes || -1),
     instances,
     cores,
     ram,
@@ -44,17 +44,17 @@ export async function quotasOf(project: string): Promise<Quotas> {
   };
 }
 
-export async function setQuotas(project: string, quotas: Quotas): Promise<void> {
-  const { objectGib, instances, cores, ram, volumes, gigabytes } = quotas;
-  if (objectGib !== undefined)
-    await call(accountPath(project), {
-      method: 'POST',
-      headers: {
-        'X-Account-Quota-Bytes': objectGib < 0 ? '' : String(Math.round(objectGib * 1024 ** 3)),
-        'X-Account-Meta-Quota-Bytes': '',
-      },
-    });
-  const servers = { quota_set: { instances, cores, ram } };
-  if (!isStorageOnly()) await call(compute(project), { method: 'PUT', body: servers });
-  await call(volume(project), { method: 'PUT', body: { quota_set: { volumes, gigabytes } } });
-}
+export const setObjectQuota = (project: string, bytes: number): Promise<unknown> =>
+  call(accountPath(project), {
+    method: 'POST',
+    headers: {
+      'X-Account-Quota-Bytes': bytes < 0 ? '' : String(bytes),
+      'X-Account-Meta-Quota-Bytes': '',
+    },
+  });
+
+export const setComputeQuotas = (project: string, { instances, cores, ram }: Quotas) =>
+  call(compute(project), { method: 'PUT', body: { quota_set: { instances, cores, ram } } });
+
+export const setVolumeQuotas = (project: string, { volumes, gigabytes }: Quotas) =>
+  call(volume(project), { method: 'PUT', body: { quota_set: { volumes, gigabytes } } });

@@ -1,10 +1,12 @@
 /** What a new server needs for a login: a routed network, a rule for SSH and a floating IP. */
 
 import { sleep } from '../backoff.ts';
-import { Collection } from '../live/collection.ts';
-import { callCompute, findServer } from './compute.ts';
-import { call, unless } from './http.ts';
+import { report } from '../components/toasts.tsx';
+import { Collection, touchAll } from '../live/collection.ts';
+import { callCompute, findServer, type Server } from './compute.ts';
+import { call, Problem, unless } from './http.ts';
 import {
+  closedVersions,
   createSecurityGroup,
   deleteSecurityGroup,
   type FloatingIp,
@@ -17,7 +19,7 @@ import {
 import { sessionIdOf } from './session.ts';
 
 export const automaticName = 'auto_allocated_network';
-export const sshGroup = 'allow-ssh';
+const sshGroup = 'allow-ssh';
 /** `pileus server delete` releases a floating IP with this description. */
 const createdFor = 'Created for server ';
 const portPollMs = 1_000;
@@ -45,44 +47,98 @@ export async function ensureAutomaticNetwork(): Promise<string> {
   return (await call<{ auto_allocated_topology: { id: string } }>(path)).auto_allocated_topology.id;
 }
 
-/** Servers share it, since a project has few groups. An existing one keeps its owner's rules. */
-export async function ensureSshGroup(): Promise<void> {
-  const groups = await listNetworking<SecurityGroup>('security-groups');
-  if (groups.some(({ name }) => name === sshGroup)) return;
-  const { security_group: group } = await createSecurityGroup({ name: sshGroup, description: '' });
+/**
+ * Servers share a group, since a project has few. One whose owner has closed or restricted the
+ * port keeps its rules for its servers, and new ones get the next name.
+ */
+export function sshGroupAmong(groups: readonly SecurityGroup[]): { name: string; exists: boolean } {
+  for (let number = 1; ; number++) {
+    const name = number === 1 ? sshGroup : `${sshGroup}-${number}`;
+    const [group, namesake] = groups.filter((one) => one.name === name);
+    if (group === undefined) return { name, exists: false };
+    if (!namesake && !closedVersions(group, 22).includes('IPv4')) return { name, exists: true };
+  }
+}
+
+/** Returns its name. */
+export async function ensureSshGroup(): Promise<string> {
+  const { name, exists } = sshGroupAmong(await listNetworking<SecurityGroup>('security-groups'));
+  if (exists) return name;
+  const { security_group: group } = await createSecurityGroup({ name, description: '' });
   try {
-    await openPort(group.id, 22);
+    await openPort(group, 22);
   } catch (error) {
     await deleteSecurityGroup(group.id);
     throw error;
   }
+  return name;
 }
 
-/** Waits for the port of a server that is being built. One that fails gets no address. */
-export async function addFloatingIp(serverId: string, pool: string): Promise<void> {
-  const port = await waitForPort(serverId);
-  if (port === undefined) return;
-  const use = { port_id: port.id, description: createdFor + serverId };
-  const left = await findLeftAddress(pool);
+/** Marks a new server until it has its floating IP, so that a reload does not lose that step. */
+export const awaitsAddress = 'pileus-awaits-floating-ip';
+
+const begun = new Set<string>();
+
+/** Gives the user's new servers their floating IPs, and reports a refusal. */
+export function finishServers(all: readonly Pick<Server, 'id' | 'tags' | 'user_id'>[]): void {
+  for (const { id, tags, user_id } of all) {
+    if (!tags.includes(awaitsAddress) || user_id !== sessionIdOf('user') || begun.has(id)) continue;
+    begun.add(id);
+    // A server that was deleted meanwhile needs no address.
+    unless(404, finishServer(id)).catch(report);
+  }
+}
+
+/** Without an answer the mark stays, and the next page load tries again. */
+async function finishServer(id: string): Promise<void> {
+  const port = await waitForPort(id);
+  if (port !== undefined)
+    await addFloatingIp(port).catch((error: unknown) => {
+      const isRefused = error instanceof Problem && error.status >= 400 && error.status < 500;
+      if (!isRefused) throw error;
+      report(error);
+    });
+  touchAll();
+  // Tags can be changed only in these states.
+  let { status } = await findServer(id);
+  for (; status === 'BUILD'; { status } = await findServer(id)) await sleep(portPollMs);
+  if (!['ACTIVE', 'SHUTOFF'].includes(status)) return;
+  const path = `/servers/${id}/tags/${awaitsAddress}`;
+  await unless(404, callCompute('DELETE', path, undefined, { mayBeRefused: true }));
+}
+
+async function addFloatingIp(port: Port): Promise<void> {
+  routedNetworks.touch();
+  const pool = (await routedNetworks.get()).find(({ id }) => id === port.network_id)?.pool;
+  const all = await listNetworking<FloatingIp>('floatingips');
+  if (pool === undefined || all.some(({ port_id }) => port_id === port.id)) return;
+  const use = { port_id: port.id, description: createdFor + port.device_id };
+  const left = await findLeftAddress(all, pool);
   await call(`${networkApi}/floatingips${left ? `/${left.id}` : ''}`, {
     method: left ? 'PUT' : 'POST',
+    // Another window may be doing the same.
+    headers: { 'Idempotency-Key': port.id },
     body: { floatingip: left ? use : { ...use, floating_network_id: pool } },
   });
 }
 
+/** A server that has failed gets no address. */
 async function waitForPort(serverId: string): Promise<Port | undefined> {
   for (;;) {
     const { status } = await findServer(serverId);
-    if (status !== 'BUILD' && status !== 'ACTIVE') return undefined;
+    if (!['BUILD', 'ACTIVE', 'SHUTOFF'].includes(status)) return undefined;
     const [port] = await listNetworking<Port>('ports', { device_id: serverId });
-    if (port !== undefined || status === 'ACTIVE') return port;
+    if (port !== undefined || status !== 'BUILD') return port;
     await sleep(portPollMs);
   }
 }
 
 /** A floating IP that was created for a server which no longer exists. */
-async function findLeftAddress(pool: string): Promise<FloatingIp | undefined> {
-  for (const ip of await listNetworking<FloatingIp>('floatingips')) {
+async function findLeftAddress(
+  all: readonly FloatingIp[],
+  pool: string,
+): Promise<FloatingIp | undefined> {
+  for (const ip of all) {
     const [, owner] = RegExp(`^${createdFor}([0-9a-f-]{36})$`).exec(ip.description) ?? [];
     if (owner === undefined || ip.port_id !== null || ip.floating_network_id !== pool) continue;
     const server = callCompute('GET', `/servers/${owner}`, undefined, { mayBeRefused: true });

@@ -49,34 +49,47 @@ export function useFields<T extends object>(
   ];
 }
 
-interface Labelled extends Bound<string> {
+export interface Labelled extends Bound<string> {
   readonly label: string;
   /** What to enter, or what it decides. */
   readonly hint: string;
   readonly required?: boolean;
+  /** What is wrong with the value. It blocks the form, and is shown at the attempt to submit. */
+  readonly problem?: string | undefined;
 }
 
-function useField({ name, label, hint, value, required }: Labelled) {
+function useField({ name, label, hint, value, required, problem }: Labelled) {
   const id = useId();
   const formError = useContext(FormError);
-  const error = formError?.field === name ? formError : undefined;
+  const refusal = formError?.field === name ? formError : undefined;
+  const isTried = useSignal(false);
+  const error = (isTried.value && problem) || refusal?.message;
+  const control = () => document.getElementById(id) as HTMLInputElement | null;
   useEffect(() => {
-    if (error !== undefined) document.getElementById(id)?.focus();
-  }, [error]);
+    if (refusal !== undefined) control()?.focus();
+  }, [refusal]);
+  useLayoutEffect(() => control()?.setCustomValidity(problem ?? ''), [problem]);
   const attributes = {
     id,
     value,
     required,
+    onInvalid: (event: Event) => {
+      control()?.closest('details')?.setAttribute('open', '');
+      if (problem === undefined) return;
+      event.preventDefault();
+      isTried.value = true;
+      control()?.focus();
+    },
     'aria-invalid': error !== undefined,
     'aria-describedby': error || hint ? `${id}-note` : undefined,
   };
-  const wrap = (control: ComponentChildren) => (
+  const wrap = (input: ComponentChildren) => (
     <div class="field">
       <label for={id}>{label}</label>
-      {control}
+      {input}
       {error ? (
         <p id={`${id}-note`} class="field-error" role="alert">
-          {error.message}
+          {error}
         </p>
       ) : (
         hint && <small id={`${id}-note`}>{hint}</small>
@@ -96,6 +109,7 @@ interface FieldProps extends Labelled {
   readonly step?: 'any' | number;
   readonly rows?: number;
   readonly isCode?: boolean;
+  readonly leave?: () => void;
 }
 
 export function Field(props: FieldProps) {
@@ -120,6 +134,7 @@ export function Field(props: FieldProps) {
     placeholder,
     autofocus: focus,
     spellcheck: false,
+    onBlur: props.leave,
     onInput: (event: { readonly currentTarget: { value: string } }) =>
       set(event.currentTarget.value),
   };
@@ -129,6 +144,7 @@ export function Field(props: FieldProps) {
       <input
         {...common}
         type={type as 'text'}
+        dir={isCode ? 'ltr' : undefined}
         autocomplete={autocomplete}
         min={min}
         max={max}
@@ -243,3 +259,7 @@ export function localTime(ms: number): string {
   const offsetMs = new Date(ms).getTimezoneOffset() * 60_000;
   return new Date(ms - offsetMs).toISOString().slice(0, 19);
 }
+
+/** The default name of a snapshot or backup. Its time is local, like those shown beside it. */
+export const datedName = (name: string): string =>
+  `${name} ${localTime(Date.now()).replace('T', ' ')}`;

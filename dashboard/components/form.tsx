@@ -121,7 +121,7 @@ export function confirmAction(
 ): void {
   showDialog(
     <FormDialog title={title} kind="middle" isDangerous submit={submit}>
-      <div>{warning}</div>
+      <div class="warning">{warning}</div>
     </FormDialog>,
   );
 }

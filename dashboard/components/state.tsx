@@ -30,6 +30,7 @@ const kinds: Readonly<Record<string, StateKind>> = {
   SHUTOFF: 'off',
   PAUSED: 'off',
   SUSPENDED: 'off',
+  SOFT_DELETED: 'off',
   SHELVED: 'off',
   SHELVED_OFFLOADED: 'off',
   available: 'off',

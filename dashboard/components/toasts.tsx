@@ -2,7 +2,8 @@
 
 import { signal } from '@preact/signals';
 import { Problem } from '../api/http.ts';
-import { w } from '../i18n/index.ts';
+import { inlineName, w } from '../i18n/index.ts';
+import { knownName } from '../live/collection.ts';
 import { Icon } from './icon.tsx';
 
 interface Note {
@@ -37,12 +38,24 @@ export function notify(text: string): void {
   setTimeout(() => remove(note), successMs);
 }
 
-export const textOf = (error: unknown): string =>
-  error instanceof Problem && error.code === 'unreachable'
-    ? w.noConnection
-    : error instanceof Error
-      ? error.message.replace(exceptionName, '')
-      : String(error);
+/** The APIs keep OpenStack's wording, which names policy rules, JSON paths and IDs. */
+const byPolicy =
+  /^Policy doesn't allow|disallowed by policy|^You are not authorized to|^RBAC Authorization/;
+const fieldPath = /^(?:Invalid input: )?Invalid input for field '(?:[^']*\/)?([^'/]+)': /;
+const ids = /\b[0-9a-f]{8}(?:-?[0-9a-f]{4}){3}-?[0-9a-f]{12}\b/g;
+
+export function textOf(error: unknown): string {
+  if (!(error instanceof Problem)) return error instanceof Error ? error.message : String(error);
+  if (error.code === 'unreachable') return w.noConnection;
+  if (error.status === 403 && byPolicy.test(error.message)) return w.notAllowed;
+  return error.message
+    .replace(exceptionName, '')
+    .replace(fieldPath, (_, field: string) => `${w.invalidField(field.replaceAll('_', ' '))} `)
+    .replace(ids, (id) => {
+      const name = knownName(id);
+      return name ? inlineName(name) : id;
+    });
+}
 
 export function report(error: unknown): void {
   const id = error instanceof Problem ? error.requestId : undefined;

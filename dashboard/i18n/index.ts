@@ -1,4 +1,5 @@
 /** The main texts, and formats for numbers and times. */
+import { sizeUnits as units } from '../sizes.ts';
 import { words as english, type Words } from './en/main.ts';
 import { isRightToLeft, language, translated } from './language.ts';
 
@@ -22,8 +23,6 @@ export const gib = (mib: number): string => tenths.format(mib / mibPerGib);
 /** Keeps a number and its unit in order within right-to-left text. */
 const together = (text: string): string => `\u2066${text}\u2069`;
 
-const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
-
 export function size(bytes: number): string {
   const power = bytes < 1 ? 0 : Math.min(Math.floor(Math.log2(bytes) / 10), units.length - 1);
   const text = `${tenths.format(bytes / 1024 ** power)} ${units[power]}`;
@@ -46,6 +45,9 @@ const months = new Intl.DateTimeFormat(language, {
 });
 
 export const month = (time: Date): string => months.format(time);
+
+const days = new Intl.DateTimeFormat(language, { dateStyle: 'medium', timeZone: 'UTC' });
+export const utcDay = (date: string): string => days.format(new Date(date));
 
 const [ofLittle, ofMuch] = [1, 4].map(
   (maximumSignificantDigits) => new Intl.NumberFormat(language, { maximumSignificantDigits }),

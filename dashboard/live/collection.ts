@@ -61,6 +61,11 @@ export class Collection<T extends { readonly id: string }> {
     return this.items.value;
   }
 
+  nameOf(id: string): string | undefined {
+    const item = this.items.peek()?.find((one) => one.id === id);
+    return item && 'name' in item && typeof item.name === 'string' ? item.name : undefined;
+  }
+
   get isWatched(): boolean {
     return this.watchers > 0;
   }
@@ -95,7 +100,13 @@ export interface Loading extends Pick<Collection<Named>, 'problem' | 'refresh'> 
   readonly items: { readonly value: unknown };
 }
 
-const collections = new Set<Pick<Collection<Named>, 'touch' | 'refresh' | 'isWatched'>>();
+const collections = new Set<
+  Pick<Collection<Named>, 'touch' | 'refresh' | 'isWatched' | 'nameOf'>
+>();
+
+/** The name of a resource that some page has loaded. */
+export const knownName = (id: string): string | undefined =>
+  [...collections].map((one) => one.nameOf(id)).find(Boolean);
 
 /** Resolves when everything on the screen has been loaded again. */
 export async function refreshWatched(): Promise<void> {

@@ -59,7 +59,6 @@ export function LogIn() {
         )}
       </Form>
       <SignOns />
-      <small>{w.log.hint}</small>
     </div>
   );
 }

@@ -81,7 +81,7 @@ test('the full server form sets count, group, boot volume, user data and a gener
   await person.field('Security group').selectOption({ label: 'ssh' });
   const [key] = await Promise.all([
     person.page.waitForEvent('download'),
-    person.submit({ Name: 'web', Count: '2', 'Boot volume in GiB': '1', 'User data': '# größe' }),
+    person.submit({ Name: 'web', Count: '2', 'Boot volume': '1', 'User data': '# größe' }),
   ]);
   expect(readFileSync(await key.path(), 'utf8')).toContain('PRIVATE KEY');
   for (const name of ['web-1', 'web-2'])
@@ -134,8 +134,8 @@ test('the volume and the floating IP of a deleted server can be used again', asy
 
 test('a refused volume size is explained at its field', async () => {
   await person.show('volumes?new');
-  await person.submit({ Name: 'huge', 'Size in GiB': '5000' }, /^Requested volume.*quota/);
-  expect(await person.field('Size in GiB').getAttribute('aria-invalid')).toBe('true');
+  await person.submit({ Name: 'huge', Size: '5000' }, /^Requested volume.*quota/);
+  expect(await person.field('Size').getAttribute('aria-invalid')).toBe('true');
   expect(person.faults.splice(0)).toEqual([expect.stringContaining('413')]);
 });
 
@@ -249,7 +249,7 @@ test('a user gets a role, a quota and a reset password, and changes it', async (
   await person.show('projects?new');
   await person.submit({ Name: 'lab' });
   await person.button('Quotas lab').click();
-  await person.submit({ 'Object storage in GiB': '5' });
+  await person.submit({ 'Object storage': '5' });
   await person.show('users?new');
   await person.submit({ Name: 'mia' });
   await person.button('Close').click();

@@ -5,7 +5,13 @@ import { parse } from 'yaml';
 import { compareNetworks } from '../../dashboard/api/network-order.ts';
 import { keepingNumbers } from '../../dashboard/api/written-number.ts';
 import { operands, option } from '../../dashboard/command-arguments.ts';
-import { amountOf, currencyIn, groupsIn, monthsUntil } from '../../dashboard/pages/costs/sums.ts';
+import {
+  amountOf,
+  currencyIn,
+  groupsIn,
+  monthsUntil,
+  sumsOf,
+} from '../../dashboard/pages/costs/sums.ts';
 import { draftOf, noDraft, textIn } from '../../dashboard/pages/stacks/draft.ts';
 import { layoutOf } from '../../dashboard/pages/stacks/layout.ts';
 import { yamlOf } from '../../dashboard/pages/stacks/yaml.ts';
@@ -135,6 +141,7 @@ test('shows monthly costs, highest first, in the current currency', () => {
     group,
     amount,
     kind,
+    currency: group === 'c' ? 'USD' : 'EUR',
   });
   const months = [
     { id: '2027-01', costs: [cost('a', 1), cost('b', 1), cost('c', 0.5)] },
@@ -143,6 +150,10 @@ test('shows monthly costs, highest first, in the current currency', () => {
   expect(groupsIn(months)).toEqual(['b', 'a', 'c', 'd']);
   expect(amountOf(months[0]?.costs ?? [], { group: 'a' })).toBe(1);
   expect(amountOf(months[0]?.costs ?? [], { kind: 'volume' })).toBe(0);
+  expect(sumsOf(months[0]?.costs ?? [])).toEqual([
+    { currency: 'EUR', amount: 2 },
+    { currency: 'USD', amount: 0.5 },
+  ]);
   const books = [
     { currency: 'EUR', valid_from: '2026-01-01' },
     { currency: 'CHF', valid_from: '2027-02-01' },

@@ -465,10 +465,10 @@ test("the quota form sets a project's and a bucket's rate limits", async () => {
   await person.show('projects');
   await person.button('Quotas paced').click();
   expect(await person.field('Requests per second').inputValue()).toBe('70');
-  await person.field('Bandwidth in MiB/s').fill('1.5');
+  await person.field('Bandwidth per second').fill('1.5');
   await person.field('Rate limits of').selectOption('paced');
-  await person.submit({ 'Requests per second': '0' }, /must be a positive number/);
-  await person.submit({ 'Requests per second': '5' });
+  await person.submit({ 'Bandwidth per second': '0' }, 'Enter at least 1 B');
+  await person.submit({ 'Requests per second': '5', 'Bandwidth per second': '' });
   expect(JSON.parse(await cloud.pileus(['quota', 'show', 'paced', '--json'])).rates).toEqual({
     requests_per_second: 70,
     bytes_per_second: 1.5 * 1024 ** 2,

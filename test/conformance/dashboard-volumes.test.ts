@@ -53,7 +53,7 @@ async function write(mibs: number): Promise<void> {
 async function createVolume(name: string, type: string): Promise<void> {
   await person.show('volumes?new');
   await person.field('Type').selectOption({ label: type });
-  await person.submit({ Name: name, 'Size in GiB': '1' });
+  await person.submit({ Name: name, Size: '1' });
   await person.row(name).getByText('Available').waitFor();
 }
 

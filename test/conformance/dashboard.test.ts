@@ -136,7 +136,7 @@ describe('other features', () => {
     onTestFailed(keepPicture);
     const available = (name: string) => person.row(name).getByText('Available').waitFor();
     await person.show('volumes?new');
-    await person.submit({ Name: 'ledger', 'Size in GiB': '1' });
+    await person.submit({ Name: 'ledger', Size: '1' });
     await available('ledger');
     await person.button('Create snapshot ledger').click();
     await person.rowAction(/ledger 2/, 'Rename');

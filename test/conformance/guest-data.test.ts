@@ -1,17 +1,19 @@
 /**
  * A real guest's writes survive snapshots, clones and images taken under load, a volume swap, and a
  * migration between two hosts. One guest writes and another boots from its image.
- * `GUEST_COPIES=all` also boots a clone and a snapshot.
+ * `GUEST_COPIES=all` also boots a clone and a snapshot. Another is used through the dashboard.
  */
-// @covers block-gateway/volumes compute-hooks/drivers/qemu
-// @needs root guest networks
+// @covers block-gateway/volumes compute-hooks/drivers/qemu dashboard/pages/servers
+// @needs root guest networks chromium curl openssh-client
 
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { until } from '#common/testing/until';
 import { TestCloud } from '../support/cloud.ts';
 import { ComputeProcess } from '../support/compute-process.ts';
 import { ProjectClient } from '../support/project-client.ts';
 import { SerialShell } from '../support/serial-shell.ts';
+import { DashboardUser } from './dashboard/dashboard-user.ts';
+import { useRealGuest } from './dashboard/real-guest.ts';
 
 let cloud: TestCloud;
 let host: ComputeProcess | undefined;
@@ -20,6 +22,10 @@ beforeAll(async () => {
   cloud = await TestCloud.start('guests', 'image:\n  guest: true\n');
   host = await ComputeProcess.start(cloud, 'other');
   client = new ProjectClient(cloud);
+  for (const [at, name] of ['grain', 'pebble'].entries()) {
+    const flavor = { name, id: name, ram: 128, vcpus: 1, disk: at + 1 };
+    await client.call('POST', '/compute/v2.1/flavors', { flavor });
+  }
 }, 600_000);
 afterAll(async () => {
   await host?.stop();
@@ -126,9 +132,6 @@ const sum = 'dd if=/dev/vdb bs=1M skip=512 count=2 2>/dev/null | md5sum';
 const visible = 'while [ ! -e /dev/vdb ]; do sleep 0.2; done';
 
 it("a guest's writes survive snapshots, images, volume swaps and migration", async () => {
-  await client.call('POST', '/compute/v2.1/flavors', {
-    flavor: { name: 'grain', id: 'grain', ram: 128, vcpus: 1, disk: 1 },
-  });
   const imageRef = await activeImage((name) => name === 'pileus-guest');
   const root = await makeVolume({ imageRef });
   const writer = await boot('writer', fromVolume(root));
@@ -206,3 +209,11 @@ it("a guest's writes survive snapshots, images, volume swaps and migration", asy
   expect(await line.run(`${visible}; ${sum}`)).toBe(written);
   line.close();
 }, 600_000);
+
+it("a server's page tells the truth about its login, its ports and its disk", async () => {
+  await activeImage((name) => name === 'pileus-guest');
+  const person = await DashboardUser.before(cloud);
+  onTestFinished(() => person.close());
+  await person.logIn();
+  await useRealGuest(person, cloud.data);
+}, 1_200_000);

@@ -46,7 +46,7 @@ const ofOslo = (text: string | RegExp) => person.row('oslo').getByText(text).fir
 test("a user sees a volume's mirror and its lag", async () => {
   await person.show('volumes?new');
   await person.field('Type').selectOption('mirrored');
-  await person.submit({ Name: 'ledger', 'Size in GiB': '1' });
+  await person.submit({ Name: 'ledger', Size: '1' });
   await person
     .row('ledger')
     .getByText(/seconds?$/)

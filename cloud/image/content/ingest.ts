@@ -66,7 +66,7 @@ export async function ingestImageData(
     }
     // Runs before the store completes the object, so a rejected file is never stored.
     if (isDetected && size === 0)
-      throw invalid('The file is empty, and so is no disk image. Upload another file.');
+      throw invalid('The file is empty. Upload a file that contains a disk image.');
     inspection = inspector.finish();
     checkDeclared(core, intake.declared, inspection);
   };

@@ -35,10 +35,15 @@ export const priceBooks = new Collection<PriceBook>(async () => {
   return price_books.map(({ version, ...book }) => ({ id: String(version), ...book }));
 });
 
-export async function setPrices(text: string): Promise<void> {
-  await call(`${root}/v1/price_books`, { method: 'POST', body: { text } });
+/** With `id`, it corrects a price book that is not yet in force. */
+export async function setPrices(text: string, id?: string): Promise<void> {
+  const path = `${root}/v1/price_books${id ? `/${id}` : ''}`;
+  await call(path, { method: id ? 'PUT' : 'POST', body: { text } });
   priceBooks.touch();
 }
+
+export const withdrawPrices = (id: string): Promise<unknown> =>
+  call(`${root}/v1/price_books/${id}`, { method: 'DELETE' });
 
 const rowsMax = 1_000;
 
@@ -67,11 +72,12 @@ async function costsIn(
     limit: String(rowsMax),
     ...filterOf(project),
   });
-  for (const one of ['type', by]) query.append('groupby', one);
+  for (const one of ['type', 'currency', by]) query.append('groupby', one);
   if (by === 'id') query.append('filters', 'type:server');
   type Row = Readonly<Record<string, string | null>> & {
     readonly type: UsedKind;
     readonly rate: number;
+    readonly currency: string;
   };
   const results: Row[] = [];
   for (let offset = 0; offset === results.length; offset += rowsMax) {
@@ -80,11 +86,12 @@ async function costsIn(
   }
   return {
     id: month,
-    costs: results.map(({ type: kind, rate: amount, [by]: group, server_name }) => ({
+    costs: results.map(({ type: kind, rate: amount, [by]: group, server_name, currency }) => ({
       kind,
       serverName: server_name ?? undefined,
       group: group ?? '',
       amount,
+      currency,
     })),
   };
 }

@@ -32,6 +32,7 @@ export interface Cost {
   readonly group: string;
   readonly serverName?: string | undefined;
   readonly amount: number;
+  readonly currency: string;
 }
 
 export interface MonthOfCosts {

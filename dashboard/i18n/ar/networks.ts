@@ -28,6 +28,7 @@ export const networks: PageWords['networks'] = {
   unassociated: 'غير مرتبط',
   associate: 'ربط',
   disassociate: 'إلغاء الربط',
+  disassociateWhy: 'تنقطع الاتصالات بهذا العنوان. يحتفظ المشروع بالعنوان.',
   release: 'تحرير',
   releaseWhy: 'يعود العنوان إلى المجمّع، وقد يحصل عليه مشروع آخر.',
   fixedIp: 'عنوان IP ثابت',

@@ -4,7 +4,6 @@ import type { PageWords } from '../en/pages.ts';
 export const volumes: PageWords['volumes'] = {
   none: 'لا توجد وحدات تخزين بعد. أنشئ واحدة للحصول على تخزين كتلي متماثل.',
   empty: 'لا توجد وحدات تخزين بعد. أنشئ واحدة وأرفقها بخادم.',
-  size: 'الحجم (GiB)',
   grow: 'توسيع',
   backUp: 'نسخ احتياطي',
   copy: 'استنساخ',

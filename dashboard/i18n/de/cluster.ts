@@ -165,7 +165,11 @@ export const cluster: PageWords['cluster'] = {
   },
   sharedFileSystem:
     'Geräte auf demselben Dateisystem zeigen je einen gleichen Teil seines freien Platzes.',
-  keptBecause: (cause) => `Die Geräte bleiben in Gebrauch: ${cause}.`,
+  started: 'Das Gerät wurde hinzugefügt und erhält im Hintergrund seine Daten.',
+  keptBecause: (cause) => `Auch die Ordner zum Ausprobieren bleiben in Gebrauch: ${cause}.`,
+  neededBecause: (cause) =>
+    `Die Cloud braucht dieses Gerät: ${cause}. Fügen Sie besser zuerst eine andere Festplatte hinzu.`,
+  applyAnyway: 'Trotzdem anwenden',
   deviceOn: (name) =>
     `Dies fügt eine Platte von ${name} hinzu. Für ein anderes Mitglied führen Sie den Befehl dort aus.`,
   maintenance: 'Wartung',
@@ -186,7 +190,7 @@ export const cluster: PageWords['cluster'] = {
   keepSecrets: 'Geheimnisse behalten, weil ihre Datenträger gelöscht oder zerstört sind',
   checkPlan: 'Datenbewegung prüfen',
   deviceCount: 'Anzahl der Geräte',
-  deviceSize: 'Größe je Gerät in GiB',
+  deviceSize: 'Größe je Gerät',
   getToken: 'Beitrittstoken holen',
   onLoopback:
     'Diese Cloud lauscht nur auf der Loopback-Adresse. Starten Sie sie auf einer Adresse neu, die die neue Maschine erreicht:',

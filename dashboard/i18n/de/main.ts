@@ -5,7 +5,7 @@ export const words: Words = {
   hints: {
     name: 'Ein beliebiger Name, an dem Sie es erkennen.',
     user: 'Der Name, den Ihr Betreiber Ihnen gegeben hat.',
-    password: 'Das des ersten Administrators steht in der Datei openrc.',
+    password: 'Das des ersten Administrators steht in der Datei openrc im Datenordner.',
     passcode: 'Die Ziffern aus Ihrer Authenticator-App.',
     language: 'Gilt für diesen Browser.',
   },
@@ -25,6 +25,16 @@ export const words: Words = {
   deleted: (name) => `${name} wird gleich gelöscht.`,
   requestId: (id) => `Anfrage-ID: ${id}`,
   tryAgain: 'Erneut versuchen',
+  notAllowed:
+    'Ihre Rolle in diesem Projekt erlaubt das nicht. Wenden Sie sich an einen Administrator.',
+  invalidField: (field) => `Ungültige Angabe für ${field}:`,
+  partlyDone: (done, left) =>
+    `Erledigt: ${done}. Nicht erledigt: ${left}. Senden Sie erneut ab, um fortzufahren.`,
+  sizes: {
+    invalid: 'Geben Sie eine Größe wie 500 MiB, 10 GiB oder 1,5 TiB ein.',
+    atLeast: (size) => `Geben Sie mindestens ${size} ein.`,
+    whole: (unit) => `Geben Sie eine ganze Zahl von ${unit} ein.`,
+  },
   noConnection:
     'Die Cloud ist nicht erreichbar. Prüfen Sie die Verbindung und versuchen Sie es erneut.',
   live: { off: 'Getrennt: Daten können veraltet sein' },
@@ -43,7 +53,6 @@ export const words: Words = {
     stillIn: 'Sie sind noch angemeldet. Melden Sie sich erneut ab.',
     first: 'Sie sind abgemeldet. Melden Sie sich an.',
     again: 'Ihre Sitzung ist abgelaufen. Melden Sie sich an; Ihre Eingaben bleiben erhalten.',
-    hint: 'Das Passwort von admin steht in der Datei openrc im Datenordner.',
     wrong: 'Benutzername oder Passwort ist falsch. Prüfen Sie beide Angaben.',
     noProject: 'Sie gehören noch zu keinem Projekt. Ein Administrator kann Sie aufnehmen.',
     by: (provider) => `Mit ${provider} anmelden`,

@@ -32,6 +32,7 @@ export const networks: PageWords['networks'] = {
   unassociated: 'Nicht zugewiesen',
   associate: 'Zuweisen',
   disassociate: 'Trennen',
+  disassociateWhy: 'Verbindungen zu dieser Adresse enden. Das Projekt behält die Adresse.',
   release: 'Freigeben',
   releaseWhy:
     'Die Adresse geht an den Pool zurück und kann an ein anderes Projekt vergeben werden.',

@@ -64,8 +64,7 @@ export const words: PageWords = {
     resume: 'Fortsetzen',
     ended: (isDone) => (isDone ? 'Rebalancing abgeschlossen' : 'Rebalancing zurückgenommen'),
     undo: 'Zurücknehmen',
-    memory: 'Arbeitsspeicher in GiB',
-    disk: 'Root-Festplatte in GiB',
+    disk: 'Root-Festplatte',
     hostStates: { up: 'Erreichbar', down: 'Nicht erreichbar', awaited: 'Ausstehend' },
     closed: (why) => `Deaktiviert ${why}`,
     noServers: 'Auf diesem Host gibt es keine Server.',
@@ -93,22 +92,21 @@ export const words: PageWords = {
       'Seine Ressourcen bleiben bestehen, und nur Administratoren erreichen seine Buckets. Löschen Sie sie vorher.',
     limits: 'Kontingente',
     limitsOf: (project) => `Kontingente von ${project}`,
-    noLimit: '-1 bedeutet unbegrenzt.',
     rates: {
       of: 'Ratenbegrenzung für',
       project: 'Das ganze Projekt',
       requests: 'Anfragen pro Sekunde',
-      bytes: 'Bandbreite in MiB/s',
-      invalid:
-        'Eine Ratenbegrenzung muss eine positive Zahl sein. Geben Sie -1 für unbegrenzt ein.',
+      bytes: 'Bandbreite pro Sekunde',
+      title: 'Ratenbegrenzungen',
+      invalid: (of) => `${of}: Eine Ratenbegrenzung muss positiv sein. Leer heißt unbegrenzt.`,
     },
     quotas: {
       instances: 'Server',
       cores: 'vCPUs',
-      ram: 'Arbeitsspeicher in MiB',
+      ram: 'Arbeitsspeicher',
       volumes: 'Datenträger',
-      gigabytes: 'Datenträgerspeicher in GiB',
-      objectGib: 'Objektspeicher in GiB',
+      gigabytes: 'Datenträgerspeicher',
+      objectBytes: 'Objektspeicher',
     },
     passwordOf: (name) => `Passwort von ${name}`,
     passwordWhy: 'Kopieren Sie das Passwort jetzt. Es wird nicht erneut angezeigt.',
@@ -119,6 +117,13 @@ export const words: PageWords = {
     role: 'Rolle',
     roles: 'Rollen',
     members: 'Mitglieder',
+    removeRole: 'Rolle entziehen',
+    removeWhy: (user, role, project) =>
+      `${user} verliert die Rolle ${role} im Projekt ${project} und damit den Zugriff, den sie Tokens und Schlüsseln gab.`,
+    ownRole:
+      'Das ist Ihre eigene Rolle. Ohne sie können Sie sie sich vielleicht nicht zurückgeben.',
+    disableWhy: (name) =>
+      `${name} wird abgemeldet. Passwort und Schlüssel werden abgelehnt, bis Sie den Benutzer wieder aktivieren.`,
     noMembers:
       'Kein Benutzer hat eine direkte Rolle in diesem Projekt. Fügen Sie unten einen hinzu.',
     resetPassword: 'Passwort zurücksetzen',
@@ -171,6 +176,8 @@ export const words: PageWords = {
     visibility: 'Sichtbarkeit',
     launch: 'Starten',
     makePublic: 'Veröffentlichen',
+    publishWhy:
+      'Jedes Projekt kann es dann herunterladen und starten, mit allen Daten und Schlüsseln darin.',
     makePrivate: 'Privat machen',
     formats: 'Unterstützte Formate: raw, qcow2, vmdk, vdi, vhd, vhdx, iso, tar (OCI, Docker, LXC)',
   },
@@ -191,6 +198,7 @@ export const words: PageWords = {
     SHELVED: 'Eingelagert',
     SHELVED_OFFLOADED: 'Eingelagert',
     MIGRATING: 'Wird migriert',
+    SOFT_DELETED: 'Gelöscht',
     DELETING: 'Wird gelöscht',
     WORKING: 'Wird gespeichert',
   },
@@ -221,7 +229,8 @@ export const words: PageWords = {
     generateKey: 'Erzeugen und herunterladen',
     advanced: 'Erweiterte Optionen',
     count: 'Anzahl',
-    bootVolume: 'Startdatenträger in GiB',
+    bootVolume: 'Startdatenträger',
+    snapshot: 'Snapshot eines Servers',
     bootVolumeHint:
       'Ein Startdatenträger bleibt beim Löschen des Servers erhalten. Leer lassen für die Festplatte der Variante.',
     userData: 'Benutzerdaten',
@@ -239,6 +248,17 @@ export const words: PageWords = {
     confirm: 'Größenänderung bestätigen',
     revert: 'Größenänderung zurücknehmen',
     rescue: 'Rettungssystem starten',
+    revertWhy: (name) =>
+      `${name} startet mit der früheren Variante neu. Alles, was seit der Größenänderung auf die Root-Festplatte geschrieben wurde, wird verworfen. Datenträger behalten ihre Daten.`,
+    resizeWhy:
+      'Der Server startet neu. Bestätigen Sie die Änderung danach, oder nehmen Sie sie zurück.',
+    noFlavor:
+      'Keine andere Variante passt, denn die Festplatten des Servers können nicht schrumpfen. Wenden Sie sich an einen Administrator.',
+    restorable: (time) =>
+      `Dieser Server ist gelöscht. Er kann bis ${time} wiederhergestellt werden.`,
+    locked:
+      'Dieser Server ist gesperrt. Wer ihn gesperrt hat, oder ein Administrator, entsperrt ihn mit:',
+    sshClosed: 'Keine Sicherheitsgruppe dieses Servers öffnet Port 22. Öffnen Sie ihn unten.',
     unrescue: 'Rettungssystem verlassen',
     addresses: 'IP-Adressen',
     login: 'Mit SSH anmelden',
@@ -260,6 +280,8 @@ export const words: PageWords = {
     from: (source) => `von ${source}`,
     noDisks: 'Keine Datenträger angehängt.',
     addDisk: 'Datenträger hinzufügen',
+    volumeLeft: (name) =>
+      `Der Datenträger ${name} wurde erstellt. Falls er nicht angehängt ist, wählen Sie ihn unter den vorhandenen Datenträgern.`,
     freeDisk: 'Vorhandener Datenträger',
     attachDisk: 'Anhängen',
     snapshots: 'Snapshots',

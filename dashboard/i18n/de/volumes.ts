@@ -4,7 +4,6 @@ import type { PageWords } from '../en/pages.ts';
 export const volumes: PageWords['volumes'] = {
   none: 'Noch keine Datenträger. Erstellen Sie einen, um replizierten Blockspeicher zu erhalten.',
   empty: 'Noch keine Datenträger. Erstellen Sie einen und hängen Sie ihn an einen Server an.',
-  size: 'Größe in GiB',
   grow: 'Erweitern',
   backUp: 'Sichern',
   copy: 'Klonen',

@@ -157,7 +157,11 @@ export const cluster = {
     none: 'No job is in progress.',
   },
   sharedFileSystem: 'Devices that share a file system each show an equal part of its free space.',
-  keptBecause: (cause: string) => `The devices stay in use: ${cause}.`,
+  started: 'The device was added, and data is moving to it in the background.',
+  keptBecause: (cause: string) => `The folders for trials stay in use too, because ${cause}.`,
+  neededBecause: (cause: string) =>
+    `The cloud needs this device: ${cause}. To avoid that, add another disk first.`,
+  applyAnyway: 'Apply anyway',
   deviceOn: (name: string) =>
     `This adds a disk of ${name}. For another member, run the equivalent command there.`,
   maintenance: 'Maintenance',
@@ -178,7 +182,7 @@ export const cluster = {
   keepSecrets: 'Keep the secrets, because its disks are erased or destroyed',
   checkPlan: 'Check what would move',
   deviceCount: 'Number of devices',
-  deviceSize: 'Size of each in GiB',
+  deviceSize: 'Size of each',
   getToken: 'Get a join token',
   onLoopback:
     'This cloud listens only on the loopback address. Restart it on an address that the new machine can reach:',

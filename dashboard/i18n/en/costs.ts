@@ -6,6 +6,12 @@ export const costs = {
   book: 'Price book (YAML)',
   bookHint: 'Prices apply from valid_from. Prices of the current and past days cannot be changed.',
   set: 'Set prices',
+  books: 'Prices',
+  states: { scheduled: 'Scheduled', inForce: 'In force', past: 'Past' },
+  correct: 'Correct prices',
+  withdraw: 'Withdraw prices',
+  withdrawWhy: (day: string) =>
+    `The prices from ${day} will not take effect. Earlier prices continue to apply.`,
   currency: 'Currency',
   currencyHint: 'Three letters, such as EUR or USD.',
   from: 'Valid from',

@@ -3,7 +3,7 @@ export const words = {
   hints: {
     name: 'Any name by which you will recognize it.',
     user: 'The name that your operator gave you.',
-    password: 'The first administrator’s is in the file openrc.',
+    password: 'The first administrator’s is in the file openrc in the data folder.',
     passcode: 'The digits from your authenticator app.',
     language: 'Applies to this browser.',
   },
@@ -23,6 +23,15 @@ export const words = {
   deleted: (name: string) => `Deleting ${name}.`,
   requestId: (id: string) => `Request ID: ${id}`,
   tryAgain: 'Retry',
+  notAllowed: 'Your role in this project does not allow this. Ask an administrator.',
+  invalidField: (field: string) => `Invalid ${field}:`,
+  partlyDone: (done: string, left: string) =>
+    `Done: ${done}. Not done: ${left}. Submit again to continue.`,
+  sizes: {
+    invalid: 'Enter a size such as 500 MiB, 10 GiB or 1.5 TiB.',
+    atLeast: (size: string) => `Enter at least ${size}.`,
+    whole: (unit: string) => `Enter a whole number of ${unit}.`,
+  },
   noConnection: 'The cloud is unreachable. Check your connection and retry.',
   live: { off: 'Disconnected: data may be stale' },
   recentlyDeleted: (count: number) => `Recently deleted: ${count}`,
@@ -40,7 +49,6 @@ export const words = {
     stillIn: 'You are still logged in. Log out again.',
     first: 'You are logged out. Log in to continue.',
     again: 'Your session has expired. Log in to continue; your input on this page is kept.',
-    hint: 'The initial admin password is in the openrc file in the data folder.',
     wrong: 'Incorrect user name or password. Check both and try again.',
     noProject: 'You have no role in any project. Ask an administrator to add you to one.',
     by: (provider: string) => `Log in with ${provider}`,

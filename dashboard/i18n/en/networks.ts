@@ -28,6 +28,7 @@ export const networks = {
   unassociated: 'Unassociated',
   associate: 'Associate',
   disassociate: 'Disassociate',
+  disassociateWhy: 'Connections to this address end. The project keeps the address.',
   release: 'Release',
   releaseWhy: 'The address returns to the pool, and another project may get it.',
   fixedIp: 'Fixed IP',

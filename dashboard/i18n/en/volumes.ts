@@ -2,7 +2,6 @@
 export const volumes = {
   none: 'No volumes yet. Create a volume to get replicated block storage.',
   empty: 'No volumes yet. Create a volume and attach it to a server.',
-  size: 'Size in GiB',
   grow: 'Extend',
   backUp: 'Back up',
   copy: 'Clone',

@@ -11,6 +11,9 @@ import { finishAll } from '../../components/toasts.tsx';
 import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 
+/** The API accepts any password unless `identity.passwordRegex` is set. */
+const passwordMin = 8;
+
 export function Account() {
   const { user, project, roles } = currentSession.value ?? {};
   const [{ current, password, repeated }, bind] = useFields({
@@ -60,6 +63,9 @@ export function Account() {
               type="password"
               autocomplete="new-password"
               {...bind('password')}
+              problem={
+                [...password.trim()].length < passwordMin ? p.hints.shortPassword : undefined
+              }
               required
             />
             <Field

@@ -1,7 +1,7 @@
 /** The audit log, newest first. */
 
 import { type AuditRecord, listAudit } from '../../api/audit.ts';
-import { users } from '../../api/identity.ts';
+import { projects, users } from '../../api/identity.ts';
 import { Checkbox, Select } from '../../components/fields.tsx';
 import { Page } from '../../components/layout.tsx';
 import { Name } from '../../components/name.tsx';
@@ -9,23 +9,55 @@ import { State } from '../../components/state.tsx';
 import { Table, timeColumn } from '../../components/table.tsx';
 import { moment, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
-import { useCollection } from '../../live/collection.ts';
+import { knownName, useCollection } from '../../live/collection.ts';
 import { usePaged } from '../../live/use-loaded.ts';
 import { currentLocation, queryParam, replace, withQuery } from '../../routes.ts';
+import { bytesPer, type SizeUnit, sizeText } from '../../sizes.ts';
 
 const batchSize = 500;
+
+/** The dashboard's terms for those of the APIs. */
+const terms: Readonly<Record<string, string>> = {
+  container: 'bucket',
+  instances: 'servers',
+  cores: 'vCPUs',
+  ram: 'memory',
+  gigabytes: 'volume storage',
+  'quota bytes': 'object storage',
+};
+
+const units: Readonly<Record<string, SizeUnit>> = {
+  ram: 'MiB',
+  gigabytes: 'GiB',
+  'quota bytes': 'B',
+};
 
 const isLogIn = ({ path, action, status }: AuditRecord): boolean =>
   (path.endsWith('/auth/tokens') || action === 'swift:log_in') && status < 400;
 
+/** `x-account-quota-bytes` and `remote_ip_prefix` as words. */
+function detailText([key, value]: readonly [string, string]): string {
+  const words = key
+    .replace(/^x-(account-|container-)?(meta-)?|_id$|Ref$/g, '')
+    .replace(/[-_]/g, ' ');
+  const unit = /^\d+$/.test(value) ? units[words] : undefined;
+  const text = unit ? sizeText(Number(value) * bytesPer(unit)) : (knownName(value) ?? value);
+  return `${terms[words] ?? words}: ${text || w.none}`;
+}
+
 function Action({ of }: { readonly of: AuditRecord }) {
   const { description, method, path, action, request_id } = of;
-  const resource = of.resource_name ?? of.resource_id;
-  const details = Object.entries(of.details).map(([name, value]) => `${name}=${value}`);
-  const notes = [...details, ...(action.includes('/') ? [] : [action]), request_id];
+  const given = of.resource_name ?? of.resource_id;
+  // Swift names a project's account after its ID.
+  const resource = given && (knownName(given.replace(/^AUTH_/, '')) ?? given);
+  // The quota form also clears this older header.
+  const details = Object.entries(of.details).filter(
+    ([key, value]) => value || key !== 'x-account-meta-quota-bytes',
+  );
+  const notes = [...details.map(detailText), request_id];
   return (
     <>
-      <bdi title={`${method} ${path}`}>{description}</bdi>{' '}
+      <bdi title={`${action}\n${method} ${path}`}>{description}</bdi>{' '}
       {resource !== null && (
         <strong>
           <bdi>{resource}</bdi>
@@ -46,6 +78,8 @@ function Action({ of }: { readonly of: AuditRecord }) {
 
 export function Audit() {
   const allUsers = useCollection(users) ?? [];
+  // Records name some projects only by ID.
+  useCollection(projects);
   const flag = (name: string) => ({
     value: currentLocation.value.query.has(name),
     set: (isOn: boolean) => replace(withQuery({ [name]: isOn ? '' : undefined })),

@@ -7,10 +7,12 @@ import { Commands } from '../../components/command.tsx';
 import { Field, useFields } from '../../components/fields.tsx';
 import { FormDialog } from '../../components/form.tsx';
 import { Page } from '../../components/layout.tsx';
+import { SizeField } from '../../components/size-field.tsx';
 import { bulkDelete, nameColumn, numberColumn, Table } from '../../components/table.tsx';
 import { size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
+import { sizeIn } from '../../sizes.ts';
 
 export const Flavors = () => (
   <Page title={w.nav.flavors} create={{ label: w.forms.flavor, form: <NewFlavor /> }}>
@@ -24,7 +26,7 @@ export const Flavors = () => (
         nameColumn('flavor'),
         numberColumn(w.home.uses.cpus, (row) => row.vcpus),
         numberColumn(w.home.uses.memory, (row) => row.ram * 1024 ** 2, size),
-        numberColumn(p.cloud.disk, (row) => row.disk),
+        numberColumn(p.cloud.disk, (row) => row.disk * 1024 ** 3, size),
       ]}
       actions={(row) => [deleteAction(row, deleteFlavor)]}
     />
@@ -32,14 +34,14 @@ export const Flavors = () => (
 );
 
 function NewFlavor() {
-  const [{ name, vcpus, memory, disk }, bind] = useFields({
+  const [{ name, vcpus, memory, rootDisk }, bind] = useFields({
     name: '',
     vcpus: '1',
-    memory: '1',
-    disk: '10',
+    memory: '1 GiB',
+    rootDisk: '10 GiB',
   });
-  const ram = Math.round(Number(memory) * 1024);
-  const submit = () => createFlavor({ name, vcpus: Number(vcpus), ram, disk: Number(disk) });
+  const [ram, disk] = [sizeIn('MiB', memory), sizeIn('GiB', rootDisk)];
+  const submit = () => createFlavor({ name, vcpus: Number(vcpus), ram, disk });
   return (
     <FormDialog
       title={w.forms.flavor}
@@ -55,21 +57,19 @@ function NewFlavor() {
         {...bind('vcpus')}
         required
       />
-      <Field
-        label={p.cloud.memory}
+      <SizeField
+        label={w.home.uses.memory}
         hint={p.hints.memory}
-        type="number"
-        min={0}
-        step="any"
+        step="MiB"
+        min={1}
         {...bind('memory')}
         required
       />
-      <Field
+      <SizeField
         label={p.cloud.disk}
         hint={p.hints.rootDisk}
-        type="number"
-        min={0}
-        {...bind('disk')}
+        step="GiB"
+        {...bind('rootDisk')}
         required
       />
       <Commands
@@ -83,7 +83,7 @@ function NewFlavor() {
             '--ram',
             String(ram),
             '--disk',
-            disk,
+            String(disk),
             ...operands(name || 'NAME'),
           ],
         ]}

@@ -1,5 +1,6 @@
 /** Projects, with their members and quotas. */
 
+import { useRef } from 'preact/hooks';
 import {
   addMember,
   createProject,
@@ -12,9 +13,12 @@ import {
   roles,
   users,
 } from '../../api/identity.ts';
-import { quotasOf, setQuotas } from '../../api/quotas.ts';
+import { resourcesOf } from '../../api/project-resources.ts';
+import { setComputeQuotas } from '../../api/quotas.ts';
 import { currentSession, isStorageOnly } from '../../api/session.ts';
+import { inSteps, type Step } from '../../api/steps.ts';
 import { operands, option } from '../../command-arguments.ts';
+import { Affected } from '../../components/affected.tsx';
 import { Commands } from '../../components/command.tsx';
 import { Copyable } from '../../components/copy.tsx';
 import { Dialog, showDialog } from '../../components/dialog.tsx';
@@ -26,13 +30,13 @@ import {
   splitList,
   useFields,
 } from '../../components/fields.tsx';
-import { confirmedDelete, Form, FormDialog } from '../../components/form.tsx';
+import { confirmAction, Form, FormDialog } from '../../components/form.tsx';
 import { DetailList, Page } from '../../components/layout.tsx';
 import { Name } from '../../components/name.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
 import { EnabledState } from '../../components/state.tsx';
 import { nameColumn, Table, textColumn } from '../../components/table.tsx';
-import { w } from '../../i18n/index.ts';
+import { inlineName, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 import { showQuotaForm } from './quota-form.tsx';
@@ -76,13 +80,46 @@ export function Projects() {
             run: async () => showQuotaForm(project),
           },
           {
-            ...confirmedDelete(project.name, p.identity.deleteWhy, () => deleteProject(project.id)),
+            label: w.delete,
+            icon: 'delete',
+            isInline: true,
+            isDangerous: true,
+            run: () => askToDelete(project),
             disabled: !isDeletable(project),
           },
         ]}
       />
     </Page>
   );
+}
+
+async function askToDelete({ id, name }: Project): Promise<void> {
+  const [{ buckets, volumes, servers }, all] = await Promise.all([
+    resourcesOf(id),
+    memberships.get(),
+  ]);
+  const members = new Set(all.filter(({ project }) => project === id).map(({ user }) => user.name));
+  const warning = (
+    <>
+      <p>{p.identity.deleteWhy}</p>
+      <Affected label={w.nav.buckets} names={buckets} />
+      <Affected label={w.nav.volumes} names={volumes} />
+      <Affected label={w.nav.servers} names={servers} />
+      <Affected label={p.identity.members} names={[...members]} />
+    </>
+  );
+  confirmAction(w.deleteNamed(name), warning, () => deleteProject(id));
+}
+
+function askToRemove(row: Membership, project: Project): void {
+  const { user, role } = row;
+  const warning = (
+    <>
+      <p>{p.identity.removeWhy(inlineName(user.name), role.name, inlineName(project.name))}</p>
+      {user.id === currentSession.value?.user.id && <p class="problem">{p.identity.ownRole}</p>}
+    </>
+  );
+  confirmAction(p.identity.removeRole, warning, () => removeMember(row));
 }
 
 export const RoleSelect = (bound: {
@@ -104,17 +141,23 @@ function NewProject() {
     role: 'member',
     instances: '',
   });
+  const created = useRef(new Map<string, string>()).current;
   const submit = async () => {
     const all = await users.get();
-    const ids = splitList(members).map((member) => {
+    const project = () => created.get(name) ?? '';
+    const grants = splitList(members).map((member): Step => {
       const user = all.find((one) => one.name === member);
       if (user === undefined) throw new FieldError('members', p.identity.unknown(member));
-      return user.id;
+      return [`${p.identity.role} (${member})`, () => addMember(project(), user.id, role)];
     });
-    const project = await createProject(name);
-    for (const id of ids) await addMember(project, id, role);
-    if (instances !== '')
-      await setQuotas(project, { ...(await quotasOf(project)), instances: Number(instances) });
+    await inSteps([
+      [w.project, async () => created.set(name, project() || (await createProject(name)))],
+      ...grants,
+      instances !== '' && [
+        p.identity.serversMax,
+        () => setComputeQuotas(project(), { instances: Number(instances) }),
+      ],
+    ]);
   };
   const shown = name || 'NAME';
   return (
@@ -125,9 +168,9 @@ function NewProject() {
       {!isStorageOnly() && (
         <Field
           label={p.identity.serversMax}
-          hint={p.hints.limit}
+          hint={p.hints.firstLimit}
           type="number"
-          min={-1}
+          min={0}
           {...bind('instances')}
         />
       )}
@@ -177,7 +220,11 @@ function Members({ project }: { readonly project: Project }) {
         empty={['users', p.identity.noMembers]}
         columns={[nameColumn('user'), textColumn(p.identity.role, (row) => row.role.name)]}
         actions={(row) => [
-          !isOwn(row) && { label: p.cloud.takeOut, isInline: true, run: () => removeMember(row) },
+          !isOwn(row) && {
+            label: p.cloud.takeOut,
+            isInline: true,
+            run: () => askToRemove(row, project),
+          },
         ]}
       />
       <Form isInline button={p.identity.add} submit={() => addMember(project.id, user, role)}>

@@ -1,13 +1,24 @@
 /** The quotas of a project, and the rate limits of it and its buckets. */
 
 import type { Project } from '../../api/identity.ts';
-import { type Quotas, quotaNames, quotasOf, setQuotas } from '../../api/quotas.ts';
-import { type RateLimits, type Rates, rateLimitsOf, setRateLimits } from '../../api/rate-limits.ts';
+import {
+  type QuotaName,
+  type Quotas,
+  quotaNames,
+  quotasOf,
+  setComputeQuotas,
+  setObjectQuota,
+  setVolumeQuotas,
+} from '../../api/quotas.ts';
+import { type RateLimits, rateLimitsOf, setRateLimits } from '../../api/rate-limits.ts';
+import { inSteps } from '../../api/steps.ts';
 import { showDialog } from '../../components/dialog.tsx';
 import { Field, Select, useFields } from '../../components/fields.tsx';
 import { FormDialog } from '../../components/form.tsx';
+import { SizeField } from '../../components/size-field.tsx';
 import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
+import { bytesPer, parseSize, type SizeUnit, sizeIn, sizeText } from '../../sizes.ts';
 
 interface QuotaFormProps {
   readonly project: Project;
@@ -17,95 +28,125 @@ interface QuotaFormProps {
 
 type Values = Readonly<Record<string, string>>;
 
-/** What a field's 1 stands for. */
-const units = { requests: 1, bytes: 1024 ** 2 };
-const kinds = ['requests', 'bytes'] as const;
-const fieldOf = (kind: keyof Rates, bucket: string) => `${kind}/${bucket}`;
+/** What the APIs count these quotas in. */
+const units: Partial<Record<QuotaName, SizeUnit>> = {
+  objectBytes: 'B',
+  ram: 'MiB',
+  gigabytes: 'GiB',
+};
 
 export async function showQuotaForm(project: Project): Promise<void> {
   const [stored, limits] = await Promise.all([quotasOf(project.id), rateLimitsOf(project.id)]);
   showDialog(<QuotaForm project={project} stored={stored} limits={limits} />);
 }
 
-function QuotaForm({ project, stored, limits }: QuotaFormProps) {
-  const names = quotaNames.filter((name) => stored[name] !== undefined);
-  const shown = rateValues(limits ?? new Map());
+function QuotaForm({ project: { id, name }, stored, limits }: QuotaFormProps) {
+  const names = quotaNames.filter((one) => stored[one] !== undefined);
+  const rates = rateValues(limits ?? new Map());
   const [values, bind] = useFields<Values>({
-    ...Object.fromEntries(names.map((name) => [name, String(stored[name])])),
-    ...shown,
+    ...Object.fromEntries(names.map((one) => [one, quotaText(one, stored[one])])),
+    ...rates,
     bucket: '',
   });
+  const { bucket = '' } = values;
   const submit = async () => {
-    if (limits && Object.entries(shown).some(([name, value]) => values[name] !== value))
-      await setRateLimits(project.id, limitsIn(values, [...limits.keys()]));
-    await setQuotas(
-      project.id,
-      Object.fromEntries(names.map((name) => [name, Number(values[name])])),
-    );
+    const typed = names.map((one) => [one, quotaIn(one, values[one])] as const);
+    const changed: Quotas = Object.fromEntries(typed.filter(([one, to]) => to !== stored[one]));
+    const { objectBytes, instances, cores, ram, volumes, gigabytes } = changed;
+    const newLimits = limitsIn(values, [...(limits?.keys() ?? [])]);
+    // Only the compute API refuses a quota below the present use, so it comes first.
+    await inSteps([
+      (instances ?? cores ?? ram) !== undefined && [
+        w.nav.servers,
+        () => setComputeQuotas(id, changed),
+      ],
+      (volumes ?? gigabytes) !== undefined && [w.nav.volumes, () => setVolumeQuotas(id, changed)],
+      objectBytes !== undefined && [w.home.uses.files, () => setObjectQuota(id, objectBytes)],
+      Object.entries(rates).some(([one, value]) => values[one] !== value) && [
+        p.identity.rates.title,
+        () => setRateLimits(id, newLimits),
+      ],
+    ]);
   };
-  const number = { type: 'number', min: -1, step: 'any', required: true } as const;
   return (
     <FormDialog
-      title={p.identity.limitsOf(project.name)}
+      title={p.identity.limitsOf(name)}
       button={w.save}
       success={w.saved}
-      errors={Object.fromEntries(names.map((name) => [name, new RegExp(`\\b${name}\\b`)]))}
+      errors={Object.fromEntries(names.map((one) => [one, new RegExp(`\\b${one}\\b`)]))}
       submit={submit}
     >
-      <p class="muted">{p.identity.noLimit}</p>
-      {names.map((name) => (
-        <Field
-          key={name}
-          label={p.identity.quotas[name]}
-          hint={p.hints.limit}
-          {...number}
-          {...bind(name)}
-        />
-      ))}
+      {names.map((one) => {
+        const field = { label: p.identity.quotas[one], hint: p.hints.limit, ...bind(one) };
+        const step = units[one];
+        return step ? (
+          <SizeField key={one} {...field} step={step} />
+        ) : (
+          <Field key={one} {...field} type="number" min={0} max={2 ** 31 - 1} />
+        );
+      })}
       {limits && (
-        <Select
-          label={p.identity.rates.of}
-          hint={p.hints.rateLimitsOf}
-          options={[...limits.keys()].map((id) => ({ id, name: id || p.identity.rates.project }))}
-          {...bind('bucket')}
-        />
-      )}
-      {limits &&
-        kinds.map((kind) => (
-          <Field
-            key={kind}
-            label={p.identity.rates[kind]}
-            hint={p.hints.rateLimit}
-            {...number}
-            {...bind(fieldOf(kind, values.bucket ?? ''))}
+        <>
+          <Select
+            label={p.identity.rates.of}
+            hint={p.hints.rateLimitsOf}
+            options={[...limits.keys()].map((one) => ({
+              id: one,
+              name: one || p.identity.rates.project,
+            }))}
+            {...bind('bucket')}
           />
-        ))}
+          <Field
+            label={p.identity.rates.requests}
+            hint={p.hints.rateLimit}
+            type="number"
+            min={1}
+            {...bind(`requests/${bucket}`)}
+          />
+          <SizeField
+            label={p.identity.rates.bytes}
+            hint={p.hints.rateLimit}
+            unit="MiB"
+            min={1}
+            {...bind(`bytes/${bucket}`)}
+          />
+        </>
+      )}
     </FormDialog>
   );
 }
 
-function rateValues(limits: RateLimits): Values {
-  const entries = [...limits].flatMap(([bucket, rates]) =>
-    kinds.map((kind) => [
-      fieldOf(kind, bucket),
-      String(rates[kind] === '' ? -1 : Number(rates[kind]) / units[kind]),
-    ]),
-  );
-  return Object.fromEntries(entries);
+function quotaText(name: QuotaName, quota = -1): string {
+  const unit = units[name];
+  return quota < 0 ? '' : unit ? sizeText(quota * bytesPer(unit)) : String(quota);
 }
 
-function limitsIn(values: Values, buckets: readonly string[]): RateLimits {
-  const rateOf = (kind: keyof Rates, bucket: string) => {
-    const typed = Number(values[fieldOf(kind, bucket)]);
-    if (typed < 0) return '';
-    const rate = Math.round(typed * units[kind]);
-    if (rate >= 1 && Number.isSafeInteger(rate)) return String(rate);
-    throw new Error(p.identity.rates.invalid);
-  };
-  return new Map(
-    buckets.map((bucket) => [
-      bucket,
-      { requests: rateOf('requests', bucket), bytes: rateOf('bytes', bucket) },
+function quotaIn(name: QuotaName, text = ''): number {
+  const unit = units[name];
+  return text === '' ? -1 : unit ? sizeIn(unit, text) : Number(text);
+}
+
+const rateValues = (limits: RateLimits): Values =>
+  Object.fromEntries(
+    [...limits].flatMap(([bucket, { requests, bytes }]) => [
+      [`requests/${bucket}`, requests],
+      [`bytes/${bucket}`, bytes && sizeText(Number(bytes))],
     ]),
   );
+
+/** Also checks the buckets whose fields are not shown. */
+function limitsIn(values: Values, buckets: readonly string[]): RateLimits {
+  const ratesOf = (bucket: string) => {
+    const checked = (kind: string, read: (text: string) => number | undefined) => {
+      const text = values[`${kind}/${bucket}`] ?? '';
+      const rate = read(text) ?? 0;
+      if (text === '' || (rate >= 1 && Number.isSafeInteger(rate))) return text && String(rate);
+      throw new Error(p.identity.rates.invalid(bucket || p.identity.rates.project));
+    };
+    return {
+      requests: checked('requests', Number),
+      bytes: checked('bytes', (text) => parseSize(text, 'MiB')),
+    };
+  };
+  return new Map(buckets.map((bucket) => [bucket, ratesOf(bucket)]));
 }

@@ -1,5 +1,6 @@
 /** Users. Passwords are generated, and shown once. */
 
+import { useRef } from 'preact/hooks';
 import {
   addMember,
   createUser,
@@ -11,6 +12,8 @@ import {
   users,
 } from '../../api/identity.ts';
 import { currentSession } from '../../api/session.ts';
+import { inSteps } from '../../api/steps.ts';
+import { Affected } from '../../components/affected.tsx';
 import { CodeBlock } from '../../components/copy.tsx';
 import { Dialog, showDialog } from '../../components/dialog.tsx';
 import { Field, Select, useFields } from '../../components/fields.tsx';
@@ -49,6 +52,16 @@ async function resetPassword({ id, name }: User): Promise<void> {
 export function Users() {
   const assigned = Map.groupBy(useCollection(memberships) ?? [], ({ user }) => user.id);
   const names = new Map(useCollection(projects)?.map(({ id, name }) => [id, name]));
+  const rolesOf = ({ id }: User) =>
+    assigned
+      .get(id)
+      ?.map(({ project, role }) => `${names.get(project) ?? project}: ${role.name}`) ?? [];
+  const warning = (user: User, text: string) => (
+    <>
+      <p>{text}</p>
+      <Affected label={p.identity.roles} names={rolesOf(user)} />
+    </>
+  );
   return (
     <Page title={w.nav.users} create={{ label: w.forms.user, form: <NewUser /> }}>
       <p class="muted">
@@ -65,14 +78,7 @@ export function Users() {
             sort: (row) => Number(row.enabled),
             cell: (row) => <EnabledState isEnabled={row.enabled} />,
           },
-          textColumn(
-            p.identity.roles,
-            ({ id }) =>
-              assigned
-                .get(id)
-                ?.map(({ project, role }) => `${names.get(project) ?? project}: ${role.name}`)
-                .join(', ') ?? '',
-          ),
+          textColumn(p.identity.roles, (row) => rolesOf(row).join(', ')),
         ]}
         actions={(user) =>
           user.id === currentSession.value?.user.id
@@ -81,7 +87,14 @@ export function Users() {
                 {
                   label: user.enabled ? w.disable : w.enable,
                   isInline: true,
-                  run: () => updateUser(user.id, { enabled: !user.enabled }),
+                  run: () =>
+                    user.enabled
+                      ? confirmAction(
+                          `${w.disable} ${user.name}`,
+                          warning(user, p.identity.disableWhy(user.name)),
+                          () => updateUser(user.id, { enabled: false }),
+                        )
+                      : updateUser(user.id, { enabled: true }),
                 },
                 {
                   label: p.identity.resetPassword,
@@ -91,7 +104,9 @@ export function Users() {
                       resetPassword(user),
                     ),
                 },
-                confirmedDelete(user.name, p.access.deleteIamUserWhy, () => deleteUser(user.id)),
+                confirmedDelete(user.name, warning(user, p.access.deleteIamUserWhy), () =>
+                  deleteUser(user.id),
+                ),
               ]
         }
       />
@@ -101,14 +116,15 @@ export function Users() {
 
 function NewUser() {
   const [{ name, project, role }, bind] = useFields({ name: '', project: '', role: 'member' });
+  const password = useRef(newPassword()).current;
+  const created = useRef(new Map<string, string>()).current;
   const submit = async () => {
-    const password = newPassword();
-    const id = await createUser(name, password);
-    try {
-      if (project !== '') await addMember(project, id, role);
-    } finally {
-      showPassword(name, password);
-    }
+    const user = () => created.get(name) ?? '';
+    await inSteps([
+      [p.cloud.who, async () => created.set(name, user() || (await createUser(name, password)))],
+      project !== '' && [p.identity.role, () => addMember(project, user(), role)],
+    ]);
+    showPassword(name, password);
   };
   return (
     <FormDialog title={w.forms.user} submit={submit} errors={{ name: /name|duplicate/i }}>

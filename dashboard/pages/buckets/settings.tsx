@@ -21,10 +21,12 @@ import { Field, plainOptions, Select, splitList, useFields } from '../../compone
 import { confirmAction, Form, FormDialog } from '../../components/form.tsx';
 import { Card, DetailList, Meter } from '../../components/layout.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
+import { SizeField } from '../../components/size-field.tsx';
 import { formatDateTime, size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useLoaded } from '../../live/use-loaded.ts';
 import { bucketHref } from '../../routes.ts';
+import { parseSize, sizeText } from '../../sizes.ts';
 import { AccessLevel, type BucketProps } from './access.tsx';
 import { DeleteBucket } from './bulk.tsx';
 import { ruleActions, ruleScope, ruleStatus } from './rule-texts.ts';
@@ -134,8 +136,8 @@ function encryptionText(encryption: DefaultEncryption | null): string {
 }
 
 function Quota({ bucket, info }: SettingsProps) {
-  const [{ gibs, count }, bind] = useFields({
-    gibs: info.quotaBytes === undefined ? '' : String(info.quotaBytes / 1024 ** 3),
+  const [{ bytes, count }, bind] = useFields({
+    bytes: info.quotaBytes === undefined ? '' : sizeText(info.quotaBytes),
     count: String(info.quotaCount ?? ''),
   });
   return (
@@ -149,19 +151,12 @@ function Quota({ bucket, info }: SettingsProps) {
         success={w.saved}
         submit={() =>
           setBucketQuota(bucket, {
-            bytes: gibs && String(Math.round(Number(gibs) * 1024 ** 3)),
+            bytes: String(parseSize(bytes) ?? ''),
             count,
           })
         }
       >
-        <Field
-          label={p.volumes.size}
-          hint={p.hints.quotaBytes}
-          type="number"
-          min={0}
-          step="any"
-          {...bind('gibs')}
-        />
+        <SizeField label={w.size} hint={p.hints.quotaBytes} {...bind('bytes')} />
         <Field
           label={w.objects}
           hint={p.hints.quotaCount}

@@ -1,7 +1,16 @@
 /** The table of devices, and the form that adds one. */
 
-import { addDevice, addDisks, type Device, type Health, isMoving } from '../../api/cloud.ts';
+import { useRef } from 'preact/hooks';
+import {
+  addDevice,
+  addDisks,
+  applyRingChange,
+  type Device,
+  type Health,
+  isMoving,
+} from '../../api/cloud.ts';
 import { lossOf } from '../../api/cluster/machines.ts';
+import { inSteps } from '../../api/steps.ts';
 import { operands } from '../../command-arguments.ts';
 import { Commands } from '../../components/command.tsx';
 import { Field, useFields } from '../../components/fields.tsx';
@@ -98,8 +107,7 @@ export function Devices({ cloud }: { readonly cloud: Health }) {
             label: p.cloud.takeOut,
             isInline: true,
             disabled,
-            run: () =>
-              showPlan(weight === 0 || state === 'failed' ? { remove: [id] } : { retire: [id] }),
+            run: () => showPlan({ remove: [id] }, weight === 0 || state === 'failed' ? [] : [id]),
           },
         ]}
       />
@@ -107,19 +115,34 @@ export function Devices({ cloud }: { readonly cloud: Health }) {
   );
 }
 
-/** Without a mount point, it adds a folder for trials, which gets data once its plan is applied. */
+/** Without a mount point, it adds a folder for trials. Either way, the rebalance starts at once. */
 export function NewDevice({ cloud: { devices, machines } }: { readonly cloud: Health }) {
   const controller = machines.find((one) => one.controller)?.name ?? '';
   const isAlone = devices.every(({ node }) => node === controller);
   const [{ path }, bind] = useFields({ path: '' });
   const paths = path.split('\n').flatMap((line) => line.trim() || []);
   const send = () => (paths.length > 0 ? addDisks(paths) : addDevice());
-  const submit = async () => {
-    const plan = await send();
-    if (plan === undefined) showPlan({});
-    else if (plan !== null) showStartedPlan(plan);
+  const hasFolder = useRef(false);
+  const addFolder = async () => {
+    if (!hasFolder.current) await addDevice();
+    hasFolder.current = true;
   };
-  const words = paths.length > 0 ? ['disk', 'add', ...operands(...paths)] : ['ring', 'add-device'];
+  const submit = async () => {
+    if (paths.length === 0)
+      return inSteps([
+        [w.forms.device, addFolder],
+        [p.cloud.moving, () => applyRingChange({}).then(showStartedPlan)],
+      ]);
+    const plan = await addDisks(paths);
+    if (plan !== null) showStartedPlan(plan);
+  };
+  const lines =
+    paths.length > 0
+      ? [['pileus', 'disk', 'add', ...operands(...paths)]]
+      : [
+          ['pileus', 'ring', 'add-device'],
+          ['pileus', 'ring', 'apply'],
+        ];
   return (
     <FormDialog title={w.forms.device} errors={{ path: /path|folder|director/i }} submit={submit}>
       {!isAlone && <p class="muted">{p.cluster.deviceOn(controller)}</p>}
@@ -131,7 +154,7 @@ export function NewDevice({ cloud: { devices, machines } }: { readonly cloud: He
         {...bind('path')}
         focus
       />
-      <Commands lines={[['pileus', ...words]]} send={send} />
+      <Commands lines={lines} send={send} />
     </FormDialog>
   );
 }

@@ -15,12 +15,12 @@ import {
   textColumn,
   timeColumn,
 } from '../../components/table.tsx';
-import { gib, w } from '../../i18n/index.ts';
+import { size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { usePaged } from '../../live/use-loaded.ts';
 import { usePolled } from '../../live/use-polled.ts';
+import { useProjectNames } from '../admin/project-names.ts';
 import { ServerState } from '../servers/server-state.tsx';
-import { useProjectName } from './largest.tsx';
 
 export const Hosts = () => (
   <>
@@ -48,9 +48,15 @@ export const Hosts = () => (
             cell: (row) => <Meter used={row.vcpus_used} max={row.vcpus} />,
           },
           {
-            title: p.cloud.memory,
+            title: w.home.uses.memory,
             sort: (row) => row.memory_used_mib,
-            cell: (row) => <Meter used={row.memory_used_mib} max={row.memory_mib} format={gib} />,
+            cell: (row) => (
+              <Meter
+                used={row.memory_used_mib}
+                max={row.memory_mib}
+                format={(mib) => size(mib * 2 ** 20)}
+              />
+            ),
           },
         ]}
         actions={({ id, enabled, servers }) => [
@@ -81,7 +87,7 @@ export const Hosts = () => (
 );
 
 function AllServers() {
-  const projectName = useProjectName();
+  const projectName = useProjectNames();
   return (
     <Section title={p.cluster.allServers}>
       <Table<Server>

@@ -1,24 +1,18 @@
 /** The largest buckets and volumes of all projects. */
 import { type Consumer, largestBuckets, largestVolumes } from '../../api/cluster/overview.ts';
-import { projects } from '../../api/identity.ts';
 import { sessionIdOf } from '../../api/session.ts';
 import { Page, Section } from '../../components/layout.tsx';
 import { displayName, ResourceName } from '../../components/name.tsx';
 import { numberColumn, Table, textColumn } from '../../components/table.tsx';
 import { size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
-import { useCollection } from '../../live/collection.ts';
 import { useLoaded } from '../../live/use-loaded.ts';
 import { usePolling } from '../../live/use-polled.ts';
 import { bucketHref } from '../../routes.ts';
+import { useProjectNames } from '../admin/project-names.ts';
 
 const listedMax = 1_000;
 const refreshMs = 30_000;
-
-export function useProjectName(): (id: string) => string {
-  const names = new Map(useCollection(projects)?.map(({ id, name }) => [id, name]));
-  return (id) => names.get(id) ?? id;
-}
 
 export const LargestPage = () => (
   <Page title={p.cluster.largestTitle} parents={[[w.nav.home, '/']]}>
@@ -41,7 +35,7 @@ function Ranking({ kind, limit }: { readonly kind: 'bucket' | 'volume'; readonly
     refreshMs,
   );
   usePolling(source, refreshMs);
-  const projectName = useProjectName();
+  const projectName = useProjectNames();
   // The pages of another project's resources need a session in that project.
   const linkOf = ({ id, name, project_id }: Consumer) =>
     project_id === sessionIdOf('project') && {

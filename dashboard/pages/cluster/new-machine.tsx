@@ -1,4 +1,5 @@
 /** How to join a machine, with the plan of the data that it would receive. */
+
 import { useSignal } from '@preact/signals';
 import type { Health } from '../../api/cloud.ts';
 import { invite, joinPlanOf } from '../../api/cluster/machines.ts';
@@ -7,9 +8,11 @@ import { CodeBlock } from '../../components/copy.tsx';
 import { Dialog } from '../../components/dialog.tsx';
 import { Field, useFields } from '../../components/fields.tsx';
 import { Form } from '../../components/form.tsx';
+import { SizeField } from '../../components/size-field.tsx';
 import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useDebouncedRequest } from '../../live/use-debounced-request.ts';
+import { parseSize } from '../../sizes.ts';
 import { PlanAnswer } from './plan.tsx';
 
 const gib = 1024 ** 3;
@@ -17,15 +20,14 @@ const devicesMax = 100;
 
 export function NewMachine({ cloud: { machines, devices } }: { readonly cloud: Health }) {
   const model = devices.find(({ sizeBytes }) => sizeBytes > 0);
-  const [{ count, gibs }, bind] = useFields({
+  const [{ count, size }, bind] = useFields({
     count: String(devices.filter(({ node }) => node === model?.node).length || 1),
-    gibs: String(Math.ceil((model?.sizeBytes ?? gib) / gib)),
+    size: `${Math.ceil((model?.sizeBytes ?? gib) / gib)} GiB`,
   });
-  const isValid = Number(count) >= 1 && Number(count) <= devicesMax && Number(gibs) >= 1;
-  const sizes = isValid
-    ? Array.from({ length: Number(count) }, () => Math.round(Number(gibs) * gib))
-    : [];
-  const plan = useDebouncedRequest(isValid ? `${count} ${gibs}` : undefined, () =>
+  const bytes = parseSize(size) ?? 0;
+  const isValid = Number(count) >= 1 && Number(count) <= devicesMax && bytes >= gib;
+  const sizes = isValid ? Array.from({ length: Number(count) }, () => bytes) : [];
+  const plan = useDebouncedRequest(isValid ? `${count} ${bytes}` : undefined, () =>
     joinPlanOf(sizes),
   );
   const token = useSignal('TOKEN');
@@ -45,13 +47,7 @@ export function NewMachine({ cloud: { machines, devices } }: { readonly cloud: H
           {...bind('count')}
           focus
         />
-        <Field
-          label={p.cluster.deviceSize}
-          hint={p.hints.forecast}
-          type="number"
-          min={1}
-          {...bind('gibs')}
-        />
+        <SizeField label={p.cluster.deviceSize} hint={p.hints.forecast} {...bind('size')} />
       </div>
       <PlanAnswer of={plan} />
       <h3>2. {p.cluster.getToken}</h3>

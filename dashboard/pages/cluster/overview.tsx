@@ -10,8 +10,9 @@ import { ago, duration, integer, moment, size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useLoaded } from '../../live/use-loaded.ts';
 import { usePolled, usePolling } from '../../live/use-polled.ts';
+import { useProjectNames } from '../admin/project-names.ts';
 import { Figures, Incident, Sentences } from './incident.tsx';
-import { Largest, useProjectName } from './largest.tsx';
+import { Largest } from './largest.tsx';
 import { MachineStrip } from './machine-summary.tsx';
 import { JoinedRegions } from './regions.tsx';
 import { Repair, RingChange } from './ring-change.tsx';
@@ -201,7 +202,7 @@ function timeUntilFull({ fill }: Health['capacity']): string | undefined {
 
 function FiringAlarms() {
   const rows = usePolled(firingAlarms, 15_000);
-  const projectName = useProjectName();
+  const projectName = useProjectNames();
   if (!rows?.length && firingAlarms.problem.value === undefined) return null;
   return (
     <Section title={w.home.firing}>

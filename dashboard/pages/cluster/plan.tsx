@@ -1,5 +1,6 @@
 /** The plan of a ring change. */
 import { applyRingChange, type Plan, planOf, type RingRequest } from '../../api/cloud.ts';
+import { Affected } from '../../components/affected.tsx';
 import { Dialog, showDialog } from '../../components/dialog.tsx';
 import { FormDialog } from '../../components/form.tsx';
 import { DetailList } from '../../components/layout.tsx';
@@ -9,25 +10,49 @@ import { duration, integer, size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { type DebouncedResult, useDebouncedRequest } from '../../live/use-debounced-request.ts';
 
-export const showPlan = (request: RingRequest): void => showDialog(<RingPlan request={request} />);
+export const showPlan = (request: RingRequest, working: readonly string[] = []): void =>
+  showDialog(<RingPlan request={request} working={working} />);
 
 export const showStartedPlan = (found: Plan): void =>
   showDialog(
-    <Dialog title={p.cloud.plan} kind="side broad">
+    <Dialog title={p.cloud.moving} kind="side broad">
+      <p>{p.cluster.started}</p>
+      {found.kept_because && <p class="muted">{p.cluster.keptBecause(found.kept_because)}</p>}
       <PlanAnswer of={{ found, refusal: undefined, isAwaited: false }} />
     </Dialog>,
   );
 
-function RingPlan({ request }: { readonly request: RingRequest }) {
-  const plan = useDebouncedRequest('plan', () => planOf(request));
+/** The plan of a removal also says why the cloud needs those of the devices that work. */
+async function planWithNeed(request: RingRequest, working: readonly string[]): Promise<Plan> {
+  const plan = await planOf(request);
+  const need = working.length > 0 && (await planOf({ retire: working })).kept_because;
+  return need ? { ...plan, kept_because: need } : plan;
+}
+
+function RingPlan({
+  request,
+  working,
+}: {
+  readonly request: RingRequest;
+  readonly working: readonly string[];
+}) {
+  const plan = useDebouncedRequest('plan', () => planWithNeed(request, working));
+  const { kept_because: need, lowers } = plan.found ?? {};
+  const isRisky = (need ?? lowers) !== undefined;
   return (
     <FormDialog
       title={p.cloud.plan}
       kind="side broad"
-      button={w.begin}
-      disabled={plan.found === undefined || plan.found.kept_because !== undefined}
-      submit={() => applyRingChange(plan.found?.lowers ? { ...request, force: true } : request)}
+      button={isRisky ? p.cluster.applyAnyway : w.begin}
+      isDangerous={isRisky}
+      disabled={plan.found === undefined}
+      submit={() => applyRingChange(lowers ? { ...request, force: true } : request)}
     >
+      <Affected
+        label={p.cloud.devices}
+        names={request.remove ?? Object.keys(request.weights ?? {})}
+      />
+      {need && need !== lowers && <p class="problem">{p.cluster.neededBecause(need)}</p>}
       <PlanAnswer of={plan} />
     </FormDialog>
   );
@@ -56,7 +81,6 @@ export function PlanAnswer({
           [p.cloud.parts]: w.home.of(integer(plan.partitions_touched), integer(plan.partitions)),
         }}
       />
-      {plan.kept_because && <p class="problem">{p.cluster.keptBecause(plan.kept_because)}</p>}
       {plan.lowers && (
         <p class="problem">{plan.lowers.replace(/^./, (first) => first.toUpperCase())}.</p>
       )}

@@ -5,8 +5,8 @@ import { ResourceName } from '../../components/name.tsx';
 import { nameColumn, numberColumn, Table, textColumn } from '../../components/table.tsx';
 import { latency, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
+import { useProjectNames } from '../admin/project-names.ts';
 import { backlogColumns, LinkState } from './copies.tsx';
-import { useProjectName } from './largest.tsx';
 
 interface RegionsProps {
   readonly regions: readonly JoinedRegion[];
@@ -53,7 +53,7 @@ export function JoinedRegions({ regions }: RegionsProps) {
 }
 
 export function FurthestBehind({ regions }: RegionsProps) {
-  const projectName = useProjectName();
+  const projectName = useProjectNames();
   const rows = regions.flatMap(({ name: region, replication }) =>
     (replication?.resources ?? [])
       .filter(({ kind, name }) => ['bucket', 'volume'].includes(kind) && name !== '*')

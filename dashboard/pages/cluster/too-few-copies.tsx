@@ -13,7 +13,7 @@ import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { usePaged } from '../../live/use-loaded.ts';
 import { usePolling } from '../../live/use-polled.ts';
-import { useProjectName } from './largest.tsx';
+import { useProjectNames } from '../admin/project-names.ts';
 
 export function TooFewCopies({ regions }: { readonly regions: readonly JoinedRegion[] }) {
   const counts = regions.find(({ state }) => state === 'local')?.under_replicated;
@@ -26,7 +26,7 @@ export function TooFewCopies({ regions }: { readonly regions: readonly JoinedReg
 }
 
 function OfKind({ kind }: { readonly kind: ProtectedKind }) {
-  const projectName = useProjectName();
+  const projectName = useProjectNames();
   const paged = usePaged<UnderReplicated>(kind, (page) => listUnderReplicated(kind, page));
   usePolling(paged.source);
   const shown = (name: string) => name.replace(/^AUTH_([^/]+)/, (_, id: string) => projectName(id));

@@ -9,12 +9,13 @@ import { p } from '../../i18n/pages.ts';
 import type { Named } from '../../live/collection.ts';
 import { saveAs } from '../../transfers/save.ts';
 
-export const draftActions = (id: string, project: string): ActionList =>
+export const draftActions = (id: string, project: Named): ActionList =>
   ['pdf', 'csv'].map((format) => ({
     label: format.toUpperCase(),
     icon: 'download',
     isInline: true,
-    run: async () => saveAs(await draftOf(id, project, format), `${id}.${format}`),
+    run: async () =>
+      saveAs(await draftOf(id, project.id, format), `draft-${project.name}-${id}.${format}`),
   }));
 
 interface BillProps {
@@ -40,7 +41,7 @@ export function Bill({ project, months }: BillProps) {
         {...bind('id')}
       />
       <div class="actions">
-        <ActionButtons of={draftActions(id, project.id)} />
+        <ActionButtons of={draftActions(id, project)} />
       </div>
     </FormDialog>
   );

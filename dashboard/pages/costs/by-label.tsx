@@ -14,11 +14,10 @@ export interface BreakdownProps {
   readonly months: readonly string[];
   /** Undefined for all. */
   readonly project: string | undefined;
-  readonly text: (amount: number) => string;
 }
 
 /** Renders nothing without labels. */
-export function ByLabel({ months, project, text }: BreakdownProps) {
+export function ByLabel({ months, project }: BreakdownProps) {
   const labels = useCollection(useLocalCollection(() => labelsOf(project), String(project)));
   const [selected, select] = useState('');
   const label = labels?.find(({ id }) => id === selected)?.id ?? labels?.[0]?.id;
@@ -34,12 +33,12 @@ export function ByLabel({ months, project, text }: BreakdownProps) {
           set={select}
         />
       </div>
-      <Values key={label} label={label} months={months} project={project} text={text} />
+      <Values key={label} label={label} months={months} project={project} />
     </Section>
   );
 }
 
-function Values({ label, months, project, text }: BreakdownProps & { readonly label: string }) {
+function Values({ label, months, project }: BreakdownProps & { readonly label: string }) {
   const own = useLocalCollection(
     () => costsOf(months, project, `label:${label}`),
     `${months} ${project} ${label}`,
@@ -50,7 +49,7 @@ function Values({ label, months, project, text }: BreakdownProps & { readonly la
       <LoadProblem of={own} />
       {found !== undefined && (
         <Groups
-          {...{ months: found, text, title: label }}
+          {...{ months: found, title: label }}
           nameOf={(value) => value || p.usage.unlabelled}
         />
       )}

@@ -9,18 +9,20 @@ import { showDialog } from '../../components/dialog.tsx';
 import { Checkbox } from '../../components/fields.tsx';
 import { Empty, Page, Section } from '../../components/layout.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
-import { numberColumn, Table } from '../../components/table.tsx';
+import { Table } from '../../components/table.tsx';
 import { money, month, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { type Named, useCollection } from '../../live/collection.ts';
 import { useLocalCollection } from '../../live/use-local-collection.ts';
 import { currentLocation, replace } from '../../routes.ts';
+import { useProjectNames } from '../admin/project-names.ts';
 import { Bill, draftActions } from './bill.tsx';
 import { Budgets } from './budgets.tsx';
 import { type BreakdownProps, ByLabel } from './by-label.tsx';
-import { Groups, type GroupsProps } from './groups.tsx';
+import { costColumn, Groups } from './groups.tsx';
 import { Invoices } from './invoices.tsx';
 import { NewPrices } from './new-prices.tsx';
+import { PriceBooks } from './price-books.tsx';
 import { amountOf, billedMonths, currencyIn, monthsUntil } from './sums.ts';
 
 const monthsShown = 6;
@@ -44,6 +46,7 @@ export function Costs() {
         <>
           <View currency={currencyIn(books, Date.now())} />
           <Budgets />
+          <PriceBooks books={books} />
           <Invoices project={isAll ? undefined : currentSession.value?.project?.id} />
         </>
       )}
@@ -65,7 +68,8 @@ function AllProjects({ currency }: MonthsProps) {
 function Months({ all, currency }: MonthsProps) {
   const isAll = all !== undefined;
   const recent = monthsUntil(new Date(), monthsShown);
-  const project = isAll ? undefined : currentSession.value?.project?.id;
+  const current = isAll ? undefined : currentSession.value?.project;
+  const project = current?.id;
   const own = useLocalCollection(() => costsOf(recent, project), `${recent[0]} ${project}`);
   const loaded = useCollection(own);
   // That project holds the cloud's own data, such as images.
@@ -78,7 +82,6 @@ function Months({ all, currency }: MonthsProps) {
   const kinds = usedKinds.filter((kind) =>
     found?.some(({ costs }) => amountOf(costs, { kind }) > 0),
   );
-  const text = (amount: number) => (amount === 0 ? '' : money(amount, currency));
   return (
     <>
       <Table<MonthOfCosts>
@@ -95,48 +98,36 @@ function Months({ all, currency }: MonthsProps) {
         }
         columns={[
           { title: p.usage.month, cell: ({ id }) => month(new Date(id)) },
-          numberColumn(
-            p.costs.sum,
-            ({ costs }) => amountOf(costs),
-            (sum) => money(sum, currency),
-          ),
+          costColumn(p.costs.sum, ({ costs }) => [costs], money(0, currency)),
           ...kinds.map((kind) =>
-            numberColumn<MonthOfCosts>(
-              p.usage.kinds[kind],
-              ({ costs }) => amountOf(costs, { kind }),
-              text,
-            ),
+            costColumn<MonthOfCosts>(p.usage.kinds[kind], ({ costs }) => [costs, { kind }]),
           ),
         ]}
-        {...(project !== undefined && { actions: ({ id }) => draftActions(id, project) })}
+        {...(current && { actions: ({ id }) => draftActions(id, current) })}
       />
-      {all && found && <Projects all={all} months={found} text={text} />}
-      {months && <Servers {...{ months, project, text }} />}
-      {months && <ByLabel {...{ months, project, text }} />}
+      {all && found && <Projects months={found} />}
+      {months && <Servers {...{ months, project }} />}
+      {months && <ByLabel {...{ months, project }} />}
     </>
   );
 }
 
-function Projects({
-  all,
-  months,
-  text,
-}: Pick<GroupsProps, 'months' | 'text'> & { readonly all: readonly Named[] }) {
+function Projects({ months }: { readonly months: readonly MonthOfCosts[] }) {
+  const nameOf = useProjectNames();
   if (months.every(({ costs }) => costs.length === 0)) return null;
   const bill = (project: Named) =>
     showDialog(<Bill project={project} months={months.map(({ id }) => id)} />);
   return (
     <Section title={p.usage.byProject}>
       <Groups
-        {...{ months, text, title: w.project }}
-        nameOf={(id) => all.find((one) => one.id === id)?.name ?? id}
+        {...{ months, nameOf, title: w.project }}
         actions={(project) => [{ label: p.costs.bill, isInline: true, run: () => bill(project) }]}
       />
     </Section>
   );
 }
 
-function Servers({ months, project, text }: BreakdownProps) {
+function Servers({ months, project }: BreakdownProps) {
   const own = useLocalCollection(() => costsOf(months, project, 'id'), `${months} ${project}`);
   const found = useCollection(own) ?? [];
   const names = new Map(
@@ -145,7 +136,7 @@ function Servers({ months, project, text }: BreakdownProps) {
   if (names.size === 0) return <LoadProblem of={own} />;
   return (
     <Section title={p.costs.byServer} hint={p.costs.serverHint}>
-      <Groups months={found} text={text} title={w.name} nameOf={(id) => names.get(id) ?? id} />
+      <Groups months={found} title={w.name} nameOf={(id) => names.get(id) ?? id} />
     </Section>
   );
 }

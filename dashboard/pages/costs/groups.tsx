@@ -1,22 +1,36 @@
 /** Monthly costs by project or label value. */
 
-import type { MonthOfCosts } from '../../api/usage/prices.ts';
+import type { Cost, MonthOfCosts } from '../../api/usage/prices.ts';
 import type { ActionList } from '../../components/actions.tsx';
-import { numberColumn, Table, textColumn } from '../../components/table.tsx';
-import { month } from '../../i18n/index.ts';
+import { type Column, Table, textColumn } from '../../components/table.tsx';
+import { money, month } from '../../i18n/index.ts';
 import type { Named } from '../../live/collection.ts';
-import { amountOf, groupsIn } from './sums.ts';
+import { amountOf, type CostFilter, groupsIn, sumsOf } from './sums.ts';
 
-export interface GroupsProps {
+interface GroupsProps {
   readonly months: readonly MonthOfCosts[];
-  readonly text: (amount: number) => string;
   readonly title: string;
   readonly nameOf: (group: string) => string;
   readonly actions?: (group: Named) => ActionList;
 }
 
+/** Each amount is in the currency in which it was charged. */
+export const costColumn = <T,>(
+  title: string,
+  of: (row: T) => readonly [costs: readonly Cost[], filter?: CostFilter],
+  nothing = '',
+): Column<T> => ({
+  title,
+  kind: 'number',
+  sort: (row) => amountOf(...of(row)),
+  cell: (row) =>
+    sumsOf(...of(row))
+      .map(({ amount, currency }) => money(amount, currency))
+      .join(' + ') || nothing,
+});
+
 /** Sorted by the current month's cost, highest first. */
-export function Groups({ months, text, title, nameOf, actions }: GroupsProps) {
+export function Groups({ months, title, nameOf, actions }: GroupsProps) {
   const all = groupsIn(months);
   if (all.length === 0) return null;
   return (
@@ -26,11 +40,7 @@ export function Groups({ months, text, title, nameOf, actions }: GroupsProps) {
       columns={[
         textColumn(title, (row) => row.name),
         ...months.map(({ id, costs }) =>
-          numberColumn<Named>(
-            month(new Date(id)),
-            (row) => amountOf(costs, { group: row.id }),
-            text,
-          ),
+          costColumn<Named>(month(new Date(id)), (row) => [costs, { group: row.id }]),
         ),
       ]}
     />

@@ -2,12 +2,16 @@
 
 import { type Invoice, invoicesOf, pdfOf } from '../../api/usage/invoices.ts';
 import { Section } from '../../components/layout.tsx';
+import { Name } from '../../components/name.tsx';
 import { Table, textColumn, timeColumn } from '../../components/table.tsx';
-import { money, month } from '../../i18n/index.ts';
+import { money, month, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 import { useLocalCollection } from '../../live/use-local-collection.ts';
 import { saveAs } from '../../transfers/save.ts';
+import { useProjectNames } from '../admin/project-names.ts';
+
+const ProjectName = ({ id }: { readonly id: string }) => <Name of={useProjectNames()(id)} />;
 
 export function Invoices({ project }: { readonly project: string | undefined }) {
   const own = useLocalCollection(() => invoicesOf(project), `${project}`);
@@ -22,6 +26,11 @@ export function Invoices({ project }: { readonly project: string | undefined }) 
           textColumn(p.costs.invoice, ({ id, number, corrects }) =>
             corrects === null ? id : p.costs.note(number, corrects),
           ),
+          project === undefined && {
+            title: w.project,
+            sort: (row) => row.project_id,
+            cell: (row) => <ProjectName id={row.project_id} />,
+          },
           timeColumn(
             p.usage.month,
             (row) => row.month,

@@ -1,18 +1,20 @@
-/** The form for a new price book, which starts from the last one. */
+/** The form for a price book. A new one starts from the last one. */
 
 import { useSignal } from '@preact/signals';
 import { priceBooks, setPrices } from '../../api/usage/costs.ts';
-import type { PriceLine } from '../../api/usage/prices.ts';
+import type { PriceBook, PriceLine } from '../../api/usage/prices.ts';
 import { Button } from '../../components/button.tsx';
 import { Field, useFields } from '../../components/fields.tsx';
 import { FormDialog } from '../../components/form.tsx';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-import { bookText, proposedBook } from './price-book.ts';
+import { bookText, proposedBook, withUsualLines } from './price-book.ts';
 
-export function NewPrices() {
+export function NewPrices({ corrected }: { readonly corrected?: PriceBook }) {
   const books = useCollection(priceBooks);
-  const book = proposedBook(books?.at(-1)?.content, Date.now());
+  const book = corrected
+    ? { ...withUsualLines(corrected.content), valid_from: corrected.valid_from }
+    : proposedBook(books?.at(-1)?.content, Date.now());
   const { currency, valid_from, tax = '', issuer = '' } = book;
   const [head, bind] = useFields({ currency, valid_from, tax: String(tax), issuer });
   const prices = useSignal(new Map<string, string>());
@@ -26,7 +28,7 @@ export function NewPrices() {
   const amount = { type: 'number', min: 0, step: 'any' } as const;
   return (
     <FormDialog
-      title={p.costs.set}
+      title={corrected ? p.costs.correct : p.costs.set}
       kind="side broad"
       disabled={books === undefined || (lines.every(({ price }) => price === '') && !yaml.value)}
       errors={
@@ -34,7 +36,7 @@ export function NewPrices() {
           ? { currency: /currency/, valid_from: /valid_from/ }
           : { text: /./ }
       }
-      submit={() => setPrices(text)}
+      submit={() => setPrices(text, corrected?.id)}
     >
       {yaml.value === undefined ? (
         <>
@@ -94,7 +96,16 @@ export function NewPrices() {
 }
 
 /** The unit of a price, and the terms that only the YAML can change. */
-function termsOf({ unit, kind, per, when, free, monthly_cap, tiers, tax }: PriceLine): string {
+export function termsOf({
+  unit,
+  kind,
+  per,
+  when,
+  free,
+  monthly_cap,
+  tiers,
+  tax,
+}: PriceLine): string {
   const terms = JSON.stringify({ ...Object(when), free, monthly_cap, tiers, tax })
     .replace(/["{}]/g, '')
     .replace(/[:,]/g, '$& ');

@@ -32,16 +32,18 @@ function firstOfMonth(ms: number, later: number): string {
 export function proposedBook(last: BookContent | undefined, nowMs: number): BookContent {
   if (last === undefined)
     return { currency: 'EUR', valid_from: firstOfMonth(nowMs, 0), lines: usualLines };
+  const valid_from = firstOfMonth(Math.max(nowMs, Date.parse(last.valid_from)), 1);
+  return { ...withUsualLines(last), valid_from };
+}
+
+/** Adds the usual lines that it lacks, without a price. */
+export function withUsualLines(book: BookContent): BookContent {
   const unpriced = usualLines.filter(({ name, kind, quantity }) =>
-    last.lines.every(
+    book.lines.every(
       (one) => one.name !== name && (one.kind !== kind || one.quantity !== quantity),
     ),
   );
-  return {
-    ...last,
-    valid_from: firstOfMonth(Math.max(nowMs, Date.parse(last.valid_from)), 1),
-    lines: [...last.lines, ...unpriced.map((line) => ({ ...line, price: '' }))],
-  };
+  return { ...book, lines: [...book.lines, ...unpriced.map((line) => ({ ...line, price: '' }))] };
 }
 
 /** YAML, without empty fields and without the lines that have no price. */

@@ -7,14 +7,22 @@ export const monthsUntil = (now: Date, count: number): readonly string[] =>
     new Date(Date.UTC(now.getUTCFullYear(), now.getUTCMonth() - back)).toISOString().slice(0, 7),
   );
 
-export const amountOf = (
-  costs: readonly Cost[],
-  { kind, group }: Partial<Pick<Cost, 'kind' | 'group'>> = {},
-): number =>
+export type CostFilter = Partial<Pick<Cost, 'kind' | 'group'>>;
+
+const matching = (costs: readonly Cost[], { kind, group }: CostFilter) =>
   costs
     .filter((one) => kind === undefined || one.kind === kind)
-    .filter((one) => group === undefined || one.group === group)
-    .reduce((sum, { amount }) => sum + amount, 0);
+    .filter((one) => group === undefined || one.group === group);
+
+/** Only for sorting, since it ignores the currency. */
+export const amountOf = (costs: readonly Cost[], filter: CostFilter = {}): number =>
+  matching(costs, filter).reduce((sum, { amount }) => sum + amount, 0);
+
+/** One sum for each currency in which something was charged. */
+export const sumsOf = (costs: readonly Cost[], filter: CostFilter = {}) =>
+  [...Map.groupBy(matching(costs, filter), ({ currency }) => currency)]
+    .map(([currency, some]) => ({ currency, amount: amountOf(some) }))
+    .filter(({ amount }) => amount !== 0);
 
 /** Highest cost first, by the latest month in which the groups differ. */
 export function groupsIn(months: readonly MonthOfCosts[]): readonly string[] {

@@ -4,7 +4,9 @@ import { deleteImage, type Image, images, sendImage, setImagePublic } from '../.
 import { currentSession, isOperator } from '../../api/session.ts';
 import { deleteAction } from '../../components/actions.tsx';
 import type { Dropped } from '../../components/dropped.ts';
+import { confirmAction } from '../../components/form.tsx';
 import { Page } from '../../components/layout.tsx';
+import { displayName } from '../../components/name.tsx';
 import {
   nameColumn,
   numberColumn,
@@ -54,14 +56,21 @@ export const Images = () => (
           label: p.images.launch,
           icon: 'server',
           isInline: true,
-          disabled: image.status !== 'active',
+          disabled: image.status !== 'active' || image.size === 0,
           run: () => go(`/servers?new&image=${image.id}`),
         },
         isOperator() && {
           label: image.visibility === 'public' ? p.images.makePrivate : p.images.makePublic,
           icon: image.visibility === 'public' ? 'lock' : 'public',
           isInline: true,
-          run: () => setImagePublic(image.id, image.visibility !== 'public'),
+          run: () =>
+            image.visibility === 'public'
+              ? setImagePublic(image.id, false)
+              : confirmAction(
+                  `${p.images.makePublic} ${displayName(image)}`,
+                  p.images.publishWhy,
+                  () => setImagePublic(image.id, true),
+                ),
         },
         {
           ...deleteAction(image, deleteImage),

@@ -23,6 +23,7 @@ import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 import { ServerLink } from '../servers/server-state.tsx';
+import { serversAt } from './affected-servers.tsx';
 
 export function FloatingIps() {
   const rows = useCollection(floatingIps)?.map((ip) => ({ ...ip, name: ip.floating_ip_address }));
@@ -64,13 +65,29 @@ export function FloatingIps() {
   );
 }
 
+async function ask(ip: FloatingIp, title: string, why: string, work: () => Promise<unknown>) {
+  const warning = (
+    <>
+      <p>{why}</p>
+      {ip.port_id && (await serversAt(({ id }) => id === ip.port_id))}
+    </>
+  );
+  confirmAction(title, warning, work);
+}
+
 export const floatingIpActions = (ip: FloatingIp): ActionList => [
   ip.port_id
     ? {
         label: p.networks.disassociate,
         icon: 'unlink',
         isInline: true,
-        run: () => associateFloatingIp(ip.id, null),
+        run: () =>
+          ask(
+            ip,
+            `${p.networks.disassociate} ${ip.floating_ip_address}`,
+            p.networks.disassociateWhy,
+            () => associateFloatingIp(ip.id, null),
+          ),
       }
     : {
         label: p.networks.associate,
@@ -83,7 +100,7 @@ export const floatingIpActions = (ip: FloatingIp): ActionList => [
     icon: 'delete',
     isInline: true,
     run: () =>
-      confirmAction(p.server.removeAddress(ip.floating_ip_address), p.networks.releaseWhy, () =>
+      ask(ip, p.server.removeAddress(ip.floating_ip_address), p.networks.releaseWhy, () =>
         releaseFloatingIp(ip.id),
       ),
   },
@@ -114,7 +131,9 @@ function Associate({ ip }: { readonly ip: FloatingIp }) {
       name,
     ]),
   );
+  const taken = new Set(useCollection(floatingIps)?.map(({ port_id }) => port_id));
   const options = (useCollection(serverPorts) ?? [])
+    .filter(({ id }) => !taken.has(id))
     .filter(
       ({ device_id, network_id }) => names.has(device_id) && network_id !== ip.floating_network_id,
     )

@@ -4,7 +4,6 @@ import { call } from '../../api/http.ts';
 import {
   addGroupRule,
   createSecurityGroup,
-  deleteGroupRule,
   deleteSecurityGroup,
   networkApi,
   type Rule,
@@ -23,13 +22,14 @@ import {
   Select,
   useFields,
 } from '../../components/fields.tsx';
-import { confirmedDelete, FormDialog } from '../../components/form.tsx';
+import { FormDialog } from '../../components/form.tsx';
 import { isMissing, Page, PendingPage } from '../../components/layout.tsx';
 import { nameColumn, numberColumn, Table, textColumn } from '../../components/table.tsx';
 import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { type Named, useCollection } from '../../live/collection.ts';
 import { useLoaded } from '../../live/use-loaded.ts';
+import { askToDeleteRules } from './affected-servers.tsx';
 
 export const SecurityGroups = () => (
   <Page title={w.nav.securityGroups} create={{ label: p.networks.createGroup, form: <NewGroup /> }}>
@@ -137,7 +137,13 @@ export function SecurityGroupPage({ id }: { readonly id: string }) {
           textColumn(p.networks.remote, remoteOf),
         ]}
         actions={(row) => [
-          confirmedDelete(row.name, p.server.portsFor(group.name), () => deleteGroupRule(row.id)),
+          {
+            label: w.delete,
+            icon: 'delete',
+            isInline: true,
+            isDangerous: true,
+            run: () => askToDeleteRules(w.deleteNamed(row.name), group, [row]),
+          },
         ]}
       />
     </Page>

@@ -5,7 +5,6 @@ import type { Server } from '../../api/compute.ts';
 import {
   allocateFloatingIp,
   associateFloatingIp,
-  deleteGroupRule,
   floatingIps,
   listNetworking,
   networks,
@@ -29,6 +28,7 @@ import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 import { useLoaded } from '../../live/use-loaded.ts';
+import { askToDeleteRules } from '../networks/affected-servers.tsx';
 import { floatingIpActions } from '../networks/floating-ips.tsx';
 import { NewGroupRule, ruleSummary } from '../networks/security-groups.tsx';
 
@@ -175,7 +175,7 @@ function OpenPorts({ group }: { readonly group: SecurityGroup }) {
                 kind="quiet"
                 icon="delete"
                 label={p.server.closePort(text)}
-                do={() => Promise.all(rules.map(({ id }) => deleteGroupRule(id)))}
+                do={() => askToDeleteRules(p.server.closePort(text), group, rules)}
               />
             </li>
           ))}
@@ -184,7 +184,7 @@ function OpenPorts({ group }: { readonly group: SecurityGroup }) {
       <Form
         isInline
         button={p.server.open}
-        submit={() => openPort(group.id, Number(port)).then(reset)}
+        submit={() => openPort(group, Number(port)).then(reset)}
         secondary={
           <Button icon="add" do={() => showDialog(<NewGroupRule group={group} />)}>
             {p.buckets.addRule}

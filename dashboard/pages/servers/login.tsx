@@ -2,6 +2,7 @@
 
 import { keyPairs, type Server } from '../../api/compute.ts';
 import { type Image, images } from '../../api/images.ts';
+import { admits, securityGroups } from '../../api/network.ts';
 import { hasOutsideAccess } from '../../api/server-access.ts';
 import { operands } from '../../command-arguments.ts';
 import { type Line, lineText } from '../../components/command.tsx';
@@ -25,6 +26,13 @@ export function Login({ server }: { readonly server: Server }) {
   const source = useCollection(images)?.find(({ id }) => image !== '' && id === image.id);
   const pair = useCollection(keyPairs)?.find(({ name }) => name === key);
   const [isOpen] = useLoaded('outside access', hasOutsideAccess, 60_000);
+  const groups = useCollection(securityGroups)?.filter(({ name }) =>
+    server.security_groups?.some((one) => one.name === name),
+  );
+  const rules = groups?.flatMap((group) => group.security_group_rules) ?? [];
+  // A port without security has no groups, and is open.
+  const isClosed =
+    groups !== undefined && groups.length > 0 && !rules.some((rule) => admits(rule, 22));
   const addresses = Object.values(server.addresses).flat();
   const floating = addresses.find((one) => one['OS-EXT-IPS:type'] === 'floating');
   const address = (floating ?? addresses[0])?.addr;
@@ -48,6 +56,7 @@ export function Login({ server }: { readonly server: Server }) {
   ];
   return (
     <Card title={p.server.login}>
+      {floating && isClosed && <p class="notice">{p.server.sshClosed}</p>}
       <CodeBlock text={lines.map(lineText).join(' && ')} />
       {notes.some(Boolean) && <small>{notes.filter(Boolean).join(' ')}</small>}
     </Card>

@@ -11,14 +11,15 @@ import {
 import { type Image, images } from '../../api/images.ts';
 import { networks, securityGroups } from '../../api/network.ts';
 import {
-  addFloatingIp,
   automaticName,
+  awaitsAddress,
   ensureAutomaticNetwork,
   ensureSshGroup,
+  finishServers,
   routedNetworks,
-  sshGroup,
+  sshGroupAmong,
 } from '../../api/server-access.ts';
-import { currentSession } from '../../api/session.ts';
+import { currentSession, sessionIdOf } from '../../api/session.ts';
 import type { Priced } from '../../api/usage/costs.ts';
 import { operands, option, optional } from '../../command-arguments.ts';
 import { Commands } from '../../components/command.tsx';
@@ -26,11 +27,12 @@ import { Checkbox, Choice, Field, optionsOf, Select, useFields } from '../../com
 import { FormDialog } from '../../components/form.tsx';
 import { Price } from '../../components/price.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
-import { report } from '../../components/toasts.tsx';
+import { SizeField } from '../../components/size-field.tsx';
 import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
-import { type Named, touchAll, useCollection } from '../../live/collection.ts';
+import { type Named, useCollection } from '../../live/collection.ts';
 import { queryParam } from '../../routes.ts';
+import { sizeIn } from '../../sizes.ts';
 import { userOf, userProperty } from './login.tsx';
 import { useNetworkChoices } from './network-choices.ts';
 import { serverKinds, takesFlavor, takesImage } from './server-kinds.ts';
@@ -41,18 +43,21 @@ const importKey = '+';
 const generateKey = '*';
 
 const createTopology = 'openstack network auto allocated topology create --or-show'.split(' ');
-const createSshGroup = [
-  `openstack security group create ${sshGroup}`,
-  `openstack security group rule create --protocol tcp --dst-port 22 ${sshGroup}`,
-].map((line) => line.split(' '));
+const createSshGroup = (name: string) =>
+  [
+    `openstack security group create ${name}`,
+    `openstack security group rule create --protocol tcp --dst-port 22 ${name}`,
+  ].map((line) => line.split(' '));
 
 export function NewServer() {
   // An administrator sees the images of every tenant, and must not boot one by default.
   const isForeign = ({ owner, visibility }: Image) =>
     visibility !== 'public' && owner !== currentSession.value?.project?.id;
+  // A snapshot has the data and the keys of its server, so it is no default either.
+  const rank = (one: Image) => 2 * Number(isForeign(one)) + Number(isSnapshot(one));
   const active = useCollection(images)
-    ?.filter(({ status }) => status === 'active')
-    .sort((a, b) => Number(isForeign(a)) - Number(isForeign(b)));
+    ?.filter(({ status, size }) => status === 'active' && size !== 0)
+    .sort((a, b) => rank(a) - rank(b));
   const kinds = useCollection(serverKinds) ?? [];
   const requested = active?.filter(({ id }) => [id, ''].includes(queryParam('image')));
   const [chosen, bindKind] = useFields({
@@ -76,7 +81,7 @@ export function NewServer() {
     allowsSsh: true,
     publicKey: '',
     count: '1',
-    bootGib: '',
+    bootSize: '',
     securityGroup: '',
     userData: '',
   });
@@ -87,15 +92,17 @@ export function NewServer() {
   const offersSsh = network?.pool !== undefined && count === '1' && values.securityGroup === '';
   const pool = offersSsh && values.allowsSsh ? network.pool : undefined;
   const user = userOf(image);
+  const ssh = sshGroupAmong(groups);
   const spec = {
     ...values,
     image: image?.id ?? '',
     flavor: among(sizes, values.flavor || sizes.find((one) => image && holds(one, image))?.id),
     network: network?.id ?? '',
-    securityGroups: pool ? ['default', sshGroup] : [values.securityGroup].filter(Boolean),
+    securityGroups: pool ? ['default', ssh.name] : [values.securityGroup].filter(Boolean),
     // A server that boots from a volume has no image to name its user.
-    metadata: user && values.bootGib ? { [userProperty]: user } : {},
-    bootGib: bootsVolume ? values.bootGib : '',
+    metadata: user && values.bootSize ? { [userProperty]: user } : {},
+    tags: pool ? [awaitsAddress] : [],
+    bootGib: bootsVolume && values.bootSize ? String(sizeIn('GiB', values.bootSize)) : '',
     // The image selects a container, and the flavor bare metal.
     hypervisorTypes: kinds.some(({ driver }) => driver === 'libvirt')
       ? [...new Set(chosen.kind.split(' '))]
@@ -116,10 +123,10 @@ export function NewServer() {
     // If the server is refused, the next attempt uses the key pair that exists now.
     bind('key').set(spec.key);
     const id = spec.network === automaticName ? await ensureAutomaticNetwork() : spec.network;
-    if (pool) await ensureSshGroup();
-    const { server } = await createServer({ ...spec, network: id });
+    const names = pool ? ['default', await ensureSshGroup()] : spec.securityGroups;
+    const { server } = await createServer({ ...spec, securityGroups: names, network: id });
     // The server exists, so a failure from here on must not invite a second attempt.
-    if (pool) addFloatingIp(server.id, pool).then(touchAll, report);
+    finishServers([{ id: server.id, tags: spec.tags, user_id: sessionIdOf('user') }]);
   };
   return (
     <FormDialog
@@ -148,7 +155,17 @@ export function NewServer() {
           {...bindKind('kind')}
         />
       )}
-      <Choice label={p.servers.image} options={ready ?? []} {...bind('image')} value={spec.image} />
+      <Choice
+        label={p.servers.image}
+        options={
+          ready?.map((one) => ({
+            ...one,
+            detail: isSnapshot(one) ? p.servers.snapshot : undefined,
+          })) ?? []
+        }
+        {...bind('image')}
+        value={spec.image}
+      />
       {ready?.length === 0 && (
         <p class="notice">
           {p.servers.noImages} <a href="/images">{w.nav.images}</a>
@@ -209,12 +226,12 @@ export function NewServer() {
           {...bind('securityGroup')}
         />
         {bootsVolume && (
-          <Field
+          <SizeField
             label={p.servers.bootVolume}
             hint={p.servers.bootVolumeHint}
-            type="number"
+            step="GiB"
             min={1}
-            {...bind('bootGib')}
+            {...bind('bootSize')}
           />
         )}
         <Field
@@ -229,7 +246,7 @@ export function NewServer() {
       <Commands
         lines={[
           ...(spec.network === automaticName ? [createTopology] : []),
-          ...(pool && groups.every(({ name }) => name !== sshGroup) ? createSshGroup : []),
+          ...(pool && !ssh.exists ? createSshGroup(ssh.name) : []),
           [
             'openstack',
             'server',
@@ -281,6 +298,8 @@ export function NewServer() {
     </FormDialog>
   );
 }
+
+const isSnapshot = ({ instance_uuid }: Image): boolean => instance_uuid !== undefined;
 
 /** Falls back to the first option if the choice does not fit this kind of server. */
 const among = (all: readonly Named[] | undefined, id: string | undefined): string =>

@@ -2,6 +2,7 @@
 
 import { callCompute, type Flavor, type Server } from '../../api/compute.ts';
 import type { Image } from '../../api/images.ts';
+import { currentSession } from '../../api/session.ts';
 import { Collection, type Named } from '../../live/collection.ts';
 
 interface HypervisorType {
@@ -39,3 +40,21 @@ export const takesFlavor = (kind: ServerKind, { extra_specs: specs = {} }: Flavo
 
 export const can = (server: Server, capability: string): boolean =>
   server['pileus:capabilities']?.includes(capability) !== false;
+
+/** Administrators can change a locked server. */
+export const isLockedOut = (server: Server): boolean =>
+  server.locked && !currentSession.value?.roles.includes('admin');
+
+export const takesVolumes = (server: Server): boolean =>
+  ['ACTIVE', 'SHUTOFF', 'PAUSED', 'VERIFY_RESIZE', 'SHELVED', 'SHELVED_OFFLOADED'].includes(
+    server.status,
+  ) &&
+  can(server, 'attachVolume') &&
+  !isLockedOut(server);
+
+/** No disk can shrink, and a server cannot become bare metal. */
+export const canResizeTo = ({ flavor: own, image }: Server, to: Flavor): boolean =>
+  to.name !== own.original_name &&
+  to.extra_specs?.['resources:VCPU'] !== '0' &&
+  (to.disk >= own.disk || (to.disk === 0 && image === '')) &&
+  (to['OS-FLV-EXT-DATA:ephemeral'] ?? 0) >= own.ephemeral;

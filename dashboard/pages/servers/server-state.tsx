@@ -22,7 +22,7 @@ export function ServerLink({ id }: { readonly id: string | undefined }) {
   const deleted = useCollection(deletedServers)?.find((one) => one.id === id);
   if (deleted)
     return (
-      <a href="/servers">
+      <a href={`/servers/${id}`}>
         <Name of={p.servers.deleted(deleted.name)} />
       </a>
     );

@@ -1,8 +1,9 @@
 /** The page of one server. */
 
 import { useEffect } from 'preact/hooks';
-import { findServer } from '../../api/compute.ts';
+import { findServer, type Server } from '../../api/compute.ts';
 import { images } from '../../api/images.ts';
+import { finishServers } from '../../api/server-access.ts';
 import { PageActions } from '../../components/actions.tsx';
 import { Copyable } from '../../components/copy.tsx';
 import { Card, DetailList, isMissing, Page, PendingPage } from '../../components/layout.tsx';
@@ -18,7 +19,7 @@ import { serverActions } from './actions.tsx';
 import { Addresses } from './address-section.tsx';
 import { CreateAgain, whyFailed } from './failure.tsx';
 import { Login } from './login.tsx';
-import { can } from './server-kinds.ts';
+import { can, isLockedOut } from './server-kinds.ts';
 import { ServerLog } from './server-log.tsx';
 import { flavorText, ServerState } from './server-state.tsx';
 import { Snapshots } from './snapshots.tsx';
@@ -29,14 +30,15 @@ const ServerConsole = lazy(async () => (await import('./console.tsx')).ServerCon
 
 export function ServerPage({ id }: { readonly id: string }) {
   const [server, source] = useLoaded(id, () => findServer(id));
-  const allImages = useCollection(images);
   const parent = [w.nav.servers, '/servers'] as const;
   useEffect(() => {
     if (isDeleting(id)) replace('/servers');
   }, [isDeleting(id)]);
+  useEffect(() => server && finishServers([server]), [server]);
   if (server === undefined || isMissing(source))
     return <PendingPage parent={parent} source={source} />;
-  const { flavor, image, status } = server;
+  const { status } = server;
+  const until = server['pileus:restorable_until'];
   return (
     <Page
       title={server.name}
@@ -45,6 +47,27 @@ export function ServerPage({ id }: { readonly id: string }) {
       actions={<PageActions name={server.name} of={serverActions(server)} />}
     >
       <LoadProblem of={source} />
+      {status === 'SOFT_DELETED' ? (
+        <>
+          {until && <p class="notice">{p.server.restorable(formatDateTime(until))}</p>}
+          <Details server={server} />
+        </>
+      ) : (
+        <Sections server={server} />
+      )}
+    </Page>
+  );
+}
+
+function Sections({ server }: { readonly server: Server }) {
+  const { id, status } = server;
+  return (
+    <>
+      {isLockedOut(server) && (
+        <p class="notice">
+          {p.server.locked} <code>openstack server unlock {id}</code>
+        </p>
+      )}
       {status === 'ERROR' && (
         <p class="problem" role="alert">
           {inlineName(server.name)} {whyFailed(server)} <CreateAgain server={server} />
@@ -57,24 +80,7 @@ export function ServerPage({ id }: { readonly id: string }) {
       <Login server={server} />
       <div class="columns">
         <div class="stack">
-          <Card title={w.details}>
-            <DetailList
-              of={{
-                ID: <Copyable text={id} />,
-                [p.servers.size]: (
-                  <>
-                    {flavor.original_name} <small>({flavorText(flavor)})</small>
-                  </>
-                ),
-                [p.servers.image]:
-                  image === ''
-                    ? p.servers.fromVolume
-                    : allImages?.find((one) => one.id === image.id)?.name || image.id,
-                [p.servers.key]: server.key_name ?? w.none,
-                [w.created]: formatDateTime(server.created),
-              }}
-            />
-          </Card>
+          <Details server={server} />
           {can(server, 'attachVolume') && <ServerVolumes server={server} />}
         </div>
         <div class="stack">
@@ -84,6 +90,31 @@ export function ServerPage({ id }: { readonly id: string }) {
       </div>
       {can(server, 'diagnostics') && <ServerMetrics id={id} />}
       {can(server, 'consoleLog') && <ServerLog id={id} status={status} />}
-    </Page>
+    </>
+  );
+}
+
+function Details({ server }: { readonly server: Server }) {
+  const { id, flavor, image } = server;
+  const allImages = useCollection(images);
+  return (
+    <Card title={w.details}>
+      <DetailList
+        of={{
+          ID: <Copyable text={id} />,
+          [p.servers.size]: (
+            <>
+              {flavor.original_name} <small>({flavorText(flavor)})</small>
+            </>
+          ),
+          [p.servers.image]:
+            image === ''
+              ? p.servers.fromVolume
+              : allImages?.find((one) => one.id === image.id)?.name || image.id,
+          [p.servers.key]: server.key_name ?? w.none,
+          [w.created]: formatDateTime(server.created),
+        }}
+      />
+    </Card>
   );
 }

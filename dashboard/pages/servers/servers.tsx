@@ -1,5 +1,6 @@
 /** The project's servers, paged by the API. */
 
+import { useEffect } from 'preact/hooks';
 import {
   deletedServers,
   deleteServer,
@@ -8,6 +9,7 @@ import {
   type ServerAddress,
   settleDeletedServer,
 } from '../../api/compute.ts';
+import { finishServers } from '../../api/server-access.ts';
 import { Deleted } from '../../components/deleted.tsx';
 import { Filter } from '../../components/fields.tsx';
 import { Page } from '../../components/layout.tsx';
@@ -43,6 +45,7 @@ function ServerName({ of }: { readonly of: Server }) {
 export function ServerList() {
   const name = queryParam('name').trim();
   const paged = usePaged<Server>(name, (page) => listServers(name, page));
+  useEffect(() => finishServers(paged.rows ?? []), [paged.rows]);
   return (
     <Page title={w.nav.servers} create={{ label: w.forms.server, form: <NewServer /> }}>
       <Table<Server>
@@ -77,7 +80,12 @@ export function ServerList() {
           { ...timeColumn(w.created, (row: Server) => row.created), sortKey: 'created_at' },
         ]}
       />
-      <Deleted of={deletedServers} icon="server" settle={settleDeletedServer} />
+      <Deleted
+        of={deletedServers}
+        icon="server"
+        settle={settleDeletedServer}
+        page={({ id }) => `/servers/${id}`}
+      />
     </Page>
   );
 }

@@ -4,6 +4,7 @@ import { runServerAction, type Server, serverUndoPoints } from '../../api/comput
 import { type Image, images } from '../../api/images.ts';
 import type { UndoPoint } from '../../api/volumes/volumes.ts';
 import { Button } from '../../components/button.tsx';
+import { datedName } from '../../components/fields.tsx';
 import { confirmAction } from '../../components/form.tsx';
 import { Card } from '../../components/layout.tsx';
 import { Name } from '../../components/name.tsx';
@@ -34,8 +35,7 @@ export function Snapshots({ server }: { readonly server: Server }) {
   const canMake = server.status === 'ACTIVE' || server.status === 'SHUTOFF';
   const isBusy = server['OS-EXT-STS:task_state'] !== null;
   const make = async () => {
-    const name = `${server.name} ${new Date().toISOString().slice(0, 19).replace('T', ' ')}`;
-    await runServerAction(server.id, 'createImage', { name });
+    await runServerAction(server.id, 'createImage', { name: datedName(server.name) });
     images.touch();
   };
   return (

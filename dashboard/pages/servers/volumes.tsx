@@ -1,33 +1,58 @@
 /** The volumes that are attached to a server. */
 
 import { attach, attachmentsOf, detach, type Server } from '../../api/compute.ts';
-import { createVolume, defaultType, volumes } from '../../api/volumes/volumes.ts';
+import { Problem } from '../../api/http.ts';
+import {
+  createVolume,
+  defaultType,
+  settleDeletedVolume,
+  volumes,
+} from '../../api/volumes/volumes.ts';
 import { operands } from '../../command-arguments.ts';
 import { RowActions } from '../../components/actions.tsx';
 import { Commands } from '../../components/command.tsx';
-import { Field, Select, useFields } from '../../components/fields.tsx';
+import { Select, useFields } from '../../components/fields.tsx';
 import { Form } from '../../components/form.tsx';
 import { Card } from '../../components/layout.tsx';
 import { ResourceName } from '../../components/name.tsx';
 import { VolumePrice } from '../../components/price.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
+import { SizeField } from '../../components/size-field.tsx';
+import { textOf } from '../../components/toasts.tsx';
 import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 import { isDeleting } from '../../live/pending-deletes.ts';
 import { useLoaded } from '../../live/use-loaded.ts';
+import { sizeIn } from '../../sizes.ts';
+import { isLockedOut, takesVolumes } from './server-kinds.ts';
+
+/** If the server refuses the new volume, which is still empty, it is deleted again. */
+async function addVolume(server: Server, name: string, gibs: number): Promise<void> {
+  const id = await createVolume(name, gibs);
+  try {
+    await attach(server.id, id);
+  } catch (error) {
+    const isRefused = error instanceof Problem && error.status >= 400 && error.status < 500;
+    if (!isRefused)
+      throw new Error(`${textOf(error)} ${p.server.volumeLeft(name)}`, { cause: error });
+    await settleDeletedVolume(id, false);
+    throw error;
+  }
+}
 
 export function ServerVolumes({ server }: { readonly server: Server }) {
   const [attached, source] = useLoaded(server.id, () => attachmentsOf(server.id));
   const all = useCollection(volumes) ?? [];
   const type = useCollection(defaultType)?.[0]?.name;
   const available = all.filter(({ id, status }) => status === 'available' && !isDeleting(id));
-  const [{ gibs, existing }, bind, reset] = useFields({
-    gibs: '10',
+  const [{ size, existing }, bind, reset] = useFields({
+    size: '10 GiB',
     existing: available[0]?.id ?? '',
   });
-  // Attaching would be refused, and detaching would shut the server off.
-  const isSuspended = server.status === 'SUSPENDED';
+  const gibs = sizeIn('GiB', size);
+  // Detaching would shut a suspended server off.
+  const mayDetach = server.status !== 'SUSPENDED' && !isLockedOut(server);
   const name = `${server.name}-${(attached?.length ?? 0) + 1}`;
   return (
     <Card title={w.nav.volumes}>
@@ -36,8 +61,8 @@ export function ServerVolumes({ server }: { readonly server: Server }) {
       <ul class="rows">
         {attached?.map(({ volumeId, device }) => {
           const volume = all.find(({ id }) => id === volumeId);
-          const label = volume?.name || volumeId;
           const isRoot = /[hsv]da$/.test(device);
+          const label = volume?.name || (isRoot ? p.servers.bootVolume : volumeId);
           return (
             <li key={volumeId}>
               <span class="actions">
@@ -51,7 +76,7 @@ export function ServerVolumes({ server }: { readonly server: Server }) {
                 name={label}
                 of={[
                   !isRoot &&
-                    !isSuspended && {
+                    mayDetach && {
                       label: p.volumes.detach,
                       icon: 'unlink',
                       isInline: true,
@@ -66,24 +91,24 @@ export function ServerVolumes({ server }: { readonly server: Server }) {
       <Form
         isInline
         button={p.server.addDisk}
-        disabled={server.status === 'BUILD' || isSuspended}
-        submit={async () => attach(server.id, await createVolume(name, Number(gibs)))}
+        disabled={!takesVolumes(server)}
+        submit={() => addVolume(server, name, gibs)}
       >
-        <Field
-          label={p.volumes.size}
+        <SizeField
+          label={w.size}
           hint={p.hints.volumeSize}
-          type="number"
+          step="GiB"
           min={1}
-          {...bind('gibs')}
+          {...bind('size')}
           required
         />
       </Form>
-      <VolumePrice sizeGib={Number(gibs)} type={type} />
+      <VolumePrice sizeGib={gibs} type={type} />
       {available.length > 0 && (
         <Form
           isInline
           button={p.server.attachDisk}
-          disabled={isSuspended}
+          disabled={!takesVolumes(server)}
           submit={() => attach(server.id, existing).then(reset)}
         >
           <Select
@@ -97,7 +122,7 @@ export function ServerVolumes({ server }: { readonly server: Server }) {
       )}
       <Commands
         lines={[
-          ['openstack', 'volume', 'create', '--size', gibs, ...operands(name)],
+          ['openstack', 'volume', 'create', '--size', String(gibs), ...operands(name)],
           ['openstack', 'server', 'add', 'volume', ...operands(server.name, name)],
         ]}
       />

@@ -1,6 +1,5 @@
 /** A month's usage, of the project or of all projects. */
 
-import { projects } from '../../api/identity.ts';
 import { isOperator } from '../../api/session.ts';
 import { isCounted, type Period } from '../../api/usage/spans.ts';
 import { type Spans, spansIn } from '../../api/usage/usage.ts';
@@ -13,6 +12,7 @@ import { p } from '../../i18n/pages.ts';
 import { Collection, useCollection } from '../../live/collection.ts';
 import { useLocalCollection } from '../../live/use-local-collection.ts';
 import { currentLocation, replace, withQuery } from '../../routes.ts';
+import { useProjectNames } from '../admin/project-names.ts';
 import { monthsUntil } from '../costs/sums.ts';
 import { type SpansProps, UsageByLabel, UsageGroups } from './groups.tsx';
 import { Resources } from './resources.tsx';
@@ -104,7 +104,7 @@ function Traffic({ spans }: Pick<SpansProps, 'spans'>) {
 }
 
 function Projects({ spans, period }: SpansProps) {
-  const names = new Map(useCollection(projects)?.map(({ id, name }) => [id, name]));
+  const nameOf = useProjectNames();
   return (
     <Section title={p.usage.byProject}>
       <UsageGroups
@@ -112,7 +112,7 @@ function Projects({ spans, period }: SpansProps) {
         period={period}
         title={w.project}
         groupOf={(span) => span.project_id}
-        nameOf={(id) => names.get(id) ?? id}
+        nameOf={nameOf}
       />
     </Section>
   );

@@ -16,14 +16,17 @@ import { operands, optional } from '../../command-arguments.ts';
 import type { ActionList } from '../../components/actions.tsx';
 import { Commands } from '../../components/command.tsx';
 import { showDialog } from '../../components/dialog.tsx';
-import { Field, Select, useFields } from '../../components/fields.tsx';
+import { datedName, Field, Select, useFields } from '../../components/fields.tsx';
 import { confirmAction, FormDialog, namingAction } from '../../components/form.tsx';
 import { displayName } from '../../components/name.tsx';
 import { VolumePrice } from '../../components/price.tsx';
+import { SizeField } from '../../components/size-field.tsx';
 import { notify } from '../../components/toasts.tsx';
 import { inlineName, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
+import { sizeIn } from '../../sizes.ts';
+import { takesVolumes } from '../servers/server-kinds.ts';
 import { askToDelete } from './delete.tsx';
 import { NewExport } from './exports.tsx';
 import { typeName } from './type-name.ts';
@@ -32,7 +35,7 @@ import { typeName } from './type-name.ts';
 export function volumeActions(volume: Volume, place: 'list' | 'page' = 'list'): ActionList {
   const { id, status } = volume;
   const name = displayName(volume);
-  const dated = `${name} ${new Date().toISOString().slice(0, 16).replace('T', ' ')}`;
+  const dated = datedName(name);
   const isAvailable = status === 'available';
   const disabled = !isAvailable && status !== 'in-use';
   const serverId = isStorageOnly()
@@ -96,31 +99,31 @@ export function volumeActions(volume: Volume, place: 'list' | 'page' = 'list'): 
   ];
 }
 
-const errors = { gibs: /gigabytes|size/i };
+const errors = { size: /gigabytes|size/i };
 
 export function NewVolume() {
   const types = useCollection(volumeTypes) ?? [];
   const usual = useCollection(defaultType)?.[0]?.name ?? '';
-  const [{ name, gibs, type }, bind] = useFields({ name: '', gibs: '10', type: usual });
+  const [{ name, size, type }, bind] = useFields({ name: '', size: '10 GiB', type: usual });
+  const gibs = sizeIn('GiB', size);
   const chosen = type === usual ? '' : type;
   const options = types.map((one) => ({ id: one.name, name: typeName(one.name) }));
-  const submit = () =>
-    beginVolume({ name, size: Number(gibs), ...(chosen && { volume_type: chosen }) });
+  const submit = () => beginVolume({ name, size: gibs, ...(chosen && { volume_type: chosen }) });
   return (
     <FormDialog title={w.forms.volume} submit={submit} errors={errors}>
       <Field label={w.name} hint={p.hints.name} {...bind('name')} focus required />
-      <Field
-        label={p.volumes.size}
+      <SizeField
+        label={w.size}
         hint={p.hints.volumeSize}
-        type="number"
+        step="GiB"
         min={1}
-        {...bind('gibs')}
+        {...bind('size')}
         required
       />
       {types.length > 1 && (
         <Select label={w.type} hint={p.hints.volumeType} options={options} {...bind('type')} />
       )}
-      <VolumePrice sizeGib={Number(gibs)} type={type} />
+      <VolumePrice sizeGib={gibs} type={type} />
       <Commands
         lines={[
           [
@@ -128,7 +131,7 @@ export function NewVolume() {
             'volume',
             'create',
             '--size',
-            gibs,
+            String(gibs),
             ...optional('--type', chosen),
             ...operands(name || 'NAME'),
           ],
@@ -140,21 +143,24 @@ export function NewVolume() {
 }
 
 function ExtendVolume({ volume }: { readonly volume: Volume }) {
-  const [{ gibs }, bind] = useFields({ gibs: String(volume.size + 1) });
-  const submit = () => extendVolume(volume.id, Number(gibs));
+  const [{ size }, bind] = useFields({ size: `${volume.size + 1} GiB` });
+  const gibs = sizeIn('GiB', size);
+  const submit = () => extendVolume(volume.id, gibs);
   return (
     <FormDialog title={p.volumes.grow} kind="middle" submit={submit} errors={errors}>
-      <Field
-        label={p.volumes.size}
+      <SizeField
+        label={w.size}
         hint={p.hints.extend}
-        type="number"
+        step="GiB"
         min={volume.size + 1}
-        {...bind('gibs')}
+        {...bind('size')}
         focus
         required
       />
       <Commands
-        lines={[['openstack', 'volume', 'set', '--size', gibs, ...operands(displayName(volume))]]}
+        lines={[
+          ['openstack', 'volume', 'set', '--size', String(gibs), ...operands(displayName(volume))],
+        ]}
         send={submit}
       />
     </FormDialog>
@@ -162,7 +168,7 @@ function ExtendVolume({ volume }: { readonly volume: Volume }) {
 }
 
 function AttachVolume({ volume }: { readonly volume: Volume }) {
-  const all = useCollection(servers)?.filter(({ status }) => status !== 'ERROR') ?? [];
+  const all = useCollection(servers)?.filter(takesVolumes) ?? [];
   const [{ server }, bind] = useFields({ server: all[0]?.id ?? '' });
   return (
     <FormDialog title={p.server.attachDisk} kind="middle" submit={() => attach(server, volume.id)}>

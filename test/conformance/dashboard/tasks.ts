@@ -82,7 +82,7 @@ export const userTasks: readonly Task[] = [
     effort: effort(2, 1),
     run: async (person, as) => {
       await person.click(person.link(as).first());
-      await person.fill(person.page.getByLabel('Size in GiB'), '1');
+      await person.fill(person.field('Size'), '1');
       await person.click(person.button('Add volume'));
       await person.page.getByText('/dev/vdb').waitFor();
     },
@@ -264,7 +264,7 @@ export const operatorTasks: readonly Task[] = [
     },
   },
   {
-    name: 'add a device after reading the plan',
+    name: 'add a device',
     effort: effort(3),
     only: 'mouse',
     run: async (person) => {
@@ -272,7 +272,7 @@ export const operatorTasks: readonly Task[] = [
       await person.click(person.button('Add device'));
       const { page } = person;
       await page.getByText('Data to move').waitFor();
-      await person.click(person.button('Apply'));
+      await person.click(page.getByRole('dialog').getByRole('button', { name: 'Close' }));
       // The rebalance continues in the background of the next tasks.
       await page
         .getByText(/^(Rebalancing|Rebalance complete)/)
@@ -312,7 +312,7 @@ export const operatorTasks: readonly Task[] = [
     run: async (person) => {
       await person.click(person.page.locator('nav summary').last());
       await person.click(person.link('Audit log'));
-      await row(person, /create_project/)
+      await row(person, /create project/)
         .first()
         .waitFor();
     },
