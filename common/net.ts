@@ -31,6 +31,12 @@ export interface Net {
   listenPrivately(server: nodeNet.Server, path: string): Promise<void>;
 }
 
+/**
+ * A burst of clients that overflows the backlog has connections reset. But a waiting connection may
+ * hold 128 KiB in the kernel, which counts against a memory limit.
+ */
+const backlog = Math.min(4_096, Math.ceil((process.constrainedMemory() || Infinity) / 2 ** 19));
+
 export const systemNet: Net = {
   connect: (address, options) =>
     'path' in address
@@ -42,7 +48,7 @@ export const systemNet: Net = {
     new Promise((resolve, reject) => {
       const refuse = (error: Error) => reject(listenFailure(error, address));
       server.once('error', refuse);
-      server.listen({ ...address }, () => {
+      server.listen({ ...address, backlog }, () => {
         server.off('error', refuse);
         noteListener(server, address);
         resolve();
