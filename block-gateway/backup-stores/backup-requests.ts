@@ -1,9 +1,10 @@
 /** Requests to an S3 backup target: their retries, and the errors that users see. */
 
-import { Failure, isFailure, messageOf, printable, systemCodeOf } from '#common';
+import { Failure, isFailure, printable } from '#common';
 import { parseRetryAfterMs } from '#common/http/retry-after';
 import {
   isTransientS3,
+  refusalIn,
   type S3Endpoint,
   type S3Request,
   type S3Response,
@@ -11,6 +12,7 @@ import {
   sendS3,
 } from '#common/http/s3-client';
 import { type RetryTiming, retryRequest } from '#common/http/store-client';
+import { remedyFor, whyUnreachable } from '#common/http/store-errors';
 import { backupObjectBytesMax } from '../backups.ts';
 import { backupObjectTooLarge } from './backup-failures.ts';
 
@@ -36,26 +38,26 @@ export async function requestS3(
           isTransientS3(response) ? { attemptsMax: 7 } : undefined,
         limitAfterError: (error) => (isFailure(error) ? undefined : { attemptsMax: 4 }),
       },
-      () => sendS3(target, request, limit),
+      () => sendExplained(target, request, limit),
     );
   } catch (error) {
     if (isFailure(error) || request.signal?.aborted === true) throw error;
     throw new Failure(
       'unreachable',
       'backup-target-away',
-      `Cannot reach the backup target: ${systemCodeOf(error) ?? messageOf(error)}. Check its endpoint, its CA file and the network`,
+      `Cannot reach the backup target: ${whyUnreachable(error)}`,
       { cause: error },
     );
   }
 }
 
-const remedies: Readonly<Record<string, string>> = {
-  AccessDenied: 'Allow this request for the access key',
-  ExpiredToken: 'Renew the session token',
-  InvalidAccessKeyId: 'Check the access key and the session token',
-  InvalidObjectState: 'Restore the object from its archive storage class',
-  RequestTimeTooSkewed: "Correct this machine's clock",
-  SignatureDoesNotMatch: 'Check the secret key',
+/** The response to a HEAD has no body, so its refusal takes the cause from that of a GET. */
+const sendExplained: typeof sendS3 = async (target, request, limit) => {
+  const response = await sendS3(target, request, limit);
+  if (request.method !== 'HEAD' || ![400, 401, 403].includes(response.status)) return response;
+  const headers = { ...request.headers, Range: 'bytes=0-0' };
+  const explained = await sendS3(target, { ...request, method: 'GET', headers }, limit);
+  return explained.status === response.status ? { ...explained, request } : response;
 };
 
 /** Throws the store's own reason unless the response has one of these statuses. */
@@ -66,7 +68,7 @@ export function expectStatus(response: S3Response, expected: readonly number[]):
   // The message of a 403 names the operator's account, and users see this error.
   const detail = status === 403 ? undefined : s3ErrorField(response, 'Message');
   const reason = [s3Code ?? `HTTP ${status}`, detail].filter(Boolean).join(': ');
-  const usual = isTransientS3(response) ? 'Try again later' : remedies[s3Code ?? ''];
+  const usual = isTransientS3(response) ? 'Try again later' : remedyFor(refusalIn(response));
   const remedy = /(QuotaExceeded|StorageFull)$/.test(s3Code ?? '')
     ? 'Enlarge the target, or back up to another place'
     : (usual ?? 'Check the endpoint, region, bucket and keys');

@@ -1,8 +1,7 @@
 import * as http from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { Agent, type Dispatcher, getGlobalDispatcher, setGlobalDispatcher } from 'undici';
-import { afterEach, beforeEach, expect, it } from 'vitest';
-import { seededRandom, systemClock } from '#common';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { dispatcherFor, seededRandom, systemClock } from '#common';
 import type { BackupBucket } from '#common/http/s3-targets';
 import { withCode } from '#common/testing/failures';
 import { expectStatus } from './backup-requests.ts';
@@ -10,21 +9,12 @@ import { s3Backups } from './s3-backups.ts';
 
 const withoutPauses = { clock: { ...systemClock, sleep: async () => {} }, random: seededRandom(1) };
 
-const before = getGlobalDispatcher();
-/** The request bodies that were passed to the HTTP client. */
-let bodies: unknown[] = [];
-
-class Watched extends Agent {
-  override dispatch(options: Dispatcher.DispatchOptions, handler: Dispatcher.DispatchHandler) {
-    if (options.method === 'PUT') bodies.push(options.body);
-    return super.dispatch(options, handler);
-  }
-}
-
 const received: Buffer[] = [];
 let listings: string[] = [];
 let refusals = 0;
 const server = http.createServer(async (request, response) => {
+  if (request.url === '/b/locked')
+    return void response.writeHead(403).end('<Code>SignatureDoesNotMatch</Code>');
   if (request.url === '/b') return void response.end();
   if (request.url?.startsWith('/b?')) return void response.end(listings.shift());
   if (request.headers.range) return void response.writeHead(206).end(request.headers.range);
@@ -40,26 +30,26 @@ const server = http.createServer(async (request, response) => {
 
 let place: BackupBucket;
 beforeEach(async () => {
-  bodies = [];
   received.length = 0;
-  setGlobalDispatcher(new Watched());
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const { port } = server.address() as AddressInfo;
   const keys = { accessKey: 'AK', secretKey: 'secret', projects: ['*'], buckets: ['*'] };
   place = { target: { endpoint: `http://127.0.0.1:${port}`, ...keys }, bucket: 'b' };
 });
 afterEach(async () => {
-  await getGlobalDispatcher().close();
-  setGlobalDispatcher(before);
+  vi.restoreAllMocks();
+  server.closeAllConnections();
   await new Promise((resolve) => server.close(resolve));
 });
 
 const chunks = [Buffer.alloc(100_000, 'a'), Buffer.alloc(100_000, 'b')];
 
 it('sends a body in pieces, so that the timeout limits only stalls', async () => {
+  const sent = vi.spyOn(await dispatcherFor(place.target.endpoint), 'request');
   await s3Backups(place, withoutPauses).put('o', chunks);
   expect(received).toEqual([Buffer.concat(chunks)]);
-  expect(bodies.map((body) => Buffer.isBuffer(body))).toEqual([false]);
+  const uploads = sent.mock.calls.filter(([{ method }]) => method === 'PUT');
+  expect(uploads.map(([{ body }]) => Buffer.isBuffer(body))).toEqual([false]);
 });
 
 it("retries an upload after S3's RequestTimeout", async () => {
@@ -71,6 +61,10 @@ it("retries an upload after S3's RequestTimeout", async () => {
 it('reports whether an object exists', async () => {
   const store = s3Backups(place, withoutPauses);
   expect([await store.has('o'), await store.has('gone')]).toEqual([true, false]);
+});
+
+it('names the cause of a refused HEAD, which has no body', async () => {
+  await expect(s3Backups(place, withoutPauses).has('locked')).rejects.toThrow('secret key');
 });
 
 it('reads a range', async () => {

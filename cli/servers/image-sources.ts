@@ -2,9 +2,9 @@
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { basename } from 'node:path';
-import { EnvHttpProxyAgent, fetch } from 'undici';
+import { fetch } from 'undici';
 import { Failure, isFailure, messageOf } from '#common/failure';
-import { systemTrust } from '#common/http/outgoing';
+import { dispatcherForAny } from '#common/http/outgoing';
 import { parseUrl } from '#common/input/urls';
 import { decodeText } from '#common/text';
 import type { Distribution } from './distributions.ts';
@@ -83,11 +83,14 @@ async function publishedChecksum(transfer: Transfer, list: URL, file: string): P
 }
 
 async function* download(transfer: Transfer, url: URL): AsyncGenerator<Uint8Array> {
-  const dispatcher = new EnvHttpProxyAgent({ connect: systemTrust(), requestTls: systemTrust() });
   try {
     if (url.username || url.password) throw new Error('a login in the URL is not supported');
     const headers = { 'accept-encoding': 'identity' };
-    const response = await fetch(url, { dispatcher, headers, signal: transfer.signal });
+    const response = await fetch(url, {
+      dispatcher: await dispatcherForAny(),
+      headers,
+      signal: transfer.signal,
+    });
     if (!response.ok || response.body === null) throw new Error(`HTTP status ${response.status}`);
     if (url.protocol === 'https:' && !response.url.startsWith('https:'))
       throw new Error('it redirects to an address without TLS');
@@ -98,8 +101,6 @@ async function* download(transfer: Transfer, url: URL): AsyncGenerator<Uint8Arra
     const why = messageOf(cause instanceof Error ? (cause.cause ?? cause) : cause);
     const message = `Cannot download ${url.origin}${url.pathname}: ${why}. Check the address, or give the image as a file`;
     throw new Failure('unreachable', 'download-failed', message, { cause });
-  } finally {
-    await dispatcher.destroy();
   }
 }
 

@@ -2,10 +2,10 @@
 import { Readable } from 'node:stream';
 import Type, { type Static, type TSchema } from 'typebox';
 import { Value } from 'typebox/value';
-import { Agent, type Dispatcher, request } from 'undici';
+import { type Dispatcher, request } from 'undici';
 import { readOperatorFile } from '#common/documents/operator-file';
 import { Failure, type FailureKind, isFailure, messageOf } from '#common/failure';
-import { dispatcherFor } from '#common/http/outgoing';
+import { openClient } from '#common/http/outgoing';
 import type { Credentials } from './credentials.ts';
 import { token } from './resources.ts';
 
@@ -35,10 +35,8 @@ export class Session {
 
   static async open(credentials: Credentials): Promise<Session> {
     const { caFile, identityUrl } = credentials;
-    const dispatcher =
-      caFile === undefined
-        ? await dispatcherFor(identityUrl)
-        : new Agent({ connect: { ca: readOperatorFile(caFile) } });
+    const connect = caFile === undefined ? {} : { ca: readOperatorFile(caFile) };
+    const dispatcher = await openClient(identityUrl, { isDirect: true, connect });
     return new Session(credentials, dispatcher, await logIn(credentials, dispatcher));
   }
 

@@ -1,7 +1,7 @@
 /** HTTP to a node's BMC, with basic authentication. No error contains the password. */
 
 import type { Dispatcher } from 'undici';
-import { dispatcherFor, isFailure, messageOf, retry } from '#common';
+import { dispatcherFor, isFailure, messageOf, openClient, retry } from '#common';
 import { passGate } from '#common/outgoing-gate';
 import { type BareMetalCore, labelOf } from './core.ts';
 import { bareMetalFailure } from './failures.ts';
@@ -131,8 +131,8 @@ export class RedfishConnection {
       node.password === null ? '' : await core.parts.passwords.decrypt(node.uuid, node.password);
     const credentials = Buffer.from(`${user}:${password}`).toString('base64');
     const dispatcher = await (isTrue(redfish_verify_ca)
-      ? dispatcherFor(origin)
-      : unverifiedDispatcher());
+      ? dispatcherFor(origin, { isDirect: true })
+      : unverifiedDispatcher(origin));
     const response = await dispatcher.request({
       origin,
       path,
@@ -178,8 +178,10 @@ function describe({ method, path }: RedfishRequest, response: RedfishResponse): 
   return `answered ${response.status} to ${method} ${path.slice(0, 255)} (${message})`;
 }
 
-async function unverifiedDispatcher(): Promise<Dispatcher> {
-  const { Agent } = await import('undici');
-  unverified ??= new Agent({ connect: { rejectUnauthorized: false } });
+async function unverifiedDispatcher(origin: string): Promise<Dispatcher> {
+  unverified ??= await openClient(origin, {
+    isDirect: true,
+    connect: { rejectUnauthorized: false },
+  });
   return unverified;
 }

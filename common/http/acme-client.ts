@@ -13,11 +13,12 @@ import { createPublicKey, type KeyObject } from 'node:crypto';
 import { calculateJwkThumbprint, exportJWK, FlattenedSign } from 'jose';
 import { type Static, type TSchema, Type } from 'typebox';
 import { Value } from 'typebox/value';
-import { Agent, request } from 'undici';
+import { type Dispatcher, request } from 'undici';
 import type { Clock } from '../clock.ts';
 import { Failure, isFailure, messageOf } from '../failure.ts';
 import { tryParseJson } from '../text.ts';
-import { retryDelayMs, systemTrust } from './outgoing.ts';
+import { openClient } from './outgoing.ts';
+import { retryDelayMs } from './retry-after.ts';
 
 export interface AcmeParts {
   readonly directory: string;
@@ -85,15 +86,13 @@ interface Response {
 
 export class AcmeClient {
   private readonly parts: AcmeParts;
-  private readonly agent: Agent;
+  private agent: Dispatcher | undefined;
   private nonce: string | undefined;
   private account: string | undefined;
   private urls: Static<typeof Directory> | undefined;
 
   constructor(parts: AcmeParts) {
     this.parts = parts;
-    const connect = parts.trusted === undefined ? systemTrust() : { ca: parts.trusted };
-    this.agent = new Agent({ connect, maxResponseSize: responseBytesMax });
   }
 
   /** `replaces` identifies the certificate being renewed, which lifts the rate limits. */
@@ -141,7 +140,7 @@ export class AcmeClient {
   }
 
   async close(): Promise<void> {
-    await this.agent.destroy();
+    await this.agent?.destroy();
   }
 
   private async directory(): Promise<Static<typeof Directory>> {
@@ -230,9 +229,11 @@ export class AcmeClient {
     url: string,
     jws?: object,
   ): Promise<Response> {
-    const { clock, signal, responseMsMax } = this.parts;
+    const { clock, signal, responseMsMax, directory, trusted } = this.parts;
     const deadline = AbortSignal.timeout(responseMsMax);
     try {
+      const connect = trusted === undefined ? {} : { ca: trusted };
+      this.agent ??= await openClient(directory, { connect, maxResponseSize: responseBytesMax });
       const { statusCode, headers, body } = await request(url, {
         method,
         dispatcher: this.agent,

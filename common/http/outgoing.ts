@@ -1,30 +1,107 @@
-/** What clients of outside HTTPS services share. */
-import { createSecureContext, getCACertificates, type SecureContext } from 'node:tls';
-import type { Dispatcher } from 'undici';
+/** The one HTTP client for other systems: the CAs that it trusts, and the site's proxy. */
+import {
+  type ConnectionOptions,
+  createSecureContext,
+  getCACertificates,
+  type SecureContext,
+} from 'node:tls';
+import type { Agent, buildConnector, Dispatcher } from 'undici';
+import { readOperatorFile } from '../documents/operator-file.ts';
+import { Failure } from '../failure.ts';
+
+export interface Route {
+  /** Certificates that are trusted in addition to the machine's. */
+  readonly caFile?: string | undefined;
+  /** For the cloud's own API and the hardware that it manages, which no proxy reaches. */
+  readonly isDirect?: boolean;
+}
+
+export interface ClientOptions extends Route, Omit<Agent.Options, 'connect'> {
+  /** Its `ca` replaces the machine's CAs. */
+  readonly connect?: Partial<buildConnector.BuildOptions & ConnectionOptions>;
+}
 
 let trusted: SecureContext | undefined;
 
+const machineCas = (): string[] => [
+  ...new Set([...getCACertificates('default'), ...getCACertificates('system')]),
+];
+
 /** Adds the machine's CAs to Node's, lazily: `--use-system-ca` costs each process 3 MB. */
 export function systemTrust(): { readonly secureContext: SecureContext } {
-  trusted ??= createSecureContext({
-    ca: [...new Set([...getCACertificates('default'), ...getCACertificates('system')])],
-  });
+  trusted ??= createSecureContext({ ca: machineCas() });
   return { secureContext: trusted };
 }
 
-let secureAgent: Dispatcher | undefined;
-
-/** The shared connection pool for a URL. Only HTTPS loads the CA store. */
-export async function dispatcherFor(url: string): Promise<Dispatcher> {
-  const { Agent, getGlobalDispatcher } = await import('undici');
-  if (!/^https:/i.test(url)) return getGlobalDispatcher();
-  secureAgent ??= new Agent({ connect: systemTrust() });
-  return secureAgent;
+export function readCaFile(path: string): string {
+  const text = readOperatorFile(path);
+  if (text.includes('CERTIFICATE-----')) return text;
+  const message = `The CA file ${path} holds no certificate. Give a file in the PEM format`;
+  throw new Failure('invalid', 'unreadable-text', message);
 }
 
-/** The delay that a `Retry-After` header asks for, given as seconds or as a date. */
-export function retryDelayMs(header: unknown, nowMs: number): number | undefined {
-  if (typeof header !== 'string') return undefined;
-  const delayMs = /^\d+$/.test(header) ? Number(header) * 1000 : Date.parse(header) - nowMs;
-  return Number.isFinite(delayMs) ? Math.max(0, delayMs) : undefined;
+const trustWith = (caFile: string | undefined): ReturnType<typeof systemTrust> =>
+  caFile === undefined
+    ? systemTrust()
+    : { secureContext: createSecureContext({ ca: [...machineCas(), readCaFile(caFile)] }) };
+
+const variable = (name: string): string =>
+  (process.env[name] || process.env[name.toUpperCase()] || '').trim();
+
+/** Empty without a proxy. As for curl, the scheme is optional. */
+function proxyIn(name: string): string {
+  const value = variable(name);
+  const url = value === '' || value.includes('://') ? value : `http://${value}`;
+  if (url === '' || /^(https?|socks5):$/.test(URL.parse(url)?.protocol ?? '')) return url;
+  // The value may hold a password.
+  const message = `The variable ${name} is not the URL of a proxy. Use the form http://HOST:PORT`;
+  throw new Failure('invalid', 'bad-proxy', message);
+}
+
+export const hasProxy = (): boolean => (variable('https_proxy') || variable('http_proxy')) !== '';
+
+/** A connection pool of the caller's own, for the scheme of `url`. Only HTTPS loads the CAs. */
+export async function openClient(url: string, options: ClientOptions = {}): Promise<Dispatcher> {
+  const { caFile, isDirect = false, ...own } = options;
+  const isSecure = /^https:/i.test(url);
+  const proxy = isDirect ? '' : proxyIn(isSecure ? 'https_proxy' : 'http_proxy');
+  const isTrustGiven = own.connect?.ca !== undefined;
+  const connect = { ...(isSecure && !isTrustGiven && trustWith(caFile)), ...own.connect };
+  // One HTTP/2 connection would have one window for all requests, which a distant line exceeds.
+  const agent = { ...own, connect, allowH2: false };
+  const { Agent, EnvHttpProxyAgent } = await import('undici');
+  if (proxy === '') return new Agent(agent);
+  return new EnvHttpProxyAgent({
+    ...agent,
+    httpProxy: proxy,
+    httpsProxy: proxy,
+    noProxy: `localhost,127.0.0.1,::1,${variable('no_proxy')}`,
+    ...(proxy.startsWith('https:') && { proxyTls: systemTrust() }),
+  });
+}
+
+const shared = new Map<string, Promise<Dispatcher>>();
+
+/** The shared connection pool for a URL. */
+export function dispatcherFor(url: string, route: Route = {}): Promise<Dispatcher> {
+  const key = `${/^https:/i.test(url)} ${route.isDirect === true} ${route.caFile ?? ''}`;
+  let client = shared.get(key);
+  if (client === undefined) {
+    client = openClient(url, route);
+    shared.set(key, client);
+    // The caller gets the failure. The next one reads the CA file again.
+    client.catch(() => shared.delete(key));
+  }
+  return client;
+}
+
+/** For a client that follows redirects, which may change the scheme. */
+export async function dispatcherForAny(): Promise<Dispatcher> {
+  const plain = await dispatcherFor('http:');
+  return (await dispatcherFor('https:')).compose(
+    (secure) => (request, handler) =>
+      /^https:/i.test(String(request.origin))
+        ? secure(request, handler)
+        : plain.dispatch(request, handler),
+  );
 }

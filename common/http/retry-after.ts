@@ -1,11 +1,17 @@
 /** Reads the retry hints of an HTTP response. */
 import { isFailure } from '../failure.ts';
-import { retryDelayMs } from './outgoing.ts';
 
 const delayMsMax = 3_600_000;
 
 export const isTransientStatus = (status: number): boolean =>
   status === 408 || status === 429 || (status >= 500 && status !== 501);
+
+/** The delay that a `Retry-After` header asks for, given as seconds or as a date. */
+export function retryDelayMs(header: unknown, nowMs: number): number | undefined {
+  if (typeof header !== 'string') return undefined;
+  const delayMs = /^\d+$/.test(header) ? Number(header) * 1000 : Date.parse(header) - nowMs;
+  return Number.isFinite(delayMs) ? Math.max(0, delayMs) : undefined;
+}
 
 /** `Retry-After` (RFC 9110, 10.2.3), at most an hour. Using `Date` cancels clock skew. */
 export function parseRetryAfterMs(

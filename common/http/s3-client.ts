@@ -1,11 +1,13 @@
 /** Signed requests to a foreign S3 endpoint. */
 import type { Buffer } from 'node:buffer';
 import { createHash } from 'node:crypto';
+import { isIP } from 'node:net';
 import { Readable } from 'node:stream';
 import aws4 from 'aws4';
 import type { Dispatcher } from 'undici';
 import { isTransientStatus } from './retry-after.ts';
 import { readBody, sendToStore } from './store-client.ts';
+import { errorField, type S3Refusal } from './store-errors.ts';
 
 export interface S3Endpoint {
   readonly endpoint: string;
@@ -14,6 +16,8 @@ export interface S3Endpoint {
   readonly sessionToken?: string | undefined;
   readonly region?: string | undefined;
   readonly caFile?: string | undefined;
+  /** `virtual` puts the bucket into the host name. */
+  readonly addressingStyle?: 'path' | 'virtual' | undefined;
   /** Limits each stall of the transfer, and the wait for the response. */
   readonly timeoutSeconds?: number | undefined;
 }
@@ -40,10 +44,14 @@ export const defaultRegion = 'us-east-1';
 const pieceBytes = 65_536;
 
 /** An element of S3's error document. */
-export const s3ErrorField = ({ body }: S3Response, name: string): string | undefined =>
-  new RegExp(`<${name}>(${name === 'Code' ? '[\\w.]' : '[^<]'}{1,300})`).exec(
-    body.toString('utf8', 0, 4_096),
-  )?.[1];
+export const s3ErrorField = (response: S3Response, name: string): string | undefined =>
+  errorField(refusalIn(response).text, name);
+
+export const refusalIn = ({ status, headers, body }: S3Response): S3Refusal => ({
+  status,
+  headers,
+  text: body.toString('utf8', 0, 4_096),
+});
 
 /** S3 answers 400 to a body that arrived too slowly, and 409 to concurrent changes. */
 export const isTransientS3 = (response: S3Response): boolean =>
@@ -57,12 +65,9 @@ export async function sendS3(
   request: S3Request,
   limit: Parameters<typeof readBody>[1],
 ): Promise<S3Response> {
-  const { method, path, body, stream = body && inPieces(body), signal = null } = request;
+  const { body, stream = body && inPieces(body), signal = null } = request;
   const response = await sendToStore({
-    origin: new URL(target.endpoint).origin,
-    path,
-    method,
-    headers: signedHeaders(target, request),
+    ...signS3(target, request),
     signal,
     body: stream === undefined ? null : Readable.from(stream, { objectMode: false }),
     caFile: target.caFile,
@@ -72,10 +77,30 @@ export async function sendS3(
   return { request, status, headers, body: await readBody(response.body, limit) };
 }
 
-export function signedHeaders(
+interface SignedRequest<Method> {
+  readonly origin: string;
+  readonly method: Method;
+  readonly path: string;
+  readonly headers: Record<string, string>;
+}
+
+/** As with Amazon's tools, a name that is not one label of a host name stays in the path. */
+function addressOf({ endpoint, addressingStyle }: S3Endpoint, path: string): [URL, string] {
+  const url = new URL(endpoint);
+  const [, bucket, rest] = /^\/([a-z\d][a-z\d-]{1,61}[a-z\d])(?:\/|$|(?=\?))(.*)/s.exec(path) ?? [];
+  const isNamed = isIP(url.hostname.replace(/^\[|\]$/g, '')) === 0;
+  if (addressingStyle !== 'virtual' || bucket === undefined || !isNamed) return [url, path];
+  url.hostname = `${bucket}.${url.hostname}`;
+  return [url, `/${rest}`];
+}
+
+/** The request's path begins with the bucket, in either style of addressing. */
+export function signS3<Method extends S3Request['method']>(
   target: S3Endpoint,
-  { method, path, body, stream, headers: unsigned }: S3Request,
-): Record<string, string> {
+  request: S3Request & { readonly method: Method },
+): SignedRequest<Method> {
+  const { method, body, stream, headers: unsigned } = request;
+  const [{ origin, host }, path] = addressOf(target, request.path);
   // Buckets with Object Lock require a checksum.
   const headers =
     body === undefined
@@ -84,10 +109,10 @@ export function signedHeaders(
           'Content-Length': String(body.length),
           'Content-MD5': createHash('md5').update(body).digest('base64'),
         };
-  const { endpoint, region = defaultRegion, accessKey, secretKey, sessionToken = '' } = target;
+  const { region = defaultRegion, accessKey, secretKey, sessionToken = '' } = target;
   const signed = aws4.sign(
     {
-      host: new URL(endpoint).host,
+      host,
       method,
       path,
       service: 's3',
@@ -101,11 +126,10 @@ export function signedHeaders(
     },
     { accessKeyId: accessKey, secretAccessKey: secretKey, sessionToken },
   );
-  return Object.fromEntries(
-    Object.entries(signed.headers ?? {})
-      .filter(([name]) => name.toLowerCase() !== 'host')
-      .map(([name, value]) => [name, String(value)]),
-  );
+  const sent = Object.entries(signed.headers ?? {})
+    .filter(([name]) => name.toLowerCase() !== 'host')
+    .map(([name, value]) => [name, String(value)]);
+  return { origin, method, path, headers: Object.fromEntries(sent) };
 }
 
 /** undici restarts its timeout with each piece that is sent, so a slow upload does not time out. */

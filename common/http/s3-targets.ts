@@ -13,7 +13,8 @@ const Target = Type.Object(
     accessKey: Type.String({ minLength: 1 }),
     secretKey: Type.String({ minLength: 1 }),
     region: Type.Optional(Type.String({ minLength: 1 })),
-    /** CA certificates that are trusted in addition to Node's. */
+    addressingStyle: Type.Optional(Type.Enum(['path', 'virtual'])),
+    /** CA certificates that are trusted in addition to the machine's. */
     caFile: Type.Optional(Type.String({ minLength: 1 })),
     timeoutSeconds: Type.Optional(Type.Integer({ minimum: 1, maximum: 3_600 })),
     /** IDs of the projects that may use the target, or `*`. */
@@ -33,7 +34,7 @@ export const readBackupTargets = (path: string): BackupTargets =>
     schema: Targets,
     code: 'bad-backup-targets',
     expected:
-      'names, each with endpoint (http://host:port), accessKey, secretKey, projects, buckets and optionally region, caFile and timeoutSeconds',
+      'names, each with endpoint (http://host:port), accessKey, secretKey, projects, buckets and optionally region, addressingStyle, caFile and timeoutSeconds',
   }) ?? {};
 
 export interface BackupBucket {

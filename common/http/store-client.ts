@@ -1,7 +1,5 @@
-/** HTTP requests to foreign object stores: connection pools, timeouts, body limits and retries. */
+/** HTTP requests to foreign object stores: timeouts, body limits and retries. */
 import { Buffer } from 'node:buffer';
-import * as fs from 'node:fs';
-import { getCACertificates } from 'node:tls';
 import type { Dispatcher } from 'undici';
 import type { Clock } from '../clock.ts';
 import type { Random } from '../random.ts';
@@ -11,7 +9,7 @@ import { parseRetryAfterMs } from './retry-after.ts';
 
 export interface StoreRequest extends Dispatcher.RequestOptions {
   readonly origin: string;
-  /** Certificates that are trusted in addition to Node's. */
+  /** Certificates that are trusted in addition to the machine's. */
   readonly caFile?: string | undefined;
   /** Limits each stall of the transfer and the wait for the response, not the total time. */
   readonly timeoutMs: number;
@@ -46,7 +44,7 @@ export const isThrottled = (status: number): boolean => [429, 498, 503, 529].inc
 /** One attempt. The path is sent unchanged, and redirects are not followed. */
 export async function sendToStore(request: StoreRequest): Promise<Dispatcher.ResponseData> {
   const { caFile, timeoutMs, ...options } = request;
-  const pool = await (caFile === undefined ? dispatcherFor(request.origin) : poolTrusting(caFile));
+  const pool = await dispatcherFor(request.origin, { caFile });
   return await pool.request({ ...options, headersTimeout: timeoutMs, bodyTimeout: timeoutMs });
 }
 
@@ -98,15 +96,4 @@ export async function readBody(
     chunks.push(chunk);
   }
   return Buffer.concat(chunks);
-}
-
-const poolsByCaFile = new Map<string, Dispatcher>();
-
-async function poolTrusting(caFile: string): Promise<Dispatcher> {
-  const { Agent } = await import('undici');
-  const pool =
-    poolsByCaFile.get(caFile) ??
-    new Agent({ connect: { ca: [...getCACertificates(), fs.readFileSync(caFile, 'utf8')] } });
-  poolsByCaFile.set(caFile, pool);
-  return pool;
 }

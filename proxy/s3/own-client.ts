@@ -1,6 +1,6 @@
 /** A client of the S3 handler in its own process, which needs no listener. */
 import { type Clock, type Random, randomHex } from '#common';
-import { signedHeaders } from '#common/http/s3-client';
+import { signS3 } from '#common/http/s3-client';
 import type { Handler } from '../exchange.ts';
 import { SubRequestBody } from '../sub-request-body.ts';
 import { decryptBody, encryptBody } from './minio/admin/encrypted-body.ts';
@@ -38,8 +38,8 @@ export async function sendToOwnS3(parts: OwnClientParts, request: OwnRequest) {
   const body = request.encrypts
     ? await encryptBody(plain, key.secretKey, random, 'pbkdf2Aes')
     : plain;
-  const signed = signedHeaders({ ...key, endpoint: `http://${host}` }, { method, path, body });
-  const pairs = Object.entries({ ...signed, host }).map(([name, value]) => [
+  const signed = signS3({ ...key, endpoint: `http://${host}` }, { method, path, body });
+  const pairs = Object.entries({ ...signed.headers, host }).map(([name, value]) => [
     name.toLowerCase(),
     value,
   ]);

@@ -2,7 +2,7 @@
 
 import { createServer, type Server } from 'node:http';
 import { networkInterfaces } from 'node:os';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { defaultsOf } from '#common';
 import { withCode } from '#common/testing/failures';
 import { settingsWith } from '#common/testing/settings';
@@ -96,4 +96,13 @@ test('checks every redirect like the first address', async () => {
 test('downloads from a host that the operator has allowed', async () => {
   expect(await fetched(`http://localhost:${port}/x`, 'localhost')).toBe('bytes from inside');
   expect(await fetched(`http://127.0.0.1:${port}/x`, '*')).toBe('bytes from inside');
+});
+
+test('lets a proxy resolve only the hosts that the operator has allowed', async () => {
+  vi.stubEnv('http_proxy', `http://127.0.0.1:${port}`);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect(await fetched('http://mirror.test/disk', 'mirror.test')).toBe('bytes from inside');
+  expect(asked).toEqual(['http://mirror.test/disk']);
+  await expect(fetched(`http://localhost:${port}/`)).rejects.toThrow('its address is private');
+  expect(asked).toEqual([]);
 });

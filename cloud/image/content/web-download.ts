@@ -1,14 +1,13 @@
 /**
  * Downloads for `web-download`: only HTTP and HTTPS on allowed ports, and never from a private
  * address or this cloud's own unless the operator has allowed the host. Each connection, also after
- * a redirect, goes to the very address that was checked.
+ * a redirect or through a proxy, goes to the very address that was checked.
  */
 import { lookup as resolveName } from 'node:dns';
 import { BlockList, isIP, type LookupFunction } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import type { Readable } from 'node:stream';
-import type { Agent } from 'undici';
-import { type Failure, messageOf, systemTrust } from '#common';
+import type { Dispatcher } from 'undici';
+import { type Failure, hasProxy, messageOf, openClient } from '#common';
 import { isTransientStatus, parseRetryAfterMs } from '#common/http/retry-after';
 import type { ImageSettings } from '#core/schemas/image/settings';
 import { imageFailure, invalid } from '../failures.ts';
@@ -50,26 +49,65 @@ export function checkUri(settings: WebSettings, text: string): URL {
 const listed = (list: readonly string[], value: string): boolean =>
   list.includes('*') || list.includes(value.toLowerCase());
 
-const agentOptions = (settings: WebSettings) => ({
-  connect: { ...systemTrust(), lookup: guardedLookup(settings), timeout: 10_000 },
-  headersTimeout: settings.uploadIdleMs,
-  bodyTimeout: settings.uploadIdleMs,
-});
+interface Sent extends Dispatcher.ResponseData {
+  close(): Promise<void>;
+}
+
+type Message = Pick<Dispatcher.RequestOptions, 'method' | 'body' | 'signal'> & {
+  readonly headers: Readonly<Record<string, string>>;
+};
+
+/** One request, on a connection of its own. `url` has passed `checkUri`. */
+async function send(settings: WebSettings, url: URL, message: Message): Promise<Sent> {
+  const lookup = guardedLookup(settings);
+  const target = new URL(url);
+  const isNamed = isIP(url.hostname.replace(/^\[|\]$/g, '')) === 0;
+  // A proxy would resolve the name by itself, and perhaps to a private address.
+  if (hasProxy() && isNamed && !listed(settings.webDownloadHosts, url.hostname))
+    target.hostname = await checkedAddress(lookup, url.hostname);
+  const client = await openClient(url.href, {
+    connect: { lookup, timeout: 10_000, ...(isNamed && { servername: url.hostname }) },
+    headersTimeout: settings.uploadIdleMs,
+    bodyTimeout: settings.uploadIdleMs,
+    maxHeaderSize: 32_768,
+  });
+  const close = () => client.destroy();
+  try {
+    const response = await client.request({
+      ...message,
+      origin: target.origin,
+      path: url.pathname + url.search,
+      headers: { ...message.headers, host: url.host },
+    });
+    // A reader gets the error from the stream. Without a reader it must not crash the process.
+    response.body.on('error', () => undefined);
+    return { ...response, close };
+  } catch (error) {
+    await close();
+    throw error;
+  }
+}
+
+/** In the form of a URL's host. */
+const checkedAddress = (lookup: LookupFunction, name: string): Promise<string> =>
+  new Promise((resolve, reject) =>
+    lookup(name, {}, (error, address, family) =>
+      error === null ? resolve(family === 6 ? `[${address}]` : `${address}`) : reject(error),
+    ),
+  );
 
 export async function download(
   settings: WebSettings,
   uri: string,
   signal: AbortSignal,
 ): Promise<Download> {
-  // Loaded lazily, because most clouds never download an image.
-  const undici = await import('undici');
-  const agent = new undici.Agent({ ...agentOptions(settings), maxHeaderSize: 32_768 });
   const bounded = AbortSignal.any([signal, AbortSignal.timeout(settings.webDownloadTimeoutMs)]);
   try {
-    const response = await follow(settings, { uri, agent, signal: bounded });
-    return { ...response, body: translated(response.body, uri), close: () => agent.destroy() };
+    const { body, headers, close } = await follow(settings, uri, bounded);
+    const length = Number(headers['content-length']);
+    const isPlain = headers['content-encoding'] === undefined && Number.isSafeInteger(length);
+    return { body: translated(body, uri), lengthBytes: isPlain ? length : undefined, close };
   } catch (error) {
-    await agent.destroy();
     throw downloadFailure(uri, error);
   }
 }
@@ -80,40 +118,22 @@ export async function postToAllowedHost(
   uri: string,
   { body, signal }: { readonly body: string; readonly signal: AbortSignal },
 ): Promise<PostResult> {
-  const { href } = checkUri(settings, uri);
-  const undici = await import('undici');
-  const agent = new undici.Agent(agentOptions(settings));
-  try {
-    const headers = { 'content-type': 'application/json', 'user-agent': 'pileus' };
-    const options = { method: 'POST', dispatcher: agent, signal, headers, body } as const;
-    const answer = await undici.request(href, options);
-    await answer.body.dump();
-    return { status: answer.statusCode, retryAfterMs: parseRetryAfterMs(answer.headers) };
-  } finally {
-    await agent.destroy();
-  }
+  const headers = { 'content-type': 'application/json', 'user-agent': 'pileus' };
+  const message = { method: 'POST', signal, headers, body };
+  const answer = await send(settings, checkUri(settings, uri), message);
+  await answer.close();
+  return { status: answer.statusCode, retryAfterMs: parseRetryAfterMs(answer.headers) };
 }
 
-async function follow(
-  settings: WebSettings,
-  { uri, agent, signal }: { uri: string; agent: Agent; signal: AbortSignal },
-): Promise<{ body: Readable; lengthBytes: number | undefined }> {
+async function follow(settings: WebSettings, uri: string, signal: AbortSignal): Promise<Sent> {
   let at = checkUri(settings, uri);
-  const { request } = await import('undici');
   for (let redirects = 0; ; redirects++) {
     // Content encoding would change the bytes of the file.
     const headers = { 'accept-encoding': 'identity', 'user-agent': 'pileus-image' };
-    const answer = await request(at.href, { dispatcher: agent, signal, headers });
-    // A reader gets the error from the stream. Without a reader it must not crash the process.
-    answer.body.on('error', () => undefined);
+    const answer = await send(settings, at, { method: 'GET', signal, headers });
     const { statusCode } = answer;
-    if (statusCode === 200) {
-      const length = Number(answer.headers['content-length']);
-      const plain =
-        answer.headers['content-encoding'] === undefined && Number.isSafeInteger(length);
-      return { body: answer.body, lengthBytes: plain ? length : undefined };
-    }
-    answer.body.destroy();
+    if (statusCode === 200) return answer;
+    await answer.close();
     if (isTransientStatus(statusCode))
       throw transient(`${at.host} answered ${statusCode}.`, parseRetryAfterMs(answer.headers));
     const { location } = answer.headers;
@@ -159,7 +179,7 @@ const transient = (reason: string, retryAfterMs = 0): Failure =>
 /** Resolves a name and lets only allowed addresses through. */
 function guardedLookup(settings: WebSettings): LookupFunction {
   return (hostname, options, callback) => {
-    resolveName(hostname, { ...options, all: true }, (error, addresses) => {
+    resolveName(hostname, { order: 'ipv4first', ...options, all: true }, (error, addresses) => {
       if (error !== null) return callback(error, '', 4);
       const open = listed(settings.webDownloadHosts, hostname);
       const allowed = addresses.filter(({ address }) => open || !isForbidden(address));

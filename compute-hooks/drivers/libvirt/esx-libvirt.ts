@@ -7,8 +7,8 @@ import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
-import { Agent, request } from 'undici';
-import { Failure, ifThere, messageOf, systemTrust } from '#common';
+import { request } from 'undici';
+import { Failure, ifThere, messageOf, openClient } from '#common';
 import { withoutBlankLines } from '#common/input/secrets';
 import { runTool } from '#common/system/tools';
 import { decodeText } from '#common/text';
@@ -162,23 +162,19 @@ export class EsxLibvirt extends Libvirt<EsxOptions> {
     const credentials = Buffer.from(`${decodeURIComponent(username)}:${this.password()}`).toString(
       'base64',
     );
-    const dispatcher = new Agent({
-      connect:
-        searchParams.get('no_verify') === '1' ? { rejectUnauthorized: false } : systemTrust(),
-    });
+    const origin = `${searchParams.get('transport') ?? 'https'}://${host}`;
+    const connect = { rejectUnauthorized: searchParams.get('no_verify') !== '1' };
+    const dispatcher = await openClient(origin, { isDirect: true, connect });
     try {
-      const { statusCode, body } = await request(
-        `${searchParams.get('transport') ?? 'https'}://${host}/folder/${path}?${query}`,
-        {
-          method,
-          dispatcher,
-          headers: {
-            authorization: `Basic ${credentials}`,
-            ...(upload && { 'content-length': String(upload.size) }),
-          },
-          ...(upload && { body: upload.body, signal: upload.signal }),
+      const { statusCode, body } = await request(`${origin}/folder/${path}?${query}`, {
+        method,
+        dispatcher,
+        headers: {
+          authorization: `Basic ${credentials}`,
+          ...(upload && { 'content-length': String(upload.size) }),
         },
-      );
+        ...(upload && { body: upload.body, signal: upload.signal }),
+      });
       await body.dump();
       if (statusCode < 300 || (statusCode === 404 && method !== 'PUT')) return statusCode < 300;
       throw new Error(`status ${statusCode}`);

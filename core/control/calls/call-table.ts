@@ -95,6 +95,7 @@ const s3Endpoint = Type.Object({
   secretKey: password,
   sessionToken: optional(text(16_384)),
   region: optional(name),
+  addressingStyle: Type.Optional(Type.Enum(['path', 'virtual'])),
   caFile: optional(path),
 });
 const backupTarget = {

@@ -1,6 +1,7 @@
 /** HTTP requests to OpenID Connect providers, with limits on time and size. */
-import type { Agent } from 'undici';
-import { type Clock, Failure, messageOf, retryDelayMs, systemTrust } from '#common';
+import { type Clock, dispatcherFor, Failure, messageOf } from '#common';
+import { retryDelayMs } from '#common/http/retry-after';
+import { readBody } from '#common/http/store-client';
 import { type Json, objectIn } from '../json-object.ts';
 
 export interface ProviderRequest {
@@ -17,12 +18,13 @@ export interface ProviderResponse {
   readonly body: Json | undefined;
 }
 
-const responseBytesMax = 262_144;
+const responseLimit = {
+  bytesMax: 262_144,
+  tooLarge: () => new Error('its response is larger than 256 KiB'),
+};
 const responseMsMax = 10_000;
 /** A user is waiting, so only one short `Retry-After` is honored. */
 const retryAfterMsMax = 3_000;
-
-let agent: Agent | undefined;
 
 export const providerFailure = (url: string, reason: string, cause?: unknown): Failure =>
   new Failure('unreachable', 'provider-unusable', `Cannot use the identity provider: ${reason}`, {
@@ -78,14 +80,13 @@ export async function requestFromProvider(
 
 async function send(clock: Clock, url: string, { headers, form }: ProviderRequest) {
   const undici = await import('undici');
-  agent ??= new undici.Agent({ connect: systemTrust(), maxResponseSize: responseBytesMax });
   const late = new AbortController();
   const deadline = clock.after(responseMsMax, () =>
     late.abort(new Error(`no response within ${responseMsMax / 1000} s`)),
   );
   try {
     const response = await undici.request(url, {
-      dispatcher: agent,
+      dispatcher: await dispatcherFor(url),
       method: form === undefined ? 'GET' : 'POST',
       headers: {
         accept: 'application/json',
@@ -99,7 +100,7 @@ async function send(clock: Clock, url: string, { headers, form }: ProviderReques
     return {
       status: response.statusCode,
       retryAfter: response.headers['retry-after'],
-      text: await response.body.text(),
+      text: String(await readBody(response.body, responseLimit)),
     };
   } catch (error) {
     throw providerFailure(

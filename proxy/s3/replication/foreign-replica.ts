@@ -1,8 +1,9 @@
 /** Replicates a version to an external S3 store. Keeping its parts preserves its ETag. */
 
 import { createHash } from 'node:crypto';
-import { type Clock, Failure, isFailure, messageOf, systemCodeOf } from '#common';
+import { type Clock, Failure, isFailure } from '#common';
 import { isTransientStatus, parseRetryAfterMs } from '#common/http/retry-after';
+import { remedyFor, whyUnreachable } from '#common/http/store-errors';
 import { uriEncode } from '#common/http/uri-encode';
 import {
   encryptionField,
@@ -114,7 +115,7 @@ function senderTo(store: ForeignStore, { ref, rule, signal }: ReplicaSource): Se
     const path = `/${bucket}/${uriEncode(ref.name, true)}${query}`;
     const response = await store({ signal, ...request, path }).catch((cause: unknown) => {
       if (isFailure(cause)) throw cause;
-      const message = `Cannot reach replication target ${target}: ${systemCodeOf(cause) ?? messageOf(cause)}. Check its endpoint and the network`;
+      const message = `Cannot reach replication target ${target}: ${whyUnreachable(cause)}`;
       throw new Failure('unreachable', 'replication-target-away', message, {
         cause,
         facts: { retryAfterMs: pauseMs },
@@ -128,7 +129,9 @@ function senderTo(store: ForeignStore, { ref, rule, signal }: ReplicaSource): Se
     const retryAfterMs = [429, 503, 507].includes(status)
       ? (parseRetryAfterMs(headers) ?? pauseMs)
       : undefined;
-    const message = `Replication target ${target} refused ${request.method} in bucket ${bucket} (${code ?? `HTTP ${status}`})`;
+    const refusal = `Replication target ${target} refused ${request.method} in bucket ${bucket} (${code ?? `HTTP ${status}`})`;
+    const remedy = remedyFor({ status, headers, text: response.body.toString('utf8', 0, 4_096) });
+    const message = remedy === undefined ? refusal : `${refusal}. ${remedy}`;
     throw new Failure(isTransient ? 'unreachable' : 'denied', 'replication-refused', message, {
       facts: { retryAfterMs, status },
     });

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { basename } from 'node:path';
 import { Failure } from '#common';
-import { type S3Endpoint, signedHeaders } from '#common/http/s3-client';
+import { type S3Endpoint, signS3 } from '#common/http/s3-client';
 import type { RetryTiming } from '#common/http/store-client';
 import { importRefused } from '#objects';
 import { SourceHttp } from '../sources/source-http.ts';
@@ -115,7 +115,6 @@ export class ServerConfiguration implements MinioConfiguration {
   }
 
   private get(path: string) {
-    const headers = signedHeaders(this.target, { method: 'GET', path });
-    return this.http.send({ origin: this.target.endpoint, method: 'GET', path, headers });
+    return this.http.send(signS3(this.target, { method: 'GET', path }));
   }
 }

@@ -21,6 +21,7 @@ const Source = Type.Object(
     applicationCredentialId: text,
     applicationCredentialSecret: text,
     region: text,
+    addressingStyle: Type.Optional(Type.Enum(['path', 'virtual'])),
     caFile: text,
     timeoutSeconds: Type.Optional(Type.Integer({ minimum: 1, maximum: 3_600 })),
     verifyEtags: Type.Optional(Type.Boolean()),

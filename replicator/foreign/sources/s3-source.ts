@@ -1,7 +1,7 @@
 /** A bucket of an S3 store as an import source. It sends only GET and HEAD. */
 import { isDeepStrictEqual } from 'node:util';
 import { compareUtf8 } from '#common';
-import { signedHeaders } from '#common/http/s3-client';
+import { signS3 } from '#common/http/s3-client';
 import {
   containerLockField,
   encodeTags,
@@ -188,9 +188,7 @@ export class S3Source implements ImportSource {
   ): Promise<SourceResponse> {
     const target = { endpoint: '', accessKey: '', secretKey: '', ...this.http.settings };
     const path = pathOf(this.bucket, name, query);
-    const headers = signedHeaders(target, { method, path, headers: input });
-    const { origin } = new URL(target.endpoint);
-    const response = await this.http.send({ origin, method, path, headers });
+    const response = await this.http.send(signS3(target, { method, path, headers: input }));
     if (response.headers.server?.startsWith('MinIO')) minioSources.add(this.http.settings);
     return response;
   }

@@ -1,7 +1,7 @@
 /** HTTP requests to an import source. Errors never quote a credential. */
 
 import type { Dispatcher } from 'undici';
-import { type Failure, isFailure, messageOf, systemCodeOf } from '#common';
+import { type Failure, isFailure } from '#common';
 import { isTransientStatus, parseRetryAfterMs } from '#common/http/retry-after';
 import {
   isThrottled,
@@ -10,6 +10,7 @@ import {
   retryRequest,
   sendToStore,
 } from '#common/http/store-client';
+import { errorField, remedyFor, whyUnreachable } from '#common/http/store-errors';
 import { type Fields, sourceFailure } from '#objects';
 import type { SourceSettings } from './import-sources.ts';
 import { etagOf } from './source-fields.ts';
@@ -29,6 +30,8 @@ export interface SourceResponse {
   readonly headers: Fields;
   /** S3's error code. */
   readonly code: string | undefined;
+  /** For a refusal whose cause the response tells. */
+  readonly remedy?: string | undefined;
   /** Already consumed after HEAD and after an error. */
   readonly body: Dispatcher.ResponseData['body'];
 }
@@ -93,16 +96,17 @@ export class SourceHttp {
       Object.entries(raw).map(([name, value]) => [name, String(value)]),
     );
     const text = status >= 300 || request.method === 'HEAD' ? String(await this.collect(body)) : '';
-    const code = /<Code>([\w.]{1,80})</.exec(text)?.[1] ?? headers['x-minio-error-code'];
-    return { request: `${request.method} ${request.path}`, status, headers, code, body };
+    const code = errorField(text, 'Code') ?? headers['x-minio-error-code'];
+    const remedy = status >= 300 ? remedyFor({ status, headers, text }) : undefined;
+    return { request: `${request.method} ${request.path}`, status, headers, code, remedy, body };
   }
 
   /** Throws unless the request succeeded. */
-  check({ request, status, code, headers }: SourceResponse): void {
+  check({ request, status, code, headers, remedy: told }: SourceResponse): void {
     if (status < 300) return;
     const remedy = isTransient(status)
       ? 'Check its health and its rate limits'
-      : 'Check its address, region, credentials and permissions';
+      : (told ?? 'Check its address, region, credentials and permissions');
     throw sourceFailure(
       `Import source ${this.name} answered ${request} with ${code ?? `HTTP ${status}`}. ${remedy}`,
       {
@@ -184,8 +188,6 @@ export class SourceHttp {
 
   private unreachable(error: unknown): Failure {
     if (isFailure(error)) return error;
-    return sourceFailure(
-      `Cannot read from import source ${this.name}: ${systemCodeOf(error) ?? messageOf(error)}. Check its address, its CA file and the network`,
-    );
+    return sourceFailure(`Cannot read from import source ${this.name}: ${whyUnreachable(error)}`);
   }
 }
