@@ -17,7 +17,7 @@ import { findRow, touchRow } from './rows.ts';
 import type { AttachmentRow, VolumeRow } from './tables.ts';
 import { volumeDetailsOf } from './volume-details.ts';
 import { ignoreMissingResource } from './workflows/missing.ts';
-import { refuseSecondWriter } from './writers.ts';
+import { isMount, refuseSecondWriter } from './writers.ts';
 
 export interface Connector {
   readonly host?: string | undefined;
@@ -228,13 +228,17 @@ export async function disconnect(
   });
 }
 
-/** Disconnects the client. The volume stays attached until the row is deleted. */
+/**
+ * Disconnects the client. The volume stays attached until the row is deleted. A mount is always
+ * fenced, because the next one may begin at once, also if the first one's gateway is cut off.
+ */
 export async function endConnection(
   core: VolumeCore,
   row: AttachmentRow,
   options: { readonly force?: boolean } = {},
 ): Promise<void> {
-  await ignoreMissingResource(() => core.engine.detach(row.volume_id, engineIdOf(row), options));
+  const how = isMount(row) ? { force: true } : options;
+  await ignoreMissingResource(() => core.engine.detach(row.volume_id, engineIdOf(row), how));
 }
 
 export async function setStage(

@@ -1,5 +1,5 @@
 /** The exports API. */
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { startVolumeCloud, type VolumeCloud } from '../testing/cloud.ts';
 
 let cloud: VolumeCloud;
@@ -181,4 +181,15 @@ test("a connector's iSCSI target counts against the project's limit while it exi
   expect(implied.connection_info.driver_volume_type).toBe('nbd');
   await ask(200, 'member', 'DELETE', `/attachments/${id}`);
   await second.add({ protocol: 'iscsi', read_only: true });
+});
+
+test('deleting a mount fences its host, and deleting another export does not', async () => {
+  const { path, add } = await newVolume();
+  const detach = vi.spyOn(cloud.engine, 'detach');
+  onTestFinished(() => detach.mockRestore());
+  for (const name of ['kvm1', 'mount-web1']) {
+    await add({ name });
+    await ask(204, 'member', 'DELETE', `${path}/exports/${name}`);
+  }
+  expect(detach.mock.calls.map(([, , options]) => options)).toEqual([{}, { force: true }]);
 });
