@@ -15,6 +15,7 @@ import { blankVolumeColumns, newRowColumns, type Reader, visibleRow } from '../r
 import { typeAllowsMultiattach } from '../specs.ts';
 import { beginRowOperation } from '../status/operations.ts';
 import type { BackupRow, TypeRow, VolumeRow } from '../tables.ts';
+import { refuseTakenName, uniqueName } from '../unique-names.ts';
 import { volumeDetailsOf } from '../volume-details.ts';
 import type { CreateInput } from '../workflows/create-volume.ts';
 import { checkGroup } from './groups/group-changes.ts';
@@ -40,10 +41,15 @@ const volumeFields = {
   image_id: fields.optional(fields.text),
   imageRef: fields.optional(fields.text),
 };
+const limit = Type.Optional(Type.String({ pattern: '^[1-9][0-9]{0,14}$' }));
 /** Cinder's scheduler hints are accepted and ignored, because there is one backend. */
 const hints = Type.Object({
   [asOfName]: Type.Optional(Type.String({ maxLength: 64 })),
   [fromObjectName]: Type.Optional(Type.String({ minLength: 1, maxLength: 4_096 })),
+  [uniqueName]: Type.Optional(fields.flag),
+  'pileus:encrypted': Type.Optional(fields.flag),
+  'pileus:iops': limit,
+  'pileus:bytes-per-second': limit,
 });
 type Hints = Static<typeof hints>;
 const createBody = closedObject({
@@ -77,11 +83,15 @@ export function createVolumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         (request.version.minor >= 13 ? spec.group_id || null : null) ??
         spec.consistencygroup_id ??
         null;
-      const row: VolumeRow = { ...rowOf(core, request, spec, source, type), group_id: groupId };
+      const ofType = rowOf(core, request, spec, source, type);
+      const wantsKey = flagOf(schedulerHints['pileus:encrypted'], 'pileus:encrypted');
+      const keyId = ofType.encryption_key_id ?? (wantsKey ? core.newId() : null);
+      const row: VolumeRow = { ...ofType, group_id: groupId, encryption_key_id: keyId };
       await refuseDisabled(core);
       await refuseTooLarge(core, projectId, row.size_gib);
       await core.changeOf(projectId, async (transaction) => {
         if (groupId !== null) await checkGroup(transaction, request, groupId, type);
+        await refuseTakenName(transaction, 'volume', row, schedulerHints[uniqueName]);
         await refuseLeaving(transaction, request, { source: source.input, copy: row });
         await insertVolume(core, transaction, row, type.name);
         await beginRowOperation(core, transaction, request, {
@@ -89,7 +99,7 @@ export function createVolumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
           id: row.id,
           kind: source.kind,
           workflow: 'volume.create',
-          input: { volumeId: row.id, source: source.input },
+          input: { volumeId: row.id, source: source.input, ...limitsIn(schedulerHints) },
           projectId,
         });
       });
@@ -100,6 +110,15 @@ export function createVolumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       };
     },
   });
+}
+
+function limitsIn(given: Hints): Pick<CreateInput, 'limits'> {
+  const { 'pileus:iops': iops, 'pileus:bytes-per-second': bytesPerS } = given;
+  const limits = {
+    ...(iops && { iops: Number(iops) }),
+    ...(bytesPerS && { bytesPerS: Number(bytesPerS) }),
+  };
+  return Object.keys(limits).length === 0 ? {} : { limits };
 }
 
 /** Refuses a source that is changing. Later, its deletion or extension is refused instead. */

@@ -24,6 +24,7 @@ import { beginRowOperation, type Requester } from '../status/operations.ts';
 import { snapshotStatus } from '../status/status.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
 import type { SnapshotRow, VolumeRow } from '../tables.ts';
+import { refuseTakenName, uniqueName } from '../unique-names.ts';
 import { atLeast } from '../versions.ts';
 import { pageReply, type View } from '../views.ts';
 import { volumeDetailsOf } from '../volume-details.ts';
@@ -81,6 +82,8 @@ export function snapshotRoutes(core: VolumeCore): Route<VolumeCaller>[] {
             metadata_json: JSON.stringify(spec.metadata ?? {}),
             group_snapshot_id: null,
           };
+          const named = { name: names.name, project_id: volume.project_id };
+          await refuseTakenName(transaction, 'volume_snapshot', named, spec.metadata?.[uniqueName]);
           return await beginSnapshot(core, transaction, request, volume, names, atMs);
         });
         return reply(request, row, 202);

@@ -8,6 +8,7 @@ import type { VolumeCore } from '../core.ts';
 import type { EngineReplacement, EngineTypeSettings } from '../engine.ts';
 import { ensureVolumeKey, holdBackupKey, releaseKey } from '../key-holders.ts';
 import { findTarget, isReplicated } from '../mirrors/mirror-rules.ts';
+import { tightened } from '../own-limits.ts';
 import { findRow, type Reader, requireType } from '../rows.ts';
 import { engineQos, engineTypeSettings, findUnmetSpec } from '../specs.ts';
 import { finishRowOperation, markCreated } from '../status/operations.ts';
@@ -47,7 +48,11 @@ const source = Type.Union([
     }),
   }),
 ]);
-const input = Type.Object({ volumeId: Type.String(), source });
+const limits = Type.Object({
+  iops: Type.Optional(Type.Number()),
+  bytesPerS: Type.Optional(Type.Number()),
+});
+const input = Type.Object({ volumeId: Type.String(), source, limits: Type.Optional(limits) });
 export type CreateInput = Static<typeof input>;
 
 // A restore transfers a whole disk, and so may the copy of an image or an object.
@@ -67,7 +72,8 @@ export function createVolumeWorkflow(core: VolumeCore): Workflow {
         run: async ({ input, operation, progress, signal }) => {
           const row = await requireVolumeRow(core, input.volumeId);
           await refuseUnfit(core, row.type_id);
-          const created = await makeVolume(core, row, input.source, { signal, progress });
+          const step = { signal, progress, limits: input.limits };
+          const created = await makeVolume(core, row, input.source, step);
           if (!created) return rerunLater(operation, core.clock);
           return { commit: (transaction) => markCreated(transaction, 'volume', row.id, operation) };
         },
@@ -96,9 +102,11 @@ export async function makeVolume(
     readonly signal: AbortSignal;
     readonly progress: Report;
     readonly replace?: EngineReplacement;
+    readonly limits?: CreateInput['limits'] | undefined;
   },
 ): Promise<boolean> {
-  const terms = await typeSettingsOf(core, row.type_id);
+  const ofType = await typeSettingsOf(core, row.type_id);
+  const terms = { ...ofType, qos: tightened(ofType.qos, step.limits, row.size_gib) };
   const backup = from.kind === 'backup' ? await theBackup(core, from.backupId) : undefined;
   const keyId = backup?.encryption_key_id ?? null;
   if (keyId !== null) await holdBackupKey(core, row);
