@@ -34,6 +34,21 @@ test('without cgroups a command runs unlimited, and the reason is reported', asy
   expect(problem()).toBe('the cgroup hierarchy is not writable (EISDIR)');
 });
 
+test('version 1: a helper leaves every hierarchy of its container', async () => {
+  const hierarchies = ['cpu', 'memory', 'pids', 'devices', 'freezer'];
+  for (const name of hierarchies) {
+    fs.mkdirSync(join(root, name));
+    fs.writeFileSync(join(root, name, 'cgroup.procs'), '');
+  }
+  fs.symlinkSync('cpu', join(root, 'cpuacct'));
+  const prefix = new Cgroup('helpers', 'one', root).ensure(limits);
+  const pid = await runTool([...prefix, 'sh', '-c', 'echo $$']);
+  const atTop = hierarchies.map((name) =>
+    fs.readFileSync(join(root, name, 'cgroup.procs'), 'utf8'),
+  );
+  expect(atTop).toEqual(['', '', '', pid, pid]);
+});
+
 test('version 2: the command joins the group before it runs', async () => {
   fs.writeFileSync(join(root, 'cgroup.controllers'), 'cpu memory pids\n');
   const group = new Cgroup('functions', 'one', root);

@@ -64,6 +64,23 @@ export function cgroupProblem(family: CgroupFamily, root = cgroupRoot): string |
   }
 }
 
+/** With version 1, a container's runtime kills the processes that it finds in any of these. */
+function otherHierarchies(root: string): string[] {
+  if (isUnified(root)) return [];
+  const own = controllers.map((name) => fs.realpathSync(join(root, name)));
+  const isWritable = (directory: string) => {
+    try {
+      fs.accessSync(join(directory, 'cgroup.procs'), fs.constants.W_OK);
+      return true;
+    } catch (error) {
+      if (systemCodeOf(error) === undefined) throw error;
+      return false;
+    }
+  };
+  const all = fs.readdirSync(root).map((name) => fs.realpathSync(join(root, name)));
+  return [...new Set(all)].filter((one) => !own.includes(one) && isWritable(one));
+}
+
 function ensureDirectory(directory: string): void {
   if (!fs.existsSync(directory)) fs.mkdirSync(directory, { recursive: true });
 }
@@ -87,7 +104,8 @@ export class Cgroup {
     const directories = directoriesOf(this.root, this.path);
     for (const directory of directories) ensureDirectory(directory);
     writeLimits(this.root, this.path, limits);
-    const joins = directories.map((directory) => `echo $$ >'${directory}/cgroup.procs'; `);
+    const others = this.family === 'helpers' ? otherHierarchies(this.root) : [];
+    const joins = [...directories, ...others].map((one) => `echo $$ >'${one}/cgroup.procs'; `);
     return ['/bin/sh', '-ec', `${joins.join('')}exec "$@"`, 'sh'];
   }
 
