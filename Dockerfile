@@ -8,7 +8,8 @@ RUN /source/tools/debian/build.sh /package
 FROM docker.io/library/debian:trixie-slim
 RUN --mount=from=package,source=/package,target=/package \
     apt-get update && \
-    apt-get install -y --no-install-recommends /package/pileus_*.deb ca-certificates curl libisal2 minio-client tini && \
+    apt-get install -y --no-install-recommends /package/pileus_*.deb ca-certificates curl libisal2 minio-client tini \
+      e2fsprogs libnbd-bin xfsprogs && \
     rm -rf /var/lib/apt/lists/* && \
     /usr/lib/pileus/tools/container/prepare.sh
 

@@ -7,6 +7,7 @@ import { bucketCommand } from './commands/buckets/bucket.ts';
 import { migrateCommand } from './commands/buckets/migrate.ts';
 import { quotaCommand } from './commands/buckets/quota.ts';
 import { completionCommand } from './commands/completion.ts';
+import { csiCommand } from './commands/csi.ts';
 import { demoCommand } from './commands/demo.ts';
 import { diskCommand } from './commands/disks/disk.ts';
 import { doctorCommand } from './commands/doctor.ts';
@@ -86,7 +87,7 @@ const commandGroups = (): CommandGroup[] => [
     title: 'Advanced',
     named: [
       ...[addressCommand(), caCommand(), clockCommand(), operationCommand()],
-      ...[runCommand(), prepareCommand(), completionCommand()],
+      ...[csiCommand(), runCommand(), prepareCommand(), completionCommand()],
     ],
   },
   {

@@ -22,22 +22,32 @@ const kinds: Readonly<Record<number, FailureKind>> = {
   503: 'busy',
 };
 
+export interface SessionOptions {
+  /** Sent with every request. */
+  readonly headers?: Readonly<Record<string, string>>;
+  /** How long a request waits for its response. */
+  readonly responseMs?: number;
+}
+
+type Transport = SessionOptions & { readonly dispatcher: Dispatcher };
+
 export class Session {
   readonly credentials: Credentials;
-  private readonly dispatcher: Dispatcher;
+  private readonly transport: Transport;
   private login: Login;
 
-  private constructor(credentials: Credentials, dispatcher: Dispatcher, login: Login) {
+  private constructor(credentials: Credentials, transport: Transport, login: Login) {
     this.credentials = credentials;
-    this.dispatcher = dispatcher;
+    this.transport = transport;
     this.login = login;
   }
 
-  static async open(credentials: Credentials): Promise<Session> {
+  static async open(credentials: Credentials, options: SessionOptions = {}): Promise<Session> {
     const { caFile, identityUrl } = credentials;
     const connect = caFile === undefined ? {} : { ca: readOperatorFile(caFile) };
     const dispatcher = await openClient(identityUrl, { isDirect: true, connect });
-    return new Session(credentials, dispatcher, await logIn(credentials, dispatcher));
+    const transport = { ...options, dispatcher };
+    return new Session(credentials, transport, await logIn(credentials, transport));
   }
 
   get project(): Login['project'] {
@@ -53,14 +63,14 @@ export class Session {
   }
 
   async send(method: Method, path: string, body?: object): Promise<unknown> {
-    const { credentials, dispatcher } = this;
-    const attempt = () => exchange(this.urlOf(path), { method, body, dispatcher }, this.login.id);
+    const { credentials, transport } = this;
+    const attempt = () => exchange(this.urlOf(path), { method, body, ...transport }, this.login.id);
     try {
       return (await attempt()).json;
     } catch (error) {
       // The token can expire during a long download.
       if (!isFailure(error) || error.code !== 'http-401' || body instanceof Readable) throw error;
-      this.login = await logIn(credentials, dispatcher);
+      this.login = await logIn(credentials, transport);
       return (await attempt()).json;
     }
   }
@@ -131,9 +141,9 @@ export function fieldOf<T extends TSchema>(reply: unknown, key: string, schema: 
   throw new Failure('invalid', 'bad-response', message);
 }
 
-async function logIn({ identityUrl, auth }: Credentials, dispatcher: Dispatcher): Promise<Login> {
+async function logIn({ identityUrl, auth }: Credentials, transport: Transport): Promise<Login> {
   try {
-    const sent = { method: 'POST', body: { auth }, dispatcher } as const;
+    const sent = { method: 'POST', body: { auth }, ...transport } as const;
     const { json, headers } = await exchange(`${identityUrl}/auth/tokens`, sent);
     return { ...fieldOf(json, 'token', token), id: String(headers['x-subject-token']) };
   } catch (cause) {
@@ -143,17 +153,18 @@ async function logIn({ identityUrl, auth }: Credentials, dispatcher: Dispatcher)
   }
 }
 
-interface Sent {
+interface Sent extends Transport {
   readonly method: Method;
   /** JSON, or the data of an image. */
   readonly body: object | undefined;
-  readonly dispatcher: Dispatcher;
 }
 
-async function exchange(url: string, { method, body, dispatcher }: Sent, tokenId?: string) {
+async function exchange(url: string, sent: Sent, tokenId?: string) {
+  const { method, body, dispatcher, responseMs = responseMsMax } = sent;
   const isStream = body instanceof Readable;
   const headers = {
     'x-openstack-nova-api-version': '2.61',
+    ...sent.headers,
     ...(tokenId && { 'x-auth-token': tokenId }),
     ...(body && { 'content-type': isStream ? 'application/octet-stream' : 'application/json' }),
     ...(isStream && { 'x-pileus-detect-format': 'true' }),
@@ -164,7 +175,7 @@ async function exchange(url: string, { method, body, dispatcher }: Sent, tokenId
       headers,
       dispatcher,
       body: isStream ? body : body ? JSON.stringify(body) : null,
-      headersTimeout: responseMsMax,
+      headersTimeout: responseMs,
     });
     const [text, status] = [await response.body.text(), response.statusCode];
     const isJson = text !== '' && String(response.headers['content-type']).includes('json');

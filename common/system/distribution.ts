@@ -9,6 +9,7 @@ export type Feature =
   | 'containerImages'
   | 'iscsi'
   | 'mounts'
+  | 'csi'
   | 'libvirt'
   | 'guest'
   | 'demo'
@@ -102,6 +103,7 @@ const debian: DistributionFamily = {
     ],
     libvirt: ['libvirt-clients', 'libnbd-bin', 'qemu-system-common', 'qemu-utils'],
     mounts: ['e2fsprogs', 'libnbd-bin', 'qemu-system-common', 'qemu-utils'],
+    csi: ['e2fsprogs', 'libnbd-bin', 'xfsprogs'],
     iscsi: ['tgt', 'libnbd-bin', 'qemu-system-common', 'qemu-utils'],
     guest: ['qemu-system-x86', 'qemu-utils', 'e2fsprogs', 'util-linux'],
     demo: ['python3-openstackclient', 'openssh-client'],
@@ -151,6 +153,7 @@ const fedora: DistributionFamily = {
     containerImages: ['skopeo', 'umoci', 'bubblewrap', 'e2fsprogs', 'qemu-img', 'xz', 'zstd'],
     libvirt: ['libvirt-client', 'nbdfuse', 'qemu-img'],
     mounts: ['e2fsprogs', 'nbdfuse', 'qemu-img'],
+    csi: ['e2fsprogs', 'nbdfuse', 'xfsprogs'],
     iscsi: ['scsi-target-utils', 'nbdfuse', 'qemu-img'],
     guest: [],
     demo: ['python3-openstackclient', 'openssh-clients'],
@@ -208,6 +211,7 @@ const unknown: DistributionFamily = {
     containerImages: ['skopeo', 'umoci', 'bwrap', 'mkfs.ext4', 'qemu-img', 'xz', 'zstd'],
     libvirt: ['virsh', 'nbdfuse', 'qemu-storage-daemon'],
     mounts: ['mkfs.ext4', 'nbdfuse', 'nbdinfo', 'qemu-storage-daemon', 'qemu-img'],
+    csi: ['mkfs.ext4', 'mkfs.xfs', 'nbdfuse'],
     iscsi: ['tgtd', 'nbdfuse', 'qemu-storage-daemon'],
     guest: [],
     demo: ['openstack', 'ssh'],

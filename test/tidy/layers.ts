@@ -6,6 +6,7 @@ const layerOf: Readonly<Record<string, number>> = {
   common: 0,
   ring: 1,
   wire: 1,
+  csi: 1,
   quorum: 2,
   'storage-node': 3,
   replicator: 3,

@@ -28,7 +28,8 @@ quietly() { "$@" >"$WORK/log" 2>&1 || { tail -n 20 "$WORK/log" >&2; die "$1 fail
 DEB=${PILEUS_DEB:-}
 [ -n "$DEB" ] || DEB=$(PILEUS_GUEST=$([ -n "$ENGINES" ] || echo no) "$HERE/../debian/build.sh" "$WORK")
 VERSION=$(dpkg-deb -f "$DEB" Version)
-INCLUDE=adduser,ca-certificates,curl,tini
+# The last three are for the CSI driver.
+INCLUDE=adduser,ca-certificates,curl,tini,e2fsprogs,libnbd-bin,xfsprogs
 if [ -n "$ENGINES" ]; then
   SUITE=bookworm INCLUDE=$INCLUDE,$(dpkg-deb -f "$DEB" Recommends | tr -d ' ')
   # Networks and servers need root.

@@ -18,7 +18,7 @@ import {
 import { runOk, scratchFolder } from '../../support/cloud.ts';
 import { keepLogs } from '../../support/kept-logs.ts';
 import { S3Client } from '../../support/s3-client.ts';
-import { chart, helm, type Pod, Release } from './release.ts';
+import { chart, csiChart, helm, type Pod, Release } from './release.ts';
 
 const scratch = scratchFolder('helm');
 const light = {
@@ -74,6 +74,15 @@ test('the chart passes lint, and the schemas of the oldest and a recent Kubernet
     await helm(['lint', '--strict', chart], values);
     rendered.push(await render('shop', values));
   }
+  const storageClasses = { pileus: null, fast: { default: true, parameters: { iops: 2e6 } } };
+  for (const values of [{ openrc: 'a' }, { existingSecret: 'login', storageClasses }]) {
+    await helm(['lint', '--strict', csiChart], values);
+    rendered.push(await helm(['template', 'csi', csiChart], values));
+  }
+  expect(rendered[3]).toContain(`image: "localhost/pileus:${version}"`);
+  expect(rendered[4]?.match(/^kind: StorageClass$/gm)).toHaveLength(1);
+  expect(rendered[4]).toContain('"iops": "2000000"');
+  await expect(helm(['template', 'csi', csiChart], {})).rejects.toThrow('--set-file openrc=FILE');
   const file = join(scratch, 'rendered.yaml');
   fs.writeFileSync(file, rendered.join('\n'));
   const python = await installPythonPackages(['kubernetes-validate==1.37.0']);

@@ -17,6 +17,7 @@ import { installPrograms } from '../../support/programs.ts';
 import { S3Client } from '../../support/s3-client.ts';
 
 export const chart = join(root, 'tools/helm/pileus');
+export const csiChart = join(root, 'tools/helm/pileus-csi');
 const namespace = 'storage';
 
 export async function helm(args: readonly string[], values: object): Promise<string> {

@@ -1,0 +1,64 @@
+/** The parameters of a StorageClass, and the size of a claim. */
+import { parseBytes } from '#common/amounts';
+import { Failure } from '#common/failure';
+import { badRequest, type CapacityRange, type Pairs } from '../protocol/requests.ts';
+import { gib } from '../volume-api.ts';
+
+export interface ClassParameters {
+  readonly type: string | undefined;
+  readonly snapshots: string | undefined;
+  readonly isEncrypted: boolean;
+  /** The scheduler hints for the limits. */
+  readonly limits: Pairs;
+  /** Names the claim. */
+  readonly description: string | undefined;
+}
+
+const names = ['type', 'snapshots', 'encrypted', 'iops', 'bytesPerSecond'];
+/** Kubernetes adds these. */
+const ownPrefix = 'csi.storage.k8s.io/';
+
+/** The parameters that the user wrote. */
+export const givenIn = (parameters: Pairs): [string, string][] =>
+  Object.entries(parameters).filter(([name]) => !name.startsWith(ownPrefix));
+
+export function parseParameters(parameters: Pairs): ClassParameters {
+  const [unknown] = givenIn(parameters).find(([name]) => !names.includes(name)) ?? [];
+  if (unknown !== undefined)
+    throw badRequest(
+      `The StorageClass has the unknown parameter ${unknown}. Use ${names.join(', ')}`,
+    );
+  const { type, snapshots, encrypted = 'false', iops, bytesPerSecond } = parameters;
+  if (encrypted !== 'true' && encrypted !== 'false')
+    throw badRequest(`The parameter encrypted is '${encrypted}'. Give "true" or "false"`);
+  const [namespace, claim] = ['namespace', 'name'].map((of) => parameters[`${ownPrefix}pvc/${of}`]);
+  return {
+    type,
+    snapshots,
+    isEncrypted: encrypted === 'true',
+    limits: {
+      ...(iops !== undefined && { 'pileus:iops': limitOf('iops', iops, '3000') }),
+      ...(bytesPerSecond !== undefined && {
+        'pileus:bytes-per-second': limitOf('bytesPerSecond', bytesPerSecond, '100MiB'),
+      }),
+    },
+    description: claim && `Claim ${namespace}/${claim}`.slice(0, 255),
+  };
+}
+
+function limitOf(name: string, text: string, example: string): string {
+  const limit = name === 'iops' ? /^\d+$/.test(text) && Number(text) : parseBytes(text);
+  if (limit && limit < 1e15) return String(limit);
+  throw badRequest(`The parameter ${name} is '${text}'. Give a limit such as "${example}"`);
+}
+
+export const fits = (sizeGib: number, range: CapacityRange | null): boolean =>
+  sizeGib * gib >= (range?.requiredBytes ?? 0) && sizeGib * gib <= (range?.limitBytes || Infinity);
+
+/** Volumes have whole GiB. */
+export function sizeGibFor(range: CapacityRange | null, leastGib: number): number {
+  const sizeGib = Math.max(leastGib, Math.ceil((range?.requiredBytes ?? 0) / gib));
+  if (fits(sizeGib, range)) return sizeGib;
+  const message = `The volume would have ${sizeGib} GiB, which exceeds the limit of ${range?.limitBytes} bytes. Raise or omit the limit`;
+  throw new Failure('invalid', 'out-of-range', message);
+}

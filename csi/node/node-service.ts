@@ -1,0 +1,114 @@
+/** The CSI Node service. Its state is the mount table and a folder for each staged volume. */
+import { statfs } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Clock } from '#common';
+import { Failure } from '#common/failure';
+import { ExportDevice } from '#common/mounts/export-device';
+import { growFileSystem } from '#common/mounts/file-system';
+import { oneAtATime } from '../one-at-a-time.ts';
+import {
+  type CapacityRange,
+  type OfVolume,
+  required,
+  supported,
+  type VolumeCapability,
+} from '../protocol/requests.ts';
+import type { Calls } from '../protocol/serve.ts';
+import { isId } from '../volume-api.ts';
+import { mountAt, mountsOf, pathIn } from './mount-table.ts';
+import { type NodeParts, type Staged, stageVolume, unstageVolume } from './staging.ts';
+import { bindTarget, removeTarget } from './targets.ts';
+
+type AtPath = OfVolume & { readonly path: string };
+
+interface NodeStage extends OfVolume {
+  readonly stagingTargetPath: string;
+  readonly volumeCapability: VolumeCapability | null;
+}
+
+type NodePublish = NodeStage & { readonly targetPath: string; readonly readonly: boolean };
+
+const stateRoot = '/run/pileus-csi';
+const capabilities = [
+  'STAGE_UNSTAGE_VOLUME',
+  'GET_VOLUME_STATS',
+  'EXPAND_VOLUME',
+  'VOLUME_CONDITION',
+  'SINGLE_NODE_MULTI_WRITER',
+];
+
+export function nodeService(parts: NodeParts, clock: Clock): Calls {
+  const alone = oneAtATime();
+  const stagedAt = ({ volumeId, path }: AtPath, field: string): Staged => {
+    required(volumeId, 'volume_id');
+    required(path, field);
+    if (!isId(volumeId)) throw notHere({ volumeId, path });
+    const folder = join(stateRoot, `${volumeId}-${parts.nodeId.slice(-12)}`);
+    return { volumeId, device: new ExportDevice(folder, clock), path: pathIn(path, field) };
+  };
+  const stagingOf = ({ volumeId, stagingTargetPath: path }: NodeStage) =>
+    stagedAt({ volumeId, path }, 'staging_target_path');
+  return {
+    NodeGetCapabilities: () => ({ capabilities: capabilities.map((type) => ({ rpc: { type } })) }),
+    NodeGetInfo: () => ({ nodeId: parts.nodeId }),
+    NodeStageVolume: (request: NodeStage) => {
+      const capability = supported(request.volumeCapability);
+      return alone(request.volumeId, () => stageVolume(parts, stagingOf(request), capability));
+    },
+    NodeUnstageVolume: (request: AtPath) =>
+      alone(request.volumeId, () => unstageVolume(stagedAt(request, 'staging_target_path'))),
+    NodePublishVolume: (request: NodePublish) => {
+      const target = {
+        path: pathIn(request.targetPath, 'target_path'),
+        capability: supported(request.volumeCapability),
+        isReadOnly: request.readonly,
+      };
+      return alone(request.volumeId, () => bindTarget(stagingOf(request), target));
+    },
+    NodeUnpublishVolume: ({ volumeId, path }: AtPath) =>
+      alone(required(volumeId, 'volume_id'), () => removeTarget(pathIn(path, 'target_path'))),
+    NodeGetVolumeStats: (request: AtPath) => {
+      const { volumeId, path } = request;
+      if (volumeId !== '' && path !== '' && !path.startsWith('/')) throw notHere(request);
+      return statisticsOf(stagedAt(request, 'volume_path'));
+    },
+    NodeExpandVolume: (request: AtPath & { readonly capacityRange: CapacityRange | null }) =>
+      alone(request.volumeId, () =>
+        expand(stagedAt(request, 'volume_path'), request.capacityRange?.requiredBytes ?? 0),
+      ),
+  };
+}
+
+const notHere = ({ volumeId, path }: AtPath) =>
+  new Failure('missing', 'not-found', `Volume ${volumeId} is not mounted on ${path}`);
+
+async function statisticsOf(staged: Staged) {
+  const { device, path } = staged;
+  const mount = mountAt(path);
+  if (mount === undefined || mount.device !== device.path) throw notHere(staged);
+  const { problem } = device;
+  const volumeCondition = { abnormal: problem !== undefined, message: problem ?? 'Connected' };
+  if (mount.isRaw || device.isDead)
+    return { usage: [{ unit: 'BYTES', total: device.sizeBytes }], volumeCondition };
+  const { bsize, blocks, bfree, bavail, files, ffree } = await statfs(path);
+  const usage = [
+    {
+      unit: 'BYTES',
+      total: blocks * bsize,
+      used: (blocks - bfree) * bsize,
+      available: bavail * bsize,
+    },
+    { unit: 'INODES', total: files, used: files - ffree, available: ffree },
+  ];
+  return { usage, volumeCondition };
+}
+
+async function expand(staged: Staged, requiredBytes: number) {
+  const { device } = staged;
+  if (device.path === undefined) throw notHere(staged);
+  await device.grow(requiredBytes);
+  // The pod's own mount may be read-only.
+  const mount = mountsOf(device.path).find((one) => !one.isRaw && !one.isReadOnly);
+  if (mount !== undefined) await growFileSystem(device, mount.path);
+  return { capacityBytes: device.sizeBytes };
+}

@@ -1,0 +1,84 @@
+/**
+ * Connects a node to a volume.
+ *   1. Asks the API for this node's export, and attaches it as a device.
+ *   2. Formats a volume that was never used and holds no data, unless it is a raw device.
+ *   3. Records that the volume was used.
+ *   4. Mounts its file system, and grows that to the volume's size.
+ * Each step finds its own result again, so a killed call is continued by its repetition.
+ */
+import * as fs from 'node:fs';
+import { Failure, isFailure } from '#common/failure';
+import type { ExportDevice } from '#common/mounts/export-device';
+import { growFileSystem, mountFileSystem } from '#common/mounts/file-system';
+import { type FileSystemType, fileSystems, type VolumeCapability } from '../protocol/requests.ts';
+import { usedKey, type VolumeApi } from '../volume-api.ts';
+import { prepareFileSystem } from './formatting.ts';
+import { mountAt, mountsOf, unmount } from './mount-table.ts';
+
+export interface NodeParts {
+  readonly api: VolumeApi;
+  readonly nodeId: string;
+  /** For a capability that names none. */
+  readonly fileSystem: FileSystemType;
+}
+
+export interface Staged {
+  readonly volumeId: string;
+  readonly device: ExportDevice;
+  readonly path: string;
+}
+
+export async function stageVolume(parts: NodeParts, staged: Staged, { mount }: VolumeCapability) {
+  const { api } = parts;
+  const { volumeId, device, path } = staged;
+  await api.getSettled('volume', volumeId);
+  await attach(parts, staged);
+  // Only now is it certain that no former node is still using it.
+  const volume = await api.getSettled('volume', volumeId);
+  const wanted = fileSystems.find((type) => type === mount?.fsType) ?? parts.fileSystem;
+  const type = mount && (await prepareFileSystem(api, { volume, device, wanted }));
+  if (volume.metadata[usedKey] === undefined) await api.mark(volumeId, usedKey);
+  if (mount === null || type === null) return;
+  const present = mountAt(path);
+  if (present === undefined) {
+    fs.mkdirSync(path, { recursive: true, mode: 0o750 });
+    const options = mount.mountFlags.length > 0 && { options: mount.mountFlags.join() };
+    await mountFileSystem(device, path, { type, readOnly: false, ...options });
+  } else if (present.device !== device.path) throw occupied(path);
+  // A restored or cloned volume may be larger than its source.
+  if (mountAt(path)?.isReadOnly === false) await growFileSystem(device, path);
+}
+
+export const occupied = (path: string) =>
+  new Failure('conflict', 'already-exists', `Something else is mounted on ${path}. Unmount it`);
+
+async function attach({ api, nodeId }: NodeParts, staged: Staged): Promise<void> {
+  const { volumeId, device } = staged;
+  const own = (await api.exportsOf(volumeId)).find(({ name }) => name === nodeId);
+  if (own?.connection?.protocol !== 'nbd') {
+    const message = `Volume ${volumeId} is not published on this node. ${own?.problem ?? 'Delete the pod, so that it is scheduled again'}`;
+    throw new Failure('conflict', 'not-published', message);
+  }
+  const { uri, psk_identity, psk_key, addresses = [] } = own.connection;
+  const source = { uri, psk: `${psk_identity}:${psk_key}`, addresses, readOnly: false };
+  try {
+    await device.attach(source);
+  } catch (error) {
+    if (!isFailure(error) || error.code !== 'mount-busy') throw error;
+    // The volume was taken from this node, and has returned.
+    await unstageVolume(staged);
+    await device.attach(source);
+  }
+}
+
+/** It needs no API, so a node that has lost a volume can always let go of it. */
+export async function unstageVolume({ volumeId, device, path }: Staged): Promise<void> {
+  // A pod's device file would lead to the next volume that gets this number.
+  const other = mountsOf(device.path).find((one) => one.path !== path);
+  if (other !== undefined) {
+    const message = `Volume ${volumeId} is still mounted on ${other.path}. Delete its pod`;
+    throw new Failure('conflict', 'volume-in-use', message);
+  }
+  await unmount(path);
+  await device.detach({ force: device.isDead });
+}

@@ -1,0 +1,177 @@
+/** The driver's view of the public volume and export APIs. */
+import Type, { type Static, type TSchema } from 'typebox';
+import type { Clock } from '#common';
+import { Failure, isFailure } from '#common/failure';
+import { pollUntil } from '#common/time/poll';
+
+/** A login to one project. A path begins with the type of a service in the catalog. */
+export interface ApiSession {
+  send(method: 'POST' | 'PUT' | 'DELETE', path: string, body?: object): Promise<unknown>;
+  get<T extends TSchema>(path: string, key: string, schema: T): Promise<Static<T>>;
+  list<T extends TSchema>(path: string, key: string, schema: T): Promise<Static<T>[]>;
+}
+
+/** The version extends a volume that is in use. A member that has failed may never answer. */
+export const sessionOptions = {
+  headers: { 'openstack-api-version': 'volume 3.42' },
+  responseMs: 60_000,
+} as const;
+
+export const gib = 2 ** 30;
+
+/** In a volume's metadata once a node has staged it. From then on it is never formatted. */
+export const usedKey = 'pileus:csi-used';
+
+const text = Type.String();
+const common = { id: text, status: text, size: Type.Number() };
+
+const schemas = {
+  volume: Type.Object({
+    ...common,
+    encrypted: Type.Boolean(),
+    metadata: Type.Record(text, text),
+  }),
+  snapshot: Type.Object({
+    ...common,
+    volume_id: text,
+    created_at: text,
+    'pileus:scheduled': Type.Optional(Type.Boolean()),
+  }),
+};
+
+const volumeExport = Type.Object({
+  id: text,
+  name: text,
+  status: text,
+  problem: Type.Optional(text),
+  connection: Type.Union([
+    Type.Null(),
+    Type.Object({ protocol: Type.Literal('iscsi') }),
+    Type.Object({
+      protocol: Type.Literal('nbd'),
+      uri: text,
+      addresses: Type.Optional(Type.Array(text)),
+      psk_identity: text,
+      psk_key: text,
+    }),
+  ]),
+});
+
+type Kind = keyof typeof schemas;
+type Resource<K extends Kind> = Static<(typeof schemas)[K]>;
+export type Volume = Resource<'volume'>;
+export type Snapshot = Resource<'snapshot'>;
+export type VolumeExport = Static<typeof volumeExport>;
+
+const settleMs = 60_000;
+/** The other statuses are those of an operation, which ends by itself. */
+const restingStatus = /^(available|in-use|reserved|attaching|detaching|maintenance|error.*)$/;
+
+/** Another text would be a different path of the API. */
+export const isId = (id: string): boolean => /^[0-9a-f-]{32,36}$/.test(id);
+
+export class VolumeApi {
+  private readonly session: () => Promise<ApiSession>;
+  private readonly clock: Clock;
+
+  constructor(session: () => Promise<ApiSession>, clock: Clock) {
+    this.session = session;
+    this.clock = clock;
+  }
+
+  /** A volume that is deleted, but still restorable, is not found. */
+  async find<K extends Kind>(kind: K, id: string): Promise<Resource<K> | undefined> {
+    if (!isId(id)) return undefined;
+    const session = await this.session();
+    const found = await ifFound(session.get(`volumev3/${kind}s/${id}`, kind, schemas[kind]));
+    return Object(found).status === 'deleted' ? undefined : found;
+  }
+
+  /** Waits for its operation to end. Undefined if it is gone. */
+  async findSettled<K extends Kind>(kind: K, id: string): Promise<Resource<K> | undefined> {
+    let status = '';
+    const polling = { clock: this.clock, everyMs: 100, limitMs: settleMs };
+    const settled = await pollUntil(polling, async () => {
+      const found = await this.find(kind, id);
+      status = Object(found).status;
+      return (found === undefined || restingStatus.test(status)) && { found };
+    });
+    if (settled !== undefined) return settled.found;
+    throw new Failure('busy', 'operation-running', `The ${kind} ${id} is ${status}. Try again`);
+  }
+
+  async getSettled<K extends Kind>(kind: K, id: string): Promise<Resource<K>> {
+    const found = await this.findSettled(kind, id);
+    if (found !== undefined) return found;
+    const message = `The driver's project has no ${kind} ${id}. Check the ID and the openrc`;
+    throw new Failure('missing', 'not-found', message);
+  }
+
+  async list<K extends Kind>(kind: K, filter: Record<string, string>): Promise<Resource<K>[]> {
+    const path = `volumev3/${kind}s/detail?${new URLSearchParams(filter)}`;
+    return await (await this.session()).list(path, `${kind}s`, schemas[kind]);
+  }
+
+  /** Returns the ID of the one with this name. The server refuses to make a second. */
+  async ensureNamed(kind: Kind, name: string, body: () => Promise<object>) {
+    const findId = async () => (await this.list(kind, { name: name.trim() })).at(-1)?.id;
+    const present = await findId();
+    if (present !== undefined) return { id: present, isNew: false };
+    const reply = await this.send('POST', `${kind}s`, await body()).catch((error: unknown) => {
+      // The request of a driver that was killed has arrived late.
+      if (!isFailure(error, 'conflict')) throw error;
+      throw new Failure('busy', 'name-taken', error.message, { cause: error });
+    });
+    return { id: String(Object(reply)[kind].id), isNew: true };
+  }
+
+  async delete(kind: Kind, id: string): Promise<void> {
+    await ifFound(this.send('DELETE', `${kind}s/${id}`));
+    if ((await this.findSettled(kind, id)) !== undefined)
+      throw operationFailed(`The ${kind} ${id} could not be deleted`);
+  }
+
+  /** Sets a flag in a volume's metadata. */
+  async mark(id: string, key: string): Promise<void> {
+    await this.send('POST', `volumes/${id}/metadata`, { metadata: { [key]: 'true' } });
+  }
+
+  /** `keep` is a text such as `hourly=24`, or `none`. */
+  async setSchedule(id: string, keep: string): Promise<void> {
+    await this.send('PUT', `volumes/${id}/snapshot-schedule`, { schedule: { keep } });
+  }
+
+  async exportsOf(volumeId: string): Promise<VolumeExport[]> {
+    const path = `volumev3/volumes/${volumeId}/exports`;
+    return await (await this.session()).list(path, 'exports', volumeExport);
+  }
+
+  async ensureExport(volumeId: string, name: string): Promise<void> {
+    await this.send('POST', `volumes/${volumeId}/exports`, { export: { name, tls: true } });
+  }
+
+  /** When this returns, the export's clients can write no more. */
+  async deleteExport(volumeId: string, id: string): Promise<void> {
+    await ifFound(this.send('DELETE', `volumes/${volumeId}/exports/${id}`));
+  }
+
+  async send(method: 'POST' | 'PUT' | 'DELETE', path: string, body?: object): Promise<unknown> {
+    return await (await this.session()).send(method, `volumev3/${path}`, body);
+  }
+}
+
+export const operationFailed = (what: string) =>
+  new Failure(
+    'corrupt',
+    'operation-failed',
+    `${what}. For the cause, run: openstack --os-volume-api-version 3.5 volume message list`,
+  );
+
+async function ifFound<T>(request: Promise<T>): Promise<T | undefined> {
+  try {
+    return await request;
+  } catch (error) {
+    if (isFailure(error) && error.code === 'http-404') return undefined;
+    throw error;
+  }
+}

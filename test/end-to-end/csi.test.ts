@@ -1,0 +1,161 @@
+/** The CSI driver's calls against a real cloud, as a project's member. The tests run in order. */
+// @covers csi
+// @needs root csi
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { status } from '@grpc/grpc-js';
+import Type from 'typebox';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
+import { dataFolder } from '#membership/folder/data-folder';
+import { adminCredentials } from '../../cli/servers/credentials.ts';
+import { Session } from '../../cli/servers/session.ts';
+import { run, runOk, TestCloud } from '../support/cloud.ts';
+import { asBlock, asFileSystem, CsiDriver } from '../support/csi-driver.ts';
+
+const gib = 2 ** 30;
+let cloud: TestCloud;
+let a: CsiDriver;
+let b: CsiDriver;
+let volumeId: string;
+let snapshotId: string;
+const created: string[] = [];
+
+beforeAll(async () => {
+  const settings = '{ cloud: { partPower: 4 }, proxy: { httpWorkers: 0, httpWorkersMin: 0 } }';
+  cloud = await TestCloud.start('csi', settings, ['--only', 'storage']);
+  const openrc = join(cloud.data, '../openrc');
+  await cloud.pileus(['user', 'create', 'k8s', '--project', 'k8s', '--openrc', openrc]);
+  const on = (name: string) =>
+    new CsiDriver({ folder: join(cloud.data, '..', name), openrc, options: ['--node', name] });
+  [a, b] = [on('a'), on('b')];
+  await Promise.all([a.start(), b.start()]);
+});
+
+afterAll(async () => {
+  for (const id of created) for (const driver of [a, b]) await driver.unmount(id);
+  await Promise.all([a.kill(), b.kill()]);
+  await cloud.remove();
+});
+
+async function publishedVolume(name: string, more: object = {}): Promise<string> {
+  const id = await a.createVolume(name, more);
+  created.push(id);
+  await a.publish(id);
+  return id;
+}
+
+const refusal = (code: status, words = '') => ({ code, details: expect.stringContaining(words) });
+const write = (path: string, text: string) => fs.writeFileSync(path, text, { flush: true });
+const asAdmin = async () => Session.open(await adminCredentials(dataFolder(cloud.data)));
+
+test('a claim gets one volume, with the parameters of its class', async () => {
+  const parameters = { encrypted: 'true', iops: '50000', snapshots: 'daily=2' };
+  volumeId = await publishedVolume('data', { parameters });
+  expect(await a.createVolume('data', { parameters })).toBe(volumeId);
+  await expect(a.createVolume('data')).rejects.toMatchObject(refusal(status.ALREADY_EXISTS));
+  const { encrypted } = await (await asAdmin()).get(
+    `volumev3/volumes/${volumeId}`,
+    'volume',
+    Type.Any(),
+  );
+  expect(encrypted).toBe(true);
+  await until(async () => (await a.call('ListSnapshots')).entries.length > 0);
+});
+
+test('a class that is wrong leaves no volume', async () => {
+  for (const parameters of [{ snapshots: 'often' }, { type: 'none' }, { size: '1' }])
+    await expect(a.createVolume('wrong', { parameters })).rejects.toMatchObject({
+      details: expect.stringMatching(/often|none|unknown parameter size/),
+    });
+  await a.call('DeleteVolume', { volumeId: await a.createVolume('wrong') });
+});
+
+test('a mount outlasts its driver, and grows online', async () => {
+  const path = await a.mount(volumeId, asFileSystem('xfs'));
+  await a.kill();
+  write(join(path, 'file'), 'first');
+  await a.start();
+  expect(await a.mount(volumeId, asFileSystem('xfs'))).toBe(path);
+  const capacityRange = { requiredBytes: 1.5 * gib };
+  await a.call('ControllerExpandVolume', { volumeId, capacityRange });
+  await a.call('NodeExpandVolume', { volumeId, path, capacityRange });
+  const { usage, volumeCondition } = await a.call('NodeGetVolumeStats', { volumeId, path });
+  expect(usage[0].total).toBeGreaterThan(1.8 * gib);
+  expect(volumeCondition.abnormal).toBe(false);
+});
+
+test('a snapshot is restored into a larger volume, which a pod can mount read-only', async () => {
+  const taken = await a.call('CreateSnapshot', { name: 'before', sourceVolumeId: volumeId });
+  snapshotId = taken.snapshot.snapshotId;
+  write(join(a.pathsOf(volumeId).targetPath, 'file'), 'second');
+  const id = await publishedVolume('restored', {
+    volumeContentSource: { snapshot: { snapshotId } },
+    capacityRange: { requiredBytes: 3 * gib },
+  });
+  const readerOnly = { ...asFileSystem(), accessMode: { mode: 'SINGLE_NODE_READER_ONLY' } };
+  const path = await a.mount(id, readerOnly);
+  expect(fs.readFileSync(join(path, 'file'), 'utf8')).toBe('first');
+  expect(() => write(join(path, 'file'), '')).toThrow(expect.objectContaining({ code: 'EROFS' }));
+  const { blocks, bsize } = fs.statfsSync(path);
+  expect(blocks * bsize).toBeGreaterThan(2.8 * gib);
+});
+
+test('publishing on another node cuts off the first, and the volume can return', async () => {
+  const path = a.pathsOf(volumeId).targetPath;
+  await b.publish(volumeId);
+  const moved = await b.mount(volumeId);
+  const late = await run('dd', ['if=/dev/zero', `of=${path}/file`, 'count=1', 'conv=fsync']);
+  expect(late.stderr).toContain('Input/output error');
+  expect((await a.call('NodeGetVolumeStats', { volumeId, path })).volumeCondition).toMatchObject({
+    abnormal: true,
+  });
+  expect(fs.readFileSync(join(moved, 'file'), 'utf8')).toBe('second');
+  write(join(moved, 'file'), 'third');
+  await a.publish(volumeId);
+  await expect(a.mount(volumeId)).rejects.toMatchObject(
+    refusal(status.FAILED_PRECONDITION, 'Delete its pod'),
+  );
+  await a.call('NodeUnpublishVolume', { volumeId, path });
+  expect(fs.readFileSync(join(await a.mount(volumeId), 'file'), 'utf8')).toBe('third');
+});
+
+test('a volume that was used is never formatted, nor is its clone', async () => {
+  const id = await publishedVolume('raw');
+  const device = await a.mount(id, asBlock);
+  await runOk('dd', ['if=/dev/urandom', `of=${device}`, 'seek=9999', 'count=1', 'conv=fsync']);
+  const clone = await publishedVolume('clone', {
+    volumeContentSource: { volume: { volumeId: id } },
+  });
+  await expect(a.mount(clone)).rejects.toMatchObject(
+    refusal(status.FAILED_PRECONDITION, 'has data'),
+  );
+  await runOk('blkdiscard', [device]);
+  await a.unmount(id);
+  await expect(a.mount(id)).rejects.toMatchObject(refusal(status.FAILED_PRECONDITION, 'been used'));
+});
+
+test.each([
+  ['ext4', 'printf x | dd of=$0 seek=9999 conv=fsync'],
+  ['xfs', 'mkfs.xfs -qK $0 && xfs_db -x -c "sb 0" -c "write -d inprogress 1" $0'],
+])('another node finishes the %s that a failed node has begun', async (type, begin) => {
+  const id = await publishedVolume(type);
+  await runOk('sh', ['-c', begin, await a.mount(id, asBlock)]);
+  const admin = await asAdmin();
+  const metadata = { 'pileus:csi-formatting': 'true' };
+  await admin.send('PUT', `volumev3/volumes/${id}/metadata`, { metadata });
+  await b.publish(id);
+  write(join(await b.mount(id, asFileSystem(type)), 'file'), 'new');
+});
+
+test("a volume is deleted with its scheduled snapshots, and never with a user's", async () => {
+  const remove = () => a.call('DeleteVolume', { volumeId });
+  await expect(remove()).rejects.toMatchObject(refusal(status.FAILED_PRECONDITION, 'in-use'));
+  await a.unmount(volumeId);
+  await a.call('ControllerUnpublishVolume', { volumeId });
+  await expect(remove()).rejects.toMatchObject(refusal(status.FAILED_PRECONDITION, snapshotId));
+  await a.call('DeleteSnapshot', { snapshotId });
+  await remove();
+  await remove();
+  expect((await a.call('ListSnapshots')).entries).toEqual([]);
+});

@@ -1,0 +1,42 @@
+# What the sidecars need. The driver itself does not call Kubernetes.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: pileus-csi-controller
+  labels: {{- include "csi.labels" . | nindent 4 }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: pileus-csi-controller
+  labels: {{- include "csi.labels" . | nindent 4 }}
+rules:
+  - { apiGroups: [""], resources: [persistentvolumes], verbs: [get, list, watch, create, patch, delete] }
+  - { apiGroups: [""], resources: [persistentvolumeclaims], verbs: [get, list, watch, update] }
+  - { apiGroups: [""], resources: [persistentvolumeclaims/status], verbs: [patch] }
+  - { apiGroups: [""], resources: [nodes], verbs: [get, list, watch] }
+  - { apiGroups: [""], resources: [events], verbs: [list, watch, create, update, patch] }
+  - { apiGroups: [storage.k8s.io], resources: [storageclasses, csinodes, volumeattributesclasses], verbs: [get, list, watch] }
+  - { apiGroups: [storage.k8s.io], resources: [volumeattachments], verbs: [get, list, watch, patch] }
+  - { apiGroups: [storage.k8s.io], resources: [volumeattachments/status], verbs: [patch] }
+  - { apiGroups: [snapshot.storage.k8s.io], resources: [volumesnapshots, volumesnapshotclasses], verbs: [get, list, watch] }
+  - { apiGroups: [snapshot.storage.k8s.io], resources: [volumesnapshotcontents], verbs: [get, list, watch, update, patch] }
+  - { apiGroups: [snapshot.storage.k8s.io], resources: [volumesnapshotcontents/status], verbs: [update, patch] }
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: pileus-csi-controller
+  labels: {{- include "csi.labels" . | nindent 4 }}
+rules:
+  - { apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, list, watch, create, update, delete] }
+{{- range list "ClusterRole" "Role" }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: {{ . }}Binding
+metadata:
+  name: pileus-csi-controller
+  labels: {{- include "csi.labels" $ | nindent 4 }}
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: {{ . }}, name: pileus-csi-controller }
+subjects: [{ kind: ServiceAccount, name: pileus-csi-controller, namespace: {{ quote $.Release.Namespace }} }]
+{{- end }}

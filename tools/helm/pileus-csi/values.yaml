@@ -1,0 +1,42 @@
+# docs/operator/csi.md describes these values.
+image:
+  repository: localhost/pileus
+  # The default is the chart's version.
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# The login of the project that owns the volumes: --set-file openrc=FILE
+openrc: ""
+# The CA of a cloud with TLS: --set-file ca=data/ca.pem
+ca: ""
+# In place of both: a Secret with the keys `openrc` and, optionally, `ca.pem`.
+existingSecret: ""
+
+# By name. Set one to null to omit it.
+storageClasses:
+  pileus:
+    default: false
+    reclaimPolicy: Delete
+    mountOptions: []
+    parameters: {}
+
+kubeletDir: /var/lib/kubelet
+
+controller:
+  replicas: 1
+  resources: {}
+  nodeSelector: {}
+  tolerations: []
+
+node:
+  resources: {}
+  nodeSelector: {}
+  tolerations: [{ operator: Exists }]
+
+# An empty image omits that sidecar. The snapshotter runs only where its API is installed.
+sidecars:
+  provisioner: registry.k8s.io/sig-storage/csi-provisioner:v5.3.0
+  attacher: registry.k8s.io/sig-storage/csi-attacher:v4.9.0
+  resizer: registry.k8s.io/sig-storage/csi-resizer:v1.14.0
+  snapshotter: registry.k8s.io/sig-storage/csi-snapshotter:v8.3.0
