@@ -1,4 +1,5 @@
 /** The loads of the busy project. */
+import { randomBytes } from 'node:crypto';
 import type { S3Client } from '../scale/stores/s3-requests.ts';
 
 export interface Load {
@@ -41,7 +42,7 @@ export const loads: readonly Load[] = [
     unit: 'MiB',
     unitsEach: 8,
     send: (client, at) => {
-      largeBody ??= Buffer.alloc(8 * 1024 * 1024, 'x');
+      largeBody ??= randomBytes(8 * 1024 * 1024);
       return client.put({ bucket, key: `large/${at % 32}` }, largeBody);
     },
   },

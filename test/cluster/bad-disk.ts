@@ -1,10 +1,12 @@
 /** A cloud on four disks, of which one can hang and fail, and clients of every kind. */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { seededRandom } from '#common';
 import { fetch } from '#common/testing/http';
+import { noise } from '#common/testing/noise';
 import { until } from '#common/testing/until';
 import { withNbd } from '../../cli/storm/nbd-client.ts';
 import { run, scratchFolder, TestCloud } from '../support/cloud.ts';
@@ -141,7 +143,7 @@ export class BadDiskCloud {
         expect((await this.swift('GET', path)).equals(expected)).toBe(true);
         return;
       }
-      const body = Buffer.alloc(bytes, `${round} `);
+      const body = noise(bytes, `${round}`);
       await this.swift('PUT', path, { body });
       this.stored.set(path, body);
     };

@@ -4,6 +4,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { noise } from '#common/testing/noise';
 import { until } from '#common/testing/until';
 import { pileus, type TestCloud } from '../support/cloud.ts';
 import { startStorage } from '../support/light-clouds.ts';
@@ -34,7 +35,7 @@ afterAll(async () => {
 async function write(member: LoopbackMember): Promise<void> {
   for (let at = 0; at < 12; at++) {
     const path = `/kept/${bodies.size}`;
-    const body = Buffer.alloc(sizes[at % sizes.length] ?? 0, path);
+    const body = noise(sizes[at % sizes.length] ?? 0, path);
     expect((await member.s3(cloud.info.s3, { method: 'PUT', path, body })).status).toBe(200);
     bodies.set(path, body);
   }

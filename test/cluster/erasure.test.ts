@@ -4,6 +4,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
+import { noise } from '#common/testing/noise';
 import { until } from '#common/testing/until';
 import type { TestCloud } from '../support/cloud.ts';
 import { cloudStatus, startStorage } from '../support/light-clouds.ts';
@@ -28,7 +29,7 @@ afterAll(() => cloud.remove());
 async function write(from: number, end: number): Promise<void> {
   const { url, token } = await cloud.session();
   for (let at = from; at < end; at++) {
-    const body = Buffer.alloc(sizes[at % sizes.length] ?? 0, `object ${at} `);
+    const body = noise(sizes[at % sizes.length] ?? 0, `object ${at} `);
     const put = await fetch(`${url}/cold/o${at}`, {
       method: 'PUT',
       headers: { 'x-auth-token': token },

@@ -5,6 +5,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
+import { noise } from '#common/testing/noise';
 import { until } from '#common/testing/until';
 import { runOk, type SwiftSession, scratchFolder, TestCloud } from '../support/cloud.ts';
 import { cloudStatus, simulated } from '../support/light-clouds.ts';
@@ -23,7 +24,7 @@ const swift = (method: string, path: string, body?: Buffer) =>
   });
 
 async function expectObjectsServed(): Promise<void> {
-  const body = Buffer.alloc(200_000, 'x');
+  const body = noise(200_000, 'x');
   expect((await swift('PUT', 'kept/object', body)).status).toBe(201);
   expect((await (await swift('GET', 'kept/object')).text()).length).toBe(body.length);
 }

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { stringify } from 'yaml';
 import { fetch } from '#common/testing/http';
+import { noise } from '#common/testing/noise';
 import { until } from '#common/testing/until';
 import { SplitCloud } from '../support/split-cloud.ts';
 
@@ -21,7 +22,7 @@ test('a storage node with an empty disk is refilled by the other nodes', async (
   onTestFinished(() => cloud.remove());
   const { url, token } = await cloud.session();
   const headers = { 'x-auth-token': token };
-  const bodyOf = (at: number) => Buffer.alloc(objectBytes, `object ${at} `);
+  const bodyOf = (at: number) => noise(objectBytes, `object ${at} `);
   await fetch(`${url}/kept`, { method: 'PUT', headers });
   for (let at = 0; at < objects; at++) {
     const put = await fetch(`${url}/kept/o${at}`, { method: 'PUT', headers, body: bodyOf(at) });

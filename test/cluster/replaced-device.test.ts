@@ -5,6 +5,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
+import { noise } from '#common/testing/noise';
 import { until } from '#common/testing/until';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { TestCloud, testWorkers } from '../support/cloud.ts';
@@ -28,7 +29,7 @@ beforeAll(async () => {
   const headers = { 'x-auth-token': token };
   await fetch(`${url}/kept`, { method: 'PUT', headers });
   for (let at = 0; at < 60; at++) {
-    const body = Buffer.alloc(sizes[at % sizes.length] ?? 0, `object ${at} `);
+    const body = noise(sizes[at % sizes.length] ?? 0, `object ${at} `);
     bodies.set(`o${at}`, body);
     const put = await fetch(`${url}/kept/o${at}`, { method: 'PUT', headers, body });
     expect(put.status).toBe(201);

@@ -8,6 +8,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
+import { noise } from '#common/testing/noise';
 import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
 import type { CloudStatus } from '#membership/status/cloud-status';
@@ -40,7 +41,7 @@ beforeAll(async () => {
   const headers = { 'x-auth-token': token };
   await fetch(`${url}/kept`, { method: 'PUT', headers });
   for (let at = 0; at < 40; at++) {
-    const body = Buffer.alloc(at % 2 === 0 ? 300 : 200_000, `object ${at} `);
+    const body = noise(at % 2 === 0 ? 300 : 200_000, `object ${at} `);
     bodies.set(`o${at}`, body);
     expect((await fetch(`${url}/kept/o${at}`, { method: 'PUT', headers, body })).status).toBe(201);
   }

@@ -7,6 +7,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
+import { noise } from '#common/testing/noise';
 import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
@@ -53,7 +54,7 @@ beforeAll(async () => {
   const headers = { 'x-auth-token': token };
   await fetch(`${url}/kept`, { method: 'PUT', headers });
   for (let at = 0; at < 60; at++) {
-    const body = Buffer.alloc(at % 3 === 0 ? 600_000 : 12_000, `object ${at} `);
+    const body = noise(at % 3 === 0 ? 600_000 : 12_000, `object ${at} `);
     kept.set(`o${at}`, body);
     expect((await fetch(`${url}/kept/o${at}`, { method: 'PUT', headers, body })).status).toBe(201);
   }

@@ -4,6 +4,7 @@ import * as fs from 'node:fs';
 import { connect } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { fetch } from '#common/testing/http';
+import { noise } from '#common/testing/noise';
 import { until } from '#common/testing/until';
 import { startStorage } from '../support/light-clouds.ts';
 
@@ -32,7 +33,7 @@ test('256 stalled uploads of 1 GiB stay within the memory bound and are not visi
   const pid = cloud.pidOf('data-plane');
   const readBytes = () => figureOf(pid, 'io', 'rchar');
   const [idleKiB, readBefore] = [figureOf(pid, 'status', 'VmRSS'), readBytes()];
-  const body = Buffer.alloc(sentBytes, 'u');
+  const body = noise(sentBytes, 'u');
   const errors: Error[] = [];
   const sockets = Array.from({ length: uploads }, (_, at) => {
     const socket = connect(Number(port), '127.0.0.1').on('error', (error) => errors.push(error));

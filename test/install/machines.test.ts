@@ -5,6 +5,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { noise } from '#common/testing/noise';
 import { until } from '#common/testing/until';
 import { type CloudInfo, root, run, runOk, scratchFolder } from '../support/cloud.ts';
 import { BootedRoot } from './booted-root.ts';
@@ -16,7 +17,7 @@ const network = `pileus-machines-${process.pid}`;
 const names = ['first', 'second', 'third'] as const;
 type Name = (typeof names)[number];
 const machines = new Map<Name, BootedRoot>();
-const body = Buffer.alloc(300_000, 'kept while machines come and go ');
+const body = noise(300_000, 'kept while machines come and go ');
 
 /** The page's commands for a machine, from the comment with this text to the next empty line. */
 function printed(words: string): string {

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { systemClock, systemRandom } from '#common';
 import { fetch } from '#common/testing/http';
+import { noise } from '#common/testing/noise';
 import { createCa, issueCertificate } from '#wire';
 import {
   type CloudInfo,
@@ -24,7 +25,7 @@ const [srv, data, other] = [at('srv'), at('data'), at('other')];
 const bases = new Map<string, number>();
 const settings =
   'image: { guest: false }\nidentity: { passwordCostLog2: 10 }\ncloud: { partPower: 6 }\n';
-const body = Buffer.alloc(300_000, 'kept through everything ');
+const body = noise(300_000, 'kept through everything ');
 
 /** The page's line that contains this text, or the block that begins with it. */
 function printed(page: string, words: string): string {

@@ -2,11 +2,13 @@
  * Fills a disk with objects and a volume, and deletes half, again and again. Each round restarts
  * the cloud, and in some another program first takes the disk's last byte.
  */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { type Random, seededRandom } from '#common';
 import { fetch } from '#common/testing/http';
+import { noise } from '#common/testing/noise';
 import { until } from '#common/testing/until';
 import { withNbd } from '../../../cli/storm/nbd-client.ts';
 import { seed } from '../../end-to-end/test-data.ts';
@@ -109,7 +111,7 @@ async function expectWarning(cloud: TestCloud): Promise<void> {
 async function expectSwiftRefusal(cloud: TestCloud): Promise<void> {
   const { url, token } = await cloud.session();
   const request = { method: 'PUT', headers: { 'x-auth-token': token } };
-  const body = Buffer.alloc(60 * mebibyte);
+  const body = noise(60 * mebibyte, 'large');
   const put = async () => {
     const reply = await fetch(`${url}/filled/large`, { ...request, body });
     return `${reply.status} ${await reply.text()}`;

@@ -1,6 +1,8 @@
 /** Generates cluster traffic for the graphs in the manual's pictures. */
+
 import { spawn } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { noise } from '#common/testing/noise';
 import { dataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
 import type { TestMachine } from '../../support/machines/test-machine.ts';
@@ -37,7 +39,7 @@ async function loadObjects(machine: TestMachine, isOver: () => boolean): Promise
   const get = (key: string) => s3.send({ method: 'GET', path: `/media/launch/${key}` });
   for (let at = 0; !isOver(); at++) {
     const pause = sleep(1_000);
-    await put(s3, `/backups/chunk-${at}`, Buffer.alloc(Math.round(200_000 * wave(at, 40))));
+    await put(s3, `/backups/chunk-${at}`, noise(Math.round(200_000 * wave(at, 40)), `${at}`));
     for (let count = 0; count < 4 * wave(at, 65); count++)
       await get(count % 4 === 0 ? 'product-shot.jpg' : 'index.html');
     if (at % 47 === 0) await get('missing.html');

@@ -1,4 +1,5 @@
 /** Sample buckets, for tests and pictures. */
+import { noise } from '#common/testing/noise';
 import type { TestCloud } from '../../support/cloud.ts';
 import { S3Client } from '../../support/s3-client.ts';
 
@@ -61,7 +62,7 @@ export async function fillBuckets({ info }: Pick<TestCloud, 'info'>): Promise<re
   await put(s3, '/media?lifecycle', lifecycle);
   await put(s3, '/website?policy', publicPolicy('website'));
   for (const [key, type, kib] of objects)
-    await put(s3, `/media/launch/${key}`, Buffer.alloc(kib * 1024), { 'Content-Type': type });
+    await put(s3, `/media/launch/${key}`, noise(kib * 1024, key), { 'Content-Type': type });
   await put(
     s3,
     '/media/launch/signups.csv',

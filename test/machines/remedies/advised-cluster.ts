@@ -1,5 +1,7 @@
 /** Three members with stored objects, on which tests create faults and follow the advice. */
+
 import { afterAll, beforeAll, beforeEach, expect } from 'vitest';
+import { noise } from '#common/testing/noise';
 import { until } from '#common/testing/until';
 import { lightCloud } from '../../support/light-clouds.ts';
 import { shellOf } from '../../support/machines/machine-shell.ts';
@@ -14,7 +16,7 @@ const settings = {
 };
 /** A bucket's small objects are in one partition, so many buckets cover the ring. */
 const bodies = new Map(
-  Array.from({ length: 12 }, (_, at) => [`/bucket${at}`, Buffer.alloc(1 + at * 20_000, at)]),
+  Array.from({ length: 12 }, (_, at) => [`/bucket${at}`, noise(1 + at * 20_000, `${at}`)]),
 );
 
 export class AdvisedCluster {

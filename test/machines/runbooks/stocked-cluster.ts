@@ -1,5 +1,7 @@
 /** Three storage-only members with a virtual IP, objects and a volume, and what those must hold. */
+
 import { expect } from 'vitest';
+import { noise } from '#common/testing/noise';
 import { until } from '#common/testing/until';
 import { loadMap } from '#membership/cluster-map';
 import { dataFolder } from '#membership/folder/data-folder';
@@ -58,7 +60,7 @@ export class StockedCluster {
     await this.untilServed();
     const round = this.blocks.length + 1;
     for (const [at, bucket] of buckets.entries()) {
-      const [path, body] = [`${bucket}/${round}`, Buffer.alloc(1 + at * 160_000, round + at)];
+      const [path, body] = [`${bucket}/${round}`, noise(1 + at * 160_000, `${round} ${at}`)];
       expect((await this.s3({ method: 'PUT', path, body })).status).toBe(200);
       this.objects.set(path, body);
     }
