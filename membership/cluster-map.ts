@@ -32,7 +32,7 @@ const Node = Type.Object({
 export type ClusterNode = Static<typeof Node>;
 
 export const MapFile = Type.Object({
-  /** 2 if a ring has fragment tables or was doubled, which release 0.6 must not use. */
+  /** 2 with `releaseMin`, fragment tables or a doubled ring, which release 0.6 must not use. */
   version: Type.Enum([1, 2]),
   clusterId: Type.String({ minLength: 8, maxLength: 64 }),
   epoch: Type.Integer({ minimum: 1 }),
@@ -40,6 +40,7 @@ export const MapFile = Type.Object({
   next: Type.Optional(Type.String()),
   nodes: Type.Array(Node),
   lossEpoch: Type.Optional(Type.Integer({ minimum: 1 })),
+  releaseMin: Type.Optional(Type.String({ maxLength: 63 })),
   /** Set on a cluster of members: the map's issuer, and every member's cluster port. */
   term: Type.Optional(Type.Integer({ minimum: 1 })),
   controller: Type.Optional(Name),
@@ -59,6 +60,8 @@ export interface ClusterMap extends Readonly<Issuer> {
   readonly nodes: readonly ClusterNode[];
   /** The epoch in which the loss of rows was last accepted. */
   readonly lossEpoch?: number;
+  /** No machine runs an older release, and none may, so the formats of this one can be written. */
+  readonly releaseMin?: string;
 }
 
 /** For the next map. No earlier statement on who holds a blob then permits its deletion. */
@@ -83,12 +86,13 @@ export const hasGrown = ({ ring, next }: ClusterMap): boolean => isGrown(next ??
 export function encodeMap(map: ClusterMap): MapFile {
   const { clusterId, epoch, nodes } = map;
   return {
-    version: hasGrown(map) ? 2 : 1,
+    version: hasGrown(map) || map.releaseMin !== undefined ? 2 : 1,
     clusterId,
     epoch,
     nodes: [...nodes],
     ...issuerOf(map),
     ...(map.lossEpoch === undefined ? {} : { lossEpoch: map.lossEpoch }),
+    ...(map.releaseMin === undefined ? {} : { releaseMin: map.releaseMin }),
     ring: encodeRingFile(map.ring).toString('base64'),
     ...(map.next === undefined ? {} : { next: encodeRingFile(map.next).toString('base64') }),
   };
@@ -99,7 +103,7 @@ export function decodeMap(document: unknown, where: string): ClusterMap {
     const message = 'The cluster map is corrupt. Copy it from another node or restore a backup';
     throw new Failure('corrupt', 'map-damaged', message, { facts: { where } });
   }
-  const { clusterId, epoch, nodes, next, lossEpoch } = document;
+  const { clusterId, epoch, nodes, next, lossEpoch, releaseMin } = document;
   const ringIn = (text: string) => decodeRingFile(Buffer.from(text, 'base64'));
   return {
     clusterId,
@@ -107,6 +111,7 @@ export function decodeMap(document: unknown, where: string): ClusterMap {
     nodes,
     ...issuerOf(document),
     ...(lossEpoch === undefined ? {} : { lossEpoch }),
+    ...(releaseMin === undefined ? {} : { releaseMin }),
     ring: ringIn(document.ring),
     ...(next === undefined ? {} : { next: ringIn(next) }),
   };

@@ -6,6 +6,13 @@ import { isOlder, releaseMismatch, version } from './version.ts';
 /** Whether a release follows a ring with fragment tables or doubled partitions. */
 export const readsGrownRings = (release: string): boolean => !isOlder(release, '0.7.0');
 
+/** The first release that reads compressed blobs. */
+export const compressingRelease = '0.7.0';
+
+/** Whether the map refuses every machine that is older than `release`. */
+export const admitsOnly = ({ releaseMin }: ClusterMap, release: string): boolean =>
+  releaseMin !== undefined && !isOlder(releaseMin, release);
+
 /** The refusal of a machine whose release cannot run in this cluster; undefined if it can. */
 export function mapMismatch(
   map: ClusterMap,
@@ -13,7 +20,9 @@ export function mapMismatch(
   release: string,
 ): Failure | undefined {
   const mismatch = releaseMismatch(machine, release);
-  if (mismatch !== undefined || readsGrownRings(release) || !hasGrown(map)) return mismatch;
-  const message = `${machine} runs release ${release}, which cannot read the ring of this cluster. Install ${version} on it`;
+  if (mismatch !== undefined) return mismatch;
+  const missesRing = hasGrown(map) && !readsGrownRings(release);
+  if (!missesRing && !isOlder(release, map.releaseMin ?? release)) return undefined;
+  const message = `${machine} runs release ${release}, which cannot read the ${missesRing ? 'ring' : 'data'} of this cluster. Install ${version} on it`;
   return new Failure('denied', 'other-version', message);
 }

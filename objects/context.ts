@@ -7,6 +7,7 @@ import type { CodingPolicies } from './blobs/coding-policies.ts';
 import type { DeletionQueue } from './blobs/deletion-queue.ts';
 import type { ReadLeases } from './blobs/read-leases.ts';
 import type { SpareBodyMemory } from './blobs/spare-body-memory.ts';
+import type { FrameReader } from './compression/frame-reader.ts';
 import type { ContainerCache } from './containers/container-cache.ts';
 import type { RecentHoldings } from './containers/container-holdings.ts';
 import type { SoleCoordinator } from './containers/sole-coordinator.ts';
@@ -31,6 +32,9 @@ export interface ObjectContext {
   readonly lossEpoch: () => number;
   /** True until the restore of the cloud is reviewed: a backup's expiry times may be outdated. */
   readonly holdsExpiry?: () => boolean;
+  /** Whether every machine reads compressed blobs. Without it, none is written. */
+  readonly allReadCompressed?: () => boolean;
+  readonly frames: FrameReader;
   readonly random: Random;
   readonly log: Logger;
   readonly settings: ObjectSettings;

@@ -14,6 +14,7 @@ import { CodingPolicies } from './blobs/coding-policies.ts';
 import { DeletionQueue } from './blobs/deletion-queue.ts';
 import { ReadLeases } from './blobs/read-leases.ts';
 import { spareBodyMemory } from './blobs/spare-body-memory.ts';
+import { FrameReader } from './compression/frame-reader.ts';
 import { ContainerCache } from './containers/container-cache.ts';
 import { RecentHoldings } from './containers/container-holdings.ts';
 import { createContainers } from './containers/containers.ts';
@@ -72,6 +73,8 @@ export interface ObjectServiceOptions
   /** That of the cluster map, which has none until a loss is accepted. */
   readonly lossEpoch?: () => number | undefined;
   readonly holdsExpiry?: () => boolean;
+  /** Without it, nothing is compressed. */
+  readonly allReadCompressed?: () => boolean;
   /** Set if each worker has a service. The main thread's outlives the others. */
   readonly workers?: ObjectWorkers | undefined;
   /** The folder of the deletion queues. Without it, a stop loses them. */
@@ -150,6 +153,7 @@ export function createObjectService(input: ObjectServiceOptions): ObjectService 
     shardMaps,
     garbage,
     reads,
+    frames: new FrameReader(options.blobs, log.memory),
     coding: new CodingPolicies(
       settings.erasurePolicies,
       options.deviceCount ?? (() => 0),

@@ -9,6 +9,8 @@ export { borrowedField } from './blobs/blob-shares.ts';
 export { uploadDeadline } from './blobs/body-writer.ts';
 export { codeForLength } from './blobs/coding-policies.ts';
 export { readBlobs } from './blobs/stored-object.ts';
+export { mayCompress } from './compression/may-compress.ts';
+export { putCompressed } from './compression/write-frames.ts';
 export { findNameOwner } from './containers/bucket-names.ts';
 export { containerMissing, leaseWaitMs } from './containers/change-container.ts';
 export { checkBucketChange } from './containers/check-bucket-change.ts';
@@ -20,6 +22,7 @@ export { isInternal } from './containers/internal-container.ts';
 export { readContainer } from './containers/read-container-row.ts';
 export { deleteObject } from './delete-object.ts';
 export { discardReplaced } from './discard-replaced.ts';
+export { encryptionField } from './encryption/object-encryption.ts';
 export { ActiveImport, type ImportParts } from './import/active-import.ts';
 export {
   namesWithDeletions,
@@ -93,6 +96,7 @@ export {
   writtenUs,
 } from './regions/stamps/stamp.ts';
 export { swapRow } from './regions/stamps/swap-row.ts';
+export { isCompressed } from './rows/blob-entries.ts';
 export { deleteRows } from './rows/delete-rows.ts';
 export { listAll } from './rows/list-all.ts';
 export {

@@ -1,7 +1,7 @@
 /**
  * Transitions an object to the storage policy of its class. The stored bytes are copied as they
- * are, encrypted or not. The row then switches to the copy if it still refers to the original. A
- * failure changes nothing.
+ * are, encrypted, compressed or neither. The row then switches to the copy if it still refers to
+ * the original. A failure changes nothing.
  */
 import { jobStep, sumOf } from '#common';
 import type { Code } from '#quorum';
@@ -13,6 +13,7 @@ import { discardBlobs } from './discard-replaced.ts';
 import { isRefusal, objectFailure } from './failures.ts';
 import { checkName, liveRow } from './live-rows.ts';
 import type { ObjectFields, ObjectInfo, ObjectRef, UpdateOptions } from './object-service.ts';
+import { contentOf, storedLengthOf } from './rows/blob-entries.ts';
 import type { BodyBlob, ObjectRow } from './rows/object-row.ts';
 import { held } from './rows/object-value.ts';
 import { objectRef, uploadRef } from './rows/tables.ts';
@@ -53,7 +54,7 @@ export async function replaceBlobs<T>(
   const release = context.garbage.hold(row.blobs);
   try {
     const from = row.blobs;
-    const bytes = sumOf(from.map(({ length }) => length));
+    const bytes = sumOf(from.map(storedLengthOf));
     const result = await context.headroom.within(bytes, code, () =>
       rewriteBlobs(context, from, code, async (to) => {
         await checkRewrite(context, ref, row);
@@ -126,10 +127,11 @@ const rewriteBytesMax = 4 * 1024 * 1024;
 
 async function rewriteOne(
   { blobs }: ObjectContext,
-  { id, length }: BodyBlob,
+  blob: BodyBlob,
   code: Code | undefined,
 ): Promise<BodyBlob> {
-  const writer = await blobs.open({ code: codeForLength(code, length), lengthHint: length });
+  const [id, length] = [blob.id, storedLengthOf(blob)];
+  const writer = await blobs.open({ code: codeForLength(code, blob.length), lengthHint: length });
   try {
     let taken = 0;
     for await (const chunk of blobs.stream(id, 0, length, length)) {
@@ -141,7 +143,7 @@ async function rewriteOne(
       throw objectFailure('row-malformed', message, { facts: { blob: id, length, taken } });
     }
     const ref = await writer.commit();
-    return { id: ref.id, length };
+    return { ...contentOf(blob), id: ref.id };
   } catch (error) {
     await writer.abort();
     throw error;

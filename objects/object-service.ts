@@ -19,6 +19,7 @@ import type { RegionHooks } from './regions/region-hooks.ts';
 import type { Replication } from './replication/replication-service.ts';
 import type { VersionCopies } from './replication/version-copies.ts';
 import type { Restores } from './restore/restores.ts';
+import type { BodyBlob } from './rows/blob-entries.ts';
 import type { ContainerShards } from './shards/container-shards.ts';
 import type { StageBody, StagedBody } from './stage-body.ts';
 import type { UploadService } from './uploads/upload-service.ts';
@@ -166,7 +167,7 @@ export interface StoredObject {
 /** What `blobs/share-blobs.ts` needs to share an object's blobs. */
 export interface BlobOrigin {
   readonly holder: RowRef & { readonly claim: string };
-  readonly blobs: readonly BlobRef[];
+  readonly blobs: readonly BodyBlob[];
   /** When the row was read, by the monotonic clock. */
   readonly openedMs: number;
   /** Fails unless the row still has the blobs. Afterwards it states that they are shared. */

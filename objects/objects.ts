@@ -12,6 +12,7 @@ import { createPin, lendObject } from './blobs/lend-object.ts';
 import { linkObject } from './blobs/link-object.ts';
 import { originOf, shareBlobs, whileCopying } from './blobs/share-blobs.ts';
 import { openStored } from './blobs/stored-object.ts';
+import { mayCompress } from './compression/may-compress.ts';
 import { checkConditions } from './conditions.ts';
 import { withCurrentContainer } from './containers/current-container.ts';
 import { readInContainer } from './containers/read-container.ts';
@@ -183,8 +184,9 @@ async function storeObjectBody(context: ObjectContext, request: PutObject): Prom
     context.garbage.add(undefined, blobs, { own: true });
   const code = context.coding.codeFor(request.container.policy, request.system);
   const body = encryption === undefined ? request.body : encryptBody(encryption, request.body);
-  const isPlain = encryption === undefined && code === undefined;
-  const storable = isPlain ? request : { ...request, body, code };
+  const compresses = encryption === undefined && mayCompress(context, request);
+  const { container, length, expectedMd5, quota } = request;
+  const storable = { container, body, length, expectedMd5, quota, code, compresses };
   return await storeBody(context, context.settings, storable, discard);
 }
 

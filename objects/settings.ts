@@ -54,6 +54,12 @@ export const objectSettings = declareSettings({
     about:
       'Maximum body size of one request. Larger objects need a multipart upload or Swift segments. S3 takes more than 5 GiB only with `s3.followsMinio`.',
   },
+  compression: {
+    type: 'switch',
+    default: true,
+    about:
+      'Compress new objects above `inlineBytesMax` with Zstandard, if a sample shows that they shrink. Stored objects stay as they are.',
+  },
   erasurePolicies: {
     type: 'text',
     default: '',

@@ -12,6 +12,7 @@ import type { DataFolder } from '#membership/folder/data-folder';
 /** The parts, with what they offer to their steps. */
 interface Parts {
   readonly replicator: { readonly folder: DataFolder };
+  readonly storage: { allowCompression(signal: AbortSignal): Promise<void> };
   readonly verifier: { endHandoffChecks(signal: AbortSignal): Promise<void> };
   readonly gateway: { markInternalContainers(): Promise<void> };
   readonly regions: { findFormerCopies(signal: AbortSignal): Promise<void> };
@@ -85,6 +86,13 @@ export const oneTimeSteps: readonly { [Name in keyof Parts]: Step<Name> }[keyof 
     part: 'verifier',
     inBackground: true,
     run: (verifier, { signal }) => verifier.endHandoffChecks(signal),
+  },
+  {
+    number: 8,
+    name: 'Refuse releases that cannot read compressed objects',
+    part: 'storage',
+    inBackground: true,
+    run: (storage, { signal }) => storage.allowCompression(signal),
   },
 ];
 

@@ -162,7 +162,8 @@ function renderSpace({ space }: CloudStatus): string[] {
   const parts = spaceParts.flatMap(([field, name]) =>
     space[field] === 0 ? [] : `${renderBytes(space[field])} ${name}`,
   );
-  const saved = space.savedBytes === 0 ? '' : ` - ${renderBytes(space.savedBytes)} shared`;
+  const saved =
+    space.savedBytes === 0 ? '' : ` - ${renderBytes(space.savedBytes)} shared or compressed`;
   return [`on disk: ${renderBytes(space.totalBytes)} = ${parts.join(' + ')}${saved}`];
 }
 

@@ -5,6 +5,7 @@ import { decodeRingFile, parseRingSpec, type Ring } from '#ring';
 import { type ClusterMap, loadMap, saveMap } from '../cluster-map.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
 import { deviceName } from '../folder/device-name.ts';
+import { compressingRelease } from '../map-release.ts';
 import { withPolicyTables } from './first-table.ts';
 import { type DeviceDisks, drivesOf, sizesOf } from './hardware.ts';
 import { roundWeight } from './new-devices.ts';
@@ -65,10 +66,10 @@ export async function ensureMap(
   const known = loadMap(folder);
   if (known !== undefined) return known;
   const path = folder.path('ring', 'storage.ring.gz');
-  const ring = folder.files.existsSync(path)
-    ? decodeRingFile(folder.files.readFileSync(path))
-    : await firstRing(settings, choice);
-  const map = { clusterId, epoch: 1, ring, nodes: [] };
+  const first = { clusterId, epoch: 1, nodes: [] };
+  const map = folder.files.existsSync(path)
+    ? { ...first, ring: decodeRingFile(folder.files.readFileSync(path)) }
+    : { ...first, ring: await firstRing(settings, choice), releaseMin: compressingRelease };
   saveMap(folder, map);
   return map;
 }

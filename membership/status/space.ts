@@ -6,8 +6,8 @@ import type { SpaceStatus } from './machine-types.ts';
 
 /**
  * The buckets' sizes and the devices' files are counted separately. What the files have beyond the
- * buckets is other data, and what they lack is saved by sharing. Undefined while a device is away
- * or incomplete, since that would look like a saving.
+ * buckets is other data, and what they lack is saved by sharing and compression. Undefined while a
+ * device is away or incomplete, since that would look like a saving.
  */
 export function spaceOf(
   { devices, replicas }: Pick<CloudStatus, 'devices' | 'replicas'>,

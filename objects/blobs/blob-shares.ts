@@ -10,6 +10,7 @@ import { Buffer } from 'node:buffer';
 import { assert, inParallel } from '#common';
 import type { RowRef, Tables } from '#quorum';
 import { objectFailure } from '../failures.ts';
+import { contentOf } from '../rows/blob-entries.ts';
 import { encodeJsonRow, JsonRow } from '../rows/json-row.ts';
 import { type BodyBlob, blobsOf, noEpoch, type ObjectRow, soleInOf } from '../rows/object-row.ts';
 import { containerAt, firstPartition } from '../shards/shard-map.ts';
@@ -28,7 +29,7 @@ export const referencesOf = ({ info, blobs }: ObjectRow): readonly BodyBlob[] =>
   borrowedField in info.system ? asShared(blobs) : blobs;
 
 export const asShared = (blobs: readonly BodyBlob[]): BodyBlob[] =>
-  blobs.map(({ id, length }) => ({ id, length, soleIn: noEpoch }));
+  blobs.map((blob) => ({ ...contentOf(blob), soleIn: noEpoch }));
 
 export interface Holder extends RowRef {
   readonly claim: string;

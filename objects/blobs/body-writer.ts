@@ -8,7 +8,8 @@
  *    is sent whole, because each batch wakes all replicas. While it is plentiful, batches for
  *    devices that are local or behind fast links are four times as large again.
  * 4. The next blob is filled while the previous one commits.
- * 5. The MD5 is computed on the fly, for large bodies in parallel lanes.
+ * 5. A blob is compressed if a sample of its first batch shrinks.
+ * 6. The MD5 is computed on the fly, for large bodies in parallel lanes.
  *
  * Invariant: after any failure, every blob begun here is aborted or passed to `discard`.
  */
@@ -27,14 +28,13 @@ import {
   needMemory,
   shareLoan,
 } from '#common';
-import type {
-  BlobRef,
-  Blobs,
-  ChunkRelease,
-  ClusterBlobWriter,
-  Code,
-  ReferenceClock,
-} from '#quorum';
+import type { Blobs, ChunkRelease, Code, ReferenceClock } from '#quorum';
+import {
+  type BodyBlobWriter,
+  FrameWriter,
+  isWorthCompressing,
+  putCompressed,
+} from '../compression/write-frames.ts';
 import { objectFailure } from '../failures.ts';
 import type { BodySource } from '../object-service.ts';
 import type { QuotaClaim } from '../quotas/quota-service.ts';
@@ -58,11 +58,12 @@ export interface BodyRequest {
   /** Spare memory is charged to the container's account. */
   readonly container: { readonly account: string };
   readonly body: Buffer | BodySource;
-  readonly length?: number;
-  readonly expectedMd5?: string;
-  readonly quota?: QuotaClaim;
+  readonly length?: number | undefined;
+  readonly expectedMd5?: string | undefined;
+  readonly quota?: QuotaClaim | undefined;
   /** The erasure code. Small bodies are replicated instead. */
   readonly code?: Code | undefined;
+  readonly compresses?: boolean;
 }
 
 export type BodySettings = Pick<
@@ -178,6 +179,7 @@ class BodyWriter {
   private readonly settings: BodySettings;
   private readonly length: number | undefined;
   private readonly code: Code | undefined;
+  private readonly compresses: boolean;
   private readonly quota: QuotaClaim | undefined;
   private readonly spareMemory: SpareBodyMemory;
   private readonly memory: MemoryBudget | undefined;
@@ -195,9 +197,11 @@ class BodyWriter {
   private isSentOn = false;
   private pending: Buffer[] = [];
   private pendingBytes = 0;
-  private open: ClusterBlobWriter | undefined;
+  private open: BodyBlobWriter | undefined;
   private openBytes = 0;
-  private committing: Promise<BlobRef> | undefined;
+  private committing: Promise<BodyBlob> | undefined;
+  /** Of the blobs before the open one. */
+  private closedBytes = 0;
   private readonly done: BodyBlob[] = [];
 
   constructor(
@@ -207,7 +211,7 @@ class BodyWriter {
       memory,
     }: Pick<BodyParts, 'blobs' | 'spareBodyMemory'> & { readonly memory: MemoryBudget | undefined },
     settings: BodySettings,
-    { container, length, code, body, quota }: BodyRequest,
+    { container, length, code, body, quota, compresses = false }: BodyRequest,
   ) {
     this.blobs = blobs;
     this.settings = settings;
@@ -217,6 +221,7 @@ class BodyWriter {
     this.batchBytes = wholeBlocks(settings.bodyBufferBytes);
     this.length = length;
     this.code = code;
+    this.compresses = compresses;
     this.quota = quota;
     if (!Buffer.isBuffer(body)) this.knownMd5 = body.md5?.bind(body);
   }
@@ -326,11 +331,13 @@ class BodyWriter {
     const onReleased = (how: ChunkRelease) => {
       if (how === 'free') this.release(pending);
     };
-    const storing = this.blobs.put(pending, { onReleased, code });
+    const options = { onReleased, code };
+    const storing = this.compresses
+      ? putCompressed(this.blobs, pending, options)
+      : this.blobs.put(pending, options);
     // By the next turn of the event loop, the disk writes have started.
     if (this.md5 !== undefined) setImmediate(() => this.md5?.settleIfAlone());
-    const ref = await storing;
-    this.done.push({ id: ref.id, length: ref.length });
+    this.done.push(await storing);
     return { size, md5: early ?? this.wholeSum(pending), blobs: this.done, inline: noBody };
   }
 
@@ -375,31 +382,31 @@ class BodyWriter {
     this.pendingBytes = 0;
     this.isSentOn = true;
     while (bytes > 0) {
-      const freeBytes = this.settings.blobBytesMax - this.openBytes;
+      this.open ??= await this.openWriter(chunks, bytes);
+      const { open, freeBytes } = this;
       const [now, later] = bytes <= freeBytes ? [chunks, []] : splitAt(chunks, freeBytes);
       if (bytes > freeBytes) this.release(chunks);
       const taken = Math.min(bytes, freeBytes);
-      const writer = await this.openWriter(bytes);
       this.openBytes += taken;
-      await writer.append(now, () => this.release(now));
-      if (this.openBytes === this.settings.blobBytesMax) await this.commitOpen();
+      await open.append(now, () => this.release(now));
+      if (this.freeBytes === 0) await this.commitOpen();
       chunks = later;
       bytes -= taken;
     }
   }
 
-  private async openWriter(atLeast: number): Promise<ClusterBlobWriter> {
-    if (this.open !== undefined) return this.open;
-    const before = this.done.length * this.settings.blobBytesMax;
-    const committing = this.committing === undefined ? 0 : this.settings.blobBytesMax;
-    const left = this.length === undefined ? atLeast : this.length - before - committing;
+  private get freeBytes(): number {
+    const { settings, open, openBytes } = this;
+    return Math.min(settings.blobBytesMax - openBytes, open?.roomBytes ?? settings.blobBytesMax);
+  }
+
+  private async openWriter(first: readonly Buffer[], atLeast: number): Promise<BodyBlobWriter> {
+    const left = this.length === undefined ? atLeast : this.length - this.closedBytes;
     const lengthHint = Math.min(this.settings.blobBytesMax, Math.max(left, atLeast));
     const code = codeForLength(this.code, lengthHint);
-    this.open = await this.blobs.open({
-      code,
-      ...(this.length === undefined ? {} : { lengthHint }),
-    });
-    return this.open;
+    const options = { code, ...(this.length === undefined ? {} : { lengthHint }) };
+    if (this.compresses && isWorthCompressing(first)) return new FrameWriter(this.blobs, options);
+    return await this.blobs.open(options);
   }
 
   private async commitOpen(): Promise<void> {
@@ -412,14 +419,14 @@ class BodyWriter {
     commit.catch(() => undefined);
     this.committing = commit;
     this.open = undefined;
+    this.closedBytes += this.openBytes;
     this.openBytes = 0;
   }
 
   private async settleCommit(): Promise<void> {
     if (this.committing === undefined) return;
-    const ref = await this.committing;
+    this.done.push(await this.committing);
     this.committing = undefined;
-    this.done.push({ id: ref.id, length: ref.length });
   }
 }
 

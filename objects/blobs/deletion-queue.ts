@@ -22,6 +22,7 @@ import type { WorkFolder } from '#common/work/line-file';
 import type { Blobs, RowRef, StoredRow, Tables } from '#quorum';
 import { supersedeCompletions } from '../check-handoffs.ts';
 import type { SoleCoordinator } from '../containers/sole-coordinator.ts';
+import { storedLengthOf } from '../rows/blob-entries.ts';
 import { listAll } from '../rows/list-all.ts';
 import {
   type BodyBlob,
@@ -147,7 +148,7 @@ export class DeletionQueue {
         ...(container && { container: { account: container.account, name: container.name } }),
       };
     const isFreed = object !== undefined && soleIn === this.options.lossEpoch();
-    const bytes = isFreed ? sumOf(blobs.map(({ length }) => length)) : 0;
+    const bytes = isFreed ? sumOf(blobs.map(storedLengthOf)) : 0;
     this.queue(own === true && this.isSoleProcess ? this.soon : this.late, entry, bytes);
     this.reportProgress();
   }

@@ -7,6 +7,7 @@ import { encryptionField, encryptionFields } from '../encryption/object-encrypti
 import { infoOf } from '../live-rows.ts';
 import { findRow } from '../move-object.ts';
 import type { BlobOrigin, ObjectInfo, ShareBlobs } from '../object-service.ts';
+import { isCompressed } from '../rows/blob-entries.ts';
 import type { ObjectRow } from '../rows/object-row.ts';
 import { versioningOf } from '../versions/versioning.ts';
 import { originOf, shareBlobs } from './share-blobs.ts';
@@ -39,14 +40,15 @@ export async function lendObject(
   return { info, blobs: rows.flatMap(({ blobs }) => blobs) };
 }
 
-/** Direct readers support neither encrypted nor erasure-coded blobs. */
+/** Direct readers support no encrypted, erasure-coded or compressed blobs. */
 export async function createPin(
   context: ObjectContext,
   { sources, target }: ShareBlobs,
 ): Promise<readonly BlobRef[] | undefined> {
   await makeInternal(context, target.container);
   const isPlain = ({ info, blobs }: ObjectRow) =>
-    !(encryptionField in info.system) && blobs.every(({ id }) => codeOfId(id) === undefined);
+    !(encryptionField in info.system) &&
+    blobs.every((blob) => codeOfId(blob.id) === undefined && !isCompressed(blob));
   const pin = await lendObject(context, { sources, target: { ...target, isOwner: true } }, isPlain);
   return pin?.blobs.map(({ id, length }) => ({ id, length }));
 }

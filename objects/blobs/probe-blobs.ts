@@ -2,7 +2,7 @@
 
 import { giveBack, inParallel } from '#common';
 import { type Blobs, codeOfId } from '#quorum';
-import type { BodyBlob } from '../rows/object-row.ts';
+import { type BodyBlob, storedLengthOf } from '../rows/blob-entries.ts';
 
 /** A client may read only the start of a long range, so the rest of it is not probed. */
 const probedMax = 256;
@@ -30,13 +30,14 @@ export async function probeBlobs(
   store: Pick<Blobs, 'stream'>,
   blobs: readonly BodyBlob[],
 ): Promise<void> {
-  await inParallel(blobs, probesAtOnce, ({ id, length }) =>
-    Promise.all(
+  await inParallel(blobs, probesAtOnce, (blob) => {
+    const [id, length] = [blob.id, storedLengthOf(blob)];
+    return Promise.all(
       probedOffsets(id, length).map(async (offset) => {
         for await (const piece of store.stream(id, offset, 1, length)) giveBack(piece);
       }),
-    ),
-  );
+    );
+  });
 }
 
 /** One in each data fragment. */

@@ -7,6 +7,7 @@ import type { ObjectContext } from '../context.ts';
 import { decryptMetadata } from '../encryption/encrypted-metadata.ts';
 import { decryptInline, encryptionField, readDecrypted } from '../encryption/object-encryption.ts';
 import type { StoredObject } from '../object-service.ts';
+import { isCompressed } from '../rows/blob-entries.ts';
 import type { BodyBlob, ObjectRow } from '../rows/object-row.ts';
 import { noBody } from './body-writer.ts';
 import { probeLaterBlobs } from './probe-blobs.ts';
@@ -87,7 +88,8 @@ export async function* readBlobs(
       if (left === 0) return;
       const take = Math.min(blob.length - skip, left);
       if (take > 0) {
-        yield* context.blobs.stream(blob.id, skip, take, blob.length);
+        if (isCompressed(blob)) yield* context.frames.stream(blob, skip, take);
+        else yield* context.blobs.stream(blob.id, skip, take, blob.length);
         left -= take;
       }
       skip = Math.max(0, skip - blob.length);

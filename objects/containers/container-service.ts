@@ -128,6 +128,8 @@ export interface ObjectSummary {
   /** Absent for the standard class. */
   readonly storageClass?: string;
   readonly checksums?: Fields;
+  /** What compression saves in one copy. Absent unless the object is compressed. */
+  readonly savedBytes?: number;
   /** Absent if the container's account owns the object. */
   readonly owner?: string;
 }

@@ -14,6 +14,8 @@ export interface FolderUsage {
   /** Unfinished multipart uploads. Both are absent if there are none. */
   uploads?: number;
   upload_bytes?: number;
+  /** What compression saves in one copy of objects and versions. Absent if none is compressed. */
+  saved_bytes?: number;
 }
 
 export interface UsagePosition {
@@ -52,12 +54,13 @@ export async function readFolderUsage(
   let last: UsagePosition | undefined;
   for (const entry of entries) {
     if (entry.prefix !== undefined) continue;
-    const { name, size, isLatest, isDeleteMarker, position } = entry;
+    const { name, size, isLatest, isDeleteMarker, position, savedBytes } = entry;
     last = { nameMarker: name, versionMarker: position };
     if (isDeleteMarker) continue;
     const usage = usageOf(name);
     usage[isLatest ? 'objects' : 'versions'] += 1;
     usage[isLatest ? 'bytes' : 'version_bytes'] += size;
+    if (savedBytes !== undefined) usage.saved_bytes = (usage.saved_bytes ?? 0) + savedBytes;
   }
   const next = more ? last : undefined;
   const range = { prefix, after: after?.nameMarker ?? '', through: next?.nameMarker };

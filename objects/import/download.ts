@@ -2,7 +2,9 @@
 import { createHash } from 'node:crypto';
 import { jobStep } from '#common';
 import { storeBody } from '../blobs/body-writer.ts';
+import { mayCompress } from '../compression/may-compress.ts';
 import { encryptBody } from '../encryption/body-cipher.ts';
+import { encryptionField } from '../encryption/object-encryption.ts';
 import type { ObjectPart } from '../object-service.ts';
 import { combinedEtag } from '../uploads/upload-parts.ts';
 import type { Entry } from '../versions/version-rows.ts';
@@ -50,7 +52,10 @@ export async function download(
   const code = context.coding.findCodeFor(container.policy, system);
   const body = key ? encryptBody(key, chunks()) : chunks();
   const limits = { ...context.settings, objectBytesMax: Number.MAX_SAFE_INTEGER };
-  const store = () => storeBody(context, limits, { container, body, length: size, code }, discard);
+  const isEncrypted = key !== undefined || encryptionField in (stored ?? {});
+  const compresses = !isEncrypted && mayCompress(context, { container, name: object.info.name });
+  const request = { container, body, length: size, code, compresses };
+  const store = () => storeBody(context, limits, request, discard);
   const step = { job: 'import', bytes: Math.min(2 * size, heldBytesMax) };
   const { md5, blobs, inline } = await (throttle ? jobStep(context.log, step, store) : store());
   if (stored) return { info: { ...object.info, system: stored }, blobs, body: inline };

@@ -13,6 +13,7 @@ import { originField } from '../import/origin.ts';
 import { rewriteBlobs } from '../move-object.ts';
 import type { ObjectRef, PutOutcome } from '../object-service.ts';
 import { stampFields } from '../regions/stamps/stamp.ts';
+import { storedLengthOf } from '../rows/blob-entries.ts';
 import type { BodyBlob } from '../rows/object-row.ts';
 import { receiptPrefix } from '../rows/s3-fields.ts';
 import { findVersion } from '../versions/find-version.ts';
@@ -54,7 +55,7 @@ export async function reinstateVersion(
     describe,
     otherwise: () => {
       const code = context.coding.codeFor(container.policy, system);
-      const bytes = sumOf(row.blobs.map(({ length }) => length));
+      const bytes = sumOf(row.blobs.map(storedLengthOf));
       return context.headroom.within(bytes, code, () =>
         rewriteBlobs(context, row.blobs, code, write),
       );

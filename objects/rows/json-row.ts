@@ -32,8 +32,8 @@ export function encodeJsonRow(letter: RowLetter, value: unknown, version = 1): B
   return meta;
 }
 
-export function jsonRowValue(letter: RowLetter, value: unknown, bytes = 0): RowValue {
-  return { meta: encodeJsonRow(letter, value), bytes, body: Buffer.alloc(0) };
+export function jsonRowValue(letter: RowLetter, value: unknown, bytes = 0, version = 1): RowValue {
+  return { meta: encodeJsonRow(letter, value, version), bytes, body: Buffer.alloc(0) };
 }
 
 /** Typed access to a row's values. A wrong type fails with `row-malformed`. */

@@ -8,6 +8,15 @@ import type { ObjectSummary } from '../containers/container-service.ts';
 import { objectFailure } from '../failures.ts';
 import { type Fields, noFields } from '../fields.ts';
 import type { ObjectInfo, ObjectKind, ObjectPart } from '../object-service.ts';
+import {
+  type BodyBlob,
+  entryBytesOf,
+  hasCodedId,
+  isCompressed,
+  readEntry,
+  savingAt,
+  writeEntry,
+} from './blob-entries.ts';
 import { ownerField } from './owner.ts';
 import { storageClassAt, storageClassCode } from './storage-class.ts';
 import {
@@ -24,18 +33,7 @@ import {
   writeVersionBlock,
 } from './version-block.ts';
 
-export interface BodyBlob {
-  readonly id: string;
-  readonly length: number;
-  /** Not stored: since when this process has held the reference without a row's protection. */
-  readonly heldSinceUs?: number;
-  /**
-   * The loss epoch in which this reference is known to be the blob's only one, or `noEpoch` if the
-   * blob is shared. A row stores the lowest of its blobs. The default is 0, which is no cluster's
-   * epoch: the rows of earlier releases state nothing.
-   */
-  readonly soleIn?: number | undefined;
-}
+export type { BodyBlob };
 
 export const noEpoch = -1;
 /** The loss epoch of a cluster that has accepted no loss. */
@@ -86,11 +84,6 @@ const atContentType = 42;
 const fixedBytesV1 = 44;
 const fixedBytesV2 = fixedBytesV1 + versionBlockBytes;
 const sloBytes = 22;
-const blobBytes = 20;
-/** Since version 3, a blob ID has four more bytes: its erasure code, or zero. */
-const codedBlobBytes = 24;
-const idDigits = 32;
-const codedIdDigits = 38;
 const partBytes = 24;
 
 interface Tail {
@@ -153,9 +146,9 @@ export function encodeObjectRow(row: ObjectRow): Buffer {
   const tail = tailOf(row);
   const storageClass = storageClassCode(info.system);
   const isOthers = info.system[ownerField] !== undefined;
-  const isDecided = row.version !== undefined && row.version.legacy !== true;
-  const isCoded = isDecided || blobs.some(({ id }) => id.length > idDigits);
-  const isFirst = row.version === undefined && storageClass === 0 && !isOthers && !isCoded;
+  const format = formatOf(row, storageClass === 0 && !isOthers);
+  const isFirst = format === 1;
+  const entryBytes = entryBytesOf(format);
   const fixedBytes = isFirst ? fixedBytesV1 : fixedBytesV2;
   const typeBytes = Buffer.byteLength(info.contentType);
   const tailBytes = Buffer.byteLength(tail);
@@ -165,12 +158,12 @@ export function encodeObjectRow(row: ObjectRow): Buffer {
     typeBytes +
     (slo ? sloBytes : 0) +
     8 +
-    blobs.length * (isCoded ? codedBlobBytes : blobBytes) +
+    blobs.length * entryBytes +
     parts.length * partBytes +
     tailBytes;
   const meta = Buffer.allocUnsafe(total);
   meta[0] = magic;
-  meta[atVersion] = isFirst ? 1 : isDecided ? 4 : isCoded ? 3 : 2;
+  meta[atVersion] = format;
   meta[atKind] = kinds.indexOf(info.kind);
   meta[atStorageClass] = storageClass;
   meta.writeUIntBE(info.size, atSize, 6);
@@ -190,12 +183,7 @@ export function encodeObjectRow(row: ObjectRow): Buffer {
     at += sloBytes;
   }
   at = meta.writeUInt32BE(blobs.length, at);
-  for (const blob of blobs) {
-    meta.write(blob.id, at, 16, 'hex');
-    at += 16;
-    if (isCoded) at = writeCode(meta, at, blob.id);
-    at = meta.writeUInt32BE(blob.length, at);
-  }
+  for (const blob of blobs) at = writeEntry(meta, at, entryBytes, blob);
   at = meta.writeUInt32BE(parts.length, at);
   for (const part of parts) {
     meta.writeUInt16BE(part.number, at);
@@ -207,31 +195,22 @@ export function encodeObjectRow(row: ObjectRow): Buffer {
   return meta;
 }
 
+/** The lowest version that can hold the row, so that earlier releases read what they can. */
+function formatOf({ version, blobs }: ObjectRow, isStandard: boolean): number {
+  const isDecided = version !== undefined && version.legacy !== true;
+  if (blobs.some(isCompressed)) return isDecided ? 6 : 5;
+  if (isDecided) return 4;
+  if (blobs.some(hasCodedId)) return 3;
+  return version === undefined && isStandard ? 1 : 2;
+}
+
 /** The buffer is not cleared, and a text that is not hexadecimal would fill only a part of it. */
 function writeMd5(meta: Buffer, at: number, hex: string): void {
   const written = meta.write(hex, at, 16, 'hex');
   if (written < 16) meta.fill(0, at + written, at + 16);
 }
 
-function writeCode(meta: Buffer, at: number, id: string): number {
-  meta.fill(0, at, at + 4);
-  meta.write(id.slice(idDigits), at, 3, 'hex');
-  return at + 4;
-}
-
-function readBlob(meta: Buffer, at: number): BodyBlob {
-  if (blobBytesOf(meta) === blobBytes)
-    return { id: meta.toString('hex', at, at + 16), length: meta.readUInt32BE(at + 16) };
-  const digits = meta[at + 16] === 0 ? idDigits : codedIdDigits;
-  return {
-    id: meta.toString('hex', at, at + digits / 2),
-    length: meta.readUInt32BE(at + 20),
-  };
-}
-
-function blobBytesOf(meta: Buffer): number {
-  return (meta[atVersion] ?? 0) >= 3 ? codedBlobBytes : blobBytes;
-}
+const blobBytesOf = (meta: Buffer): number => entryBytesOf(meta[atVersion] ?? 0);
 
 function malformed(row: StoredRow, why: string, cause?: unknown): Error {
   const message = 'An object row cannot be decoded. Check that all nodes run compatible releases';
@@ -243,7 +222,7 @@ function check(row: StoredRow): Buffer {
   if (meta.length < fixedBytesV1) throw malformed(row, 'too short');
   if (meta[0] !== magic) throw malformed(row, 'magic');
   const version = meta[atVersion] ?? 0;
-  if (version < 1 || version > 4) throw malformed(row, `version ${version}`);
+  if (version < 1 || version > 6) throw malformed(row, `version ${version}`);
   if (fixedOf(meta) + meta.readUInt16BE(atContentType) + 8 > meta.length)
     throw malformed(row, 'too short');
   return meta;
@@ -297,6 +276,7 @@ export function decodeSummary(row: StoredRow): ObjectSummary {
     ...(meta[atVersion] === 1 ? {} : storedVersionId(row)),
     ...(meta[atVersion] === 1 || !hasOwnerFlag(meta, fixedBytesV1) ? {} : ownerOf(row)),
     ...checksumsOf(row, meta),
+    ...((meta[atVersion] ?? 0) >= 5 && { savedBytes: savedBytesOf(meta) }),
   };
   if (meta[atKind] === 4) return { ...summary, link: decodeObjectRow(row).info.system };
   if (meta[atKind] !== 2) return summary;
@@ -341,11 +321,21 @@ function onlyChecksumOf(meta: Buffer, at: number, ending = onlyChecksumEnd): Fie
   return checksums;
 }
 
+const blobsStart = (meta: Buffer): number =>
+  fixedOf(meta) + meta.readUInt16BE(atContentType) + (meta[atKind] === 2 ? sloBytes : 0);
+
 function tailStart(meta: Buffer): number {
-  const isSlo = meta[atKind] === 2;
-  const at = fixedOf(meta) + meta.readUInt16BE(atContentType) + (isSlo ? sloBytes : 0);
+  const at = blobsStart(meta);
   const parts = at + 4 + meta.readUInt32BE(at) * blobBytesOf(meta);
   return parts + 4 + meta.readUInt32BE(parts) * partBytes;
+}
+
+function savedBytesOf(meta: Buffer): number {
+  const [at, step] = [blobsStart(meta), blobBytesOf(meta)];
+  let saved = 0;
+  for (let n = 0, count = meta.readUInt32BE(at); n < count; n++)
+    saved += savingAt(meta, at + 4 + n * step);
+  return saved;
 }
 
 function ownerOf(row: StoredRow): { readonly owner?: string } {
@@ -367,7 +357,11 @@ export function decodeRowVersion(row: StoredRow): RowVersion | undefined {
 function versionOf(row: StoredRow): RowVersion | undefined {
   const { meta } = row;
   if (meta[atVersion] === 1) return undefined;
-  const version = readVersionBlock(meta, fixedBytesV1, meta[atVersion] !== 4);
+  const version = readVersionBlock(
+    meta,
+    fixedBytesV1,
+    meta[atVersion] !== 4 && meta[atVersion] !== 6,
+  );
   if (version === undefined || !hasForeignId(meta, fixedBytesV1)) return version;
   return { ...version, foreignId: parseTail(row, meta.toString('utf8', tailStart(meta))).v };
 }
@@ -393,14 +387,14 @@ export function decodeObjectRow(row: StoredRow): ObjectRow {
   const kind = kinds[meta[atKind] ?? 255];
   if (kind === undefined) throw malformed(row, `kind ${meta[atKind]}`);
   const version = versionOf(row);
-  let at = fixedOf(meta) + meta.readUInt16BE(atContentType) + (kind === 'slo' ? sloBytes : 0);
+  let at = blobsStart(meta);
   if (at + 8 > meta.length) throw malformed(row, 'too short');
   const blobCount = meta.readUInt32BE(at);
   at += 4;
   const step = blobBytesOf(meta);
   if (at + blobCount * step + 4 > meta.length) throw malformed(row, 'blob count');
   const blobs: BodyBlob[] = [];
-  for (let n = 0; n < blobCount; n++, at += step) blobs.push(readBlob(meta, at));
+  for (let n = 0; n < blobCount; n++, at += step) blobs.push(readEntry(meta, at, step));
   const partCount = meta.readUInt32BE(at);
   at += 4;
   if (at + partCount * partBytes > meta.length) throw malformed(row, 'part count');

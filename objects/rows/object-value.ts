@@ -16,7 +16,7 @@ export function held(
   heldSinceUs: number,
   lossEpoch?: number,
 ): BodyBlob[] {
-  return blobs.map(({ id, length, soleIn = lossEpoch }) => ({ id, length, heldSinceUs, soleIn }));
+  return blobs.map((blob) => ({ ...blob, heldSinceUs, soleIn: blob.soleIn ?? lossEpoch }));
 }
 
 /** Undefined if stored rows protect all of the blobs. */

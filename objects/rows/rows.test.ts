@@ -5,6 +5,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { withCode } from '#common/testing/failures';
 import type { StoredRow } from '#quorum';
+import { decodePart, encodePart } from '../uploads/upload-rows.ts';
 import { JsonRow } from './json-row.ts';
 import {
   blobsOf,
@@ -121,6 +122,18 @@ const coded: ObjectRow = {
   ],
 };
 
+const compressed: ObjectRow = {
+  ...coded,
+  info: { ...coded.info, name: 'compressed' },
+  blobs: coded.blobs.map((blob, at) => (at === 0 ? { ...blob, storedLength: 8_000_000 } : blob)),
+};
+
+const compressedVersion: ObjectRow = {
+  ...compressed,
+  info: { ...compressed.info, versionId: order },
+  version: { order, isNull: false, kind: 'object' },
+};
+
 const noncurrent: ObjectRow = {
   ...coded,
   info: { ...coded.info, name: 'noncurrent', versionId: 'null' },
@@ -170,9 +183,11 @@ describe('object rows', () => {
     ...Object.entries(versions).map(([name, row]) => ({ name, row, version: 2 })),
     { name: 'coded', row: coded, version: 3 },
     ...Object.entries(heads).map(([name, row]) => ({ name, row, version: 4 })),
+    { name: 'compressed', row: compressed, version: 5 },
+    { name: 'compressed', row: compressedVersion, version: 6 },
   ];
   for (const { name, row, version } of all) {
-    test(`a ${name} object matches its golden file`, () => {
+    test(`a ${name} object of version ${version} matches its golden file`, () => {
       const bytes = fs.readFileSync(join(golden, `object-row-v${version}-${name}.bin`));
       expect(decodeObjectRow(stored(name, bytes))).toEqual(row);
       // Versions 2 and 3 stored the source row of a copy in these bytes, which are unused.
@@ -249,6 +264,14 @@ describe('object rows', () => {
 });
 
 describe('other rows', () => {
+  test('a part with a compressed blob matches its golden file', () => {
+    const bytes = fs.readFileSync(join(golden, 'upload-part-v2.bin'));
+    const part = decodePart(stored('00001', bytes));
+    expect(part.blobs).toEqual(compressed.blobs);
+    expect(encodePart(part).meta).toEqual(bytes);
+    expect(encodePart({ ...part, blobs: coded.blobs }).meta[1]).toBe(1);
+  });
+
   test('of another kind, version or shape are refused', () => {
     expect(new JsonRow('c', Buffer.from('c\u0001{"id":"x"}')).text('id')).toBe('x');
     for (const bytes of ['a\u0001{}', 'c\u0002{}', 'c\u0001{', 'c\u0001[]x', 'c'])

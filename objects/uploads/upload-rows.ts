@@ -4,6 +4,7 @@ import type { RowValue, StoredRow } from '#quorum';
 import type { ObjectContext } from '../context.ts';
 import { objectFailure } from '../failures.ts';
 import type { Fields } from '../fields.ts';
+import { isCompressed } from '../rows/blob-entries.ts';
 import { JsonRow, jsonRowValue } from '../rows/json-row.ts';
 import { type BodyBlob, soleInOf } from '../rows/object-row.ts';
 import { heldSince } from '../rows/object-value.ts';
@@ -11,6 +12,9 @@ import { partTable, uploadRef } from '../rows/tables.ts';
 import type { Upload, UploadedPart, UploadRef } from './upload-service.ts';
 
 export const partNumberMax = 10_000;
+
+/** An earlier release must not take the frames of a part for its bytes. */
+const compressedPartVersion = 2;
 
 export type UploadState = 'open' | 'completing';
 
@@ -79,7 +83,7 @@ export function encodeUpload({ upload, state, claim }: UploadRow): RowValue {
 }
 
 export function decodePart(row: StoredRow): PartRow {
-  const values = new JsonRow('p', row.meta);
+  const values = new JsonRow('p', row.meta, compressedPartVersion);
   return {
     part: {
       number: Number(row.sort),
@@ -94,9 +98,13 @@ export function decodePart(row: StoredRow): PartRow {
 }
 
 export function partBlobs(meta: Buffer): readonly BodyBlob[] {
-  const values = new JsonRow('p', meta);
+  const values = new JsonRow('p', meta, compressedPartVersion);
   const soleIn = values.has('soleIn') ? values.number('soleIn') : undefined;
-  return values.pairs('blobs').map(([id, length]) => ({ id, length, soleIn }));
+  const stored = new Map(values.has('stored') ? values.pairs('stored') : []);
+  return values.pairs('blobs').map(([id, length]) => {
+    const storedLength = stored.get(id);
+    return { id, length, soleIn, ...(storedLength !== undefined && { storedLength }) };
+  });
 }
 
 export function encodePart({ part, blobs, iv }: PartRow): RowValue {
@@ -105,7 +113,12 @@ export function encodePart({ part, blobs, iv }: PartRow): RowValue {
   const encryption = iv === undefined ? {} : { encryption: { iv } };
   const soleIn = soleInOf(blobs) || undefined;
   const fields = { size, etag, modifiedUs, checksums, blobs: pairs, soleIn, ...encryption };
-  return { ...jsonRowValue('p', fields, size), heldSinceUs: heldSince(blobs) };
+  const stored = blobs.filter(isCompressed).map((blob) => [blob.id, blob.storedLength]);
+  const value =
+    stored.length === 0
+      ? jsonRowValue('p', fields, size)
+      : jsonRowValue('p', { ...fields, stored }, size, compressedPartVersion);
+  return { ...value, heldSinceUs: heldSince(blobs) };
 }
 
 const uploadIdForm = /^[0-9a-f]{32}$/;

@@ -10,6 +10,7 @@
 import { afterPrefix, isFailure, randomHex } from '#common';
 import type { RowRef } from '#quorum';
 import { storeBody } from '../blobs/body-writer.ts';
+import { mayCompress } from '../compression/may-compress.ts';
 import type { Container } from '../containers/container-service.ts';
 import { containerChanged, withCurrentContainer } from '../containers/current-container.ts';
 import { fetchSuccessor, readInContainer } from '../containers/read-container.ts';
@@ -154,7 +155,13 @@ async function putPart(context: ObjectContext, request: PutPart): Promise<Upload
   const settings = { ...context.settings, inlineBytesMax: -1 };
   const code = context.coding.codeFor(request.container.policy, upload.fields.system);
   const body = key === undefined ? request.body : encryptBody(key, request.body);
-  const stored = await storeBody(context, settings, { ...request, body, code }, discard);
+  const compresses = key === undefined && mayCompress(context, request);
+  const stored = await storeBody(
+    context,
+    settings,
+    { ...request, body, code, compresses },
+    discard,
+  );
   let row: PartRow;
   try {
     const { size, md5 } = stored;

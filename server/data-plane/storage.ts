@@ -4,13 +4,16 @@ import type { Undo } from '#common';
 import { SlowCalls } from '#common/work/slow-calls';
 import { DeviceIds } from '#membership/device-ids';
 import { ringChangeStore } from '#membership/folder/change-file';
+import { compressingRelease } from '#membership/map-release';
 import { NodeSessions } from '#membership/nodes/node-sessions';
+import { raiseReleaseMin } from '#membership/raise-release';
 import { RingChange } from '#membership/ring/ring-change';
 import { ensureNbdCertificate, keepRenewed } from '#membership/tls/certificates';
 import type { CodingPolicy } from '#objects';
 import type { Cluster } from '#quorum';
 import type { Replicator } from '#replicator';
 import type { TlsIdentity } from '#wire';
+import { runOneTimeSteps } from '../one-time-steps.ts';
 import type { ServerContext } from '../process/context.ts';
 import { openCluster } from '../workers/object-api.ts';
 import { ObjectWorkers } from '../workers/object-workers.ts';
@@ -60,6 +63,9 @@ export async function openStorage(
   });
   const links = new NodeSessions(membership, log, parts.guard);
   membership.peerReleases.push(() => links.releases());
+  const allowCompression = (signal: AbortSignal) =>
+    raiseReleaseMin(membership, compressingRelease, signal);
+  await runOneTimeSteps('storage', { allowCompression }, context, opened);
   const renew = () => ensureNbdCertificate(folder, context);
   return {
     certificates: keepRenewed(await renew(), { renew, log, clock }, opened),

@@ -9,6 +9,7 @@ import { followSecret, sessionKeyFile } from '#membership/folder/replaceable-sec
 import { expiryHoldFile } from '#membership/folder/restore-marker';
 import { outgoingGateOf } from '#membership/folder/restored-copy';
 import { secretFilePath } from '#membership/folder/secret-files';
+import { admitsOnly, compressingRelease } from '#membership/map-release';
 import { migrationSourceFile } from '#membership/members/shared-paths';
 import type { Membership } from '#membership/membership';
 import { type BaseAddress, movedAddressOf } from '#membership/ports';
@@ -104,6 +105,7 @@ export function createObjects(
     secret: salt,
     holdsExpiry: () => folder.files.existsSync(folder.path(expiryHoldFile)),
     lossEpoch: () => membership.map.lossEpoch,
+    allReadCompressed: () => admitsOnly(membership.map, compressingRelease),
     deviceCount: () => weightedDevices(membership.view),
     devices: () =>
       membership.view.devices.flatMap(

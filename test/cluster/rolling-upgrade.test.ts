@@ -4,6 +4,9 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { until } from '#common/testing/until';
+import { loadMap } from '#membership/cluster-map';
+import { dataFolder } from '#membership/folder/data-folder';
 import { controllerOf, say } from '../machines/failover/cluster-state.ts';
 import { findMarks } from '../support/upgrade/checked-load.ts';
 import {
@@ -41,4 +44,5 @@ test('no request fails, and an upgrade that stops continues with the command tha
   expect(pidOfUpgraded()).toBe(pid);
   await expectUpgraded(machines, load);
   expect(await findMarks(machines.all), 'no fragment has moved').toEqual(marks);
+  await until(() => loadMap(dataFolder(m1.data))?.releaseMin === '0.7.0');
 });

@@ -12,7 +12,9 @@ import { S3Client } from '../support/s3-client.ts';
 
 let cloud: TestCloud;
 beforeAll(async () => {
-  const settings = { cloud: { devices: 6, partPower: 4 }, proxy: { erasurePolicies: 'cold=4+2' } };
+  // The files of an object are found by its text.
+  const proxy = { erasurePolicies: 'cold=4+2', compression: false };
+  const settings = { cloud: { devices: 6, partPower: 4 }, proxy };
   cloud = await startStorage('verify', settings);
 });
 afterAll(() => cloud.remove());

@@ -198,6 +198,21 @@ describe("the operator's commands", () => {
   const [container, object] = ['shared', { Bucket: 'shared', Key: 'a' }];
   const denied = { $metadata: { httpStatusCode: 403 } };
 
+  test('an object that shrinks takes less space, which only the operator sees', async () => {
+    const [logs, Body] = [{ Bucket: 'logs', Key: 'day/1' }, Buffer.alloc(3 * mib, 'a line\n')];
+    await s3.createBucket({ Bucket: logs.Bucket });
+    expect((await s3.putObject({ ...logs, Body })).ETag).toBe(`"${md5(Body)}"`);
+    expect(md5(await readObject(s3, logs))).toBe(md5(Body));
+    const range = await readObject(s3, { ...logs, Range: `bytes=${mib - 8}-${mib + 7}` });
+    expect(range).toEqual(Body.subarray(mib - 8, mib + 8));
+    expect(await cloud.pileus(['bucket', 'show', 'logs'])).toMatch(
+      /^size +3 MiB\ncompression +saves [23]\S* MiB of 3 MiB$/m,
+    );
+    expect(await cloud.pileus(['bucket', 'du', 'logs'])).toMatch(
+      /saved by compression\nday\/ +3 MiB .* [23]\S* MiB$/m,
+    );
+  });
+
   test('two commands give a user a key for one bucket with a quota', async () => {
     await cloud.pileus(['bucket', 'create', container, '--quota', '1MiB']);
     const user = await json(`user create ann --bucket ${container}`);

@@ -104,6 +104,22 @@ test('writes and deletions in a replicated bucket reach the other region', async
   expect(String(await readObject(parisS3, { Bucket, Key: 'small' }))).toBe('from oslo');
 });
 
+test('the other region compresses its copies, whether they arrive whole or in pieces', async () => {
+  const logs = [mib, 5 * mib].map((size) => ({
+    Key: `${size}`,
+    Body: Buffer.alloc(size, 'line '),
+  }));
+  for (const log of logs) await parisS3.putObject({ Bucket, ...log });
+  await replicate(paris);
+  const { compression } = await oslo.machine.call('bucket-show', { container: Bucket });
+  expect(compression?.saved_bytes).toBeGreaterThan(5.9 * mib);
+  for (const { Key, Body } of logs) {
+    expect(md5(await readObject(osloS3, { Bucket, Key }))).toBe(md5(Body));
+    await parisS3.deleteObject({ Bucket, Key });
+  }
+  await replicate(paris);
+});
+
 test('a volume is mirrored in the other region', async () => {
   const api = await VolumeApi.open(paris.cloud);
   const extra_specs = { replication_enabled: '<is> True' };

@@ -24,6 +24,11 @@ object-row:
   2: objects/rows/golden/object-row-v2-version.bin
   3: objects/rows/golden/object-row-v3-coded.bin
   4: objects/rows/golden/object-row-v4-head.bin
+  5: objects/rows/golden/object-row-v5-compressed.bin
+  6: objects/rows/golden/object-row-v6-compressed.bin
+compressed-blob:
+  test: objects/compression/frames.test.ts
+  1: objects/compression/golden/compressed-blob-v1.bin
 replication:
   test: replicator/regions/buckets/golden/replication.test.ts
   1: replicator/regions/buckets/golden/replication-v1.json

@@ -258,6 +258,7 @@ function renderBucket(bucket: BucketDetails): string {
     created: bucket.created,
     objects: counts.join(', '),
     size: renderBytes(bucket.bytes),
+    compression: renderSaving(bucket),
     quota: renderLimit(quota.bytes, 'bytes'),
     public: publicTexts[bucket.public],
     grants: users.join(', ') || undefined,
@@ -274,6 +275,14 @@ function renderBucket(bucket: BucketDetails): string {
         : undefined,
     'not converted': renderUnconverted(bucket),
   });
+}
+
+function renderSaving({ name, compression }: BucketDetails): string | undefined {
+  if (compression === undefined) return undefined;
+  const { objects, bytes, saved_bytes: saved, is_complete } = compression;
+  const text = saved > 0 ? `saves ${renderBytes(saved)} of ${renderBytes(bytes)}` : 'saves nothing';
+  if (is_complete) return saved > 0 ? text : undefined;
+  return `${text} in the first ${objects} objects; \`pileus bucket du ${name}\` counts all`;
 }
 
 function renderUnconverted({ unconverted }: BucketDetails): string | undefined {

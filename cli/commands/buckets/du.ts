@@ -20,6 +20,7 @@ const counts = [
   'version_bytes',
   'uploads',
   'upload_bytes',
+  'saved_bytes',
 ] as const;
 const noUsage = (folder: string): FolderUsage => ({
   folder,
@@ -54,9 +55,12 @@ async function showUsage(input: Input): Promise<void> {
       String(one.versions),
     ],
     ...(total.uploads ? [renderBytes(one.upload_bytes ?? 0), String(one.uploads ?? 0)] : []),
+    ...(total.saved_bytes ? [renderBytes(one.saved_bytes ?? 0)] : []),
   ]);
   const ofUploads = total.uploads ? ['upload size', 'unfinished uploads'] : [];
-  print(renderTable(['folder', 'size', 'objects', 'old size', 'old versions', ...ofUploads], rows));
+  const ofSaving = total.saved_bytes ? ['saved by compression'] : [];
+  const headings = ['folder', 'size', 'objects', 'old size', 'old versions'];
+  print(renderTable([...headings, ...ofUploads, ...ofSaving], rows));
 }
 
 /** Folders arrive in order, so only the largest and those that can still grow are kept. */

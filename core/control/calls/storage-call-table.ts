@@ -1,6 +1,12 @@
 /** The operator calls behind `pileus bucket`, `pileus quota` and `pileus verify`. */
 import { Type } from 'typebox';
-import type { ConversionState, FolderUsage, ShardState, UsagePosition } from '#objects';
+import type {
+  CompressionSaving,
+  ConversionState,
+  FolderUsage,
+  ShardState,
+  UsagePosition,
+} from '#objects';
 import type {
   AccessAnswer,
   AccessList,
@@ -33,6 +39,8 @@ export interface BucketDetails extends BucketSummary {
   /** The objects and versions that a running conversion has finished. */
   readonly converted_objects: number | null;
   readonly unconverted?: ConversionState['unconverted'];
+  /** Only from `bucket-show`, since it reads a page of rows. */
+  readonly compression?: CompressionSaving;
   readonly expire_days?: number | null;
   readonly expire_versions_days?: number | null;
   readonly expire_uploads_days?: number | null;

@@ -78,6 +78,7 @@ export interface FolderUsage {
   readonly versions: number;
   readonly version_bytes: number;
   readonly upload_bytes?: number;
+  readonly saved_bytes?: number;
 }
 
 interface FolderPage {
@@ -105,6 +106,7 @@ export async function* measureFolders(bucket: string, prefix: string) {
         versions,
         version_bytes: sum('version_bytes'),
         upload_bytes: sum('upload_bytes'),
+        saved_bytes: sum('saved_bytes'),
       });
     }
     markers = page.next;

@@ -100,6 +100,7 @@ export const buckets: PageWords['buckets'] = {
   oldSize: 'حجم الإصدارات القديمة',
   oldVersions: 'الإصدارات القديمة',
   uploadSize: 'عمليات الرفع غير المكتملة',
+  savedSize: 'ما يوفّره الضغط',
   looseObjects: 'كائنات خارج المجلدات',
   erasure: 'ترميز المحو',
   connect: 'اتصال',

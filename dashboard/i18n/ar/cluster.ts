@@ -17,7 +17,7 @@ export const cluster: PageWords['cluster'] = {
     otherPrograms: 'إضافةً إلى ذلك: البرامج الأخرى وأنظمة الملفات',
     fits: (code) => `المتبقي ${code === null ? 'للنسخ المتماثلة' : `مع ${code}`}`,
     until: (size, devices) => `${size}، يحدّه ${devices}`,
-    saved: (size) => `تُحسب النسخ كاملةً، وتوفّر مشاركة بياناتها ${size}.`,
+    saved: (size) => `تُحسب الكائنات كاملةً، ويوفّر الضغط ومشاركة البيانات ${size}.`,
   },
   used: (size) => `المستخدم ${size}`,
   free: (size) => `المتاح ${size}`,

@@ -101,6 +101,7 @@ export const buckets: PageWords['buckets'] = {
   oldSize: 'Größe alter Versionen',
   oldVersions: 'Alte Versionen',
   uploadSize: 'Unvollständige Uploads',
+  savedSize: 'Durch Kompression gespart',
   looseObjects: 'Objekte ohne Ordner',
   erasure: 'Erasure Code',
   connect: 'Verbinden',

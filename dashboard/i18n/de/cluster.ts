@@ -17,7 +17,8 @@ export const cluster: PageWords['cluster'] = {
     otherPrograms: 'Zusätzlich andere Programme und Dateisysteme',
     fits: (code) => `Noch frei ${code === null ? 'für Replikate' : `mit ${code}`}`,
     until: (size, devices) => `${size}, begrenzt durch ${devices}`,
-    saved: (size) => `Kopien zählen voll. Gemeinsam genutzte Daten sparen ${size}.`,
+    saved: (size) =>
+      `Objekte zählen voll. Kompression und gemeinsam genutzte Daten sparen ${size}.`,
   },
   used: (size) => `${size} belegt`,
   free: (size) => `${size} frei`,

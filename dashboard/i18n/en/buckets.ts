@@ -101,6 +101,7 @@ export const buckets = {
   oldSize: 'Size of old versions',
   oldVersions: 'Old versions',
   uploadSize: 'Unfinished uploads',
+  savedSize: 'Saved by compression',
   looseObjects: 'Objects in no folder',
   erasure: 'erasure code',
   connect: 'Connect',

@@ -15,7 +15,7 @@ export const cluster = {
     otherPrograms: 'Other programs and file systems, in addition',
     fits: (code: string | null) => `Still fits ${code === null ? 'as replicas' : `with ${code}`}`,
     until: (size: string, devices: string) => `${size}, limited by ${devices}`,
-    saved: (size: string) => `Copies count in full. Sharing their data saves ${size}.`,
+    saved: (size: string) => `Objects count in full. Compression and shared data save ${size}.`,
   },
   used: (size: string) => `${size} used`,
   free: (size: string) => `${size} free`,

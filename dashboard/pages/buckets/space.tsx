@@ -65,6 +65,7 @@ export function SpaceTab({ bucket, folder }: BucketProps & { readonly folder: st
           numberColumn(p.buckets.oldSize, (row) => row.version_bytes, size),
           numberColumn(p.buckets.oldVersions, (row) => row.versions),
           numberColumn(p.buckets.uploadSize, (row) => row.upload_bytes ?? 0, size),
+          numberColumn(p.buckets.savedSize, (row) => row.saved_bytes ?? 0, size),
         ]}
       />
     </>

@@ -85,6 +85,8 @@ export interface Piece {
   readonly transfer: string;
   readonly index: number;
   readonly storageClass: string | undefined;
+  /** The receiver may compress it. The bytes are the original ones either way. */
+  readonly compresses?: true;
   readonly bytes: Buffer;
 }
 

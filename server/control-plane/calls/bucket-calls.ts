@@ -62,7 +62,10 @@ export function bucketCalls(
       return { account, container };
     },
     'bucket-list': (args) => listBuckets(parts, args),
-    'bucket-show': async (args) => await show(await findBucket(parts, args)),
+    'bucket-show': async (args) => {
+      const bucket = await findBucket(parts, args);
+      return { ...(await show(bucket)), compression: await buckets.saving(bucket) };
+    },
     'bucket-create': async (args) => {
       const { container, project, access, code, ...limits } = args;
       // A Swift container may have a name that S3 refuses.

@@ -99,6 +99,7 @@ export class Machine {
       settings: settings.proxy,
       soleCoordinator: options.isSole,
       deviceCount: () => 3,
+      allReadCompressed: () => true,
       deletions: { disk: stores.disk, path: '/deletions' },
       replication: feedReplication({ open: stores.cluster.openFeed, pollMs: 10_000 }),
       importHost: async () => this.importHost(),

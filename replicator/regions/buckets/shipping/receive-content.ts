@@ -12,11 +12,14 @@ import {
   codeForLength,
   decodeObjectRow,
   deferredFailure,
+  encryptionField,
   held,
   infoOf,
   listAll,
+  mayCompress,
   type ObjectRow,
   objectValue,
+  putCompressed,
 } from '#objects/for-replicator';
 import { noVersion } from '#wire';
 import type { OfferContent, Piece } from '../bucket-calls.ts';
@@ -56,7 +59,13 @@ export async function receiveBytes(
   else if (body === undefined) return undefined;
   else if (body.length === info.size && body.length <= context.settings.inlineBytesMax)
     return { blobs, body };
-  else blobs.push(await storeBlob(context, container, info.system, body));
+  else {
+    const compresses =
+      !(encryptionField in info.system) && mayCompress(context, { container, name: info.name });
+    blobs.push(
+      await storeBlob(context, container, { system: info.system, bytes: body, compresses }),
+    );
+  }
   if (blobs.reduce((sum, { length }) => sum + length, 0) !== info.size)
     throw deferredFailure(`Object ${info.name} has not arrived whole. It will be sent again`);
   return { blobs: held(blobs, sinceUs), body: noBytes };
@@ -65,11 +74,13 @@ export async function receiveBytes(
 async function storeBlob(
   { blobs, coding, lossEpoch }: ObjectContext,
   { policy }: Container,
-  system: Fields,
-  bytes: Buffer,
+  { system, bytes, compresses }: { system: Fields; bytes: Buffer; compresses: boolean },
 ): Promise<BodyBlob> {
   const code = codeForLength(coding.codeFor(policy, system), bytes.length);
-  return { ...(await blobs.put([bytes], { code })), soleIn: lossEpoch() };
+  const storing = compresses
+    ? putCompressed(blobs, [bytes], { code })
+    : blobs.put([bytes], { code });
+  return { ...(await storing), soleIn: lossEpoch() };
 }
 
 /** Each piece is a blob with its own row, so a transfer can resume on any member. */
@@ -81,7 +92,8 @@ export async function stagePiece(
   const { transfer, index, storageClass, bytes } = piece;
   const system = storageClass === undefined ? {} : { [storageClassField]: storageClass };
   const sinceUs = context.referenceClock.heldSinceUs();
-  const blobs = held([await storeBlob(context, container, system, bytes)], sinceUs);
+  const compresses = piece.compresses === true && mayCompress(context, { container, name: '' });
+  const blobs = held([await storeBlob(context, container, { system, bytes, compresses })], sinceUs);
   const sort = piecesOf(container, transfer).prefix + String(index).padStart(6, '0');
   const info = infoOf(sort, { size: bytes.length, etag: '0'.repeat(32), kind: 'plain' }, {}, 0);
   await context.tables.put({ ...transfers, sort }, objectValue({ info, blobs }, noBytes));

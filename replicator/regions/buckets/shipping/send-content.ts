@@ -4,6 +4,7 @@ import { Gate, giveBack, inParallel, jobStep } from '#common';
 import { type Container, storageClassField } from '#objects';
 import {
   encodeObjectRow,
+  isCompressed,
   type ObjectRow,
   readBlobs,
   withActiveExpiry,
@@ -26,6 +27,8 @@ const windowBytes = 24 * 1024 * 1024;
 const piecesInFlightMax = 6;
 /** Their IDs must fit into one row. */
 const piecesMax = 160_000;
+/** The row's entries are longer if a blob is compressed. */
+const compressedPiecesMax = 135_000;
 const waitingMax = 100_000;
 
 export async function metaOf({ context }: BucketSite, row: ObjectRow): Promise<Buffer> {
@@ -79,6 +82,13 @@ export class ContentSender {
     const pieceBytes = Math.max(this.site.pieceBytes, Math.ceil(size / piecesMax));
     const staged = new Set(await peer.staged(bucket, transfer));
     const indexes = Array.from({ length: Math.ceil(size / pieceBytes) }, (_, index) => index);
+    const compresses =
+      indexes.length <= compressedPiecesMax && sending.row.blobs.some(isCompressed);
+    const fields = {
+      transfer,
+      storageClass: system[storageClassField],
+      ...(compresses && { compresses }),
+    };
     await inParallel(
       indexes.filter((index) => !staged.has(index)),
       piecesInFlightMax,
@@ -87,8 +97,7 @@ export class ContentSender {
         return this.withRange(
           sending,
           { offset, length: Math.min(pieceBytes, size - offset) },
-          (bytes) =>
-            peer.stage(bucket, { transfer, index, storageClass: system[storageClassField], bytes }),
+          (bytes) => peer.stage(bucket, { ...fields, index, bytes }),
         );
       },
     );
