@@ -6,6 +6,7 @@ import { backupBenchCommand } from './backup/backup-command.ts';
 import { readChartRows, writeCharts } from './cluster/charts.ts';
 import { clusterCommand } from './cluster/cluster-command.ts';
 import { compareRows, renderComparison } from './compare.ts';
+import { compressionCommand } from './compression/compression-command.ts';
 import { disksCommand } from './disks/disks-command.ts';
 import { type MeasureOptions, measure } from './measure.ts';
 import { metadataCommand } from './metadata/metadata-command.ts';
@@ -153,6 +154,7 @@ export function benchProgram(print: (text: string) => void, log: (line: string) 
   program.addCommand(agingCommand(print, log));
   program.addCommand(metadataCommand(print, log));
   program.addCommand(disksCommand(print, log));
+  program.addCommand(compressionCommand(print, log));
   program.addCommand(
     new Command('show')
       .description('print saved results, with ratios if they have several targets')

@@ -1,4 +1,4 @@
-/** The options and the ending that `bench metadata` and `bench disks` share. */
+/** The options and the ending that the benchmarks with limits share. */
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import type { Command } from 'commander';
@@ -13,12 +13,12 @@ export interface PlaceOptions {
   readonly json?: string;
 }
 
-export const placeOptions = (command: Command): Command =>
+export const placeOptions = (command: Command, ports = 100): Command =>
   command
     .option('--programs <dir>', 'folder to search for other programs before PATH')
     .option('--checkout <dir>', 'measure this checkout of Pileus instead')
     .option('--folder <dir>', 'folder for the temporary stores', tmpdir())
-    .option('--port-base <n>', 'first of 100 ports', integerOption(1024, 64_000), 18_000)
+    .option('--port-base <n>', `first of ${ports} ports`, integerOption(1024, 64_000), 18_000)
     .option('--json <file>', 'write the result to this file');
 
 /** Saves the rows, sets the exit status, and returns the text to print. */

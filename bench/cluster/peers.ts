@@ -68,19 +68,23 @@ export async function startSeaweedNodes(site: Site, program: string): Promise<Co
 }
 
 /** Three copies, encrypted between the nodes. */
-export async function startGarageNodes(site: Site, program: string): Promise<Contender> {
+export async function startGarageNodes(
+  site: Site,
+  program: string,
+  port = 3900,
+): Promise<Contender> {
   const commands = site.nodes.map(({ name, address }) => {
     const config = join(site.folder, `${name}.toml`);
     const settings = `metadata_dir = "${join(site.folder, name, 'meta')}"
 data_dir = "${join(site.folder, name, 'data')}"
 db_engine = "lmdb"
 replication_factor = 3
-rpc_bind_addr = "${address}:3901"
-rpc_public_addr = "${address}:3901"
+rpc_bind_addr = "${address}:${port + 1}"
+rpc_public_addr = "${address}:${port + 1}"
 rpc_secret = "${keys.secretKey}"
 [s3_api]
 s3_region = "us-east-1"
-api_bind_addr = "${address}:3900"
+api_bind_addr = "${address}:${port}"
 `;
     fs.writeFileSync(config, settings, { mode: 0o600 });
     return [program, '--config', config];
@@ -100,5 +104,5 @@ api_bind_addr = "${address}:3900"
   await runTool([...first, 'layout', 'apply', '--version', '1']);
   await awaitSuccess(site, [...first, 'key', 'import', '--yes', keys.accessKey, keys.secretKey]);
   await runTool([...first, 'key', 'allow', '--create-bucket', keys.accessKey]);
-  return contenderOf('Garage', `http://${site.nodes[0].address}:3900`, daemons);
+  return contenderOf('Garage', `http://${site.nodes[0].address}:${port}`, daemons);
 }

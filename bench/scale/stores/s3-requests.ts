@@ -97,8 +97,12 @@ export class S3Client {
     return sizes;
   }
 
-  async verify({ bucket, key }: ObjectName, expected: Buffer): Promise<void> {
-    const body = await this.#send(dialectOf(this.#session, bucket).object('GET', key));
+  /** With `offset`, only the range of `expected` is requested. */
+  async verify({ bucket, key }: ObjectName, expected: Buffer, offset?: number): Promise<void> {
+    const request = dialectOf(this.#session, bucket).object('GET', key);
+    if (offset !== undefined)
+      request.headers.range = `bytes=${offset}-${offset + expected.length - 1}`;
+    const body = await this.#send(request);
     if (body.equals(expected)) return;
     const message = `Object ${bucket}/${key} was read with the wrong content. Report this as a bug`;
     throw new Failure('corrupt', 'bench-wrong-body', message);
