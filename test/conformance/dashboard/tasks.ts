@@ -188,7 +188,7 @@ export const userTasks: readonly Task[] = [
   },
   {
     name: 'upload and publish an image',
-    effort: effort(2),
+    effort: effort(3),
     only: 'mouse',
     run: async (person) => {
       await person.click(person.link('Images'));
@@ -196,6 +196,8 @@ export const userTasks: readonly Task[] = [
       await person.upload(file);
       await row(person, /^own/).getByText('Active').waitFor();
       await person.click(person.button('Publish own'));
+      await person.page.getByText('Every project can then download').waitFor();
+      await person.click(person.page.getByRole('dialog').locator('button[type=submit]'));
       await person.row('own').getByText('Public').waitFor();
     },
   },
