@@ -43,7 +43,10 @@ export function backupBenchCommand(print: (text: string) => void, log: (line: st
       await interruptibly(async (signal) => {
         for await (const row of benchBackups({ ...options, sample }, signal)) {
           rows.push(row);
-          log(`${row.program}, ${row.step}: ${renderFigure(row.elapsed_s)} s`);
+          const [elapsed, cpu] = [row.elapsed_s, row.cpu_s].map(renderFigure);
+          log(
+            `${row.program}, ${row.step}: ${elapsed} s, ${cpu} s of CPU, ${row.requests} requests`,
+          );
           if (options.json !== undefined) fs.writeFileSync(options.json, JSON.stringify({ rows }));
         }
       });

@@ -138,7 +138,9 @@ test(
     };
     ids.server = await make('server', server, 'ACTIVE');
     await untilPrinted('1#1#');
-    await backup(rootKeys, 'protect', place, '--wait');
+    expect(await backup(rootKeys, 'protect', place, '--wait')).not.toContain('same instant');
+    expect(await call(folder(), 'server-disk-list')).toEqual([expect.arrayContaining([data])]);
+    expect(await backup(readerKeys, 'contents', place)).toMatch(/^volume +secret /m);
   },
   timeoutMs,
 );

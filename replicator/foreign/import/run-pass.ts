@@ -30,6 +30,8 @@ export const pauseMsMax = 300_000;
 const pageMax = 1_000;
 const batchMax = 100;
 const inFlightMax = 8;
+/** These only wait for our own disks, whose syncs they share. */
+const fetchedInFlightMax = 16;
 const failuresMax = 10;
 const textMax = 1_024;
 
@@ -61,7 +63,7 @@ async function runBatch(pass: Pass, keys: readonly SourceKey[]): Promise<void> {
   const reconcile = async (some: readonly SourceKey[]) => {
     const names = some.map(({ name }) => name).sort(compareUtf8);
     const deleted = await namesWithDeletions(pass.active, names, { prefix: '', delimiter: '' });
-    await inParallel(some, inFlightMax, (key) =>
+    await inParallel(some, some.every(isFetched) ? fetchedInFlightMax : inFlightMax, (key) =>
       slots.within(() =>
         reconcileInto(pass, { ...key, hasDeletions: deleted.has(key.name) }, tally),
       ),
