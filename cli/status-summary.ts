@@ -16,6 +16,19 @@ export function capacityText({ capacity, replicas }: CloudStatus): string {
   return `${renderBytes(usedBytes)} used, ${renderBytes(freeBytes)} free of ${renderBytes(usedBytes + freeBytes)} (${raw})`;
 }
 
+/** A line for each class, if there are disks of both. */
+export function classLines({ capacity }: CloudStatus): string[] {
+  return (capacity.classes ?? []).map(({ name, devices, isUsed, rawUsedBytes, rawFreeBytes }) => {
+    const fullAt = capacity.fill?.classes?.find((one) => one.name === name)?.fullAt;
+    return [
+      `${name}: ${devices.length} ${devices.length === 1 ? 'device' : 'devices'}`,
+      `${renderBytes(rawUsedBytes)} used and ${renderBytes(rawFreeBytes)} free (raw)`,
+      ...(fullAt ? [`full on about ${fullAt.slice(0, 10)}`] : []),
+      ...(isUsed ? [] : ['not used as a class']),
+    ].join(', ');
+  });
+}
+
 /** The fullest disk is named only if there are several. */
 export function fillText({ capacity, devices }: CloudStatus): string | undefined {
   const fill = capacity.fill;

@@ -26,6 +26,8 @@ export const RingChangeRequest = Type.Object({
   remove: Type.Array(DeviceName, { maxItems: 1000 }),
   /** Devices to remove only if the others can do without them. */
   retire: Type.Optional(Type.Array(DeviceName, { maxItems: 1000 })),
+  /** By device name. `auto` returns to the detected class. */
+  classes: Type.Optional(Type.Record(DeviceName, Type.Enum(['ssd', 'hdd', 'auto']))),
   replicas: Type.Optional(Type.Number({ minimum: 1, maximum: 16 })),
   overload: Type.Optional(Type.Number({ minimum: 0, maximum: 10 })),
   bytesPerSecond: Type.Optional(Type.Integer({ minimum: 1 })),
@@ -60,6 +62,15 @@ export interface RingPlan {
   readonly balance_before: number;
   readonly balance_after: number;
   readonly devices: readonly PlannedDevice[];
+  /** Absent if all disks are of one class. The data of a class that is not `used` is on all. */
+  readonly classes?:
+    | readonly {
+        readonly name: 'ssd' | 'hdd';
+        readonly devices: readonly string[];
+        readonly used_before: boolean;
+        readonly used: boolean;
+      }[]
+    | undefined;
   /** Why the devices of `retire` stay in the ring. */
   readonly kept_because?: string;
   /** Which loss would no longer be survived, as a clause. */

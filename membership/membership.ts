@@ -167,6 +167,12 @@ export class Membership {
     return this.nodes.find(({ devices }) => devices.includes(device));
   }
 
+  /** Also a device of a joining member, which the ring does not have yet. */
+  findDevice(id: number): DeviceService | undefined {
+    const connection = this.connections.get(this.nodeOf(id)?.name ?? '');
+    return this.devices.get(id) ?? connection?.client.device(id);
+  }
+
   addLocal(id: number, device: DeviceService): void {
     this.parts.local.set(id, device);
   }

@@ -5,6 +5,8 @@
  * stamps, so it works below the client operations. These functions do not authorize and do not
  * check quotas. The calls in the other direction are the hooks in `replication/DESIGN.md`.
  */
+
+export { disksForLength, layoutFor } from './blobs/blob-layout.ts';
 export { borrowedField } from './blobs/blob-shares.ts';
 export { uploadDeadline } from './blobs/body-writer.ts';
 export { codeForLength } from './blobs/coding-policies.ts';

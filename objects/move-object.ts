@@ -4,9 +4,9 @@
  * the original. A failure changes nothing.
  */
 import { jobStep, sumOf } from '#common';
-import type { Code } from '#quorum';
+import { type BlobLayout, disksForLength, hasLayout, layoutFor } from './blobs/blob-layout.ts';
 import { uploadDeadline } from './blobs/body-writer.ts';
-import { codeForLength, hasCode } from './blobs/coding-policies.ts';
+import { codeForLength } from './blobs/coding-policies.ts';
 import { checkHandoffs, mayBeHandedOff } from './check-handoffs.ts';
 import type { ObjectContext } from './context.ts';
 import { discardBlobs } from './discard-replaced.ts';
@@ -33,9 +33,9 @@ export async function moveObject(
   checkName(ref.name);
   const row = await findRow(context, ref, options.versionId);
   const { system } = change(await context.encryption.open(row.info));
-  const code = context.coding.codeFor(ref.container.policy, system);
-  if (!row.blobs.every((blob) => hasCode(blob, code)))
-    return await replaceBlobs(context, { ref, row, code }, (blobs) =>
+  const layout = layoutFor(context, ref.container, system);
+  if (!row.blobs.every((blob) => hasLayout(context.blobs, blob, layout)))
+    return await replaceBlobs(context, { ref, row, layout }, (blobs) =>
       updateObject(context, ref, change, { ...options, blobs }),
     );
   await checkRewrite(context, ref, row);
@@ -45,7 +45,7 @@ export async function moveObject(
 /** Copies the row's blobs, lets `update` switch to the copies, and discards the originals. */
 export async function replaceBlobs<T>(
   context: ObjectContext,
-  { ref, row, code }: { ref: ObjectRef; row: ObjectRow | VersionRow; code: Code | undefined },
+  { ref, row, layout }: { ref: ObjectRef; row: ObjectRow | VersionRow; layout: BlobLayout },
   update: (blobs: ChangedBlobs) => Promise<T>,
 ): Promise<T> {
   await checkUpload(context, ref, row);
@@ -55,8 +55,8 @@ export async function replaceBlobs<T>(
   try {
     const from = row.blobs;
     const bytes = sumOf(from.map(storedLengthOf));
-    const result = await context.headroom.within(bytes, code, () =>
-      rewriteBlobs(context, from, code, async (to) => {
+    const result = await context.headroom.within(bytes, layout, () =>
+      rewriteBlobs(context, from, layout, async (to) => {
         await checkRewrite(context, ref, row);
         return await update({ from, to });
       }),
@@ -96,7 +96,7 @@ async function checkUpload(context: ObjectContext, ref: ObjectRef, row: ObjectRo
 export async function rewriteBlobs<T>(
   context: ObjectContext,
   blobs: readonly BodyBlob[],
-  code: Code | undefined,
+  layout: BlobLayout,
   use: (written: readonly BodyBlob[]) => Promise<T>,
 ): Promise<T> {
   const checkDeadline = uploadDeadline(context.clock, context.settings);
@@ -107,7 +107,7 @@ export async function rewriteBlobs<T>(
   try {
     for (const blob of blobs) {
       const step = { job: 'conversion', bytes: Math.min(2 * blob.length, rewriteBytesMax) };
-      const ref = await jobStep(context.log, step, () => rewriteOne(context, blob, code));
+      const ref = await jobStep(context.log, step, () => rewriteOne(context, blob, layout));
       written.push({ ...ref, soleIn: context.lossEpoch() });
     }
     checkDeadline();
@@ -128,10 +128,14 @@ const rewriteBytesMax = 4 * 1024 * 1024;
 async function rewriteOne(
   { blobs }: ObjectContext,
   blob: BodyBlob,
-  code: Code | undefined,
+  { code, disks }: BlobLayout,
 ): Promise<BodyBlob> {
   const [id, length] = [blob.id, storedLengthOf(blob)];
-  const writer = await blobs.open({ code: codeForLength(code, blob.length), lengthHint: length });
+  const writer = await blobs.open({
+    code: codeForLength(code, blob.length),
+    disks: disksForLength(disks, blob.length),
+    lengthHint: length,
+  });
   try {
     let taken = 0;
     for await (const chunk of blobs.stream(id, 0, length, length)) {

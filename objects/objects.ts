@@ -5,6 +5,7 @@
  */
 
 import { giveBack } from '#common';
+import { layoutFor } from './blobs/blob-layout.ts';
 import { borrowedField } from './blobs/blob-shares.ts';
 import { type StoredBody, storeBody } from './blobs/body-writer.ts';
 import { planSharedCopy } from './blobs/copy-blobs.ts';
@@ -182,11 +183,11 @@ async function storeObjectBody(context: ObjectContext, request: PutObject): Prom
   const { encryption } = request;
   const discard = (blobs: StoredBody['blobs']) =>
     context.garbage.add(undefined, blobs, { own: true });
-  const code = context.coding.codeFor(request.container.policy, request.system);
+  const { code, disks } = layoutFor(context, request.container, request.system);
   const body = encryption === undefined ? request.body : encryptBody(encryption, request.body);
   const compresses = encryption === undefined && mayCompress(context, request);
   const { container, length, expectedMd5, quota } = request;
-  const storable = { container, body, length, expectedMd5, quota, code, compresses };
+  const storable = { container, body, length, expectedMd5, quota, code, disks, compresses };
   return await storeBody(context, context.settings, storable, discard);
 }
 

@@ -20,7 +20,7 @@ async function start(system = {}) {
     updateObject(context, ref, (info) => info, { blobs, ...(versionId && { versionId }) }),
   );
   const replace = (more: Partial<ObjectRow> = {}) =>
-    replaceBlobs(context, { ref, row: { ...row, ...more }, code: undefined }, update);
+    replaceBlobs(context, { ref, row: { ...row, ...more }, layout: {} }, update);
   return { ...world, ref, row, update, replace };
 }
 

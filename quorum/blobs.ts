@@ -2,6 +2,7 @@
  * The interface for replicated blobs: immutable byte sequences with a random ID. Callers must not
  * modify chunks after a write, because a slow replica may still read them after the quorum.
  */
+import type { DiskClass } from '#ring';
 import type { Fence } from '#wire';
 import type { Code } from './erasure/code.ts';
 
@@ -17,6 +18,8 @@ export interface BlobOptions {
   readonly fence?: Fence;
   /** Selects erasure coding, which excludes `id` and `fence`. */
   readonly code?: Code | undefined;
+  /** For replicas; `ssd` by default. The other class is used if this one is full. */
+  readonly disks?: DiskClass | undefined;
   readonly lengthHint?: number;
   /** The blob is part of a deletion or trim, so a full device accepts it from its reserve. */
   readonly frees?: boolean;
@@ -61,6 +64,15 @@ export interface Blobs {
   /** Makes a majority of every set of primaries reject the scope's writes below `epoch`. */
   raiseFence(fence: Fence): Promise<void>;
   readonly fenced: FencedBlobs;
+  readonly classes?: BlobClasses | undefined;
+}
+
+export interface BlobClasses {
+  readonly isInUse: boolean;
+  /** Of a blob with a random ID. Undefined for fragments, and while no class is used. */
+  classOf(id: string): DiskClass | undefined;
+  /** False if a body that would fit into its row should be a blob, because the SSDs are full. */
+  admitsToRow(bytes: number): boolean;
 }
 
 /**

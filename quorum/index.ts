@@ -2,6 +2,7 @@
 
 export { absentDevice } from './absent-device.ts';
 export * from './blobs/blob-condition.ts';
+export { placesOf } from './blobs/blob-places.ts';
 export { countJournalsOnce } from './blobs/journal-records.ts';
 export { giveAllBack, joinPieces, readPieces } from './blobs/read-stream.ts';
 export * from './blobs.ts';

@@ -1,4 +1,5 @@
 /** Maps keys to devices: the part of a ring that the cluster client needs. */
+import type { DiskClass } from '#ring';
 import type { FailureDomains } from './failure-domains.ts';
 
 export interface Placement {
@@ -11,6 +12,8 @@ export interface Placement {
   newcomersOf?(hash: number): number | undefined;
   /** During a move: the primaries that stay, if their majority is also one before and after. */
   stayingOf?(hash: number): readonly number[] | undefined;
+  /** Those of the ring, if it has bulk partitions. */
+  readonly classes?: readonly DiskClass[] | undefined;
   /** If absent, all devices are on one machine. */
   readonly domains?: FailureDomains;
 }

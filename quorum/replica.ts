@@ -53,6 +53,8 @@ export class Replica {
   readonly device: number;
   /** As of its last refusal of a blob, or of `learnSpace`. */
   isFull = false;
+  /** As of `learnSpace`, and what `noteWrite` has been told since. */
+  private space = { sizeBytes: 0, freeBytes: Number.POSITIVE_INFINITY, writtenBytes: 0 };
   readonly latency: Readonly<Record<CallClass, Latency>>;
   lastError: unknown;
   private readonly parts: ReplicaParts;
@@ -179,7 +181,8 @@ export class Replica {
       };
       // The write that follows meets the same failure.
       this.call('row', 0, (device) => device.status()).then(
-        ({ state, disk }) => {
+        ({ state, disk, usedBytes, freeBytes }) => {
+          this.space = { sizeBytes: usedBytes + freeBytes, freeBytes, writtenBytes: 0 };
           this.rotates = disk && isHardDisk(disk);
           learn(state === 'full');
         },
@@ -187,6 +190,20 @@ export class Replica {
       );
     });
     return ageMs < 2 * spaceFreshMs ? undefined : this.askingSpace;
+  }
+
+  /** Whether that share of the device would still be free after a write. */
+  leavesFree(share: number, bytes: number): boolean {
+    const { sizeBytes, freeBytes, writtenBytes } = this.space;
+    return freeBytes - writtenBytes - bytes >= share * sizeBytes;
+  }
+
+  /** A small device can fill between two polls, and other clients write to it too. */
+  noteWrite(bytes: number): void {
+    this.space.writtenBytes += bytes;
+    const { sizeBytes, writtenBytes } = this.space;
+    if (sizeBytes > 0 && writtenBytes > sizeBytes / 128)
+      this.spaceKnownMs = Number.NEGATIVE_INFINITY;
   }
 
   /** False until the device's status has arrived, which the first call asks for. */

@@ -5,7 +5,7 @@ import type { Placement } from './placement.ts';
 import { thresholdsOf } from './quorum.ts';
 
 /** The part of `#ring`'s interface that is used here. */
-export interface RingLike {
+export interface RingLike extends Pick<Placement, 'classes'> {
   readonly partitionCount: number;
   readonly devices?: readonly ((FragmentDevice & { readonly meta?: string }) | undefined)[];
   partitionOf(hash: number): number;
@@ -27,6 +27,7 @@ export function ringPlacement(ring: RingLike): Placement {
   };
   const { before, after } = ring;
   return {
+    classes: ring.classes,
     domains: new FailureDomains(ring.devices),
     primariesOf: (hash) => primariesOf(ring.partitionOf(hash)),
     *handoffsOf(hash) {

@@ -99,7 +99,7 @@ function machineLimit(machines: readonly Machine[], replicas: number): number {
 }
 
 /** The lowest limit per domain at which domains of these sizes hold all replicas. */
-function lowestLimit(capacities: readonly number[], replicas: number): number {
+export function lowestLimit(capacities: readonly number[], replicas: number): number {
   let limit = 1;
   while (sumOf(capacities.map((capacity) => Math.min(capacity, limit))) < replicas) limit += 1;
   return limit;

@@ -2,6 +2,9 @@
 import { Failure } from '#common';
 import { deviceIdMax, metaMax, portMax, regionMax, textMax, weightMax, zoneMax } from './limits.ts';
 
+export const diskClasses = ['ssd', 'hdd'] as const;
+export type DiskClass = (typeof diskClasses)[number];
+
 export interface RingDevice {
   readonly id: number;
   readonly region: number;
@@ -15,7 +18,14 @@ export interface RingDevice {
   readonly replicationIp: string;
   readonly replicationPort: number;
   readonly meta: string;
+  /** As of the last ring change. Absent until a ring of an earlier release gets a plan. */
+  readonly detectedClass?: DiskClass | undefined;
+  /** The operator's correction. */
+  readonly chosenClass?: DiskClass | undefined;
 }
+
+export const classOf = (device: RingDevice): DiskClass | undefined =>
+  device.chosenClass ?? device.detectedClass;
 
 /** The `meta` of a device that was given up with its data, until it has left the ring. */
 export const removedMark = 'removed';
@@ -39,7 +49,17 @@ export function parseDevice(value: unknown, where: string): RingDevice {
     replicationPort:
       row.replication_port == null ? port : integerField(row, 'replication_port', where, portMax),
     meta: row.meta == null ? '' : text(row, 'meta', where, metaMax),
+    ...(row.class != null && { detectedClass: parseClass(row.class, `${where}.class`) }),
+    ...(row.chosen_class != null && {
+      chosenClass: parseClass(row.chosen_class, `${where}.chosen_class`),
+    }),
   });
+}
+
+export function parseClass(value: unknown, field: string): DiskClass {
+  const name = diskClasses.find((one) => one === value);
+  if (name === undefined) throw badField(field, 'ssd or hdd');
+  return name;
 }
 
 export type Fields = Readonly<Record<string, unknown>>;

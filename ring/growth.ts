@@ -3,11 +3,17 @@
  *
  * 1. Codes in use get a table that says where their fragments are.
  * 2. All tables are doubled until every device would have enough entries.
- * 3. The replicas and each table are rebalanced.
+ * 3. The ring gets bulk partitions if it is to use a class of disks.
+ * 4. The replicas of each half, and each table, are rebalanced.
  *
- * Invariant: the first two steps move no data, so they need no wave (`alignedWith`).
+ * Invariant: the first three steps move no data, so they need no wave (`alignedWith`).
  */
 import { assert, sumOf } from '#common';
+import { type ClassSurvey, limitedTo, usedClasses, withDetectedClasses } from './classes.ts';
+import type { ClusterRingOptions } from './cluster-ring.ts';
+import { type DiskClass, diskClasses } from './device.ts';
+import { halvesOf, joinedRows, withBulkPartitions } from './halves.ts';
+import { bulkPartPowerMax } from './hash-ranges.ts';
 import { Ring } from './placement.ts';
 import type { RingSpec } from './spec.ts';
 import { rebalanceTable, widthsOf, withFirstTables, withTables } from './tables.ts';
@@ -15,6 +21,8 @@ import { rebalanceTable, widthsOf, withFirstTables, withTables } from './tables.
 export interface Growth {
   /** The widths of the erasure codes in use. */
   readonly widths: readonly number[];
+  /** Without it, no device changes its class, and no further class is used. */
+  readonly classes?: ClassSurvey | undefined;
 }
 
 /** Rounding then costs a device at most 2 % of its space, and a rebuild has as many sources. */
@@ -24,22 +32,54 @@ const doubledPowerMax = 16;
 /** A device with less of the mean weight is no reason for a larger ring. */
 const weightShareMin = 0.25;
 
-/** Without `growth`, the ring gets no further table or partition. */
-export function growRing(
-  { spec, old, growth }: { spec: RingSpec; old: Ring; growth?: Growth | undefined },
-  build: (spec: RingSpec, old: Ring) => Ring,
-): Ring {
-  const wanted = growth === undefined ? 0 : partPowerFor(spec);
-  const base = doubled(
-    withFirstTables(old, growth?.widths ?? []),
-    Math.max(spec.partPower, wanted),
+export interface GrowthCase extends ClusterRingOptions {
+  readonly spec: RingSpec;
+  readonly old: Ring;
+  /** Without it, the ring gets no further table or partition. */
+  readonly growth?: Growth | undefined;
+}
+
+type Build = (spec: RingSpec, old: Ring) => Ring;
+
+export function growRing({ spec: given, old, growth, ...options }: GrowthCase, build: Build): Ring {
+  const survey = growth?.classes;
+  const devices = survey ? withDetectedClasses(given.devices, survey) : given.devices;
+  const mayDivide =
+    old.classes !== undefined ||
+    (Number.isInteger(given.replicas) && given.partPower <= bulkPartPowerMax);
+  const width = Math.ceil(given.replicas);
+  const classes = mayDivide
+    ? usedClasses({ ...options, devices, width }, { used: old.classes, survey })
+    : [];
+  const isDivided = old.classes !== undefined || classes.length > 0;
+  const spec = { ...given, devices, replicas: isDivided ? width : given.replicas };
+  const specOf = (name: DiskClass) =>
+    classes.includes(name) ? { ...spec, devices: limitedTo(devices, name) } : spec;
+  const wanted = growth === undefined ? 0 : Math.max(...diskClasses.map(specOf).map(partPowerFor));
+  const partPower = Math.max(
+    spec.partPower,
+    old.partPower,
+    Math.min(wanted, isDivided ? bulkPartPowerMax : doubledPowerMax),
   );
-  const { partPower, doublings } = base;
-  const ring = new Ring({ ...build({ ...spec, partPower }, base), tables: [], doublings });
-  assert(ring.partPower >= old.partPower, 'partitions are split, and never merged');
+  const larger = doubled(withFirstTables(old, growth?.widths ?? []), partPower);
+  const base = isDivided ? withBulkPartitions(larger) : larger;
+  const buildHalf = (name: DiskClass) =>
+    build({ ...specOf(name), partPower }, halvesOf(base)[name]);
+  const built = buildHalf('ssd');
+  const byId = new Map(devices.map((one) => [one.id, one]));
+  const ring = new Ring({
+    ...built,
+    tables: [],
+    doublings: base.doublings,
+    ...(isDivided && {
+      classes,
+      devices: built.devices.map((_, id) => byId.get(id)),
+      rows: joinedRows(built.rows, buildHalf('hdd').rows),
+    }),
+  });
   const grown = withTables(
     ring,
-    base.tables.map((table) => rebalanceTable(table, base, ring)),
+    base.tables.map((table) => rebalanceTable(table, { ...options, old: base, target: ring })),
   );
   // Invariant: a width keeps its table, or its fragments would be sought by the formula.
   const widths = widthsOf(grown);
@@ -51,17 +91,20 @@ export function growRing(
 }
 
 /** The same placement of all data, with at least the partitions and tables of `other`. */
-export const alignedWith = (ring: Ring, other: Ring): Ring =>
-  doubled(withFirstTables(ring, widthsOf(other)), other.partPower);
+export function alignedWith(ring: Ring, other: Ring): Ring {
+  const larger = doubled(withFirstTables(ring, widthsOf(other)), other.partPower);
+  return other.classes === undefined ? larger : withBulkPartitions(larger);
+}
 
 /** Whether it has what release 0.6 would ignore or misread. */
-export const isGrown = ({ tables, doublings }: Ring): boolean => tables.length + doublings > 0;
+export const isGrown = ({ tables, doublings, classes }: Ring): boolean =>
+  tables.length + doublings > 0 || classes !== undefined;
 
 function partPowerFor({ devices, replicas }: RingSpec): number {
   const weights = devices.flatMap(({ weight }) => (weight > 0 ? weight : []));
   const total = sumOf(weights);
   const least = Math.max(Math.min(...weights), (weightShareMin * total) / weights.length);
-  return Math.min(doubledPowerMax, Math.ceil(Math.log2((entriesMin * total) / least / replicas)));
+  return Math.ceil(Math.log2((entriesMin * total) / least / replicas));
 }
 
 /** Both halves of a partition stay on its devices. */

@@ -1,10 +1,33 @@
 /** The ring: assigns partitions to devices, and reads and writes ring files. */
 export { type BuildTimes, type BuiltRing, buildRing } from './builder.ts';
+export {
+  type ClassSurvey,
+  devicesOfClass,
+  dispersedClasses,
+  withDetectedClasses,
+} from './classes.ts';
 export { buildClusterRing, rebalanceFully } from './cluster-ring.ts';
 export { arrivalsAt, type Entry, withDetours } from './detours.ts';
-export { newMark, parseDevice, type RingDevice, removedMark } from './device.ts';
+export {
+  classOf,
+  type DiskClass,
+  diskClasses,
+  newMark,
+  parseDevice,
+  type RingDevice,
+  removedMark,
+} from './device.ts';
 export { type FragmentDevice, fragmentFormula, fragmentLot } from './fragment-formula.ts';
 export { alignedWith, type Growth, growRing, isGrown } from './growth.ts';
+export { halvesOf } from './halves.ts';
+export {
+  bulkBits,
+  bulkHashOf,
+  firstBulkHash,
+  hashesOfPartition,
+  type Partitioning,
+  partitionOfHash,
+} from './hash-ranges.ts';
 export { JointRing, type RingView } from './joint-ring.ts';
 export { largestGroup, machineOf, redundantDomainsMin } from './machines.ts';
 export { measureRing, type RingMeasures } from './measure.ts';

@@ -16,6 +16,7 @@ export type RingView = Pick<
   | 'devices'
   | 'tables'
   | 'doublings'
+  | 'classes'
   | 'partitionOf'
   | 'primaries'
   | 'handoffs'
@@ -56,6 +57,10 @@ export class JointRing implements RingView {
 
   get doublings(): number {
     return this.after.doublings;
+  }
+
+  get classes(): Ring['classes'] {
+    return this.after.classes;
   }
 
   partitionOf(hashTop32: number): number {

@@ -1,5 +1,7 @@
 /** Measures a ring's balance and dispersion, as Swift defines them. */
-import type { RingDevice } from './device.ts';
+import { limitedTo } from './classes.ts';
+import { diskClasses, type RingDevice } from './device.ts';
+import { halvesOf } from './halves.ts';
 import type { Ring } from './placement.ts';
 import { evenSplit } from './targets.ts';
 import { buildTree, depthMax, type Tree } from './tree.ts';
@@ -20,6 +22,25 @@ export interface RingMeasures {
 
 export function measureRing(ring: Ring): RingMeasures {
   const devices = ring.devices.filter((device) => device !== undefined);
+  const { classes } = ring;
+  if (classes === undefined) return measureOn(ring, devices);
+  // Each half is compared with the weights of the devices that it is meant for.
+  const halves = diskClasses.map((name) =>
+    measureOn(halvesOf(ring)[name], classes.includes(name) ? limitedTo(devices, name) : devices),
+  );
+  const worst = (values: readonly number[]) =>
+    values.reduce((most, one) => (Math.abs(one) > Math.abs(most) ? one : most));
+  return {
+    balance: worst(halves.map(({ balance }) => balance)),
+    dispersion: worst(halves.map(({ dispersion }) => dispersion)),
+    held: countHeldByDevice(ring, ring.devices.length),
+    balances: Float64Array.from(ring.devices, (_, id) =>
+      worst(halves.map(({ balances }) => balances[id] ?? 0)),
+    ),
+  };
+}
+
+function measureOn(ring: Ring, devices: readonly RingDevice[]): RingMeasures {
   const held = countHeldByDevice(ring, ring.devices.length);
   const slots = countSlots(ring);
   const weight = devices.reduce((sum, device) => sum + device.weight, 0);

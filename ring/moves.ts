@@ -38,7 +38,7 @@ export interface MovePlan extends Moves {
 export const noSource = -1;
 
 export function planMoves(before: Ring, after: Ring): MovePlan {
-  if (before.partPower !== after.partPower) {
+  if (before.partPower !== after.partPower || before.partitionCount !== after.partitionCount) {
     const message = 'Rings must have the same part power to be compared';
     throw new Failure('invalid', 'part-power-differs', message, {
       facts: { before: before.partPower, after: after.partPower },

@@ -1,7 +1,13 @@
 /** An immutable ring: the primaries and handoffs of each partition. */
 import { createHash } from 'node:crypto';
 import { Failure } from '#common';
-import type { RingDevice } from './device.ts';
+import type { DiskClass, RingDevice } from './device.ts';
+import {
+  bulkPartPowerMax,
+  type Partitioning,
+  partitionCountOf,
+  partitionOfHash,
+} from './hash-ranges.ts';
 import { deviceIdMax, partPowerMax, replicasMax, slotsMax } from './limits.ts';
 
 /** Assigns the fragments of all erasure codes of one width, which is the number of its rows. */
@@ -12,8 +18,7 @@ export interface FragmentTable {
   readonly devices?: readonly number[] | undefined;
 }
 
-export interface RingParts {
-  readonly partPower: number;
+export interface RingParts extends Partitioning {
   /** Indexed by device id; a removed device leaves a hole. */
   readonly devices: readonly (RingDevice | undefined)[];
   /** One row per replica, from partition to device ID. A fractional replica has a short row. */
@@ -50,14 +55,15 @@ export class Ring {
   readonly nextPartPower: number | undefined;
   readonly tables: readonly FragmentTable[];
   readonly doublings: number;
-  private readonly shift: number;
+  readonly classes: readonly DiskClass[] | undefined;
   private readonly spread: Spread;
 
   /** Invariant: every slot names a device that is present. */
   constructor(parts: RingParts) {
     checkShape(parts);
     this.partPower = parts.partPower;
-    this.partitionCount = 2 ** parts.partPower;
+    this.classes = parts.classes;
+    this.partitionCount = partitionCountOf(parts);
     this.devices = Object.freeze([...parts.devices]);
     this.rows = Object.freeze([...parts.rows]);
     this.version = parts.version;
@@ -65,7 +71,6 @@ export class Ring {
     this.tables = parts.tables ?? [];
     this.doublings = parts.doublings ?? 0;
     for (const { rows } of this.tables) holdersOf(this.devices, rows);
-    this.shift = 32 - parts.partPower;
     this.spread = measureSpread(this.devices, this.rows);
   }
 
@@ -81,8 +86,7 @@ export class Ring {
 
   /** The partition of a key, from the first 32 bits of its hash as a number. */
   partitionOf(hashTop32: number): number {
-    // JavaScript takes shift counts modulo 32, so a ring of one partition is a special case.
-    return this.shift === 32 ? 0 : hashTop32 >>> this.shift;
+    return partitionOfHash(this, hashTop32);
   }
 
   /** The devices that own a partition, in replica order, each once. */
@@ -129,17 +133,25 @@ export class Ring {
     }
   }
 
-  /** Visits the slots in the order in which handoffs are sought, which a doubling keeps. */
+  /** Visits the slots in the order in which handoffs are sought: its own half first. */
   private *walk(partition: number): Generator<RingDevice, void, undefined> {
-    const { doublings } = this;
+    const half = 2 ** this.partPower;
+    const own = partition < half ? 0 : half;
+    yield* this.walkFrom(own, partition);
+    if (this.classes !== undefined) yield* this.walkFrom(half - own, partition);
+  }
+
+  /** A doubling keeps the order. */
+  private *walkFrom(offset: number, partition: number): Generator<RingDevice, void, undefined> {
+    const { doublings, partPower } = this;
     const digest = createHash('md5')
       .update(String(firstPartitionOf(this, partition)))
       .digest();
-    const count = this.partitionCount >>> doublings;
-    const start = firstPartitionOf(this, this.partitionOf(digest.readUInt32BE(0)));
+    const count = (2 ** partPower) >>> doublings;
+    const start = firstPartitionOf(this, partitionOfHash({ partPower }, digest.readUInt32BE(0)));
     const step = Math.max(1, Math.trunc(count / 65536));
     for (let part = 0; part < 2 ** doublings; part++) {
-      const slotsOf = (first: number) => this.slotsOf((first << doublings) + part);
+      const slotsOf = (first: number) => this.slotsOf(offset + (first << doublings) + part);
       for (let at = start; at < count; at += step) yield* slotsOf(at);
       // The second lap uses Swift's offset, which skips partition 0 if the step is 1.
       for (let at = step - ((count - start) % step); at < start; at += step) yield* slotsOf(at);
@@ -210,7 +222,7 @@ function holdersOf(
 }
 
 function checkShape(parts: RingParts): void {
-  const partitions = 2 ** parts.partPower;
+  const partitions = partitionCountOf(parts);
   const last = parts.rows.length - 1;
   const wholeRows = parts.rows.every((row, index) =>
     index === last ? row.length >= 1 && row.length <= partitions : row.length === partitions,
@@ -226,7 +238,7 @@ function checkShape(parts: RingParts): void {
   const good =
     Number.isInteger(parts.partPower) &&
     parts.partPower >= 0 &&
-    parts.partPower <= partPowerMax &&
+    parts.partPower <= (parts.classes === undefined ? partPowerMax : bulkPartPowerMax) &&
     parts.rows.length >= 1 &&
     parts.rows.length <= replicasMax &&
     slots <= slotsMax &&

@@ -2,7 +2,15 @@
 import { endianness } from 'node:os';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { Failure } from '#common';
-import { asRecord, integerField, parseDevice, type RingDevice } from './device.ts';
+import {
+  asRecord,
+  type DiskClass,
+  integerField,
+  parseClass,
+  parseDevice,
+  type RingDevice,
+} from './device.ts';
+import { joinedRows } from './halves.ts';
 import { deviceIdMax, headerBytesMax, partPowerMax, replicasMax, slotsMax } from './limits.ts';
 import { type FragmentTable, Ring } from './placement.ts';
 import { badRingFile, narrowDeviceIds, parseJson, readSections } from './ring-sections.ts';
@@ -21,7 +29,7 @@ export function encodeRingFile(ring: Ring, byteOrder: ByteOrder = machineOrder):
   preamble.write(magic, 'ascii');
   preamble.writeUInt16BE(formatVersion, 4);
   preamble.writeUInt32BE(header.length, 6);
-  const rows = ring.rows.map((row) => bytesOf(row, byteOrder));
+  const rows = ring.rows.map((row) => bytesOf(row.subarray(0, 2 ** ring.partPower), byteOrder));
   return gzipSync(Buffer.concat([preamble, header, ...rows]), { level: 6 });
 }
 
@@ -88,6 +96,8 @@ interface Header {
   readonly nextPartPower: number | undefined;
   readonly tables: readonly FragmentTable[];
   readonly doublings: number;
+  readonly classes: readonly DiskClass[] | undefined;
+  readonly bulkRows: readonly Uint16Array[];
 }
 
 function unpack(file: Uint8Array): Buffer {
@@ -117,6 +127,11 @@ function readHeader(document: unknown): Header {
     nextPartPower: optional(row, 'next_part_power', 32),
     tables: listOf(row.fragment_tables ?? [], 'fragment_tables').map(parseTable),
     doublings: optional(row, 'doublings', partPowerMax) ?? 0,
+    classes:
+      row.classes === undefined
+        ? undefined
+        : listOf(row.classes, 'classes').map((one) => parseClass(one, 'classes')),
+    bulkRows: parseRows(row.bulk_rows ?? [], 'bulk_rows'),
   };
 }
 
@@ -125,11 +140,14 @@ function listOf(value: unknown, name: string): unknown[] {
   throw badRingFile(`The field ${name} of the ring file is not a list`);
 }
 
+const parseRows = (value: unknown, name: string): Uint16Array[] =>
+  listOf(value, name).map((text) => rowOf(Buffer.from(String(text), 'base64'), 'big'));
+
+const rowJson = (row: Uint16Array): string => bytesOf(row, 'big').toString('base64');
+
 function parseTable(value: unknown): FragmentTable {
   const table = asRecord(value, 'fragment_tables');
-  const rows = listOf(table.rows, 'rows').map((text) =>
-    rowOf(Buffer.from(String(text), 'base64'), 'big'),
-  );
+  const rows = parseRows(table.rows, 'rows');
   if (table.devices === undefined) return { rows };
   const idOf = (id: unknown) => integerField({ id }, 'id', 'fragment_tables', deviceIdMax);
   return { rows, devices: listOf(table.devices, 'devices').map(idOf) };
@@ -137,7 +155,7 @@ function parseTable(value: unknown): FragmentTable {
 
 const tableJson = ({ rows, devices }: FragmentTable): Json => ({
   ...(devices && { devices }),
-  rows: rows.map((row) => bytesOf(row, 'big').toString('base64')),
+  rows: rows.map(rowJson),
 });
 
 function optional(row: Readonly<Record<string, unknown>>, name: string, max: number) {
@@ -166,12 +184,17 @@ function readRows(header: Header, bytes: Buffer): Ring {
   const rows = Array.from({ length: header.rowCount }, (_, index) =>
     rowOf(bytes.subarray(index * rowBytes, (index + 1) * rowBytes), header.byteOrder),
   );
-  return new Ring({ ...header, rows });
+  const { bulkRows } = header;
+  return new Ring({ ...header, rows: bulkRows.length > 0 ? joinedRows(rows, bulkRows) : rows });
 }
 
 function headerOf(ring: Ring, byteOrder: ByteOrder): Json {
   return {
     byteorder: byteOrder,
+    ...(ring.classes && {
+      classes: ring.classes,
+      bulk_rows: ring.rows.map((row) => rowJson(row.subarray(2 ** ring.partPower))),
+    }),
     devs: ring.devices.map((device) => (device === undefined ? null : deviceJson(device))),
     ...(ring.doublings > 0 && { doublings: ring.doublings }),
     ...(ring.tables.length > 0 && { fragment_tables: ring.tables.map(tableJson) }),
@@ -184,6 +207,8 @@ function headerOf(ring: Ring, byteOrder: ByteOrder): Json {
 
 function deviceJson(device: RingDevice): Json {
   return {
+    ...(device.chosenClass && { chosen_class: device.chosenClass }),
+    ...(device.detectedClass && { class: device.detectedClass }),
     device: device.device,
     id: device.id,
     ip: device.ip,

@@ -1,8 +1,10 @@
 /** Fragment tables: their first version, their rebalancing, and the moves between two of them. */
 import { assert } from '#common';
-import { buildClusterRing, rebalanceFully } from './cluster-ring.ts';
+import { devicesOfClass, dispersedClasses } from './classes.ts';
+import { buildClusterRing, type ClusterRingOptions, rebalanceFully } from './cluster-ring.ts';
 import type { RingDevice } from './device.ts';
 import { fragmentFormula } from './fragment-formula.ts';
+import { halvesOf, joinedRows } from './halves.ts';
 import { machineOf, redundantDomainsMin } from './machines.ts';
 import type { Moves } from './moves.ts';
 import { type FragmentTable, firstPartitionOf, Ring, tableOf } from './placement.ts';
@@ -36,7 +38,23 @@ export function withFirstTables(ring: Ring, widths: Iterable<number>): Ring {
 }
 
 /** The table for the devices of `target`, with as few moves from that of `old` as possible. */
-export function rebalanceTable(table: FragmentTable, old: Ring, target: Ring): FragmentTable {
+export function rebalanceTable(
+  table: FragmentTable,
+  { old, target, driveOf }: { old: Ring; target: Ring } & Pick<ClusterRingOptions, 'driveOf'>,
+): FragmentTable {
+  if (target.classes === undefined) return rebalanced(table, old, target);
+  const [all, width] = [weighted(target.devices), table.rows.length];
+  const isOnHardDisks =
+    target.classes.includes('hdd') &&
+    dispersedClasses({ devices: all, width, driveOf }).includes('hdd');
+  const limit = isOnHardDisks && { devices: devicesOfClass(all, 'hdd').map(({ id }) => id) };
+  const ordinary = { ...limit, rows: table.rows.map((row) => row.subarray(0, row.length / 2)) };
+  const { rows } = rebalanced(ordinary, old, halvesOf(target).ssd);
+  // Hardly any fragment has a bulk hash. With equal halves, the entries still show the shares.
+  return { ...limit, rows: joinedRows(rows, rows) };
+}
+
+function rebalanced(table: FragmentTable, old: Ring, target: Ring): FragmentTable {
   const width = table.rows.length;
   const devices = target.devices.flatMap((one) =>
     one === undefined
@@ -63,7 +81,10 @@ export function rebalanceTable(table: FragmentTable, old: Ring, target: Ring): F
 /** For a code of which nothing is stored yet. The other tables and the replicas stay. */
 export function withBalancedTable(ring: Ring, width: number): Ring {
   const others = ring.tables.filter(({ rows }) => rows.length !== width);
-  return withTables(ring, [...others, rebalanceTable(placementTable(ring, width), ring, ring)]);
+  return withTables(ring, [
+    ...others,
+    rebalanceTable(placementTable(ring, width), { old: ring, target: ring }),
+  ]);
 }
 
 /** Unlike replicas, fragments differ, so a device that changes its row needs another one. */

@@ -162,7 +162,8 @@ export function waveSizeOf(
 }
 
 function checkPartPower(current: Ring, target: Ring): void {
-  if (current.partPower === target.partPower) return;
+  if (current.partPower === target.partPower && current.partitionCount === target.partitionCount)
+    return;
   const message = 'The part power of a ring cannot change. Use the same part_power in the spec';
   throw new Failure('invalid', 'part-power-differs', message, {
     facts: { current: current.partPower, target: target.partPower },

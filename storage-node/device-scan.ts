@@ -19,7 +19,7 @@ export type RequestOf<What extends DeviceScanRequest['what']> = Extract<
   { what: What }
 >;
 
-const powerMax = 24;
+const powerMax = 31;
 const scrubBytesMax = 64 * 1024 * 1024;
 /** The ID length of a replicated blob. Fragment IDs are longer. */
 const wholeIdDigits = 32;

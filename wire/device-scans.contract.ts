@@ -178,7 +178,7 @@ export function deviceScanContract(use: () => DeviceService): void {
     const bad = (request: DeviceScanRequest) =>
       refuses(use().survey(request), 'invalid', 'bad-request');
     await bad({ what: 'digests', power: 2, first: 3, count: 2 });
-    await bad({ what: 'digests', power: 25, first: 0, count: 1 });
+    await bad({ what: 'digests', power: 32, first: 0, count: 1 });
     await bad({ what: 'partitions', from: 0, until: 1, limit: 10_001 });
     await bad({ what: 'scrub', bytesMax: 2 ** 40 });
     const of = { table: 't', partition: 'p', hash: 0 };

@@ -54,6 +54,7 @@ export async function newHead(parts: NewHeadParts): Promise<VolumeHead> {
     durability: durability ?? 'local',
     ...(durability === undefined ? {} : { durabilityChosen: true }),
     ...(sealed === true ? { sealed } : {}),
+    ...(request.disks === 'hdd' ? { disks: 'hdd' } : {}),
     ...(qos === undefined ? {} : { qos }),
     ...(encryption === undefined ? {} : { encryption }),
     ...(retentionS === undefined || retentionS === 0 ? {} : { retentionS }),
@@ -118,7 +119,7 @@ export function changedHead(
   change: ChangeVolume,
   { clock, gateway }: { readonly clock: Clock; readonly gateway: string },
 ): VolumeHead {
-  const { sealed, ...changed } = { ...present, ...change };
+  const { sealed, disks, ...changed } = { ...present, ...change };
   const begins = (present.retentionS ?? 0) === 0 && (changed.retentionS ?? 0) > 0;
   // Another holder would continue without timestamps, or with its old durability.
   if (begins || changed.durability !== present.durability) checkNotOpenElsewhere(present, gateway);
@@ -126,6 +127,7 @@ export function changedHead(
     ...changed,
     ...(change.durability === undefined ? {} : { durabilityChosen: true }),
     ...((sealed ?? present.sealed) === true ? { sealed: true } : {}),
+    ...(disks === 'hdd' ? { disks } : {}),
     ...(begins ? { keptSinceUs: clock.latestUs() } : {}),
   };
 }

@@ -66,6 +66,7 @@ export interface CreateVolume {
   /** Permanently read-only, as for an image. Its clones are writable. */
   readonly sealed?: boolean;
   readonly durability?: Durability;
+  readonly disks?: 'ssd' | 'hdd';
   readonly qos?: VolumeQos;
   readonly encryption?: VolumeEncryption;
   /** The period of point-in-time recovery. 0 disables it. */
@@ -198,7 +199,10 @@ export interface OpenPoint {
 }
 
 export type ChangeVolume = Partial<
-  Pick<CreateVolume, 'name' | 'project' | 'qos' | 'retentionS' | 'durability' | 'sealed'> &
+  Pick<
+    CreateVolume,
+    'name' | 'project' | 'qos' | 'retentionS' | 'durability' | 'disks' | 'sealed'
+  > &
     Pick<VolumeInfo, 'mirror'> &
     Pick<VolumeHead, 'keptSinceUs'>
 >;

@@ -9,6 +9,7 @@ import { runnable } from '../hints.ts';
 import {
   backupText,
   capacityText,
+  classLines,
   consumersText,
   fillText,
   isOnOneDisk,
@@ -136,6 +137,7 @@ function renderCapacity(status: CloudStatus, isVerbose: boolean): string[] {
   });
   return [
     ...labelled('capacity', text),
+    ...classLines(status).map((line) => `  ${line}`),
     ...(parts.length > (isVerbose ? 0 : 1) ? [`still fits: ${parts.join('; ')}`] : []),
     ...labelled('filled', fillText(status)),
     ...labelled('used by', consumersText(status)),

@@ -191,6 +191,7 @@ function settingsOf(one: BucketSettings): Bucket {
     requests: one.rates?.requests ?? -1,
     bandwidth: one.rates?.bytes ?? -1,
     erasure: one.erasure_code ?? undefined,
+    disks: one.disks ?? 'auto',
     versioning:
       one.versioning === 'enabled' ? 'on' : one.versioning === 'off' ? 'off' : 'suspended',
     objectLock: one.object_lock,

@@ -39,6 +39,8 @@ export interface EngineTypeSettings {
   readonly retentionS: number;
   /** What a flush waits for. If absent, the gateway chooses. */
   readonly durability?: 'local' | 'replicated';
+  /** The class of disks for new data. */
+  readonly disks: 'ssd' | 'hdd';
 }
 
 export interface EngineVolume {
@@ -186,6 +188,7 @@ export interface VolumeEngine {
     readonly qos?: EngineQos;
     readonly retentionS?: number;
     readonly durability?: 'local' | 'replicated';
+    readonly disks?: 'ssd' | 'hdd';
     readonly encryption?: EngineEncryption;
     readonly sealed?: boolean;
     readonly replace?: EngineReplacement;

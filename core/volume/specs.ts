@@ -43,6 +43,7 @@ export function engineQos(qos: QosRow | undefined): EngineQos {
 /** The point-in-time retention of a type's volumes: `3600`, `90m`, `12h` or `7d`. */
 export const retentionSpec = 'pileus:retention';
 export const durabilitySpec = 'pileus:durability';
+const disksSpec = 'pileus:disks';
 /** The region that a replicated type's volumes are mirrored to; by default the first other one. */
 export const regionSpec = 'pileus:replication_region';
 
@@ -66,8 +67,11 @@ function badSpec(name: string, value: string): string | undefined {
     return `${retentionSpec} must be a time of at most 366 days such as 90m, 12h or 7d.`;
   if (name === durabilitySpec && !isDurability(value))
     return `${durabilitySpec} must be local or replicated.`;
-  if (name.startsWith('pileus:') && ![retentionSpec, durabilitySpec, regionSpec].includes(name))
-    return `Unknown extra spec ${name}. Use ${retentionSpec}, ${durabilitySpec} or ${regionSpec}.`;
+  if (name === disksSpec && value !== 'ssd' && value !== 'hdd')
+    return `${disksSpec} must be ssd or hdd.`;
+  const known = [retentionSpec, durabilitySpec, disksSpec, regionSpec];
+  if (name.startsWith('pileus:') && !known.includes(name))
+    return `Unknown extra spec ${name}. Use ${retentionSpec}, ${durabilitySpec}, ${disksSpec} or ${regionSpec}.`;
   return undefined;
 }
 
@@ -84,6 +88,7 @@ export function engineTypeSettings(specsJson: string): Omit<EngineTypeSettings, 
   const durability = specs[durabilitySpec] ?? '';
   return {
     retentionS: retentionOf(specs[retentionSpec] ?? '0') ?? 0,
+    disks: specs[disksSpec] === 'hdd' ? 'hdd' : 'ssd',
     ...(isDurability(durability) ? { durability } : {}),
   };
 }

@@ -37,6 +37,7 @@ export interface Device {
   readonly node: string;
   readonly zone: number;
   readonly weight: number;
+  readonly class?: string;
   readonly state: string;
   readonly usedBytes: number;
   readonly freeBytes: number;
@@ -93,7 +94,17 @@ export interface Health {
       readonly rawGrowthBytesPerDay: number | null;
       readonly fullInSeconds: number | null;
       readonly warning: string | null;
+      readonly classes?: readonly {
+        readonly name: string;
+        readonly fullInSeconds: number | null;
+      }[];
     };
+    /** Absent if all disks are of one class. */
+    readonly classes?: readonly {
+      readonly name: string;
+      readonly rawUsedBytes: number;
+      readonly rawFreeBytes: number;
+    }[];
     readonly policies?: readonly {
       readonly code: string | null;
       readonly freeBytes: number;

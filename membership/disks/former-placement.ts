@@ -5,6 +5,7 @@
  */
 import { Failure, ifThere, isFailure, replaceWhole } from '#common';
 import { FormerHashes, KeyHasher } from '#quorum';
+import { bulkHashOf } from '#ring';
 import type { BlobKey, DeviceService, PartitionName } from '#wire';
 import type { ClusterMap } from '../cluster-map.ts';
 import { formerHashesPath } from '../folder/data-disk-markers.ts';
@@ -56,7 +57,8 @@ export async function findFormerPlacement(
     for await (const { id, hash } of blobsOf(device)) {
       // The fragments of a blob are placed by its stem.
       const stem = id.slice(0, 32);
-      if (hasher.ofBlob(stem) !== hash) former.add(hasher.digestOfBlob(stem), hash);
+      const own = hasher.ofBlob(stem);
+      if (own !== hash && bulkHashOf(own) !== hash) former.add(hasher.digestOfBlob(stem), hash);
     }
   });
   if (exposureOf(map.ring).withSeveralOn(unread) > 0) {

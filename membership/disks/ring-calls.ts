@@ -2,7 +2,7 @@
 import { Failure } from '#common';
 import type { Code } from '#quorum';
 import type { Replicator } from '#replicator';
-import { encodeRingFile, Ring } from '#ring';
+import { encodeRingFile, type Growth, Ring } from '#ring';
 import type { DeviceService } from '#wire';
 import type { MembershipArguments, MembershipHandlers } from '../call-table.ts';
 import type { RingChangeRequest } from '../call-types.ts';
@@ -12,6 +12,7 @@ import { deviceName } from '../folder/device-name.ts';
 import { linkDevice } from '../folder/link-device.ts';
 import { type Membership, nodeName } from '../membership.ts';
 import { removedDevices } from '../removed-devices.ts';
+import { knowsClasses, surveyClasses } from '../ring/class-survey.ts';
 import {
   bucketCodes,
   type CodeSources,
@@ -142,7 +143,7 @@ async function planned(parts: RingCallsParts, request: RingChangeRequest) {
   const hardware = {
     majorityOn: majorityMachineOf(membership.map),
     driveOf: drivesOf(disks),
-    growth: await findGrowth(parts, ofBuckets),
+    growth: await growthFor(parts, { request, disks, ofBuckets }),
   };
   const whole = completed(membership, { goal, disks }, request);
   const sites = { nodes: membership.map.nodes, disks };
@@ -177,6 +178,29 @@ async function planned(parts: RingCallsParts, request: RingChangeRequest) {
       throw new Failure('conflict', 'ring-too-small', message);
     },
   };
+}
+
+/** A change of single devices does not begin to use classes in a ring of an earlier release. */
+async function growthFor(
+  parts: RingCallsParts,
+  {
+    request,
+    disks,
+    ofBuckets,
+  }: { request: RingChangeRequest; disks: DeviceDisks; ofBuckets: Code[] },
+): Promise<Growth | undefined> {
+  const growth = await findGrowth(parts, ofBuckets);
+  const { ring } = parts.membership.map;
+  const isCorrected = Object.keys(request.classes ?? {}).length > 0;
+  if (growth === undefined && isCorrected) {
+    const message =
+      'Classes of disks need release 0.7 on every machine. Upgrade them, and bring back those that are down';
+    throw new Failure('conflict', 'other-version', message);
+  }
+  if (growth === undefined || !(isCorrected || isPlain(request) || knowsClasses(ring)))
+    return growth;
+  const { replicator } = parts;
+  return { ...growth, classes: await surveyClasses({ ring, disks, replicator, isCorrected }) };
 }
 
 /**

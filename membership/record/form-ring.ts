@@ -97,7 +97,7 @@ function weighted(
       }
       const keepsWeight = known !== undefined && (hasStorageNodes || known.weight === 0);
       const weight = keepsWeight ? known.weight : Number((sizeBytes * perByte).toPrecision(4));
-      devices.set(id, { id, device: deviceName(id), meta: known?.meta ?? '', weight, ...location });
+      devices.set(id, { meta: '', ...known, id, device: deviceName(id), weight, ...location });
     }
   }
   return [...devices.values()];

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { systemRandom } from '#common';
 import { parseCodingPolicies } from '#objects';
-import { decodeRingFile, type Ring } from '#ring';
+import { decodeRingFile, halvesOf, type Ring } from '#ring';
 import { dataFolder } from '../folder/data-folder.ts';
 import { machinesAt, prepareCluster } from '../nodes/prepare.ts';
 import { ensureMap } from './first-map.ts';
@@ -36,4 +36,24 @@ test.each([
     return [...Map.groupBy(ids, (id) => id).values()].map(({ length }) => length);
   });
   expect(counts).toEqual([Array.from({ length: 8 }, () => 48)]);
+});
+
+test('a first start with three disks of each class keeps them apart', async () => {
+  const root = fs.mkdtempSync(join(tmpdir(), 'first-map-'));
+  onTestFinished(() => fs.rmSync(root, { recursive: true }));
+  const diskOf = (id: number) => ({
+    ...{ machine: 'here', usedBytes: 0, freeBytes: 2 ** 30 },
+    disk: { drives: [{ path: `/dev/sd${'abcdef'[id]}`, rotational: id >= 3 }] },
+  });
+  const cloud = { devices: 6, replicas: 3, partPower: 6 };
+  const { ring } = await ensureMap(
+    dataFolder(root),
+    'some-cluster',
+    { cloud, proxy: { erasurePolicies: parseCodingPolicies('cold=2+1') } },
+    { examineDisks: async (ids) => new Map(ids.map((id) => [id, diskOf(id)])) },
+  );
+  const { ssd, hdd } = halvesOf(ring);
+  const idsIn = (rows: readonly Uint16Array[] = []) => new Set(rows.flatMap((row) => [...row]));
+  const [fast, slow] = [new Set([0, 1, 2]), new Set([3, 4, 5])];
+  expect([ssd.rows, hdd.rows, ring.tables[0]?.rows].map(idsIn)).toEqual([fast, slow, slow]);
 });

@@ -1,11 +1,18 @@
 /** The cluster map of a first start on one machine. */
 import { sumOf } from '#common';
 import type { ObjectSettings } from '#objects';
-import { decodeRingFile, parseRingSpec, type Ring } from '#ring';
+import {
+  decodeRingFile,
+  dispersedClasses,
+  parseRingSpec,
+  type Ring,
+  withDetectedClasses,
+} from '#ring';
 import { type ClusterMap, loadMap, saveMap } from '../cluster-map.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
 import { deviceName } from '../folder/device-name.ts';
 import { compressingRelease } from '../map-release.ts';
+import { surveyEmpty } from './class-survey.ts';
 import { withPolicyTables } from './first-table.ts';
 import { type DeviceDisks, drivesOf, sizesOf } from './hardware.ts';
 import { roundWeight } from './new-devices.ts';
@@ -52,7 +59,12 @@ async function firstRing(
     overload: 0,
     devices,
   });
-  const ring = buildForHardware(spec, undefined, { driveOf: drivesOf(disks) });
+  const [classes, driveOf] = [surveyEmpty(disks), drivesOf(disks)];
+  const known = { ...spec, devices: withDetectedClasses(spec.devices, classes) };
+  const mixed = buildForHardware(known, undefined, { driveOf });
+  const ring = dispersedClasses({ ...known, width: replicas, driveOf }).includes('ssd')
+    ? buildForHardware(known, mixed, { driveOf, growth: { widths: [], classes } })
+    : mixed;
   return withPolicyTables(ring, settings.proxy.erasurePolicies);
 }
 

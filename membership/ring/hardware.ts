@@ -2,9 +2,9 @@
  * Which devices fail together because they are on one drive, and how large each one is. Placement,
  * weights, warnings and forecasts take both from here.
  */
-import { isFailure, sumOf, unlessLate } from '#common';
-import { machineOf, type RingDevice } from '#ring';
-import type { DiskStatus } from '#wire';
+import { type Clock, isFailure, sumOf, unlessLate } from '#common';
+import { machineOf, type RingDevice, type RingView } from '#ring';
+import type { DeviceService, DiskStatus } from '#wire';
 import type { Membership } from '../membership.ts';
 
 export interface DeviceDisk {
@@ -27,15 +27,28 @@ export type DriveOf = (id: number) => number;
 const answerMsMax = 5_000;
 
 /** Omits the devices that do not answer, have failed or were stopped. */
-export async function surveyDisks({
-  view,
-  devices,
-  clock,
-}: Pick<Membership, 'view' | 'devices' | 'clock'>): Promise<DeviceDisks> {
+export const surveyDisks = (membership: Pick<Membership, 'view' | 'devices' | 'clock'>) =>
+  surveyEach(membership.view, membership.clock, (id) => unlessSilent(membership.devices.get(id)));
+
+/** Includes the devices that only `planned` has. Their connection may still be opening. */
+export const surveyPlanned = (membership: Membership, planned: Pick<RingView, 'devices'>) =>
+  surveyEach(planned, membership.clock, (id) =>
+    membership.devices.has(id)
+      ? unlessSilent(membership.devices.get(id))
+      : membership.findDevice(id),
+  );
+
+const unlessSilent = (service: DeviceService | undefined) =>
+  service?.contact?.isResponsive === false ? undefined : service;
+
+async function surveyEach(
+  view: Pick<RingView, 'devices'>,
+  clock: Clock,
+  serviceOf: (id: number) => DeviceService | undefined,
+): Promise<DeviceDisks> {
   const examine = async (device: RingDevice | undefined) => {
-    const service = device && devices.get(device.id);
-    if (device === undefined || service === undefined || service.contact?.isResponsive === false)
-      return [];
+    const service = device && serviceOf(device.id);
+    if (device === undefined || service === undefined) return [];
     try {
       const status = await unlessLate(clock, answerMsMax, service.status());
       if (status === undefined || ['failed', 'closed'].includes(status.state)) return [];

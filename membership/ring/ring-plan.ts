@@ -5,9 +5,13 @@ import type { Replicator } from '#replicator';
 import {
   alignedWith,
   buildClusterRing,
+  classOf,
   countWaves,
+  type DiskClass,
+  diskClasses,
   type Growth,
   growRing,
+  halvesOf,
   type Moves,
   machineOf,
   measureRing,
@@ -68,13 +72,17 @@ export function targetOf(
   reached = ring,
 ): Ring {
   const present = ring.devices.filter((device) => device !== undefined);
-  for (const name of [...Object.keys(request.weights), ...request.remove])
+  for (const name of [
+    ...Object.keys({ ...request.weights, ...request.classes }),
+    ...request.remove,
+  ])
     if (!present.some(({ device }) => device === name)) {
       const message = `The ring has no device ${name}. List devices with \`pileus status\``;
       throw new Failure('missing', 'no-such-device', message);
     }
   const devices: RingDevice[] = present
     .filter(({ device }) => !request.remove.includes(device))
+    .map((device) => withChosenClass(device, request.classes?.[device.device]))
     .map((device) => {
       const weight = request.weights[device.device];
       if (weight === undefined) return device;
@@ -94,6 +102,11 @@ export function targetOf(
   return buildForHardware(spec, alignedWith(reached, ring), hardware);
 }
 
+function withChosenClass(device: RingDevice, choice: DiskClass | 'auto' | undefined): RingDevice {
+  if (choice === undefined) return device;
+  return { ...device, chosenClass: choice === 'auto' ? undefined : choice };
+}
+
 /** Two replicas share a drive only if there are too few drives, whatever the weights say. */
 export function buildForHardware(spec: RingSpec, old: Ring | undefined, hardware: Hardware): Ring {
   const { majorityOn, driveOf, growth } = hardware;
@@ -101,8 +114,10 @@ export function buildForHardware(spec: RingSpec, old: Ring | undefined, hardware
   const build = (sized: RingSpec, base: Ring | undefined) =>
     devices === undefined
       ? buildClusterRing(sized, base, { majorityOn, driveOf })
-      : rebalanceFully({ ...sized, devices, overload: Number.POSITIVE_INFINITY }, base);
-  return old === undefined ? build(spec, old) : growRing({ spec, old, growth }, build);
+      : rebalanceFully({ ...sized, overload: Number.POSITIVE_INFINITY }, base);
+  const zoned = { ...spec, devices: devices ?? spec.devices };
+  if (old === undefined) return build(zoned, old);
+  return growRing({ spec: zoned, old, growth, majorityOn, driveOf }, build);
 }
 
 /** The moves of the replicas, and then those of each stored code's width. */
@@ -132,7 +147,8 @@ export async function planRing(parts: PlanParts): Promise<RingPlan> {
     links: new Map(),
   };
   for (const { width, ...table } of tables) {
-    const what = { partitions: [...new Set(table.partitions)], partPower: ring.partPower, width };
+    const { partPower, classes } = ring;
+    const what = { partitions: [...new Set(table.partitions)], partPower, classes, width };
     addMoves(sums, { ...parts, ring }, { ...table, width, sizes: await replicator.measure(what) });
   }
   const shareOf = (one: Ring, id: number) =>
@@ -145,6 +161,7 @@ export async function planRing(parts: PlanParts): Promise<RingPlan> {
     fragments_moved: sumOf(tables.map(({ to }) => to.length)) - moves.to.length,
     partitions_touched: moves.partitionsTouched,
     partitions: ring.partitionCount,
+    classes: classPlanOf(ring, target),
     bytes: sums.bytes,
     lacks:
       disks &&
@@ -188,6 +205,19 @@ export async function planRing(parts: PlanParts): Promise<RingPlan> {
   };
 }
 
+function classPlanOf(ring: Ring, target: Ring): RingPlan['classes'] {
+  const classes = diskClasses.map((name) => ({
+    name,
+    devices: target.devices.flatMap((one) =>
+      one?.weight && classOf(one) === name ? one.device : [],
+    ),
+    used_before: ring.classes?.includes(name) === true,
+    used: target.classes?.includes(name) === true,
+  }));
+  const isOfNote = classes.every(({ devices }) => devices.length > 0) || ring.classes?.length;
+  return isOfNote ? classes : undefined;
+}
+
 interface Sums {
   bytes: number;
   readonly assigned: Map<number, number>;
@@ -207,13 +237,18 @@ function addMoves(
   const add = <K>(map: Map<K, number>, key: K, bytes: number) =>
     map.set(key, (map.get(key) ?? 0) + bytes);
   const { width, sizes } = moves;
-  const exposure = exposureOf(ring);
-  const shares =
-    width === undefined
-      ? exposure.replicaShares()
-      : exposure.fragmentShares({ k: 1, m: width - 1 });
-  const rowBytes = (sumOf([...sizes.values()]) / Math.max(1, sizes.size)) * ring.partitionCount;
-  for (const [id, share] of shares) add(sums.assigned, id, share * rowBytes);
+  const count = 2 ** ring.partPower;
+  // Ordinary and bulk partitions differ in size.
+  for (const [at, name] of diskClasses.entries()) {
+    const exposure = exposureOf(halvesOf(ring)[name]);
+    const shares =
+      width === undefined
+        ? exposure.replicaShares()
+        : exposure.fragmentShares({ k: 1, m: width - 1 });
+    const own = [...sizes].flatMap(([one, bytes]) => (Math.floor(one / count) === at ? bytes : []));
+    const rowBytes = (sumOf(own) / Math.max(1, own.length)) * count;
+    for (const [id, share] of shares) add(sums.assigned, id, share * rowBytes);
+  }
   for (const [at, partition] of moves.partitions.entries()) {
     const bytes = sizes.get(partition) ?? 0;
     const target = moves.to[at] as number;

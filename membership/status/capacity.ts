@@ -1,14 +1,14 @@
 /** Raw and usable capacity, from the devices that respond. Pure. */
 import { sumOf } from '#common';
 import type { Code } from '#quorum';
-import type { Ring } from '#ring';
+import { diskClasses, halvesOf, type Ring } from '#ring';
 import { exposureOf } from '../ring/ring-exposure.ts';
 import type { RingDeviceStatus } from './cloud-status.ts';
-import type { CapacityStatus, PolicyCapacity } from './machine-types.ts';
+import type { CapacityStatus, ClassCapacity, PolicyCapacity } from './machine-types.ts';
 
 export type DeviceUsage = Pick<
   RingDeviceStatus,
-  'name' | 'state' | 'usedBytes' | 'freeBytes' | 'refilled'
+  'name' | 'class' | 'state' | 'usedBytes' | 'freeBytes' | 'refilled'
 >;
 /** By ring ID, the bytes that a device stores for each byte of data. */
 type Shares = ReadonlyMap<number, number>;
@@ -52,15 +52,30 @@ export function capacityOf(
   };
   const shares = exposureOf(ring).replicaShares();
   const named = new Map(codes.map((code) => [`${code.k}+${code.m}`, code]));
+  const ofHalf = (name: 'ssd' | 'hdd') =>
+    policyOf(null, exposureOf(halvesOf(ring)[name]).replicaShares(), 1);
   const policies = [
-    policyOf(null, shares, 1),
+    ring.classes?.length ? withOverflow(ring, ofHalf('ssd'), ofHalf('hdd')) : ofHalf('ssd'),
     ...[...named].map(([name, code]) =>
       policyOf(name, exposureOf(ring).fragmentShares(code), 1 / code.k),
     ),
   ];
   const complete = living.filter(({ id, refilled }) => shares.has(id) && refilled === undefined);
   const copies = sumOf(complete.map(({ id }) => shares.get(id) ?? 0));
+  const classes = diskClasses.map((name): ClassCapacity => {
+    const isOwn = (one: (typeof living)[number]) =>
+      one.class === name && ring.devices[one.id]?.weight;
+    const own = living.filter(isOwn);
+    return {
+      name,
+      devices: own.map((one) => one.name),
+      isUsed: ring.classes?.includes(name) === true,
+      rawUsedBytes: sumOf(own.map(({ usedBytes }) => usedBytes)),
+      rawFreeBytes: sumOf(fileSystems.map((one) => (one.group.some(isOwn) ? one.freeBytes : 0))),
+    };
+  });
   return {
+    ...(classes.every((one) => one.isUsed || one.devices.length > 0) && { classes }),
     rawUsedBytes: sumOf(living.map(({ usedBytes }) => usedBytes)),
     rawFreeBytes: sumOf(fileSystems.map(({ freeBytes }) => freeBytes)),
     usedBytes:
@@ -69,4 +84,11 @@ export function capacityOf(
     policies,
     sharedFileSystems,
   };
+}
+
+/** A full class overflows to the other. Their space adds up unless they share devices. */
+function withOverflow({ classes }: Ring, ssd: PolicyCapacity, hdd: PolicyCapacity): PolicyCapacity {
+  const larger = ssd.freeBytes > hdd.freeBytes ? ssd : hdd;
+  if (classes?.length !== diskClasses.length) return larger;
+  return { ...larger, freeBytes: ssd.freeBytes + hdd.freeBytes };
 }

@@ -58,6 +58,8 @@ export interface RingDeviceStatus {
   readonly zone: number;
   /** A weight of 0 marks a new or drained device. */
   readonly weight: number;
+  /** As the operator chose it, or else as detected. Absent while unknown. */
+  readonly class?: 'ssd' | 'hdd' | undefined;
   readonly state: DeviceState;
   readonly condition: DeviceCondition;
   readonly usedBytes: number;

@@ -2,10 +2,11 @@
 
 import { type Clock, isFailure, messageOf, printable, unlessLate } from '#common';
 import type { Replicator } from '#replicator';
-import { type RingDevice, removedMark } from '#ring';
+import { classOf, type RingDevice, removedMark } from '#ring';
 import type { DeviceService, DeviceStatus, DiskStatus } from '#wire';
 import { type Membership, nodeName } from '../membership.ts';
 import { isRemovedNode } from '../removed-devices.ts';
+import { detectClass } from '../ring/class-survey.ts';
 import { locate } from '../ring/failure-domains.ts';
 import type { DeviceCondition, RingDeviceStatus } from './cloud-status.ts';
 import type { NodeJob } from './peer-work.ts';
@@ -55,6 +56,7 @@ export async function deviceStatuses(
     const isRemoved = meta === removedMark || isRemovedNode(membership.nodeOf(id));
     const line: RingDeviceStatus = {
       ...location,
+      class: device.chosenClass ?? (observed.disk && detectClass(observed.disk)) ?? classOf(device),
       ...observed,
       ...(isRemoved && { removed: true }),
       condition: conditionOf(observed),

@@ -4,9 +4,12 @@ import { sumOf } from '#common';
 import { renderBytes } from '#common/amounts';
 import type { Code } from '#quorum';
 import {
+  alignedWith,
   buildClusterRing,
+  diskClasses,
   type Growth,
   growRing,
+  halvesOf,
   machineOf,
   type Ring,
   type RingDevice,
@@ -40,7 +43,7 @@ export function reweigh({ ring, goal, growth }: ChangingRings, weights: Weights)
   const { partPower, replicaCount: replicas } = goal;
   const devices = devicesOf(goal, weights);
   const spec = { partPower, replicas, overload, minPartHours: 0, seed: 0, devices };
-  return growRing({ spec, old: ring, growth }, buildClusterRing);
+  return growRing({ spec, old: alignedWith(ring, goal), growth }, buildClusterRing);
 }
 
 /** With fewer than three machines left, the next join would move the data again. */
@@ -84,8 +87,13 @@ export function findSpaceObstacle(change: RingChangeCase): string | undefined {
     ([, { usedBytes, freeBytes }]) => usedBytes + freeBytes > 0,
   );
   // The data may all be replicated, or all be of one code.
-  const estimates = [undefined, ...codes].map((code) => {
-    const [before, after] = [sharesOf(ring, code), sharesOf(target, code)];
+  const tables = [
+    ...diskClasses.map((name) => [ring, target].map((one) => sharesOf(halvesOf(one)[name]))),
+    ...codes.map((code) => [ring, target].map((one) => sharesOf(one, code))),
+  ];
+  // New bulk partitions are empty.
+  if (ring.classes === undefined) tables.splice(1, 1);
+  const estimates = tables.map(([before = new Map(), after = new Map()]) => {
     const holders = living.filter(([id]) => before.has(id));
     const totalBytes =
       sumOf(holders.map(([, { usedBytes }]) => usedBytes)) /
@@ -105,5 +113,5 @@ export function findSpaceObstacle(change: RingChangeCase): string | undefined {
   return undefined;
 }
 
-const sharesOf = (ring: Ring, code: Code | undefined) =>
+const sharesOf = (ring: Ring, code?: Code) =>
   code === undefined ? exposureOf(ring).replicaShares() : exposureOf(ring).fragmentShares(code);

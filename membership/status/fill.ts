@@ -59,8 +59,22 @@ export function fillOf(cloud: Cloud, options: FillOptions): FillStatus | undefin
     rawGrowthBytesPerDay: growth === undefined ? null : Math.round(growth * cloud.replicas * dayS),
     fullInSeconds,
     fullAt,
+    ...classForecasts(cloud, options),
     warning: warning === undefined ? null : printable(warning),
   };
+}
+
+/** The history has only the growth of all disks together. */
+function classForecasts({ capacity, replicas }: Cloud, options: FillOptions) {
+  const used = capacity.classes?.filter(({ isUsed }) => isUsed) ?? [];
+  const { nowMs, growthBytesPerSecond: growth = 0 } = options;
+  const classes = used.map(({ name, rawUsedBytes, rawFreeBytes }) => {
+    const seconds = rawFreeBytes / ((growth * replicas * rawUsedBytes) / capacity.rawUsedBytes);
+    if (!(growth > 0 && seconds <= horizonS)) return { name, fullInSeconds: null, fullAt: null };
+    const fullInSeconds = Math.ceil(seconds);
+    return { name, fullInSeconds, fullAt: new Date(nowMs + fullInSeconds * 1000).toISOString() };
+  });
+  return classes.length > 0 && { classes };
 }
 
 function fileSystemsOf({ devices, capacity }: Cloud, reserveBytes: number): FileSystem[] {
@@ -108,7 +122,14 @@ function nearlyFullWarning(cloud: Cloud, fullestFirst: readonly FileSystem[]): s
       ? ''
       : `, and ${others.length} more ${others.length === 1 ? 'is' : 'are'} at least ${warningPercent} % full`;
   const state = `is ${disk.percent} % full, with ${renderBytes(disk.freeBytes)} left${more}`;
-  return `${titleOf(cloud, disk)} ${state}. Uploads fail when disks are full. ${remedyOf(cloud, disk)}`;
+  const other = cloud.capacity.classes?.find(({ name }) => name !== disk.devices[0]?.class);
+  const hasRoom = ({ devices, percent }: FileSystem) =>
+    devices[0]?.class === other?.name && percent < warningPercent;
+  const effect =
+    cloud.capacity.classes?.some(({ isUsed }) => isUsed) && fullestFirst.some(hasRoom)
+      ? `New data goes to the ${other?.name === 'hdd' ? 'hard disks' : 'SSDs'} when it is full`
+      : 'Uploads fail when disks are full';
+  return `${titleOf(cloud, disk)} ${state}. ${effect}. ${remedyOf(cloud, disk)}`;
 }
 
 function crowdedWarning(cloud: Cloud, disks: readonly FileSystem[]): string | undefined {

@@ -131,12 +131,27 @@ export interface FillStatus {
   /** Until the first disk is full. Null if the growth is unknown, or would take over five years. */
   readonly fullInSeconds: number | null;
   readonly fullAt: string | null;
+  /** When each class that is used will be full, if it keeps its share of the growth. */
+  readonly classes?: readonly (Pick<ClassCapacity, 'name'> &
+    Pick<FillStatus, 'fullInSeconds' | 'fullAt'>)[];
   /** With its remedy. It does not affect health. */
   readonly warning: string | null;
 }
 
+/** The devices of one class that take data. */
+export interface ClassCapacity {
+  readonly name: 'ssd' | 'hdd';
+  readonly devices: readonly string[];
+  /** Otherwise the data that is meant for it is spread over all disks. */
+  readonly isUsed: boolean;
+  readonly rawUsedBytes: number;
+  readonly rawFreeBytes: number;
+}
+
 /** Failed devices are not counted. */
 export interface CapacityStatus {
+  /** Absent if all disks are of one class. */
+  readonly classes?: readonly ClassCapacity[] | undefined;
   readonly rawUsedBytes: number;
   readonly rawFreeBytes: number;
   /** Stored data, counting one replica. */

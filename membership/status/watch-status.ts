@@ -16,6 +16,7 @@ import { isNewDevice } from '../ring/new-devices.ts';
 import { exposureOf } from '../ring/ring-exposure.ts';
 import { commit, version } from '../version.ts';
 import { capacityOf } from './capacity.ts';
+import { classNotes } from './class-notes.ts';
 import type {
   CloudStatus,
   ProcessStatus,
@@ -332,7 +333,8 @@ function placementNotes(parts: StatusParts, lines: RingState['devices']): string
     ];
   const canBalance = mayGrow && state !== 'paused' && state !== 'undoing';
   const codes = canBalance ? parts.replicator.status().fragments.codes : [];
-  return [...sharedDriveNotes(map, lines), ...unbalancedCodeNotes(map.ring, codes)];
+  const ofClasses = canBalance ? classNotes(map.ring, lines) : [];
+  return [...sharedDriveNotes(map, lines), ...ofClasses, ...unbalancedCodeNotes(map.ring, codes)];
 }
 
 function nameOf({ membership }: StatusParts, device: number): string {

@@ -41,6 +41,7 @@ import type { QuotaClaim } from '../quotas/quota-service.ts';
 import type { BodyBlob } from '../rows/object-row.ts';
 import { held } from '../rows/object-value.ts';
 import type { ObjectSettings } from '../settings.ts';
+import { type BlobLayout, disksForLength } from './blob-layout.ts';
 import { codeForLength } from './coding-policies.ts';
 import type { SpareBodyMemory } from './spare-body-memory.ts';
 
@@ -54,15 +55,13 @@ export interface StoredBody {
   readonly inline: Buffer;
 }
 
-export interface BodyRequest {
+export interface BodyRequest extends BlobLayout {
   /** Spare memory is charged to the container's account. */
   readonly container: { readonly account: string };
   readonly body: Buffer | BodySource;
   readonly length?: number | undefined;
   readonly expectedMd5?: string | undefined;
   readonly quota?: QuotaClaim | undefined;
-  /** The erasure code. Small bodies are replicated instead. */
-  readonly code?: Code | undefined;
   readonly compresses?: boolean;
 }
 
@@ -180,6 +179,7 @@ class BodyWriter {
   private readonly length: number | undefined;
   private readonly code: Code | undefined;
   private readonly compresses: boolean;
+  private readonly disks: BlobLayout['disks'];
   private readonly quota: QuotaClaim | undefined;
   private readonly spareMemory: SpareBodyMemory;
   private readonly memory: MemoryBudget | undefined;
@@ -211,7 +211,7 @@ class BodyWriter {
       memory,
     }: Pick<BodyParts, 'blobs' | 'spareBodyMemory'> & { readonly memory: MemoryBudget | undefined },
     settings: BodySettings,
-    { container, length, code, body, quota, compresses = false }: BodyRequest,
+    { container, length, code, disks, body, quota, compresses = false }: BodyRequest,
   ) {
     this.blobs = blobs;
     this.settings = settings;
@@ -222,6 +222,7 @@ class BodyWriter {
     this.length = length;
     this.code = code;
     this.compresses = compresses;
+    this.disks = disks;
     this.quota = quota;
     if (!Buffer.isBuffer(body)) this.knownMd5 = body.md5?.bind(body);
   }
@@ -323,7 +324,8 @@ class BodyWriter {
   private async finishWhole(): Promise<StoredBody> {
     const { pending, size } = this;
     const code = codeForLength(this.code, size);
-    const isInline = size <= this.settings.inlineBytesMax && code === undefined;
+    const fitsRow = size <= this.settings.inlineBytesMax && code === undefined;
+    const isInline = fitsRow && this.blobs.classes?.admitsToRow(size) !== false;
     if (size === 0 || isInline) return await this.finishInline();
     this.pending = [];
     // A multi-lane MD5 is not needed until the body is stored.
@@ -331,7 +333,7 @@ class BodyWriter {
     const onReleased = (how: ChunkRelease) => {
       if (how === 'free') this.release(pending);
     };
-    const options = { onReleased, code };
+    const options = { onReleased, code, disks: disksForLength(this.disks, size) };
     const storing = this.compresses
       ? putCompressed(this.blobs, pending, options)
       : this.blobs.put(pending, options);
@@ -404,7 +406,8 @@ class BodyWriter {
     const left = this.length === undefined ? atLeast : this.length - this.closedBytes;
     const lengthHint = Math.min(this.settings.blobBytesMax, Math.max(left, atLeast));
     const code = codeForLength(this.code, lengthHint);
-    const options = { code, ...(this.length === undefined ? {} : { lengthHint }) };
+    const disks = disksForLength(this.disks, this.length === undefined ? Infinity : lengthHint);
+    const options = { code, disks, ...(this.length === undefined ? {} : { lengthHint }) };
     if (this.compresses && isWorthCompressing(first)) return new FrameWriter(this.blobs, options);
     return await this.blobs.open(options);
   }

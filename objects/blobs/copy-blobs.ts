@@ -7,8 +7,8 @@ import { encryptionField, type WriteKey } from '../encryption/object-encryption.
 import { originField } from '../import/origin.ts';
 import type { BlobOrigin, PutObject } from '../object-service.ts';
 import { regionsOf } from '../regions/bucket-regions.ts';
+import { hasLayout, layoutFor } from './blob-layout.ts';
 import { checkBody, noBody, type StoredBody, uploadDeadline } from './body-writer.ts';
-import { hasCode } from './coding-policies.ts';
 
 export interface SharedCopy {
   readonly origin: BlobOrigin;
@@ -28,9 +28,10 @@ export async function planSharedCopy(
   if (info.kind !== 'plain' && info.kind !== 'multipart') return undefined;
   // The bucket's home decides such a write, and its row comes back without the claim.
   if (request.conditions !== undefined && regionsOf(container) !== undefined) return undefined;
-  const code = context.coding.codeFor(container.policy, request.system);
+  const layout = layoutFor(context, container, request.system);
   const isWhole = request.length === info.size && info.size <= context.settings.objectBytesMax;
-  if (!isWhole || !origin.blobs.every((blob) => hasCode(blob, code))) return undefined;
+  if (!isWhole || !origin.blobs.every((blob) => hasLayout(context.blobs, blob, layout)))
+    return undefined;
   const encryption =
     request.encryption && (await context.encryption.forCopy(info.system, request.encryption));
   if (encryption === undefined && (request.encryption || encryptionField in info.system))

@@ -1,6 +1,7 @@
 /** Stores the body of a source's object and checks it against its ETag. Nothing is visible yet. */
 import { createHash } from 'node:crypto';
 import { jobStep } from '#common';
+import { chosenDisks } from '../blobs/blob-layout.ts';
 import { storeBody } from '../blobs/body-writer.ts';
 import { mayCompress } from '../compression/may-compress.ts';
 import { encryptBody } from '../encryption/body-cipher.ts';
@@ -54,7 +55,8 @@ export async function download(
   const limits = { ...context.settings, objectBytesMax: Number.MAX_SAFE_INTEGER };
   const isEncrypted = key !== undefined || encryptionField in (stored ?? {});
   const compresses = !isEncrypted && mayCompress(context, { container, name: object.info.name });
-  const request = { container, body, length: size, code, compresses };
+  const disks = chosenDisks(container, system);
+  const request = { container, body, length: size, code, disks, compresses };
   const store = () => storeBody(context, limits, request, discard);
   const step = { job: 'import', bytes: Math.min(2 * size, heldBytesMax) };
   const { md5, blobs, inline } = await (throttle ? jobStep(context.log, step, store) : store());

@@ -1,6 +1,8 @@
-/** Converts buckets to an erasure code: new objects at once, and stored ones in the background. */
+/** Converts buckets to a code or a class of disks: new objects at once, and stored ones later. */
 import { Failure } from '#common';
 import type { Code } from '#quorum';
+import type { DiskClass } from '#ring';
+import { chosenDisks, disksField } from '../blobs/blob-layout.ts';
 import { builtInPolicyOf } from '../blobs/coding-policies.ts';
 import type { Container, ContainerService } from '../containers/container-service.ts';
 import type { ObjectContext } from '../context.ts';
@@ -13,6 +15,10 @@ import { keyOf, type RecodeTask } from './recode-queue.ts';
 export interface ConversionState {
   /** Such as `4+2`. */
   readonly erasure_code: string | null;
+  /** Null if the size of an object decides. */
+  readonly disks: DiskClass | null;
+  /** Otherwise `disks` has no effect. */
+  readonly has_disk_classes: boolean;
   /** The objects and versions that a running conversion has finished. */
   readonly converted_objects: number | null;
   /** Those that it leaves as they are, by the reason. They are shown for a week after its end. */
@@ -40,22 +46,39 @@ export class Conversions {
   }
 
   async start(container: Container, code: Code): Promise<void> {
-    const { coding, changed, recodes } = this.context;
+    const { coding } = this.context;
     const policy = builtInPolicyOf(code);
     coding.check(policy);
     const converted = await this.containers.update(container, (present) => {
+      if (chosenDisks(present) === 'ssd') throw codedOnSsds(container);
       if (regionsOf(present) === undefined) return { policy };
       const message = `Bucket ${container.name} has copies in other regions, so its storage policy cannot change. Transition its objects to a coded storage class instead`;
       throw objectFailure('policy-unavailable', message);
     });
-    changed.note('created', converted);
-    await recodes.addContainer(converted);
+    await this.convert(converted);
+  }
+
+  /** Also with the present choice, which moves what is on the other class. */
+  async setDisks(container: Container, disks: DiskClass | 'auto'): Promise<void> {
+    const { coding, blobs } = this.context;
+    const change = ({ policy, system: { [disksField]: _, ...system } }: Container) => {
+      if (disks === 'ssd' && coding.codeOf(policy) !== undefined) throw codedOnSsds(container);
+      return { system: disks === 'auto' ? system : { ...system, [disksField]: disks } };
+    };
+    const changed = await this.containers.update(container, change, { frees: true });
+    if (blobs.classes?.isInUse === true) await this.convert(changed);
+  }
+
+  private async convert(container: Container): Promise<void> {
+    this.context.changed.note('created', container);
+    await this.context.recodes.addContainer(container);
     this.work.wake();
   }
 
   async show(container: Container): Promise<ConversionState> {
     const code = this.context.coding.codeOf(container.policy);
-    const task = code && (await this.context.recodes.find(keyOf(container)));
+    const hasClasses = this.context.blobs.classes?.isInUse === true;
+    const task = code || hasClasses ? await this.context.recodes.find(keyOf(container)) : undefined;
     const left = task && {
       shared: task.shared,
       too_large: task.tooLarge,
@@ -63,6 +86,8 @@ export class Conversions {
     };
     return {
       erasure_code: code ? `${code.k}+${code.m}` : null,
+      disks: chosenDisks(container) ?? null,
+      has_disk_classes: hasClasses,
       converted_objects: task?.endedUs === 0 ? task.visited - task.tooLarge : null,
       unconverted: left ?? null,
     };
@@ -80,4 +105,9 @@ export class Conversions {
     await recodes.advance({ key }, task, undefined);
     await this.work.interrupt(key);
   }
+}
+
+function codedOnSsds({ name }: Container): Failure {
+  const message = `Bucket ${name} cannot have both an erasure code and --disks ssd, because fragments are stored on hard disks. Use replicas, or --disks auto`;
+  return objectFailure('policy-unavailable', message);
 }

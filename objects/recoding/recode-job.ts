@@ -9,7 +9,7 @@ import { objectTable, versionTable } from '../rows/tables.ts';
 import { toVersionRow } from '../versions/version-rows.ts';
 import type { Turn } from '../walker/bucket-walker.ts';
 import { noHeadroom } from '../walker/headroom.ts';
-import { findMissingCode, recodeObject } from './recode-object.ts';
+import { findMissingLayout, recodeObject } from './recode-object.ts';
 import { newPass, type RecodeTask } from './recode-queue.ts';
 
 const pageRowsMax = 1_000;
@@ -42,7 +42,7 @@ async function visitPage(context: ObjectContext, turn: Turn, task: RecodeTask) {
   const page = await tables.list({ ...range, limit: pageRowsMax, skippedMax: 16 * pageRowsMax });
   for (const stored of page.entries.flatMap(({ row }) => row ?? [])) {
     const row = toVersionRow(stored);
-    if (findMissingCode(context, container, row) !== undefined) {
+    if (findMissingLayout(context, container, row) !== undefined) {
       const version = { object: row.info.name, versionId: row.info.versionId ?? 'null' };
       const outcome = await recode(context, turn, version);
       if (outcome === 'rewritten') next.rewrittenUs = clock.latestUs();
@@ -88,7 +88,7 @@ async function recode(
     if (!['missing', 'corrupt', 'invalid'].includes(error.kind)) throw error;
     // `verify` reports it if it is damaged.
     const facts = { account: container.account, container: container.name, object };
-    context.log.warn({ ...facts, reason: messageOf(error) }, 'an object was not erasure-coded');
+    context.log.warn({ ...facts, reason: messageOf(error) }, 'an object was not converted');
     return 'unreadable';
   }
 }

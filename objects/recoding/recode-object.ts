@@ -1,6 +1,7 @@
-/** Rewrites one version with the erasure code that a new object would get. */
+/** Rewrites one version with the erasure code and on the disks that a new object would get. */
 import { Failure } from '#common';
-import { type Code, codeOfId } from '#quorum';
+import { type BlobRef, type Code, codeOfId } from '#quorum';
+import { type BlobLayout, chosenDisks, disksForLength, isOnDisks } from '../blobs/blob-layout.ts';
 import { BlobShares, claimOf } from '../blobs/blob-shares.ts';
 import { hasCode } from '../blobs/coding-policies.ts';
 import type { Container } from '../containers/container-service.ts';
@@ -12,9 +13,10 @@ import type { ObjectInfo, ObjectRef } from '../object-service.ts';
 import type { ObjectRow } from '../rows/object-row.ts';
 import { objectRef } from '../rows/tables.ts';
 import { updateObject } from '../update-object.ts';
+import { noHeadroom } from '../walker/headroom.ts';
 
 /** The code that the row's blobs lack. Coded blobs never return to replicas. */
-export function findMissingCode(
+function findMissingCode(
   { coding }: ObjectContext,
   container: Container,
   { info, blobs }: Pick<ObjectRow, 'info' | 'blobs'>,
@@ -22,6 +24,19 @@ export function findMissingCode(
   if (blobs.length === 0 || isInternal(container)) return undefined;
   const code = coding.findCodeFor(container.policy, info.system);
   return code && !blobs.every((blob) => hasCode(blob, code)) ? code : undefined;
+}
+
+/** What the row's blobs should have instead, if anything. */
+export function findMissingLayout(
+  context: ObjectContext,
+  container: Container,
+  row: Pick<ObjectRow, 'info' | 'blobs'>,
+): BlobLayout | undefined {
+  const disks = chosenDisks(container, row.info.system);
+  const code = findMissingCode(context, container, row);
+  if (code !== undefined) return { code, disks };
+  if (isInternal(container) || row.blobs.some(({ id }) => codeOfId(id))) return undefined;
+  return row.blobs.every((blob) => isOnDisks(context.blobs, blob, disks)) ? undefined : { disks };
 }
 
 /** For a row that has just been written, perhaps by an upload that began before a conversion. */
@@ -47,22 +62,28 @@ export async function recodeObject(
   versionId: string,
 ): Promise<'rewritten' | 'shared' | 'unneeded'> {
   const row = await findRow(context, ref, versionId);
-  const code = findMissingCode(context, ref.container, row);
-  if (code === undefined) return 'unneeded';
+  const layout = findMissingLayout(context, ref.container, row);
+  if (layout === undefined) return 'unneeded';
   const holder = { ...objectRef(ref.container, ref.name), claim: claimOf(row) };
   if (await new BlobShares(context.tables).mayHaveOthers(row.blobs, holder)) return 'shared';
-  const probe = await context.blobs.open({ code });
+  const { code, disks } = layout;
+  const isDone = (blob: BlobRef) =>
+    code ? hasCode(blob, code) : isOnDisks(context.blobs, blob, disks);
+  const refusal = () =>
+    code ? tooFewDevices(code) : noHeadroom('A copy on the other class does not fit');
+  const length = Math.max(...row.blobs.map((blob) => blob.length));
+  const probe = await context.blobs.open({ code, disks: disksForLength(disks, length) });
   await probe.abort();
-  if (codeOfId(probe.id) === undefined) throw tooFewDevices(code);
-  let isCoded = true;
-  await replaceBlobs(context, { ref, row, code }, async (blobs) => {
-    isCoded = blobs.to.every((blob) => hasCode(blob, code));
+  if (code ? codeOfId(probe.id) === undefined : !isDone({ id: probe.id, length })) throw refusal();
+  let isRefused = false;
+  await replaceBlobs(context, { ref, row, layout }, async (blobs) => {
+    isRefused = !blobs.to.every(isDone);
     // A refusal, so that the copies are discarded at once.
-    if (!isCoded) throw objectFailure('condition-failed', tooFewDevices(code).message);
+    if (isRefused) throw objectFailure('condition-failed', refusal().message);
     const options = { versionId, keepModified: true, frees: true, blobs };
     await updateObject(context, ref, (present: ObjectInfo) => present, options);
   }).catch((error: unknown) => {
-    throw isCoded ? error : tooFewDevices(code);
+    throw isRefused ? refusal() : error;
   });
   return 'rewritten';
 }

@@ -1,5 +1,6 @@
 /** Version operations for S3 replication: list, record a status, and copy under the same ID. */
 
+import { layoutFor } from '../blobs/blob-layout.ts';
 import { borrowedField } from '../blobs/blob-shares.ts';
 import { checkHandoffsIfNeeded, supersedeCompletions } from '../check-handoffs.ts';
 import type { Container } from '../containers/container-service.ts';
@@ -117,8 +118,8 @@ export class VersionCopies {
       });
     if (copied !== undefined) return await write();
     const release = context.garbage.hold(original.blobs);
-    const code = context.coding.codeFor(target.policy, fields);
-    await rewriteBlobs(context, original.blobs, code, write).finally(release);
+    const layout = layoutFor(context, target, fields);
+    await rewriteBlobs(context, original.blobs, layout, write).finally(release);
   }
 
   private change(

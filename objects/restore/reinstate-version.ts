@@ -4,6 +4,7 @@
  */
 import { Buffer } from 'node:buffer';
 import { sumOf } from '#common';
+import { layoutFor } from '../blobs/blob-layout.ts';
 import { borrowedField } from '../blobs/blob-shares.ts';
 import { originOf, shareBlobs } from '../blobs/share-blobs.ts';
 import { withoutBlockedGrants } from '../containers/public-access.ts';
@@ -54,10 +55,10 @@ export async function reinstateVersion(
     sources: [originOf(context, { container, name }, row)],
     describe,
     otherwise: () => {
-      const code = context.coding.codeFor(container.policy, system);
+      const layout = layoutFor(context, container, system);
       const bytes = sumOf(row.blobs.map(storedLengthOf));
-      return context.headroom.within(bytes, code, () =>
-        rewriteBlobs(context, row.blobs, code, write),
+      return context.headroom.within(bytes, layout, () =>
+        rewriteBlobs(context, row.blobs, layout, write),
       );
     },
   });

@@ -9,6 +9,7 @@
 
 import { afterPrefix, isFailure, randomHex } from '#common';
 import type { RowRef } from '#quorum';
+import { layoutFor } from '../blobs/blob-layout.ts';
 import { storeBody } from '../blobs/body-writer.ts';
 import { mayCompress } from '../compression/may-compress.ts';
 import type { Container } from '../containers/container-service.ts';
@@ -153,13 +154,13 @@ async function putPart(context: ObjectContext, request: PutPart): Promise<Upload
   const discard = (blobs: readonly BodyBlob[]) => context.garbage.add(undefined, blobs);
   // Parts are never inline, because a completion can only refer to blobs.
   const settings = { ...context.settings, inlineBytesMax: -1 };
-  const code = context.coding.codeFor(request.container.policy, upload.fields.system);
+  const { code, disks } = layoutFor(context, request.container, upload.fields.system);
   const body = key === undefined ? request.body : encryptBody(key, request.body);
   const compresses = key === undefined && mayCompress(context, request);
   const stored = await storeBody(
     context,
     settings,
-    { ...request, body, code, compresses },
+    { ...request, body, code, disks, compresses },
     discard,
   );
   let row: PartRow;

@@ -3,10 +3,12 @@
  * so even a rewrite that saves space first takes some.
  */
 import { type Clock, Failure, renderBytes, unlessLate } from '#common';
-import type { Code } from '#quorum';
+import type { DiskClass } from '#ring';
 import type { DeviceService } from '#wire';
+import { type BlobLayout, disksForLength } from '../blobs/blob-layout.ts';
 
-export type Devices = () => readonly Pick<DeviceService, 'status'>[];
+/** Those that take the data of a class: all of them, unless the ring uses it. */
+export type Devices = (disks: DiskClass) => readonly Pick<DeviceService, 'status'>[];
 
 const headroomShare = 1 / 64;
 const headroomBytesMax = 2 ** 30;
@@ -18,7 +20,7 @@ export class Headroom {
   private readonly devices: Devices;
   private readonly clock: Clock;
   /** The space above the headroom, less what was taken since it was measured. */
-  private room = { bytes: 0, untilMs: Number.NEGATIVE_INFINITY };
+  private readonly rooms = new Map<DiskClass, { bytes: number; readonly untilMs: number }>();
   private writingBytes = 0;
 
   constructor(devices: Devices, clock: Clock) {
@@ -27,15 +29,19 @@ export class Headroom {
   }
 
   /** Runs a write of that much data, or fails `no-headroom`. */
-  async within<T>(dataBytes: number, code: Code | undefined, write: () => Promise<T>): Promise<T> {
+  async within<T>(dataBytes: number, layout: BlobLayout, write: () => Promise<T>): Promise<T> {
+    const { code } = layout;
+    const disks = code ? 'hdd' : disksForLength(layout.disks, dataBytes);
     const bytes = Math.ceil(dataBytes * (code ? (code.k + code.m) / code.k : replicas));
-    if (this.clock.monotonicMs() >= this.room.untilMs) {
-      const measured = await this.measure();
+    let room = this.rooms.get(disks);
+    if (room === undefined || this.clock.monotonicMs() >= room.untilMs) {
+      const measured = await this.measure(disks);
       const untilMs = this.clock.monotonicMs() + reuseMs;
-      this.room = { bytes: measured - this.writingBytes, untilMs };
+      room = { bytes: measured - this.writingBytes, untilMs };
+      this.rooms.set(disks, room);
     }
-    if (bytes > this.room.bytes) throw noHeadroom(`A copy of ${renderBytes(bytes)} does not fit`);
-    this.room.bytes -= bytes;
+    if (bytes > room.bytes) throw noHeadroom(`A copy of ${renderBytes(bytes)} does not fit`);
+    for (const one of this.rooms.values()) one.bytes -= bytes;
     this.writingBytes += bytes;
     return await write().finally(() => {
       this.writingBytes -= bytes;
@@ -43,8 +49,10 @@ export class Headroom {
   }
 
   /** Devices may share a file system, so the whole copy must fit on the fullest one. */
-  private async measure(): Promise<number> {
-    const asked = this.devices().map((one) => unlessLate(this.clock, answerMsMax, one.status()));
+  private async measure(disks: DiskClass): Promise<number> {
+    const asked = this.devices(disks).map((one) =>
+      unlessLate(this.clock, answerMsMax, one.status()),
+    );
     const rooms = (await Promise.allSettled(asked)).flatMap((answer) => {
       // A device that is down takes no part of the copy.
       const status = answer.status === 'fulfilled' ? answer.value : undefined;

@@ -186,6 +186,8 @@ export function bucketAdmin(
       await parts.prepareCode?.(code);
       return await conversions.start(await containers.open(account, container), code);
     },
+    setDisks: async (path: BucketPath, disks: 'ssd' | 'hdd' | 'auto') =>
+      await conversions.setDisks(await open(path), disks),
     cancelConversion: async ({ account, container }: BucketPath) =>
       await conversions.cancel(await containers.open(account, container)),
     delete: ({ account, container }: BucketPath) => containers.delete(account, container),

@@ -22,6 +22,7 @@ export interface BucketSettings
   extends Pick<BucketState, 'name' | 'quota' | 'public' | 'versioning' | 'grants'>,
     ReturnType<typeof ownOptionsOf> {
   readonly erasure_code: string | null;
+  readonly disks: 'ssd' | 'hdd' | null;
   readonly rates: Rates | null;
   readonly policy: string | null;
 }
@@ -56,12 +57,13 @@ export function bucketSettings(service: ObjectService, options: AccountsOptions)
           if (!isFailure(error, 'missing')) throw error;
         });
         if (bucket === undefined) return;
+        const { erasure_code, disks } = await conversions.show(bucket);
         buckets.push({
           ...{ name, quota: quotaIn(bucket.metadata), grants: grantsOf(bucket) },
           public: aclAccessOf(bucket) ?? publicLevelOf(blockable(bucket), metadata),
           versioning: versioningOf(bucket),
           ...ownOptionsOf(bucket),
-          erasure_code: (await conversions.show(bucket)).erasure_code,
+          ...{ erasure_code, disks },
           rates: rates.get(name) ?? null,
           policy: await policyOf(bucket),
         });

@@ -19,36 +19,41 @@ import { searchedHandoffs } from '../handoff.ts';
 import { quorumFailure, type ReplicaFailure, thresholdsOf } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
 import { blobMissing } from './blob-key.ts';
+import type { BlobPlaces } from './blob-places.ts';
 import type { BlobRepair } from './blob-repair.ts';
 import { giveAllBack, hedgeFloorMsOf, readPieces } from './read-stream.ts';
 
 export class BlobReader {
   private readonly core: Core;
   private readonly repair: BlobRepair;
+  private readonly places: BlobPlaces;
 
-  constructor(core: Core, repair: BlobRepair) {
+  constructor(core: Core, repair: BlobRepair, places: BlobPlaces) {
+    this.places = places;
     this.core = core;
     this.repair = repair;
   }
 
-  read(key: BlobKey, offset: number, length: number): Promise<Buffer> {
+  read(id: string, offset: number, length: number): Promise<Buffer> {
     checkRange(offset, length, blobReadBytesMax);
     // The buffer of a read that lost the hedge returns to its pool.
-    return this.first(key, (device) => device.readBlob(key, offset, length), { late: giveBack });
+    return this.first(id, (device, key) => device.readBlob(key, offset, length), {
+      late: giveBack,
+    });
   }
 
   /** One read of a stream, which may be longer than a remote device accepts. */
-  readForStream(key: BlobKey, offset: number, length: number): Promise<Buffer[]> {
+  readForStream(id: string, offset: number, length: number): Promise<Buffer[]> {
     checkRange(offset, length, localBlobReadBytesMax);
-    return this.first(key, (device) => readPieces(device, key, offset, length), {
+    return this.first(id, (device, key) => readPieces(device, key, offset, length), {
       late: giveAllBack,
       hedgeFloorMs: hedgeFloorMsOf(this.core, length),
     });
   }
 
-  async find(key: BlobKey): Promise<BlobInfo | undefined> {
+  async find(id: string): Promise<BlobInfo | undefined> {
     try {
-      return await this.first(key, async (device) => {
+      return await this.first(id, async (device, key) => {
         const info = await device.statBlob(key);
         if (info === undefined) throw blobMissing(key);
         return info;
@@ -60,29 +65,34 @@ export class BlobReader {
   }
 
   private async first<T>(
-    key: BlobKey,
-    run: (device: DeviceService) => Promise<T>,
+    id: string,
+    run: (device: DeviceService, key: BlobKey) => Promise<T>,
     options: Pick<HedgedRequest<T>, 'late' | 'hedgeFloorMs'> = {},
   ): Promise<T> {
-    const primaries = this.core.ownersOf(key.hash);
-    const isLacking = (failures: readonly ReplicaFailure[]) =>
-      failures.filter(({ error }) => isFailure(error, 'missing')).length >=
-      absenceQuorum(primaries);
-    const near = await this.hedge(
-      readOrder(primaries, key.hash, 'blob', { prefersLocal: true }),
-      run,
-      {
-        ...options,
-        isConclusive: isLacking,
-      },
-    );
-    const answer = near.answers[0];
-    this.repairLater(key, near.failures, answer !== undefined);
-    if (answer !== undefined) return answer.value;
-    const far = await this.hedge(searchedHandoffs(this.core, key.hash), run, options);
-    const handoffAnswer = far.answers[0];
-    if (handoffAnswer !== undefined) return handoffAnswer.value;
-    throw verdictOf(key, absenceQuorum(primaries), near.failures, far.failures);
+    const asked: { key: BlobKey; lackingMin: number; near: readonly ReplicaFailure[] }[] = [];
+    for (const key of this.places.of(id)) {
+      const primaries = this.core.ownersOf(key.hash);
+      const isConclusive = (failures: readonly ReplicaFailure[]) =>
+        failures.filter(({ error }) => isFailure(error, 'missing')).length >=
+        absenceQuorum(primaries);
+      const order = readOrder(primaries, key.hash, 'blob', { prefersLocal: true });
+      const near = await this.hedge(order, (to) => run(to, key), { ...options, isConclusive });
+      const answer = near.answers[0];
+      this.repairLater(key, near.failures, answer !== undefined);
+      if (answer !== undefined && asked.length > 0) this.places.noteFound(key);
+      if (answer !== undefined) return answer.value;
+      asked.push({ key, lackingMin: absenceQuorum(primaries), near: near.failures });
+    }
+    const verdicts: Failure[] = [];
+    for (const { key, lackingMin, near } of asked) {
+      const handoffs = searchedHandoffs(this.core, key.hash);
+      const far = await this.hedge(handoffs, (to) => run(to, key), options);
+      if (far.answers[0] !== undefined) return far.answers[0].value;
+      verdicts.push(verdictOf(key, lackingMin, near, far.failures));
+    }
+    // A place that did not answer may have a good copy.
+    const doubts = verdicts.filter(({ kind }) => kind !== 'missing');
+    throw doubts.find(({ kind }) => kind !== 'corrupt') ?? doubts[0] ?? blobMissing({ id });
   }
 
   private hedge<T>(

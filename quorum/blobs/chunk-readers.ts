@@ -2,6 +2,7 @@
 import { isFailure } from '#common';
 import type { ChunkRelease } from '../blobs.ts';
 import { afterGrace, type Replica } from '../replica.ts';
+import { afterCalls } from '../replica-streams.ts';
 import type { Deadline } from '../timer-wheel.ts';
 
 export class ChunkReaders {
@@ -52,4 +53,16 @@ export class ChunkReaders {
     this.grace?.cancel();
     onReleased?.(how);
   }
+}
+
+/** For chunks that two writes may read. */
+export function afterTwoReleases(
+  onReleased: (how: ChunkRelease) => void,
+): (how: ChunkRelease) => void {
+  let worst: ChunkRelease = 'free';
+  const released = afterCalls(2, () => onReleased(worst));
+  return (how) => {
+    if (how === 'unknown') worst = how;
+    released();
+  };
 }

@@ -1,6 +1,6 @@
 /** Implements `Blobs` with full replicas. */
 
-import { assert } from '#common';
+import { assert, isFailure } from '#common';
 import { type BlobKey, type BlobWriteOptions, blobReadBytesMax, type Fence } from '#wire';
 import type { BlobOptions, BlobRef, Blobs, ClusterBlobWriter } from '../blobs.ts';
 import type { Core } from '../core.ts';
@@ -9,11 +9,12 @@ import { gather } from '../gather.ts';
 import { deviceSuspended, replaceWithHandoffs, searchedHandoffs } from '../handoff.ts';
 import { Quorum, quorumFailure } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
-import { blobKeyOf, bytesOf, checkBlobBytes, newBlobId } from './blob-key.ts';
+import { bytesOf, checkBlobBytes } from './blob-key.ts';
+import { BlobPlaces } from './blob-places.ts';
 import { BlobReader } from './blob-reader.ts';
 import { BlobRepair } from './blob-repair.ts';
 import { ReplicatedBlobWriter } from './blob-writer.ts';
-import { ChunkReaders } from './chunk-readers.ts';
+import { afterTwoReleases, ChunkReaders } from './chunk-readers.ts';
 import { deleteCopy, deleteFromHandoffs } from './delete-copy.ts';
 import { readStream } from './read-stream.ts';
 import { ReplicatedFencedBlobs } from './replicated-fenced-blobs.ts';
@@ -21,24 +22,42 @@ import { ReplicatedFencedBlobs } from './replicated-fenced-blobs.ts';
 export class ReplicatedBlobs implements Blobs {
   readonly repair: BlobRepair;
   readonly fenced: ReplicatedFencedBlobs;
+  readonly classes: BlobPlaces;
   private readonly core: Core;
   private readonly reader: BlobReader;
   private readonly fences: Fences;
 
   constructor(core: Core) {
     this.core = core;
+    this.classes = new BlobPlaces(core);
     this.repair = new BlobRepair(core);
-    this.reader = new BlobReader(core, this.repair);
+    this.reader = new BlobReader(core, this.repair, this.classes);
     this.fences = new Fences(core);
-    this.fenced = new ReplicatedFencedBlobs(core, this.repair);
+    this.fenced = new ReplicatedFencedBlobs(core, this.repair, this.classes);
   }
 
   async put(chunks: readonly Buffer[], options: BlobOptions = {}): Promise<BlobRef> {
-    const key = this.keyFor(options);
     const length = bytesOf(chunks);
     checkBlobBytes(length);
-    await this.core.epochs.within(() => this.store(key, chunks, length, options));
-    return { id: key.id, length };
+    const places = this.classes.forWrite(options, length);
+    const [key, spare] = places instanceof Promise ? await places : places;
+    const storeAt = async (place: BlobKey, given: BlobOptions) => {
+      await this.core.epochs.within(() => this.store(place, chunks, length, given));
+      return { id: place.id, length };
+    };
+    if (spare === undefined) return await storeAt(key, options);
+    // Released twice: by the first place, and by the second or the decision against it.
+    const onReleased = afterTwoReleases((how) => options.onReleased?.(how));
+    let overflows = false;
+    try {
+      return await storeAt(key, { ...options, onReleased });
+    } catch (error) {
+      overflows = isDeviceFull(error);
+      if (!overflows) throw error;
+      return await storeAt(spare, { ...options, onReleased });
+    } finally {
+      if (!overflows) onReleased('free');
+    }
   }
 
   private async store(
@@ -93,12 +112,18 @@ export class ReplicatedBlobs implements Blobs {
   }
 
   async open(options: BlobOptions = {}): Promise<ClusterBlobWriter> {
-    const writer = new ReplicatedBlobWriter(
-      this.core,
-      this.repair,
-      this.keyFor(options),
-      writeOptions(options),
-    );
+    const places = this.classes.forWrite(options);
+    const [key, spare] = places instanceof Promise ? await places : places;
+    try {
+      return await this.openAt(key, options);
+    } catch (error) {
+      if (spare === undefined || !isDeviceFull(error)) throw error;
+      return await this.openAt(spare, options);
+    }
+  }
+
+  private async openAt(key: BlobKey, options: BlobOptions): Promise<ClusterBlobWriter> {
+    const writer = new ReplicatedBlobWriter(this.core, this.repair, key, writeOptions(options));
     try {
       await writer.opened();
       return writer;
@@ -109,30 +134,31 @@ export class ReplicatedBlobs implements Blobs {
   }
 
   async read(id: string, offset: number, length: number): Promise<Buffer> {
-    const key = blobKeyOf(this.core.hasher, id);
-    return this.core.epochs.within(() => this.reader.read(key, offset, length));
+    return this.core.epochs.within(() => this.reader.read(id, offset, length));
   }
 
   stream(id: string, offset: number, length: number): AsyncIterable<Buffer> {
     const end = offset + length;
-    const owners = () => this.core.ownersOf(this.core.hasher.ofBlob(id));
+    const owners = () => this.core.ownersOf(this.classes.of(id)[0].hash);
     return readStream(this.core, { offset, end, width: 1, owners }, (at, bytesMax) => {
       // Reads that start on the same boundaries find each other in the read cache.
       const pastBoundary = at % Math.min(bytesMax, blobReadBytesMax);
       const bytes = end - at <= bytesMax ? end - at : bytesMax - pastBoundary;
-      const key = blobKeyOf(this.core.hasher, id);
-      return { bytes, pieces: this.reader.readForStream(key, at, bytes) };
+      return { bytes, pieces: this.reader.readForStream(id, at, bytes) };
     });
   }
 
   async stat(id: string): Promise<BlobRef | undefined> {
-    const key = blobKeyOf(this.core.hasher, id);
-    const info = await this.core.epochs.within(() => this.reader.find(key));
+    const info = await this.core.epochs.within(() => this.reader.find(id));
     return info === undefined ? undefined : { id, length: info.length };
   }
 
   async delete(id: string): Promise<void> {
-    const key = blobKeyOf(this.core.hasher, id);
+    for (const key of this.classes.of(id)) if (await this.deleteAt(key)) return;
+  }
+
+  /** True if the primaries that have answered all had it. */
+  private async deleteAt(key: BlobKey): Promise<boolean> {
     const replicas = this.core.primariesOf(key.hash);
     const quorum = new Quorum<void>(replicas.length);
     let isSearched = false;
@@ -144,16 +170,15 @@ export class ReplicatedBlobs implements Blobs {
     const sort = (replica: Replica) => quorum.yes(replica.device, undefined);
     const verdict = await gather<void>({ quorum, replicas, send, sort });
     if (verdict !== 'enough') throw quorumFailure('blob', quorum.failures);
+    return !isSearched;
   }
 
   async raiseFence(fence: Fence): Promise<void> {
     return this.core.epochs.within(() => this.fences.raise(fence));
   }
-
-  private keyFor(options: BlobOptions): BlobKey {
-    return blobKeyOf(this.core.hasher, options.id ?? newBlobId(this.core));
-  }
 }
+
+const isDeviceFull = (error: unknown): boolean => isFailure(error) && error.code === 'device-full';
 
 function writeOptions(options: BlobOptions): BlobWriteOptions {
   return {

@@ -8,6 +8,7 @@ import { Quorum, quorumFailure } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
 import { AppendWindow } from './append-window.ts';
 import { blobKeyOf } from './blob-key.ts';
+import type { BlobPlaces } from './blob-places.ts';
 import type { BlobRepair } from './blob-repair.ts';
 import { type Lookup, lookUpFenced } from './fenced-lookup.ts';
 import { listAllRecords, recordBatchMax, recordKey } from './journal-records.ts';
@@ -18,17 +19,22 @@ export class ReplicatedFencedBlobs implements FencedBlobs {
   private readonly repair: BlobRepair;
   private readonly windows = new Map<string, AppendWindow>();
   private readonly trimmer: JournalTrimmer;
+  private readonly places: BlobPlaces;
 
-  constructor(core: Core, repair: BlobRepair) {
+  constructor(core: Core, repair: BlobRepair, places: BlobPlaces) {
+    this.places = places;
     this.core = core;
     this.repair = repair;
     this.trimmer = new JournalTrimmer(core);
   }
 
   async exists(id: string, fence?: Fence): Promise<boolean> {
-    const key = this.keyOf(id);
-    const ask: Lookup<unknown>['ask'] = (device) => device.statBlob(key);
-    return (await this.lookUp({ hash: key.hash, fence, ask })).some((info) => info !== undefined);
+    for (const key of this.places.of(id)) {
+      const ask: Lookup<unknown>['ask'] = (device) => device.statBlob(key);
+      const found = await this.lookUp({ hash: key.hash, fence, ask });
+      if (found.some((info) => info !== undefined)) return true;
+    }
+    return false;
   }
 
   append(journal: string, index: number, record: Buffer, fence: Fence): Promise<void> {

@@ -10,6 +10,7 @@ import { upToEntries } from '#common/memory/cache-limit';
 import { blobReadBytesMax } from '#wire';
 import { blobMissing, bytesOf, checkBlobBytes, newBlobId } from '../blobs/blob-key.ts';
 import type { BlobRepair } from '../blobs/blob-repair.ts';
+import { afterTwoReleases } from '../blobs/chunk-readers.ts';
 import { deleteCopy, deleteFromHandoffs } from '../blobs/delete-copy.ts';
 import {
   deviceRunBytes,
@@ -18,13 +19,12 @@ import {
   readStream,
   type StreamRead,
 } from '../blobs/read-stream.ts';
-import type { BlobOptions, BlobRef, Blobs, ChunkRelease, ClusterBlobWriter } from '../blobs.ts';
+import type { BlobOptions, BlobRef, Blobs, ClusterBlobWriter } from '../blobs.ts';
 import type { Core } from '../core.ts';
 import { type HedgedOutcome, readOrder, sendHedged } from '../gather.ts';
 import { deviceSuspended } from '../handoff.ts';
 import { quorumFailure, type ReplicaFailure } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
-import { afterCalls } from '../replica-streams.ts';
 import { codedId, codeOfId, fragmentsToWrite, stemOf } from './code.ts';
 import { ErasureBlobWriter, type ErasureWriterParts } from './erasure-writer.ts';
 import {
@@ -309,15 +309,6 @@ function interleave(fragments: readonly Buffer[], count: number): Buffer[] {
     }
   giveAllBack(fragments);
   return pieces;
-}
-
-function afterTwoReleases(onReleased: (how: ChunkRelease) => void): (how: ChunkRelease) => void {
-  let worst: ChunkRelease = 'free';
-  const released = afterCalls(2, () => onReleased(worst));
-  return (how) => {
-    if (how === 'unknown') worst = how;
-    released();
-  };
 }
 
 async function lengthAt(

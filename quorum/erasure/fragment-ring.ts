@@ -23,9 +23,9 @@ export interface FragmentRing {
 /** Without a table, returns fewer than `width` owners if fewer devices have a weight. */
 export function fragmentPlacement(ring: FragmentRing, width: number): Placement {
   const table = tableOf(ring, width);
-  const devices = ring.devices.flatMap((one) =>
-    one !== undefined && one.weight > 0 && table?.devices?.includes(one.id) !== false ? one : [],
-  );
+  const devices = ring.devices.flatMap((one) => (one !== undefined && one.weight > 0 ? one : []));
+  // The devices outside the table's class take fragments only when its own cannot.
+  const rankOf = (id: number) => Number(table?.devices?.includes(id) === false);
   const known = new Map<number, readonly number[]>();
   let formula: ReturnType<typeof fragmentFormula> | undefined;
   const assigned = (partition: number): number[] => {
@@ -50,8 +50,12 @@ export function fragmentPlacement(ring: FragmentRing, width: number): Placement 
       // A device without weight is being drained, so it is not a handoff.
       yield* devices
         .filter(({ id }) => !owners.includes(id))
-        .map((one) => ({ id: one.id, lot: fragmentLot(one, partition, width) }))
-        .sort((a, b) => a.lot - b.lot)
+        .map((one) => ({
+          id: one.id,
+          rank: rankOf(one.id),
+          lot: fragmentLot(one, partition, width),
+        }))
+        .sort((a, b) => a.rank - b.rank || a.lot - b.lot)
         .map(({ id }) => id);
     },
     // Fenced blobs are replicated.

@@ -5,6 +5,7 @@ import { stemDigits } from './code.ts';
 
 export class PolicyBlobs implements Blobs {
   readonly fenced: Blobs['fenced'];
+  readonly classes: Blobs['classes'];
   private readonly replicated: Blobs;
   private readonly coded: Omit<Blobs, 'raiseFence' | 'fenced'>;
 
@@ -12,6 +13,7 @@ export class PolicyBlobs implements Blobs {
     this.replicated = replicated;
     this.coded = coded;
     this.fenced = replicated.fenced;
+    this.classes = replicated.classes;
   }
 
   put(chunks: readonly Buffer[], options: BlobOptions = {}): Promise<BlobRef> {

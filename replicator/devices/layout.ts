@@ -10,12 +10,18 @@ import {
   fragmentPlacementOfRing,
   ownersOf,
 } from '#quorum';
-import { type FragmentTable, removedMark } from '#ring';
+import {
+  type FragmentTable,
+  hashesOfPartition,
+  type Partitioning,
+  partitionOfHash,
+  removedMark,
+} from '#ring';
 import type { DeviceService } from '#wire';
 import { DeviceClient } from './device-client.ts';
 
 /** The part of a ring that the replicator uses. */
-export interface ReplicatorRing {
+export interface ReplicatorRing extends Pick<Partitioning, 'classes'> {
   readonly partitionCount: number;
   primaries(partition: number): readonly { readonly id: number }[];
   /** The old and the new ring of a joint ring, whose `primaries` are the union of both. */
@@ -52,6 +58,7 @@ export class Layout {
   /** Whether fragment placement changes. Former primaries keep theirs while the ring is joint. */
   fragmentsMove = false;
   private readonly parts: Pick<LayoutParts, 'clock' | 'timeoutMs'>;
+  partitioning: Partitioning = { partPower: 0 };
   private ring: ReplicatorRing;
   private placeFragments: FragmentPlacementOf = fragmentPlacementOfRing({});
   private readonly fragmentRings = new Map<number, ReturnType<FragmentPlacementOf>>();
@@ -78,16 +85,13 @@ export class Layout {
     return this.ring.partitionCount;
   }
 
-  /** The ring has 2^power partitions. */
-  get power(): number {
-    return 31 - Math.clz32(this.ring.partitionCount);
-  }
-
   follow(ring: ReplicatorRing, devices: ReadonlyMap<number, DeviceService>): void {
     const { clock, timeoutMs } = this.parts;
     if (ring.before === undefined && this.isJoint) this.formerRing = this.ring;
     if (ring.partitionCount !== this.partitionCount) this.formerRing = undefined;
     this.ring = ring;
+    const { classes, partitionCount } = ring;
+    this.partitioning = { classes, partPower: Math.log2(partitionCount / (classes ? 2 : 1)) };
     this.generation += 1;
     const before = this.following;
     this.following = new AbortController();
@@ -169,7 +173,7 @@ export class Layout {
   }
 
   partitionOfHash(hash: number): number {
-    return this.power === 0 ? 0 : hash >>> (32 - this.power);
+    return partitionOfHash(this.partitioning, hash);
   }
 
   primariesOfHash(hash: number): readonly number[] {
@@ -239,8 +243,7 @@ export class Layout {
 
   /** The half-open hash range of a partition. */
   hashesOf(partition: number): readonly [from: number, until: number] {
-    const width = 2 ** (32 - this.power);
-    return [partition * width, (partition + 1) * width];
+    return hashesOfPartition(this.partitioning, partition);
   }
 
   private movesIn(ring: ReplicatorRing): ReadonlyMap<number, Move> {

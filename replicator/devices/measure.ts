@@ -4,6 +4,7 @@
  */
 import { Failure, isFailure } from '#common';
 import { codeOfId, fragmentOf, isFragmentId } from '#quorum';
+import { hashesOfPartition, type Partitioning } from '#ring';
 import { type BlobInfo, deviceScanEntriesMax, type ScannedPartition } from '#wire';
 import { blobPages, compareBlobs } from './compare/blob-differences.ts';
 import { merged, paged } from './compare/merge.ts';
@@ -14,10 +15,9 @@ import type { Layout } from './layout.ts';
 /** Each partition takes several round trips, which add up between regions. */
 const partitionsAtOnce = 32;
 
-export interface Measured {
+/** The partitions may be those of a ring that has more than the present one. */
+export interface Measured extends Partitioning {
   readonly partitions: readonly number[];
-  /** Of the ring that they belong to, which may be a doubling of the present one. */
-  readonly partPower: number;
   /** Measures the fragments of the codes with this width, instead of the replicas. */
   readonly width?: number | undefined;
 }
@@ -26,13 +26,12 @@ type Range = readonly [from: number, until: number];
 
 export async function measure(
   layout: Layout,
-  { partitions, partPower, width }: Measured,
+  { partitions, width, ...partitioning }: Measured,
   signal: AbortSignal,
 ): Promise<ReadonlyMap<number, number>> {
   const bytes = new Map<number, number>();
-  const hashes = 2 ** (32 - partPower);
   const measureOne = async (partition: number) => {
-    const range = [partition * hashes, (partition + 1) * hashes] as const;
+    const range = hashesOfPartition(partitioning, partition);
     const weight =
       width === undefined ? weightOf(layout, range) : fragmentWeight(layout, width, range);
     bytes.set(partition, await weight);

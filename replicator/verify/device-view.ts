@@ -114,6 +114,10 @@ export class DeviceView {
     return true;
   }
 
+  get hasBulk(): boolean {
+    return this.placements.replicas.classes !== undefined;
+  }
+
   primariesOf(hash: number): readonly number[] {
     return this.placements.replicas.primariesOf(hash);
   }

@@ -7,6 +7,7 @@ import {
   fragmentId,
   giveAllBack,
   type KeyHasher,
+  placesOf,
   type RowRef,
   readPieces,
   stemOf,
@@ -32,10 +33,20 @@ export interface ProbeParts {
 type Answer = 'good' | NoAnswer;
 
 const intact: BlobCondition = { state: 'intact', isFound: true };
+const statesBestFirst = ['intact', 'degraded', 'unavailable'] as const;
 
 export async function probeBlob(parts: ProbeParts, id: string): Promise<BlobCondition> {
-  const { view, hasher } = parts;
-  const hash = hasher.ofBlob(stemOf(id));
+  const key = { id, hash: parts.hasher.ofBlob(stemOf(id)) };
+  const [likely, other] = parts.view.hasBulk && codeOfId(id) === undefined ? placesOf(key) : [key];
+  const first = await probePlace(parts, likely);
+  if (other === undefined || first.state === 'intact') return first;
+  const second = await probePlace(parts, other);
+  const best = statesBestFirst.find((state) => [first.state, second.state].includes(state));
+  return { state: best ?? 'lost', isFound: first.isFound || second.isFound };
+}
+
+async function probePlace(parts: ProbeParts, { id, hash }: BlobKey): Promise<BlobCondition> {
+  const { view } = parts;
   const code = codeOfId(id);
   // Any replica is enough, or any k different fragments.
   const needed = code?.k ?? 1;

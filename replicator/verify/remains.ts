@@ -11,6 +11,7 @@ export function remainingPlacement(ring: RingLike, isLeft: (device: number) => b
     return some.length > 0 ? some : primaries;
   };
   return {
+    classes: whole.classes,
     primariesOf: (hash) => left(whole.primariesOf(hash)),
     handoffsOf: (hash) => [...whole.handoffsOf(hash)].filter(isLeft),
     replicaSets: () => [...whole.replicaSets()].map(left),

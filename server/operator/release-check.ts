@@ -18,12 +18,15 @@ export const newArguments: { readonly [Name in CallName]?: CommandArguments<Name
   'backup-restore-bucket': { keepsAccess: '--keep-access', key: '--key', prefix: '--prefix' },
   'bucket-set': {
     access: 'pileus apply',
+    disks: '--disks',
     lifecycleRules: 'pileus apply',
     objectLock: '--object-lock',
     tags: 'pileus apply',
   },
   'node-remove': { keepSecrets: '--keep-secrets' },
   'quota-set': { bucket: '--bucket' },
+  'ring-apply': { classes: '--class' },
+  'ring-plan': { classes: '--class' },
   'volume-create': { project: '--project' },
 };
 

@@ -20,6 +20,7 @@ import { createS3Server, createSwiftServer, defaultEncryptionOf, queueExpiry } f
 import { type Cluster, createCluster, ownedTables } from '#quorum';
 import { feedReplication } from '#replicator/feed/lazy-replication';
 import { replicationTargets } from '#replicator/foreign/replication-targets';
+import { devicesOfClass } from '#ring';
 import { openAuditOutbox } from '../interfaces/audit-rows.ts';
 import type { ObjectApi } from '../interfaces/plane-interfaces.ts';
 import type { ServerContext, WorkerShare } from '../process/context.ts';
@@ -107,10 +108,12 @@ export function createObjects(
     lossEpoch: () => membership.map.lossEpoch,
     allReadCompressed: () => admitsOnly(membership.map, compressingRelease),
     deviceCount: () => weightedDevices(membership.view),
-    devices: () =>
-      membership.view.devices.flatMap(
-        (device) => (device?.weight && membership.devices.get(device.id)) || [],
-      ),
+    devices: (disks) => {
+      const { view, devices } = membership;
+      const all = view.devices.flatMap((one) => (one?.weight ? one : []));
+      const own = view.classes?.includes(disks) ? devicesOfClass(all, disks) : all;
+      return own.flatMap(({ id }) => devices.get(id) ?? []);
+    },
     clock,
     random,
     log,

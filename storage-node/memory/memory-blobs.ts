@@ -49,31 +49,31 @@ export class MemoryBlobs {
 
   put(key: BlobKey, content: Buffer, options: BlobWriteOptions): void {
     this.checkFence(options);
-    const there = this.blobs.get(key.id);
+    const there = this.blobs.get(nameOf(key));
     if (there !== undefined && !there.corrupt) {
       if (!there.content.equals(content)) throw blobExists(key);
       return;
     }
     this.bytes += content.length - (there?.content.length ?? 0);
     this.healed += Number(there !== undefined);
-    this.blobs.set(key.id, { key, content, corrupt: false });
+    this.blobs.set(nameOf(key), { key, content, corrupt: false });
   }
 
   get(key: BlobKey): Buffer {
-    const there = this.blobs.get(key.id);
+    const there = this.blobs.get(nameOf(key));
     if (there === undefined) throw blobMissing(key);
     if (there.corrupt) throw blobCorrupt(key, 'damaged');
     return there.content;
   }
 
   stat(key: BlobKey): BlobInfo | undefined {
-    const there = this.blobs.get(key.id);
+    const there = this.blobs.get(nameOf(key));
     return there === undefined ? undefined : infoOf(there);
   }
 
   delete(key: BlobKey): void {
-    this.bytes -= this.blobs.get(key.id)?.content.length ?? 0;
-    this.blobs.delete(key.id);
+    this.bytes -= this.blobs.get(nameOf(key))?.content.length ?? 0;
+    this.blobs.delete(nameOf(key));
   }
 
   good(): BlobKey[] {
@@ -93,7 +93,7 @@ export class MemoryBlobs {
   }
 
   damage(key: BlobKey): void {
-    const there = this.blobs.get(key.id);
+    const there = this.blobs.get(nameOf(key));
     if (there !== undefined) there.corrupt = true;
   }
 
@@ -107,6 +107,8 @@ export class MemoryBlobs {
       .map(infoOf);
   }
 }
+
+const nameOf = ({ id, hash }: BlobKey): string => `${hash} ${id}`;
 
 function infoOf(blob: StoredBlob): BlobInfo {
   return { id: blob.key.id, hash: blob.key.hash, length: blob.content.length };

@@ -108,7 +108,9 @@ const byKey = (a: BlobInfo, b: BlobInfo): number => a.hash - b.hash || (a.id < b
 /** An older blob that was written again is in two stores (`older-blobs.ts`). */
 function mergeBlobs(pages: readonly (readonly BlobInfo[])[]): BlobInfo[] {
   const sorted = pages.flat().sort(byKey);
-  return sorted.filter(({ id }, at) => id !== sorted[at - 1]?.id);
+  return sorted.filter(
+    ({ id, hash }, at) => id !== sorted[at - 1]?.id || hash !== sorted[at - 1]?.hash,
+  );
 }
 
 const statesFromBest: readonly DeviceState[] = ['ok', 'full', 'read-only', 'failed', 'closed'];

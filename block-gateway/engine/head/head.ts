@@ -105,6 +105,8 @@ export interface VolumeHead extends Manifest, BorrowedData {
   /** Only another region's updates may change it, so NBD exports are read-only. */
   readonly mirror?: boolean;
   readonly qos?: VolumeQos;
+  /** The class of disks for new segments; `ssd` by default. */
+  readonly disks?: 'ssd' | 'hdd';
   readonly encryption?: HeadEncryption;
   readonly retentionS?: number;
   /** When retention was enabled, if after creation. Earlier writes have no timestamps. */
@@ -240,6 +242,7 @@ function decodeOptional(fields: Fields): Partial<VolumeHead> {
     ...(fields.flag('journal') ? { journal: true } : {}),
     ...(fields.flag('durabilityChosen') ? { durabilityChosen: true } : {}),
     ...(contentOf === undefined ? {} : { contentOf }),
+    ...(fields.maybeText('disks') === 'hdd' ? { disks: 'hdd' } : {}),
     ...(fields.flag('mirror') ? { mirror: true } : {}),
     ...(fields.flag('sealed') ? { sealed: true } : {}),
     ...(qos === undefined ? {} : { qos: decodeQos(qos) }),

@@ -7,6 +7,7 @@ import { assert, backoffMs, isFailure, reportFailure, reportSuccess, type Timer 
 import type { ChunkRelease } from '#quorum';
 import { type EngineContext, uploadWindow } from '../context.ts';
 import { isFenced } from '../head/head-row.ts';
+import type { HeadWriter } from '../head/head-writer.ts';
 import type { PendingSegment } from '../pending-segment.ts';
 import { bytesOf } from '../units.ts';
 import { busyPressure } from './buffers.ts';
@@ -26,6 +27,7 @@ export interface UploaderOptions {
   readonly volumeId: string;
   readonly epoch: number;
   readonly queue: SegmentQueue;
+  readonly headWriter: Pick<HeadWriter, 'now'>;
 }
 
 export class Uploader implements SegmentListener {
@@ -115,7 +117,15 @@ export class Uploader implements SegmentListener {
       try {
         pending.uploads++;
         const onReleased = (how: ChunkRelease) => queue.noteReleased(pending, how);
-        await context.blobs.put(chunks, { id: blobId, fence, lengthHint, onReleased, frees });
+        const { disks } = this.options.headWriter.now;
+        await context.blobs.put(chunks, {
+          id: blobId,
+          fence,
+          lengthHint,
+          onReleased,
+          frees,
+          disks,
+        });
         if (pending.isDropped) return await context.blobs.delete(blobId);
         if (!frees) context.storeSpace.noteStored();
         reportSuccess(context.log, uploadOf(volumeId));

@@ -9,6 +9,7 @@ export interface BucketOptions {
   readonly versioning?: 'on' | 'off';
   readonly encryption?: 'on' | 'off';
   readonly website?: 'on' | 'off';
+  readonly disks?: 'ssd' | 'hdd' | 'auto';
   readonly expireDays?: number;
   readonly expireVersionsDays?: number;
   readonly cors?: readonly string[];
@@ -65,6 +66,12 @@ export const withBucketOptions = (command: Command): Command =>
         'serve it to anyone as a static site, with index.html and 404.html; off makes it private',
       ).choices(['on', 'off']),
     )
+    .addOption(
+      new Option(
+        '--disks <class>',
+        'the class of disks for its objects, which are moved there; auto puts large ones on hard disks',
+      ).choices(['ssd', 'hdd', 'auto']),
+    )
     .option(
       '--cors <origins>',
       'let the pages of these comma-separated origins call it, or none',
@@ -85,12 +92,13 @@ export function changesOf({
   expireVersionsDays,
   cors,
   objectLock,
+  disks,
 }: BucketOptions) {
   const changes = {
     versioning: versioning && versioning === 'on',
     encryption: encryption && encryption === 'on',
     website: website && website === 'on',
-    ...{ expireDays, expireVersionsDays, corsOrigins: cors, objectLock },
+    ...{ expireDays, expireVersionsDays, corsOrigins: cors, objectLock, disks },
   };
   return Object.values(changes).some((value) => value !== undefined) ? changes : undefined;
 }

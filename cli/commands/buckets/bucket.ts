@@ -63,7 +63,7 @@ export function bucketCommand(): Command {
   );
   const cancel = ofBucket(
     'cancel-conversion',
-    'stop converting the stored objects to an erasure code; new objects keep getting it',
+    'stop converting the stored objects to an erasure code or a class of disks; new objects keep getting it',
   ).action(showing((input) => call(folderOf(input), 'bucket-conversion-cancel', named(input))));
   const remove = ofBucket('delete', 'delete an empty bucket').action(
     withInput(async (input: Input) => {
@@ -128,6 +128,10 @@ function createCommand(): Command {
         command.error('error: --object-lock needs versioning');
       if (input.expireVersionsDays && input.versioning !== 'on' && !input.objectLock)
         command.error('error: --expire-versions-days needs --versioning on');
+      if (erasure && input.disks === 'ssd')
+        command.error(
+          'error: fragments are stored on hard disks, so --erasure excludes --disks ssd',
+        );
       const changes = changesOf(input);
       await checkSupported(folderOf(input), 'bucket-set', changes ?? {});
       const forecast =
@@ -158,7 +162,7 @@ function setCommand(): Command {
   const command = withBucketOptions(
     ofBucket(
       'set',
-      "change a bucket's versioning, expiry, Object Lock, encryption, website or CORS",
+      "change a bucket's versioning, expiry, Object Lock, encryption, website, CORS or disks",
     ),
   );
   return command.action(
@@ -269,9 +273,10 @@ function renderBucket(bucket: BucketDetails): string {
     website: bucket.website_urls?.join('  ') || undefined,
     CORS: bucket.cors_origins?.join(', ') || undefined,
     layout: `policy ${bucket.storage_policy}, ${renderShardCount(bucket.sharding)}`,
+    disks: renderDisks(bucket),
     converting:
       typeof bucket.converted_objects === 'number'
-        ? `to ${bucket.erasure_code}, ${bucket.converted_objects} of ${bucket.objects + versions} objects and versions done`
+        ? `to ${bucket.erasure_code ?? 'its class of disks'}, ${bucket.converted_objects} of ${bucket.objects + versions} objects and versions done`
         : undefined,
     'not converted': renderUnconverted(bucket),
   });
@@ -283,6 +288,11 @@ function renderSaving({ name, compression }: BucketDetails): string | undefined 
   const text = saved > 0 ? `saves ${renderBytes(saved)} of ${renderBytes(bytes)}` : 'saves nothing';
   if (is_complete) return saved > 0 ? text : undefined;
   return `${text} in the first ${objects} objects; \`pileus bucket du ${name}\` counts all`;
+}
+
+function renderDisks({ disks, has_disk_classes: hasClasses }: BucketDetails): string | undefined {
+  if (hasClasses === true) return disks ?? 'auto: large objects on hard disks, others on SSDs';
+  return disks ? `${disks}, without effect while the cloud uses no classes of disks` : undefined;
 }
 
 function renderUnconverted({ unconverted }: BucketDetails): string | undefined {

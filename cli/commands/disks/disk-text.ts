@@ -11,7 +11,7 @@ const cellLengthMax = 48;
 export function renderDisks(devices: readonly RingDeviceStatus[], isCluster: boolean): string {
   const headings = ['condition', 'mount point', 'block device', 'serial', 'latency', 'errors'];
   return renderTable(
-    ['device', ...(isCluster ? ['machine'] : []), ...headings, 'SMART'],
+    ['device', ...(isCluster ? ['machine'] : []), ...headings, 'class', 'size', 'SMART'],
     devices.map((one) => [one.name, ...(isCluster ? [one.node] : []), ...cellsOf(one).map(fitted)]),
   );
 }
@@ -24,6 +24,7 @@ export function renderDisk(device: RingDeviceStatus): string {
   return renderFields({
     device: `${device.name} on ${device.node}, zone ${device.zone}`,
     condition: `${conditionOf(device)}${device.disk?.isSetAside ? ', set aside' : ''}`,
+    class: device.class,
     error: device.error,
     damage: device.notice,
     space: `${renderBytes(device.usedBytes)} used, ${renderBytes(device.freeBytes)} free`,
@@ -52,6 +53,8 @@ function cellsOf(device: RingDeviceStatus): string[] {
     disk === undefined
       ? ''
       : `${disk.ioErrors}${disk.timeouts > 0 ? `, hung ${disk.timeouts}×` : ''}`,
+    device.class ?? '',
+    device.totalBytes === undefined ? '' : renderBytes(device.totalBytes),
     renderSmart(disk?.drives.flatMap(({ smart }) => smart ?? []) ?? []),
   ];
 }

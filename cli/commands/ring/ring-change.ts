@@ -25,8 +25,11 @@ import {
 } from '../options.ts';
 import { renderRingPlan, renderRingProgress } from './ring-text.ts';
 
+type ClassChoice = 'ssd' | 'hdd' | 'auto';
+
 interface ChangeOptions extends OutputOptions {
   readonly weight: Readonly<Record<string, number>>;
+  readonly class?: Readonly<Record<string, ClassChoice>>;
   readonly drain: readonly string[];
   readonly remove: readonly string[];
   readonly replicas?: number;
@@ -57,7 +60,7 @@ export function ringChangeCommands(): Command[] {
     .action(async (options: ChangeOptions) => {
       const plan = await call(folderOf(options), 'ring-apply', requestOf(options));
       const moved = plan.replicas_moved + (plan.fragments_moved ?? 0);
-      if (options.json !== true && moved === 0 && plan.lowers === undefined)
+      if (options.json !== true && moved === 0 && plan.lowers === undefined && !plan.classes)
         print('No replica has to move.');
       else show(options, plan);
       if (options.wait === true)
@@ -118,6 +121,11 @@ function withChangeOptions(command: Command, about: string): Command {
       takeWeight,
       {},
     )
+    .option(
+      '--class <device=class>',
+      "correct a device's class: ssd, hdd, or auto for the detected one (repeatable)",
+      takeClass,
+    )
     .option('--drain <device>', 'a device to drain (repeatable)', repeated, [])
     .option(
       '--remove <device>',
@@ -135,12 +143,14 @@ function withChangeOptions(command: Command, about: string): Command {
     .addOption(jsonOption());
 }
 
-function requestOf({ weight, drain, remove, replicas, rate, force }: ChangeOptions) {
+function requestOf(options: ChangeOptions) {
+  const { weight, drain, remove, replicas, rate, force } = options;
   const drained = Object.fromEntries(drain.map((device) => [device, 0]));
   return {
     weights: { ...weight, ...drained },
     remove,
     force,
+    ...(options.class && { classes: options.class }),
     ...(replicas === undefined ? {} : { replicas }),
     ...(rate === undefined ? {} : { bytesPerSecond: rate }),
   };
@@ -188,6 +198,14 @@ export async function waitForRingChange(
       ? `The ring change was paused before it had finished. Remedy: ${advice('resume-ring-change', {})}`
       : 'The ring change was undone before it had finished. See pileus status';
   throw new Failure('conflict', 'ring-change-stopped', message);
+}
+
+function takeClass(text: string, before: ChangeOptions['class']): Record<string, ClassChoice> {
+  const [, device, word] = /^(d[1-9]\d*)=(.*)$/.exec(text) ?? [];
+  const choice = (['ssd', 'hdd', 'auto'] as const).find((one) => one === word?.toLowerCase());
+  if (device === undefined || choice === undefined)
+    throw new InvalidArgumentError('expected DEVICE=ssd, hdd or auto, as d5=hdd.');
+  return { ...before, [device]: choice };
 }
 
 function takeWeight(

@@ -9,13 +9,16 @@ export function renderRingPlan(plan: RingPlan): string {
     ...(lowers === undefined ? [] : [`Warning: ${lowers}`]),
     ...(lacks === undefined ? [] : [`The change does not fit: ${lacks}`]),
   ];
-  if (plan.replicas_moved + fragments === 0) return warning[0] ?? 'Nothing would move.';
+  const classes = (plan.classes ?? []).map(renderClass);
+  if (plan.replicas_moved + fragments === 0)
+    return [warning[0] ?? 'Nothing would move.', ...classes].join('\n');
   const { exposure } = plan;
   const rate = `${renderBytes(plan.bytes_per_second)}/s`;
   const lines = [
     `${plan.replicas_moved} replicas of ${plan.partitions_touched} of ${plan.partitions} partitions${fragments > 0 ? ` and ${fragments} entries of fragment tables` : ''} move: ${renderBytes(plan.bytes)}, ${renderTime(plan.seconds)} at ${rate}, in ${plan.waves} waves`,
     `balance ${plan.balance_before.toFixed(2)} % → ${plan.balance_after.toFixed(2)} %`,
     `${exposure.in_motion_max} replica of a partition moves at a time; meanwhile it needs ${exposure.majority_while_moving} of its ${exposure.owners_while_moving} owners`,
+    ...classes,
     ...warning,
   ];
   if (exposure.short_of_copies > 0)
@@ -53,6 +56,18 @@ export function renderRingPlan(plan: RingPlan): string {
   for (const { from, to, bytes } of plan.links)
     lines.push(`${from} → ${to}: ${renderBytes(bytes)}`);
   return lines.join('\n');
+}
+
+function renderClass({
+  name,
+  devices,
+  used,
+  used_before,
+}: NonNullable<RingPlan['classes']>[number]) {
+  const data = name === 'ssd' ? 'metadata, volumes and small objects' : 'large objects';
+  const title = `${name} (${devices.join(', ') || 'no device'})`;
+  if (used) return `${title}: for ${data}`;
+  return `${title}: ${used_before ? 'no longer' : 'not'} used as a class, so ${data} are on all disks`;
 }
 
 export function renderRingProgress(now: RingProgress): string {

@@ -100,6 +100,9 @@ export const bucketSettings = {
   erasure: field('An erasure code, such as 4+2', erasure, {
     asks: (_, __, isNew) => !isNew && 'its objects are converted, and cannot return to replicas',
   }),
+  disks: field('The class of disks for its objects', oneOf(['auto', 'ssd', 'hdd']), {
+    initial: 'auto',
+  }),
   versioning: field('Keep old versions', oneOf(['on', 'off', 'suspended'], ['off', 'on']), {
     initial: 'off',
     isMet: (wanted, present) => wanted === present || (wanted === 'off' && present !== 'on'),

@@ -88,6 +88,8 @@ function refuseContradictions(plan: Plan, { wanted, present }: Subject): void {
   const isLocked = wanted.objectLock ?? present?.objectLock;
   if (isLocked && (wanted.versioning ?? 'on') !== 'on')
     plan.refuse(wanted, 'versioning', 'a bucket with Object Lock needs versioning: on');
+  if ((wanted.erasure ?? present?.erasure) && (wanted.disks ?? present?.disks) === 'ssd')
+    plan.refuse(wanted, wanted.disks ? 'disks' : 'erasure', 'an erasure code excludes disks: ssd');
   const hasVersions = [wanted.versioning, present?.versioning].some((one = 'off') => one !== 'off');
   if (wanted.expireVersionsDays && !isLocked && !hasVersions)
     plan.refuse(wanted, 'expireVersionsDays', 'expireVersionsDays needs versioning: on');
@@ -155,6 +157,9 @@ async function setBucket(
   const named = { project, container };
   const { quota: quotaBytes, objects: quotaObjects, erasure, versioning } = changed;
   const limits = { ...named, quotaBytes, quotaObjects };
+  // An erasure code is refused while the bucket has chosen SSDs.
+  if (erasure !== undefined && present?.disks === 'ssd')
+    await call('bucket-set', { ...named, disks: changed.disks });
   if (present === undefined || erasure !== undefined)
     await call('bucket-create', { ...limits, code: erasure && parseCode(erasure) });
   else if ((quotaBytes ?? quotaObjects) !== undefined) await call('bucket-quota', limits);
@@ -173,7 +178,7 @@ async function setBucket(
     objectLock: changed.objectLock ?? undefined,
     expireDays: daysOf(changed.expireDays),
     expireVersionsDays: daysOf(changed.expireVersionsDays),
-    ...{ encryption: changed.encryption, website: changed.website },
+    ...{ encryption: changed.encryption, website: changed.website, disks: changed.disks },
     ...{ access: changed.public, corsOrigins: changed.cors, ...more },
   };
   if (Object.values(options).some((one) => one !== undefined))

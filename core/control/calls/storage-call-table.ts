@@ -38,6 +38,8 @@ export interface BucketDetails extends BucketSummary {
   readonly erasure_code: string | null;
   /** The objects and versions that a running conversion has finished. */
   readonly converted_objects: number | null;
+  readonly disks?: ConversionState['disks'];
+  readonly has_disk_classes?: boolean;
   readonly unconverted?: ConversionState['unconverted'];
   /** Only from `bucket-show`, since it reads a page of rows. */
   readonly compression?: CompressionSaving;
@@ -161,6 +163,7 @@ export const storageCallTable = {
     versioning: flag,
     encryption: flag,
     website: flag,
+    disks: optional(Type.Enum(['ssd', 'hdd', 'auto'])),
     expireDays: optional(integer(0, 36_500)),
     expireVersionsDays: optional(integer(0, 36_500)),
     corsOrigins: optional(Type.Array(text(256), { maxItems: 100 })),

@@ -23,7 +23,9 @@ function DiskName({ of }: { readonly of: Device }) {
     <>
       <bdi>{mountPoint}</bdi>{' '}
       <small class="line">
-        <bdi>{[blockDevice, serialsOf(of)].filter(Boolean).join(' · ')}</bdi>
+        <bdi>
+          {[of.class?.toUpperCase(), blockDevice, serialsOf(of)].filter(Boolean).join(' · ')}
+        </bdi>
       </small>
     </>
   );

@@ -104,6 +104,7 @@ function Totals({
           failed > 0 ? p.cluster.withoutFailed(failed) : p.cluster.free(size(capacity.rawFreeBytes))
         }
       />
+      <ClassTiles capacity={capacity} />
       <Tile label={p.cluster.fullIn} icon="history" value={timeUntilFull(capacity)}>
         <small>
           {capacity.fill && (
@@ -134,6 +135,24 @@ function Totals({
       {cloud.backup && <BackupTile {...cloud.backup} />}
     </div>
   );
+}
+
+/** The raw space of the SSDs and of the hard disks, if there are both. */
+function ClassTiles({ capacity: { classes = [], fill } }: Pick<Health, 'capacity'>) {
+  return classes.map(({ name, rawUsedBytes, rawFreeBytes }) => {
+    const seconds = fill?.classes?.find((one) => one.name === name)?.fullInSeconds;
+    const forecast = seconds ? ` · ${p.cluster.fullIn}: ${duration(seconds)}` : '';
+    return (
+      <CapacityTile
+        key={name}
+        label={name.toUpperCase()}
+        icon="volume"
+        used={rawUsedBytes}
+        free={rawFreeBytes}
+        note={p.cluster.free(size(rawFreeBytes)) + forecast}
+      />
+    );
+  });
 }
 
 /** What servers have been given of the hosts' memory and processors. */

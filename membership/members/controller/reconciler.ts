@@ -30,9 +30,10 @@ import {
 } from '../../record/cluster-record.ts';
 import { formRing, keptDevices } from '../../record/form-ring.ts';
 import { removedDevices, removedNodeName } from '../../removed-devices.ts';
+import { knowsClasses, surveyClasses } from '../../ring/class-survey.ts';
 import { bucketCodes, codesInUse, findGrowth, widthProblems } from '../../ring/code-width.ts';
 import type { ApprovedRing } from '../../ring/failure-domains.ts';
-import { type DeviceDisks, drivesOf, surveyDisks } from '../../ring/hardware.ts';
+import { type DeviceDisks, drivesOf, surveyDisks, surveyPlanned } from '../../ring/hardware.ts';
 import { isMisplaced, withNodeAddresses } from '../../ring/node-addresses.ts';
 import { type Hardware, movesByTable } from '../../ring/ring-plan.ts';
 import { type ChangingRings, findSpaceObstacle } from '../../status/drain-obstacles.ts';
@@ -117,11 +118,17 @@ export class Reconciler {
     });
   }
 
-  private async findGrowth(): Promise<Growth | undefined> {
+  /** `planned` has the devices that the ring will have. */
+  private async findGrowth(planned?: Ring): Promise<Growth | undefined> {
     const { core, data } = this;
     const sources = { ...data, membership: core.membership, policies: data.objects.codingPolicies };
     // A census that lists all buckets could wait for the machine that is being removed.
-    return await findGrowth(sources, []);
+    const growth = await findGrowth(sources, []);
+    const { map } = core.membership;
+    if (growth === undefined || !knowsClasses(map.ring)) return growth;
+    const disks = await surveyPlanned(core.membership, planned ?? map.ring);
+    const { replicator } = data;
+    return { ...growth, classes: await surveyClasses({ ring: map.ring, disks, replicator }) };
   }
 
   /** The change to the ring for this record; undefined if there is no such ring. */
@@ -275,7 +282,7 @@ export class Reconciler {
       if (nowMs < this.replacementDueMs) return;
     }
     this.isUnbalanced = false;
-    const hardware = { driveOf: drivesOf(disks), growth: await this.findGrowth() };
+    const hardware = { driveOf: drivesOf(disks), growth: await this.findGrowth(target) };
     await data.change.redirect(async () => {
       // A wave cannot end while one of its owners is dead.
       const { next } = core.membership.map;
@@ -316,8 +323,8 @@ export class Reconciler {
     for (const { partitions: moving, width } of movesByTable(replicator, rings)) {
       const stride = Math.ceil(moving.length / sampledMax);
       const partitions = [...new Set(moving.filter((_, at) => at % stride === 0))];
-      const { partPower } = rings.target;
-      const sizes = await replicator.measure({ partitions, partPower, width }, signal);
+      const { partPower, classes } = rings.target;
+      const sizes = await replicator.measure({ partitions, partPower, classes, width }, signal);
       plannedBytes += Math.round(
         (sumOf([...sizes.values()]) / Math.max(1, sizes.size)) * moving.length,
       );

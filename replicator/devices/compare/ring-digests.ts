@@ -6,6 +6,7 @@
 import { digestBytes } from '#wire';
 import type { Layout } from '../layout.ts';
 import type { DeviceScan, DeviceScanResult, ReplicaDigest } from '../machines/protocol.ts';
+import { fetchDigests } from './fetch-digests.ts';
 import { scanDevices } from './scan-devices.ts';
 
 export interface Difference {
@@ -26,7 +27,7 @@ export function replicaDigests(
   scan: DeviceScan,
 ): Promise<DeviceScanResult<ReplicaDigest>> {
   return scanDevices(layout, scan, async (peer, { first, count }) => {
-    const { digests } = await peer.survey({ what: 'digests', power: layout.power, first, count });
+    const digests = await fetchDigests(peer, layout.partitioning, { first, count });
     const entries: ReplicaDigest[] = [];
     const view = new DataView(digests.buffer, digests.byteOffset, digests.length);
     for (let at = 0; at < count; at++) {

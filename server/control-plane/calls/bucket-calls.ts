@@ -96,7 +96,11 @@ export function bucketCalls(
     },
     'bucket-conversion-cancel': (args) => changing(args, (one) => buckets.cancelConversion(one)),
     'bucket-quota': (args) => changing(args, (bucket) => buckets.setQuota(bucket, quotaOf(args))),
-    'bucket-set': (args) => changing(args, (bucket) => buckets.setOptions(bucket, args)),
+    'bucket-set': (args) =>
+      changing(args, async (bucket) => {
+        if (args.disks !== undefined) await buckets.setDisks(bucket, args.disks);
+        await buckets.setOptions(bucket, args);
+      }),
     ...versionCalls(parts),
     'bucket-public': async (args) => {
       const bucket = await findAuthorized(parts, args, 'set-public');

@@ -1,9 +1,10 @@
 /** The cluster's guarantees, checked on each device after recovery. */
 
 import { isFailure, type VirtualClock } from '#common';
-import { codeOfId, fragmentOf, isFragmentId, KeyHasher } from '#quorum';
+import { codeOfId, fragmentOf, isFragmentId, KeyHasher, placesOf } from '#quorum';
 import type { RingView } from '#ring';
 import { type BlobKey, blobReadBytesMax, type DeviceService } from '#wire';
+import { fetchDigests } from '../../../replicator/devices/compare/fetch-digests.ts';
 import { type ApiNode, salt } from './api-node.ts';
 import { FragmentChecks, type StoredFragment } from './fragment-checks.ts';
 import type { Machine } from './machine.ts';
@@ -104,13 +105,12 @@ export class Checks {
   private async differing(): Promise<string[]> {
     const { ring, machines } = this.parts;
     const { partitionCount: count } = ring;
-    const query = { what: 'digests', power: Math.log2(count), first: 0, count } as const;
     const digests = new Map<number, Buffer>();
     for (const [id, machine] of machines) {
       const status = await this.store(machine).status();
       const bad = status.quarantined > 0 ? await this.badRecords(machine) : [];
       if (bad.length > 0) return [`${machine.name} holds bad records: ${bad.join(', ')}`];
-      digests.set(id, (await this.store(machine).survey(query)).digests);
+      digests.set(id, await fetchDigests(this.store(machine), ring, { first: 0, count }));
     }
     const wrong: string[] = [];
     for (let at = 0; at < count; at++) {
@@ -258,8 +258,9 @@ export class Checks {
 
   private async wrongIn(id: string, body: Body): Promise<string[]> {
     // The ID's suffix names the erasure code, and does not affect placement.
-    const hash = this.hasher.ofBlob(id.slice(0, 32));
-    if (codeOfId(id) !== undefined) return await this.fragments.wrongIn(id, hash, body);
+    const key = { id, hash: this.hasher.ofBlob(id.slice(0, 32)) };
+    if (codeOfId(id) !== undefined) return await this.fragments.wrongIn(id, key.hash, body);
+    const [{ hash }] = this.parts.ring.classes === undefined ? [key] : placesOf(key);
     const wrong: string[] = [];
     for (const machine of this.ownersOf(hash)) {
       const bytes = await readAll(this.store(machine), { id, hash }, body.length);

@@ -207,7 +207,8 @@ export class Client {
   /** Replicated or erasure-coded, whole or streamed. */
   private async store(blobs: Blobs, bytes: Buffer): Promise<{ readonly id: string }> {
     const { random, codes } = this.parts;
-    const options = { code: codes[random.below(codes.length + 1)] };
+    const disks = bytes.length % 2 === 0 ? 'ssd' : 'hdd';
+    const options = { code: codes[random.below(codes.length + 1)], disks } as const;
     if (random.below(2) === 0) return await blobs.put([bytes], options);
     const writer = await blobs.open(options);
     try {

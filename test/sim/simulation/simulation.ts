@@ -3,7 +3,7 @@
 import { type Random, seededRandom, VirtualClock } from '#common';
 import type { ClusterMap } from '#membership/cluster-map';
 import type { Code } from '#quorum';
-import { buildRing, parseRingSpec, Ring } from '#ring';
+import { buildRing, type Growth, parseRingSpec, Ring } from '#ring';
 import { partitionInSlice } from '#wire';
 import { ClockJumps } from '../clocks/clock-jumps.ts';
 import { TombstoneAges } from '../clocks/tombstone-ages.ts';
@@ -75,6 +75,17 @@ export function smallRing(): Ring {
   const spec = { part_power: 4, replicas: 3, overload: 0, min_part_hours: 0, seed: 1, devices };
   return buildRing(parseRingSpec(spec)).ring;
 }
+
+/** Odd seeds run beside release 0.6. Some others have two classes from their first ring change. */
+function growthOf(seed: number, { devices }: Ring, used: readonly Code[]): Growth | undefined {
+  if (seed % 2 === 1) return undefined;
+  const widths = used.map(({ k, m }) => k + m);
+  if (!hasClasses(seed)) return { widths };
+  const detected = new Map(devices.map((_, id) => [id, id % 2 === 0 ? 'ssd' : 'hdd'] as const));
+  return { widths, classes: { detected, sizes: new Map(), neededBytes: { ssd: 0, hdd: 0 } } };
+}
+
+export const hasClasses = (seed: number): boolean => seed % 8 === 6;
 
 export async function simulate(options: SimulationOptions): Promise<SimulationReport> {
   return await new Simulation(options).run();
@@ -151,7 +162,7 @@ class Simulation {
       machines,
       registers,
       devicesMin: active.length,
-      growth: options.seed % 2 === 0 ? { widths: possible.map(({ k, m }) => k + m) } : undefined,
+      growth: growthOf(options.seed, ring, possible),
       report,
       note,
       mayForget: (machine) => this.faults.mayLoseData(machine),

@@ -24,7 +24,8 @@ import {
   type MemoryCluster,
 } from '../../../objects/testing/memory-cluster.ts';
 import { newBlobId } from '../../../quorum/blobs/blob-key.ts';
-import { codedId } from '../../../quorum/erasure/code.ts';
+import { hasHint, withHint } from '../../../quorum/blobs/blob-places.ts';
+import { codedId, codeOfId } from '../../../quorum/erasure/code.ts';
 import { memoryFiles } from '../../../replicator/backup/testing/memory-files.ts';
 import type { Call, Faults } from './faults.ts';
 import { MemorySql, type SqlImage, sqlDigest } from './memory-sql.ts';
@@ -190,9 +191,10 @@ export class Stores {
 
   private faultyBlobs(random: Random): Blobs {
     const raw = this.blobStore.blobs;
-    // An ID records its erasure code.
+    // An ID records its erasure code, or its class of disks.
     const named = (options: BlobOptions = {}): BlobOptions => {
-      const id = options.id ?? newBlobId({ random, blobSlice: () => 0 });
+      const drawn = () => newBlobId({ random, blobSlice: () => 0 });
+      const id = options.id ?? (options.disks === 'hdd' ? withHint(drawn()) : drawn());
       return { ...options, id: options.code === undefined ? id : codedId(id, options.code) };
     };
     const { fenced } = raw;
@@ -210,6 +212,11 @@ export class Stores {
     return {
       ...plain,
       ...calls,
+      classes: {
+        isInUse: true,
+        classOf: (id) => (codeOfId(id) ? undefined : hasHint(id) ? 'hdd' : 'ssd'),
+        admitsToRow: () => true,
+      },
       fenced: this.wrap(
         fenced,
         'cluster',

@@ -137,6 +137,7 @@ export const operatorTable: Readonly<Partial<Record<CallName, Entry>>> = {
     variants: {
       versioning: setting('bucket-set', { versioning: true }, 'versioning'),
       options: setting('bucket-set', { encryption: true, website: true }, 'encryption', 'public'),
+      disks: { ...setting('bucket-set', { disks: 'hdd' }, 'disks'), job: 'conversion' },
       expiry: expiring({ expireDays: 1 }, 'expire_days'),
       versions: expiring({ expireVersionsDays: 1 }, 'expire_versions_days'),
     },

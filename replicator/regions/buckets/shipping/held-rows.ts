@@ -19,6 +19,7 @@ import {
   deleteRows,
   type Entry,
   heldTable,
+  layoutFor,
   objectValue,
   rewriteBlobs,
   stampOf,
@@ -56,7 +57,7 @@ export async function keepConflict(
   const { info, body = Buffer.alloc(0) } = loser;
   const facts = { account: ref.container.account, container: ref.container.name, object: ref.name };
   try {
-    await rewriteBlobs(context, loser.blobs, undefined, (blobs) =>
+    await rewriteBlobs(context, loser.blobs, {}, (blobs) =>
       tables.put(rowRef, objectValue({ info: { ...info, system }, blobs }, body)),
     );
     log.info(facts, 'an object lost a conflict between regions, and is kept for seven days');
@@ -102,13 +103,13 @@ export async function restoreConflict(
     );
   const row = decodeObjectRow(stored);
   const target = { container: ref.container, name: as, conditions: { ifNoneMatch: ['*'] } };
-  const code = context.coding.codeFor(ref.container.policy, row.info.system);
+  const layout = layoutFor(context, ref.container, row.info.system);
   if (row.info.deleteAtS !== undefined) {
     const address = { account: ref.container.account, container: ref.container.name, object: as };
     const parts = { records: createRecords(context), clock: context.clock };
     await noteExpiry(parts, address, row.info.deleteAtS, { frees: false });
   }
-  await rewriteBlobs(context, row.blobs, code, (blobs) =>
+  await rewriteBlobs(context, row.blobs, layout, (blobs) =>
     writeRow(
       context,
       target,

@@ -5,6 +5,7 @@ import {
   changeVersions,
   type Entry,
   entryWithoutBody,
+  layoutFor,
   type NameVersions,
   rewriteBlobs,
   type VersionChange,
@@ -44,8 +45,8 @@ async function copyOnTop(
   const next = { order: await versions.nextOrder(), isNull: false, kind: version.kind };
   if (version.kind !== 'object') return entryWithoutBody(ref.name, next);
   const { [borrowedField]: _, ...system } = info.system;
-  const code = context.coding.codeFor(ref.container.policy, system);
-  const copied = await rewriteBlobs(context, blobs, code, async (written) => written);
+  const layout = layoutFor(context, ref.container, system);
+  const copied = await rewriteBlobs(context, blobs, layout, async (written) => written);
   // Lifecycle rules and restores take this as the time at which the copy replaced other versions.
   const modifiedUs = context.clock.latestUs();
   return {

@@ -12,9 +12,11 @@ import {
   codeForLength,
   decodeObjectRow,
   deferredFailure,
+  disksForLength,
   encryptionField,
   held,
   infoOf,
+  layoutFor,
   listAll,
   mayCompress,
   type ObjectRow,
@@ -73,13 +75,15 @@ export async function receiveBytes(
 
 async function storeBlob(
   { blobs, coding, lossEpoch }: ObjectContext,
-  { policy }: Container,
+  container: Container,
   { system, bytes, compresses }: { system: Fields; bytes: Buffer; compresses: boolean },
 ): Promise<BodyBlob> {
-  const code = codeForLength(coding.codeFor(policy, system), bytes.length);
+  const layout = layoutFor({ coding }, container, system);
+  const code = codeForLength(layout.code, bytes.length);
+  const disks = disksForLength(layout.disks, bytes.length);
   const storing = compresses
-    ? putCompressed(blobs, [bytes], { code })
-    : blobs.put([bytes], { code });
+    ? putCompressed(blobs, [bytes], { code, disks })
+    : blobs.put([bytes], { code, disks });
   return { ...(await storing), soleIn: lossEpoch() };
 }
 

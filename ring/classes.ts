@@ -1,0 +1,99 @@
+/** Decides which classes of disks a ring uses. Safety and space come before the class. */
+import { sumOf } from '#common';
+import { type ClusterRingOptions, lowestLimit } from './cluster-ring.ts';
+import { classOf, type DiskClass, diskClasses, type RingDevice } from './device.ts';
+import { machineOf } from './machines.ts';
+
+export interface ClassSurvey {
+  /** By device ID. A device that is missing here keeps the class that it has. */
+  readonly detected: ReadonlyMap<number, DiskClass>;
+  /** By device ID, in bytes. */
+  readonly sizes: ReadonlyMap<number, number>;
+  /** What the devices of each class would have to store, with all replicas. */
+  readonly neededBytes: Readonly<Record<DiskClass, number>>;
+}
+
+export interface ClassCase extends ClusterRingOptions {
+  readonly devices: readonly RingDevice[];
+  /** The replicas or fragments of a partition. */
+  readonly width: number;
+}
+
+/** The share of its space that a class may need when its use begins, and when it continues. */
+const fullShareMax = { beginning: 0.8, continuing: 0.95 };
+
+export const withDetectedClasses = (
+  devices: readonly RingDevice[],
+  { detected }: Pick<ClassSurvey, 'detected'>,
+): RingDevice[] =>
+  devices.map((one) => {
+    const detectedClass = detected.get(one.id);
+    return detectedClass === undefined ? one : { ...one, detectedClass };
+  });
+
+/** Those that survive the same loss as all devices. None, unless there are disks of both. */
+export function dispersedClasses({ devices, width, ...options }: ClassCase): DiskClass[] {
+  const all = devices.filter(({ weight }) => weight > 0);
+  if (!diskClasses.every((name) => all.some((one) => classOf(one) === name))) return [];
+  const { majorityOn, driveOf = (id) => id } = options;
+  const tiers: ((device: RingDevice) => unknown)[] = [
+    ({ region }) => region,
+    ({ region, zone }) => `${region}/${zone}`,
+    machineOf,
+    ({ id }) => driveOf(id),
+  ];
+  const limitsOf = (some: readonly RingDevice[]) =>
+    tiers.map((domainOf) => {
+      const sizes = [...Map.groupBy(some, domainOf).values()].map(({ length }) => length);
+      return lowestLimit(sizes, width);
+    });
+  // Of two machines, the second may fail only while the first has a majority.
+  const hasMajority = (some: readonly RingDevice[]) =>
+    new Set(all.map(machineOf)).size === 2 &&
+    2 * some.filter((one) => machineOf(one) === majorityOn).length > width;
+  return diskClasses.filter((name) => {
+    const own = devicesOfClass(all, name);
+    if (own.length < width || (hasMajority(all) && !hasMajority(own))) return false;
+    const limits = limitsOf(all);
+    return limitsOf(own).every((limit, at) => limit <= (limits[at] ?? 0));
+  });
+}
+
+/** A device of an unknown class must not slow down the SSDs. */
+export const devicesOfClass = (devices: readonly RingDevice[], name: DiskClass): RingDevice[] =>
+  devices.filter((one) => one.weight > 0 && (classOf(one) ?? 'hdd') === name);
+
+/** Without a survey, no class begins to be used. */
+export function usedClasses(
+  ring: ClassCase,
+  {
+    used = [],
+    survey,
+  }: { used?: readonly DiskClass[] | undefined; survey?: ClassSurvey | undefined },
+): DiskClass[] {
+  const dispersed = dispersedClasses(ring);
+  // Large objects can overflow, so the hard disks alone are no reason to begin.
+  if (used.length === 0 && !dispersed.includes('ssd')) return [];
+  return dispersed.filter((name) => {
+    if (survey === undefined) return used.includes(name);
+    const share = fullShareMax[used.includes(name) ? 'continuing' : 'beginning'];
+    return survey.neededBytes[name] <= share * sizeOfClass(ring.devices, name, survey);
+  });
+}
+
+/** A device that did not answer counts by its weight. */
+function sizeOfClass(devices: readonly RingDevice[], name: DiskClass, { sizes }: ClassSurvey) {
+  const sized = devices.filter(({ id, weight }) => weight > 0 && sizes.has(id));
+  const perWeight =
+    sumOf(sized.map(({ id }) => sizes.get(id) ?? 0)) / sumOf(sized.map(({ weight }) => weight)) ||
+    0;
+  return sumOf(
+    devicesOfClass(devices, name).map((one) => sizes.get(one.id) ?? one.weight * perWeight),
+  );
+}
+
+/** The other devices get no weight. */
+export function limitedTo(devices: readonly RingDevice[], name: DiskClass): RingDevice[] {
+  const own = new Set(devicesOfClass(devices, name));
+  return devices.map((one) => (own.has(one) ? one : { ...one, weight: 0 }));
+}

@@ -1,0 +1,38 @@
+/** The ordinary and the bulk partitions of a ring, each as a ring of its own. */
+import type { DiskClass } from './device.ts';
+import { Ring } from './placement.ts';
+
+type Rows = readonly Uint16Array[];
+
+const known = new WeakMap<Ring, Readonly<Record<DiskClass, Ring>>>();
+
+/** By the class that each is meant for. Without bulk partitions, both are the ring itself. */
+export function halvesOf(ring: Ring): Readonly<Record<DiskClass, Ring>> {
+  if (ring.classes === undefined) return { ssd: ring, hdd: ring };
+  const count = 2 ** ring.partPower;
+  const halfFrom = (first: number) => {
+    const cut = (rows: Rows) =>
+      rows.map((row) => row.subarray(first, first + count)).filter(({ length }) => length > 0);
+    const tables = ring.tables.map((table) => ({ ...table, rows: cut(table.rows) }));
+    return new Ring({ ...ring, classes: undefined, rows: cut(ring.rows), tables });
+  };
+  const halves = known.get(ring) ?? { ssd: halfFrom(0), hdd: halfFrom(count) };
+  known.set(ring, halves);
+  return halves;
+}
+
+export const joinedRows = (ordinary: Rows, bulk: Rows): Uint16Array[] =>
+  ordinary.map((row, at) => Uint16Array.from([...row, ...(bulk[at] ?? [])]));
+
+/** Their hashes were those of the last partition, so they get its devices and nothing moves. */
+export function withBulkPartitions(ring: Ring): Ring {
+  if (ring.classes !== undefined) return ring;
+  const count = ring.partitionCount;
+  const extended = (rows: Rows) =>
+    joinedRows(
+      rows,
+      rows.map((row) => new Uint16Array(row.length < count ? 0 : count).fill(row.at(-1) ?? 0)),
+    );
+  const tables = ring.tables.map((table) => ({ ...table, rows: extended(table.rows) }));
+  return new Ring({ ...ring, classes: [], rows: extended(ring.rows), tables });
+}

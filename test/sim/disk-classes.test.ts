@@ -1,0 +1,228 @@
+/** Three machines, each with an SSD and two hard disks whose operations are counted. */
+// @slow
+import { buffer } from 'node:stream/consumers';
+import { afterEach, expect, test } from 'vitest';
+import { createMetrics, defaultsOf, MemoryDisk, silentLogger, systemClock } from '#common';
+import { until } from '#common/testing/until';
+import { createObjectService, objectSettings } from '#objects';
+import { compressSync, smallSettings } from '../../block-gateway/testing/engine-fixture.ts';
+import { createVolumes } from '../../block-gateway/volumes/volumes.ts';
+import { onHardDisk } from '../../quorum/testing/hard-disk.ts';
+import { ChangingCluster } from './changing-cluster.ts';
+
+const [ssds, hardDisks] = [
+  [0, 3, 6],
+  [1, 2, 4, 5, 7, 8],
+];
+const [kib, mib] = [1024, 1024 * 1024];
+const plain = { weights: {}, remove: [] };
+const operations = [
+  'readRow',
+  'acceptRow',
+  'prepareRow',
+  'scanRows',
+  'aggregate',
+  'putBlob',
+  'openBlob',
+  'readBlob',
+  'statBlob',
+  'deleteBlob',
+] as const;
+const closing: (() => Promise<unknown>)[] = [];
+
+afterEach(async () => {
+  for (const close of closing.splice(0).reverse()) await close();
+});
+
+async function start() {
+  const scene = new ChangingCluster(Array(9).fill(100), (id) => Math.floor(id / 3));
+  const { world, cluster } = scene;
+  const counted = { operations: 0 };
+  for (const memory of hardDisks.map((id) => world.memory(id))) {
+    onHardDisk(memory);
+    for (const name of operations) {
+      const run = memory[name];
+      Reflect.set(memory, name, (...given: unknown[]) => {
+        counted.operations += 1;
+        return Reflect.apply(run, memory, given);
+      });
+    }
+  }
+  const shared = { ...cluster, clock: systemClock, random: world.random, log: silentLogger };
+  const service = createObjectService({ ...shared, settings: defaultsOf(objectSettings) });
+  closing.push(() => cluster.close(), service.close);
+  await service.containers.create({ account: 'a', name: 'c' });
+  const open = () => service.containers.open('a', 'c');
+  const bodies = new Map<string, Buffer>();
+  const openGateway = () =>
+    createVolumes({
+      ...shared,
+      ...{ disk: new MemoryDisk(), folder: '/log', compress: compressSync, gateway: 'one' },
+      ...{ metrics: createMetrics(), settings: smallSettings },
+    });
+  const volumes = new Map<string, Buffer>();
+  const bytesOn = async (ids: readonly number[]) => {
+    const statuses = await Promise.all(ids.map((id) => world.memory(id).status()));
+    return statuses.reduce((sum, { usedBytes }) => sum + usedBytes, 0);
+  };
+  return {
+    ...{ scene, service, open, counted, bytesOn },
+    useClasses: async () => {
+      await scene.apply(plain);
+      await scene.runUntil();
+      expect(scene.membership.map.ring.classes).toEqual(['ssd', 'hdd']);
+    },
+    put: async (name: string, bytes: number) => {
+      const body = world.random.bytes(bytes);
+      await service.objects.put({ container: await open(), name, body });
+      bodies.set(name, body);
+    },
+    expectObjects: async () => {
+      for (const [name, body] of bodies) {
+        const found = await service.objects.get({ container: await open(), name }, {});
+        expect((await buffer(found.read(0, body.length))).equals(body), name).toBe(true);
+      }
+    },
+    writeVolume: async (disks: 'ssd' | 'hdd') => {
+      const [gateway, content] = [await openGateway(), world.random.bytes(256 * kib)];
+      const request = { name: `v${volumes.size}`, project: 'p', sizeBytes: content.length };
+      const { id } = await gateway.create({ ...request, disks, durability: 'replicated' });
+      const { volume, release } = await gateway.open(id);
+      await volume.write(0, content, 0, content.length);
+      await volume.flush();
+      release();
+      await gateway.close();
+      volumes.set(id, content);
+    },
+    /** With a new gateway, whose cache is empty. Opening raises a fence on all disks. */
+    expectVolumes: async (onOpen = () => {}) => {
+      for (const [id, content] of volumes) {
+        const gateway = await openGateway();
+        const { volume, release } = await gateway.open(id);
+        onOpen();
+        for (let read = 0; read < 64; read++) {
+          const [at, target] = [4 * kib * world.random.below(64), Buffer.alloc(4 * kib)];
+          await volume.read(at, target.length, target, 0);
+          expect(target.equals(content.subarray(at, at + target.length))).toBe(true);
+        }
+        const count = counted.operations;
+        release();
+        await gateway.close();
+        counted.operations = count;
+      }
+    },
+  };
+}
+
+test('small objects and the reads of a volume keep the hard disks idle', async () => {
+  const { scene, counted, bytesOn, ...cloud } = await start();
+  await scene.write(20);
+  await cloud.useClasses();
+  await scene.expectReadable();
+  counted.operations = 0;
+  for (let at = 0; at < 30; at++) await cloud.put(`small-${at}`, at * 20 * kib);
+  await cloud.expectObjects();
+  await cloud.service.containers.list(await cloud.open(), { limit: 100 });
+  expect(counted.operations).toBe(0);
+  await cloud.writeVolume('ssd');
+  await cloud.expectVolumes(() => Object.assign(counted, { operations: 0 }));
+  expect(counted.operations).toBe(0);
+
+  const before = [await bytesOn(ssds), await bytesOn(hardDisks)];
+  await cloud.put('large', 2 * mib);
+  await cloud.writeVolume('hdd');
+  await scene.pass();
+  expect((await bytesOn(ssds)) - (before[0] ?? 0)).toBeLessThan(64 * kib);
+  expect((await bytesOn(hardDisks)) - (before[1] ?? 0)).toBeGreaterThan(3 * (2 * mib + 256 * kib));
+
+  for (const machine of [0, 1, 2]) {
+    for (const id of [0, 1, 2]) scene.world.away.add(3 * machine + id);
+    await cloud.put(`large-${machine}`, mib);
+    await cloud.put(`tiny-${machine}`, kib);
+    await cloud.expectObjects();
+    await cloud.expectVolumes();
+    scene.world.away.clear();
+    await scene.pass();
+  }
+
+  // Repair refills the bulk partitions, and the last ordinary one.
+  const held = await scene.holdings();
+  for (const id of [0, 1, 2]) scene.world.replace(id);
+  await scene.pass();
+  await scene.pass();
+  expect(await scene.holdings()).toEqual(held);
+});
+
+test.each([
+  ['SSDs', ssds],
+  ['hard disks', hardDisks],
+])('full %s overflow to the other class', async (_, full) => {
+  const { scene, bytesOn, ...cloud } = await start();
+  scene.limit(
+    5 * mib,
+    full.map((id) => scene.world.memory(id)),
+  );
+  await cloud.useClasses();
+  for (let at = 0; at < 30; at++) await cloud.put(`first-${at}`, full === ssds ? 200 * kib : mib);
+  for (const disks of ['ssd', 'hdd'] as const) await cloud.writeVolume(disks);
+  await cloud.expectObjects();
+  await cloud.expectVolumes();
+  expect(await bytesOn(full)).toBeLessThan(full.length * 6.1 * mib);
+});
+
+test('objects are stored when another program has filled the SSDs', async () => {
+  const { scene, bytesOn, ...cloud } = await start();
+  await cloud.useClasses();
+  await cloud.put('first', 200 * kib);
+  for (const id of ssds) scene.world.memory(id).setState('full');
+  await until(
+    async () => scene.cluster.blobs.classes?.admitsToRow(0),
+    (is) => is === false,
+  );
+  const before = await bytesOn(hardDisks);
+  await cloud.put('inline', 10 * kib);
+  await scene.pass();
+  expect((await bytesOn(hardDisks)) - before).toBe(30 * kib);
+  await cloud.expectObjects();
+});
+
+test('a conversion and a transition move objects between the classes', async () => {
+  const { scene, service, open, ...cloud } = await start();
+  await cloud.put('large', mib);
+  await cloud.put('small', 100 * kib);
+  await cloud.useClasses();
+  const classesOf = () =>
+    Promise.all(
+      ['large', 'small'].map(async (name) => {
+        const { origin } = await service.objects.get({ container: await open(), name }, {});
+        return scene.cluster.blobs.classes?.classOf(origin?.blobs[0]?.id ?? '');
+      }),
+    );
+  const convert = async (disks: 'ssd' | 'hdd' | 'auto') => {
+    await service.conversions.setDisks(await open(), disks);
+    while ((await service.conversions.work.step(new AbortController().signal)) === 'busy');
+    return await classesOf();
+  };
+  expect(await classesOf()).toEqual(['ssd', 'ssd']);
+  expect(await convert('auto')).toEqual(['hdd', 'ssd']);
+  expect(await convert('hdd')).toEqual(['hdd', 'hdd']);
+  expect(await convert('ssd')).toEqual(['ssd', 'ssd']);
+  await service.objects.move({ container: await open(), name: 'small' }, (info) => ({
+    ...info,
+    system: { ...info.system, 'storage-class': 'STANDARD_IA' },
+  }));
+  expect(await classesOf()).toEqual(['ssd', 'hdd']);
+  await cloud.expectObjects();
+});
+
+test('the ring of an earlier release gets classes only by a plan for all devices', async () => {
+  const { scene } = await start();
+  const usedBy = async (request: Parameters<typeof scene.plan>[0]) =>
+    (await scene.plan(request)).classes?.map(({ used }) => used);
+  expect(await usedBy({ weights: { d2: 50 }, remove: [] })).toBeUndefined();
+  expect(await usedBy(plain)).toEqual([true, true]);
+  expect(await usedBy({ ...plain, classes: { d1: 'hdd' } })).toEqual([false, false]);
+  scene.releases = ['0.6.0'];
+  expect(await usedBy(plain)).toBeUndefined();
+  await expect(usedBy({ ...plain, classes: { d1: 'hdd' } })).rejects.toThrow('release 0.7');
+});
