@@ -1,5 +1,6 @@
 /** The format of backups, for the control plane, which does not load the volume engine. */
 export type { BackupCalls, BackupPlace, VerifiedBackup } from './volumes/backups/backup-calls.ts';
+export { backupFiles } from './volumes/backups/backup-files.ts';
 export type { CreatedBackup, OpenPlace } from './volumes/backups/backup-series.ts';
 export {
   type BackupEntry,
@@ -9,4 +10,5 @@ export {
 } from './volumes/backups/backup-types.ts';
 export { checkBackup } from './volumes/backups/check-backup.ts';
 export { deleteBackup, type Freed } from './volumes/backups/delete-backup.ts';
+export { isDamage } from './volumes/backups/failures.ts';
 export { isOfCinder, type ListedBackup } from './volumes/backups/list-backups.ts';

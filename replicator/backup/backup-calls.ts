@@ -4,13 +4,13 @@ import type { BackupJob } from './backup-job.ts';
 import { readBackupStatus } from './backup-status.ts';
 import type { BackupActivity, backupCallTable } from './call-table.ts';
 import { type CloudParts, openRepository } from './cloud-parts.ts';
+import { findScrub } from './marks.ts';
 import { notProtected, protect, releaseVolumes } from './protect.ts';
 import { type BackupChoice, getManifest, listBackups } from './repository/manifests.ts';
 import { listContents, listObjects } from './restoring/list-contents.ts';
 import { restoreNamedBucket, restoreNamedVolume } from './restoring/restore-by-name.ts';
 import { readRestoreStatus } from './restoring/restore-status.ts';
-import { withProof } from './schedule.ts';
-import type { Access } from './schemas.ts';
+import { type Access, newProof } from './schemas.ts';
 import { verifyBackup } from './verify-backup.ts';
 
 export type BackupHandlers = HandlersOf<typeof backupCallTable>;
@@ -21,7 +21,6 @@ export function backupCalls(
   signal: AbortSignal,
 ): BackupHandlers {
   const { records } = parts;
-  const { context } = parts.objects.internals;
   const status = () => activityOf(parts, job);
   const open = async (given?: Access) => {
     const access = given ?? (await records.protection.find())?.access;
@@ -56,8 +55,13 @@ export function backupCalls(
       return await status();
     },
     'backup-list': async () => {
-      const backups = await listBackups((await open()).repository);
-      return backups.map(({ id, manifest }) => ({ id, summary: manifest?.summary }));
+      const { access, repository } = await open();
+      const { damaged } = await findScrub(parts, access);
+      return (await listBackups(repository)).map(({ id, manifest }) => ({
+        id,
+        summary: manifest?.summary,
+        isDamaged: manifest === undefined || damaged.some((one) => one.id === id),
+      }));
     },
     'backup-verify': ({ isFull = false, ...choice }, report) =>
       job.whileReading(async () => {
@@ -66,22 +70,10 @@ export function backupCalls(
         // If the newest backup has vanished, that is damage, and no older one takes its place.
         const newest = (choice.id ?? choice.atMs) === undefined ? own?.newest : undefined;
         const { id } = newest ?? (await getManifest(opened.repository, choice)).summary;
-        const steps = verifyBackup(parts, { ...opened, id, isFull });
-        for (;;) {
-          const { done, value } = await steps.next();
-          if (!done) {
-            report({ what: 'read', done: value.readBytes, total: 0, unit: 'bytes' });
-            continue;
-          }
-          await records.protection.update((present) => {
-            if (present?.access.id !== opened.access.id) return present;
-            const next = withProof(present, value, context);
-            // Damage that this or any other verification found meanwhile has ended the epoch.
-            const isSound = isFull && next.epoch.id === own?.epoch.id;
-            return isSound ? { ...next, epoch: { ...next.epoch, verified: id } } : next;
-          });
-          return value;
-        }
+        const proof = { ...newProof(id, parts.objects.internals.context.clock.latestUs()), isFull };
+        for await (const _ of verifyBackup({ ...parts, ...opened, proof }))
+          report({ what: 'read', done: proof.readBytes, total: 0, unit: 'bytes' });
+        return proof;
       }),
     'backup-content-list': async (choice) => listContents((await open()).repository, choice),
     'backup-object-list': async (request) => listObjects((await open()).repository, request),

@@ -1,40 +1,33 @@
-/** Runs the backup, verification or pruning that is due, one step at a time. */
+/** Runs the backup that is due, and in turn with it the scrub or a prune, one step at a time. */
 import { messageOf, type RoundProgress, type StepOutcome } from '#common';
-import { needsRepair, type Protection, type Task } from './backup-records.ts';
+import type { Protection, Task } from './backup-records.ts';
 import { type CloudParts, openRepository } from './cloud-parts.ts';
+import { findScrub } from './marks.ts';
 import { ensureKeyFiles } from './repository/key-file.ts';
-import { type Manifest, manifestPath } from './repository/manifests.ts';
 import { prune } from './repository/prune.ts';
-import { type Repository, unlessDamaged } from './repository/repository.ts';
 import { checkWriter } from './repository/writer.ts';
 import { listRestoringBuckets } from './restoring/source-name.ts';
-import { dueTasks, withBackup, withLoss, withOutcome, withProof } from './schedule.ts';
-import type { BackupSummary, Proof } from './schemas.ts';
-import { verifyBackup } from './verify-backup.ts';
-import { writeBackup } from './writing/write-backup.ts';
+import { dueTasks, withOutcome } from './schedule.ts';
+import type { BackupSummary } from './schemas.ts';
+import { scrub } from './scrub.ts';
+import { type BackupRun, writeBackup } from './writing/write-backup.ts';
 
 type Change = (protection: Protection) => Protection;
-type Steps = AsyncGenerator<BackupSummary | Proof | undefined, Change>;
-type TaskRun = Protection & { repository: Repository; signal: AbortSignal; isRead: boolean };
+type Steps = AsyncGenerator<BackupSummary | undefined, Change>;
 
 interface Running {
   readonly task: Task;
   readonly protection: Protection;
   readonly steps: Steps;
   readonly stopping: AbortController;
-  /** When it was started or resumed. */
-  readonly sinceMs: number;
   objects: number;
   sentBytes(): number;
 }
 
-const pruneTurnMs = 3_600_000;
-
 export class BackupJob {
   private readonly parts: CloudParts;
-  private running: Running | undefined;
-  /** A long prune that waits for a backup. */
-  private suspended: Running | undefined;
+  /** At most a backup and one other task. The first takes the next step. */
+  private running: Running[] = [];
   private readers = 0;
 
   constructor(parts: CloudParts) {
@@ -42,30 +35,26 @@ export class BackupJob {
   }
 
   get activity() {
-    const { running } = this;
-    return (
-      running && { task: running.task, objects: running.objects, sentBytes: running.sentBytes() }
-    );
+    const one = this.running.find(isBackup) ?? this.running[0];
+    return one && { task: one.task, objects: one.objects, sentBytes: one.sentBytes() };
   }
 
   progress(): RoundProgress | undefined {
-    if (this.running?.task !== 'backup') return undefined;
-    const { objects: done, protection } = this.running;
-    return { done, total: protection.newest?.objects || undefined, unit: 'objects' };
+    const backup = this.running.find(isBackup);
+    const total = backup?.protection.newest?.objects || undefined;
+    return backup && { done: backup.objects, total, unit: 'objects' };
   }
 
   /** The next step starts from what is stored. */
-  interrupt(): void {
-    this.running?.stopping.abort();
-    this.running = undefined;
-    this.suspended = undefined;
+  interrupt(ends = (_: Running) => true): void {
+    for (const one of this.running.filter(ends)) one.stopping.abort();
+    this.running = this.running.filter((one) => !ends(one));
   }
 
   /** Nothing is pruned while `read` runs. */
   async whileReading<T>(read: () => Promise<T>): Promise<T> {
     this.readers += 1;
-    this.suspended = undefined;
-    if (this.running?.task === 'prune') this.interrupt();
+    this.interrupt(({ task }) => task === 'prune');
     try {
       return await read();
     } finally {
@@ -75,16 +64,21 @@ export class BackupJob {
 
   /** A task's failure is stored, so that every member reports it. */
   async step(closing: AbortSignal): Promise<StepOutcome> {
-    const protection = await this.parts.records.protection.find();
-    const present = this.running ?? this.suspended;
-    if (termsOf(protection) !== termsOf(present?.protection)) this.interrupt();
-    this.running = protection && this.choose(protection, closing);
-    const { running } = this;
+    const { parts } = this;
+    const protection = await parts.records.protection.find();
+    this.interrupt((one) => termsOf(one.protection) !== termsOf(protection));
+    if (protection === undefined) return 'idle';
+    const { clock } = parts.objects.internals.context;
+    for (const task of dueTasks(clock, protection, await findScrub(parts, protection.access)))
+      if (!this.running.some((one) => isBackup(one) === isBackup({ task })))
+        this.running.unshift(this.start(task, protection, closing));
+    const [running, ...others] = this.running;
     if (running === undefined) return 'idle';
+    this.running = [...others, running];
     const change = await this.advance(running, closing);
     if (change === undefined) return 'busy';
-    this.running = undefined;
-    await this.parts.records.protection.update((present) =>
+    this.interrupt((one) => one === running);
+    await parts.records.protection.update((present) =>
       present?.writer === running.protection.writer ? change(present) : present,
     );
     return 'busy';
@@ -106,95 +100,60 @@ export class BackupJob {
     }
   }
 
-  /** A prune may have to read for days, so after each turn it lets a backup run. */
-  private choose(protection: Protection, closing: AbortSignal): Running | undefined {
-    const { running, suspended } = this;
-    const { clock } = this.parts.objects.internals.context;
-    const due = dueTasks(clock, protection);
-    if (running !== undefined) {
-      const isLong =
-        running.task === 'prune' && clock.monotonicMs() - running.sinceMs > pruneTurnMs;
-      if (!isLong || !due.includes('backup')) return running;
-      this.suspended = running;
-      return this.start('backup', protection, closing);
-    }
-    const [task] = due;
-    if (task !== 'prune' || suspended === undefined)
-      return task && this.start(task, protection, closing);
-    this.suspended = undefined;
-    return { ...suspended, sinceMs: clock.monotonicMs() };
-  }
-
   private start(task: Task, protection: Protection, closing: AbortSignal): Running {
-    const { parts } = this;
-    const sinceMs = parts.objects.internals.context.clock.monotonicMs();
     const stopping = new AbortController();
     const signal = AbortSignal.any([closing, stopping.signal]);
-    const repository = openRepository(parts, protection.access, signal);
-    const steps = runTask(parts, task, {
-      ...protection,
-      repository,
-      signal,
-      isRead: this.readers > 0,
-    });
-    const sentBytes = () => repository.sentBytes;
-    return { task, protection, steps, stopping, sinceMs, objects: 0, sentBytes };
+    const repository = openRepository(this.parts, protection.access, signal);
+    const run = { ...protection, repository, signal, isRead: this.readers > 0 };
+    const steps = runTask(this.parts, task, run);
+    return { task, protection, steps, stopping, objects: 0, sentBytes: () => repository.sentBytes };
   }
 }
+
+const isBackup = ({ task }: { readonly task: Task }): boolean => task === 'backup';
 
 const termsOf = (protection: Protection | undefined): string =>
   JSON.stringify([protection?.access, protection?.plan, protection?.writer]);
 
-async function* runTask(parts: CloudParts, task: Task, run: TaskRun): Steps {
-  const { repository } = run;
-  const { context } = parts.objects.internals;
-  await checkWriter(repository, run.writer);
+async function* runTask(
+  parts: CloudParts,
+  task: Task,
+  run: BackupRun & { isRead: boolean },
+): Steps {
+  await checkWriter(run.repository, run.writer);
   if (task === 'backup') {
-    await ensureKeyFiles(repository.store, run.access);
-    const isGone =
-      run.newest && !(await unlessDamaged(repository.store.has(manifestPath(run.newest.id))));
-    // The backup stays due, and starts again in the new epoch.
-    if (isGone && !needsRepair(run)) return (present) => withLoss(present, context);
+    await ensureKeyFiles(run.repository.store, run.access);
     const newest = yield* writeBackup(parts, run);
-    return (present) => withBackup(present, run, newest);
+    return (present) => ({ ...present, newest });
   }
   if (task === 'verify') {
-    const id = run.newest?.id ?? '';
-    const proof = yield* verifyBackup(parts, { ...run, id, isFull: false });
-    return (present) => withProof(present, proof, context);
+    const proof = yield* scrub(parts, run);
+    const proven = proof.damage.count === 0 && { provenUs: proof.atUs };
+    return ({ prunedUs: _, ...present }) => ({ ...present, proof, ...proven });
   }
-  return yield* pruneAll(parts, run);
+  if (!run.isRead && (await listRestoringBuckets(parts)).length === 0) yield* pruneAll(parts, run);
+  return (present) => ({ ...present, prunedUs: parts.objects.internals.context.clock.latestUs() });
 }
 
-async function* pruneAll(parts: CloudParts, run: TaskRun): Steps {
-  const { repository, signal, epoch } = run;
-  const { clock, log, random } = parts.objects.internals.context;
-  let damage: Proof | undefined;
-  async function* isSound(id: string, ancestor: Manifest | undefined) {
-    const isFull = ancestor === undefined;
-    const proof = yield* verifyBackup(parts, { ...run, id, isFull, ancestor });
-    // Marking and verifying can take hours, in which the writer or the epoch may change.
-    await checkWriter(repository, run.writer);
-    if (proof.damage.count === 0) {
-      const present = (await parts.records.protection.find())?.epoch;
-      return present?.id === epoch.id && present.verified === epoch.verified;
-    }
-    log.warn({ id, damage: proof.damage }, 'a backup is damaged, so none is pruned');
-    damage = proof;
-    return false;
-  }
-  if (!run.isRead && (await listRestoringBuckets(parts)).length === 0) {
-    const keptSinceUs = clock.earliestUs() - run.plan.keepMs * 1000;
-    const oldest = yield* prune(repository, { keptSinceUs, epoch, isSound });
-    const volumes = repository.volumeStore();
-    // A new writer's running backup of a volume that this cloud lacks would look abandoned.
-    const remove = (name: string) =>
-      checkWriter(repository, run.writer).then(() => volumes.delete(name));
-    const store = { ...volumes, delete: remove };
-    if (oldest !== undefined) await parts.volumes.prune({ store, signal }, oldest);
-  }
-  return (present) => ({
-    ...(damage ? withProof(present, damage, { clock, random }) : present),
-    prunedUs: clock.latestUs(),
+async function* pruneAll(parts: CloudParts, run: BackupRun) {
+  const { repository, signal, access, writer, lossUs = 0 } = run;
+  const keptSinceUs = parts.objects.internals.context.clock.earliestUs() - run.plan.keepMs * 1000;
+  const { checked, damaged, wholeSinceUs } = await findScrub(parts, access);
+  const oldest = yield* prune(repository, {
+    mayDisplace: ({ id, finishedUs, epoch }) =>
+      finishedUs < keptSinceUs &&
+      id <= checked &&
+      !damaged.some((one) => one.id === id && one.isWorse) &&
+      // The damage that another writer knew of has no marks here until all has been read.
+      (epoch === run.epoch.id || wholeSinceUs > lossUs),
+    isStillRight: async () => {
+      await checkWriter(repository, writer);
+      return (await findScrub(parts, access)).checked === checked;
+    },
   });
+  const volumes = repository.volumeStore();
+  // A new writer's running backup of a volume that this cloud lacks would look abandoned.
+  const remove = (name: string) => checkWriter(repository, writer).then(() => volumes.delete(name));
+  if (oldest !== undefined)
+    await parts.volumes.prune({ store: { ...volumes, delete: remove }, signal }, oldest);
 }

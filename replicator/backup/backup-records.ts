@@ -9,8 +9,8 @@ import { decryptGcm, encryptGcm, Failure, gcmNonceBytes, type Random, tryParseJs
 import type { Records } from '#objects';
 import { Access, BackupSummary, Findings, Plan, Proof } from './schemas.ts';
 
-/** In this order, so that backups which follow each other at once are still proven and pruned. */
-export const tasks = ['verify', 'prune', 'backup'] as const;
+/** `verify` is the scrub. A prune that is due goes before it, so that the two alternate. */
+export const tasks = ['prune', 'verify', 'backup'] as const;
 export type Task = (typeof tasks)[number];
 
 const Protection = Type.Object({
@@ -18,22 +18,17 @@ const Protection = Type.Object({
   plan: Plan,
   /** Random. The repository names the one cloud that may write to it. */
   writer: Type.String(),
-  /** Replaced whenever damage is found, or could have been found without being recorded here. */
-  epoch: Type.Object({
-    /** Random. */
-    id: Type.String(),
-    /** The last backup that was read in full within this epoch, and was sound. */
-    verified: Type.Optional(Type.String()),
-  }),
+  /** Labels the backups of this writer. Release 0.6 replaces it whenever it finds damage. */
+  epoch: Type.Object({ id: Type.String() }),
   /** How many backups have been asked for besides the schedule. */
   requests: Type.Number(),
   newest: Type.Optional(BackupSummary),
-  /** The last verification of what was then the newest backup. */
+  /** The last run of the scrub, with the damage of what was then the newest backup. */
   proof: Type.Optional(Proof),
   /** When the last one without damage began. */
   provenUs: Type.Optional(Type.Number()),
   prunedUs: Type.Optional(Type.Number()),
-  /** When backups were last found to be damaged or gone. Sharing and pruning do not use it. */
+  /** When release 0.6 last found damage. It did not record the files. */
   lossUs: Type.Optional(Type.Number()),
   errors: Type.Array(
     Type.Object({
@@ -46,9 +41,31 @@ const Protection = Type.Object({
 });
 export type Protection = Static<typeof Protection>;
 
-/** The newest backup may share damaged data. */
-export const needsRepair = ({ epoch, newest, lossUs = 0 }: Protection): boolean =>
-  newest !== undefined && newest.epoch !== epoch.id && newest.startedUs <= lossUs;
+const Scrub = Type.Object({
+  /** The files that were found damaged by reading them. */
+  marks: Type.Array(Type.String()),
+  /** When the marks became too many. Backups that had begun by then count as damaged. */
+  floodedUs: Type.Number(),
+  /** The backups with damage. One `isWorse` unless the oldest has all that damage too. */
+  damaged: Type.Array(Type.Object({ id: Type.String(), isWorse: Type.Boolean() })),
+  /** The last backup and the set of files that `damaged` is right for. A new mark empties it. */
+  checked: Type.String(),
+  digest: Type.String(),
+  /** The present pass has read this share of the target's `bytes` since `sinceUs`. */
+  share: Type.Number(),
+  bytes: Type.Number(),
+  sinceUs: Type.Number(),
+  /** The start of the last complete pass, or 0. */
+  wholeSinceUs: Type.Number(),
+  /** The time whose share has been read. */
+  pacedUs: Type.Number(),
+});
+export type Scrub = Static<typeof Scrub>;
+export const newScrub: Scrub = Value.Create(Scrub);
+
+/** The newest backup may share the damage that release 0.6 found, and no pass has read it since. */
+export const isInDoubt = ({ epoch, newest, lossUs = 0 }: Protection, scrub: Scrub): boolean =>
+  newest !== undefined && newest.epoch !== epoch.id && lossUs > scrub.wholeSinceUs;
 
 /** What outlasts `backup unprotect`. */
 const Former = Type.Object({
@@ -88,6 +105,7 @@ export interface BackupRecords {
   readonly restore: SealedRecord<Restore>;
   /** By the repository's ID. Imports read through it. */
   source(id: string): SealedRecord<Access>;
+  scrub(id: string): SealedRecord<Scrub>;
 }
 
 /** They hold keys, so they are encrypted under the cluster's secret. */
@@ -118,5 +136,6 @@ export function backupRecords(records: Records, secret: Buffer, random: Random):
     former: sealed('former', Former),
     restore: sealed('restore', Restore),
     source: (id) => sealed(`source ${id}`, Access),
+    scrub: (id) => sealed(`scrub ${id}`, Scrub),
   };
 }

@@ -2,18 +2,25 @@
 import { type Clock, isRecent } from '#common';
 import {
   type BackupRecords,
-  needsRepair,
+  isInDoubt,
   type Protection,
   type Restore,
+  type Scrub,
 } from './backup-records.ts';
+import { findScrub } from './marks.ts';
 import { placeOf } from './repository/file-store.ts';
-import type { Findings } from './schemas.ts';
+import { defaultScrubMs, type Findings } from './schemas.ts';
 
 interface Stored {
   /** Absent unless the cloud is protected. */
   readonly protection?:
     | (Omit<Protection, 'access' | 'writer' | 'epoch'> & {
-        readonly needsRepair: boolean;
+        readonly isInDoubt: boolean;
+        /** Absent from the answer of release 0.6. */
+        readonly scrub?: Pick<
+          Scrub,
+          'share' | 'bytes' | 'sinceUs' | 'wholeSinceUs' | 'pacedUs' | 'damaged'
+        >;
         readonly place: string;
         readonly endpoint: string;
       })
@@ -31,11 +38,11 @@ export interface BackupStatus extends Stored {
 
 const taskNames = {
   backup: 'the backup',
-  verify: 'the verification of the backup',
+  verify: 'the scrub of the backups',
   prune: 'the pruning of old backups',
 };
 const fullTargetRemedy =
-  'if the target is full, shorten the retention to the age of a complete, sound backup. For 7 days, run `pileus backup verify --all --at -7d` and then `pileus backup protect --keep 7d`. Without such a backup, enlarge the target or protect the cloud at another place';
+  'if the target is full, enlarge it, or shorten the retention, as with `pileus backup protect --keep 7d`';
 export const overdueProblem = 'a scheduled backup is overdue. See `pileus backup status`';
 
 const lateUsMin = 3_600_000_000;
@@ -52,10 +59,13 @@ async function readStored(records: BackupRecords): Promise<Stored> {
   const found = await records.protection.find();
   if (found === undefined) return { restore: await records.restore.find() };
   const { access, writer: _, epoch: _epoch, ...rest } = found;
+  const scrub = await findScrub({ records }, access);
+  const { share, bytes, sinceUs, wholeSinceUs, pacedUs, damaged } = scrub;
   return {
     protection: {
       ...rest,
-      needsRepair: needsRepair(found),
+      isInDoubt: isInDoubt(found, scrub),
+      scrub: { share, bytes, sinceUs, wholeSinceUs, pacedUs, damaged },
       place: placeOf(access.target),
       endpoint: access.target.endpoint,
     },
@@ -84,20 +94,35 @@ function problemsOf({ protection, restore }: Stored, clock: Clock): string[] {
     ...(isLate ? [overdueProblem] : []),
     ...linesOf('the newest backup could not read', newest?.failures),
     ...damage,
-    ...(damage.length > 0 || protection.needsRepair
+    ...(damage.length > 0
       ? ['the backup target has damaged files. To send their data again now: pileus backup run']
+      : []),
+    ...(protection.isInDoubt
+      ? [
+          'release 0.6 found damage at the backup target. The scrub is reading all of it, and the next backup repairs what it finds',
+        ]
       : []),
   ];
 }
 
 function notesOf({ protection, restore }: Stored, clock: Clock): string[] {
-  const { lossUs, plan, newest, errors } = protection ?? {};
+  const { lossUs = 0, plan, newest, errors, scrub } = protection ?? {};
   const labels = plan?.excluded.map(({ label }) => label) ?? [];
   return [
     ...(newest && errors?.some(({ task }) => task === 'backup') ? [fullTargetRemedy] : []),
-    ...(lossUs && plan && isRecent(clock, lossUs, plan.keepMs * 1000)
+    ...(lossUs > (scrub?.wholeSinceUs ?? 0)
       ? [
-          `backups from before ${new Date(lossUs / 1000).toISOString()} were found damaged or gone. Verify one before you rely on it. None is pruned until a later or fully verified one is older than --keep`,
+          `backups from before ${new Date(lossUs / 1000).toISOString()} were found damaged or gone. Verify one before you rely on it`,
+        ]
+      : []),
+    ...(scrub?.damaged.length
+      ? [
+          `backups that are damaged or gone: ${scrub.damaged.length}. See \`pileus backup list\`. The last good copy of what they lack is not pruned`,
+        ]
+      : []),
+    ...(scrub?.pacedUs && !isRecent(clock, scrub.pacedUs, (plan?.scrubMs ?? defaultScrubMs) * 500)
+      ? [
+          'the scrub is behind its schedule. If the line is too slow, raise `pileus backup protect --scrub`',
         ]
       : []),
     ...(newest?.failures.count

@@ -27,6 +27,7 @@ export const backupCallTable = {
     repository: optional(Access),
     everyMs: duration,
     keepMs: duration,
+    scrubMs: duration,
     exclude: Type.Array(Exclusion, { maxItems: 1_000 }),
     includesAll: flag,
     acceptsLoss: flag,
@@ -34,7 +35,9 @@ export const backupCallTable = {
   'backup-unprotect': takes({}).returns<object>(),
   'backup-run': takes({}).returns<BackupActivity>(),
   'backup-status': takes({}).returns<BackupActivity>(),
-  'backup-list': takes({}).returns<{ id: string; summary: BackupSummary | undefined }[]>(),
+  'backup-list': takes({}).returns<
+    { id: string; summary: BackupSummary | undefined; isDamaged?: boolean }[]
+  >(),
   'backup-verify': takes({ ...choice, isFull: flag }).returns<Proof>(),
   'backup-content-list': takes(ownChoice).returns<BackupContents>(),
   'backup-object-list': takes({

@@ -1,5 +1,6 @@
 /** What a cloud's backup needs from the workflow of volume backups. `server/` provides it. */
 import type { VolumeStore } from './repository/file-store.ts';
+import type { OnDamage } from './repository/index-reader.ts';
 
 export interface BackedUpVolume {
   /** As users know it. */
@@ -20,10 +21,10 @@ interface VolumeRequest {
   readonly backupId: string;
   /** The time of `pinTogether`. `onLate` is called if the volume has lost that state. */
   readonly pinned?: { readonly atMs: number; onLate(): void } | undefined;
-  /** Unless it is set, a backup that shares data is read in full, and fails if it is damaged. */
-  readonly isTrusted?: boolean;
-  /** Called as soon as data of an earlier backup is found damaged. */
-  readonly onDamage?: () => void;
+  /** It shares nothing with earlier backups. */
+  readonly isFull?: boolean;
+  /** Unless it is set, the scrub has found all files of the last backup in place. */
+  readonly mayBeDamaged?: boolean;
 }
 
 export interface CloudVolumes {
@@ -38,16 +39,14 @@ export interface CloudVolumes {
   pinTogether(ids: readonly string[], atMs: number): Promise<void>;
   /** Can be repeated. Undefined if the volume has been deleted. */
   backUp(work: VolumeWork, request: VolumeRequest): Promise<BackedUpVolume | undefined>;
-  /**
-   * Reads all of it, or a sample and what it does not share with `ancestor`. Returns the number of
-   * bytes. The next backup repairs any damage.
-   */
-  verify(
+  /** The files in the store that it needs, without most of those that `earlier` needs. */
+  filesOf(
     work: VolumeWork,
     volume: BackedUpVolume,
-    isFull: boolean,
-    ancestor?: BackedUpVolume,
-  ): Promise<number>;
+    options: { readonly earlier: BackedUpVolume | undefined; readonly onDamage: OnDamage },
+  ): AsyncIterable<{ readonly name: string; readonly bytes?: number }>;
+  /** Compares a sample with the volume's snapshots. Returns what is wrong, if anything. */
+  compare(work: VolumeWork, volume: BackedUpVolume): Promise<string | undefined>;
   /** Deletes what only backups with a lower ID need. */
   prune(work: VolumeWork, firstKeptId: string): Promise<void>;
   /** Under its own ID, or as a new volume of the volume API. Can be repeated. */

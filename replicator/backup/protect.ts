@@ -4,10 +4,10 @@ import type { ArgumentsOf } from '#wire/operator/call-table';
 import type { Protection } from './backup-records.ts';
 import type { backupCallTable } from './call-table.ts';
 import { type CloudParts, openRepository } from './cloud-parts.ts';
+import { updateScrub } from './marks.ts';
 import { listBackups } from './repository/manifests.ts';
 import { claimRepository } from './repository/writer.ts';
 import { listCancelledBuckets, listRestoringBuckets } from './restoring/source-name.ts';
-import { newEpoch } from './schedule.ts';
 import { type Access, defaultPlan, type Plan } from './schemas.ts';
 import { volumeItems } from './writing/cloud-items.ts';
 
@@ -24,15 +24,16 @@ export async function protect(parts: CloudParts, request: Request): Promise<void
   const { records } = parts;
   const claimed = request.repository && (await claim(parts, request.repository, request));
   await records.protection.update((present) => {
-    // The epoch goes on only if this cloud has protected the target and held it throughout.
     const isSame = claimed === undefined || claimed.writer === present?.writer;
     const found = isSame ? present : claimed;
     if (found === undefined) throw notProtected();
-    const { prunedUs: _, ...base } = found;
     // A plan reaches the target with a backup, and a restored cloud goes on with it.
-    const changes = { plan: planOf(base.plan, request), requests: base.requests + 1, errors: [] };
-    return { ...base, ...changes, access: request.repository ?? base.access };
+    const changes = { plan: planOf(found.plan, request), requests: found.requests + 1, errors: [] };
+    return { ...found, ...changes, access: request.repository ?? found.access };
   });
+  // A run of the scrub is followed by a prune, under the new retention.
+  const { access } = (await records.protection.find()) ?? {};
+  if (access !== undefined) await updateScrub(parts, access, () => ({ checked: '' }));
   await records.restore.update(() => undefined);
 }
 
@@ -60,7 +61,7 @@ async function claim(parts: CloudParts, access: Access, request: Request): Promi
     ...(last && { newest: last.summary }),
     ...(known?.lossUs && { lossUs: known.lossUs }),
   };
-  const [requests, epoch] = [last?.summary.request ?? 0, newEpoch(repository.random)];
+  const [requests, epoch] = [last?.summary.request ?? 0, { id: writer }];
   return { requests, errors: [], ...found, ...running, access, writer, plan, epoch };
 }
 
@@ -87,7 +88,12 @@ async function checkRestored(parts: CloudParts, { acceptsLoss }: Request): Promi
 }
 
 function planOf(plan: Plan, request: Request): Plan {
-  const { everyMs = plan.everyMs, keepMs = plan.keepMs } = request;
+  const { everyMs = plan.everyMs, keepMs = plan.keepMs, scrubMs = plan.scrubMs } = request;
   const all = [...(request.includesAll ? [] : plan.excluded), ...request.exclude];
-  return { everyMs, keepMs, excluded: [...new Map(all.map((one) => [one.id, one])).values()] };
+  return {
+    everyMs,
+    keepMs,
+    ...(scrubMs && { scrubMs }),
+    excluded: [...new Map(all.map((one) => [one.id, one])).values()],
+  };
 }

@@ -1,25 +1,32 @@
 /** Decides what the backup job does next, and what each result changes. */
-import { backoffMs, type Clock, isRecent, type Random, randomHex } from '#common';
-import { needsRepair, type Protection, type Task, tasks } from './backup-records.ts';
-import type { BackupSummary, Proof } from './schemas.ts';
-
-type Context = { readonly clock: Clock; readonly random: Random };
+import { backoffMs, type Clock, isRecent } from '#common';
+import { isInDoubt, type Protection, type Scrub, type Task, tasks } from './backup-records.ts';
+import { defaultScrubMs } from './schemas.ts';
 
 const retries = { firstMs: 30_000, maxMs: 900_000 };
 /** After a backup that is incomplete or damaged. */
 const repeatUs = 3_600_000_000;
+/** The scrub runs when it is this far behind. Its pace makes up for that delay. */
+const dueShare = 1 / 20;
+const paceShare = 9 / 10;
+/** The most that an interrupted run repeats. */
+const runShareMax = 1 / 10;
+const runBytesMax = 32 * 2 ** 30;
+
+const passUsOf = ({ plan }: Protection) => (plan.scrubMs ?? defaultScrubMs) * 1000 * paceShare;
 
 /** The most urgent comes first. */
-export function dueTasks(clock: Clock, protection: Protection): Task[] {
+export function dueTasks(clock: Clock, protection: Protection, scrub: Scrub): Task[] {
   const { plan, requests, newest, proof, prunedUs, errors } = protection;
   const everyUs = plan.everyMs * 1000;
-  const isVerified = proof?.id === newest?.id;
-  const isFlawed = needsRepair(protection) || newest?.failures.count;
+  const isFlawed = newest?.failures.count || (proof?.id === newest?.id && proof?.damage.count);
   const periodUs = isFlawed ? Math.min(everyUs, repeatUs) : everyUs;
+  const isChecked = scrub.checked === newest?.id && proof?.id === newest.id;
+  const isBehind = clock.earliestUs() - scrub.pacedUs >= dueShare * passUsOf(protection);
   const isDue: Record<Task, boolean> = {
-    verify: newest !== undefined && !isVerified,
-    // Also while backups fail, since the target may be full.
-    prune: newest !== undefined && isVerified && !isRecent(clock, prunedUs ?? 0, everyUs),
+    // It follows each run of the scrub, also while backups fail, since the target may be full.
+    prune: prunedUs === undefined && scrub.checked !== '',
+    verify: newest !== undefined && (!isChecked || isBehind || isInDoubt(protection, scrub)),
     backup: !newest || newest.request < requests || !isRecent(clock, newest.startedUs, periodUs),
   };
   for (const { task, atUs, attempts } of errors)
@@ -27,43 +34,25 @@ export function dueTasks(clock: Clock, protection: Protection): Task[] {
   return tasks.filter((task) => isDue[task]);
 }
 
-export const newEpoch = (random: Random) => ({ id: randomHex(random, 16) });
-
-/** Afterwards `needsRepair` holds, even if the newest backup is dated in the future. */
-export function withLoss(present: Protection, { clock, random }: Context): Protection {
-  const lossUs = Math.max(clock.latestUs(), present.newest?.startedUs ?? 0);
-  return { ...present, epoch: newEpoch(random), lossUs };
-}
-
-/** The first backup of an epoch reads all that it shares, so only older ones are in doubt. */
-export function withOlderLoss(present: Protection, startedUs: number): Protection {
-  const { lossUs = 0, epoch, newest } = present;
-  return {
-    ...present,
-    epoch: { id: epoch.id },
-    lossUs: Math.max(lossUs, startedUs - 1, newest?.startedUs ?? 0),
-  };
-}
-
-export function withBackup(
-  { prunedUs: _, ...present }: Protection,
-  before: Protection,
-  newest: BackupSummary,
-): Protection {
-  const { lossUs = 0, epoch } = present;
-  // Damage that was found meanwhile may be dated before the backup's start.
-  const isInDoubt = newest.epoch !== epoch.id && lossUs !== (before.lossUs ?? 0);
-  return { ...present, newest, ...(isInDoubt && { lossUs: Math.max(lossUs, newest.startedUs) }) };
-}
-
-export function withProof(present: Protection, proof: Proof, context: Context): Protection {
-  const protection = proof.damage.count > 0 ? withLoss(present, context) : present;
-  const last = protection.proof;
-  // A sample that has missed known damage proves nothing.
-  const isWeaker = !proof.isFull && last?.id === proof.id && last.damage.count > proof.damage.count;
-  if (proof.id !== protection.newest?.id || isWeaker) return protection;
-  const provenUs = proof.damage.count === 0 && { provenUs: proof.atUs };
-  return withOutcome({ ...protection, proof, ...provenUs }, 'verify');
+/** The part of the target that a run reads, and the scrub's position after it. */
+export function planSlice(
+  clock: Clock,
+  protection: Protection,
+  scrub: Scrub & { readonly leastBytes: number },
+) {
+  const { share: from, bytes, leastBytes } = scrub;
+  const [nowUs, passUs] = [clock.earliestUs(), passUsOf(protection)];
+  const pacedUs = Math.max(nowUs - passUs, Math.min(scrub.pacedUs || nowUs, nowUs));
+  const owed = isInDoubt(protection, scrub) ? 1 : (nowUs - pacedUs) / passUs;
+  const width = Math.max(
+    Math.min(owed, runShareMax, runBytesMax / bytes),
+    leastBytes / (bytes || 1),
+  );
+  const to = Math.min(1, from + width);
+  const sinceUs = from > 0 ? scrub.sinceUs : Math.max(nowUs, (protection.lossUs ?? 0) + 1);
+  const position = to < 1 ? { share: to } : { share: 0, wholeSinceUs: sinceUs };
+  const paced = Math.min(nowUs, pacedUs + (to - from) * passUs);
+  return { slice: { from, to }, next: { ...position, sinceUs, bytes, pacedUs: paced } };
 }
 
 export function withOutcome(

@@ -1,5 +1,6 @@
 /** What the operator chooses for a cloud's backups, and what is reported about each. */
 import { type Static, Type } from 'typebox';
+import { Value } from 'typebox/value';
 import { BackupTarget } from './repository/file-store.ts';
 
 export const repositorySecrets = {
@@ -23,11 +24,14 @@ export type Exclusion = Static<typeof Exclusion>;
 export const Plan = Type.Object({
   everyMs: Type.Number(),
   keepMs: Type.Number(),
+  /** The time in which the scrub reads the whole target. */
+  scrubMs: Type.Optional(Type.Number()),
   excluded: Type.Array(Exclusion),
 });
 export type Plan = Static<typeof Plan>;
 
 const dayMs = 86_400_000;
+export const defaultScrubMs = 30 * dayMs;
 export const defaultPlan: Plan = { everyMs: dayMs, keepMs: 30 * dayMs, excluded: [] };
 
 /** A count, and the first few. */
@@ -50,7 +54,7 @@ export function addFindings(findings: Findings, { count, examples }: Findings): 
 
 export const BackupSummary = Type.Object({
   id: Type.String(),
-  /** The ID of the epoch in which it began. */
+  /** The label of its writer, or empty if it may share damage that has no marks. */
   epoch: Type.String(),
   startedUs: Type.Number(),
   finishedUs: Type.Number(),
@@ -74,13 +78,15 @@ export const Proof = Type.Object({
   atUs: Type.Number(),
   isFull: Type.Boolean(),
   objects: Type.Number(),
-  /** Of these, the ones that are unchanged in the cloud and were compared with it. */
+  /** Always 0. Release 0.6 requires it. */
   compared: Type.Number(),
   volumes: Type.Number(),
   readBytes: Type.Number(),
   damage: Findings,
 });
 export type Proof = Static<typeof Proof>;
+
+export const newProof = (id: string, atUs: number): Proof => ({ ...Value.Create(Proof), id, atUs });
 
 /** What `pileus backup restore` leaves in the data folder. */
 export const RestoreOrder = Type.Object({

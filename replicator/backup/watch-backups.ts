@@ -16,8 +16,13 @@ const gauges: readonly [string, string, (status: BackupStatus) => number][] = [
   ],
   [
     'pileus_backup_proven_timestamp_seconds',
-    'When a backup was last read without finding damage; 0 before the first time.',
+    'When the scrub last found no damage in the newest backup; 0 before the first time.',
     ({ protection }) => (protection?.provenUs ?? 0) / 1e6,
+  ],
+  [
+    'pileus_backup_scrubbed_timestamp_seconds',
+    'When the last complete pass of the scrub over the target began; 0 before the first.',
+    ({ protection }) => (protection?.scrub?.wholeSinceUs ?? 0) / 1e6,
   ],
   [
     'pileus_backup_overdue',

@@ -242,17 +242,3 @@ it('the pin does not keep a read-only volume, whose ID is free once its clones a
   const { sealed } = await calls.restore(place, { backup });
   expect([changedBytes, sealed, await content()]).toEqual([0, true, was]);
 });
-
-it('a sample includes all that an ancestor lacks, or everything if that is gone', async () => {
-  const { write, backUp, remove, calls, place } = await backupFixture();
-  await write(0, blocks);
-  const { prefix: ancestor } = await backUp();
-  const read = async (backup: string) =>
-    (await calls.verify(place, { backup, sampleBytes: 1, ancestor })).readBytes / blockBytes;
-  const { prefix: unchanged } = await backUp();
-  await write(0, blocks);
-  const { prefix: changed } = await backUp();
-  expect([await read(unchanged), await read(changed)]).toEqual([blocks / 2, blocks]);
-  await remove(ancestor);
-  expect(await read(unchanged)).toBe(blocks);
-});

@@ -28,7 +28,7 @@ interface OneBackup extends Transfer {
   readonly backup: string;
 }
 
-type VerifyBackup = OneBackup & Pick<Verifying, 'sampleBytes' | 'ancestor'>;
+type VerifyBackup = OneBackup & Pick<Verifying, 'sampleBytes'>;
 
 interface RestoreBackup extends OneBackup {
   /** A new volume with only the data. Without it, the original is restored under its own ID. */

@@ -50,8 +50,6 @@ export interface Transfer {
   /** Encrypts a backup, and opens it where the volume's key does not exist. */
   readonly passphrase?: string | undefined;
   readonly onProgress?: ((progress: BackupProgress) => void) | undefined;
-  /** Called as soon as a backup finds inherited data damaged, because its repair may fail. */
-  readonly onDamage?: (() => void) | undefined;
   /** False if a scrub has found all objects of the parent in place. */
   readonly mayBeDamaged?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;

@@ -148,7 +148,6 @@ export class Shipment {
     this.changedBytes += sectorsOf(written) * sectorBytes;
     const inherited = await orDamage(this.parts.folder.readIndex(number, earlier));
     if (isFailure(inherited)) {
-      this.parts.request.onDamage?.();
       const all = allocationIn(volume, number);
       this.repairedBytes += (sectorsOf(all) - sectorsOf(written)) * sectorBytes;
       return await this.putRegion(region, [], all);
@@ -160,7 +159,6 @@ export class Shipment {
     const dropped = planRepacking(packs, sectorsOf(written));
     for (const [pack, extents] of packs) {
       if (await this.isSound(region, pack)) continue;
-      this.parts.request.onDamage?.();
       dropped.add(pack);
       this.repairedBytes += sectorsOf(extents) * sectorBytes;
     }

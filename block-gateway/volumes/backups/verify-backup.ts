@@ -1,15 +1,14 @@
 /** Reads a backup as a restore would, and compares it with the snapshots that still exist. */
-import { Failure, isFailure, type Random } from '#common';
+import { Failure, type Random } from '#common';
 import { sectorBytes } from '../../engine/units.ts';
 import type { OpenPoint } from '../service.ts';
 import { BackupReader, type BackupSink, type ReaderParts } from './backup-reader.ts';
 import { type BackupSource, changesOf } from './backup-source.ts';
 import type { Reading } from './backup-types.ts';
 import { unlessDamaged } from './changed-ranges.ts';
-import { orDamage } from './failures.ts';
 import { inRegions } from './plan-region.ts';
 import type { BackupFolder } from './stored/backup-folder.ts';
-import { type AnyManifest, pointsOf, readManifest, type SavedPoint } from './stored/manifest.ts';
+import { type AnyManifest, pointsOf, type SavedPoint } from './stored/manifest.ts';
 import { packSectors, regionBytes, sectorsOf, without } from './stored/region-index.ts';
 import { restoreChain } from './version-1/restore-chain.ts';
 
@@ -17,8 +16,6 @@ export interface Verifying extends Reading, ReaderParts {
   readonly manifest: AnyManifest;
   /** Roughly how much data to read. Without it, and for version 1, all is read. */
   readonly sampleBytes?: number | undefined;
-  /** An earlier backup. Besides the sample, all data is read that it does not share. */
-  readonly ancestor?: string | undefined;
   readonly source: BackupSource | undefined;
   readonly random: Random;
   readonly counts: { readBytes: number; comparedBytes: number };
@@ -34,11 +31,8 @@ export async function verifyBackup(request: Verifying): Promise<void> {
     return await restoreChain(volume, request, keys);
   }
   const reader = await BackupReader.open(request, manifest, request);
-  const sample = sampling(request, reader.folder);
-  const earlier = await ancestorPoints(request);
+  const select = sampling(request, reader.folder);
   for (const saved of pointsOf(manifest).reverse()) {
-    const same = earlier?.find(({ snapshot }) => snapshot === saved.snapshot) ?? earlier?.at(-1);
-    const select = earlier ? await withUnshared(sample, reader.folder, same) : sample;
     // The backup of a damaged volume must still be verifiable. It is then not compared.
     const found = source && (await unlessDamaged(source.open(saved.snapshot)));
     try {
@@ -81,28 +75,6 @@ function sampling(
       aheadBytes += strideBytes;
       return [pack];
     });
-  };
-}
-
-async function ancestorPoints({ store, ancestor }: Verifying): Promise<SavedPoint[] | undefined> {
-  if (ancestor === undefined) return undefined;
-  const manifest = await orDamage(readManifest({ store }, ancestor));
-  return isFailure(manifest) || manifest.version === 1 ? [] : pointsOf(manifest);
-}
-
-/** Adds the packs that `earlier` lacks. Where it is damaged, it shares none. */
-async function withUnshared(
-  sample: Select,
-  folder: BackupFolder,
-  earlier: SavedPoint | undefined,
-): Promise<Select> {
-  const regions = await orDamage(folder.readRegions(earlier?.tables ?? []));
-  return async (region, packs) => {
-    const name = isFailure(regions) ? undefined : regions.get(region);
-    const index = await orDamage(folder.readIndex(region, name));
-    const shared = new Set(isFailure(index) ? [] : index.map(({ pack }) => pack.name));
-    const sampled = new Set(await sample(region, packs));
-    return [...packs.keys()].filter((pack) => sampled.has(pack) || !shared.has(pack.name));
   };
 }
 

@@ -2,7 +2,7 @@
 import { formatExactDuration, renderBytes } from '#common/amounts';
 import type { BackupStatus } from '#replicator/backup/backup-status';
 import type { BackupActivity } from '#replicator/backup/call-table';
-import type { BackupSummary, Proof } from '#replicator/backup/schemas';
+import { type BackupSummary, defaultScrubMs, type Proof } from '#replicator/backup/schemas';
 import { renderSpan } from '../disks/job-text.ts';
 import { printableLine } from '../printable.ts';
 import { renderFields } from '../table.ts';
@@ -19,7 +19,19 @@ export const summaryText = (backup: BackupSummary): string =>
   `${backup.id} of ${timeText(backup.startedUs)}: ${counted(backup.buckets, 'bucket')} with ${counted(backup.objects, 'object version')} (${renderBytes(backup.objectBytes)}), and ${counted(backup.volumes, 'volume')}`;
 
 export const proofText = (proof: Proof): string =>
-  `read ${proof.isFull ? 'all' : 'a sample'} of backup ${proof.id}: ${renderBytes(proof.readBytes)} of ${counted(proof.objects, 'object')} and ${counted(proof.volumes, 'volume')}. ${counted(proof.compared, 'object')} could be compared with the cloud. ${proof.damage.count === 0 ? 'No damage was found' : `Damage was found in ${counted(proof.damage.count, 'item')}`}`;
+  `read ${proof.isFull ? 'all' : 'a sample'} of backup ${proof.id}: ${renderBytes(proof.readBytes)} of ${counted(proof.objects, 'object')} and ${counted(proof.volumes, 'volume')}. ${proof.damage.count === 0 ? 'No damage was found' : `Damage was found in ${counted(proof.damage.count, 'item')}`}`;
+
+/** How much of the target has been read, and since when. */
+function scrubText({ scrub }: NonNullable<BackupStatus['protection']>, nowMs: number): string {
+  const { share = 0, sinceUs = 0, wholeSinceUs = 0, bytes = 0 } = scrub ?? {};
+  const within = (atUs: number) => `in the last ${renderSpan(Math.max(0, nowMs - atUs / 1000))}`;
+  const size = renderBytes(bytes);
+  const parts = [
+    ...(share > 0 ? [`${Math.floor(share * 100)}% of ${size} read ${within(sinceUs)}`] : []),
+    ...(wholeSinceUs > 0 ? [`all${share > 0 ? '' : ` ${size} read`} ${within(wholeSinceUs)}`] : []),
+  ];
+  return parts.join(', and ') || 'nothing read yet';
+}
 
 /** For `up` and `status`. Undefined if the cloud is neither protected nor restored. */
 export function protectionText(status: BackupStatus | undefined, nowMs: number) {
@@ -29,11 +41,10 @@ export function protectionText(status: BackupStatus | undefined, nowMs: number) 
       restore &&
       `off since the restore of backup ${restore.id}. For its progress: pileus backup status`
     );
-  const { newest, provenUs, place } = protection;
+  const { newest, place } = protection;
   const made = newest ? `newest began ${ageText(newest.startedUs, nowMs)}` : 'none has finished';
-  const proven = provenUs ? `last proven ${ageText(provenUs, nowMs)}` : 'none is proven';
   const warning = problems.length > 0 ? '. It has problems: pileus backup status' : '';
-  return `to ${printableLine(place)}; ${made}, ${proven}${warning}`;
+  return `to ${printableLine(place)}; ${made}; scrub: ${scrubText(protection, nowMs)}${warning}`;
 }
 
 export function runningText({ running }: BackupActivity): string | undefined {
@@ -41,7 +52,7 @@ export function runningText({ running }: BackupActivity): string | undefined {
   const { task, objects, sentBytes } = running;
   if (task === 'backup')
     return `backing up: ${counted(objects, 'object')} done, ${renderBytes(sentBytes)} sent`;
-  return task === 'verify' ? 'verifying a sample' : 'pruning old backups';
+  return task === 'verify' ? 'scrubbing the target' : 'pruning old backups';
 }
 
 export function renderBackupStatus(status: BackupActivity, nowMs: number): string {
@@ -54,9 +65,10 @@ export function renderBackupStatus(status: BackupActivity, nowMs: number): strin
       : 'none. To protect the cloud: pileus backup protect s3://BUCKET/PREFIX',
     schedule:
       plan &&
-      `every ${formatExactDuration(plan.everyMs)}, kept for ${formatExactDuration(plan.keepMs)}`,
+      `every ${formatExactDuration(plan.everyMs)}, kept for ${formatExactDuration(plan.keepMs)}, all read within ${formatExactDuration(plan.scrubMs ?? defaultScrubMs)}`,
     newest: newest && `${summaryText(newest)}; ${renderBytes(newest.sentBytes)} sent`,
-    verified: proof && `${ageText(proof.atUs, nowMs)}, ${proofText(proof)}`,
+    verified: proof && `${ageText(proof.atUs, nowMs)}, up to backup ${proof.id}`,
+    scrub: protection && scrubText(protection, nowMs),
     running: runningText(status),
     restore:
       restoringBuckets + volumesLeft > 0

@@ -23,6 +23,7 @@ test('the records of version 1 open, and hold the lifecycle rules', async () => 
     former: await opened.former.find(),
     restore: await opened.restore.find(),
     source: await opened.source('one').find(),
+    scrub: await opened.scrub('one').find(),
   }).toEqual(golden.values);
   expect(await isLifecycleHeld(records, await site.open())).toBe(true);
   await releaseLifecycle(records);

@@ -30,9 +30,6 @@ export const chunksOf = (size: number): ByteRange[] =>
     length: Math.min(chunkBytes, size - index * chunkBytes),
   }));
 
-export const filesOf = ({ file, size, at }: Body): string[] =>
-  at === undefined ? chunksOf(size).map(({ offset }) => chunkFile(file, offset)) : [file];
-
 /** Requests the next chunks while one is consumed. */
 export function readBody(
   repository: Repository,

@@ -1,7 +1,16 @@
-/** Lists the files of the folder `data`, and keeps sets of them in fixed memory. */
+/** Lists the files of the target, and keeps sets of them in fixed memory. */
 import { hash } from 'node:crypto';
 import { type Random, randomHex } from '#common';
-import { dataFolder, pathOf, type Repository } from './repository.ts';
+import type { FileStore } from './file-store.ts';
+import type { Repository } from './repository.ts';
+
+/** `bytes` is its length at the target, if that is known. */
+export interface StoredFile {
+  readonly path: string;
+  readonly bytes?: number | undefined;
+}
+
+export type Listing = Awaited<ReturnType<typeof readListing>>;
 
 const setBits = 2 ** 28;
 const pageBytes = 4_096;
@@ -16,13 +25,11 @@ export class FileSet {
     this.salt = randomHex(random, 8);
   }
 
-  add(files: Iterable<string>): void {
-    for (const file of files) {
-      const { page, at, mask } = this.placeOf(file);
-      const bytes = this.pages.get(page) ?? new Uint8Array(pageBytes);
-      bytes[at] = (bytes[at] ?? 0) | mask;
-      this.pages.set(page, bytes);
-    }
+  add(file: string): void {
+    const { page, at, mask } = this.placeOf(file);
+    const bytes = this.pages.get(page) ?? new Uint8Array(pageBytes);
+    bytes[at] = (bytes[at] ?? 0) | mask;
+    this.pages.set(page, bytes);
   }
 
   mayHave(file: string): boolean {
@@ -37,11 +44,22 @@ export class FileSet {
   }
 }
 
-/** One page at a time. Files with other names are not the repository's. */
-export async function* listDataFiles({ store }: Repository): AsyncGenerator<string[], void> {
-  for await (const page of store.pages({ prefix: `${dataFolder}/` }))
-    yield page.flatMap(({ name: path }) => {
-      const name = path.slice(path.lastIndexOf('/') + 1);
-      return /^\d{8}-[0-9a-f]{24}(\.\d+)?$/.test(name) && pathOf(name) === path ? name : [];
-    });
+/** Every file below the prefix, one page at a time. */
+export async function* listFiles(store: FileStore, prefix: string): AsyncGenerator<StoredFile[]> {
+  for await (const page of store.pages({ prefix })) {
+    yield page.flatMap(({ name: path, bytes }) => (bytes === undefined ? [] : { path, bytes }));
+    for (const { name, bytes } of page) if (bytes === undefined) yield* listFiles(store, name);
+  }
+}
+
+export async function readListing({ store, random }: Repository, prefix = '') {
+  const set = new FileSet(random);
+  let total = 0;
+  for await (const page of listFiles(store, prefix))
+    for (const { path, bytes = 0 } of page) {
+      total += bytes;
+      if (bytes > 0) for (const length of [bytes, 'any']) set.add(`${path} ${length}`);
+    }
+  const has = ({ path, bytes }: StoredFile) => set.mayHave(`${path} ${bytes ?? 'any'}`);
+  return { bytes: total, has };
 }

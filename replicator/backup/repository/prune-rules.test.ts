@@ -23,23 +23,12 @@ async function start() {
   const second = await readManifest(repository, secondId);
   return {
     ...{ site, pack, first, second },
-    /** Returns the backups that it verified. */
-    async run(
-      lateUs = 1,
-      { epoch = { id: second.summary.epoch, verified: '' }, isDamaged = false } = {},
-    ) {
-      const verified: string[] = [];
+    async run(lateUs = 1, isStillRight = true) {
       const steps = prune(repository, {
-        keptSinceUs: second.summary.finishedUs + lateUs,
-        epoch,
-        async *isSound(id) {
-          verified.push(id);
-          yield* [];
-          return !isDamaged;
-        },
+        mayDisplace: ({ finishedUs }) => finishedUs < second.summary.finishedUs + lateUs,
+        isStillRight: async () => isStillRight,
       });
       while (!(await steps.next()).done);
-      return verified;
     },
     write: (id: string, manifest: Manifest) =>
       repository.writeJson(manifestPath(id), { ...manifest, summary: { ...manifest.summary, id } }),
@@ -58,14 +47,11 @@ test('it deletes all unused files of earlier generations, once the retention has
   expect([pack, ...strays].filter((path) => site.files.has(path))).toEqual(strays.slice(2));
 });
 
-test('it deletes backups only for a sound one of the present epoch', async () => {
-  const { site, second, run } = await start();
-  const { id } = second.summary;
-  await run(1, { epoch: { id: 'later', verified: 'another' } });
-  await run(1, { isDamaged: true });
-  expect(await idsOf(site)).toHaveLength(2);
-  const epoch = { id: 'later', verified: id };
-  expect([await run(1, { epoch }), await run()]).toEqual([[id], []]);
+test('it deletes nothing if its choice no longer holds', async () => {
+  const { site, run } = await start();
+  const before = [...site.files.keys()];
+  await run(1, false);
+  expect([...site.files.keys()]).toEqual(before);
 });
 
 test('it keeps the files of every leaf', async () => {

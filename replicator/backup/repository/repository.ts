@@ -38,6 +38,7 @@ export const damaged = (name: string, what: string): Failure =>
     'corrupt',
     'backup-damaged',
     `The backup's file ${name} ${what}. Check the target, and use a backup of another time`,
+    { facts: { file: name }, worded: true },
   );
 
 export const isDamage = (error: unknown): error is Failure => isFailure(error, 'corrupt');
@@ -121,8 +122,8 @@ export class Repository {
     throw newerBackup();
   }
 
-  /** For the workflow of volume backups, which sees only plaintext. */
-  volumeStore(): VolumeStore {
+  /** For the workflow of volume backups, which sees only plaintext and no file with a mark. */
+  volumeStore(marks: ReadonlySet<string> = new Set()): VolumeStore {
     const nameOf = (name: string) => volumesFolder + name;
     const { pages: _, ...stored } = below(this.store, volumesFolder);
     return {
@@ -133,10 +134,19 @@ export class Repository {
         return range ? bytes.subarray(range.offset, range.offset + range.length) : bytes;
       },
       list: async (folder) =>
-        (await stored.list(folder)).map((one) =>
-          one.bytes === undefined ? one : { ...one, bytes: Math.max(0, one.bytes - overheadBytes) },
-        ),
+        (await stored.list(folder))
+          .filter(({ name }) => !marks.has(nameOf(folder + name)))
+          .map((one) =>
+            one.bytes === undefined
+              ? one
+              : { ...one, bytes: Math.max(0, one.bytes - overheadBytes) },
+          ),
     };
+  }
+
+  /** A file of `volumeStore`, as the target has it. */
+  volumeFile({ name, bytes }: { readonly name: string; readonly bytes?: number }) {
+    return { path: volumesFolder + name, bytes: bytes && bytes + overheadBytes };
   }
 
   private async get(name: string, range: ByteRange | undefined): Promise<Buffer> {

@@ -1,6 +1,5 @@
 /** A prune can take hours, and a restored copy of the cloud may take the target over meanwhile. */
 import { expect, test } from 'vitest';
-import { newEpoch } from '../schedule.ts';
 import { idsOf, keepMs, openSite, protectedSite } from '../testing/site.ts';
 
 const draft = 'volume/backup/draft-1';
@@ -8,7 +7,6 @@ const draft = 'volume/backup/draft-1';
 test.each([
   { when: 'never', left: [false, false] },
   { when: 'while it marks', left: [true, true] },
-  { when: 'by a controller that finds damage', left: [true, true] },
   { when: 'among the volumes', left: [false, true] },
 ])('a prune deletes no backup after a takeover: $when', async ({ when, left }) => {
   const site = await protectedSite();
@@ -23,13 +21,8 @@ test.each([
   };
   await site.clock.advance(keepMs + 1);
   await site.protect();
-  await site.job.step(site.signal);
-  expect(site.job.activity?.task).toBe('prune');
+  while (site.job.activity?.task !== 'prune') expect(await site.job.step(site.signal)).toBe('busy');
   if (when === 'while it marks') await takeOver();
-  if (when.endsWith('damage')) {
-    const epoch = newEpoch(site.objects.internals.context.random);
-    await site.parts.records.protection.update((present) => present && { ...present, epoch });
-  }
   await site.work();
   expect([`backups/${first}`, `volumes/${draft}`].map((one) => site.files.has(one))).toEqual(left);
 });
@@ -53,7 +46,7 @@ test('a takeover between the check and the deletion loses only what had expired'
   await site.protect();
   await site.work();
   const ids = await idsOf(heir);
-  expect(ids.map((id) => Number.parseInt(id, 10))).toEqual([2, 3]);
+  expect(ids.map((id) => Number.parseInt(id, 10))).toEqual([2, 3, 4]);
   expect((await heir.work()).protection?.newest?.sentBytes).toBeLessThan(5_000);
   for (const id of ids)
     expect((await heir.call('backup-verify', { id, isFull: true })).damage.count).toBe(0);

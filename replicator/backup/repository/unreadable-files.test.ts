@@ -29,7 +29,6 @@ async function withBackup() {
     findNext: async (_, after) => (after === '' ? { id: 'v', name: 'v' } : undefined),
     backUp: ({ store }) =>
       store.put('pack', []).then(() => ({ name: 'v', sizeBytes: 1, record: '' })),
-    verify: async () => 1,
   } satisfies Partial<CloudVolumes>);
   await site.put('a', 'first');
   const id = (await site.work()).protection?.newest?.id ?? '';

@@ -27,7 +27,11 @@ export function unreadableAsDamaged(store: FileStore): FileStore {
     return await request().catch((cause: unknown) => {
       if (!isFailure(cause, 'unreachable')) throw cause;
       const message = `The backup's file ${name} cannot be read, although the target serves other files. ${cause.message}. If it lasts, use a backup of another time`;
-      const damage = new Failure('corrupt', 'backup-damaged', message, { cause });
+      const damage = new Failure('corrupt', 'backup-damaged', message, {
+        cause,
+        facts: { file: name },
+        worded: true,
+      });
       unreadable.set(name, damage);
       throw damage;
     });

@@ -1,6 +1,6 @@
 /** A bucket of a backup, as the source of an import. */
 import { LRUCache } from 'lru-cache';
-import { afterPrefix, compareUtf8, isFailure, messageOf } from '#common';
+import { afterPrefix, compareUtf8, type Failure, isFailure, messageOf } from '#common';
 import {
   type ContainerName,
   currentUntilField,
@@ -54,7 +54,7 @@ export class OpenBackup {
   readonly index: IndexReader;
   readonly repository: Repository;
   private readonly finishedUs: number;
-  private readonly onDamage: (body: Body) => Promise<void>;
+  private readonly onDamage: (damage: Failure) => Promise<void>;
   /** An import looks up each version of a key by itself. */
   private readonly histories = new LRUCache<string, History>({
     max: 100,
@@ -65,7 +65,7 @@ export class OpenBackup {
   constructor(
     repository: Repository,
     { branches, summary }: Manifest,
-    onDamage: (body: Body) => Promise<void>,
+    onDamage: (damage: Failure) => Promise<void>,
   ) {
     this.onDamage = onDamage;
     this.repository = repository;
@@ -77,7 +77,7 @@ export class OpenBackup {
     try {
       yield* readBody(this.repository, body, range);
     } catch (error) {
-      if (isDamage(error)) await this.onDamage(body);
+      if (isDamage(error)) await this.onDamage(error);
       throw error;
     }
   }

@@ -4,9 +4,8 @@ import { onceSuccessful } from '#common/work/once-successful';
 import { type ImportHost, sourceFailure } from '#objects';
 import { backupRecords } from '../backup-records.ts';
 import { type CloudParts, openRepository } from '../cloud-parts.ts';
-import { recordDamage } from '../damage-recorder.ts';
+import { markDamage } from '../marks.ts';
 import { readManifest } from '../repository/manifests.ts';
-import { withLoss } from '../schedule.ts';
 import { BackupSource, OpenBackup } from './backup-source.ts';
 import { throughOutages } from './outages.ts';
 import { parseSourceName } from './source-name.ts';
@@ -25,7 +24,7 @@ export function withBackupSources(
   const opened = new LRUCache<string, { atMs: number; open: () => Promise<OpenBackup> }>({
     max: openMax,
   });
-  // An import keeps trying a damaged file, and must not end an epoch each time.
+  // An import keeps trying a damaged file, and must not write its mark each time.
   const recorded = new LRUCache<string, true>({ max: recordedMax });
   return (request) => {
     const named = parseSourceName(request.source);
@@ -39,10 +38,10 @@ export function withBackupSources(
           throw sourceFailure('The cloud lacks the keys of this backup. Restore the bucket again');
         const repository = openRepository(parts, access);
         const manifest = await readManifest(repository, named.id);
-        return new OpenBackup(repository, manifest, async ({ file, at }) => {
-          if (recorded.has(`${file} ${at}`)) return;
-          await recordDamage(records, access, (one) => withLoss(one, { clock, random }));
-          recorded.set(`${file} ${at}`, true);
+        return new OpenBackup(repository, manifest, async (damage) => {
+          if (recorded.has(damage.message)) return;
+          await markDamage({ objects: parts.objects, records }, access, damage);
+          recorded.set(damage.message, true);
         });
       });
       known = { atMs: clock.monotonicMs(), open };

@@ -4,10 +4,9 @@ import { Failure, isFailure } from '#common';
 import { shellWord } from '#common/system/environment';
 import { type Container, type ContainerName, containerNames, withStrangersBlocked } from '#objects';
 import type { CloudParts } from '../cloud-parts.ts';
-import { recordDamage } from '../damage-recorder.ts';
+import { markDamage } from '../marks.ts';
 import { bucketId, bucketKey, parseObjectKey } from '../repository/entries.ts';
 import { IndexReader } from '../repository/index-reader.ts';
-import { withLoss } from '../schedule.ts';
 import type { Access } from '../schemas.ts';
 import { decodeVersion } from '../stored-versions.ts';
 import { getBucket, getVolume, type Named } from './contents.ts';
@@ -73,9 +72,8 @@ export async function restoreNamedVolume(
   const store = patientStore(repository.volumeStore(), { ...request, clock, random });
   const work = { store, signal };
   await parts.volumes.restore(work, volume, { name, project }).catch(async (error: unknown) => {
-    const { context } = parts.objects.internals;
     if (isFailure(error) && ['backup-damaged', 'backup-missing'].includes(error.code))
-      await recordDamage(parts.records, request.access, (one) => withLoss(one, context));
+      await markDamage(parts, request.access, error);
     throw error;
   });
   return { name };

@@ -92,7 +92,6 @@ test('a volume waits through an outage, and goes on where it was', async () => {
   const packs = ['a', 'b', 'c'];
   Object.assign(site.parts.volumes, {
     findNext: async (_project, afterId) => (afterId ? undefined : { id: 'v', name: 'data' }),
-    verify: async () => 0,
     async backUp({ store }) {
       for (const name of packs) await store.put(name, [Buffer.from(name)]);
       return { name: 'data', sizeBytes: 512, record: '' };

@@ -40,6 +40,15 @@ export function memoryFiles(files: Map<string, Buffer>): FileStore {
   };
 }
 
+/** Lists a large foreign file too, so that a run of the scrub reads only its share. */
+export function withBallast(store: FileStore): void {
+  const { pages } = store;
+  store.pages = async function* (range) {
+    yield* pages(range);
+    if (range.prefix === '') yield [{ name: 'zz-ballast', bytes: 2 ** 38 }];
+  };
+}
+
 const noVolume = () => Promise.reject(new Error('The cloud has no volume'));
 
 /** Volumes have tests of their own. */
@@ -55,7 +64,8 @@ export const partsOfProject = (project: string) =>
       serverDisks: async () => [],
       pinTogether: noVolume,
       backUp: noVolume,
-      verify: noVolume,
+      filesOf: () => Readable.from([]),
+      compare: async () => undefined,
       restore: noVolume,
       prune: async () => undefined,
       release: async () => undefined,

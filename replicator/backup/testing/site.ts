@@ -22,6 +22,9 @@ export function openSite({
   seed = 1,
 } = {}) {
   const [clock, random] = [new VirtualClock(1_800_000_000_000_000), seededRandom(seed)];
+  const nowUs = clock.nowUs.bind(clock);
+  let skippedUs = 0;
+  clock.nowUs = () => nowUs() + skippedUs;
   const [cluster, secret] = [createMemoryCluster(random, clock), random.bytes(32)];
   const [store, blobs] = [memoryFiles(files), { ...cluster.blobs }];
   const foreign = new MemorySource('off');
@@ -77,6 +80,10 @@ export function openSite({
     call,
     open,
     work,
+    /** Sets the time forward without running the timers, of which a day has too many. */
+    skip(ms: number) {
+      skippedUs += ms * 1000;
+    },
     protect: (plan = {}) =>
       call('backup-protect', { repository: testAccess, exclude: [], ...plan }),
     backUp: () => call('backup-run', {}).then(work),
@@ -125,7 +132,7 @@ export async function protectedSite({ isVersioned = false } = {}) {
 /** Another cloud, with another secret, that may only read. */
 export async function restored({ files, clock }: Site, id?: string) {
   const other = openSite({ files, seed: 2 });
-  await other.clock.advance((clock.nowUs() - other.clock.nowUs()) / 1000 + 1);
+  other.skip((clock.nowUs() - other.clock.nowUs()) / 1000 + 1);
   other.store.put = other.store.delete = () => Promise.reject(new Error('It wrote to the target'));
   const request = { repository: testAccess, name: 'photos', ...(id && { id }) };
   await other.call('backup-restore-bucket', request);

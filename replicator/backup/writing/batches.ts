@@ -31,7 +31,7 @@ export interface Batch {
 export interface Parent {
   readonly index: IndexReader;
   readonly from: string;
-  readonly isTrusted: boolean;
+  isSound(body: Body): boolean;
   readonly onDamage: OnDamage;
 }
 
@@ -61,12 +61,13 @@ export async function* batchesOf(
     const content = item.kind === 'version' ? contentOf(item.container, item.row) : '';
     const isLatest = item.kind === 'version' && item.isLatest;
     const old = isLatest ? leaf?.latest.get(withoutOrder(item.key)) : leaf?.entries.get(item.key);
-    const body = leaf && findBody(leaf, { item, content, old });
+    const found = leaf && findBody(leaf, { item, content, old });
+    const body = found && parent.isSound(found) ? found : undefined;
     planned.push({ item, content, body, old });
     const bytes = item.kind === 'version' ? item.row.stored.meta : JSON.stringify(item);
     indexBytes += Math.max(entryBytesMin, item.key.length + bytes.length);
     if (item.kind === 'volume') newBytes += batchBytesMax / volumesMax;
-    if (item.kind === 'version' && !(body && parent.isTrusted)) newBytes += item.row.info.size;
+    if (item.kind === 'version' && body === undefined) newBytes += item.row.info.size;
   }
   if (planned.length > 0) yield { planned, base };
 }

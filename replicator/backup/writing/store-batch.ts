@@ -1,28 +1,30 @@
 /** Uploads what is new in one batch, and returns its entries. */
-import { type Failure, inParallel, isFailure, messageOf } from '#common';
+import { inParallel, isFailure, messageOf } from '#common';
 import type { NameVersions } from '#objects/for-replicator';
 import type { CloudParts } from '../cloud-parts.ts';
 import { describeVersion, type Entry, type Keyed } from '../repository/entries.ts';
 import { overheadBytes, type Repository } from '../repository/repository.ts';
 import { addFinding, type Findings } from '../schemas.ts';
 import { contentOf, encodeVersion, withVersion } from '../stored-versions.ts';
-import { verifyBody } from '../verify-backup.ts';
 import type { Planned } from './batches.ts';
 import { BodyWriter } from './body-writer.ts';
 import type { VersionItem } from './cloud-items.ts';
 import type { PinOf } from './server-pins.ts';
 
+interface KnownDamage {
+  readonly marks: ReadonlySet<string>;
+  readonly isFull: boolean;
+  readonly mayBeDamaged: boolean;
+}
+
 export interface Writing extends CloudParts {
   readonly repository: Repository;
   readonly generation: string;
-  readonly epoch: { readonly id: string };
-  /** The parent is of this epoch. Otherwise its data is read before it is shared. */
-  readonly isTrusted: boolean;
+  readonly writer: string;
+  readonly damage: KnownDamage;
   readonly signal: AbortSignal;
   readonly failures: Findings;
   readonly pinOf: PinOf;
-  /** Called for damage in an earlier backup. */
-  readonly onDamage: (damage?: Failure) => void;
 }
 
 type Storing = Writing & { readonly bodies: BodyWriter; readonly sparse: ReadonlySet<string> };
@@ -71,7 +73,6 @@ async function storeOrReport(storing: Storing, planned: Planned): Promise<Entry 
       storing.signal.throwIfAborted();
       storing.bodies.throwIfTargetFailed();
       if (!isFailure(error) || error.code.startsWith('backup-target-')) throw error;
-      if (error.code === 'backup-damaged') storing.onDamage(error);
       if (attempt < attemptsMax) continue;
       const what = item.kind === 'volume' ? `volume ${item.name}` : describeVersion(item.key);
       addFinding(storing.failures, `${what}: ${messageOf(error)}`);
@@ -81,35 +82,27 @@ async function storeOrReport(storing: Storing, planned: Planned): Promise<Entry 
 }
 
 async function storeItem(storing: Storing, planned: Planned): Promise<Entry | undefined> {
-  const { item, content, body, old } = planned;
+  const { item, content, body } = planned;
   if (item.kind === 'bucket') return { bucket: item.record };
   if (item.kind === 'volume') {
-    const work = { store: storing.repository.volumeStore(), signal: storing.signal };
+    const { marks, ...known } = storing.damage;
+    const work = { store: storing.repository.volumeStore(marks), signal: storing.signal };
     const volume = await storing.volumes.backUp(work, {
       id: item.id,
       backupId: storing.generation,
       pinned: storing.pinOf(item),
-      isTrusted: storing.isTrusted && old !== undefined && !old.isCarried,
-      onDamage: storing.onDamage,
+      ...known,
     });
     return volume && { volume };
   }
   const isStored = body !== undefined && !storing.sparse.has(body.file);
   if (item.row.info.size > 0 && !isStored) return await storeVersion(storing, item);
   const row = await encodeVersion(storing.objects.internals.context, item.row);
-  const entry = { row, isLatest: item.isLatest, ...(body && { content, body }) };
-  try {
-    if (!storing.isTrusted) await verifyBody({ ...storing, isFull: true }, [item.key, entry]);
-    return entry;
-  } catch (err) {
-    if (!isFailure(err) || err.kind === 'unreachable') throw err;
-    storing.onDamage(err);
-    return await storeVersion(storing, item);
-  }
+  return { row, isLatest: item.isLatest, ...(body && { content, body }) };
 }
 
 function storeVersion(
-  { objects, bodies, epoch }: Storing,
+  { objects, bodies, writer }: Storing,
   { container, row: listed, isLatest }: VersionItem,
 ): Promise<Entry | undefined> {
   const { context } = objects.internals;
@@ -125,7 +118,7 @@ function storeVersion(
       contentOf(container, version.row),
     ];
     if (size === 0) return { row, isLatest };
-    const body = await bodies.write({ identity: epoch.id + content, size, read: version.read });
+    const body = await bodies.write({ identity: writer + content, size, read: version.read });
     return { row, isLatest, content, body };
   });
 }

@@ -12,16 +12,22 @@
 import { type Static, Type } from 'typebox';
 import { Compile } from 'typebox/compile';
 import { assert, compareUtf8, Failure, randomHex, readAhead } from '#common';
-import type { Protection } from '../backup-records.ts';
+import { isInDoubt, type Protection, type Scrub } from '../backup-records.ts';
 import type { CloudParts } from '../cloud-parts.ts';
-import { damageRecorder } from '../damage-recorder.ts';
-import { chunkBytes } from '../repository/bodies.ts';
+import { findScrub } from '../marks.ts';
+import { type Body, chunkBytes } from '../repository/bodies.ts';
+import { readListing } from '../repository/data-files.ts';
 import { writeIndexFile } from '../repository/index-files.ts';
 import { IndexNode, IndexReader } from '../repository/index-reader.ts';
 import { listBackupIds, Manifest, manifestPath, readManifest } from '../repository/manifests.ts';
-import { generationAfter, type Repository, unlessDamaged } from '../repository/repository.ts';
+import { filesOf } from '../repository/named-files.ts';
+import {
+  dataFolder,
+  generationAfter,
+  type Repository,
+  unlessDamaged,
+} from '../repository/repository.ts';
 import { checkWriter } from '../repository/writer.ts';
-import { withLoss, withOlderLoss } from '../schedule.ts';
 import { addFinding, addFindings, type BackupSummary, noFindings } from '../schemas.ts';
 import { type Batch, batchBytesMax, batchesOf } from './batches.ts';
 import { BodyWriter } from './body-writer.ts';
@@ -62,17 +68,25 @@ export async function* writeBackup(
   parts: CloudParts,
   run: BackupRun,
 ): AsyncGenerator<BackupSummary, BackupSummary> {
-  const { repository, plan, epoch, writer } = run;
+  const { repository, plan, writer } = run;
   const { clock } = parts.objects.internals.context;
   const newest = (await listBackupIds(repository)).at(-1);
   // The generation of a vanished backup is not used again.
   const generation = generationAfter([newest ?? '', run.newest?.id ?? ''].sort().at(-1));
-  const premises = JSON.stringify([epoch.id, newest, generation, plan.excluded]);
+  const scrub = await findScrub(parts, run.access);
+  const epoch = isInDoubt(run, scrub) ? '' : run.epoch.id;
+  const premises = JSON.stringify([
+    run.epoch.id,
+    scrub.floodedUs,
+    newest,
+    generation,
+    plan.excluded,
+  ]);
   const saved = await unlessDamaged(repository.readJson(draftName, draftFile));
   const draft =
     saved?.premises === premises
       ? saved
-      : await startDraft(parts, run, { premises, generation, parent: newest ?? '' });
+      : await startDraft(parts, run, { premises, generation, epoch, parent: newest ?? '' });
   const { manifest, position } = draft;
   const { summary } = manifest;
   const { failures } = summary;
@@ -85,18 +99,21 @@ export async function* writeBackup(
     await pinGroups(parts, groups, summary);
   }
   const pinOf = pinFinder(draft.pinned ?? [], summary);
-  const { parent, isTrusted, onDamage, flush } = await openParent(parts, run, manifest);
-  const writing = { ...parts, ...run, generation, isTrusted, onDamage, failures, pinOf };
+  const { parent, damage, isSound, onDamage } = await openParent(parts, run, {
+    ...scrub,
+    id: manifest.parent,
+  });
+  const writing = { ...parts, ...run, generation, damage, failures, pinOf };
   const items = cloudItems(parts, position, excluded);
   const batches = batchesOf(items, {
     index: new IndexReader(repository, parent?.branches ?? [], { needsBoth: true }),
     from: position.key,
-    isTrusted,
+    isSound,
     onDamage,
   });
   const sentBefore = summary.sentBytes;
   let [savedMs, savedBytes] = [clock.monotonicMs(), 0];
-  for await (const leaf of storeLeaves(writing, batches, flush)) {
+  for await (const leaf of storeLeaves(writing, batches)) {
     addLeaf(draft, leaf);
     if (draft.leaves.length >= branchLeavesMax) await closeBranch(writing, draft);
     summary.sentBytes = sentBefore + repository.sentBytes;
@@ -109,9 +126,7 @@ export async function* writeBackup(
     yield summary;
   }
   await closeBranch(writing, draft);
-  await completeLargeObjects(writing, { ...manifest, plan }, draft.largeObjects ?? []).finally(
-    flush,
-  );
+  await completeLargeObjects(writing, { ...manifest, plan }, draft.largeObjects ?? []);
   await checkWriter(repository, writer);
   if ((await listBackupIds(repository)).at(-1) !== newest) throw overtaken();
   // Two members may finish one draft. Neither manifest must replace the other.
@@ -122,33 +137,36 @@ export async function* writeBackup(
   return summary;
 }
 
-async function openParent(parts: CloudParts, run: BackupRun, { parent: id, summary }: Manifest) {
-  const { context } = parts.objects.internals;
-  let isTrusted = false;
-  const { note, flush } = damageRecorder(parts.records, run.access, (present) =>
-    isTrusted || present.newest?.epoch === present.epoch.id
-      ? withLoss(present, context)
-      : withOlderLoss(present, summary.startedUs),
-  );
-  const onDamage = (err?: Failure) => {
-    context.log.warn({ err }, 'a damaged part of a backup is sent again');
-    note();
-  };
-  const parent = id ? await unlessDamaged(readManifest(run.repository, id), onDamage) : undefined;
-  await flush();
-  isTrusted = parent?.summary.epoch === run.epoch.id;
-  return { parent, isTrusted, onDamage, flush };
+/** A backup shares only files that are listed with their length, and bear no mark. */
+async function openParent(parts: CloudParts, run: BackupRun, scrub: Scrub & { id: string }) {
+  const [{ repository }, { id }] = [run, scrub];
+  const onDamage = (err: Failure) =>
+    parts.objects.internals.context.log.warn({ err }, 'a damaged part of a backup is sent again');
+  const found = id ? await unlessDamaged(readManifest(repository, id), onDamage) : undefined;
+  const isFull = ((found?.summary ?? run.newest)?.startedUs ?? Infinity) <= scrub.floodedUs;
+  const parent = isFull ? undefined : found;
+  const listing = parent && (await readListing(repository, `${dataFolder}/`));
+  const marks = new Set(scrub.marks);
+  const isSound = (body: Body) =>
+    filesOf(body).every((file) => listing?.has(file) && !marks.has(file.path));
+  const mayBeDamaged = scrub.checked !== id || scrub.damaged.some((one) => one.id === id);
+  return { parent, damage: { marks, isFull, mayBeDamaged }, isSound, onDamage };
 }
 
 async function startDraft(
   parts: CloudParts,
-  { repository, plan, requests: request, epoch }: BackupRun,
-  { premises, generation, parent }: Record<'premises' | 'generation' | 'parent', string>,
+  { repository, plan, requests: request }: BackupRun,
+  {
+    premises,
+    generation,
+    epoch,
+    parent,
+  }: Record<'premises' | 'generation' | 'epoch' | 'parent', string>,
 ): Promise<Draft> {
   const { clock, log } = parts.objects.internals.context;
   const summary: BackupSummary = {
     id: '',
-    epoch: epoch.id,
+    epoch,
     startedUs: clock.latestUs(),
     finishedUs: 0,
     request,
@@ -172,14 +190,10 @@ async function startDraft(
   };
 }
 
-async function* storeLeaves(
-  writing: Writing,
-  batches: AsyncIterable<Batch>,
-  flush: () => Promise<void>,
-) {
+async function* storeLeaves(writing: Writing, batches: AsyncIterable<Batch>) {
   const { memory } = writing.objects.internals.context.log;
   const limits = { inFlightMax: leavesInFlightMax, memory, bytesOf: () => chunkBytes };
-  const leaves = readAhead(batches, limits, (batch) => storeLeaf(writing, batch).finally(flush));
+  const leaves = readAhead(batches, limits, (batch) => storeLeaf(writing, batch));
   // An interrupted job never asks for the next leaf.
   writing.signal.addEventListener('abort', () => void Promise.allSettled([leaves.return()]));
   yield* leaves;

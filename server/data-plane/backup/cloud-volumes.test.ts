@@ -1,5 +1,6 @@
-import { assert, expect, test, vi } from 'vitest';
-import { withCode } from '#common/testing/failures';
+import { Readable } from 'node:stream';
+import { assert, expect, test } from 'vitest';
+import type { BackedUpVolume } from '#replicator/backup/cloud-volumes';
 import {
   backupFixture,
   contentOf,
@@ -25,9 +26,7 @@ test('a prune keeps the backups from the first kept one on, also of a deleted vo
   expect(await adapter.backUp(work, { id, backupId: '4' })).toBeUndefined();
 
   await adapter.prune(work, '2');
-  await expect(adapter.verify(work, first.volume, true)).rejects.toThrow(
-    withCode('backup-damaged'),
-  );
+  expect(await adapter.compare(work, first.volume)).toContain('was deleted');
   for (const { volume, content } of kept) {
     const site = await emptyCloud();
     await adapterOf(site).restore(work, volume);
@@ -37,48 +36,31 @@ test('a prune keeps the backups from the first kept one on, also of a deleted vo
   expect([...source.objects.keys()]).toEqual([]);
 });
 
-test('shared data is read unless it is trusted, and a repeat sends damaged data again', async () => {
+test('it names the files of a backup, and those that it adds to an earlier one', async () => {
   const source = await backupFixture();
   const [adapter, work] = [adapterOf(source), { store: source.place.store, signal }];
-  const verify = vi.spyOn(adapter, 'verify');
-  const backUp = (isTrusted = false) =>
-    adapter.backUp(work, { id: source.id, backupId: '1', isTrusted });
-  await source.write(0, 9);
-  await backUp();
-  for (const bytes of source.objects.values()) if (bytes.length > 30_000) bytes.fill(0, 999, 1_999);
-  await backUp(true);
-  expect(verify).not.toHaveBeenCalled();
-  await expect(backUp()).rejects.toThrow(withCode('backup-damaged'));
-  expect(verify.mock.lastCall?.[2]).toBe(true);
-  expect(await adapter.verify(work, (await backUp()) ?? assert.fail(), true)).toBe(9 * 4_096);
-});
-
-test('the data of an interrupted upload is read before it is trusted', async () => {
-  const source = await backupFixture();
-  const [adapter, work] = [adapterOf(source), { store: source.place.store, signal }];
-  const request = { id: source.id, backupId: '1' };
-  await source.write(0, 9);
-  const { store } = source.hooked(async (method, name) => {
-    if (method === 'put' && name.endsWith('manifest')) throw new Error('Killed');
-  });
-  await expect(adapter.backUp({ store, signal }, request)).rejects.toThrow('Killed');
-  for (const bytes of source.objects.values()) if (bytes.length > 30_000) bytes.fill(0, 999, 1_999);
-  const backUp = async () => (await adapter.backUp(work, request)) ?? assert.fail();
-  expect(await adapter.verify(work, await backUp().catch(backUp), true)).toBe(9 * 4_096);
-});
-
-test.each(['fulfilled', 'rejected'])('a backup that is %s reports damage', async (status) => {
-  const source = await backupFixture();
-  const [adapter, work] = [adapterOf(source), { store: source.place.store, signal }];
-  const request = { id: source.id, backupId: '1', isTrusted: true, onDamage: vi.fn() };
-  await source.write(0, 9);
-  await adapter.backUp(work, request);
-  for (const [name, { length }] of source.objects) if (length > 30_000) source.objects.delete(name);
-  const { store } = source.hooked(async (method, name) => {
-    if (status === 'rejected' && method === 'put' && name.includes('/data/'))
-      throw new Error('Full');
-  });
-  const outcomes = await Promise.allSettled([adapter.backUp({ store, signal }, request)]);
-  expect(outcomes).toMatchObject([{ status }]);
-  expect(request.onDamage).toHaveBeenCalledOnce();
+  const damage: string[] = [];
+  const onDamage = ({ code }: { code: string }) => damage.push(code);
+  const [listed, stored] = [new Set<string>(), () => [...source.objects.keys()]];
+  let earlier: BackedUpVolume | undefined;
+  const list = (volume: BackedUpVolume) =>
+    Readable.from(adapter.filesOf(work, volume, { earlier, onDamage })).toArray();
+  for (const block of [0, 20, 2]) {
+    await source.write(block, 9);
+    await source.volumes.snapshot(source.id, { id: `at-${block}`, name: 'snapshot' });
+    await source.write(block, 1);
+    const volume = (await adapter.backUp(work, { id: source.id, backupId: '1' })) ?? assert.fail();
+    for (const { name, bytes } of await list(volume)) {
+      expect([listed.has(name), source.objects.get(name)?.length]).toEqual([false, bytes]);
+      listed.add(name);
+    }
+    expect([...listed].sort()).toEqual(
+      stored()
+        .filter((name) => name.includes('/data/'))
+        .sort(),
+    );
+    earlier = volume;
+  }
+  source.objects.clear();
+  expect([await list(earlier ?? assert.fail()), damage]).toEqual([[], ['backup-missing']]);
 });

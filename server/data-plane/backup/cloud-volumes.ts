@@ -4,6 +4,7 @@ import { hash } from 'node:crypto';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { backupCalls } from '#block-gateway';
+import { backupFiles, isDamage } from '#block-gateway/backups';
 import { Failure, isFailure, type Random, randomUuid, tryParseJson } from '#common';
 import type { VolumeSummary } from '#core/control/calls/call-results';
 import type { BackedUpVolume, CloudVolumes, VolumeWork } from '#replicator/backup/cloud-volumes';
@@ -33,7 +34,7 @@ const VolumeRecord = Type.Object({
 });
 type VolumeRecord = Static<typeof VolumeRecord>;
 
-const sampleBytes = 16 * 1024 * 1024;
+const sampleBytes = 4 * 1024 * 1024;
 /** A cloud has one target at a time, so the pin for a new one replaces that for the old. */
 const placeOf = ({ store }: Pick<VolumeWork, 'store'>) => ({ store, id: 'cloud' });
 
@@ -77,7 +78,7 @@ class GatewayVolumes implements CloudVolumes {
 
   async backUp(
     work: VolumeWork,
-    { id, backupId, pinned, isTrusted, onDamage }: Parameters<CloudVolumes['backUp']>[1],
+    { id, backupId, pinned, isFull, mayBeDamaged }: Parameters<CloudVolumes['backUp']>[1],
   ): Promise<BackedUpVolume | undefined> {
     const volume = await this.findReady(id);
     if (volume === undefined) return undefined;
@@ -90,15 +91,10 @@ class GatewayVolumes implements CloudVolumes {
         pinnedMs: pinned?.atMs,
         passphrase: key?.key,
         signal: work.signal,
-        onDamage,
+        full: isFull,
+        mayBeDamaged,
       };
-      // Even a full backup adopts the data of an unfinished one.
-      const earlier = isTrusted ? [] : await this.backups.list(placeOf(work), id);
-      const resumes = earlier.at(-1)?.state === 'unfinished';
-      const { prefix, sizeBytes, chain, isLate } = await this.backups.create(
-        placeOf(work),
-        request,
-      );
+      const { prefix, sizeBytes, isLate } = await this.backups.create(placeOf(work), request);
       if (isLate) pinned?.onLate();
       if ((await this.parts.gateway.volumes.get(id)).encryption?.keyId !== key?.id) {
         const message = `The key of volume ${id} changed during its backup. Back up again`;
@@ -106,26 +102,29 @@ class GatewayVolumes implements CloudVolumes {
       }
       const iscsi = await this.parts.gateway.iscsiAttachments(id);
       const record = JSON.stringify({ backup: prefix, project: volume.project, key, iscsi });
-      const made = { name: await this.nameOf(volume), sizeBytes, record };
-      if (!isTrusted && (resumes || chain.length > 0)) await this.verify(work, made, true);
-      return made;
+      return { name: await this.nameOf(volume), sizeBytes, record };
     } catch (error) {
       if (isFailure(error) && (await this.findReady(id)) === undefined) return undefined;
       throw error;
     }
   }
 
-  async verify(
-    work: VolumeWork,
+  async *filesOf(
+    { store }: VolumeWork,
     volume: BackedUpVolume,
-    isFull: boolean,
-    ancestor?: BackedUpVolume,
-  ): Promise<number> {
-    const sample = { sampleBytes, ancestor: ancestor && recordOf(ancestor).backup };
-    const request = { ...readingOf(work, recordOf(volume)), ...(!isFull && sample) };
-    const { readBytes, damage } = await this.backups.verify(placeOf(work), request);
-    if (damage === undefined) return readBytes;
-    throw new Failure('corrupt', 'backup-damaged', damage);
+    { earlier, onDamage }: Parameters<CloudVolumes['filesOf']>[2],
+  ) {
+    try {
+      yield* backupFiles(store, recordOf(volume).backup, earlier && recordOf(earlier).backup);
+    } catch (error) {
+      if (!isDamage(error)) throw error;
+      onDamage(error);
+    }
+  }
+
+  async compare(work: VolumeWork, volume: BackedUpVolume) {
+    const request = { ...readingOf(work, recordOf(volume)), sampleBytes };
+    return (await this.backups.verify(placeOf(work), request)).damage;
   }
 
   async prune(work: VolumeWork, firstKeptId: string): Promise<void> {

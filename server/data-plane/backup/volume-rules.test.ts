@@ -1,6 +1,5 @@
 /** Which volumes a cloud's backup takes, prunes and restores over. */
 import { assert, expect, test, vi } from 'vitest';
-import type { BackupCalls } from '#block-gateway/backups';
 import { Failure } from '#common';
 import { withCode } from '#common/testing/failures';
 import { StoredKeys } from '#core/secret/stored-keys';
@@ -73,7 +72,7 @@ test('a backup fails if the key changes meanwhile', async () => {
 test('a restore brings the key and the targets, and refuses an unknown record', async () => {
   const { backUp, adapter, work, volumes, restoreIscsi, id } = await start({ encryption });
   const volume = await backUp();
-  expect(await adapter.verify(work, volume, true)).toBe(0);
+  expect(await adapter.compare(work, volume)).toBeUndefined();
   await adapter.restore(work, volume);
   expect(restoreIscsi).toHaveBeenCalledWith(id, []);
   const keys = new StoredKeys('volume-key', { ...volumes.options, secret: salt });
@@ -81,15 +80,6 @@ test('a restore brings the key and the targets, and refuses an unknown record', 
   await expect(adapter.restore(work, { ...volume, record: '{}' })).rejects.toThrow(
     withCode('newer-backup'),
   );
-});
-
-test('only a full verification reads more than a sample', async () => {
-  const { backUp, adapter, work } = await start();
-  const volume = await backUp();
-  const backups: BackupCalls = Reflect.get(adapter, 'backups');
-  const verify = vi.spyOn(backups, 'verify');
-  for (const isFull of [false, true]) await adapter.verify(work, volume, isFull);
-  expect(verify.mock.calls.map(([, { sampleBytes }]) => sampleBytes)).toEqual([2 ** 24, undefined]);
 });
 
 test('names are read once in each round', async () => {

@@ -1,7 +1,7 @@
 /** The operator's calls that back up, prune and restore the cloud's buckets. */
-import { listDataFiles } from '#replicator/backup/repository/data-files';
-import { Repository } from '#replicator/backup/repository/repository';
+import { listFiles } from '#replicator/backup/repository/data-files';
 import { restoreBuckets } from '#replicator/backup/restoring/restore-cloud';
+import { countEqual } from '../../../replicator/backup/testing/count-equal.ts';
 import { testAccess } from '../../../replicator/backup/testing/memory-files.ts';
 import { checkSame, Violation } from '../fixture/fixture.ts';
 import { kinds, type Subject } from '../fixture/kinds.ts';
@@ -26,18 +26,21 @@ const backUp = (cloud: MemoryCloud, at: Subject) =>
 async function readBackups(cloud: MemoryCloud) {
   let newest: number[] | undefined;
   for (const { id, summary } of await cloud.operator('backup-list', {})) {
-    const { damage, compared } = await cloud.operator('backup-verify', { id, isFull: true });
+    const { damage } = await cloud.operator('backup-verify', { id, isFull: true });
     if (damage.count > 0) throw new Violation(`a backup is damaged: ${damage.examples}`);
-    newest = [summary?.buckets ?? 0, summary?.objects ?? 0, compared];
+    newest = [
+      summary?.buckets ?? 0,
+      summary?.objects ?? 0,
+      await countEqual(backupsOf(cloud).parts, id),
+    ];
   }
   return newest;
 }
 
 /** Of the first backup's files, only its control plane is in chunks, and later ones need none. */
 async function hasFirstBackup({ machine }: MemoryCloud): Promise<boolean> {
-  const repository = new Repository(machine.stores.cloudBackups, '', machine.parts.random);
-  for await (const files of listDataFiles(repository))
-    if (files.some((file) => /^0+1-.*\.0$/.test(file))) return true;
+  for await (const page of listFiles(machine.stores.cloudBackups, 'data/'))
+    if (page.some(({ path }) => /\/0+1-.*\.0$/.test(path))) return true;
   return false;
 }
 
@@ -107,7 +110,7 @@ export const cloudBackupTable: Readonly<Record<string, Entry<MemoryCloud>>> = {
     shows: readBackups,
   },
   'backup-restore-volume': { exempt: 'It finds a record, and restores as `volume-restore` does.' },
-  'backup-verify': { exempt: 'The job of `backup-protect` runs it.' },
+  'backup-verify': { exempt: 'The job of `backup-protect` runs the same check.' },
   'backup-list': readsOnly,
   'backup-content-list': readsOnly,
   'backup-object-list': readsOnly,

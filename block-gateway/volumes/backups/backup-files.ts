@@ -1,0 +1,40 @@
+/** Names the objects that a backup needs, from its tables and indexes alone. */
+import type { BackupEntry, BackupStore } from './backup-types.ts';
+import { type Area, BackupFolder, folderOf } from './stored/backup-folder.ts';
+import { sizeOf } from './stored/data-object.ts';
+import { readManifest, tablesOf } from './stored/manifest.ts';
+
+/** Leaves out most of those that the backup `earlier` needs too. It needs no key. */
+export async function* backupFiles(
+  store: BackupStore,
+  prefix: string,
+  earlier?: string,
+): AsyncIterable<BackupEntry> {
+  const folder = new BackupFolder(store, folderOf(prefix));
+  const entryOf = (area: Area, name: string) => ({
+    name: folder.pathOf(area, name),
+    bytes: sizeOf(name),
+  });
+  const base = earlier === undefined ? undefined : await readManifest({ store }, earlier);
+  const tables = new Set(tablesOf(await readManifest({ store }, prefix)));
+  for (const table of tablesOf(base)) tables.delete(table);
+  if (tables.size === 0) return;
+  const before = await folder.readRegions(base?.version === 2 ? base.tables : []);
+  const changed = new Map<number, Set<string>>();
+  for (const table of tables) {
+    yield entryOf('tables', table);
+    for (const [region, index] of await folder.readRegions([table]))
+      if (index !== before.get(region))
+        changed.set(region, (changed.get(region) ?? new Set()).add(index));
+  }
+  for (const [region, indexes] of changed) {
+    const packsOf = async (index?: string) =>
+      (await folder.readIndex(region, index)).map(({ pack }) => pack.name);
+    const seen = new Set(await packsOf(before.get(region)));
+    for (const index of indexes)
+      for (const name of [index, ...(await packsOf(index))]) {
+        if (!seen.has(name)) yield entryOf(region, name);
+        seen.add(name);
+      }
+  }
+}

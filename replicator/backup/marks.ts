@@ -1,0 +1,39 @@
+/** The damaged files of a target. Whatever finds one marks it, and no backup shares it again. */
+import { isFailure } from '#common';
+import { newScrub, type Scrub } from './backup-records.ts';
+import type { CloudParts } from './cloud-parts.ts';
+import type { Access } from './schemas.ts';
+
+/** With this many, no backup so far is relied on. */
+export const marksMax = 500;
+
+export const findScrub = async ({ records }: Pick<CloudParts, 'records'>, { id }: Access) =>
+  (await records.scrub(id).find()) ?? newScrub;
+
+export const updateScrub = (
+  { records }: Pick<CloudParts, 'records'>,
+  { id }: Access,
+  change: (present: Scrub) => Partial<Scrub>,
+) => records.scrub(id).update((present = newScrub) => ({ ...present, ...change(present) }));
+
+/** Also has the scrub work out which backups are affected. Nothing is pruned until it has. */
+export function markDamage(
+  parts: Pick<CloudParts, 'records' | 'objects'>,
+  access: Access,
+  damage: unknown,
+): Promise<void> {
+  const file = fileOf(damage);
+  return updateScrub(parts, access, ({ marks }) => {
+    if (file === undefined) return { checked: '' };
+    if (marks.includes(file) || marks.length === marksMax) return {};
+    const floodedUs = parts.objects.internals.context.clock.latestUs();
+    return {
+      marks: [...marks, file],
+      checked: '',
+      ...(marks.length + 1 === marksMax && { floodedUs }),
+    };
+  });
+}
+
+const fileOf = (error: unknown): string | undefined =>
+  isFailure(error) ? (error.facts.file?.toString() ?? fileOf(error.cause)) : undefined;

@@ -1,0 +1,49 @@
+/** The files that a backup names, apart from those of its volumes. */
+import { readAhead } from '#common';
+import { type Body, chunkFile, chunksOf } from './bodies.ts';
+import type { StoredFile } from './data-files.ts';
+import { describeVersion } from './entries.ts';
+import { withCopies } from './index-files.ts';
+import { type IndexNode, IndexReader, type OnDamage, orNone } from './index-reader.ts';
+import type { Manifest } from './manifests.ts';
+import { generationOf, overheadBytes, pathOf, type Repository } from './repository.ts';
+
+/** `what` is the first thing that needs it, and `bodies` are those that it has a part of. */
+export type NamedFile = StoredFile & { readonly what: string; readonly bodies?: Body[] };
+
+const inFlightMax = 4;
+
+export const filesOf = ({ file, size, of }: Body): StoredFile[] =>
+  of !== undefined
+    ? [{ path: pathOf(file), bytes: of }]
+    : chunksOf(size).map(({ offset, length }) => ({
+        path: pathOf(chunkFile(file, offset)),
+        bytes: length + overheadBytes,
+      }));
+
+/** Yields one leaf at a time. It leaves out what the backup shares with its `parent`, if given. */
+export async function* namedFiles(
+  repository: Repository,
+  { control, branches }: Manifest,
+  { parent = '', onDamage }: { parent?: string | undefined; onDamage?: OnDamage } = {},
+) {
+  const index = new IndexReader(repository, branches);
+  const isOwn = (file: string) => generationOf(file) > generationOf(parent);
+  const ofIndex = ({ files }: IndexNode): NamedFile[] =>
+    withCopies(files).map((file) => ({ path: pathOf(file), what: 'the index' }));
+  const ofControl = filesOf(control).map((file) => ({ ...file, what: 'the control plane' }));
+  yield { files: [...ofControl, ...branches.flatMap(ofIndex)], entries: [] };
+  yield* readAhead(index.leaves('', onDamage), { inFlightMax }, async ({ last, files: all }) => {
+    const leaf = { last, files: all.filter(isOwn) };
+    const entries = await orNone(index.entriesOf(leaf), onDamage);
+    const files = new Map<string, NamedFile & { bodies: Body[] }>();
+    for (const [key, { body }] of entries)
+      if (body !== undefined && isOwn(body.file))
+        for (const file of filesOf(body)) {
+          const named = files.get(file.path) ?? { ...file, what: describeVersion(key), bodies: [] };
+          files.set(file.path, named);
+          named.bodies.push(body);
+        }
+    return { files: [...ofIndex(leaf), ...files.values()], entries };
+  });
+}

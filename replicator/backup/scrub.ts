@@ -1,0 +1,65 @@
+/**
+ * One run of the rolling scrub.
+ *
+ * 1. Check the oldest backup, and what each later one adds, and read the slice that is due.
+ * 2. If any file is damaged, work out which backups name it.
+ * 3. Store that, with the new position. The marks of files that are sound or unused are dropped.
+ */
+import { hash } from 'node:crypto';
+import { BackupCheck, sampleBytes } from './check-backup.ts';
+import type { CloudParts } from './cloud-parts.ts';
+import { findScrub, marksMax, updateScrub } from './marks.ts';
+import { readListing } from './repository/data-files.ts';
+import { listBackups } from './repository/manifests.ts';
+import { planSlice } from './schedule.ts';
+import { newProof, type Proof } from './schemas.ts';
+import type { BackupRun } from './writing/write-backup.ts';
+
+const flood = { count: 1, examples: [`any file, since ${marksMax} or more were found damaged`] };
+
+/** Returns what it has read, and the damage of the newest backup. */
+export async function* scrub(parts: CloudParts, run: BackupRun): AsyncGenerator<undefined, Proof> {
+  const { repository, access, signal, newest } = run;
+  const { clock } = parts.objects.internals.context;
+  const before = await findScrub(parts, access);
+  const proof = newProof(newest?.id ?? '', clock.latestUs());
+  const listed = await listBackups(repository);
+  const givenUp = listed.flatMap(({ id, manifest }) =>
+    manifest && manifest.summary.startedUs <= before.floodedUs ? id : [],
+  );
+  // No prune deletes the backup that was checked last, so its absence is damage.
+  const known = [...listed.map(({ id }) => id), proof.id, before.checked || proof.id];
+  const ids = [...new Set(known)].filter((id) => !givenUp.includes(id)).sort();
+  const listing = await readListing(repository);
+  const leastBytes = run.proof?.id === proof.id ? 0 : sampleBytes;
+  const { slice, next } = planSlice(clock, run, { ...before, bytes: listing.bytes, leastBytes });
+  const marks = new Set(before.marks);
+  const checking = { ...parts, access, repository, signal, listing, marks, slice, proof };
+  const bad = new Set<string>();
+  let [oldest, last]: (BackupCheck | undefined)[] = [];
+  for (const id of ids) {
+    const check = new BackupCheck(checking, id);
+    yield* check.run(last);
+    for (const path of check.bad) bad.add(path);
+    [oldest, last] = [oldest ?? check, check];
+  }
+  const digest = hash('md5', [...bad].sort().join());
+  const damaged = givenUp.map((id) => ({ id, isWorse: true }));
+  for (const id of bad.size > 0 ? ids : []) {
+    if (digest === before.digest && id <= before.checked && id !== proof.id) {
+      damaged.push(...before.damaged.filter((one) => one.id === id));
+      continue;
+    }
+    const check = new BackupCheck({ ...checking, marks: bad, slice: { from: 0, to: 0 } }, id);
+    yield* check.run();
+    const isWorse = [...check.bad].some((path) => !oldest?.bad.has(path));
+    if (check.bad.size > 0) damaged.push({ id, isWorse });
+    if (id === proof.id) proof.damage = check.damage;
+  }
+  await updateScrub(parts, access, (present) => {
+    const left = present.marks.filter((path) => bad.has(path) || !marks.has(path));
+    const isCurrent = present.floodedUs === before.floodedUs && left.every((path) => bad.has(path));
+    return { ...next, marks: left, digest, damaged, checked: isCurrent ? proof.id : '' };
+  });
+  return givenUp.includes(proof.id) ? { ...proof, damage: flood } : proof;
+}
