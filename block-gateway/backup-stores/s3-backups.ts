@@ -19,8 +19,15 @@ import { type ListingPage, type ListingRange, listingPages } from './s3-listing.
 export type S3BackupStore = Pick<BackupStore, 'put' | 'get' | 'has' | 'delete'>;
 
 export interface S3Store extends BackupStore {
-  get(name: string, range?: { readonly offset: number; readonly length: number }): Promise<Buffer>;
+  get(
+    name: string,
+    range?: { readonly offset: number; readonly length: number },
+    versionId?: string,
+  ): Promise<Buffer>;
   pages(range: ListingRange): AsyncIterable<ListingPage>;
+  readonly root: string;
+  /** `path` follows the bucket's name. */
+  send(method: S3Request['method'], path: string): Promise<S3Response>;
 }
 
 interface S3Place {
@@ -74,8 +81,10 @@ export function s3Backups(
   };
   let isBucketChecked = false;
   return {
+    root,
+    send,
     put: async (name, chunks) => {
-      const [key, body] = [pathOf(root + name), joinChunks(chunks)];
+      const [key, body] = [objectPath(root + name), joinChunks(chunks)];
       // Only 404 counts: a key without ListBucket gets 403 here and may still write.
       if (!isBucketChecked && (await send('HEAD', '')).status === 404) await createBucket();
       isBucketChecked = true;
@@ -86,13 +95,15 @@ export function s3Backups(
       }
       expectStatus(response, [200]);
     },
-    get: async (name, range) => {
+    get: async (name, range, versionId) => {
       const headers = range && {
         Range: `bytes=${range.offset}-${range.offset + range.length - 1}`,
       };
       const response = await request({
         method: 'GET',
-        path: pathOf(root + name),
+        path:
+          objectPath(root + name) +
+          (versionId ? `?versionId=${encodeURIComponent(versionId)}` : ''),
         ...(headers && { headers }),
       });
       if (response.status === 404) throw backupObjectMissing(name);
@@ -105,12 +116,12 @@ export function s3Backups(
     pages,
     list: (prefix) => entriesOf(prefix, pages({ prefix, delimiter: '/' })),
     has: async (name) => {
-      const response = await send('HEAD', pathOf(root + name));
+      const response = await send('HEAD', objectPath(root + name));
       expectStatus(response, [200, 404]);
       return response.status === 200;
     },
     delete: async (name) =>
-      expectStatus(await send('DELETE', pathOf(root + name)), [200, 204, 404]),
+      expectStatus(await send('DELETE', objectPath(root + name)), [200, 204, 404]),
   };
 }
 
@@ -120,7 +131,7 @@ const isConnectionReset = (error: unknown): boolean =>
   ['ECONNRESET', 'EPIPE', 'UND_ERR_SOCKET'].includes(Reflect.get(error.cause, 'code'));
 
 /** Names come from records that may have been imported: none may lead out of its bucket. */
-function pathOf(name: string): string {
+export function objectPath(name: string): string {
   const parts = name.split('/');
   if (parts.some((part) => part === '' || part === '.' || part === '..')) throw badBackupName(name);
   return `/${parts.map(encodeURIComponent).join('/')}`;

@@ -47,7 +47,7 @@ export async function* listingPages(
     const { page, isLast, next } = parsePage(response.body);
     yield page;
     if (isLast) return;
-    if (!next || next === token) throw malformed();
+    if (!next || next === token) throw malformedListing();
     token = next;
   }
 }
@@ -65,11 +65,11 @@ function parsePage(body: Buffer): { page: ListingPage; isLast: boolean; next: st
     ];
     return { page, isLast: result.IsTruncated === 'false', next: result.NextContinuationToken };
   } catch (error) {
-    throw malformed(error);
+    throw malformedListing(error);
   }
 }
 
-function malformed(cause?: unknown): Failure {
+export function malformedListing(cause?: unknown): Failure {
   const message = 'The backup target sent an invalid listing. Check that its endpoint serves S3';
   return new Failure('unreachable', 'backup-target-refused', message, { cause });
 }

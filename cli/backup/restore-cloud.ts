@@ -13,6 +13,7 @@ import { restoreFolder } from './restore-folder.ts';
 import { newestBackupId } from './take-over.ts';
 
 interface CloudRestore extends BackupChoice {
+  readonly asOf?: number | undefined;
   readonly controlOnly?: boolean | undefined;
   readonly emptyDisks?: boolean | undefined;
   readonly takeOver?: boolean | undefined;
@@ -21,7 +22,7 @@ interface CloudRestore extends BackupChoice {
 export async function restoreCloud(
   folder: DataFolder,
   place: string,
-  { controlOnly, emptyDisks, takeOver, ...choice }: CloudRestore,
+  { controlOnly, emptyDisks, takeOver, asOf, ...choice }: CloudRestore,
 ): Promise<{ readonly summary: BackupSummary; readonly notes: string[] }> {
   if (!controlOnly && fs.existsSync(folder.path('pileus.json')))
     throw new Failure(
@@ -29,11 +30,14 @@ export async function restoreCloud(
       'not-a-new-folder',
       `${folder.root} holds a cloud. Restore into a new folder with --data, or add --control-only to keep its objects and volumes`,
     );
-  const access = await unlockPlace(place);
+  const access = await unlockPlace(place, asOf);
   const repository = repositoryOf(access);
   const { control, summary, plan } = await getManifest(repository, choice);
   const packed = readBody(repository, control);
-  const source = { access, newestId: await newestBackupId(access) };
+  // A later takeover asks whether the original still writes, which only the present shows.
+  const { asOfMs: _, ...target } = access.target;
+  const present = { ...access, target };
+  const source = { access: present, newestId: await newestBackupId(present) };
   if (controlOnly)
     return {
       summary,

@@ -1,6 +1,8 @@
 /** `pileus backup list` and `verify`. */
 import { type Command, Option } from 'commander';
 import { renderBytes } from '#common/amounts';
+import { Failure } from '#common/failure';
+import type { Access } from '#replicator/backup/schemas';
 import { call } from '#server/operator/client';
 import { progressLine } from '../../progress.ts';
 import { cloudCommand, folderOf, instantArgument, type OutputOptions, print } from '../options.ts';
@@ -11,13 +13,21 @@ import { proofText, timeText } from './backup-text.ts';
 export interface ChoiceOptions extends OutputOptions {
   readonly backup?: string;
   readonly at?: number;
+  readonly asOf?: number;
 }
 
 export const placeHelp =
   "s3://BUCKET/PREFIX, which needs the passphrase (default: the cloud's target)";
 
+const withAsOf = (command: Command): Command =>
+  command.option(
+    '--as-of <time>',
+    'read a place with versioning as it was then, before its files were deleted or overwritten',
+    instantArgument,
+  );
+
 export const withChoice = (command: Command): Command =>
-  command
+  withAsOf(command)
     .option('--backup <id>', 'a backup of `backup list` (default: the newest)')
     .addOption(
       new Option('--at <time>', 'the last backup that had ended by then, such as -2d')
@@ -25,30 +35,41 @@ export const withChoice = (command: Command): Command =>
         .conflicts('backup'),
     );
 
-export async function choiceOf(place: string | undefined, { backup, at }: ChoiceOptions) {
+export async function choiceOf(place: string | undefined, { backup, at, asOf }: ChoiceOptions) {
+  if (place === undefined && asOf !== undefined)
+    throw new Failure(
+      'invalid',
+      'bad-backup-place',
+      '--as-of needs a place. Give s3://BUCKET/PREFIX',
+    );
   if (place === undefined) return { id: backup, atMs: at };
   const { unlockPlace } = await import('../../backup/open-repository.ts');
-  return { id: backup, atMs: at, repository: await unlockPlace(place) };
+  return { id: backup, atMs: at, repository: await unlockPlace(place, asOf) };
 }
 
 export const inspectCommands = (): Command[] => [
-  cloudCommand('list', 'list the backups of a cloud; with a place, no cloud is needed')
+  withAsOf(cloudCommand('list', 'list the backups of a cloud; with a place, no cloud is needed'))
     .argument('[place]', placeHelp)
     .action(list),
-  withChoice(cloudCommand('verify', 'read a sample of a backup, and compare it with the cloud'))
+  withChoice(cloudCommand('verify', 'check the files of a backup now, and read a sample of them'))
     .argument('[place]', placeHelp)
     .option('--all', 'read everything')
     .action(verify),
 ];
 
-async function list(place: string | undefined, options: OutputOptions): Promise<void> {
-  const backups = await (place ? listAt(place) : call(folderOf(options), 'backup-list'));
-  const rows = backups.map(({ id, summary: one }) =>
+async function list(place: string | undefined, options: ChoiceOptions): Promise<void> {
+  const { repository } = await choiceOf(place, options);
+  const backups = await (repository ? listAt(repository) : call(folderOf(options), 'backup-list'));
+  const rows = backups.map(({ id, summary: one, isDamaged }) =>
     one === undefined
       ? [id, 'damaged']
       : [
           id,
-          one.failures.count === 0 ? 'complete' : `lacks ${one.failures.count}`,
+          isDamaged
+            ? 'damaged'
+            : one.failures.count === 0
+              ? 'complete'
+              : `lacks ${one.failures.count}`,
           ...[one.startedUs, one.finishedUs].map(timeText),
           ...[one.buckets, one.objects, one.volumes].map(String),
           renderBytes(one.sentBytes),
@@ -59,13 +80,17 @@ async function list(place: string | undefined, options: OutputOptions): Promise<
   else print(rows.length === 0 ? 'No backup has finished.' : renderTable(headings, rows));
 }
 
-async function listAt(place: string) {
-  const [{ repositoryOf, unlockPlace }, { listBackups }] = await Promise.all([
+async function listAt(access: Access) {
+  const [{ repositoryOf }, { listBackups }] = await Promise.all([
     import('../../backup/open-repository.ts'),
     import('#replicator/backup/repository/manifests'),
   ]);
-  const backups = await listBackups(repositoryOf(await unlockPlace(place)));
-  return backups.map(({ id, manifest }) => ({ id, summary: manifest?.summary }));
+  const backups = await listBackups(repositoryOf(access));
+  return backups.map(({ id, manifest }) => ({
+    id,
+    summary: manifest?.summary,
+    isDamaged: !manifest,
+  }));
 }
 
 async function verify(place: string | undefined, options: ChoiceOptions & { all?: boolean }) {

@@ -26,14 +26,16 @@ interface WaitOptions extends OutputOptions {
 interface ProtectOptions extends WaitOptions {
   readonly every?: number;
   readonly keep?: number;
+  readonly scrub?: number;
   readonly excludeBucket?: readonly string[];
   readonly excludeVolume?: readonly string[];
+  readonly createBucket?: boolean;
   readonly acceptLoss?: boolean;
   readonly excludeNothing?: boolean;
 }
 
 const pollMs = 1_000;
-const waitHelp = 'wait until the backup is made and a sample of it is verified';
+const waitHelp = 'wait until the backup is made and its files are checked';
 
 /** `--keep 6m` is six months in other tools, and must not prune all but six minutes. */
 const periodArgument = (minMs: number, least: string) =>
@@ -60,9 +62,15 @@ export const protectCommands = (): Command[] => [
       'how far back a restore can go (at first: 30d)',
       periodArgument(60_000, '1min'),
     )
+    .option(
+      '--scrub <duration>',
+      'time in which the scrub reads the whole target (at first: 30d)',
+      periodArgument(86_400_000, '1d'),
+    )
     .option('--exclude-bucket <name>', 'leave out [PROJECT/]BUCKET (repeatable)', repeated)
     .option('--exclude-volume <volume>', 'leave out this volume (repeatable)', repeated)
     .option('--exclude-nothing', 'drop the earlier exclusions')
+    .option('--create-bucket', 'create the bucket without asking if it does not exist')
     .option('--accept-loss', 'go on although the restore of this cloud has left something out')
     .option('--wait', waitHelp)
     .action(protect),
@@ -93,16 +101,20 @@ async function protect(place: string | undefined, options: ProtectOptions): Prom
   await call(folder, 'backup-status');
   const exclude = await findExclusions(options);
   const { prepareTarget } = await import('../../backup/open-repository.ts');
-  const repository = place === undefined ? undefined : await prepareTarget(place, folder);
+  const target = place === undefined ? undefined : await prepareTarget(place, folder, options);
   const status = await call(folder, 'backup-protect', {
-    repository,
+    repository: target?.access,
     exclude,
     everyMs: options.every,
     keepMs: options.keep,
+    scrubMs: options.scrub,
     acceptsLoss: options.acceptLoss,
     includesAll: options.excludeNothing,
   });
-  if (repository !== undefined && !options.json)
+  for (const note of target?.notes ?? [])
+    if (options.json) process.stderr.write(`${note}\n`);
+    else print(note);
+  if (target !== undefined && !options.json)
     print(
       "Everything is encrypted here: the target sees only the sizes and times of files, and the IDs of volumes.\nKeep the place, the target's keys and the passphrase outside this cloud. A restore needs them, and nothing else.",
     );

@@ -63,7 +63,8 @@ async function restore(place: string | undefined, options: RestoreOptions, comma
     throw new Failure('conflict', 'cloud-runs', message);
   }
   const { isRepository } = await import('../../backup/open-repository.ts');
-  const isOfCloud = (options.backup ?? options.at) !== undefined || (await isRepository(place));
+  const isOfCloud =
+    (options.backup ?? options.at ?? options.asOf) !== undefined || (await isRepository(place));
   const notes = await (isOfCloud ? fromRepository : fromArchive)(folder, place, options);
   for (const line of notes) print(printableLine(line));
   print(`Restored. Start the cloud: ${hint('up')}`);

@@ -47,6 +47,8 @@ export const BackupTarget = Type.Object({
   bucket: Type.String(),
   /** Without a slash at either end. It may be empty. */
   prefix: Type.String(),
+  /** The versions that were current at this time are read, and nothing can be written. */
+  asOfMs: Type.Optional(Type.Number()),
 });
 export type BackupTarget = Static<typeof BackupTarget>;
 
