@@ -79,6 +79,14 @@ describe('lifecycle', () => {
     );
   });
 
+  test('refuses more days than a 32-bit integer holds', async () => {
+    const expiry = (days: number) => rule(`<Filter/><Expiration><Days>${days}</Days></Expiration>`);
+    await put('/ageless');
+    const refused = await call('PUT', '/ageless?lifecycle', { body: expiry(2 ** 31) });
+    expect(texts(refused, 'Code')).toEqual(['InvalidArgument']);
+    await put('/ageless?lifecycle', expiry(2 ** 31 - 1));
+  });
+
   test('expires noncurrent versions except the newest, then expired delete markers', async () => {
     await put('/older');
     await put(

@@ -91,6 +91,7 @@ export const lifecycleDocument: BucketDocument<readonly LifecycleRule[]> = {
   render: (rules) => rules.map(renderRule).join(''),
   shown: (stored) => stored.replaceAll(withoutDays, ''),
   check: async (rules, { delegate, services }) => {
+    for (const rule of rules) checkDays(rule);
     for (const rule of rules) checkSense(rule);
     for (const rule of rules.filter(({ enabled }) => enabled))
       for (const action of deletionsOf(rule))
@@ -106,6 +107,18 @@ function deletionsOf({ expiration, noncurrentDays }: LifecycleRule): readonly Ac
     ...(expiration === undefined ? [] : (['s3:DeleteObject'] as const)),
     ...(noncurrentDays === undefined ? [] : (['s3:DeleteObjectVersion'] as const)),
   ];
+}
+
+/** As in Amazon's API, where days are 32-bit integers. Stored rules may have more. */
+const daysMax = 2 ** 31 - 1;
+
+function checkDays(rule: LifecycleRule): void {
+  const schedules = [rule.expiration, ...rule.transitions, ...rule.noncurrentTransitions];
+  for (const days of [rule.noncurrentDays, rule.abortDays, ...schedules.map((one) => one?.days)])
+    if (days !== undefined && days > daysMax)
+      throw new S3Failure('InvalidArgument', {
+        message: `Rule ${rule.id} has ${days} days. Give at most ${daysMax}, or omit the action`,
+      });
 }
 
 /** Rejects well-formed rules that have no effect or contradict themselves. */

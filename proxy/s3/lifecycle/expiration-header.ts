@@ -6,6 +6,9 @@ import { httpDate } from '../request/http-date.ts';
 import type { S3Request } from '../request/request.ts';
 import { dueMs, matchesObject } from './rule-match.ts';
 
+/** An HTTP date has a year of four digits. */
+const lastDateMs = Date.UTC(9999, 11, 31);
+
 export function expirationHeader(
   container: Container,
   info: ObjectInfo,
@@ -19,7 +22,7 @@ export function expirationHeader(
     const ms = dueMs(expiration, info.modifiedUs / 1000, request.dayMs);
     if (first === undefined || ms < first.ms) first = { id, ms };
   }
-  if (first === undefined) return undefined;
+  if (first === undefined || first.ms > lastDateMs) return undefined;
   return `expiry-date="${httpDate(first.ms * 1000)}", rule-id="${encodeURIComponent(first.id)}"`;
 }
 
