@@ -50,6 +50,7 @@ beforeAll(async () => {
   live = new LiveUpdates({ events, authenticate, clock: systemClock, log: silentLogger });
   dashboard = await listenDashboard({
     only: 'all',
+    objectRoles: ['member'],
     originOf,
     address: { host: '127.0.0.1', port: 0 },
     api: {

@@ -28,10 +28,11 @@ import {
 import type { ApiServer, Caller } from '#core/api';
 import { apiBounds, isBelow } from '#core/api/bounds';
 import type { Identity } from '#core/identity';
+import { deniedAbilities } from './abilities.ts';
 import type { Bundler } from './bundle.ts';
 import type { Downloads } from './downloads.ts';
 import type { LiveUpdates } from './live.ts';
-import { Accounts, LogIn } from './log-in.ts';
+import { Accounts, LogIn, type SessionUser } from './log-in.ts';
 import {
   type ListenerAddresses,
   publishedAt,
@@ -51,6 +52,8 @@ export interface DashboardParts {
   readonly proxies?: TrustedProxies | undefined;
   readonly originOf: (request: Request) => string;
   readonly only: 'all' | 'storage';
+  /** The roles that may write to their project's buckets. */
+  readonly objectRoles: readonly string[];
   /** Shown to users who are logged in. */
   readonly version?: string;
   /** How an operator calls `pileus` on this machine. */
@@ -78,6 +81,8 @@ const ownNames = new Set([
   ...['cache-control', 'cookie', 'origin', 'referer', 'x-auth-token'],
   ...[ownHeader, refusalHeader, keyHeader],
 ]);
+/** A download has the stored bytes, which a browser would unpack if it saw their encoding. */
+const notInDownloads = new Set(['content-encoding']);
 const bodyBytesMax = 16_384;
 const bodyMsMax = 30_000;
 const connectionsMax = 2_048;
@@ -205,8 +210,13 @@ class DashboardRoutes {
     this.hand(request, response, session.token);
   }
 
-  private hand(request: Request, response: Response, token: string | undefined): void {
-    rewriteHead(response, request.headers[refusalHeader] !== undefined);
+  private hand(
+    request: Request,
+    response: Response,
+    token: string | undefined,
+    dropped?: ReadonlySet<string>,
+  ): void {
+    rewriteHead(response, request.headers[refusalHeader] !== undefined, dropped);
     for (const name of ownNames) delete request.headers[name];
     if (token !== undefined) request.headers['x-auth-token'] = token;
     // Some services read the raw headers.
@@ -240,7 +250,7 @@ class DashboardRoutes {
         'This download link has expired or was already used. Start the download again',
       );
     request.url = offered.path;
-    this.hand(request, response, offered.token);
+    this.hand(request, response, offered.token, notInDownloads);
   }
 
   /** These requests are browser redirects, so a failure redirects to a page that reports it. */
@@ -319,14 +329,18 @@ class DashboardRoutes {
     this.describe(response, who);
   }
 
-  private describe(
-    response: Response,
-    who: { readonly may?: readonly string[] } | undefined,
-  ): void {
-    const { addresses, originOf, version } = this.parts;
-    const command = who?.may?.includes('cloud:get') ? this.parts.command : undefined;
+  private describe(response: Response, who: SessionUser | undefined): void {
+    if (who === undefined) {
+      send(response, 200, null);
+      return;
+    }
+    const { addresses, originOf, version, objectRoles } = this.parts;
+    const { held, ...user } = who;
+    const may = held.control ?? [];
+    const denied = deniedAbilities(who, objectRoles);
+    const command = may.includes('cloud:get') ? this.parts.command : undefined;
     const published = addresses && publishedAt(addresses, originOf(response.req));
-    send(response, 200, who ? { ...who, ...published, version, command } : null);
+    send(response, 200, { ...user, may, denied, ...published, version, command });
   }
 
   private sessionOf(request: Request): Session {
@@ -341,11 +355,16 @@ class DashboardRoutes {
  * API responses may be tenant content, and must never run as a page. The policy is added last,
  * since a service's own would replace one that was set before. Browsers enforce both.
  */
-function rewriteHead(response: Response, hidesRefusal: boolean): void {
+function rewriteHead(
+  response: Response,
+  hidesRefusal: boolean,
+  dropped?: ReadonlySet<string>,
+): void {
   const writeHead = response.writeHead.bind(response) as (...all: unknown[]) => Response;
   response.writeHead = (status: number, ...more: unknown[]) => {
     const given = more.find((one) => typeof one === 'object') ?? {};
-    const headers = Array.isArray(given) ? [...given] : Object.entries(given).flat();
+    const all = Array.isArray(given) ? [...given] : Object.entries(given).flat();
+    const headers = dropped === undefined ? all : withoutHeaders(all, dropped);
     headers.push('Content-Security-Policy', "default-src 'none'; sandbox");
     if (!hidesRefusal || status < 400 || status >= 500) return writeHead(status, headers);
     writeHead(200, [...headers, refusalHeader, String(status)]);

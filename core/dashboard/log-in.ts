@@ -1,7 +1,9 @@
 /** Dashboard login and logout through the identity API, so that MFA and lockout apply. */
+
 import { type Static, Type } from 'typebox';
 import { Failure } from '#common';
 import { type CallForClient, closedObject, type InProcessReply } from '#core/api';
+import type { HeldRules } from './abilities.ts';
 import type { SignOnResult } from './single-sign-on.ts';
 
 export const LogIn = closedObject({
@@ -34,8 +36,7 @@ export interface SessionUser {
   readonly project: Named | null;
   readonly roles: readonly string[];
   readonly projects: readonly Named[];
-  /** The rules of the control API that the user satisfies. */
-  readonly may: readonly string[];
+  readonly held: HeldRules;
   readonly expires_at: string;
   readonly only: 'all' | 'storage';
 }
@@ -106,20 +107,17 @@ export class Accounts {
       only: this.only,
       roles: (roles ?? []).map(({ name }) => name),
       projects: await this.projects(token, from),
-      may: await this.may(token, from),
+      held: await this.held(token, from),
     };
   }
 
-  private async may(token: string, from: string): Promise<readonly string[]> {
-    const path = '/control/v1/me?service=control';
+  private async held(token: string, from: string): Promise<HeldRules> {
+    const path = '/control/v1/me';
     const reply = await this.ask({ method: 'GET', path, headers: { 'x-auth-token': token }, from });
     // The API server may run without the control service.
-    if (reply.status === 404) return [];
+    if (reply.status === 404) return {};
     if (reply.status !== 200) throw refusal(reply);
-    const { me } = JSON.parse(reply.text) as {
-      readonly me: { readonly may: { readonly control?: readonly string[] } };
-    };
-    return me.may.control ?? [];
+    return (JSON.parse(reply.text) as { readonly me: { readonly may: HeldRules } }).me.may;
   }
 
   async logOut(token: string, from: string): Promise<void> {

@@ -6,11 +6,30 @@ import { w } from '../i18n/index.ts';
 import type { Named } from '../live/collection.ts';
 import { call, isLocked, Problem, requestsSettled, unless } from './http.ts';
 
+/** A kind of work that a role may be denied. The server derives them from its policy rules. */
+export type Ability =
+  | 'buckets'
+  | 'volumes'
+  | 'servers'
+  | 'server-logs'
+  | 'images'
+  | 'stacks'
+  | 'networks'
+  | 'balancers'
+  | 'secrets'
+  | 'alarms'
+  | 'budgets'
+  | 'operations';
+
+/** `nothing` is for what only reads, or changes only the user's own account. */
+export type Need = Ability | 'nothing';
+
 export interface Session {
   readonly user: Named;
   readonly project: Named | null;
   /** The control API's policy rules that the user passes. */
   readonly may: readonly string[];
+  readonly denied?: readonly Need[];
   readonly projects: readonly Named[];
   readonly only: 'all' | 'storage';
   /** With the commit, as `pileus --version` prints it. */
@@ -35,6 +54,8 @@ export function sessionIdOf(what: 'project' | 'user'): string {
 }
 
 export const isOperator = (): boolean => currentSession.value?.may.includes('cloud:get') === true;
+
+export const may = (need: Need): boolean => !currentSession.value?.denied?.includes(need);
 
 export const isStorageOnly = (): boolean => currentSession.value?.only === 'storage';
 

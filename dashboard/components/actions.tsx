@@ -8,8 +8,9 @@ import type { Named } from '../live/collection.ts';
 import { deleteLater } from '../live/pending-deletes.ts';
 import { Button } from './button.tsx';
 import { Icon, type IconName } from './icon.tsx';
+import { type Needing, useIsOffered } from './offered.ts';
 
-export interface Action {
+export interface Action extends Needing {
   readonly label: string;
   readonly icon?: IconName;
   readonly run: () => unknown;
@@ -20,6 +21,12 @@ export interface Action {
 }
 
 export type ActionList = readonly (Action | false)[];
+
+/** Returns a function that keeps the actions which the user may take. */
+export function useOffered(): (actions: ActionList) => readonly Action[] {
+  const isOffered = useIsOffered();
+  return (actions) => actions.filter((action) => action !== false).filter(isOffered);
+}
 
 /** Deletes after a delay in which it can be undone. */
 export const deleteAction = (
@@ -38,12 +45,13 @@ export const ActionButtons = ({ of }: { readonly of: ActionList }) => (
   <>
     {of
       .filter((action) => action !== false)
-      .map(({ label, icon, run, disabled, isDangerous }) => (
+      .map(({ label, icon, run, disabled, isDangerous, needs }) => (
         <Button
           key={label}
           kind={isDangerous ? 'danger' : 'plain'}
           icon={icon}
           disabled={disabled}
+          needs={needs}
           do={run}
         >
           {label}
@@ -53,12 +61,12 @@ export const ActionButtons = ({ of }: { readonly of: ActionList }) => (
 );
 
 const phone = matchMedia('(max-width: 760px)');
-const isPhone = signal(phone.matches);
+export const isPhone = signal(phone.matches);
 phone.addEventListener('change', () => (isPhone.value = phone.matches));
 
 /** The buttons of a detail page. A phone has room for two, and a menu for the rest. */
 export function PageActions({ of, name }: { readonly of: ActionList; readonly name: string }) {
-  const all = of.filter((action) => action !== false);
+  const all = useOffered()(of);
   if (!isPhone.value || all.length <= 3) return <ActionButtons of={all} />;
   return (
     <>
@@ -69,19 +77,20 @@ export function PageActions({ of, name }: { readonly of: ActionList; readonly na
 }
 
 export function RowActions({ of, name }: { readonly of: ActionList; readonly name: string }) {
-  const all = of.filter((action) => action !== false);
+  const all = useOffered()(of);
   const inMenu = all.filter(({ isInline }) => !isInline || (isPhone.value && all.length > 1));
   return (
     <div class="actions">
       {all
         .filter((action) => !inMenu.includes(action))
-        .map(({ label, icon, run, disabled }) => (
+        .map(({ label, icon, run, disabled, needs }) => (
           <Button
             key={label}
             kind="quiet"
             icon={icon}
             label={`${label} ${name}`}
             disabled={disabled}
+            needs={needs}
             do={run}
           >
             {label}
@@ -92,7 +101,7 @@ export function RowActions({ of, name }: { readonly of: ActionList; readonly nam
           label={w.actionsFor(name)}
           trigger={
             <>
-              {w.moreActions}
+              <span class="label">{w.moreActions}</span>
               <Icon name="expand" />
             </>
           }

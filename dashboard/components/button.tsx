@@ -4,9 +4,10 @@ import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { touchAll } from '../live/collection.ts';
 import { Icon, type IconName } from './icon.tsx';
+import { type Needing, useIsOffered } from './offered.ts';
 import { report } from './toasts.tsx';
 
-export interface ButtonProps {
+export interface ButtonProps extends Needing {
   readonly do: () => unknown;
   readonly children?: ComponentChildren;
   readonly kind?: 'main' | 'plain' | 'danger' | 'quiet';
@@ -15,8 +16,10 @@ export interface ButtonProps {
   readonly label?: string | undefined;
 }
 
-export function Button({ do: work, children, kind = 'plain', icon, disabled, label }: ButtonProps) {
+export function Button(props: ButtonProps) {
+  const { do: work, children, kind = 'plain', icon, disabled, label } = props;
   const isBusy = useSignal(false);
+  if (!useIsOffered()(props)) return null;
   const click = async () => {
     if (isBusy.value) return;
     isBusy.value = true;
@@ -39,7 +42,7 @@ export function Button({ do: work, children, kind = 'plain', icon, disabled, lab
       onClick={click}
     >
       {icon && <Icon name={isBusy.value ? 'working' : icon} />}
-      {children}
+      {icon && label && children ? <span class="label">{children}</span> : children}
     </button>
   );
 }

@@ -4,6 +4,7 @@ import { captureRequest } from '../api/http.ts';
 import { currentSession } from '../api/session.ts';
 import { w } from '../i18n/index.ts';
 import { CodeBlock } from './copy.tsx';
+import { useIsOffered } from './offered.ts';
 
 export type Line = readonly string[];
 
@@ -37,11 +38,12 @@ function Request({ send }: SentProps) {
   );
 }
 
-export const Commands = ({ lines, send }: SentProps & { readonly lines: readonly Line[] }) => (
-  <details>
-    <summary>{w.commandLine}</summary>
-    <CodeBlock text={lines.map(lineText).join('\n')} />
-    <small>{w.afterOpenrc}</small>
-    <Request send={send} />
-  </details>
-);
+export const Commands = ({ lines, send }: SentProps & { readonly lines: readonly Line[] }) =>
+  useIsOffered()({}) && (
+    <details>
+      <summary>{w.commandLine}</summary>
+      <CodeBlock text={lines.map(lineText).join('\n')} />
+      <small>{w.afterOpenrc}</small>
+      <Request send={send} />
+    </details>
+  );

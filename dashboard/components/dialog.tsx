@@ -17,10 +17,24 @@ export function showDialog(dialog: ComponentChildren): void {
   opened.value = [...opened.value, { id: ++lastId, dialog }];
 }
 
+let holds = 0;
+
+/** Until the result is called, dialogs outlive their page, and leaving the dashboard asks. */
+export function holdDialogs(): () => void {
+  holds++;
+  return () => {
+    holds--;
+  };
+}
+
+addEventListener('beforeunload', (event) => {
+  if (holds > 0) event.preventDefault();
+});
+
 /** Renders the dialogs of `showDialog`, and closes them when the page changes. */
 export function OpenDialogs() {
   useLayoutEffect(() => {
-    opened.value = [];
+    if (holds === 0) opened.value = [];
   }, [currentLocation.value.path.join('/')]);
   return (
     <>
@@ -87,7 +101,7 @@ export function Dialog({ title, close: ownClose, kind = 'side', children }: Dial
       }}
       onClose={({ currentTarget }) => {
         // Browsers close a dialog at the second Escape, whatever `onCancel` does.
-        if (close === undefined && currentTarget.isConnected) currentTarget.showModal();
+        if (currentTarget.isConnected) currentTarget.showModal();
       }}
     >
       <div class="head">

@@ -11,6 +11,7 @@ import { Button } from './button.tsx';
 import { CloseDialog, Dialog, type DialogProps, showDialog } from './dialog.tsx';
 import { Field, FieldError, FormError, useFields } from './fields.tsx';
 import { Icon, type IconName } from './icon.tsx';
+import { useIsOffered } from './offered.ts';
 import { notify, textOf } from './toasts.tsx';
 
 interface FormProps {
@@ -61,6 +62,14 @@ export function Form({
     }
   };
   const error = failure.value;
+  const isOffered = useIsOffered()({});
+  // An inline form only adds something. Another one also shows what is set.
+  if (!isOffered)
+    return isInline ? null : (
+      <fieldset class="stack" disabled>
+        {children}
+      </fieldset>
+    );
   return (
     <form class={isInline ? 'inline' : undefined} onSubmit={send}>
       <FormError.Provider value={error instanceof FieldError ? error : undefined}>

@@ -8,6 +8,7 @@ import { withQuery } from '../routes.ts';
 import { QueryDialog } from './dialog.tsx';
 import { Icon, type IconName } from './icon.tsx';
 import { Name } from './name.tsx';
+import { useIsOffered } from './offered.ts';
 import { LoadProblem } from './problem.tsx';
 
 type Breadcrumb = readonly [label: string, href: string];
@@ -22,7 +23,8 @@ interface PageProps {
   readonly children: ComponentChildren;
 }
 
-export function Page({ title, parents, status, actions, create, children }: PageProps) {
+export function Page({ title, parents, status, actions, children, ...props }: PageProps) {
+  const create = useIsOffered()({}) ? props.create : undefined;
   useEffect(() => {
     document.title = `${title} · ${w.product}`;
   }, [title]);

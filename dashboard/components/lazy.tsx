@@ -38,7 +38,10 @@ export function lazy<P extends object>(load: () => Promise<ComponentType<P>>): C
     if (state.value === 'missing')
       return (
         <p class="problem" role="alert">
-          {w.noConnection} <Button do={() => location.reload()}>{w.tryAgain}</Button>
+          {w.noConnection}{' '}
+          <Button needs="nothing" do={() => location.reload()}>
+            {w.tryAgain}
+          </Button>
         </p>
       );
     return state.value === 'there' && Found !== undefined ? <Found {...props} /> : null;

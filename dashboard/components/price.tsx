@@ -1,12 +1,15 @@
 /** A price estimate, if the cloud has prices. */
+
 import { isStorageOnly } from '../api/session.ts';
 import { estimateOf, type Priced } from '../api/usage/costs.ts';
 import { money, w } from '../i18n/index.ts';
 import { useDebouncedRequest } from '../live/use-debounced-request.ts';
+import { useIsOffered } from './offered.ts';
 
 export function Price({ of }: { readonly of: readonly Priced[] }) {
+  const isOffered = useIsOffered()({});
   const { found } = useDebouncedRequest(
-    of.length === 0 || isStorageOnly() ? undefined : JSON.stringify(of),
+    !isOffered || of.length === 0 || isStorageOnly() ? undefined : JSON.stringify(of),
     () => estimateOf(of),
   );
   if (found === undefined) return null;

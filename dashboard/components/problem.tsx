@@ -12,7 +12,9 @@ export function LoadProblem({ of }: { readonly of: Loading }) {
     <p class="problem" role="alert">
       {textOf(problem)}{' '}
       {problem.requestId !== undefined && <small>{w.requestId(problem.requestId)}</small>}{' '}
-      <Button do={() => of.refresh()}>{w.tryAgain}</Button>
+      <Button needs="nothing" do={() => of.refresh()}>
+        {w.tryAgain}
+      </Button>
     </p>
   );
 }

@@ -3,21 +3,25 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect } from 'preact/hooks';
+import { unless } from '../api/http.ts';
 import { formatDateTime, integer, w } from '../i18n/index.ts';
 import { language } from '../i18n/language.ts';
 import type { Loading, Named } from '../live/collection.ts';
 import { isDeleting } from '../live/pending-deletes.ts';
 import type { Order, Paging } from '../live/use-loaded.ts';
 import { queryParam } from '../routes.ts';
-import { ActionButtons, type ActionList, RowActions } from './actions.tsx';
+import { ActionButtons, type ActionList, RowActions, useOffered } from './actions.tsx';
 import { Button } from './button.tsx';
+import { showDialog } from './dialog.tsx';
 import { Filter, matchesFilter } from './fields.tsx';
-import { confirmedDelete } from './form.tsx';
 import { Icon, type IconName } from './icon.tsx';
 import { Empty } from './layout.tsx';
-import { displayName, type OptionallyNamed, ResourceName } from './name.tsx';
+import { displayName, Name, type OptionallyNamed, ResourceName } from './name.tsx';
 import { LoadProblem } from './problem.tsx';
+import { useSelection } from './selection.ts';
 import { KnownState } from './state.tsx';
+import { useFittingLayout } from './table-fit.ts';
+import { drain, FirstOf, TaskDialog } from './task.tsx';
 
 export interface Column<T> {
   readonly title: string;
@@ -35,15 +39,16 @@ interface TableProps<T> {
   readonly columns: readonly (Column<T> | false)[];
   readonly empty?: readonly [IconName, string];
   readonly actions?: (row: T) => ActionList;
-  readonly bulk?: (rows: readonly T[]) => ActionList;
+  /** An action that removes the rows calls `clear` afterwards. */
+  readonly bulk?: (rows: readonly T[], clear: () => void) => ActionList;
   readonly hasFilter?: boolean;
   /** The caller has filtered the rows, so no rows means no matches. */
   readonly isFiltered?: boolean;
   readonly toolbar?: ComponentChildren;
   /** Rows that stay on top in every order, such as folders. */
   readonly isPinned?: (row: T) => boolean;
-  readonly paging?: Paging;
-  /** Narrower cells, for many columns. */
+  readonly paging?: Paging<T>;
+  /** Smaller lists and bars in the cells. */
   readonly isDense?: boolean;
   /** Receives the sorted IDs of the rows on the screen, whenever they change. */
   readonly onShown?: (ids: readonly string[]) => void;
@@ -66,11 +71,23 @@ export const nameColumn = <T extends OptionallyNamed>(
   ),
 });
 
+/** A few words, or one address or ID. */
+const short = /^(.{0,20}|[\w:./-]{0,43})$/;
+
+/** A short text stays on one line. A longer one gets the width for about three. */
+const CellText = ({ of }: { readonly of: string }) =>
+  short.test(of) ? (
+    <bdi class="unbroken">{of}</bdi>
+  ) : (
+    <bdi class="wrapped" style={{ '--length': of.length }}>
+      {of}
+    </bdi>
+  );
+
 export const textColumn = <T,>(title: string, text: (row: T) => string): Column<T> => ({
   title,
-  cell: (row) => text(row) && <bdi>{text(row)}</bdi>,
+  cell: (row) => text(row) && <CellText of={text(row)} />,
   sort: text,
-  kind: 'long',
 });
 
 export const numberColumn = <T,>(
@@ -110,19 +127,31 @@ export const statusColumn = <T extends { readonly status: string }>(
 });
 
 export const bulkDelete =
-  <T extends Named>(remove: (id: string) => Promise<unknown>) =>
-  (rows: readonly T[]): ActionList => [
-    confirmedDelete(w.selectedCount(rows.length), rows.map(displayName).join(', '), async () => {
-      for (const { id } of rows) await remove(id);
-    }),
-  ];
+  (remove: (id: string) => Promise<unknown>) =>
+  (rows: readonly Named[], clear: () => void): ActionList => {
+    const ask = () => {
+      const queue = new Set(rows.map(({ id }) => id));
+      showDialog(
+        <TaskDialog
+          title={w.deleteNamed(w.selectedCount(rows.length))}
+          total={rows.length}
+          isDangerous
+          run={(control) => drain(queue, control, (id) => unless(404, remove(id))).then(clear)}
+        >
+          <FirstOf all={rows} show={(row) => <Name of={displayName(row)} />} />
+        </TaskDialog>,
+      );
+    };
+    return [{ label: w.delete, icon: 'delete', isDangerous: true, run: ask }];
+  };
 
 export function Table<T extends OptionallyNamed>(props: TableProps<T>) {
-  const { rows, source, empty, actions, bulk, hasFilter, toolbar, isPinned, paging } = props;
+  const { rows, source, empty, actions, hasFilter, toolbar, isPinned, paging } = props;
   const columns = props.columns.filter((column) => column !== false);
   const order = useSignal<Order | undefined>(undefined);
   const requestedPage = useSignal(0);
-  const selection = useSignal<ReadonlySet<string>>(new Set());
+  const frame = useFittingLayout();
+  const offered = useOffered();
   useLayoutEffect(() => {
     requestedPage.value = 0;
   }, [paging?.listing, hasFilter && queryParam('name')]);
@@ -141,9 +170,10 @@ export function Table<T extends OptionallyNamed>(props: TableProps<T>) {
   useLayoutEffect(() => {
     props.onShown?.(shownIds);
   }, [shownIds.join()]);
-  // Bulk actions never reach a row that is out of sight.
-  const selected = shown.filter(({ id }) => selection.value.has(id));
-  const select = (next: readonly T[]) => (selection.value = new Set(next.map(({ id }) => id)));
+  const filter = `${paging?.filter} ${hasFilter && queryParam('name')}`;
+  const selection = useSelection(all, filter, paging);
+  const selected = selection.rows.filter(({ id }) => !isDeleting(id));
+  const bulk = props.bulk && offered(props.bulk([], selection.clear)).length > 0 && props.bulk;
   const sortBy = ({ title, sortKey }: Column<T>) => {
     const isDescending = order.value?.key === title && !order.value.isDescending;
     order.value = { key: title, isDescending };
@@ -155,7 +185,11 @@ export function Table<T extends OptionallyNamed>(props: TableProps<T>) {
   return (
     <>
       {source && <LoadProblem of={source} />}
-      <div class={props.isDense ? 'table dense' : 'table'} aria-busy={paging?.isLoading}>
+      <div
+        ref={frame}
+        class={props.isDense ? 'table dense' : 'table'}
+        aria-busy={paging?.isLoading}
+      >
         {(hasFilter || toolbar || bulk) && (
           <div class="toolbar">
             {hasFilter && <Filter />}
@@ -165,7 +199,19 @@ export function Table<T extends OptionallyNamed>(props: TableProps<T>) {
                 <span class="muted" role="status">
                   {w.selectedCount(selected.length)}
                 </span>
-                <ActionButtons of={bulk(selected)} />
+                {selection.extend && (
+                  <Button kind="quiet" needs="nothing" do={selection.extend}>
+                    {w.selectMatching}
+                  </Button>
+                )}
+                <Button
+                  kind="quiet"
+                  needs="nothing"
+                  icon="close"
+                  label={w.selectNone}
+                  do={selection.clear}
+                />
+                <ActionButtons of={bulk(selected, selection.clear)} />
               </div>
             )}
           </div>
@@ -188,8 +234,8 @@ export function Table<T extends OptionallyNamed>(props: TableProps<T>) {
                       <span class="visually-hidden">{w.selectAll}</span>
                       <input
                         type="checkbox"
-                        checked={selected.length === shown.length}
-                        onChange={(event) => select(event.currentTarget.checked ? shown : [])}
+                        checked={shown.every(selection.has)}
+                        onChange={(event) => selection.set(shown, event.currentTarget.checked)}
                       />
                     </label>
                   </th>
@@ -211,20 +257,14 @@ export function Table<T extends OptionallyNamed>(props: TableProps<T>) {
             </thead>
             <tbody>
               {shown.map((row) => (
-                <tr key={row.id} class={selected.includes(row) ? 'selected' : undefined}>
+                <tr key={row.id} class={selection.has(row) ? 'selected' : undefined}>
                   {bulk && (
                     <td class="select">
                       <input
                         type="checkbox"
                         aria-label={w.select(displayName(row))}
-                        checked={selected.includes(row)}
-                        onChange={(event) =>
-                          select(
-                            event.currentTarget.checked
-                              ? [...selected, row]
-                              : selected.filter((other) => other !== row),
-                          )
-                        }
+                        checked={selection.has(row)}
+                        onChange={(event) => selection.set([row], event.currentTarget.checked)}
                       />
                     </td>
                   )}
@@ -292,7 +332,7 @@ function Header<T>({ column, order, sort }: HeaderProps<T>) {
 interface PagerProps {
   readonly page: number;
   readonly count: number;
-  readonly paging: Paging | undefined;
+  readonly paging: Paging<unknown> | undefined;
   readonly turn: (page: number) => void;
 }
 
@@ -318,6 +358,7 @@ function Pager({ page, count, paging, turn }: PagerProps) {
       </small>
       <Button
         kind="quiet"
+        needs="nothing"
         icon="previous"
         label={w.previousPage}
         disabled={page === 0 && !paging?.previous}
@@ -325,6 +366,7 @@ function Pager({ page, count, paging, turn }: PagerProps) {
       />
       <Button
         kind="quiet"
+        needs="nothing"
         icon="next"
         label={w.nextPage}
         disabled={end === count && !paging?.next}

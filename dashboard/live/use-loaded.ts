@@ -2,6 +2,7 @@
 
 import { signal, useSignal } from '@preact/signals';
 import { useMemo, useRef } from 'preact/hooks';
+import { integer, w } from '../i18n/index.ts';
 import { Collection, type Loading, useCollection } from './collection.ts';
 import { useLocalCollection } from './use-local-collection.ts';
 
@@ -30,20 +31,25 @@ export interface PageRequest<T> {
   readonly order: Order | undefined;
 }
 
-export interface Paging {
+export interface Paging<T> {
+  /** Identifies the rows that match, whereas `listing` also includes their order. */
+  readonly filter: string;
   readonly listing: string;
   readonly offset: number;
   readonly isLoading: boolean;
   readonly next: (() => void) | undefined;
   readonly previous: (() => void) | undefined;
   readonly sort: (order: Order) => void;
+  readonly loadAll: () => Promise<readonly T[]>;
 }
 
 interface Paged<T> {
   readonly rows: readonly T[] | undefined;
   readonly source: Loading;
-  readonly paging: Paging;
+  readonly paging: Paging<T>;
 }
+
+const selectedMax = 100_000;
 
 /** A listing that the server pages by marker. Spread the result into `Table`. */
 export function usePaged<T extends { readonly id: string }>(
@@ -62,11 +68,22 @@ export function usePaged<T extends { readonly id: string }>(
   const shown = useRef(loaded);
   if (loaded !== undefined || source.problem.value !== undefined) shown.current = loaded;
   const last = shown.current?.[batchSize] && shown.current[batchSize - 1];
+  const loadAll = async () => {
+    const all: T[] = [];
+    for (;;) {
+      const batch = await load({ after: all.at(-1), limit: batchSize, order: order.value });
+      all.push(...batch);
+      if (all.length > selectedMax) throw new Error(w.tooManySelected(integer(selectedMax)));
+      if (batch.length < batchSize) return all;
+    }
+  };
   return {
     rows: shown.current?.slice(0, batchSize),
     source,
     paging: {
+      filter: key,
       listing,
+      loadAll,
       offset: markers.value.length * batchSize,
       isLoading: loaded === undefined && source.problem.value === undefined,
       next: last && (() => (markers.value = [...markers.value, last])),

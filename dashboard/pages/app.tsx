@@ -1,7 +1,6 @@
 /** The frame around every page: the sidebar, the top bar, and what floats above the page. */
 
 import { useSignal } from '@preact/signals';
-import { Fragment } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { health } from '../api/cloud.ts';
 import { regions } from '../api/cluster/regions.ts';
@@ -14,6 +13,7 @@ import { Icon } from '../components/icon.tsx';
 import { LateFailures } from '../components/late-failures.tsx';
 import { Empty } from '../components/layout.tsx';
 import { Name } from '../components/name.tsx';
+import { DefaultNeed } from '../components/offered.ts';
 import { State } from '../components/state.tsx';
 import { finishAll, report, Toasts, textOf } from '../components/toasts.tsx';
 import { w } from '../i18n/index.ts';
@@ -62,7 +62,7 @@ export function App() {
 }
 
 function Frame() {
-  const { name, show } = currentRoute();
+  const { name, show, needs = 'nothing' } = currentRoute();
   const { path } = currentLocation.value;
   const main = useRef<HTMLElement>(null);
   const isNavOpen = useSignal(false);
@@ -120,7 +120,9 @@ function Frame() {
         {currentSession.value?.project === null && name !== 'account' ? (
           <Empty icon="project" text={w.log.noProject} />
         ) : (
-          <Fragment key={name}>{show(path.slice(1))}</Fragment>
+          <DefaultNeed.Provider key={name} value={needs}>
+            {show(path.slice(1))}
+          </DefaultNeed.Provider>
         )}
       </main>
     </div>

@@ -1,7 +1,7 @@
 /** Every page: its address, its place in the sidebar, and the module that is loaded for it. */
 
 import type { ComponentChildren } from 'preact';
-import { isOperator, isStorageOnly } from '../api/session.ts';
+import { type Ability, isOperator, isStorageOnly, may } from '../api/session.ts';
 import type { IconName } from '../components/icon.tsx';
 import { lazy } from '../components/lazy.tsx';
 import { w } from '../i18n/index.ts';
@@ -57,6 +57,8 @@ export interface Route {
   readonly label: string;
   readonly icon: IconName;
   readonly show: (rest: readonly string[]) => ComponentChildren;
+  /** What its buttons and forms need, unless they say otherwise. */
+  readonly needs?: Ability;
   /** The label of the form at `?new`. */
   readonly create?: string;
 }
@@ -103,6 +105,7 @@ export function navigation(): readonly (readonly [title: string, routes: readonl
       [
         {
           name: 'buckets',
+          needs: 'buckets',
           label: w.nav.buckets,
           icon: 'bucket',
           create: w.forms.bucket,
@@ -111,6 +114,7 @@ export function navigation(): readonly (readonly [title: string, routes: readonl
         },
         {
           name: 'volumes',
+          needs: 'volumes',
           label: w.nav.volumes,
           icon: 'volume',
           create: w.forms.volume,
@@ -123,14 +127,22 @@ export function navigation(): readonly (readonly [title: string, routes: readonl
       [
         full && {
           name: 'servers',
+          needs: 'servers',
           label: w.nav.servers,
           icon: 'server',
           create: w.forms.server,
           show: ([id]) => (id ? <ServerPage key={id} id={id} /> : <ServerList />),
         },
-        full && { name: 'images', label: w.nav.images, icon: 'image', show: () => <Images /> },
+        full && {
+          name: 'images',
+          needs: 'images',
+          label: w.nav.images,
+          icon: 'image',
+          show: () => <Images />,
+        },
         full && {
           name: 'stacks',
+          needs: 'stacks',
           label: w.nav.stacks,
           icon: 'stack',
           create: w.forms.stack,
@@ -144,6 +156,7 @@ export function navigation(): readonly (readonly [title: string, routes: readonl
       [
         full && {
           name: 'networks',
+          needs: 'networks',
           label: w.nav.networks,
           icon: 'network',
           create: w.forms.network,
@@ -151,12 +164,14 @@ export function navigation(): readonly (readonly [title: string, routes: readonl
         },
         full && {
           name: 'security-groups',
+          needs: 'networks',
           label: w.nav.securityGroups,
           icon: 'shield',
           show: ([id]) => (id ? <SecurityGroupPage key={id} id={id} /> : <SecurityGroups />),
         },
         full && {
           name: 'floating-ips',
+          needs: 'networks',
           label: w.nav.floatingIps,
           icon: 'public',
           show: () => <FloatingIps />,
@@ -168,23 +183,26 @@ export function navigation(): readonly (readonly [title: string, routes: readonl
       [
         full && {
           name: 'firewalls',
+          needs: 'networks',
           label: w.nav.firewalls,
           icon: 'shield',
           show: ([id]) => <Firewalls id={id} />,
         },
         full && {
           name: 'detection',
+          needs: 'networks',
           label: w.nav.detection,
           icon: 'search',
           show: () => <Detection />,
         },
         full && {
           name: 'load-balancers',
+          needs: 'balancers',
           label: w.nav.balancers,
           icon: 'balancer',
           show: ([id]) => (id ? <BalancerPage key={id} id={id} /> : <Balancers />),
         },
-        full && { name: 'vpn', label: 'VPN', icon: 'lock', show: () => <Vpn /> },
+        full && { name: 'vpn', needs: 'networks', label: 'VPN', icon: 'lock', show: () => <Vpn /> },
       ],
     ],
     [
@@ -197,7 +215,7 @@ export function navigation(): readonly (readonly [title: string, routes: readonl
           create: w.forms.accessKey,
           show: ([tab = '']) => <Access tab={tab} />,
         },
-        {
+        may('secrets') && {
           name: 'secrets',
           label: w.nav.secrets,
           icon: 'lock',
@@ -223,10 +241,28 @@ export function navigation(): readonly (readonly [title: string, routes: readonl
     [
       w.nav.monitoring,
       [
-        { name: 'activity', label: w.nav.activity, icon: 'activity', show: () => <Activity /> },
-        full && { name: 'alarms', label: w.nav.alarms, icon: 'alarm', show: () => <Alarms /> },
+        {
+          name: 'activity',
+          needs: 'operations',
+          label: w.nav.activity,
+          icon: 'activity',
+          show: () => <Activity />,
+        },
+        full && {
+          name: 'alarms',
+          needs: 'alarms',
+          label: w.nav.alarms,
+          icon: 'alarm',
+          show: () => <Alarms />,
+        },
         full && { name: 'usage', label: w.nav.usage, icon: 'usage', show: () => <Usage /> },
-        full && { name: 'costs', label: w.nav.costs, icon: 'costs', show: () => <Costs /> },
+        full && {
+          name: 'costs',
+          needs: 'budgets',
+          label: w.nav.costs,
+          icon: 'costs',
+          show: () => <Costs />,
+        },
       ],
     ],
     [
@@ -279,10 +315,12 @@ export interface QuickForm {
 
 /** The creation forms that the home page and the search open directly. */
 export const quickForms = (): readonly QuickForm[] => [
-  ...allRoutes().flatMap(({ name, icon, create }) =>
-    create ? [{ label: create, icon, href: `/${name}?new` }] : [],
+  ...allRoutes().flatMap(({ name, icon, create, needs }) =>
+    create && may(needs ?? 'nothing') ? [{ label: create, icon, href: `/${name}?new` }] : [],
   ),
-  { label: w.forms.bucketKey, icon: 'key', href: '/access/iam?new' },
+  ...(may('buckets')
+    ? [{ label: w.forms.bucketKey, icon: 'key', href: '/access/iam?new' } as const]
+    : []),
   { label: w.forms.credential, icon: 'key', href: '/access/applications?new' },
   ...(isOperator()
     ? ([

@@ -5,6 +5,7 @@ import { useLayoutEffect, useRef } from 'preact/hooks';
 import { Button } from '../components/button.tsx';
 import { chosenIn, type Dropped, droppedIn } from '../components/dropped.ts';
 import { Empty } from '../components/layout.tsx';
+import { useIsOffered } from '../components/offered.ts';
 import { report } from '../components/toasts.tsx';
 
 interface PickerProps {
@@ -47,7 +48,9 @@ export function FileButton({
 
 export function DropOverlay({ label, take }: PickerProps) {
   const isOver = useSignal(false);
+  const isOffered = useIsOffered()({});
   useLayoutEffect(() => {
+    if (!isOffered) return;
     const listen = (event: DragEvent) => {
       if (!event.dataTransfer?.types.includes('Files')) return;
       event.preventDefault();
@@ -60,7 +63,7 @@ export function DropOverlay({ label, take }: PickerProps) {
     return () => {
       for (const type of types) removeEventListener(type, listen);
     };
-  }, [take]);
+  }, [take, isOffered]);
   return isOver.value ? (
     <div class="drop-overlay">
       <Empty icon="upload" text={label} />

@@ -2,6 +2,7 @@
 
 import { signal } from '@preact/signals';
 import { hasStatus } from '../api/http.ts';
+import { report } from '../components/toasts.tsx';
 import { touchAll } from '../live/collection.ts';
 
 export interface TransferControl {
@@ -15,6 +16,8 @@ interface Job {
   readonly name: string;
   readonly bytes: number;
   readonly run: (control: TransferControl) => Promise<unknown>;
+  /** Frees what the job has stored, when it is cancelled before it is done. */
+  readonly discard?: () => Promise<unknown>;
 }
 
 type TransferState = 'queued' | 'running' | 'conflict' | 'failed' | 'done';
@@ -53,6 +56,11 @@ export class Transfer {
 
   abort(): void {
     this.aborter.abort();
+    if (this.state.value !== 'running') this.discard();
+  }
+
+  private discard(): void {
+    if (this.state.value !== 'done') this.job.discard?.().then(touchAll).catch(report);
   }
 
   async run(): Promise<void> {
@@ -69,6 +77,7 @@ export class Transfer {
       this.error = error;
       this.state.value = hasStatus(error, 412) ? 'conflict' : 'failed';
     }
+    if (this.aborter.signal.aborted) this.discard();
     touchAll();
     startQueued();
   }

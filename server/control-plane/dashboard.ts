@@ -83,6 +83,7 @@ export function openDashboard(
       signOns: followSignOns(signOnsPath, log),
     }),
     only,
+    objectRoles: [...settings.swift.operatorRoles, ...settings.swift.resellerRoles],
     version: versionText,
     command: absoluteCommandName,
     addresses: {

@@ -1,12 +1,16 @@
 /** The common tasks of the recipes, done in the dashboard, with their clicks from Home. */
 // @needs chromium awscli
+
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { runOk, TestCloud } from '../support/cloud.ts';
+import { Keystone } from '../support/keystone.ts';
 import { S3Client } from '../support/s3-client.ts';
+import { fillAwkwardBucket } from './dashboard/awkward.ts';
 import { checkPage } from './dashboard/check-pages.ts';
 import { DashboardUser } from './dashboard/dashboard-user.ts';
+import { forbiddenIn, offersOn } from './dashboard/offers.ts';
 import { put } from './dashboard/showcase.ts';
 
 let cloud: TestCloud;
@@ -75,6 +79,7 @@ test('a static site', async () => {
   expect(await (await fetch(address)).text()).toBe('welcome');
   await checkPage(person, 'access');
   await person.button('Unpublish and make private').click();
+  await person.submit();
   await person.button('Publish as website').waitFor();
   expect(await json('bucket show shop')).toMatchObject({ public: 'off', website_urls: [] });
 });
@@ -163,4 +168,17 @@ test('each device is listed once', async () => {
   await sees('Healthy devices');
   expect(await person.page.getByText('d1', { exact: true }).count()).toBe(1);
   await checkPage(person, 'machines');
+});
+
+test('a reader sees long names in full rows, and is offered only what reads', async () => {
+  const [objects = ''] = await fillAwkwardBucket(cloud);
+  const [name, password] = ['rita', 'reads every page'];
+  const keystone = await Keystone.open(cloud.info);
+  await keystone.ensureUser({ project: cloud.info.admin.project, name, password, role: 'reader' });
+  await person.show(objects);
+  await checkPage(person, 'long names');
+  expect(await offersOn(person)).toEqual(expect.arrayContaining(['Upload', 'Delete', 'Rename']));
+  await person.logIn(name, password);
+  expect(await forbiddenIn(person, () => person.show(objects))).toEqual([]);
+  expect(await offersOn(person)).toEqual(['Connect', 'Download']);
 });

@@ -19,7 +19,7 @@ interface AccessList {
 
 /** Null for a user who may not see it. */
 export async function accessListOf(bucket: string): Promise<AccessList | null> {
-  if (currentSession.value?.roles.every((role) => role === 'reader')) return null;
+  if (!currentSession.value?.may.includes('bucket_access:list')) return null;
   const path = `/api/control/v1/buckets/${encodeURIComponent(bucket)}/access`;
   const answer = await unless(403, call<{ access: AccessList }>(path, { mayBeRefused: true }));
   return answer?.access ?? null;

@@ -12,6 +12,9 @@ import { baseName, s3Path } from './requests.ts';
 const archiveBytesMax = 1024 ** 3;
 const archiveObjectsMax = 10_000;
 
+/** The browser would otherwise unpack an object that has a `Content-Encoding`. */
+const asStored = 'response-content-encoding=identity';
+
 /** No entry may be extracted outside the archive's folder. */
 const entryName = (path: string): string =>
   path
@@ -39,7 +42,7 @@ export async function downloadArchive(
       progress(done);
       yield {
         name: entryName(object.key.slice(folder.length)),
-        input: await fetchChecked(s3Path(bucket, object.key), { signal }),
+        input: await fetchChecked(`${s3Path(bucket, object.key)}?${asStored}`, { signal }),
       };
       done += object.bytes;
     }

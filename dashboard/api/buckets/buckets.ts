@@ -51,12 +51,7 @@ interface BucketSpec {
   readonly objectLock: boolean;
 }
 
-export async function createBucket({
-  name,
-  policy,
-  versioning,
-  objectLock,
-}: BucketSpec): Promise<void> {
+export async function createBucket({ name, policy }: BucketSpec): Promise<void> {
   const code = findBuiltInCode(policy);
   if (code)
     await call(`/api/control/v1/buckets/${encodeURIComponent(name)}/erasure-code`, {
@@ -69,6 +64,10 @@ export async function createBucket({
       headers: policy ? { 'X-Storage-Policy': policy } : {},
       mayBeRefused: true,
     });
+}
+
+/** The second step of a creation, which can be repeated. */
+export async function configureBucket({ name, versioning, objectLock }: BucketSpec): Promise<void> {
   if (objectLock) await enableObjectLock(name);
   else if (versioning) await setVersioning(name, true);
 }

@@ -86,12 +86,16 @@ function stampOf({ last_modified, symlink_path, slo_etag, hash }: Listed): Stamp
   };
 }
 
+export function* inBatches<T>(all: readonly T[]): Generator<readonly T[]> {
+  for (let at = 0; at < all.length; at += listingMax) yield all.slice(at, at + listingMax);
+}
+
 /** The given objects and everything below the given folders, in batches. */
 export async function* expandFolders(
   bucket: string,
   entries: readonly ObjectEntry[],
 ): AsyncGenerator<readonly ObjectEntry[]> {
-  yield entries.filter(({ isFolder }) => !isFolder);
+  yield* inBatches(entries.filter(({ isFolder }) => !isFolder));
   for (const { key: prefix } of entries.filter(({ isFolder }) => isFolder))
     for (let marker: string | undefined = ''; marker !== undefined; ) {
       const batch = await listObjects(bucket, { prefix, marker, limit: String(listingMax) });

@@ -2,7 +2,7 @@
 
 import { p } from '../../i18n/pages.ts';
 import { saveUrl } from '../../transfers/save.ts';
-import { call, fetchChecked, Problem, unless } from '../http.ts';
+import { call, fetchChecked, hasStatus, Problem, unless } from '../http.ts';
 import { listObjects, type ObjectEntry, type Stamp } from './listing.ts';
 import {
   baseName,
@@ -129,8 +129,13 @@ export const repeatedHeaders = (source: Headers): Record<string, string> =>
     ),
   );
 
-/** Never replaces an object. A move deletes the source only if it is still what was copied. */
-export async function copyObject(from: ObjectRef, to: ObjectRef, isMove: boolean): Promise<void> {
+export const copyBytesMax = 5 * 1024 ** 3;
+
+/**
+ * Never replaces an object, and returns the ETag of what it copied. A repeated call succeeds,
+ * since the answer to the first may have been lost.
+ */
+export async function copyObject(from: ObjectRef, to: ObjectRef): Promise<string> {
   const source = await headObject(from.bucket, from.key);
   const etag = source.get('ETag') ?? '';
   const headers = {
@@ -139,12 +144,24 @@ export async function copyObject(from: ObjectRef, to: ObjectRef, isMove: boolean
     'x-amz-copy-source': objectPath(from.bucket, from.key),
   };
   const copied = await unless(412, fetchXml(s3Path(to.bucket, to.key), { method: 'PUT', headers }));
-  if (copied === undefined) throw new Problem(p.buckets.keyExists(to.key), { status: 409 });
+  if (copied === undefined) {
+    if ((await headObject(to.bucket, to.key)).get('ETag') === etag) return etag;
+    throw new Problem(p.buckets.keyAppeared(to.key), { status: 409 });
+  }
   // S3 may report a failed copy in the body of a 200 response.
   if (copied.localName !== 'CopyObjectResult')
     throw new Error(`${from.key}: ${xmlText(copied, 'Message')}`);
-  if (isMove)
-    await call(s3Path(from.bucket, from.key), { method: 'DELETE', headers: { 'If-Match': etag } });
+  return etag;
+}
+
+/** Deletes the source of a move, only if it is still what was copied. */
+export async function deleteCopied({ bucket, key }: ObjectRef, etag: string): Promise<void> {
+  const options = { method: 'DELETE', headers: { 'If-Match': etag }, mayBeRefused: true } as const;
+  try {
+    await unless(404, call(s3Path(bucket, key), options));
+  } catch (error) {
+    throw hasStatus(error, 412) ? replaced(key) : error;
+  }
 }
 
 /** Downloads by a single-use address, so that the browser streams the object to disk. */

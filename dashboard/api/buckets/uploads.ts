@@ -3,7 +3,7 @@
  * 1. its upload ID is kept in local storage under the key, size and modification time;
  * 2. parts that the server has are skipped, so choosing the same file again resumes;
  * 3. each request is retried for some minutes, also across a new log-in;
- * 4. cancelling aborts the upload, which frees its parts.
+ * 4. cancelling aborts the upload, also a failed one, which frees its parts.
  */
 
 import { backoffMs, sleep } from '../../backoff.ts';
@@ -44,14 +44,43 @@ export async function uploadObject(
     return;
   }
 
-  const memo = JSON.stringify([
-    'upload',
-    sessionIdOf('project'),
-    bucket,
-    key,
-    file.size,
-    file.lastModified,
-  ]);
+  const memo = memoOf({ bucket, key }, file);
+  running.add(memo);
+  try {
+    await uploadParts({ path, memo, type, condition }, file, control);
+  } finally {
+    running.delete(memo);
+  }
+}
+
+const memoOf = ({ bucket, key }: ObjectRef, { size, lastModified }: File): string =>
+  JSON.stringify(['upload', sessionIdOf('project'), bucket, key, size, lastModified]);
+
+/** The memos of the multipart uploads that are being sent. */
+const running = new Set<string>();
+
+/** Frees the parts of an unfinished upload, unless another transfer has resumed it. */
+export async function discardUpload(object: ObjectRef, file: File): Promise<void> {
+  const memo = memoOf(object, file);
+  const uploadId = localStorage.getItem(memo);
+  if (uploadId === null || running.has(memo)) return;
+  await unless(404, abortUpload(object.bucket, object.key, uploadId));
+  localStorage.removeItem(memo);
+}
+
+interface Multipart {
+  readonly path: string;
+  readonly memo: string;
+  readonly type: Readonly<Record<string, string>>;
+  readonly condition: Readonly<Record<string, string>>;
+}
+
+async function uploadParts(
+  { path, memo, type, condition }: Multipart,
+  file: File,
+  { signal, progress }: TransferControl,
+): Promise<void> {
+  const retried = <T>(request: () => Promise<T>) => withRetries(request, signal);
   const knownId = localStorage.getItem(memo);
   const resumed =
     knownId === null
@@ -68,32 +97,27 @@ export async function uploadObject(
   );
   const partBytes = Math.max(partMibMin, Math.ceil(file.size / partsMax / mib)) * mib;
   const manifest = xml('CompleteMultipartUpload');
-  try {
-    for (let offset = 0; offset < file.size; offset += partBytes) {
-      const number = String(offset / partBytes + 1);
-      const etag =
-        stored.get(number) ??
-        (await retried(() =>
-          upload(
-            `${path}?uploadId=${uploadId}&partNumber=${number}`,
-            file.slice(offset, offset + partBytes),
-            { signal, progress: (bytes) => progress(offset + bytes) },
-          ),
-        ));
-      manifest.append(xml('Part', xml('PartNumber', number), xml('ETag', etag)));
-    }
-    const result = await retried(() =>
-      fetchXml(`${path}?uploadId=${uploadId}`, {
-        method: 'POST',
-        headers: condition,
-        body: xmlString(manifest),
-      }),
-    );
-    if (result.localName === 'Error') throw new Error(xmlText(result, 'Message'));
-  } catch (error) {
-    if (!signal.aborted) throw error;
-    await abortUpload(bucket, key, uploadId);
+  for (let offset = 0; offset < file.size; offset += partBytes) {
+    const number = String(offset / partBytes + 1);
+    const etag =
+      stored.get(number) ??
+      (await retried(() =>
+        upload(
+          `${path}?uploadId=${uploadId}&partNumber=${number}`,
+          file.slice(offset, offset + partBytes),
+          { signal, progress: (bytes) => progress(offset + bytes) },
+        ),
+      ));
+    manifest.append(xml('Part', xml('PartNumber', number), xml('ETag', etag)));
   }
+  const result = await retried(() =>
+    fetchXml(`${path}?uploadId=${uploadId}`, {
+      method: 'POST',
+      headers: condition,
+      body: xmlString(manifest),
+    }),
+  );
+  if (result.localName === 'Error') throw new Error(xmlText(result, 'Message'));
   localStorage.removeItem(memo);
 }
 

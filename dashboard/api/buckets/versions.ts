@@ -4,7 +4,7 @@ import { p } from '../../i18n/pages.ts';
 import type { Named } from '../../live/collection.ts';
 import type { PageRequest } from '../../live/use-loaded.ts';
 import { call, headersAt } from '../http.ts';
-import { deleteKeys, repeatedHeaders } from './objects.ts';
+import { copyBytesMax, deleteKeys, repeatedHeaders } from './objects.ts';
 import { fetchXml, listedKey, objectPath, s3Path, swiftPath, xmlAll, xmlText } from './requests.ts';
 
 export interface Version extends Named {
@@ -45,8 +45,6 @@ export async function listVersions(
     },
   );
 }
-
-const copyBytesMax = 5 * 1024 ** 3;
 
 /** Makes a noncurrent version current by copying it, or removes a delete marker. */
 export async function restoreVersion(bucket: string, version: Version): Promise<void> {

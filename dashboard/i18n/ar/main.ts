@@ -258,6 +258,18 @@ export const words: Words = {
   irreversible: 'لا يمكن التراجع عن ذلك.',
   select: (name) => `تحديد ${name}`,
   selectAll: 'تحديد الكل في هذه الصفحة',
+  selectMatching: 'تحديد كل المطابق',
+  selectNone: 'إلغاء التحديد',
+  tooManySelected: (count) =>
+    `يمكن تحديد ${count} صف على الأكثر. ضيّق عامل التصفية أو استخدم سطر الأوامر.`,
+  task: {
+    progress: (done, total, left) => `المنجز: ${done} من ${total}. المتبقي: ${left}.`,
+    resume: 'متابعة',
+    stopWhy:
+      'لم تنتهِ المهمة. إذا أوقفتها يبقى المنجز منجزًا والباقي كما كان. كرّر الإجراء لإنهائها لاحقًا.',
+    stay: 'عدم الإيقاف',
+    stop: 'إيقاف',
+  },
   selectedCount: (count) => `المحدد: ${count}`,
   previousPage: 'الصفحة السابقة',
   nextPage: 'الصفحة التالية',

@@ -12,6 +12,10 @@ export const access: PageWords['access'] = {
   noKeys: 'Noch keine Zugriffsschlüssel. Erstellen Sie einen für S3-Clients.',
   keyWhy:
     'Dieser Schlüssel hat alle Ihre Rechte im Projekt. Für einen Schlüssel mit weniger Rechten:',
+  whichKey:
+    'Geben Sie einer Anwendung einen Schlüssel, der nur diesen Bucket öffnet. Ihr eigener Schlüssel hat alle Ihre Rechte im Projekt.',
+  useOwnKey: 'Eigenen Schlüssel verwenden',
+  ownKeyWhy: 'Dies ist Ihr eigener Schlüssel. Er öffnet auch die anderen Buckets des Projekts.',
   optionalName: 'Name (optional)',
   lastUsed: 'Zuletzt verwendet',
   expired: 'Abgelaufen',

@@ -106,6 +106,8 @@ export const buckets: PageWords['buckets'] = {
   erasure: 'Erasure Code',
   connect: 'Verbinden',
   invalidName: 'Ungültiger Bucket-Name.',
+  notConfigured: (name) =>
+    `${name} wurde erstellt, aber noch ohne Versionierung oder Object Lock. Senden Sie das Formular erneut ab.`,
   nameRules:
     'Verwenden Sie 3 bis 63 Kleinbuchstaben, Ziffern, Bindestriche und Punkte, am Anfang und Ende nur Buchstaben oder Ziffern.',
   keyReplaced: (name) => `${name} wurde nicht gelöscht, da es inzwischen geändert wurde.`,
@@ -130,6 +132,18 @@ export const buckets: PageWords['buckets'] = {
   deleteWhy:
     'Ordner werden mit allen Objekten gelöscht. Ohne aktivierte Versionierung ist das endgültig.',
   intoItself: 'Das Ziel ist die Quelle oder liegt darin. Wählen Sie ein anderes Ziel.',
+  badFolder:
+    'Ein Ordnername darf nicht leer, „.“ oder „..“ sein. Trennen Sie Ordner mit einem Schrägstrich.',
+  badName:
+    'Ein Name darf nicht mit einem Schrägstrich beginnen oder enden und keinen leeren Teil, „.“ oder „..“ haben. Den Ordner ändern Sie mit „Verschieben“.',
+  keysExist: (name, more) =>
+    `${name} und ${more.toLocaleString('de')} weitere existieren bereits. Wählen Sie ein anderes Ziel.`,
+  keyAppeared: (name) =>
+    `${name} ist am Ziel entstanden und wurde nicht ersetzt. Benennen Sie es um oder löschen Sie es, und setzen Sie fort.`,
+  tooLargeToCopy: (name, bytes) =>
+    `${name} ist größer als ${bytes}. Verwenden Sie einen S3-Client (siehe „Verbinden“).`,
+  tooManyToCopy: (count) =>
+    `Das Dashboard kopiert höchstens ${count} Objekte auf einmal. Wählen Sie weniger aus, oder verwenden Sie einen S3-Client.`,
   targetBucket: 'Ziel-Bucket',
   targetFolder: 'Zielordner',
   copyHint: 'Metadaten und Tags werden übernommen, ACLs, Aufbewahrung und frühere Versionen nicht.',
@@ -185,8 +199,8 @@ export const buckets: PageWords['buckets'] = {
   endLinksWhy:
     'Alle Freigabelinks, vorsignierten URLs und Upload-Formulare dieses Buckets werden endgültig ungültig. Neue Links dieses Dashboards funktionieren. Programme müssen neue mit Signature Version 4 oder einem neuen Schlüssel für temporäre URLs signieren.',
   linksEnded: 'Alle Links zu diesem Bucket sind beendet.',
-  siteLimited:
-    'Besucher erhalten nur öffentliche Seiten. „Öffentlich lesbar“ öffnet die ganze Site.',
+  siteLimited: 'Besucher erhalten nur öffentliche Seiten, also womöglich auch index.html nicht.',
+  openSite: 'Ganze Site öffnen',
   block: 'Öffentlichen Zugriff blockieren',
   blockFlags: {
     BlockPublicAcls: 'Neue öffentliche ACLs ablehnen',

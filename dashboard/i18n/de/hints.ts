@@ -9,6 +9,7 @@ export const hints: PageWords['hints'] = {
   shortPassword: 'Verwenden Sie mindestens 8 Zeichen.',
   repeated: 'Geben Sie es noch einmal ein.',
   iamName: 'Meist der der Anwendung, ohne Leerzeichen.',
+  iamAllBuckets: 'Der Schlüssel öffnet jeden Bucket des Projekts, auch künftige.',
   iamBucket: 'Der Schlüssel öffnet nichts anderes.',
   auditUser: 'Zeigt nur die Änderungen dieses Benutzers.',
   vcpus: 'Die Prozessorkerne jedes Servers.',

@@ -270,6 +270,18 @@ export const words: Words = {
   irreversible: 'Das lässt sich nicht rückgängig machen.',
   select: (name) => `${name} auswählen`,
   selectAll: 'Alle auf dieser Seite auswählen',
+  selectMatching: 'Alle Treffer auswählen',
+  selectNone: 'Auswahl aufheben',
+  tooManySelected: (count) =>
+    `Höchstens ${count} Zeilen sind auswählbar. Grenzen Sie den Filter ein, oder verwenden Sie die Befehlszeile.`,
+  task: {
+    progress: (done, total, left) => `Erledigt: ${done} von ${total}. Übrig: ${left}.`,
+    resume: 'Fortsetzen',
+    stopWhy:
+      'Die Aufgabe ist nicht beendet. Wenn Sie anhalten, bleibt Erledigtes erledigt und der Rest unverändert. Wiederholen Sie die Aktion, um sie später zu beenden.',
+    stay: 'Nicht anhalten',
+    stop: 'Anhalten',
+  },
   selectedCount: (count) => `${count} ausgewählte`,
   previousPage: 'Vorherige Seite',
   nextPage: 'Nächste Seite',

@@ -9,6 +9,10 @@ export const access = {
   needsKey: 'You have no valid S3 access key in this project. Create one to continue.',
   noKeys: 'No access keys yet. Create one to use an S3 client.',
   keyWhy: 'This key has all your permissions in the project. For a key with fewer:',
+  whichKey:
+    'Give an application a key that opens only this bucket. Your own key has all your permissions in the project.',
+  useOwnKey: 'Use my own key',
+  ownKeyWhy: 'This is your own key. It also opens the other buckets of the project.',
   optionalName: 'Name (optional)',
   lastUsed: 'Last used',
   expired: 'Expired',

@@ -106,6 +106,8 @@ export const buckets = {
   erasure: 'erasure code',
   connect: 'Connect',
   invalidName: 'Invalid bucket name.',
+  notConfigured: (name: string) =>
+    `${name} was created, but still lacks versioning or Object Lock. Submit the form again to add it.`,
   nameRules:
     'Use 3 to 63 lowercase letters, digits, hyphens and dots. Begin and end with a letter or digit.',
   keyReplaced: (name: string) =>
@@ -130,6 +132,17 @@ export const buckets = {
   deleteWhy:
     'Folders are deleted with all their objects. Unless versioning is enabled, this cannot be undone.',
   intoItself: 'The destination is the source, or is inside it. Choose another destination.',
+  badFolder: 'A folder’s name cannot be empty, “.” or “..”. Put one slash between two folders.',
+  badName:
+    'A name cannot begin or end with a slash, or have an empty part, “.” or “..”. To change the folder, use Move.',
+  keysExist: (name: string, more: number) =>
+    `${name} and ${more.toLocaleString('en')} more already exist. Choose another destination.`,
+  keyAppeared: (name: string) =>
+    `${name} has appeared at the destination, and was not replaced. Rename or delete it, and continue.`,
+  tooLargeToCopy: (name: string, bytes: string) =>
+    `${name} is larger than ${bytes}. Use an S3 client (see Connect).`,
+  tooManyToCopy: (count: string) =>
+    `The dashboard copies at most ${count} objects at once. Select less, or use an S3 client (see Connect).`,
   targetBucket: 'Destination bucket',
   targetFolder: 'Destination folder',
   copyHint: 'Metadata and tags are kept. ACLs, retention and noncurrent versions are not.',
@@ -182,8 +195,8 @@ export const buckets = {
   endLinksWhy:
     'All share links, presigned URLs and upload forms of this bucket stop working, and cannot be restored. New links of this dashboard work. Programs must sign new ones with Signature Version 4, or with a new key for temporary URLs.',
   linksEnded: 'All links to this bucket have ended.',
-  siteLimited:
-    'Visitors are refused every page that is not public. Public read opens the whole site.',
+  siteLimited: 'Visitors are refused every page that is not public, which may include index.html.',
+  openSite: 'Open the whole site',
   block: 'Block public access',
   blockFlags: {
     BlockPublicAcls: 'Reject new public ACLs',

@@ -7,6 +7,7 @@ export const hints = {
   shortPassword: 'Use at least 8 characters.',
   repeated: 'Type it once more.',
   iamName: 'Usually that of the application, without spaces.',
+  iamAllBuckets: 'The key opens every bucket of the project, also future ones.',
   iamBucket: 'The key opens nothing else.',
   auditUser: 'Shows only this user’s changes.',
   vcpus: 'The processor cores of each server.',

@@ -257,6 +257,19 @@ export const words = {
   irreversible: 'This cannot be undone.',
   select: (name: string) => `Select ${name}`,
   selectAll: 'Select all on this page',
+  selectMatching: 'Select all that match',
+  selectNone: 'Clear selection',
+  tooManySelected: (count: string) =>
+    `At most ${count} rows can be selected. Narrow the filter, or use a command-line client.`,
+  task: {
+    progress: (done: string, total: string, left: string) =>
+      `Done: ${done} of ${total}. Remaining: ${left}.`,
+    resume: 'Continue',
+    stopWhy:
+      'The task is not finished. If you stop, what is done stays done, and the rest stays as it was. Repeat the action to finish it later.',
+    stay: 'Do not stop',
+    stop: 'Stop',
+  },
   selectedCount: (count: number) => `${count} selected`,
   previousPage: 'Previous page',
   nextPage: 'Next page',

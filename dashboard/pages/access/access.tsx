@@ -14,7 +14,7 @@ import {
   type KeyPair,
   keyPairs,
 } from '../../api/compute.ts';
-import { currentSession, isStorageOnly } from '../../api/session.ts';
+import { currentSession, isStorageOnly, may } from '../../api/session.ts';
 import { operands, optional } from '../../command-arguments.ts';
 import { deleteAction } from '../../components/actions.tsx';
 import { Commands } from '../../components/command.tsx';
@@ -41,13 +41,17 @@ export function Access({ tab }: { readonly tab: string }) {
   };
   const tabs = [
     first,
-    {
-      id: 'iam',
-      title: p.access.iamUsers,
-      list: <IamUsers />,
-      label: p.access.createIamUser,
-      form: <NewIamUser />,
-    },
+    ...(may('buckets')
+      ? [
+          {
+            id: 'iam',
+            title: p.access.iamUsers,
+            list: <IamUsers />,
+            label: p.access.createIamUser,
+            form: <NewIamUser />,
+          },
+        ]
+      : []),
     {
       id: 'applications',
       title: p.access.programs,

@@ -6,7 +6,7 @@ import type { AccessKey } from '../../api/iam.ts';
 import { currentSession } from '../../api/session.ts';
 import { Button } from '../../components/button.tsx';
 import { CodeBlock, Copyable } from '../../components/copy.tsx';
-import { Dialog, showDialog } from '../../components/dialog.tsx';
+import { Dialog } from '../../components/dialog.tsx';
 import { Icon } from '../../components/icon.tsx';
 import { DetailList } from '../../components/layout.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
@@ -22,12 +22,6 @@ interface ConnectProps {
   readonly isShownOnce?: boolean;
 }
 
-export const ConnectButton = ({ bucket }: ConnectProps) => (
-  <Button icon="connect" do={() => showDialog(<Connect bucket={bucket} />)}>
-    {p.buckets.connect}
-  </Button>
-);
-
 export function Connect({ bucket, accessKey, isShownOnce }: ConnectProps) {
   const keys = useCollection(s3Keys);
   const key = accessKey ?? findUsableKey(keys);
@@ -36,6 +30,7 @@ export function Connect({ bucket, accessKey, isShownOnce }: ConnectProps) {
     <Dialog title={p.access.configuration} kind="side broad">
       <LoadProblem of={s3Keys} />
       {isShownOnce && <p class="notice">{p.access.shownOnce}</p>}
+      {bucket && key && !accessKey && <p class="notice">{p.access.ownKeyWhy}</p>}
       {found?.isGuessed && <p class="muted">{p.access.guessedPort}</p>}
 
       {keys && !key && <NeedsKey />}

@@ -17,10 +17,19 @@ import {
 import { Button } from '../../components/button.tsx';
 import { CodeBlock } from '../../components/copy.tsx';
 import { Dialog, showDialog } from '../../components/dialog.tsx';
-import { Choice, Field, optionsOf, Select, tomorrow, useFields } from '../../components/fields.tsx';
+import {
+  Choice,
+  Field,
+  optionsOf,
+  plainOptions,
+  Select,
+  tomorrow,
+  useFields,
+} from '../../components/fields.tsx';
 import { confirmedDelete, FormDialog } from '../../components/form.tsx';
 import { Card, DetailList, Section } from '../../components/layout.tsx';
 import { PolicyEditor } from '../../components/policy-editor.tsx';
+import { LoadProblem } from '../../components/problem.tsx';
 import { EnabledState } from '../../components/state.tsx';
 import { nameColumn, Table, textColumn, timeColumn } from '../../components/table.tsx';
 import { w } from '../../i18n/index.ts';
@@ -73,12 +82,12 @@ const writeActions = [
   's3:ListBucketMultipartUploads',
 ];
 
-export function NewIamUser({ bucket: chosen = '' }: { readonly bucket?: string }) {
+export function NewIamUser({ bucket: chosen }: { readonly bucket?: string }) {
   const keys = useCollection(s3Keys);
-  const all = useCollection(buckets) ?? [];
+  const all = useCollection(buckets);
   const [{ name, bucket, permission, expires }, bind] = useFields({
     name: '',
-    bucket: chosen,
+    bucket: chosen ?? all?.[0]?.id ?? '',
     permission: 'write',
     expires: '',
   });
@@ -109,12 +118,21 @@ export function NewIamUser({ bucket: chosen = '' }: { readonly bucket?: string }
       </Dialog>
     );
   return (
-    <FormDialog title={p.access.createIamUser} submit={submit} errors={{ name: /name|exists/i }}>
+    <FormDialog
+      title={p.access.createIamUser}
+      submit={submit}
+      disabled={all === undefined && chosen === undefined}
+      errors={{ name: /name|exists/i }}
+    >
+      <LoadProblem of={buckets} />
       <Field label={w.name} hint={p.hints.iamName} {...bind('name')} focus required />
       <Select
         label={p.buckets.scope}
-        hint={p.hints.iamBucket}
-        options={[{ id: '', name: p.access.allBuckets }, ...all]}
+        hint={bucket ? p.hints.iamBucket : p.hints.iamAllBuckets}
+        options={[
+          ...(all ?? plainOptions(chosen ? [chosen] : [])),
+          { id: '', name: p.access.allBuckets },
+        ]}
         {...bind('bucket')}
       />
       <Choice

@@ -8,6 +8,7 @@ import {
   s3Keys,
   setS3KeySuspended,
 } from '../../api/access.ts';
+import { may } from '../../api/session.ts';
 import { deleteAction } from '../../components/actions.tsx';
 import { Commands } from '../../components/command.tsx';
 import { showDialog } from '../../components/dialog.tsx';
@@ -83,9 +84,11 @@ export function NewS3Key() {
         min={tomorrow()}
         {...bind('expires')}
       />
-      <p>
-        {p.access.keyWhy} <a href="/access/iam?new">{p.access.createIamUser}</a>
-      </p>
+      {may('buckets') && (
+        <p>
+          {p.access.keyWhy} <a href="/access/iam?new">{p.access.createIamUser}</a>
+        </p>
+      )}
       {/* The OpenStack client has no options for a name or an expiry. */}
       {name + expires === '' && (
         <Commands lines={[['openstack', 'ec2', 'credentials', 'create']]} send={create} />

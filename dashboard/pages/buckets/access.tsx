@@ -21,7 +21,7 @@ import {
   setSwiftAcls,
   setWebsite,
 } from '../../api/buckets/permissions.ts';
-import { currentSession } from '../../api/session.ts';
+import { currentSession, may } from '../../api/session.ts';
 import { Button } from '../../components/button.tsx';
 import { Checkbox, Choice, Field, useFields } from '../../components/fields.tsx';
 import { confirmAction, Form } from '../../components/form.tsx';
@@ -115,7 +115,7 @@ export function AccessTab({ bucket }: BucketProps) {
             hint={p.buckets.linksHint}
             actions={<EndLinks bucket={bucket} />}
           />
-          <Website bucket={bucket} access={access} />
+          {(access.is_website || may('buckets')) && <Website bucket={bucket} access={access} />}
         </>
       )}
       <details onToggle={({ currentTarget }) => (isOpen.value = currentTarget.open)}>
@@ -138,16 +138,19 @@ function EndLinks({ bucket }: BucketProps) {
 function Website({ bucket, access: { level, is_website: isServed } }: AccessProps) {
   const address = `${currentSession.value?.s3.endpoint}/~${encodeURIComponent(bucket)}/`;
   const publish = () =>
-    confirmAction(p.buckets.publish, p.buckets.websiteHint, () => setWebsite(bucket, true));
+    confirmAction(
+      p.buckets.publish,
+      level === 'custom' ? p.buckets.siteLimited : p.buckets.websiteHint,
+      () => setWebsite(bucket, true),
+    );
+  const unpublish = () =>
+    confirmAction(p.buckets.unpublish, p.buckets.endLinksWhy, () => setWebsite(bucket, false));
   return (
     <Card
       title={p.buckets.website}
       hint={p.buckets.websiteHint}
       actions={
-        <Button
-          icon={isServed ? 'lock' : 'public'}
-          do={isServed ? () => setWebsite(bucket, false) : publish}
-        >
+        <Button icon={isServed ? 'lock' : 'public'} do={isServed ? unpublish : publish}>
           {isServed ? p.buckets.unpublish : p.buckets.publish}
         </Button>
       }
@@ -157,17 +160,33 @@ function Website({ bucket, access: { level, is_website: isServed } }: AccessProp
           {address}
         </a>
       )}
-      {isServed && level !== 'read' && level !== 'list' && (
-        <p class="notice">{p.buckets.siteLimited}</p>
-      )}
+      {isServed && level !== 'read' && level !== 'list' && <LimitedSite bucket={bucket} />}
     </Card>
+  );
+}
+
+/** With a policy, the level is `custom` whether or not the ACL opens the whole bucket. */
+function LimitedSite({ bucket }: BucketProps) {
+  const [settings, source] = useLoaded(bucket, () => accessSettingsOf(bucket));
+  if (settings === undefined) return <LoadProblem of={source} />;
+  if (settings.readAcl.includes('.r:*') && !settings.blocked.includes('IgnorePublicAcls'))
+    return null;
+  const open = () =>
+    confirmAction(p.buckets.openSite, p.buckets.websiteHint, () => setAccessLevel(bucket, 'read'));
+  return (
+    <div class="notice title">
+      <p>{p.buckets.siteLimited}</p>
+      <div class="actions">
+        <Button icon="public" do={open}>
+          {p.buckets.openSite}
+        </Button>
+      </div>
+    </div>
   );
 }
 
 function Mechanisms({ bucket }: BucketProps) {
   const [access, accessSource] = useLoaded(bucket, () => accessSettingsOf(bucket));
-  // Swift shows ACLs only to the owners of an account.
-  const isReader = currentSession.value?.roles.every((role) => role === 'reader');
   const [policy, policySource] = useLoaded(bucket, () => policyOf(bucket));
   const [grants, grantSource] = useLoaded(bucket, () => grantsOf(bucket));
   const arn = `arn:aws:s3:::${bucket}`;
@@ -202,7 +221,8 @@ function Mechanisms({ bucket }: BucketProps) {
       {access && (
         <div class="columns" key={JSON.stringify(access)}>
           <PublicAccessBlock bucket={bucket} access={access} />
-          {!isReader && <SwiftAcls bucket={bucket} access={access} />}
+          {/* Swift shows ACLs only to the owners of an account. */}
+          {may('buckets') && <SwiftAcls bucket={bucket} access={access} />}
         </div>
       )}
       <Section title="S3 ACL">

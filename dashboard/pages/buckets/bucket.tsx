@@ -10,7 +10,7 @@ import { size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useLoaded } from '../../live/use-loaded.ts';
 import { bucketHref, queryParam } from '../../routes.ts';
-import { ConnectButton } from '../access/connect.tsx';
+import { ConnectButton } from '../access/key-choice.tsx';
 import { AccessBadge, AccessTab } from './access.tsx';
 import { LifecycleTab } from './lifecycle.tsx';
 import { ObjectBrowser } from './objects.tsx';

@@ -1,6 +1,8 @@
 /** The project's buckets. */
 
+import { useRef } from 'preact/hooks';
 import {
+  configureBucket,
   createBucket,
   findBuiltInCode,
   isNameTaken,
@@ -15,11 +17,12 @@ import { Checkbox, Field, FieldError, Select, useFields } from '../../components
 import { FormDialog } from '../../components/form.tsx';
 import { Page } from '../../components/layout.tsx';
 import { nameColumn, numberColumn, Table } from '../../components/table.tsx';
+import { textOf } from '../../components/toasts.tsx';
 import { size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 import { bucketHref } from '../../routes.ts';
-import { Connect, ConnectButton } from '../access/connect.tsx';
+import { ConnectButton, connectTo } from '../access/key-choice.tsx';
 import { AccessBadge } from './access.tsx';
 import { DeleteBucket } from './bulk.tsx';
 import { QuickSettings } from './settings.tsx';
@@ -52,7 +55,8 @@ export function Buckets() {
           {
             label: p.buckets.connect,
             icon: 'connect',
-            run: () => showDialog(<Connect bucket={name} />),
+            needs: 'nothing',
+            run: () => connectTo(name),
           },
           {
             label: w.delete,
@@ -77,7 +81,8 @@ function NewBucket() {
   });
   const spec = { ...values, policy: values.policy === usual ? '' : values.policy };
   const code = findBuiltInCode(spec.policy);
-  const submit = async () => {
+  const created = useRef('');
+  const create = async () => {
     if (
       !/^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/.test(spec.name) ||
       /\.[.-]|-\.|^\d+(\.\d+){3}$/.test(spec.name)
@@ -86,6 +91,13 @@ function NewBucket() {
     // S3 lets an owner create a bucket again, and resets its ACL.
     if (await isNameTaken(spec.name)) throw new FieldError('name', p.buckets.keyExists(spec.name));
     await createBucket(spec);
+    created.current = spec.name;
+  };
+  const submit = async () => {
+    if (created.current !== spec.name) await create();
+    await configureBucket(spec).catch((cause: unknown) => {
+      throw new Error(`${p.buckets.notConfigured(spec.name)} ${textOf(cause)}`, { cause });
+    });
   };
   const name = spec.name || 'NAME';
   const s3api = (command: string, ...rest: readonly string[]) => [

@@ -1,125 +1,189 @@
-/** Dialogs that work through many objects. Closing one stops its work. */
+/** Dialogs that work through many objects. */
 
 import { useSignal } from '@preact/signals';
-import { useLayoutEffect, useMemo } from 'preact/hooks';
-import { deleteBucket } from '../../api/buckets/buckets.ts';
-import { buckets, expandFolders, type ObjectEntry } from '../../api/buckets/listing.ts';
-import { copyObject, deleteObjects } from '../../api/buckets/objects.ts';
+import { useEffect, useMemo, useRef } from 'preact/hooks';
+import { bucketInfo, deleteBucket } from '../../api/buckets/buckets.ts';
+import { buckets, expandFolders, inBatches, type ObjectEntry } from '../../api/buckets/listing.ts';
+import {
+  copyObject,
+  deleteCopied,
+  deleteKeys,
+  deleteObjects,
+  findObject,
+} from '../../api/buckets/objects.ts';
+import {
+  hasBadSegment,
+  planRelocation,
+  type Relocation,
+  targetKey,
+} from '../../api/buckets/relocation.ts';
 import { s3Path } from '../../api/buckets/requests.ts';
 import { listUploads } from '../../api/buckets/uploads.ts';
-import { listVersions } from '../../api/buckets/versions.ts';
-import { call } from '../../api/http.ts';
+import { listVersions, type Version } from '../../api/buckets/versions.ts';
+import { call, hasStatus } from '../../api/http.ts';
 import { Field, FieldError, plainOptions, Select, useFields } from '../../components/fields.tsx';
-import { FormDialog } from '../../components/form.tsx';
 import { ResourceName } from '../../components/name.tsx';
-import { finishAll } from '../../components/toasts.tsx';
-import { integer, w } from '../../i18n/index.ts';
+import { drain, FirstOf, type TaskControl, TaskDialog } from '../../components/task.tsx';
+import { finishAll, textOf } from '../../components/toasts.tsx';
+import { size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 import { useDebouncedRequest } from '../../live/use-debounced-request.ts';
 import { go } from '../../routes.ts';
 import type { FolderProps } from './objects.tsx';
 
-function useBulkWork() {
-  const count = useSignal(0);
-  const aborter = useMemo(() => new AbortController(), []);
-  useLayoutEffect(() => () => aborter.abort(), []);
-  return {
-    signal: aborter.signal,
-    advance: (by: number) => (count.value += by),
-    status: count.value > 0 && <p role="status">{p.buckets.processed(integer(count.value))}</p>,
-  };
-}
-
 interface SelectionProps extends FolderProps {
   readonly entries: readonly ObjectEntry[];
+  /** Called when the entries are gone. */
+  readonly removed?: (() => void) | undefined;
 }
 
-const namedMax = 8;
+/** Counts the objects of a selection, with those in its folders, and shows it. */
+function useCounted({ bucket, entries }: SelectionProps) {
+  const sum = useSignal({ count: 0, bytes: 0, isComplete: false });
+  const problem = useSignal<string | undefined>(undefined);
+  useEffect(() => {
+    let isShown = true;
+    const add = async () => {
+      for await (const batch of expandFolders(bucket, entries)) {
+        if (!isShown) return;
+        const bytes = batch.reduce((all, one) => all + one.bytes, sum.value.bytes);
+        sum.value = { count: sum.value.count + batch.length, bytes, isComplete: false };
+      }
+      sum.value = { ...sum.value, isComplete: true };
+    };
+    add().catch((error: unknown) => (problem.value = textOf(error)));
+    return () => {
+      isShown = false;
+    };
+  }, []);
+  const { count, bytes, isComplete } = sum.value;
+  const summary = (
+    <div>
+      <FirstOf
+        all={entries}
+        show={({ key, isFolder }) => <ResourceName of={key} icon={isFolder ? 'folder' : 'file'} />}
+      />
+      <p class={problem.value ? 'problem' : 'muted'}>
+        {problem.value ?? `${p.buckets.files(count)} · ${size(bytes)}${isComplete ? '' : ' …'}`}
+      </p>
+    </div>
+  );
+  return { total: isComplete ? count : undefined, summary };
+}
 
-const Selected = ({ entries }: Pick<SelectionProps, 'entries'>) => (
-  <ul class="plain">
-    {entries.slice(0, namedMax).map(({ key, isFolder }) => (
-      <li key={key}>
-        <ResourceName of={key} icon={isFolder ? 'folder' : 'file'} />
-      </li>
-    ))}
-    {entries.length > namedMax && <li>{w.home.more(entries.length - namedMax)}</li>}
-  </ul>
-);
-
-export function DeleteObjects({ bucket, entries, isVersioned }: SelectionProps) {
-  const { signal, advance, status } = useBulkWork();
-  const submit = async () => {
-    for await (const batch of expandFolders(bucket, entries)) {
+export function DeleteObjects(props: SelectionProps) {
+  const { bucket, entries, isVersioned, removed } = props;
+  const { total, summary } = useCounted(props);
+  const left = useMemo(() => new Set(entries), []);
+  const run = async ({ signal, advance }: TaskControl) => {
+    advance(0);
+    for await (const batch of expandFolders(bucket, [...left])) {
       signal.throwIfAborted();
       // A folder is deleted with whatever it holds by now.
-      const victims = batch.map((one) =>
-        entries.includes(one) ? one : { ...one, stamp: undefined },
-      );
+      const victims = batch.map((one) => (left.has(one) ? one : { ...one, stamp: undefined }));
       await deleteObjects(bucket, victims, { isVersioned });
+      for (const one of batch) left.delete(one);
       advance(batch.length);
     }
+    removed?.();
   };
   return (
-    <FormDialog title={p.buckets.deleteObjects} kind="middle" isDangerous submit={submit}>
-      <Selected entries={entries} />
+    <TaskDialog title={p.buckets.deleteObjects} isDangerous total={total} run={run}>
+      {summary}
       <p>{p.buckets.deleteWhy}</p>
-      {status}
-    </FormDialog>
+    </TaskDialog>
   );
 }
 
 export type CopyMode = 'rename' | 'copy' | 'move';
 
-export function CopyObjects({
-  bucket,
-  folder,
-  entries,
-  mode,
-}: SelectionProps & { readonly mode: CopyMode }) {
-  const { signal, advance, status } = useBulkWork();
+type CopyProps = SelectionProps & { readonly mode: CopyMode };
+
+/** Reads what the user typed as a name, or as a folder from the bucket's root. */
+function relocationOf(
+  { bucket, folder, entries, mode }: CopyProps,
+  { target, path }: { readonly target: string; readonly path: string },
+): Relocation {
+  const renamed = mode === 'rename' ? entries[0] : undefined;
+  const isFolder = renamed?.isFolder ?? true;
+  // The open folder may have any name, since other clients can create one.
+  const base = renamed || path.startsWith(folder) ? folder : '';
+  const rest = renamed ? path : path.slice(base.length).replace(/^\//, '');
+  const name = isFolder ? rest.replace(/\/$/, '') : rest;
+  if ((renamed || rest !== '') && hasBadSegment(name))
+    throw new FieldError('path', isFolder ? p.buckets.badFolder : p.buckets.badName);
+  const from = renamed?.key ?? folder;
+  const to = base + name + (isFolder && name !== '' ? '/' : '');
+  const isInside = entries.some((one) => one.isFolder && to.startsWith(one.key));
+  if (target === bucket && (from === to || isInside))
+    throw new FieldError('path', p.buckets.intoItself);
+  return { bucket, entries, target, from, to, isMove: mode !== 'copy' };
+}
+
+/** Checks the whole destination, and returns the work, which continues where it failed. */
+async function prepare(relocation: Relocation, signal: AbortSignal) {
+  const { bucket, target, isMove } = relocation;
+  const { objects, taken, present } = await planRelocation(relocation, signal);
+  const [first] = taken;
+  if (first !== undefined)
+    throw new FieldError(
+      'path',
+      taken.length === 1
+        ? p.buckets.keyExists(first)
+        : p.buckets.keysExist(first, taken.length - 1),
+    );
+  const queue = new Set(objects);
+  const copied = new Map<string, string>();
+  const step = async ({ key, stamp }: ObjectEntry) => {
+    const to = { bucket: target, key: targetKey(relocation, key) };
+    const etag = present.has(key)
+      ? stamp?.etag
+      : (copied.get(key) ?? (await copyIfThere({ bucket, key }, to)));
+    if (!isMove || etag === undefined) return;
+    copied.set(key, etag);
+    await deleteCopied({ bucket, key }, etag);
+    copied.delete(key);
+  };
+  return (control: TaskControl) => drain(queue, control, step);
+}
+
+/** Undefined if another client has deleted the source. */
+async function copyIfThere(...[from, to]: Parameters<typeof copyObject>) {
+  try {
+    return await copyObject(from, to);
+  } catch (error) {
+    // A missing destination gives the same status.
+    if (hasStatus(error, 404) && !(await findObject(from.bucket, from.key))) return undefined;
+    throw error;
+  }
+}
+
+export function CopyObjects(props: CopyProps) {
+  const { bucket, folder, entries, mode, removed } = props;
+  const { total, summary } = useCounted(props);
   const all = useCollection(buckets) ?? plainOptions([bucket]);
   const renamed = mode === 'rename' ? entries[0] : undefined;
-  const [{ target, path }, bind] = useFields({
+  const [values, bind] = useFields({
     target: bucket,
     path: renamed?.key.slice(folder.length) ?? folder,
   });
-  // A second attempt skips what the first one finished.
-  const finished = useMemo(() => new Set<string>(), [target, path]);
-  const submit = async () => {
-    await finishAll();
-    const asFolder = path === '' || path.endsWith('/') ? path : `${path}/`;
-    const [from, to] = renamed
-      ? [renamed.key, folder + (renamed.isFolder ? asFolder : path)]
-      : [folder, asFolder];
-    if (
-      target === bucket &&
-      (from === to || entries.some(({ key, isFolder }) => isFolder && to.startsWith(key)))
-    )
-      throw new FieldError('path', p.buckets.intoItself);
-    for await (const batch of expandFolders(bucket, entries))
-      for (const { key } of batch.filter((entry) => !finished.has(entry.key))) {
-        signal.throwIfAborted();
-        await copyObject(
-          { bucket, key },
-          { bucket: target, key: to + key.slice(from.length) },
-          mode !== 'copy',
-        );
-        finished.add(key);
-        // A copy may land below a folder that is still being listed.
-        if (target === bucket) finished.add(to + key.slice(from.length));
-        advance(1);
-      }
+  const plan = useRef<{ readonly of: string; readonly work: Awaited<ReturnType<typeof prepare>> }>(
+    null,
+  );
+  const run = async (control: TaskControl) => {
+    const of = JSON.stringify(values);
+    if (plan.current?.of !== of) {
+      const relocation = relocationOf(props, values);
+      await finishAll();
+      plan.current = { of, work: await prepare(relocation, control.signal) };
+    }
+    await plan.current.work(control);
+    if (mode !== 'copy') removed?.();
   };
   return (
-    <FormDialog
-      title={p.buckets.modes[mode]}
-      kind="middle"
-      submit={submit}
-      errors={{ path: /exists/ }}
-    >
-      <Selected entries={entries} />
+    <TaskDialog title={p.buckets.modes[mode]} total={total} run={run}>
+      {summary}
       {!renamed && (
         <Select
           label={p.buckets.targetBucket}
@@ -135,40 +199,71 @@ export function CopyObjects({
         required={renamed !== undefined}
         focus
       />
-      {status}
-    </FormDialog>
+    </TaskDialog>
   );
 }
 
 export function DeleteBucket({ bucket }: { readonly bucket: string }) {
-  const { signal, advance, status } = useBulkWork();
   const [{ name }, bind] = useFields({ name: '' });
-  const { found: isEmpty } = useDebouncedRequest(
-    bucket,
-    async () =>
-      (await listVersions(bucket, '', { after: undefined, limit: 1, order: undefined })).length +
-        (await listUploads(bucket)).length ===
-      0,
-  );
-  const submit = async () => {
+  const { found, refusal } = useDebouncedRequest(bucket, async () => {
+    const [{ count, bytes }, versions, uploads] = await Promise.all([
+      bucketInfo(bucket),
+      listVersions(bucket, '', { after: undefined, limit: 1, order: undefined }),
+      listUploads(bucket),
+    ]);
+    return { count, bytes, isEmpty: versions.length + uploads.length === 0 };
+  });
+  const run = async ({ signal, advance }: TaskControl) => {
     // Without the typed name no object is deleted, not even one that arrived a moment ago.
-    if (isEmpty) await call(s3Path(bucket), { method: 'DELETE' });
-    else if (name === bucket) await deleteBucket(bucket, signal, advance);
-    else throw new FieldError('name', p.buckets.typeName(bucket));
+    if (found?.isEmpty) await call(s3Path(bucket), { method: 'DELETE' });
+    else if (name !== bucket) throw new FieldError('name', p.buckets.typeName(bucket));
+    else {
+      advance(0);
+      await deleteBucket(bucket, signal, advance);
+    }
     go('/buckets');
   };
   return (
-    <FormDialog title={p.buckets.deleteBucket} kind="middle" isDangerous submit={submit}>
+    <TaskDialog title={p.buckets.deleteBucket} isDangerous total={found?.count} run={run}>
       <ResourceName of={bucket} icon="bucket" />
-      {!isEmpty && (
+      {refusal !== undefined && <p class="problem">{textOf(refusal)}</p>}
+      {found?.isEmpty === false && (
         <>
+          <p class="muted">
+            {p.buckets.files(found.count)} · {size(found.bytes)}
+          </p>
           <p>
             {p.buckets.deleteBucketWhy} {w.irreversible}
           </p>
           <Field label={w.name} hint={p.buckets.typeName(bucket)} {...bind('name')} focus />
         </>
       )}
-      {status}
-    </FormDialog>
+    </TaskDialog>
+  );
+}
+
+export function DeleteVersions(props: {
+  readonly bucket: string;
+  readonly versions: readonly Version[];
+  readonly removed: () => void;
+}) {
+  const { bucket, versions, removed } = props;
+  const batches = useMemo(() => new Set(inBatches(versions)), []);
+  const run = async ({ signal, advance }: TaskControl) => {
+    advance(0);
+    for (const batch of batches) {
+      signal.throwIfAborted();
+      await deleteKeys(bucket, batch);
+      batches.delete(batch);
+      advance(batch.length);
+    }
+    removed();
+  };
+  const title = w.deleteNamed(w.selectedCount(versions.length));
+  return (
+    <TaskDialog title={title} isDangerous total={versions.length} run={run}>
+      <FirstOf all={versions} show={({ key }) => <ResourceName of={key} icon="file" />} />
+      <p>{p.buckets.deleteVersionWhy}</p>
+    </TaskDialog>
   );
 }

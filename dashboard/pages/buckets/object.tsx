@@ -15,6 +15,7 @@ import {
 } from '../../api/buckets/objects.ts';
 import { accessOf, grantsOf } from '../../api/buckets/permissions.ts';
 import { baseName, objectPath } from '../../api/buckets/requests.ts';
+import { may } from '../../api/session.ts';
 import { ActionButtons } from '../../components/actions.tsx';
 import { Button } from '../../components/button.tsx';
 import { CodeBlock, Copyable } from '../../components/copy.tsx';
@@ -50,12 +51,17 @@ export function ObjectDetails({
         <>
           <ObjectPreview key={entry.modified} bucket={bucket} entry={entry} />
           <div class="actions">
-            <Button kind="main" icon="download" do={() => downloadObject(bucket, key)}>
+            <Button
+              kind="main"
+              icon="download"
+              needs="nothing"
+              do={() => downloadObject(bucket, key)}
+            >
               {p.buckets.saveIt}
             </Button>
           </div>
           {entry.isSegmented && <p class="notice">{p.buckets.segmented}</p>}
-          <Share object={object} />
+          {may('buckets') && <Share object={object} />}
           <Properties object={object} entry={entry} />
           <Tags of={object} />
         </>

@@ -4,7 +4,8 @@ import { Fragment } from 'preact';
 import { downloadArchive } from '../../api/buckets/archive.ts';
 import { listingMax, listObjects, type ObjectEntry } from '../../api/buckets/listing.ts';
 import { createFolder, deleteObjects, downloadObject } from '../../api/buckets/objects.ts';
-import { uploadObject } from '../../api/buckets/uploads.ts';
+import { hasBadSegment } from '../../api/buckets/relocation.ts';
+import { discardUpload, uploadObject } from '../../api/buckets/uploads.ts';
 import {
   type Action,
   ActionButtons,
@@ -13,7 +14,7 @@ import {
 } from '../../components/actions.tsx';
 import { QueryDialog, showDialog } from '../../components/dialog.tsx';
 import type { Dropped } from '../../components/dropped.ts';
-import { Filter } from '../../components/fields.tsx';
+import { FieldError, Filter } from '../../components/fields.tsx';
 import { namingAction } from '../../components/form.tsx';
 import { Icon, type IconName } from '../../components/icon.tsx';
 import { Name, ResourceName } from '../../components/name.tsx';
@@ -63,9 +64,10 @@ export function ObjectBrowser(props: FolderProps) {
     listingMax,
   );
   // An empty object named like its folder only marks that folder.
-  const named = rows
-    ?.filter(({ key, bytes }) => key !== folder || bytes > 0)
-    .map((entry) => ({ ...entry, name: entry.key.slice(folder.length) }));
+  const named = (entries: readonly ObjectEntry[]) =>
+    entries
+      .filter(({ key, bytes }) => key !== folder || bytes > 0)
+      .map((entry) => ({ ...entry, name: entry.key.slice(folder.length) }));
   const take = async (files: readonly Dropped[]) => {
     // A pending deletion of the same key would otherwise remove the new object.
     await finishAll();
@@ -74,27 +76,38 @@ export function ObjectBrowser(props: FolderProps) {
         name: path,
         bytes: file.size,
         run: (control) => uploadObject({ bucket, key: folder + path }, file, control),
+        discard: () => discardUpload({ bucket, key: folder + path }, file),
       })),
     );
   };
-  const relocate = (mode: CopyMode, icon: IconName, entries: readonly ObjectEntry[]): Action => ({
-    label: p.buckets.modes[mode],
-    icon,
-    run: () => showDialog(<CopyObjects {...props} mode={mode} entries={entries} />),
-  });
-  const actionsFor = (entries: readonly (ObjectEntry & Named)[]): ActionList => {
+  const newFolder = async (typed: string) => {
+    const name = typed.replace(/\/$/, '');
+    if (hasBadSegment(name)) throw new FieldError('name', p.buckets.badFolder);
+    await createFolder(bucket, `${folder}${name}/`);
+  };
+  const actionsFor = (
+    entries: readonly (ObjectEntry & Named)[],
+    removed?: () => void,
+  ): ActionList => {
+    const selection = { ...props, entries, removed };
+    const relocate = (mode: CopyMode, icon: IconName): Action => ({
+      label: p.buckets.modes[mode],
+      icon,
+      run: () => showDialog(<CopyObjects {...selection} mode={mode} />),
+    });
     const object = entries.length === 1 && !entries[0]?.isFolder ? entries[0] : undefined;
     return [
       {
         label: p.buckets.saveIt,
         icon: 'download',
+        needs: 'nothing',
         isInline: true,
         run: () =>
           object ? downloadObject(bucket, object.key) : downloadArchive(bucket, folder, entries),
       },
-      entries.length === 1 && relocate('rename', 'edit', entries),
-      relocate('copy', 'copy', entries),
-      relocate('move', 'move', entries),
+      entries.length === 1 && relocate('rename', 'edit'),
+      relocate('copy', 'copy'),
+      relocate('move', 'move'),
       object
         ? deleteAction(
             object,
@@ -109,7 +122,7 @@ export function ObjectBrowser(props: FolderProps) {
             icon: 'delete',
             isInline: true,
             isDangerous: true,
-            run: () => showDialog(<DeleteObjects {...props} entries={entries} />),
+            run: () => showDialog(<DeleteObjects {...selection} />),
           },
     ];
   };
@@ -120,19 +133,13 @@ export function ObjectBrowser(props: FolderProps) {
         <div class="actions">
           <FileButton kind="main" label={p.buckets.upload} take={take} />
           <FileButton label={p.buckets.uploadFolder} take={take} isFolder />
-          <ActionButtons
-            of={[
-              namingAction(p.buckets.createFolder, 'new-folder', '', (name) =>
-                createFolder(bucket, `${folder}${name.replace(/\/+$/, '')}/`),
-              ),
-            ]}
-          />
+          <ActionButtons of={[namingAction(p.buckets.createFolder, 'new-folder', '', newFolder)]} />
         </div>
       </div>
       <Table<ObjectEntry & Named>
-        rows={named}
+        rows={rows && named(rows)}
         source={source}
-        paging={paging}
+        paging={{ ...paging, loadAll: () => paging.loadAll().then(named) }}
         toolbar={<Filter label={p.buckets.findByPrefix} param="begins" />}
         isFiltered={prefix !== folder}
         empty={['upload', p.buckets.nothing]}
@@ -153,9 +160,12 @@ export function ObjectBrowser(props: FolderProps) {
           },
           {
             title: w.type,
-            kind: 'long',
             sort: (row) => row.type,
-            cell: (row) => <span class="muted">{row.isFolder ? w.folder : row.type}</span>,
+            cell: (row) => (
+              <span class="muted type">
+                <Name of={row.isFolder ? w.folder : row.type} />
+              </span>
+            ),
           },
           numberColumn(w.size, (row) => (row.isFolder ? null : row.bytes), size),
           timeColumn(p.buckets.changed, (row) => row.modified),

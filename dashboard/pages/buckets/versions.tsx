@@ -5,6 +5,7 @@ import { deleteKeys, downloadObject } from '../../api/buckets/objects.ts';
 import { listVersions, restoreVersion, type Version } from '../../api/buckets/versions.ts';
 import { Button } from '../../components/button.tsx';
 import { Copyable } from '../../components/copy.tsx';
+import { showDialog } from '../../components/dialog.tsx';
 import { Filter } from '../../components/fields.tsx';
 import { confirmedDelete } from '../../components/form.tsx';
 import { Card } from '../../components/layout.tsx';
@@ -15,6 +16,7 @@ import { p } from '../../i18n/pages.ts';
 import { usePaged } from '../../live/use-loaded.ts';
 import { queryParam } from '../../routes.ts';
 import type { BucketProps } from './access.tsx';
+import { DeleteVersions } from './bulk.tsx';
 import { LastRestore, RestoreButtons } from './restore.tsx';
 
 export function VersionsTab({ bucket, status }: BucketProps & { readonly status: string }) {
@@ -55,8 +57,6 @@ export function VersionTable({
   const paged = usePaged<Version>(prefix, async (page) =>
     (await listVersions(bucket, prefix, page)).filter(({ key }) => !isOneKey || key === prefix),
   );
-  const remove = (name: string, versions: readonly Version[]) =>
-    confirmedDelete(name, p.buckets.deleteVersionWhy, () => deleteKeys(bucket, versions));
   return (
     <Table<Version>
       {...paged}
@@ -65,7 +65,14 @@ export function VersionTable({
       {...(!isOneKey && {
         toolbar: <Filter label={p.buckets.findByPrefix} param="begins" />,
         isFiltered: prefix !== '',
-        bulk: (rows) => [remove(w.selectedCount(rows.length), rows)],
+        bulk: (versions, removed) => [
+          {
+            label: w.delete,
+            icon: 'delete',
+            isDangerous: true,
+            run: () => showDialog(<DeleteVersions {...{ bucket, versions, removed }} />),
+          },
+        ],
       })}
       columns={[
         !isOneKey && nameColumn('file'),
@@ -99,10 +106,11 @@ export function VersionTable({
         !row.isDeleteMarker && {
           label: p.buckets.saveIt,
           icon: 'download',
+          needs: 'nothing',
           isInline: true,
           run: () => downloadObject(bucket, row.key, row.versionId),
         },
-        remove(row.key, [row]),
+        confirmedDelete(row.key, p.buckets.deleteVersionWhy, () => deleteKeys(bucket, [row])),
       ]}
     />
   );

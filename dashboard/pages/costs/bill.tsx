@@ -13,6 +13,7 @@ export const draftActions = (id: string, project: Named): ActionList =>
   ['pdf', 'csv'].map((format) => ({
     label: format.toUpperCase(),
     icon: 'download',
+    needs: 'nothing',
     isInline: true,
     run: async () =>
       saveAs(await draftOf(id, project.id, format), `draft-${project.name}-${id}.${format}`),

@@ -46,6 +46,7 @@ export function Invoices({ project }: { readonly project: string | undefined }) 
           {
             label: 'PDF',
             icon: 'download',
+            needs: 'nothing',
             isInline: true,
             run: async () => saveAs(await pdfOf(number), `invoice-${number}.pdf`),
           },

@@ -48,7 +48,12 @@ export function PriceBooks({ books }: { readonly books: readonly PriceBook[] }) 
 function actionsOf(book: Row): ActionList {
   const mayChange = isOperator() && isScheduled(book);
   return [
-    { label: w.details, isInline: true, run: () => showDialog(<Prices book={book} />) },
+    {
+      label: w.details,
+      needs: 'nothing',
+      isInline: true,
+      run: () => showDialog(<Prices book={book} />),
+    },
     mayChange && {
       label: p.costs.correct,
       icon: 'edit',

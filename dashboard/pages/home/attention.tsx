@@ -3,6 +3,7 @@
 import type { ComponentChildren } from 'preact';
 import { deleteServer, type Server, servers } from '../../api/compute.ts';
 import { deleteImage, images } from '../../api/images.ts';
+import type { Ability } from '../../api/session.ts';
 import { currentSession } from '../../api/session.ts';
 import { alarms, isFiring } from '../../api/usage/alarms.ts';
 import { budgets, shareOf } from '../../api/usage/budgets.ts';
@@ -49,6 +50,7 @@ export function Attention() {
       <Need key={disk.id} name={disk.name || disk.id} href="/volumes" why={w.home.diskFailed}>
         <Button
           kind="danger"
+          needs="volumes"
           do={async () => (await import('../volumes/delete.tsx')).askToDelete(disk)}
         >
           {w.delete}
@@ -57,7 +59,7 @@ export function Attention() {
     )),
     ...broken.map((image) => (
       <Need key={image.id} name={image.name} href="/images" why={w.home.imageFailed}>
-        <Delete resource={image} by={deleteImage} />
+        <Delete resource={image} by={deleteImage} needs="images" />
       </Need>
     )),
     ...spent.map(({ id, name, spent: sum, amount, currency }) => {
@@ -98,18 +100,20 @@ const Need = ({ name, href, why, children }: NeedProps) => (
 const FailedServer = ({ server }: { readonly server: Server }) => (
   <Need name={server.name} href={`/servers/${server.id}`} why={whyFailed(server)}>
     <CreateAgain server={server} />
-    <Delete resource={server} by={deleteServer} />
+    <Delete resource={server} by={deleteServer} needs="servers" />
   </Need>
 );
 
 interface DeleteProps {
   readonly resource: Named;
+  readonly needs: Ability;
   readonly by: (id: string, isClosing: boolean) => Promise<void>;
 }
 
-const Delete = ({ resource, by }: DeleteProps) => (
+const Delete = ({ resource, by, needs }: DeleteProps) => (
   <Button
     kind="danger"
+    needs={needs}
     do={() =>
       deleteLater({ ...resource, isReused: true }, (isClosing) => by(resource.id, isClosing))
     }

@@ -5,7 +5,7 @@ import { s3Keys } from '../../api/access.ts';
 import { buckets } from '../../api/buckets/listing.ts';
 import { servers } from '../../api/compute.ts';
 import { securityGroups } from '../../api/network.ts';
-import { currentSession, isStorageOnly } from '../../api/session.ts';
+import { currentSession, isStorageOnly, may } from '../../api/session.ts';
 import { volumes } from '../../api/volumes/volumes.ts';
 import { Button } from '../../components/button.tsx';
 import { Card } from '../../components/layout.tsx';
@@ -28,7 +28,7 @@ export function FirstSteps() {
   const remembered = `first steps ${currentSession.value?.project?.id}`;
   const isClosed = useSignal(localStorage.getItem(remembered) !== null);
   const all = [machines, rules, disks, allBuckets, keys];
-  if (isClosed.value || all.includes(undefined)) return null;
+  if (!may('buckets') || isClosed.value || all.includes(undefined)) return null;
 
   const server = machines?.[0];
   const at = server === undefined ? '/servers?new' : `/servers/${server.id}`;

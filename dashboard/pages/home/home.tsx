@@ -4,7 +4,7 @@ import { type ComponentChildren, type ComponentType, Fragment } from 'preact';
 import { buckets } from '../../api/buckets/listing.ts';
 import { type QuotaResource, quotaEntries } from '../../api/limits.ts';
 import { latestOperations } from '../../api/operations.ts';
-import { isStorageOnly } from '../../api/session.ts';
+import { isStorageOnly, may } from '../../api/session.ts';
 import { alarms, isFiring } from '../../api/usage/alarms.ts';
 import { Icon } from '../../components/icon.tsx';
 import { Card, DetailList, Empty, Meter, Page, Section, Tile } from '../../components/layout.tsx';
@@ -27,10 +27,12 @@ export function Home({ forms, Cluster = Fragment }: HomeProps) {
     <Page
       title={w.home.title}
       actions={
-        <a class="button main" href="/buckets?new">
-          <Icon name="add" />
-          {w.forms.bucket}
-        </a>
+        may('buckets') && (
+          <a class="button main" href="/buckets?new">
+            <Icon name="add" />
+            {w.forms.bucket}
+          </a>
+        )
       }
     >
       <Cluster>

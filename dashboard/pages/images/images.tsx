@@ -55,6 +55,7 @@ export const Images = () => (
         {
           label: p.images.launch,
           icon: 'server',
+          needs: 'servers',
           isInline: true,
           disabled: image.status !== 'active' || image.size === 0,
           run: () => go(`/servers?new&image=${image.id}`),

@@ -11,6 +11,7 @@ import {
   serverPorts,
 } from '../../api/connections.ts';
 import { networks } from '../../api/network.ts';
+import { may } from '../../api/session.ts';
 import { routers } from '../../api/topology.ts';
 import { Button } from '../../components/button.tsx';
 import { drawingWith, type NodePosition } from '../../components/drawing.ts';
@@ -55,7 +56,7 @@ export function Diagram() {
   const { width, height } = sizeOf(positions);
   const from = items.find(({ id }) => id === chosen.value);
   const turn = (one: Item | undefined, other: Item): void => {
-    const wire = one === undefined ? undefined : connectionBetween(one, other);
+    const wire = one && may('networks') ? connectionBetween(one, other) : undefined;
     if (wire === undefined) chosen.value = one?.id === other.id ? undefined : other.id;
     else plan.value = toggleConnection(plan.value, present, wire);
   };
@@ -71,7 +72,8 @@ export function Diagram() {
       ))}
       <div class="actions">
         <span class="hint" role="status">
-          {from === undefined ? p.networks.choose : p.networks.chosen(from.name)}
+          {may('networks') &&
+            (from === undefined ? p.networks.choose : p.networks.chosen(from.name))}
         </span>
         {from?.kind === 'server' && (
           <a class="button" href={`/servers/${from.id}`}>
@@ -146,7 +148,7 @@ function isJoined(
   drawn: readonly Connection[],
   planned: ReadonlyMap<string, boolean>,
 ): boolean | undefined {
-  const wire = from === undefined ? undefined : connectionBetween(from, resource);
+  const wire = from && may('networks') ? connectionBetween(from, resource) : undefined;
   if (wire === undefined) return undefined;
   const key = keyOf(wire);
   return planned.get(key) ?? drawn.some((one) => keyOf(one) === key);

@@ -1,5 +1,7 @@
 /** The cause of a server's failure, and the remedy. */
+
 import type { Server } from '../../api/compute.ts';
+import { may } from '../../api/session.ts';
 import { inlineName, w } from '../../i18n/index.ts';
 
 /** The scheduler's message when no host has enough capacity. */
@@ -14,6 +16,7 @@ export const whyFailed = (server: Server): string =>
 
 /** Links to the form for a new server, prefilled from the failed one. */
 export function CreateAgain({ server }: { readonly server: Server }) {
+  if (!may('servers')) return null;
   const { name, flavor } = server;
   const size = isTooLarge(server) ? {} : { size: flavor.original_name };
   return (

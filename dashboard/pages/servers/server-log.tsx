@@ -19,7 +19,11 @@ export function ServerLog({ id, status }: { readonly id: string; readonly status
   return (
     <Card
       title={p.server.log}
-      actions={<Button do={() => tick.value++}>{p.server.refresh}</Button>}
+      actions={
+        <Button needs="server-logs" do={() => tick.value++}>
+          {p.server.refresh}
+        </Button>
+      }
     >
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls must be reached by keyboard. */}
       <pre tabIndex={0}>

@@ -4,6 +4,7 @@ import { useEffect } from 'preact/hooks';
 import { findServer, type Server } from '../../api/compute.ts';
 import { images } from '../../api/images.ts';
 import { finishServers } from '../../api/server-access.ts';
+import { may } from '../../api/session.ts';
 import { PageActions } from '../../components/actions.tsx';
 import { Copyable } from '../../components/copy.tsx';
 import { Card, DetailList, isMissing, Page, PendingPage } from '../../components/layout.tsx';
@@ -89,7 +90,7 @@ function Sections({ server }: { readonly server: Server }) {
         </div>
       </div>
       {can(server, 'diagnostics') && <ServerMetrics id={id} />}
-      {can(server, 'consoleLog') && <ServerLog id={id} status={status} />}
+      {may('server-logs') && can(server, 'consoleLog') && <ServerLog id={id} status={status} />}
     </>
   );
 }

@@ -73,7 +73,7 @@ export function ServerList() {
             sort: (row) => row.flavor.ram,
             cell: ({ flavor }) => (
               <>
-                <Name of={flavor.original_name} /> <small>({flavorText(flavor)})</small>
+                <Name of={flavor.original_name} /> <small class="line">{flavorText(flavor)}</small>
               </>
             ),
           },

@@ -109,6 +109,7 @@ export function Exports({ volume }: { readonly volume: Volume }) {
           row.connection !== null && {
             label: p.buckets.connect,
             icon: 'code',
+            needs: 'nothing',
             isInline: true,
             run: () => showConnection(row),
           },

@@ -133,7 +133,9 @@ export function Timeline({ volume, since }: TimelineProps) {
         ))}
       </ol>
       {points.length > count.value && (
-        <Button do={() => (count.value += batchSize)}>{p.cluster.showMore}</Button>
+        <Button needs="nothing" do={() => (count.value += batchSize)}>
+          {p.cluster.showMore}
+        </Button>
       )}
     </Card>
   );

@@ -1,6 +1,8 @@
-/** Checks accessibility and overflow of every page, light and dark, wide and narrow. */
+/** Checks accessibility and layout of every page, light and dark, wide and narrow. */
+
 import { expect } from 'vitest';
 import type { DashboardUser } from './dashboard-user.ts';
+import { layoutFaults } from './layout-faults.ts';
 import { pages } from './pages.ts';
 
 export async function checkAllPages(person: DashboardUser): Promise<void> {
@@ -20,15 +22,14 @@ export async function checkPage(person: DashboardUser, name: string): Promise<vo
     folder &&
     page.screenshot({ path: `${folder}/${encodeURIComponent(name)}-${view}.png`, fullPage: true });
   expect.soft([name, ...(await person.accessibilityViolations())]).toEqual([name]);
+  expect.soft([name, ...(await layoutFaults(page))]).toEqual([name]);
   await save('wide');
   await page.emulateMedia({ colorScheme: 'dark' });
   expect
     .soft([name, ...(await person.accessibilityViolations(['color-contrast']))])
     .toEqual([name]);
   await page.setViewportSize({ width: 390, height: 800 });
-  expect
-    .soft([name, await page.evaluate('document.documentElement.scrollWidth')])
-    .toEqual([name, 390]);
+  expect.soft([name, ...(await layoutFaults(page))]).toEqual([name]);
   await save('narrow');
   await page.emulateMedia({ colorScheme: 'light' });
   await page.setViewportSize({ width: 1280, height: 800 });

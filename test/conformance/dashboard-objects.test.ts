@@ -1,0 +1,236 @@
+/** Tasks on many objects, and what a bucket's pages do when a step fails. */
+// @covers dashboard/pages/buckets dashboard/api/buckets dashboard/transfers dashboard/components
+// @needs chromium
+
+import { readFileSync } from 'node:fs';
+import { gzipSync } from 'node:zlib';
+import type { Route } from 'playwright-core';
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
+import { TestCloud } from '../support/cloud.ts';
+import { S3Client } from '../support/s3-client.ts';
+import { checkPage } from './dashboard/check-pages.ts';
+import { DashboardUser } from './dashboard/dashboard-user.ts';
+import { publicPolicy, put } from './dashboard/showcase.ts';
+
+let cloud: TestCloud;
+let person: DashboardUser;
+let s3: S3Client;
+
+beforeAll(async () => {
+  cloud = await TestCloud.start('dashboard-objects', '', ['--only', 'storage']);
+  s3 = new S3Client(cloud.info.endpoints.s3, cloud.info.s3);
+  person = await DashboardUser.before(cloud);
+  await person.logIn();
+});
+afterAll(async () => {
+  s3?.close();
+  await person?.close();
+  await cloud?.remove();
+});
+afterEach(async () => {
+  await person.page.unrouteAll({ behavior: 'ignoreErrors' });
+  await person.show('account');
+  expect(person.faults.splice(0)).toEqual([]);
+});
+
+const get = async (path: string) => String((await s3.send({ method: 'GET', path })).body);
+const keysIn = async (bucket: string) =>
+  [...(await get(`/${bucket}`)).matchAll(/<Key>(.*?)</g)].map(([, key]) => key);
+const sees = (text: string | RegExp) => person.page.getByText(text).first().waitFor();
+const dialog = () => person.page.getByRole('dialog');
+
+async function bucketWith(bucket: string, keys: readonly string[]): Promise<void> {
+  await put(s3, `/${bucket}`);
+  for (let at = 0; at < keys.length; at += 16)
+    await Promise.all(keys.slice(at, at + 16).map((key) => put(s3, `/${bucket}/${key}`, key)));
+  await person.show(`buckets/${bucket}`);
+}
+
+const refuse = (route: Route) =>
+  route.fulfill({ headers: { 'X-Pileus-Refusal': '503' }, body: 'No quorum.' });
+
+test('a rename checks its whole destination first, and its names', async () => {
+  await bucketWith('whole', ['a/1', 'a/2', 'a/3', 'b/2', 'file']);
+  await person.rowAction('a/', 'Rename');
+  await sees('3 objects · 9 B');
+  await person.submit({ Name: 'b' }, 'b/2 already exists');
+  await person.submit({ Name: '/c' }, 'cannot be empty');
+  await person.submit({ Name: 'c' });
+  await person.rowAction('file', 'Rename');
+  await person.submit({ Name: 'c/' }, 'cannot begin or end with a slash');
+  await person.button('Cancel').click();
+  await person.rowAction('file', 'Move');
+  await person.submit({ 'Destination folder': 'x//y' }, 'cannot be empty');
+  await person.submit({ 'Destination folder': '/archive' });
+  await person.button('Create folder').click();
+  await person.submit({ Name: '/' }, 'cannot be empty');
+  await person.button('Cancel').click();
+  expect(await keysIn('whole')).toEqual(['archive/file', 'b/2', 'c/1', 'c/2', 'c/3']);
+});
+
+test('a move that fails says what remains, and continues to the same destination', async () => {
+  await bucketWith('resumed', ['a/1', 'a/2', 'a/3']);
+  let isDown = true;
+  await person.page.route('**/resumed/a/2', (route) =>
+    isDown && route.request().method() === 'DELETE' ? refuse(route) : route.continue(),
+  );
+  await person.rowAction('a/', 'Rename');
+  await person.submit({ Name: 'b' }, 'No quorum');
+  await sees('Done: 1 of 3. Remaining: 2.');
+  expect(await dialog().getByLabel('Name', { exact: true }).isDisabled()).toBe(true);
+  await checkPage(person, 'failed rename');
+  isDown = false;
+  await person.button('Continue').click();
+  await dialog().waitFor({ state: 'detached' });
+  expect(await keysIn('resumed')).toEqual(['b/1', 'b/2', 'b/3']);
+});
+
+test('closing a running task asks, and a stopped one can be repeated', async () => {
+  const { page } = person;
+  await bucketWith('stopped', ['a/1', 'a/2', 'a/3']);
+  const held = Promise.withResolvers<Route>();
+  await page.route('**/stopped/b/a/2', held.resolve, { times: 1 });
+  await person.rowAction('a/', 'Copy');
+  await person.field('Destination folder').fill('b');
+  await dialog().locator('[type=submit]').click();
+  const route = await held.promise;
+  for (let presses = 0; presses < 3; presses++) await page.keyboard.press('Escape');
+  await sees('The task is not finished');
+  await checkPage(person, 'stopping a task');
+  await person.button('Do not stop').click();
+  await page.goBack();
+  await sees('Done: 1 of 3');
+  await page.goForward();
+  await person.button('Cancel').click();
+  await person.button('Stop').click();
+  await route.continue();
+  await person.settled();
+  expect((await keysIn('stopped')).slice(3)).toEqual(['b/a/1', 'b/a/2']);
+  await person.rowAction('a/', 'Copy');
+  await person.submit({ 'Destination folder': 'b' });
+  expect((await keysIn('stopped')).slice(3)).toEqual(['b/a/1', 'b/a/2', 'b/a/3']);
+});
+
+test('a selection survives paging, and can mean everything that matches', async () => {
+  const logs = Array.from({ length: 1_010 }, (_, at) => `log-${String(at).padStart(4, '0')}`);
+  await bucketWith('many', [...logs, 'other']);
+  const toolbar = person.page.locator('.toolbar');
+  await person.field('Select log-0000').check();
+  for (let page = 1; page <= 10; page++) {
+    await person.button('Next page').click();
+    await sees(String(logs[page * 100]));
+  }
+  await person.field('Select log-1000').check();
+  await sees('2 selected');
+  await toolbar.getByRole('button', { name: 'Delete' }).click();
+  await sees('2 objects · 16 B');
+  await person.submit();
+  await toolbar.getByText('selected').waitFor({ state: 'detached' });
+  await person.field('Select other').check();
+  await person.field('Find objects by prefix').fill('log-');
+  await person.field('Select log-0001').check();
+  await sees('1 selected');
+  await person.button('Select all that match').click();
+  await sees('1008 selected');
+  await checkPage(person, 'selection');
+  await toolbar.getByRole('button', { name: 'Delete' }).click();
+  await sees('1,008 objects');
+  await person.submit();
+  expect(await keysIn('many')).toEqual(['other']);
+});
+
+test('a bucket whose second step fails is completed by the same form', async () => {
+  await person.page.route('**/halfway?versioning', refuse, { times: 1 });
+  await person.show('buckets?new');
+  await person.field('Versioning').check();
+  await person.submit({ Name: 'halfway' }, 'halfway was created, but');
+  await person.submit();
+  expect(await get('/halfway?versioning')).toContain('Enabled');
+});
+
+test('a download has the stored bytes, whatever their encoding', async () => {
+  const packed = gzipSync('{"level": "info"}\n'.repeat(100));
+  await put(s3, '/packed');
+  await put(s3, '/packed/logs/log.json.gz', packed, { 'Content-Encoding': 'gzip' });
+  await person.show('buckets/packed');
+  const zip = readFileSync(await person.download(person.button('Download logs/')));
+  expect(zip.includes(packed)).toBe(true);
+  await person.link('logs/').click();
+  expect(readFileSync(await person.download(person.button('Download log.json.gz')))).toEqual(
+    packed,
+  );
+});
+
+test('cancelling an upload that has failed frees its parts', async () => {
+  await bucketWith('full', []);
+  await person.page.route(/partNumber=3$/, (route) =>
+    route.fulfill({ status: 403, body: 'Full.' }),
+  );
+  const buffer = Buffer.alloc(17 * 1024 ** 2);
+  await person.upload({ name: 'big.bin', mimeType: 'application/octet-stream', buffer });
+  await sees('Full.');
+  expect(await get('/full?uploads')).toContain('big.bin');
+  await person.button('Cancel big.bin').click();
+  await until(async () => expect(await get('/full?uploads')).not.toContain('big.bin'));
+  expect(person.faults.splice(0)).toEqual([expect.stringContaining('403')]);
+});
+
+test('a site that visitors cannot read says so, and can be opened', async () => {
+  const status = async () =>
+    (await fetch(`${cloud.info.endpoints.s3}/~site/`, { method: 'HEAD' })).status;
+  await bucketWith('site', ['index.html']);
+  await put(s3, '/site?policy', publicPolicy('site').replace('/*', '/public/*'));
+  await person.show('buckets/site?tab=access');
+  await person.button('Publish as website').click();
+  await person.submit();
+  const open = async () => {
+    await sees('Visitors are refused');
+    expect(await status()).toBe(403);
+    await checkPage(person, 'closed site');
+    await person.button('Open the whole site').click();
+    await person.submit();
+    await person.page.getByText('Visitors are refused').waitFor({ state: 'detached' });
+    expect(await status()).toBe(200);
+  };
+  await open();
+  await person.page.getByRole('radio', { name: 'Private' }).check();
+  await person.button('Save').click();
+  await open();
+});
+
+test('the first key that is offered for a bucket opens only that bucket', async () => {
+  await bucketWith('shop', []);
+  await person.button('Connect').click();
+  await checkPage(person, 'choice of key');
+  expect(await dialog().textContent()).not.toContain(cloud.info.s3.access_key);
+  await person.button('Create a key for this bucket').click();
+  expect(await person.field('Scope').inputValue()).toBe('shop');
+  await person.button('Cancel').click();
+  await person.button('Connect').click();
+  await person.button('Use my own key').click();
+  await sees('It also opens the other buckets');
+  await person.show('');
+  await person.link('Create a key for one bucket').click();
+  await sees('The key opens nothing else');
+  expect(await person.field('Scope').inputValue()).not.toBe('');
+  await person.field('Scope').selectOption('All buckets');
+  await sees('The key opens every bucket');
+});
+
+test('an expiry that no date can express is refused, or has no date', async () => {
+  await bucketWith('ageless', ['a']);
+  await person.link('Lifecycle').click();
+  await person.button('Add rule').click();
+  await person.submit({ Name: 'late', 'Expire after (days)': '99999999999' }, 'Give at most');
+  await person.submit({ 'Expire after (days)': '999999999' });
+  const { headers } = await s3.send({ method: 'HEAD', path: '/ageless/a' });
+  expect(headers['x-amz-expiration']).toBeUndefined();
+});
+
+test("the login says once where the administrator's password is", async () => {
+  await person.logOut();
+  expect(await person.page.getByText('openrc').count()).toBe(1);
+  await person.logIn();
+});
