@@ -6,6 +6,8 @@ import { createServer } from 'node:net';
 import { systemClock as clock } from '../../clock.ts';
 import { assert, messageOf } from '../../failure.ts';
 import { systemNet as net } from '../../net.ts';
+import { returnFreeMemory } from '../../system/free-memory.ts';
+import { watchIdleMemory } from '../../system/idle-memory.ts';
 import { ExportDevice } from '../export-device.ts';
 import { growFileSystem } from '../file-system.ts';
 import { Link, type LinkStatus } from './link.ts';
@@ -23,6 +25,9 @@ const { readOnly, growsAt } = first;
 let knownBytes = 0;
 let growing = Promise.resolve();
 
+// The first call loads koffi.
+returnFreeMemory();
+watchIdleMemory(clock);
 const link = new Link({ net, clock, source: () => files.source ?? first, onStatus });
 // The socket's path may be too long to bind, and the status must not appear before it listens.
 process.chdir(folder);
