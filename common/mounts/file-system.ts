@@ -57,6 +57,10 @@ export async function mountFileSystem(device: ExportDevice, folder: string, term
 
 export const mountedDevice = (folder: string): string | undefined => mountOn(folder)?.device;
 
+/** The kernel mounts these read-only, whatever the options say. */
+export const hasReadOnlyType = (folder: string): boolean =>
+  ['squashfs', 'erofs', 'iso9660', 'cramfs', 'romfs'].includes(mountOn(folder)?.type ?? '');
+
 /** A file system stays in the mount table, often as `rw`, after it has failed. */
 export async function requireWritable(device: ExportDevice, folder: string): Promise<void> {
   const refusal = (kind: 'busy' | 'conflict', cause: string) =>

@@ -77,7 +77,7 @@ export async function mountVolume(source: string, folder: string, how: MountRequ
   );
   if (how.boot === true) await unit.start();
   const atBoot = how.boot === true ? `, and at boot by ${unit.name}` : '';
-  print(`Mounted ${readOnly ? 'read-only ' : ''}on ${point.folder}${atBoot}.`);
+  print(`Mounted ${point.isReadOnly ? 'read-only ' : ''}on ${point.folder}${atBoot}.`);
 }
 
 export async function unmountVolume(folder: string, how: { force?: boolean; keep?: boolean }) {

@@ -8,6 +8,7 @@ import { ExportDevice, waiting } from '#common/mounts/export-device';
 import {
   ensureFileSystem,
   growFileSystem,
+  hasReadOnlyType,
   mountedDevice,
   mountFileSystem,
   requireWritable,
@@ -70,6 +71,10 @@ export class MountPoint {
     return this.mountedDevice !== undefined && this.mountedDevice === this.device.path;
   }
 
+  get isReadOnly(): boolean {
+    return this.record?.readOnly === true || hasReadOnlyType(this.folder);
+  }
+
   /** Keeps other commands away from this mount point while `work` runs. */
   async locked<T>(work: () => Promise<T>): Promise<T> {
     const lock = `${this.state}.lock`;
@@ -105,7 +110,7 @@ export class MountPoint {
     await device.attach({ uri, psk, addresses, ...terms });
     const { type, isNew } = await ensureFileSystem(device);
     await mountFileSystem(device, folder, { type, readOnly, options });
-    if (!readOnly) await requireWritable(device, folder);
+    if (!this.isReadOnly) await requireWritable(device, folder);
     return isNew;
   }
 
@@ -118,7 +123,7 @@ export class MountPoint {
       const message = `The mount on ${folder} has failed: ${device.problem}. ${remedy}`;
       throw new Failure('conflict', 'mount-busy', message);
     }
-    if (record.readOnly) return;
+    if (this.isReadOnly) return;
     await requireWritable(device, folder).catch((cause: unknown) => {
       if (!isFailure(cause)) throw cause;
       const next = cause.kind === 'busy' ? 'Its writes wait. Check pileus status' : remedy;
