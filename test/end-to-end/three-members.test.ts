@@ -163,7 +163,9 @@ test('with one member killed, objects and volumes are written, and a key is revo
   revokedKeys = keys;
   expect((await c.s3(keys, { method: 'GET', path: '/' })).status).toBe(200);
   const { token } = await cloud.session();
-  const { uri } = await a.call('volume-export', { volume: 'disk' });
+  const { uri, addresses } = await a.call('volume-export', { volume: 'disk' });
+  expect(new Set(addresses).size).toBe(3);
+  expect(addresses).toContain(new URL(uri).host);
   await withNbd(uri, async (disk) => {
     await disk.write(0, missed.subarray(0, 4096));
     await c.kill();

@@ -17,13 +17,14 @@ const emulated = { timeoutMs: 900_000 };
 /** It keeps its folder busy, and writes a file some time after it is told to stop. */
 const slowWriter = `#!/bin/sh
 cd "$1"
-trap 'sleep 5; seq 1000 >last; exit' TERM
+trap 'trap "" TERM; sleep 20; seq 1000 >last; exit 0' TERM
 while sleep 1; do :; done`;
 
 beforeAll(async () => {
   const packages = ['e2fsprogs', 'libnbd-bin', 'qemu-system-common', 'qemu-utils', 'nbd-client'];
   const script = `cat >/usr/local/bin/slow-writer <<'END'\n${slowWriter}\nEND
     chmod +x /usr/local/bin/slow-writer
+    sed -i '/^ExecStart=/s/$/ --only storage/' /lib/systemd/system/pileus-objects.service
     echo 'cloud: { partPower: 4 }' >/var/lib/pileus/settings.yaml`;
   await buildMachineDisk(folder, await builtPackage(), { packages, script, isStorageOnly: true });
   await machine.boot();
@@ -55,7 +56,7 @@ test('a reboot keeps unsynced writes, also those of services that stop late', as
 [Service]\nExecStart=slow-writer /mnt/booted\n[Install]\nWantedBy=multi-user.target`;
   await machine.runOk(`echo '${database}' >/etc/systemd/system/database.service
     systemctl enable --now database
-    systemd-run slow-writer /mnt/plain
+    systemd-run /usr/local/bin/slow-writer /mnt/plain
     for name in plain booted; do seq 200000 >/mnt/$name/file; done`);
   await machine.reboot();
 
@@ -74,7 +75,8 @@ test('a reboot keeps unsynced writes, also those of services that stop late', as
 });
 
 test("unmounting removes the units, and the kernel's driver mounts the same files", async () => {
-  await machine.runOk('pileus volume unmount /mnt/plain; pileus volume unmount /mnt/booted');
+  await machine.runOk(`systemctl stop database
+    pileus volume unmount /mnt/plain; pileus volume unmount /mnt/booted`);
   const units =
     'systemctl list-units --no-legend "pileus-*mount-*"; ls /run/systemd/system.control';
   expect(await machine.runOk(units)).toBe('');
