@@ -3,16 +3,12 @@
  * At the end the database and the mount are cut off, so that recovery finds only what was stored.
  * `PILEUS_TEST_RATE` is the number of transactions per second.
  */
-// @covers block-gateway/nbd block-gateway/volumes/holder
+// @covers block-gateway/nbd block-gateway/volumes/holder common/mounts
 // @needs root mounts postgresql
-import { once } from 'node:events';
 import * as fs from 'node:fs';
-import { type AddressInfo, connect, createServer } from 'node:net';
 import { basename, join } from 'node:path';
-import { pipeline } from 'node:stream';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
-import { portOf } from '#membership/ports';
 import { launcher, pileus, run, runOk, TestCloud } from '../support/cloud.ts';
 import { LoopbackMember } from '../support/loopback-member.ts';
 import { postgresUser, programPath } from './database/postgres-programs.ts';
@@ -37,20 +33,6 @@ let work: string;
 const disk = () => join(work, 'disk');
 const data = () => join(disk(), 'data');
 
-/** A load balancer, which turns to the next member when one is gone. */
-let backend = 0;
-const balancer = createServer((client) => {
-  const chosen = backend;
-  const member = connect(
-    portOf(members[chosen % members.length]?.portBase ?? 0, 'nbd'),
-    '127.0.0.1',
-  );
-  member.once('error', () => {
-    backend = Math.max(backend, chosen + 1);
-  });
-  pipeline(client.setNoDelay(), member.setNoDelay(), client, () => member.destroy());
-});
-
 beforeAll(async () => {
   cloud = await TestCloud.start('mounted', 'cloud: { partPower: 4 }', ['--only', 'storage']);
   const first = new LoopbackMember(cloud);
@@ -58,7 +40,6 @@ beforeAll(async () => {
   const { token } = await first.call('member-invite');
   for (const member of members.slice(1))
     await member.join(token, '--name', basename(member.folder.root));
-  await once(balancer.listen(0, '127.0.0.1'), 'listening');
   fs.chmodSync(join(cloud.data, '..'), 0o711);
   work = join(cloud.data, '..', 'work');
   fs.mkdirSync(work);
@@ -68,12 +49,10 @@ beforeAll(async () => {
 afterAll(async () => {
   await postgres('pg_ctl', '-D', data(), '-m', 'immediate', 'stop');
   await pileus(['volume', 'unmount', disk(), '--force']);
-  balancer.close();
   await Promise.all(members.map((member) => member.kill()));
   await cloud.remove();
 });
 
-/** Asynchronous, because the volume's traffic passes through this process. */
 function postgres(program: string, ...args: string[]) {
   const { uid, gid } = postgresUser();
   const user = [`--reuid=${uid}`, `--regid=${gid}`, '--clear-groups'];
@@ -111,7 +90,7 @@ async function killHolder(): Promise<string> {
   const [first] = members as [LoopbackMember];
   const { holder = '' } = await until(() => first.call('volume-show', { volume: 'db' }), patiently);
   const member = members.find(({ folder }) => basename(folder.root) === holder) ?? first;
-  expect([holder !== '', member.portBase]).toEqual([true, members[backend % 3]?.portBase]);
+  expect(holder).not.toBe('');
   await member.kill();
   // Another member must take the volume over while this one is down.
   await awaitCommits();
@@ -123,9 +102,8 @@ async function killHolder(): Promise<string> {
 test(`pgbench sees no I/O error and loses no commit in ${kills} kills of the holder`, async () => {
   const [first] = members as [LoopbackMember];
   await first.call('volume-create', { name: 'db', size: 2 ** 30, durability: 'replicated' });
-  const address = new URL((await first.call('volume-export', { volume: 'db' })).uri);
-  address.port = String((balancer.address() as AddressInfo).port);
-  const mount = () => runOk(launcher, ['volume', 'mount', address.href, disk()], patiently);
+  const input = JSON.stringify(await first.call('volume-export', { volume: 'db' }));
+  const mount = () => runOk(launcher, ['volume', 'mount', '-', disk()], { ...patiently, input });
   await mount();
   fs.writeFileSync(join(work, 'transaction'), transaction);
   await runOk('chown', ['postgres', disk()]);
