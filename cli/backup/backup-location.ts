@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { s3Backups } from '#block-gateway/backup-stores/s3-backups';
 import { Failure, systemClock, systemRandom } from '#common';
-import type { S3Endpoint } from '#common/http/s3-client';
+import { endpointFrom } from './aws-environment.ts';
 import { BucketBackup } from './bucket-backup.ts';
 
 export interface BackupLocation {
@@ -11,14 +11,14 @@ export interface BackupLocation {
   read(): AsyncIterable<Buffer>;
 }
 
-export function openBackupLocation(
+export async function openBackupLocation(
   address: string,
   env: NodeJS.ProcessEnv = process.env,
-): BackupLocation {
+): Promise<BackupLocation> {
   const [, bucket, name] = /^s3:\/\/(\w[\w.:-]*)\/(.+)$/.exec(address) ?? [];
   if (bucket !== undefined && name !== undefined) {
     const store = s3Backups(
-      { target: endpointFrom(env), bucket },
+      { target: await endpointFrom(env), bucket },
       { clock: systemClock, random: systemRandom },
     );
     return new BucketBackup(store, name, (message) => process.stderr.write(`${message}\n`));
@@ -51,31 +51,4 @@ async function writeWhole(path: string, bytes: AsyncIterable<Buffer>): Promise<v
   fs.renameSync(draft, path);
   const parent = await fs.promises.open(dirname(path), 'r');
   await parent.sync().finally(() => parent.close());
-}
-
-export function endpointFrom(env: NodeJS.ProcessEnv): S3Endpoint {
-  const required = (variable: string): string => {
-    const value = env[variable];
-    if (value !== undefined && value !== '') return value;
-    throw new Failure(
-      'invalid',
-      'no-bucket-keys',
-      `${variable} is not set. For s3://, export AWS_ENDPOINT_URL, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY`,
-    );
-  };
-  const endpoint = required('AWS_ENDPOINT_URL');
-  if (!/^https?:$/.test(URL.parse(endpoint)?.protocol ?? ''))
-    throw new Failure(
-      'invalid',
-      'bad-backup-place',
-      'AWS_ENDPOINT_URL is not an HTTP URL. Use the form https://HOST[:PORT]',
-    );
-  return {
-    endpoint,
-    accessKey: required('AWS_ACCESS_KEY_ID'),
-    secretKey: required('AWS_SECRET_ACCESS_KEY'),
-    sessionToken: env.AWS_SESSION_TOKEN || undefined,
-    region: env.AWS_DEFAULT_REGION || env.AWS_REGION || undefined,
-    caFile: env.AWS_CA_BUNDLE || undefined,
-  };
 }

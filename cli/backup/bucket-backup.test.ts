@@ -8,7 +8,6 @@ import { afterAll, beforeEach, expect, test } from 'vitest';
 import { s3Backups } from '#block-gateway/backup-stores/s3-backups';
 import { seededRandom, systemClock } from '#common';
 import { withCode } from '#common/testing/failures';
-import { endpointFrom } from './backup-location.ts';
 import { BucketBackup } from './bucket-backup.ts';
 
 const mib = 2 ** 20;
@@ -60,12 +59,8 @@ beforeEach(() => {
 });
 
 function backup(): BucketBackup {
-  const target = endpointFrom({
-    AWS_ENDPOINT_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
-    AWS_ACCESS_KEY_ID: 'key',
-    AWS_SECRET_ACCESS_KEY: 'secret',
-    AWS_SESSION_TOKEN: 'session',
-  });
+  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const target = { endpoint, accessKey: 'key', secretKey: 'secret', sessionToken: 'session' };
   const clock = { ...systemClock, sleep: async (ms: number) => void pauses.push(ms) };
   const store = s3Backups({ target, bucket: 'b' }, { clock, random: seededRandom(1) });
   return new BucketBackup(store, 'night', (message) => warnings.push(message));

@@ -2,7 +2,6 @@
 
 import { createHmac } from 'node:crypto';
 import * as fs from 'node:fs';
-import { resolve } from 'node:path';
 import { isBucketMissing, probeTarget } from '#block-gateway/backup-stores/probe-target';
 import { Failure, isFailure, systemClock, systemRandom } from '#common';
 import { passGate } from '#common/outgoing-gate';
@@ -16,30 +15,22 @@ import type { Access } from '#replicator/backup/schemas';
 import { targetOpener } from '#server/interfaces/backup-target';
 import { isConfirmed } from '../confirm.ts';
 import { readNewPassphrase, readPassphrases } from '../password-input.ts';
-import { endpointFrom } from './backup-location.ts';
+import { endpointFrom } from './aws-environment.ts';
 import { refuseOwnEndpoint } from './own-endpoint.ts';
 import { refuseDeleted, traitNotes } from './protected-target.ts';
 
 const openStore = targetOpener({ clock: systemClock, random: systemRandom });
 
-function openPlace(address: string, asOfMs?: number) {
+async function openPlace(address: string, asOfMs?: number) {
   const [, bucket, prefix = ''] = /^s3:\/\/(\w[\w.:-]*)(?:\/(.*?)\/*)?$/.exec(address) ?? [];
   if (bucket === undefined) {
     const message = `The backups of a cloud cannot be at ${address}. Use the form s3://BUCKET/PREFIX`;
     throw new Failure('invalid', 'bad-backup-place', message);
   }
-  const { endpoint, accessKey, secretKey, sessionToken, region, caFile } = endpointFrom(
-    process.env,
-  );
   const target: BackupTarget = {
-    endpoint,
-    accessKey,
-    secretKey,
+    ...(await endpointFrom(process.env)),
     bucket,
     prefix,
-    ...(sessionToken && { sessionToken }),
-    ...(region && { region }),
-    ...(caFile && { caFile: resolve(caFile) }),
     ...(asOfMs !== undefined && { asOfMs }),
   };
   return { target, store: openStore(target) };
@@ -49,7 +40,7 @@ function openPlace(address: string, asOfMs?: number) {
 export async function isRepository(address: string): Promise<boolean> {
   if (!address.startsWith('s3://')) return false;
   try {
-    const { store } = openPlace(address);
+    const { store } = await openPlace(address);
     if (await hasRepository(store)) return true;
     await refuseDeleted(store, address);
     return false;
@@ -60,7 +51,7 @@ export async function isRepository(address: string): Promise<boolean> {
 }
 
 export async function unlockPlace(address: string, asOfMs?: number): Promise<Access> {
-  const place = openPlace(address, asOfMs);
+  const place = await openPlace(address, asOfMs);
   const { store } = place;
   const isWhole = (await hasRepository(store)) && (await store.list('backups/')).length > 0;
   if (!isWhole && asOfMs === undefined) await refuseDeleted(store, address);
@@ -79,7 +70,7 @@ export async function prepareTarget(
   { createBucket = false }: { readonly createBucket?: boolean },
 ): Promise<{ readonly access: Access; readonly notes: string[] }> {
   passGate(outgoingGateOf(folder), `write to ${address}`);
-  const place = openPlace(address);
+  const place = await openPlace(address);
   const cluster = findCluster(folder);
   if (cluster !== undefined) await refuseOwnEndpoint(place.target.endpoint, folder, cluster);
   // The cluster's secret is the same on all members, and after a restore.

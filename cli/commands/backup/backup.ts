@@ -41,7 +41,7 @@ function createCommand(): Command {
         { systemRandom },
         { findCluster },
         { exportSettings, packFolder, snapshotIn },
-        { openBackupLocation, endpointFrom },
+        { openBackupLocation },
         { encrypt },
       ] = await Promise.all([
         import('#common'),
@@ -52,7 +52,7 @@ function createCommand(): Command {
       ]);
       const cluster = findCluster(folder);
       if (cluster === undefined) throw noCloud(folder);
-      const to = openBackupLocation(address);
+      const to = await openBackupLocation(address);
       const isInStore = address.startsWith('s3://');
       const { outgoingGateOf } = await import('#membership/folder/restored-copy');
       // A file that exists may be the original's backup.
@@ -60,7 +60,8 @@ function createCommand(): Command {
         passGate(outgoingGateOf(folder), `write to ${address}`);
       if (isInStore) {
         const { refuseOwnEndpoint } = await import('../../backup/own-endpoint.ts');
-        await refuseOwnEndpoint(endpointFrom(process.env).endpoint, folder, cluster);
+        const { endpointFrom } = await import('../../backup/aws-environment.ts');
+        await refuseOwnEndpoint((await endpointFrom(process.env)).endpoint, folder, cluster);
       }
       const passphrase = await readNewPassphrase(process.stdin, process.stderr);
       const { hasDatabase, obstacle } = await withSharedScratch(folder, async (scratch) => {

@@ -95,7 +95,7 @@ async function fromArchive(folder: DataFolder, place: string, options: RestoreOp
     import('#common/crypto/encrypted-stream'),
     import('../../backup/restore-folder.ts'),
   ]);
-  const from = openBackupLocation(place);
+  const from = await openBackupLocation(place);
   const passphrases = await readPassphrases(process.stdin, process.stderr);
   return await restoreFolder(folder, decrypt(from.read(), ...passphrases), options);
 }

@@ -232,8 +232,7 @@ async function parsePlace(address: string): Promise<object> {
       'bad-backup-place',
       'Invalid backup location. Use a directory or s3://BUCKET/PREFIX',
     );
-  const { endpointFrom } = await import('../../backup/backup-location.ts');
-  const endpoint = endpointFrom(process.env);
-  const s3 = { ...endpoint, caFile: endpoint.caFile && resolve(endpoint.caFile) };
+  const { endpointFrom } = await import('../../backup/aws-environment.ts');
+  const s3 = await endpointFrom(process.env);
   return { s3: { s3, bucket, prefix } };
 }

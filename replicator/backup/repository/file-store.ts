@@ -44,6 +44,7 @@ export const BackupTarget = Type.Object({
   sessionToken: optionalText,
   region: optionalText,
   caFile: optionalText,
+  addressingStyle: Type.Optional(Type.Enum(['path', 'virtual'])),
   bucket: Type.String(),
   /** Without a slash at either end. It may be empty. */
   prefix: Type.String(),
