@@ -64,7 +64,9 @@ it('reports whether an object exists', async () => {
 });
 
 it('names the cause of a refused HEAD, which has no body', async () => {
-  await expect(s3Backups(place, withoutPauses).has('locked')).rejects.toThrow('secret key');
+  await expect(s3Backups(place, withoutPauses).has('locked')).rejects.toThrow(
+    withCode('backup-target-refused', 'secret key'),
+  );
 });
 
 it('reads a range', async () => {

@@ -8,6 +8,7 @@ import {
 import type { Agent, buildConnector, Dispatcher } from 'undici';
 import { readOperatorFile } from '../documents/operator-file.ts';
 import { Failure } from '../failure.ts';
+import { proxyVariable } from '../system/environment.ts';
 
 export interface Route {
   /** Certificates that are trusted in addition to the machine's. */
@@ -45,12 +46,9 @@ const trustWith = (caFile: string | undefined): ReturnType<typeof systemTrust> =
     ? systemTrust()
     : { secureContext: createSecureContext({ ca: [...machineCas(), readCaFile(caFile)] }) };
 
-const variable = (name: string): string =>
-  (process.env[name] || process.env[name.toUpperCase()] || '').trim();
-
 /** Empty without a proxy. As for curl, the scheme is optional. */
 function proxyIn(name: string): string {
-  const value = variable(name);
+  const value = proxyVariable(name);
   const url = value === '' || value.includes('://') ? value : `http://${value}`;
   if (url === '' || /^(https?|socks5):$/.test(URL.parse(url)?.protocol ?? '')) return url;
   // The value may hold a password.
@@ -58,7 +56,8 @@ function proxyIn(name: string): string {
   throw new Failure('invalid', 'bad-proxy', message);
 }
 
-export const hasProxy = (): boolean => (variable('https_proxy') || variable('http_proxy')) !== '';
+export const hasProxy = (): boolean =>
+  (proxyVariable('https_proxy') || proxyVariable('http_proxy')) !== '';
 
 /** A connection pool of the caller's own, for the scheme of `url`. Only HTTPS loads the CAs. */
 export async function openClient(url: string, options: ClientOptions = {}): Promise<Dispatcher> {
@@ -75,7 +74,7 @@ export async function openClient(url: string, options: ClientOptions = {}): Prom
     ...agent,
     httpProxy: proxy,
     httpsProxy: proxy,
-    noProxy: `localhost,127.0.0.1,::1,${variable('no_proxy')}`,
+    noProxy: `localhost,127.0.0.1,::1,${proxyVariable('no_proxy')}`,
     ...(proxy.startsWith('https:') && { proxyTls: systemTrust() }),
   });
 }

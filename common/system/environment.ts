@@ -29,6 +29,10 @@ export const isInImage = (): boolean => process.env.PILEUS_IMAGE === 'yes';
 /** False under our Debian package, whose dependencies are the administrator's choice. */
 export const allowsInstalls = (): boolean => process.env.PILEUS_INSTALLS !== 'no';
 
+/** `https_proxy` and the like, in lower or upper case. Empty if it is unset. */
+export const proxyVariable = (name: string): string =>
+  (process.env[name] || process.env[name.toUpperCase()] || '').trim();
+
 /** Applies the setting `cloud.installPackages`, also to processes and threads that start later. */
 export function applyInstallSetting(settings: { readonly installPackages: boolean }): void {
   if (!settings.installPackages) process.env.PILEUS_INSTALLS = 'no';

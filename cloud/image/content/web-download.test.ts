@@ -103,6 +103,8 @@ test('lets a proxy resolve only the hosts that the operator has allowed', async 
   onTestFinished(() => void vi.unstubAllEnvs());
   expect(await fetched('http://mirror.test/disk', 'mirror.test')).toBe('bytes from inside');
   expect(asked).toEqual(['http://mirror.test/disk']);
-  await expect(fetched(`http://localhost:${port}/`)).rejects.toThrow('its address is private');
+  await expect(fetched(`http://localhost:${port}/`)).rejects.toThrow(
+    withCode('invalid', 'its address is private'),
+  );
   expect(asked).toEqual([]);
 });
