@@ -1,4 +1,4 @@
-/** An S3 store from the variables and profiles of Amazon's tools, which take the same precedence. */
+/** An S3 store from the variables and profiles of Amazon's tools, in their order of precedence. */
 import { resolve } from 'node:path';
 import { parseKnownFiles } from '@smithy/core/config';
 import { Failure } from '#common';
