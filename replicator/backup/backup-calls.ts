@@ -3,6 +3,7 @@ import type { HandlersOf } from '#wire/operator/call-table';
 import type { BackupJob } from './backup-job.ts';
 import { readBackupStatus } from './backup-status.ts';
 import type { BackupActivity, backupCallTable } from './call-table.ts';
+import { changePassphrase } from './change-passphrase.ts';
 import { type CloudParts, openRepository } from './cloud-parts.ts';
 import { findScrub } from './marks.ts';
 import { notProtected, protect, releaseVolumes } from './protect.ts';
@@ -47,6 +48,9 @@ export function backupCalls(
       await releaseVolumes(parts);
       return {};
     },
+    'backup-passphrase': async ({ passphrase }) => ({
+      place: await changePassphrase(parts, job, passphrase),
+    }),
     'backup-run': async () => {
       await records.protection.update((present) => {
         if (present === undefined) throw notProtected();

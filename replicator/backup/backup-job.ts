@@ -103,7 +103,12 @@ export class BackupJob {
   private start(task: Task, protection: Protection, closing: AbortSignal): Running {
     const stopping = new AbortController();
     const signal = AbortSignal.any([closing, stopping.signal]);
-    const repository = openRepository(this.parts, protection.access, signal);
+    const repository = openRepository(
+      this.parts,
+      protection.access,
+      signal,
+      protection.plan.bytesPerSecond,
+    );
     const run = { ...protection, repository, signal, isRead: this.readers > 0 };
     const steps = runTask(this.parts, task, run);
     return { task, protection, steps, stopping, objects: 0, sentBytes: () => repository.sentBytes };

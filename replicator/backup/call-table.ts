@@ -28,11 +28,16 @@ export const backupCallTable = {
     everyMs: duration,
     keepMs: duration,
     scrubMs: duration,
+    /** Null for no fixed time. */
+    startMs: optional(Type.Union([integer(0, 86_399_999), Type.Null()])),
+    /** 0 for no limit. */
+    bytesPerSecond: optional(integer(0, Number.MAX_SAFE_INTEGER)),
     exclude: Type.Array(Exclusion, { maxItems: 1_000 }),
     includesAll: flag,
     acceptsLoss: flag,
   }).returns<BackupActivity>(),
   'backup-unprotect': takes({}).returns<object>(),
+  'backup-passphrase': takes({ passphrase: text(65_536) }).returns<{ readonly place: string }>(),
   'backup-run': takes({}).returns<BackupActivity>(),
   'backup-status': takes({}).returns<BackupActivity>(),
   'backup-list': takes({}).returns<

@@ -30,6 +30,8 @@ export function openRepository(
   { openStore, objects }: Pick<CloudParts, 'openStore' | 'objects'>,
   { target, key }: Access,
   signal?: AbortSignal,
+  bytesPerSecond?: number,
 ): Repository {
-  return new Repository(openStore(target, signal), key, objects.internals.context.random);
+  const store = openStore(target, signal, bytesPerSecond);
+  return new Repository(store, key, objects.internals.context.random);
 }

@@ -1,5 +1,6 @@
 /** Starts the protection of a cloud, or changes it. What the request omits stays as it is. */
 import { Failure } from '#common';
+import { formatExactDuration } from '#common/amounts';
 import type { ArgumentsOf } from '#wire/operator/call-table';
 import type { Protection } from './backup-records.ts';
 import type { backupCallTable } from './call-table.ts';
@@ -8,7 +9,7 @@ import { updateScrub } from './marks.ts';
 import { listBackups } from './repository/manifests.ts';
 import { claimRepository } from './repository/writer.ts';
 import { listCancelledBuckets, listRestoringBuckets } from './restoring/source-name.ts';
-import { type Access, defaultPlan, type Plan } from './schemas.ts';
+import { type Access, dayMs, defaultPlan, type Plan } from './schemas.ts';
 import { volumeItems } from './writing/cloud-items.ts';
 
 type Request = ArgumentsOf<typeof backupCallTable, 'backup-protect'>;
@@ -89,11 +90,18 @@ async function checkRestored(parts: CloudParts, { acceptsLoss }: Request): Promi
 
 function planOf(plan: Plan, request: Request): Plan {
   const { everyMs = plan.everyMs, keepMs = plan.keepMs, scrubMs = plan.scrubMs } = request;
+  const { startMs = plan.startMs ?? null, bytesPerSecond = plan.bytesPerSecond } = request;
+  if (startMs !== null && dayMs % everyMs !== 0 && everyMs % dayMs !== 0) {
+    const message = `Backups every ${formatExactDuration(everyMs)} cannot start at one time of day. Give --every as whole days or as a part of a day, such as 6h, or give --start any`;
+    throw new Failure('invalid', 'bad-backup-plan', message);
+  }
   const all = [...(request.includesAll ? [] : plan.excluded), ...request.exclude];
   return {
     everyMs,
     keepMs,
     ...(scrubMs && { scrubMs }),
+    ...(startMs !== null && { startMs }),
+    ...(bytesPerSecond && { bytesPerSecond }),
     excluded: [...new Map(all.map((one) => [one.id, one])).values()],
   };
 }

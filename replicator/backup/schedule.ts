@@ -1,7 +1,7 @@
 /** Decides what the backup job does next, and what each result changes. */
 import { backoffMs, type Clock, isRecent } from '#common';
 import { isInDoubt, type Protection, type Scrub, type Task, tasks } from './backup-records.ts';
-import { defaultScrubMs } from './schemas.ts';
+import { defaultScrubMs, type Plan } from './schemas.ts';
 
 const retries = { firstMs: 30_000, maxMs: 900_000 };
 /** After a backup that is incomplete or damaged. */
@@ -15,19 +15,29 @@ const runBytesMax = 32 * 2 ** 30;
 
 const passUsOf = ({ plan }: Protection) => (plan.scrubMs ?? defaultScrubMs) * 1000 * paceShare;
 
+/** With a time of day, the periods count from that time on 1 January 1970. */
+function isScheduled(clock: Clock, { everyMs, startMs }: Plan, lastUs: number): boolean {
+  if (!isRecent(clock, lastUs, everyMs * 1000)) return true;
+  if (startMs === undefined) return false;
+  const periodOf = (atUs: number) => Math.floor((atUs / 1000 - startMs) / everyMs);
+  return periodOf(clock.latestUs()) > periodOf(lastUs);
+}
+
 /** The most urgent comes first. */
 export function dueTasks(clock: Clock, protection: Protection, scrub: Scrub): Task[] {
   const { plan, requests, newest, proof, prunedUs, errors } = protection;
-  const everyUs = plan.everyMs * 1000;
   const isFlawed = newest?.failures.count || (proof?.id === newest?.id && proof?.damage.count);
-  const periodUs = isFlawed ? Math.min(everyUs, repeatUs) : everyUs;
   const isChecked = scrub.checked === newest?.id && proof?.id === newest.id;
   const isBehind = clock.earliestUs() - scrub.pacedUs >= dueShare * passUsOf(protection);
   const isDue: Record<Task, boolean> = {
     // It follows each run of the scrub, also while backups fail, since the target may be full.
     prune: prunedUs === undefined && scrub.checked !== '',
     verify: newest !== undefined && (!isChecked || isBehind || isInDoubt(protection, scrub)),
-    backup: !newest || newest.request < requests || !isRecent(clock, newest.startedUs, periodUs),
+    backup:
+      !newest ||
+      newest.request < requests ||
+      isScheduled(clock, plan, newest.startedUs) ||
+      (Boolean(isFlawed) && !isRecent(clock, newest.startedUs, repeatUs)),
   };
   for (const { task, atUs, attempts } of errors)
     if (isRecent(clock, atUs, backoffMs(attempts - 1, retries) * 1000)) isDue[task] = false;

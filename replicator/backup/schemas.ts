@@ -26,11 +26,14 @@ export const Plan = Type.Object({
   keepMs: Type.Number(),
   /** The time in which the scrub reads the whole target. */
   scrubMs: Type.Optional(Type.Number()),
+  /** When a backup starts, after midnight UTC. Without it, `everyMs` after the one before. */
+  startMs: Type.Optional(Type.Number()),
+  bytesPerSecond: Type.Optional(Type.Number()),
   excluded: Type.Array(Exclusion),
 });
 export type Plan = Static<typeof Plan>;
 
-const dayMs = 86_400_000;
+export const dayMs = 86_400_000;
 export const defaultScrubMs = 30 * dayMs;
 export const defaultPlan: Plan = { everyMs: dayMs, keepMs: 30 * dayMs, excluded: [] };
 

@@ -57,6 +57,7 @@ const described: Partial<Record<CallName, string>> = {
   'tenant-role-set': 'set role of user',
   'tenant-key-set': 'set key of user',
   'backup-protect': 'schedule backups',
+  'backup-passphrase': 'change passphrase of backups',
   'backup-unprotect': 'end scheduled backups',
   'backup-restore-bucket': 'restore bucket from backup',
   'backup-restore-volume': 'restore volume from backup',

@@ -15,7 +15,7 @@ const unannouncedFormatMax = 6;
  * `test/install/upgrade/new-arguments.test.ts` compares them with that release.
  */
 export const newArguments: { readonly [Name in CallName]?: CommandArguments<Name> } = {
-  'backup-protect': { scrubMs: '--scrub' },
+  'backup-protect': { bytesPerSecond: '--bandwidth', scrubMs: '--scrub', startMs: '--start' },
   'backup-restore-bucket': { keepsAccess: '--keep-access', key: '--key', prefix: '--prefix' },
   'bucket-set': {
     access: 'pileus apply',

@@ -2,7 +2,12 @@
 import { formatExactDuration, renderBytes } from '#common/amounts';
 import type { BackupStatus } from '#replicator/backup/backup-status';
 import type { BackupActivity } from '#replicator/backup/call-table';
-import { type BackupSummary, defaultScrubMs, type Proof } from '#replicator/backup/schemas';
+import {
+  type BackupSummary,
+  defaultScrubMs,
+  type Plan,
+  type Proof,
+} from '#replicator/backup/schemas';
 import { renderSpan } from '../disks/job-text.ts';
 import { printableLine } from '../printable.ts';
 import { renderFields } from '../table.ts';
@@ -12,6 +17,9 @@ export const timeText = (atUs: number): string =>
 
 const ageText = (atUs: number, nowMs: number) =>
   `${renderSpan(Math.max(0, nowMs - atUs / 1000))} ago`;
+
+const startText = ({ startMs }: Plan): string =>
+  startMs === undefined ? '' : ` from ${timeText(startMs * 1000).slice(11, 16)} UTC`;
 
 const counted = (count: number, noun: string) => `${count} ${noun}${count === 1 ? '' : 's'}`;
 
@@ -65,7 +73,8 @@ export function renderBackupStatus(status: BackupActivity, nowMs: number): strin
       : 'none. To protect the cloud: pileus backup protect s3://BUCKET/PREFIX',
     schedule:
       plan &&
-      `every ${formatExactDuration(plan.everyMs)}, kept for ${formatExactDuration(plan.keepMs)}, all read within ${formatExactDuration(plan.scrubMs ?? defaultScrubMs)}`,
+      `every ${formatExactDuration(plan.everyMs)}${startText(plan)}, kept for ${formatExactDuration(plan.keepMs)}, all read within ${formatExactDuration(plan.scrubMs ?? defaultScrubMs)}`,
+    bandwidth: plan?.bytesPerSecond ? `at most ${renderBytes(plan.bytesPerSecond)}/s` : undefined,
     newest: newest && `${summaryText(newest)}; ${renderBytes(newest.sentBytes)} sent`,
     verified: proof && `${ageText(proof.atUs, nowMs)}, up to backup ${proof.id}`,
     scrub: protection && scrubText(protection, nowMs),

@@ -1,13 +1,15 @@
-/** `pileus backup protect`, `run`, `status` and `unprotect`. */
+/** `pileus backup protect`, `run`, `status`, `passphrase` and `unprotect`. */
 import type { Command } from 'commander';
 import { badInput } from '#common/input/bad-input';
 import type { BackupActivity } from '#replicator/backup/call-table';
 import type { Exclusion } from '#replicator/backup/schemas';
 import { call } from '#server/operator/client';
 import { runnable } from '../../hints.ts';
+import { readNewPassphrase } from '../../password-input.ts';
 import { pollController } from '../../poll-controller.ts';
 import { step } from '../../progress.ts';
 import { waitFor } from '../../wait.ts';
+import { rateArgument } from '../buckets/import.ts';
 import {
   argumentOf,
   cloudCommand,
@@ -17,6 +19,7 @@ import {
   print,
   repeated,
 } from '../options.ts';
+import { printableLine } from '../printable.ts';
 import { renderBackupStatus, runningText } from './backup-text.ts';
 
 interface WaitOptions extends OutputOptions {
@@ -27,6 +30,8 @@ interface ProtectOptions extends WaitOptions {
   readonly every?: number;
   readonly keep?: number;
   readonly scrub?: number;
+  readonly start?: number | 'any';
+  readonly bandwidth?: number;
   readonly excludeBucket?: readonly string[];
   readonly excludeVolume?: readonly string[];
   readonly createBucket?: boolean;
@@ -45,6 +50,20 @@ const periodArgument = (minMs: number, least: string) =>
     if (ms < minMs) throw badInput(`expected at least ${least}`);
     return ms;
   });
+
+const startArgument = argumentOf((text): number | 'any' => {
+  if (text === 'any') return text;
+  const [, hours, minutes] = /^([01]?\d|2[0-3]):([0-5]\d)$/.exec(text.trim()) ?? [];
+  if (hours === undefined) throw badInput('expected a time of day in UTC, such as 02:30, or any');
+  return (Number(hours) * 60 + Number(minutes)) * 60_000;
+});
+
+/** Below it, one file would wait for minutes. A bare number is most likely meant as Mbit/s. */
+const bandwidthArgument = argumentOf((text) => {
+  const rate = rateArgument(text);
+  if (rate > 0 && rate < 65_536) throw badInput('expected at least 64KiB, in bytes per second');
+  return rate;
+});
 
 export const protectCommands = (): Command[] => [
   cloudCommand('protect', 'back up the whole cloud to another S3 store, now and on a schedule')
@@ -67,6 +86,16 @@ export const protectCommands = (): Command[] => [
       'time in which the scrub reads the whole target (at first: 30d)',
       periodArgument(86_400_000, '1d'),
     )
+    .option(
+      '--start <time>',
+      'time of day in UTC at which backups start, such as 02:30 (at first: any)',
+      startArgument,
+    )
+    .option(
+      '--bandwidth <size>',
+      'bytes per second of backups and the scrub, such as 5MiB; 0 for no limit (at first: 0)',
+      bandwidthArgument,
+    )
     .option('--exclude-bucket <name>', 'leave out [PROJECT/]BUCKET (repeatable)', repeated)
     .option('--exclude-volume <volume>', 'leave out this volume (repeatable)', repeated)
     .option('--exclude-nothing', 'drop the earlier exclusions')
@@ -85,6 +114,9 @@ export const protectCommands = (): Command[] => [
       const { problems } = await follow(await call(folderOf(options), 'backup-status'), options);
       if (problems.length > 0) process.exitCode = 1;
     }),
+  cloudCommand('passphrase', 'change the passphrase of all backups at the target').action(
+    changePassphrase,
+  ),
   cloudCommand('unprotect', 'end the schedule; the backups stay at the target').action(
     async (options: OutputOptions) => {
       const result = await call(folderOf(options), 'backup-unprotect');
@@ -108,6 +140,8 @@ async function protect(place: string | undefined, options: ProtectOptions): Prom
     everyMs: options.every,
     keepMs: options.keep,
     scrubMs: options.scrub,
+    startMs: options.start === 'any' ? null : options.start,
+    bytesPerSecond: options.bandwidth,
     acceptsLoss: options.acceptLoss,
     includesAll: options.excludeNothing,
   });
@@ -119,6 +153,19 @@ async function protect(place: string | undefined, options: ProtectOptions): Prom
       "Everything is encrypted here: the target sees only the sizes and times of files, and the IDs of volumes.\nKeep the place, the target's keys and the passphrase outside this cloud. A restore needs them, and nothing else.",
     );
   await report(status, options);
+}
+
+async function changePassphrase(options: OutputOptions): Promise<void> {
+  const folder = folderOf(options);
+  // A cloud that is stopped is named before anything is typed.
+  await call(folder, 'backup-status');
+  const passphrase = await readNewPassphrase(process.stdin, process.stderr);
+  const result = await call(folder, 'backup-passphrase', { passphrase });
+  print(
+    options.json
+      ? result
+      : `The new passphrase opens all backups at ${printableLine(result.place)}. Keep it outside this cloud.\nThe former one still opens copies and earlier versions of the files key and key.copy. If it has leaked, protect the cloud at an unused prefix.`,
+  );
 }
 
 async function findExclusions(options: ProtectOptions): Promise<Exclusion[]> {

@@ -53,7 +53,11 @@ export const BackupTarget = Type.Object({
 });
 export type BackupTarget = Static<typeof BackupTarget>;
 
-export type OpenStore = (target: BackupTarget, signal?: AbortSignal) => FileStore;
+export type OpenStore = (
+  target: BackupTarget,
+  signal?: AbortSignal,
+  bytesPerSecond?: number,
+) => FileStore;
 
 export const placeOf = ({ bucket, prefix }: BackupTarget): string =>
   `s3://${bucket}${prefix && '/'}${prefix}`;

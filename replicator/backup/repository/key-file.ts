@@ -63,11 +63,18 @@ export async function createRepository(
       `${placeOf(target)} holds other files, such as ${other.name}. Choose an unused prefix`,
     );
   const content = { id: randomHex(random, 8), cloudId, key: randomHex(random, 32) };
-  const plain = Buffer.from(JSON.stringify({ version: 1, ...content }));
-  const file = await buffer(encrypt(Readable.from([plain]), options));
-  const access = { target, ...content, keyFile: file.toString('base64') };
+  const access = { target, ...content, keyFile: await keyFileOf(content, options) };
   await ensureKeyFiles(store, access);
   return access;
+}
+
+/** In base64. */
+export async function keyFileOf(
+  { id, cloudId, key }: Pick<Access, 'id' | 'cloudId' | 'key'>,
+  options: { readonly passphrase: string; readonly random: Random },
+): Promise<string> {
+  const plain = Buffer.from(JSON.stringify({ version: 1, id, cloudId, key }));
+  return (await buffer(encrypt(Readable.from([plain]), options))).toString('base64');
 }
 
 /** Only for the cloud that writes to the repository. */

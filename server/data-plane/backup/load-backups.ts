@@ -12,6 +12,7 @@ import { backupCalls } from '#replicator/backup/backup-calls';
 import { BackupJob } from '#replicator/backup/backup-job';
 import type { BackupRecords } from '#replicator/backup/backup-records';
 import type { CloudParts } from '#replicator/backup/cloud-parts';
+import { limitBandwidth } from '#replicator/backup/limit-bandwidth';
 import { restoreBuckets, restoreVolumes } from '#replicator/backup/restoring/restore-cloud';
 import { RestoreOrder } from '#replicator/backup/schemas';
 import { WaitingTime } from '#replicator/backup/waiting-time';
@@ -45,7 +46,9 @@ export function loadBackups(
     projectIds,
     accountOf,
     volumes: cloudVolumes(plane, context),
-    openStore: waiting.measuring(targetOpener(context, outgoingGateOf(folder))),
+    openStore: waiting.measuring(
+      limitBandwidth(targetOpener(context, outgoingGateOf(folder)), context.clock),
+    ),
     pinBucket: holdContainer,
     imports: () => plane.imports.load(),
     owners: () => findOwners(plane),

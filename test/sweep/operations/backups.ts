@@ -109,6 +109,7 @@ export const cloudBackupTable: Readonly<Record<string, Entry<MemoryCloud>>> = {
     act: (cloud) => cloud.operator('backup-unprotect', {}),
     shows: readBackups,
   },
+  'backup-passphrase': { exempt: 'It rewrites the two key files, and touches no stored data.' },
   'backup-restore-volume': { exempt: 'It finds a record, and restores as `volume-restore` does.' },
   'backup-verify': { exempt: 'The job of `backup-protect` runs the same check.' },
   'backup-list': readsOnly,

@@ -1,0 +1,36 @@
+/** Keeps the backup and the scrub within the plan's bandwidth, together and in each direction. */
+import type { Clock } from '#common';
+import { BandwidthLimiter } from '#common/shares/bandwidth-limiter';
+import type { OpenStore } from './repository/file-store.ts';
+
+/** Whole files wait, because a store ends an upload that trickles. */
+export function limitBandwidth(open: OpenStore, clock: Clock): OpenStore {
+  let line: { rate: number; up: BandwidthLimiter; down: BandwidthLimiter } | undefined;
+  return (target, signal, rate) => {
+    const store = open(target, signal);
+    if (!rate || signal === undefined) return store;
+    if (line?.rate !== rate) {
+      const [up, down] = [new BandwidthLimiter(clock, rate), new BandwidthLimiter(clock, rate)];
+      line = { rate, up, down };
+    }
+    const { up, down } = line;
+    return {
+      ...store,
+      put: async (name, chunks) => {
+        await up.wait(
+          chunks.reduce((sum, { length }) => sum + length, 0),
+          signal,
+        );
+        await store.put(name, chunks);
+      },
+      get: async (name, range) => {
+        // The length of a whole file is known only afterwards.
+        const expected = range?.length ?? 0;
+        await down.wait(expected, signal);
+        const bytes = await store.get(name, range);
+        if (bytes.length > expected) await down.wait(bytes.length - expected, signal);
+        return bytes;
+      },
+    };
+  };
+}
