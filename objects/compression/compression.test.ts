@@ -1,4 +1,5 @@
 /** Compressed objects through the object service, over the real cluster client. */
+// @slow
 import { hash } from 'node:crypto';
 import { expect, onTestFinished, test } from 'vitest';
 import {
@@ -14,7 +15,7 @@ import { seedsOf } from '#common/testing/cases';
 import { noise } from '#common/testing/noise';
 import { settingsWith } from '#common/testing/settings';
 import { clusterSettings, codeOfId, createCluster } from '#quorum';
-import { buildRing, parseRingSpec } from '#ring';
+import { buildClusterRing, type ClassSurvey, growRing, parseRingSpec } from '#ring';
 import { createMemoryDevice } from '#storage-node';
 import { readFolderUsage } from '../containers/folder-usage.ts';
 import { createObjectService } from '../create-service.ts';
@@ -25,19 +26,34 @@ import { objectSettings } from '../settings.ts';
 import { countSaving } from './count-saving.ts';
 import { frameBytes } from './frames.ts';
 
-const classes = ['STANDARD', 'STANDARD_IA', 'GLACIER_IR'];
+const classes = ['STANDARD', 'ONEZONE_IA', 'STANDARD_IA', 'GLACIER_IR'];
 const text = Buffer.alloc(300_000, 'level=info message="request completed"\n');
 
-async function start({ compression = true, allRead = true, system = {} } = {}) {
-  const ids = [0, 1, 2, 3, 4, 5];
+const ids = [...Array(9).keys()];
+
+/** Three SSDs and six hard disks. `ONEZONE_IA` has replicas on the latter. */
+function ringOfClasses() {
   const devices = ids.map((id) => {
-    return { id, region: 1, zone: id, ip: '10.0.0.1', port: 6200 + id, device: 'd', weight: 1 };
+    return { id, region: 1, zone: id, ip: `10.0.0.${id + 1}`, port: 6200, device: 'd', weight: 1 };
   });
+  const spec = parseRingSpec({ part_power: 4, replicas: 3, overload: 0, devices });
+  const survey: ClassSurvey = {
+    detected: new Map(ids.map((id) => [id, id < 3 ? 'ssd' : 'hdd'])),
+    sizes: new Map(ids.map((id) => [id, 100])),
+    neededBytes: { ssd: 0, hdd: 0 },
+  };
+  const growth = { widths: [3, 6], classes: survey };
+  return growRing({ spec, old: buildClusterRing(spec), growth }, buildClusterRing);
+}
+
+const ring = ringOfClasses();
+
+async function start({ compression = true, allRead = true, system = {} } = {}) {
   const shared = { clock: systemClock, random: seededRandom(4), log: silentLogger };
   const cluster = createCluster({
     ...shared,
     metrics: createMetrics(),
-    ring: buildRing(parseRingSpec({ part_power: 4, replicas: 3, overload: 0, devices })).ring,
+    ring,
     devices: new Map(ids.map((id) => [id, createMemoryDevice()])),
     salt: seededRandom(3).bytes(16),
     coordinator: 1,
@@ -164,7 +180,7 @@ test.each(seedsOf({ usual: 2, all: 100 }))(
     const { container } = store;
     await store.objects.put({ container, name: 'first', body: text });
     const written: (readonly [string, Buffer])[] = [['first', text]];
-    const compressedIn = new Set<number | undefined>();
+    const compressedIn = new Set<number | string | undefined>();
     for (let step = 0; step < 30; step++) {
       const [name, source = ['first', text]] = [`${step}`, written[random.below(written.length)]];
       const bytes = await writeSomehow(store, random, { name, source });
@@ -177,10 +193,12 @@ test.each(seedsOf({ usual: 2, all: 100 }))(
           expect.fail(`object ${name} differs between ${from} and ${to}`);
       for (const blob of await store.blobsOf(name)) {
         expect((await store.cluster.blobs.stat(blob.id))?.length).toBe(storedLengthOf(blob));
-        if (isCompressed(blob)) compressedIn.add(codeOfId(blob.id)?.k);
+        const place = codeOfId(blob.id)?.k ?? store.cluster.blobs.classes?.classOf(blob.id);
+        if (isCompressed(blob)) compressedIn.add(place);
       }
     }
-    expect(compressedIn.size).toBeGreaterThan(1);
+    expect(compressedIn).not.toContain(undefined);
+    expect(compressedIn.size).toBeGreaterThan(2);
     const { bytes } = await store.containers.holdings(container);
     expect(bytes).toBe(written.reduce((sum, [, body]) => sum + body.length, 0));
   },
