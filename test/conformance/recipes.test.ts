@@ -125,7 +125,7 @@ test('every page is run', () => {
   const all = ['tutorial', 'recipes'].flatMap((part) =>
     fs.readdirSync(join(root, 'docs', part)).map((name) => `${part}/${name.replace('.md', '')}`),
   );
-  // test/external/lost-cluster.test.ts runs the first. The second needs Kubernetes.
+  // test/external/lost-cluster.test.ts runs the first, and helm/csi.test.ts the second.
   const elsewhere = ['recipes/lost-site', 'recipes/kubernetes-volume', ...Object.keys(serverPages)];
   expect([...Object.keys(pages), ...elsewhere].sort()).toEqual(all.sort());
 });

@@ -51,7 +51,7 @@ END
 }
 
 write_configuration() {
-  openssl req -x509 -newkey rsa:2048 -noenc -subj /CN=node -addext "subjectAltName=IP:$address" -keyout node.key -out node.crt 2>/dev/null
+  openssl req -x509 -newkey rsa:2048 -noenc -subj /CN=node -addext "subjectAltName=IP:$address,IP:10.96.0.1" -keyout node.key -out node.crt 2>/dev/null
   token=$(cat /proc/sys/kernel/random/uuid)
   echo "$token,admin,admin,system:masters" >tokens.csv
   kubectl config set-cluster node --server "https://$address:6443" --certificate-authority "$folder/node.crt"
@@ -113,7 +113,7 @@ publish_names() {
 }
 
 provide_volumes() {
-  api api/v1/persistentvolumeclaims | jq -c '.items[].metadata | {namespace, name, uid}' | while read -r claim; do
+  api api/v1/persistentvolumeclaims | jq -c '.items[] | select(.spec.storageClassName == null) | .metadata | {namespace, name, uid}' | while read -r claim; do
     path=$folder/volumes/$(jq -r .uid <<<"$claim")
     mkdir "$path" 2>/dev/null || continue
     jq --arg path "$path" '{apiVersion: "v1", kind: "PersistentVolume", metadata: {name: "local-\(.uid)"}, spec: {claimRef: ., local: {path: $path},
@@ -143,7 +143,7 @@ case $action in
     serve kube-apiserver --etcd-servers http://127.0.0.1:2379 --advertise-address $address --service-cluster-ip-range 10.96.0.0/24 \
       --tls-cert-file node.crt --tls-private-key-file node.key --token-auth-file tokens.csv --authorization-mode RBAC \
       --service-account-issuer https://node --service-account-key-file node.key --service-account-signing-key-file node.key \
-      --kubelet-preferred-address-types InternalIP --watch-cache=false
+      --kubelet-preferred-address-types InternalIP --allow-privileged --watch-cache=false
     patiently ctr version
     import_images "$1"
     patiently api readyz

@@ -1,31 +1,19 @@
 /** The Helm chart on a real Kubernetes. The tests run in order. It needs `micromamba`. */
-// @covers tools/helm tools/container
+// @covers tools/helm/pileus tools/container
 // @needs root mmdebstrap umoci runc containerd containernetworking-plugins dnsmasq-base nftables jq gcc libc6-dev curl procps
 
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { until } from '#common/testing/until';
-import { root, run, runOk, scratchFolder } from '../../support/cloud.ts';
-import { installPrograms } from '../../support/programs.ts';
+import { kubernetesNode, timeoutMs } from './kubernetes-node.ts';
 import { chart } from './release.ts';
 
-const timeoutMs = 900_000;
 vi.setConfig({ testTimeout: timeoutMs });
-const script = join(import.meta.dirname, 'kubernetes-node.sh');
-// The node mounts its own /run, /var/lib and /var/log.
-const folder = scratchFolder('kubernetes', '/var/tmp');
+const node = kubernetesNode();
+const { folder, onNode, must } = node;
 const service = 'shop-pileus.default.svc.cluster.local';
-const env = { PATH: process.env.PATH ?? '' };
-let node: ChildProcess | undefined;
 let password = '';
 
-const onNode = (...command: string[]) =>
-  run(script, ['run', folder, ...command], { env, timeoutMs });
-const must = (...command: string[]) =>
-  runOk(script, ['run', folder, ...command], { env, timeoutMs });
 const waiting = ['--wait', '--timeout', '10m'];
 const values = [
   '--set',
@@ -50,24 +38,8 @@ async function expectServing(): Promise<void> {
   expect(await s3('/uploads/first')).toBe('first');
 }
 
-beforeAll(async () => {
-  const conda = ['server', 'node', 'client', 'helm'].map((name) => `kubernetes-${name}`);
-  env.PATH = `${await installPrograms({ conda: [...conda, 'etcd'] })}/bin:${env.PATH}`;
-  const layout = process.env.PILEUS_TEST_IMAGE ?? join(folder, 'image');
-  if (!fs.existsSync(layout))
-    await runOk(join(root, 'tools/container/build.sh'), ['--objects', layout], { timeoutMs });
-  const log = fs.openSync(join(folder, 'node.log'), 'w');
-  const child = spawn(script, ['start', folder, layout], { env, stdio: ['ignore', log, log] });
-  node = child;
-  await until(() => fs.existsSync(join(folder, 'ready')) || child.exitCode !== null, { timeoutMs });
-  expect(child.exitCode, fs.readFileSync(join(folder, 'node.log'), 'utf8')).toBe(null);
-}, 2 * timeoutMs);
-
-afterAll(async () => {
-  if (node?.kill('SIGKILL')) await once(node, 'exit');
-  if (node !== undefined) await runOk(script, ['clean', folder]);
-  fs.rmSync(folder, { recursive: true, force: true });
-}, timeoutMs);
+beforeAll(() => node.start(), 2 * timeoutMs);
+afterAll(() => node.remove(), timeoutMs);
 
 test('one member serves, and its catalog names the Service', async () => {
   await must('kubectl', 'create', 'secret', 'generic', 'files');

@@ -1,0 +1,163 @@
+/**
+ * The CSI driver's chart on a real Kubernetes, from its recipe on. The tests run in order. It needs
+ * `micromamba` and Go, and builds Kubernetes' sidecars from their Go modules.
+ */
+// @covers csi tools/helm/pileus-csi docs/recipes/kubernetes-volume.md
+// @needs root mmdebstrap umoci runc containerd containernetworking-plugins dnsmasq-base nftables jq gcc libc6-dev curl procps
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
+import { until } from '#common/testing/until';
+import { version } from '#membership/version';
+import { scriptOf } from '../../conformance/guides/guide-script.ts';
+import { root } from '../../support/cloud.ts';
+import { asBlock, callDriver } from '../../support/csi-driver.ts';
+import { kubernetesNode, timeoutMs } from './kubernetes-node.ts';
+import { buildSidecar, importSidecars } from './sidecars.ts';
+
+vi.setConfig({ testTimeout: timeoutMs });
+const node = kubernetesNode();
+const work = join(node.folder, 'work');
+const patiently = { timeoutMs: 600_000 };
+
+const sh = (script: string) =>
+  node.must('bash', '-eo', 'pipefail', '-c', `cd ${work}; export PILEUS_DATA=$PWD/data\n${script}`);
+const inPod = (pod: string, script: string) =>
+  node.must('kubectl', 'exec', pod, '--', 'sh', '-ec', script);
+
+function apply(manifest: object): Promise<string> {
+  fs.writeFileSync(join(work, 'manifest.json'), JSON.stringify({ apiVersion: 'v1', ...manifest }));
+  return sh('kubectl apply -f manifest.json');
+}
+
+const claim = (name: string, spec: object) =>
+  apply({
+    kind: 'PersistentVolumeClaim',
+    metadata: { name },
+    spec: {
+      storageClassName: 'fast',
+      accessModes: ['ReadWriteOnce'],
+      resources: { requests: { storage: '1Gi' } },
+      ...spec,
+    },
+  });
+
+const socket = join(node.folder, 'lib/kubelet/plugins/csi.pileus/csi.sock');
+const field = (resource: string, path: string) =>
+  sh(`kubectl get ${resource} -o jsonpath='${path}'`);
+const published: string[] = [];
+
+/** What the attacher does for a claim of a new pod. */
+async function attach(name: string): Promise<void> {
+  const nonEmpty = (text: string) => text !== '';
+  const volume = await until(() => field(`pvc/${name}`, '{.spec.volumeName}'), nonEmpty, patiently);
+  const ofVolume = `{.items[?(@.spec.source.persistentVolumeName=="${volume}")].metadata.name}`;
+  const attachment = await until(() => field('volumeattachments', ofVolume), nonEmpty, patiently);
+  const volumeId = await field(`pv/${volume}`, '{.spec.csi.volumeHandle}');
+  const nodeId = await until(() => field('csinode/node', '{.spec.drivers[0].nodeID}'), patiently);
+  await callDriver(socket, 'ControllerPublishVolume', {
+    volumeId,
+    nodeId,
+    volumeCapability: asBlock,
+  });
+  published.push(volumeId);
+  await sh(`kubectl patch volumeattachment ${attachment} --subresource status --type merge \\
+    --patch '{"status": {"attached": true}}'`);
+}
+
+/** It has each claim at the path of its name. That of `raw` is a device. */
+async function startPod(name: string, claims: readonly string[]): Promise<void> {
+  const container = {
+    name,
+    image: `localhost/pileus:${version}`,
+    command: ['tini', 'sleep', 'inf'],
+    securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } },
+    volumeMounts: claims.flatMap((one) =>
+      one === 'raw' ? [] : { name: one, mountPath: `/mnt/${one}` },
+    ),
+    volumeDevices: claims.includes('raw') ? [{ name: 'raw', devicePath: '/dev/raw' }] : [],
+  };
+  const user = { runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000, supplementalGroups: [0, 6] };
+  await apply({
+    kind: 'Pod',
+    metadata: { name },
+    spec: {
+      securityContext: { ...user, seccompProfile: { type: 'RuntimeDefault' } },
+      containers: [container],
+      volumes: claims.map((one) => ({ name: one, persistentVolumeClaim: { claimName: one } })),
+    },
+  });
+  for (const one of claims) await attach(one);
+  await sh(`kubectl wait --for condition=Ready --timeout 10m pod/${name}`);
+}
+
+beforeAll(async () => {
+  await node.start();
+  await importSidecars(node);
+  fs.mkdirSync(work);
+  const snapshots = await buildSidecar('snapshotter');
+  await sh(`kubectl apply -k ${snapshots}/crd; kubectl wait --for condition=Established crd --all
+    ${snapshots}/snapshot-controller --kubeconfig $KUBECONFIG >../log/snapshots.log 2>&1 </dev/null &`);
+  for (const name of ['pileus', 'tools']) fs.symlinkSync(join(root, name), join(work, name));
+  await sh('PILEUS_CLOUD_PART_POWER=4 ./pileus up --only storage --host 10.244.0.1');
+}, 4 * timeoutMs);
+afterEach(async ({ task }) => {
+  if (task.result?.state !== 'fail') return;
+  const logs = 'kubectl logs -n kube-system -l app.kubernetes.io/name=pileus-csi --all-containers';
+  console.error(await sh(`kubectl events -A | tail -n 30; ${logs} || true`));
+});
+afterAll(() => node.remove(), timeoutMs);
+
+test("the recipe's three commands give a bound claim, which a pod writes to", async () => {
+  await sh(`IMAGE=localhost/pileus\n${scriptOf('recipes/kubernetes-volume.md')}`);
+  await sh("kubectl wait --for jsonpath='{.status.phase}'=Bound --timeout 10m pvc/data");
+  await startPod('first', ['data']);
+  const written = 'echo one >/mnt/data/file; sync /mnt/data/file; grep /mnt/data /proc/mounts';
+  expect(await inPod('first', written)).toMatch(/^\/dev\/loop\d+ \S+ ext4 rw/);
+});
+
+test("an upgrade replaces the driver's pods, and interrupts no volume", async () => {
+  const pods = () => sh('kubectl get pods -n kube-system -o name');
+  const before = (await pods()).trim().split('\n');
+  const parameters = { 'csi.storage.k8s.io/fstype': 'xfs', encrypted: true, snapshots: 'daily=2' };
+  const values = { storageClasses: { fast: { parameters } }, image: { tag: 'latest' } };
+  await sh(`helm upgrade pileus-csi tools/helm/pileus-csi -n kube-system --reuse-values \\
+    --values <(echo '${JSON.stringify(values)}') --wait --timeout 10m
+    kubectl rollout status -n kube-system daemonset/pileus-csi-node`);
+  await until(pods, (now) => before.every((pod) => !now.includes(pod)), patiently);
+  // The daemons also reconnect without the files of their container.
+  await sh('./pileus down; ./pileus up');
+  await inPod('first', 'echo two >>/mnt/data/file; sync /mnt/data/file');
+});
+
+test('a pod starts with a clone, a restored snapshot, a raw device and XFS', async () => {
+  const snapshot = { apiGroup: 'snapshot.storage.k8s.io', kind: 'VolumeSnapshot', name: 'before' };
+  await apply({
+    apiVersion: `${snapshot.apiGroup}/v1`,
+    kind: snapshot.kind,
+    metadata: { name: snapshot.name },
+    spec: { volumeSnapshotClassName: 'pileus', source: { persistentVolumeClaimName: 'data' } },
+  });
+  await sh("kubectl wait --for jsonpath='{.status.readyToUse}'=true --timeout 10m vs/before");
+  await inPod('first', 'echo three >>/mnt/data/file; sync /mnt/data/file');
+  const copy = { storageClassName: 'pileus', resources: { requests: { storage: '10Gi' } } };
+  await claim('clone', { dataSource: { kind: 'PersistentVolumeClaim', name: 'data' }, ...copy });
+  await claim('restored', { dataSource: snapshot, ...copy });
+  await claim('raw', { volumeMode: 'Block' });
+  await claim('xfs', {});
+  await startPod('second', ['clone', 'restored', 'raw', 'xfs']);
+  expect(await inPod('second', 'cat /mnt/clone/file')).toBe('one\ntwo\nthree\n');
+  expect(await inPod('second', 'cat /mnt/restored/file')).toBe('one\ntwo\n');
+});
+
+test('deleting the pods and claims leaves no volume, device or daemon', async () => {
+  await sh('kubectl delete pod first second');
+  const isEmpty = (text: string) => text === '';
+  await until(() => field('volumeattachments', '{.items[*].kind}'), isEmpty, patiently);
+  for (const volumeId of published)
+    await callDriver(socket, 'ControllerUnpublishVolume', { volumeId });
+  await sh('kubectl delete vs,pvc --all');
+  await until(() => field('pv', '{.items[*].kind}'), isEmpty, patiently);
+  expect(await sh('./pileus volume list --project k8s --json')).not.toContain('pvc-');
+  expect(await sh('ls /run/pileus-csi; pgrep -a nbdfuse || true')).toBe('');
+});

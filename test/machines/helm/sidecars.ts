@@ -1,0 +1,44 @@
+/**
+ * Kubernetes' CSI sidecars, built from their Go modules and imported under the chart's names. The
+ * attacher's releases are not Go modules, so its container idles, and the test makes its calls.
+ */
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { parse } from 'yaml';
+import { installOnce } from '#common/testing/program-cache';
+import { runOk } from '../../support/cloud.ts';
+import type { kubernetesNode } from './kubernetes-node.ts';
+import { csiChart } from './release.ts';
+
+const { sidecars } = parse(fs.readFileSync(join(csiChart, 'values.yaml'), 'utf8'));
+const paths = { provisioner: 'provisioner/v5', resizer: 'resizer', snapshotter: 'snapshotter/v8' };
+
+/** `go install` refuses a module with `replace` directives. The snapshotter's names a folder. */
+const build = `export CGO_ENABLED=0 GOGC=400 GOFLAGS=-mod=mod && cd "$1" && rm -rf source &&
+  folder() { go mod download -json "$1" | jq -r .Dir; } &&
+  cp -r "$(folder "$0")" source && chmod -R u+w source && cd source &&
+  case $0 in *snapshotter*) cp -r "$(folder "\${0%/v8@*}/client/v8@v8.2.0")" client &&
+    chmod -R u+w client && cp -r client/config/crd .. ;; esac &&
+  go build -gcflags="all=-N -l -dwarf=false" -ldflags=-s -o .. \\
+    $(ls -d ./cmd/csi-* ./cmd/snapshot-controller 2>/dev/null) && rm -rf "$1/source"`;
+
+/** Returns the folder of its programs. */
+export function buildSidecar(name: keyof typeof paths): Promise<string> {
+  const tag = sidecars[name].split(':')[1];
+  return installOnce(`github.com/kubernetes-csi/external-${paths[name]}@${tag}`, build);
+}
+
+export async function importSidecars(node: ReturnType<typeof kubernetesNode>): Promise<void> {
+  const images = 'ctr --namespace k8s.io images';
+  await node.must('sh', '-c', `${images} tag localhost/sandbox:1 ${sidecars.attacher}`);
+  for (const name of ['provisioner', 'resizer', 'snapshotter'] as const) {
+    const program = join(await buildSidecar(name), `csi-${name}`);
+    const [repository, tag] = sidecars[name].split(':');
+    const script = `umoci init --layout ${name}; umoci new --image ${name}:${tag}
+      umoci insert --image ${name}:${tag} ${program} /sidecar
+      umoci config --image ${name}:${tag} --config.entrypoint /sidecar`;
+    await runOk('sh', ['-ec', script], { cwd: node.folder });
+    const archive = `tar -cC ${join(node.folder, name)} .`;
+    await node.must('sh', '-c', `${archive} | ${images} import --base-name ${repository} -`);
+  }
+}
