@@ -44,7 +44,7 @@ export class BlobPlaces implements BlobClasses {
   /** Where the blob may be, the likelier place first. */
   of(id: string): Places {
     const key = blobKeyOf(this.core.hasher, id);
-    if (this.core.placement.classes === undefined) return [key];
+    if (!this.hasBulk) return [key];
     const hash = this.found.get(id);
     return hash === undefined ? placesOf(key) : placesOf(key, hash !== key.hash);
   }
@@ -53,9 +53,13 @@ export class BlobPlaces implements BlobClasses {
     this.found.set(id, hash);
   }
 
-  /** The keys under which a write is tried, in that order. Waits only if classes are used. */
+  /**
+   * The keys under which a write is tried, in that order. The SSDs need their protection already
+   * while the rows move there, when the bulk partitions are still on a few devices.
+   */
   forWrite(options: BlobOptions, bytes = options.lengthHint ?? 0): Places | Promise<Places> {
-    if (this.isInUse) return this.byRoom(options, bytes);
+    if (this.hasBulk)
+      return this.byRoom(this.isInUse ? options : { ...options, disks: 'ssd' }, bytes);
     return [blobKeyOf(this.core.hasher, options.id ?? newBlobId(this.core))];
   }
 
@@ -66,32 +70,33 @@ export class BlobPlaces implements BlobClasses {
 
   /** Judges by one partition after another, so that no request waits for a device's status. */
   admitsToRow(bytes: number): boolean {
-    if (!this.isInUse) return true;
+    if (!this.hasBulk) return true;
     this.sampledHash = (this.sampledHash + sampleStep) >>> 0;
     const hash = this.sampledHash;
     void this.learnSpace(hash);
-    const isCrowded =
-      !this.hasRoom(hash, 'ssd', bytes) && this.hasRoom(bulkHashOf(hash), 'hdd', bytes);
-    if (!isCrowded) this.noteWrite(hash, bytes);
-    return !isCrowded;
+    const hasRoom = this.hasRoom(hash, 'ssd', bytes);
+    if (hasRoom) this.noteWrite(hash, bytes);
+    return hasRoom;
   }
 
   get isInUse(): boolean {
     return (this.core.placement.classes?.length ?? 0) > 0;
   }
 
+  private get hasBulk(): boolean {
+    return this.core.placement.classes !== undefined;
+  }
+
+  /** The last tenth of the SSDs takes a blob only if the hard disks refuse it. */
   private async byRoom({ id, disks = 'ssd' }: BlobOptions, bytes: number): Promise<Places> {
-    const other = disks === 'ssd' ? 'hdd' : 'ssd';
-    const [wanted, spare] = [this.keyOn(disks, id), this.keyOn(other, id)];
-    await this.learnSpace(wanted.hash);
-    let overflows = !this.hasRoom(wanted.hash, disks, bytes);
-    if (overflows) {
-      await this.learnSpace(spare.hash);
-      // If both classes are that full, the last tenth of the SSDs is used too.
-      overflows = this.hasRoom(spare.hash, other, bytes) || this.hasFullOwner(wanted.hash);
-    }
-    this.noteWrite((overflows ? spare : wanted).hash, bytes);
-    return overflows ? [spare, wanted] : [wanted, spare];
+    const [ssd, hdd] = [this.keyOn('ssd', id), this.keyOn('hdd', id)];
+    const fits = async ({ hash }: BlobKey, name: DiskClass) => {
+      await this.learnSpace(hash);
+      return this.hasRoom(hash, name, bytes);
+    };
+    const isOnSsds = (disks === 'ssd' || !(await fits(hdd, 'hdd'))) && (await fits(ssd, 'ssd'));
+    this.noteWrite((isOnSsds ? ssd : hdd).hash, bytes);
+    return isOnSsds ? [ssd, hdd] : [hdd, ssd];
   }
 
   private keyOn(disks: DiskClass, preset: string | undefined): BlobKey {
@@ -117,9 +122,5 @@ export class BlobPlaces implements BlobClasses {
     const share = disks === 'ssd' ? rowShare : 0;
     const owners = this.core.ownersOf(hash);
     return owners.every((owner) => !owner.isFull && owner.leavesFree(share, bytes));
-  }
-
-  private hasFullOwner(hash: number): boolean {
-    return this.core.ownersOf(hash).some(({ isFull }) => isFull);
   }
 }

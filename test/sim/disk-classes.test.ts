@@ -7,6 +7,7 @@ import { until } from '#common/testing/until';
 import { createObjectService, objectSettings } from '#objects';
 import { compressSync, smallSettings } from '../../block-gateway/testing/engine-fixture.ts';
 import { createVolumes } from '../../block-gateway/volumes/volumes.ts';
+import { hasHint } from '../../quorum/blobs/blob-places.ts';
 import { onHardDisk } from '../../quorum/testing/hard-disk.ts';
 import { ChangingCluster } from './changing-cluster.ts';
 
@@ -83,11 +84,12 @@ async function start() {
         expect((await buffer(found.read(0, body.length))).equals(body), name).toBe(true);
       }
     },
-    writeVolume: async (disks: 'ssd' | 'hdd') => {
+    writeVolume: async (disks: 'ssd' | 'hdd', onOpen = () => {}) => {
       const [gateway, content] = [await openGateway(), world.random.bytes(256 * kib)];
       const request = { name: `v${volumes.size}`, project: 'p', sizeBytes: content.length };
       const { id } = await gateway.create({ ...request, disks, durability: 'replicated' });
       const { volume, release } = await gateway.open(id);
+      onOpen();
       await volume.write(0, content, 0, content.length);
       await volume.flush();
       release();
@@ -168,6 +170,46 @@ test.each([
   await cloud.expectObjects();
   await cloud.expectVolumes();
   expect(await bytesOn(full)).toBeLessThan(full.length * 6.1 * mib);
+});
+
+/** Makes the devices report that this share of their 1,000 MiB is used. */
+function reportFilled({ world }: ChangingCluster, ids: readonly number[], share: number): void {
+  for (const memory of ids.map((id) => world.memory(id))) {
+    const status = memory.status.bind(memory);
+    const [usedBytes, freeBytes] = [share, 1 - share].map((one) => Math.round(one * 1000) * mib);
+    memory.status = async () => Object.assign(await status(), { usedBytes, freeBytes });
+  }
+}
+
+test('a full hard disk sends no blob to the space of the rows', async () => {
+  const { scene, ...cloud } = await start();
+  await cloud.useClasses();
+  reportFilled(scene, ssds, 0.91);
+  scene.world.memory(1).setState('full');
+  const { blobs } = scene.cluster;
+  await until(
+    async () => blobs.classes?.admitsToRow(0),
+    (is) => is === false,
+  );
+  await until(async () => {
+    for (let at = 0; at < 20; at++)
+      for (const disks of ['ssd', 'hdd'] as const) {
+        const { id } = await blobs.put([scene.data], { disks });
+        expect([blobs.classes?.classOf(id), blobs.classes?.admitsToRow(1)]).toEqual(['hdd', false]);
+      }
+  });
+});
+
+test('SSDs overflow already while the rows move there', async () => {
+  const { scene } = await start();
+  await scene.apply(plain);
+  await scene.runUntil(() => scene.membership.map.ring.classes !== undefined);
+  reportFilled(scene, [...ssds, ...hardDisks], 0.91);
+  await until(async () => {
+    const { id } = await scene.cluster.blobs.put([scene.data]);
+    expect(hasHint(id)).toBe(true);
+    await scene.expectReadable([id]);
+  });
 });
 
 test('objects are stored when another program has filled the SSDs', async () => {
