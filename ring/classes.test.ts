@@ -94,6 +94,11 @@ test('a class needs room for its data, and more to begin than to continue', () =
   expect([needing(285, used), needing(286, used)]).toEqual([['ssd', 'hdd'], ['hdd']]);
 });
 
+test('the large SSDs of one machine give the others no room', () => {
+  const needing = (ssd: number) => plan('sssh sh sh', undefined, { ssd, hdd: 0 }).classes;
+  expect([needing(240), needing(241)]).toEqual([['ssd', 'hdd'], ['hdd']]);
+});
+
 test('a class ends with the disk that it needs, and each machine keeps one replica', () => {
   const ring = plan('shh shh -hh', plan('shh shh shh'));
   expect(ring.classes).toEqual(['hdd']);

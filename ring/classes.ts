@@ -3,6 +3,7 @@ import { sumOf } from '#common';
 import { type ClusterRingOptions, lowestLimit } from './cluster-ring.ts';
 import { classOf, type DiskClass, diskClasses, type RingDevice } from './device.ts';
 import { machineOf } from './machines.ts';
+import type { Ring } from './placement.ts';
 
 export interface ClassSurvey {
   /** By device ID. A device that is missing here keeps the class that it has. */
@@ -19,8 +20,8 @@ export interface ClassCase extends ClusterRingOptions {
   readonly width: number;
 }
 
-/** The share of its space that a class may need when its use begins, and when it continues. */
-const fullShareMax = { beginning: 0.8, continuing: 0.95 };
+/** The share of its space that a class may need if a change sends it more data, and otherwise. */
+const fullShareMax = { filling: 0.8, continuing: 0.95 };
 
 export const withDetectedClasses = (
   devices: readonly RingDevice[],
@@ -66,30 +67,49 @@ export const devicesOfClass = (devices: readonly RingDevice[], name: DiskClass):
 /** Without a survey, no class begins to be used. */
 export function usedClasses(
   ring: ClassCase,
-  {
-    used = [],
-    survey,
-  }: { used?: readonly DiskClass[] | undefined; survey?: ClassSurvey | undefined },
+  { old, survey }: { old: Pick<Ring, 'classes' | 'devices'>; survey?: ClassSurvey | undefined },
 ): DiskClass[] {
+  const { classes: used = [] } = old;
   const dispersed = dispersedClasses(ring);
   // Large objects can overflow, so the hard disks alone are no reason to begin.
   if (used.length === 0 && !dispersed.includes('ssd')) return [];
+  const staying = new Set(devicesOfClass(ring.devices, 'ssd').map(({ id }) => id));
+  const former = devicesOfClass(
+    old.devices.flatMap((one) => one ?? []),
+    'ssd',
+  );
+  const losesSsd = former.some(({ id }) => !staying.has(id));
   return dispersed.filter((name) => {
     if (survey === undefined) return used.includes(name);
-    const share = fullShareMax[used.includes(name) ? 'continuing' : 'beginning'];
-    return survey.neededBytes[name] <= share * sizeOfClass(ring.devices, name, survey);
+    const isFilling = !used.includes(name) || (name === 'ssd' && losesSsd);
+    const share = fullShareMax[isFilling ? 'filling' : 'continuing'];
+    return holds(ring, name, { ...survey, bytes: survey.neededBytes[name] / share });
   });
 }
 
-/** A device that did not answer counts by its weight. */
-function sizeOfClass(devices: readonly RingDevice[], name: DiskClass, { sizes }: ClassSurvey) {
+/**
+ * A machine takes only its share of the replicas, however large its disks are. A device that did
+ * not answer counts by its weight.
+ */
+function holds(
+  { devices, width }: ClassCase,
+  name: DiskClass,
+  { sizes, bytes }: Pick<ClassSurvey, 'sizes'> & { readonly bytes: number },
+): boolean {
   const sized = devices.filter(({ id, weight }) => weight > 0 && sizes.has(id));
   const perWeight =
     sumOf(sized.map(({ id }) => sizes.get(id) ?? 0)) / sumOf(sized.map(({ weight }) => weight)) ||
     0;
-  return sumOf(
-    devicesOfClass(devices, name).map((one) => sizes.get(one.id) ?? one.weight * perWeight),
+  const replicaBytes = Math.ceil(bytes / width);
+  const machines = [...Map.groupBy(devicesOfClass(devices, name), machineOf).values()];
+  const limit = lowestLimit(
+    machines.map(({ length }) => length),
+    width,
   );
+  const usableOf = ({ id, weight }: RingDevice) =>
+    Math.min(sizes.get(id) ?? weight * perWeight, replicaBytes);
+  const usable = machines.map((own) => Math.min(sumOf(own.map(usableOf)), limit * replicaBytes));
+  return sumOf(usable) >= width * replicaBytes;
 }
 
 /** The other devices get no weight. */

@@ -48,9 +48,7 @@ export function growRing({ spec: given, old, growth, ...options }: GrowthCase, b
     old.classes !== undefined ||
     (Number.isInteger(given.replicas) && given.partPower <= bulkPartPowerMax);
   const width = Math.ceil(given.replicas);
-  const classes = mayDivide
-    ? usedClasses({ ...options, devices, width }, { used: old.classes, survey })
-    : [];
+  const classes = mayDivide ? usedClasses({ ...options, devices, width }, { old, survey }) : [];
   const isDivided = old.classes !== undefined || classes.length > 0;
   const spec = { ...given, devices, replicas: isDivided ? width : given.replicas };
   const specOf = (name: DiskClass) =>

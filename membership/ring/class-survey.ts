@@ -1,7 +1,14 @@
 /** What a ring change needs to know to use classes of disks (`ring/classes.ts`). */
 import { sumOf } from '#common';
 import type { Replicator } from '#replicator';
-import { type ClassSurvey, classOf, type DiskClass, diskClasses, type Ring } from '#ring';
+import {
+  type ClassSurvey,
+  classOf,
+  type DiskClass,
+  diskClasses,
+  type Growth,
+  type Ring,
+} from '#ring';
 import { type DiskStatus, isHardDisk } from '#wire';
 import { type DeviceDisk, type DeviceDisks, sizesOf } from './hardware.ts';
 
@@ -31,27 +38,51 @@ export interface SurveyParts {
 
 export async function surveyClasses(parts: SurveyParts): Promise<ClassSurvey> {
   const { ring, disks, isCorrected } = parts;
-  const survey = surveyEmpty(disks);
-  const present = [...survey.detected.values(), ...ring.devices.map((one) => one && classOf(one))];
-  if (isCorrected !== true && !diskClasses.every((name) => present.includes(name))) return survey;
-  const ssd = await ordinaryBytes(parts);
-  const allBytes = sumOf([...disks.values()].map(takenBytes));
-  return { ...survey, neededBytes: { ssd, hdd: Math.max(0, allBytes - ssd) } };
+  if (usesSsds(ring)) return surveyOf(parts, bytesOnSsds(parts));
+  const detected = [...disks.values()].map(({ disk }) => detectClass(disk));
+  const present = [...detected, ...ring.devices.map((one) => one && classOf(one))];
+  const isMixed = isCorrected === true || diskClasses.every((name) => present.includes(name));
+  return surveyOf(parts, isMixed ? await sampleOrdinaryBytes(parts) : 0);
+}
+
+export const usesSsds = ({ classes }: Pick<Ring, 'classes'>): boolean =>
+  classes?.includes('ssd') === true;
+
+/** Lets a trial plan give up the class of the SSDs as the real one will. It calls no device. */
+export function trialGrowth(ring: Ring, all: DeviceDisks): Growth | undefined {
+  if (!usesSsds(ring)) return undefined;
+  const disks = new Map([...all].filter(([, { state }]) => state !== 'failed'));
+  return { widths: [], classes: surveyOf({ ring, disks }, bytesOnSsds({ ring, disks })) };
+}
+
+type RingDisks = Pick<SurveyParts, 'ring' | 'disks'>;
+
+function surveyOf({ ring, disks }: RingDisks, ssd: number): ClassSurvey {
+  const { detected, sizes } = surveyEmpty(disks);
+  // A device names no drive until it has looked them up.
+  const isKnown = (id: number) =>
+    Boolean(disks.get(id)?.disk?.drives.length) || ring.devices[id]?.detectedClass === undefined;
+  return {
+    detected: new Map([...detected].filter(([id]) => isKnown(id))),
+    sizes,
+    neededBytes: { ssd, hdd: Math.max(0, sumOf([...disks.values()].map(takenBytes)) - ssd) },
+  };
 }
 
 const takenBytes = (disk: DeviceDisk | undefined): number =>
   (disk?.usedBytes ?? 0) + (disk?.overheadBytes ?? 0);
 
-/** The replicas of the ordinary partitions. Until those are on SSDs, a sample has to tell. */
-async function ordinaryBytes({ ring, disks, replicator }: SurveyParts): Promise<number> {
+function bytesOnSsds({ ring, disks }: RingDisks): number {
+  const ssds = ring.devices.flatMap((one) => (one?.weight && classOf(one) === 'ssd' ? one : []));
+  const answered = ssds.filter(({ id }) => disks.has(id));
+  const weightOf = (some: typeof ssds) => sumOf(some.map(({ weight }) => weight));
+  const usedBytes = sumOf(answered.map(({ id }) => takenBytes(disks.get(id))));
+  return answered.length === 0 ? 0 : (usedBytes * weightOf(ssds)) / weightOf(answered);
+}
+
+/** With all replicas. */
+async function sampleOrdinaryBytes({ ring, replicator }: SurveyParts): Promise<number> {
   const { partPower, classes, replicaCount } = ring;
-  if (classes?.includes('ssd') === true) {
-    const ssds = ring.devices.flatMap((one) => (one?.weight && classOf(one) === 'ssd' ? one : []));
-    const answered = ssds.filter(({ id }) => disks.has(id));
-    const weightOf = (some: typeof ssds) => sumOf(some.map(({ weight }) => weight));
-    const usedBytes = sumOf(answered.map(({ id }) => takenBytes(disks.get(id))));
-    return answered.length === 0 ? 0 : (usedBytes * weightOf(ssds)) / weightOf(answered);
-  }
   const length = Math.min(sampledMax, 2 ** partPower);
   const stride = 2 ** partPower / length;
   const partitions = Array.from({ length }, (_, at) => at * stride);

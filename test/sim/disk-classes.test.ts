@@ -212,6 +212,18 @@ test('SSDs overflow already while the rows move there', async () => {
   });
 });
 
+test('a device keeps its class while it names no drive', async () => {
+  const { scene, ...cloud } = await start();
+  await cloud.useClasses();
+  const memory = scene.world.memory(1);
+  const status = memory.status.bind(memory);
+  memory.status = async () => {
+    const { disk: _, ...rest } = await status();
+    return rest;
+  };
+  expect((await scene.plan(plain)).classes?.[0]?.devices).toEqual(['d1', 'd4', 'd7']);
+});
+
 test('objects are stored when another program has filled the SSDs', async () => {
   const { scene, bytesOn, ...cloud } = await start();
   await cloud.useClasses();

@@ -14,6 +14,7 @@ import type { MemberContext } from '../../members/member-interfaces.ts';
 import { hasQuorum } from '../../members/voters.ts';
 import { findOutOfService } from '../../record/planned-work.ts';
 import { removedDevices } from '../../removed-devices.ts';
+import { trialGrowth } from '../../ring/class-survey.ts';
 import type { RingDeviceStatus } from '../../status/cloud-status.ts';
 import {
   findDrainObstacle,
@@ -99,7 +100,7 @@ export class AutomaticDrain {
     const [sites, codes] = [{ nodes, disks: disksIn(devices) }, this.member.ring.codes()];
     const key = JSON.stringify([epoch, goal.devices, weights, codes]);
     if (this.built?.key !== key) {
-      const after = reweigh({ ring, goal }, weights);
+      const after = reweigh({ ring, goal, growth: trialGrowth(ring, sites.disks) }, weights);
       const change = { before: goal, after, sites, codes };
       this.built = { key, after, harm: findWidthObstacle(change) ?? judgeChange(change).lowers };
     }

@@ -1,7 +1,7 @@
 /** A loss during an undo, on members and in a cloud without them. */
 import { describe, expect, test } from 'vitest';
 import { Failure, VirtualClock } from '#common';
-import { buildClusterRing, nextWave, parseRingSpec, type Ring } from '#ring';
+import { buildClusterRing, growRing, nextWave, parseRingSpec, type Ring } from '#ring';
 import type { ClusterMap } from '../../cluster-map.ts';
 import { forceRing } from '../../disks/forced-ring.ts';
 import { soleRecovery } from '../../disks/loss-recovery.ts';
@@ -68,7 +68,7 @@ async function recoverAlone(cloud: ReturnType<typeof undoing>): Promise<void> {
 async function recoverMembers(cloud: ReturnType<typeof undoing>): Promise<void> {
   const { membership, lost } = cloud;
   const all = membership.map.nodes.map((node, id) => {
-    const devices = [{ id, sizeBytes: 2 ** 30 }];
+    const devices = node.devices.map((one) => ({ id: one, sizeBytes: 2 ** 30 }));
     return { ...node, id: `000${id}`, portBase: 1, state: 'active', isPlaced: true, devices };
   });
   const removed = all.filter((_, id) => lost.includes(id));
@@ -112,4 +112,41 @@ test.each([
   const { change } = undoing({ from, to: 8, perMachine });
   expect(usedIn(change.finalRing())).toEqual(idsTo(from));
   expect(usedIn(change.finalRing([0, 1]))).toEqual(idsTo(8));
+});
+
+test.each([
+  [50, ['ssd', 'hdd']],
+  [68, ['hdd']],
+  [90, ['hdd']],
+])('a lost machine is rebuilt although the SSDs are %i percent full', async (used, classes) => {
+  const cloud = undoing({ from: 4, to: 4, lost: [0] });
+  const { membership } = cloud;
+  const devices = idsTo(8).map((id) => {
+    const [zone, weight] = [id % 4, id < 4 ? 100 : 1000];
+    return { id, zone, ip: `m${zone}`, port: 1, device: `d${id + 1}`, weight };
+  });
+  const spec = parseRingSpec({ part_power: 6, replicas: 3, devices });
+  const survey = {
+    detected: new Map(idsTo(8).map((id) => [id, id < 4 ? 'ssd' : 'hdd'] as const)),
+    sizes: new Map(),
+    neededBytes: { ssd: 0, hdd: 0 },
+  };
+  const growth = { widths: [], classes: survey };
+  const ring = growRing({ spec, old: buildClusterRing(spec), growth }, buildClusterRing);
+  const nodes = membership.map.nodes.map((one, id) => ({ ...one, devices: [id, id + 4] }));
+  const status = async (usedBytes: number, freeBytes: number) => ({
+    ...{ state: 'ok', usedBytes: usedBytes * 1e9, freeBytes: freeBytes * 1e9 },
+  });
+  for (const id of [1, 2, 3]) {
+    membership.devices.set(id, { status: () => status(used, 100 - used) });
+    membership.devices.set(id + 4, { status: () => status(100, 900) });
+  }
+  Object.assign(membership, { view: ring, map: { ...membership.map, ring, nodes }, mayGrow: true });
+  const store = { load: () => undefined, save: () => {} };
+  const change = new RingChange({ ...cloud, store, partitionsMax: 16 } as never);
+  await recoverMembers({ ...cloud, change });
+  expect([usedIn(change.finalRing()), change.finalRing().classes]).toEqual([
+    [1, 2, 3, 5, 6, 7],
+    classes,
+  ]);
 });

@@ -30,7 +30,7 @@ import {
 } from '../../record/cluster-record.ts';
 import { formRing, keptDevices } from '../../record/form-ring.ts';
 import { removedDevices, removedNodeName } from '../../removed-devices.ts';
-import { knowsClasses, surveyClasses } from '../../ring/class-survey.ts';
+import { knowsClasses, surveyClasses, trialGrowth } from '../../ring/class-survey.ts';
 import { bucketCodes, codesInUse, findGrowth, widthProblems } from '../../ring/code-width.ts';
 import type { ApprovedRing } from '../../ring/failure-domains.ts';
 import { type DeviceDisks, drivesOf, surveyDisks, surveyPlanned } from '../../ring/hardware.ts';
@@ -264,9 +264,11 @@ export class Reconciler {
     const isIdle = unplaced.length === 0 && !data.change.isRunning;
     if (isNeeded && isIdle && nowMs < Math.max(this.fullUntilMs, this.replacementDueMs ?? 0))
       return;
-    const target = isNeeded ? this.plan(core.record.value) : undefined;
+    const draft = isNeeded ? this.plan(core.record.value) : undefined;
     const { nodes } = core.membership.map;
-    const disks: DeviceDisks = target ? await surveyDisks(core.membership) : new Map();
+    const disks: DeviceDisks = draft ? await surveyDisks(core.membership) : new Map();
+    const growth = draft && trialGrowth(ring, disks);
+    const target = growth ? this.plan(core.record.value, { growth }) : draft;
     const shortage =
       target && unplaced.length === 0
         ? findSpaceObstacle({ before: ring, after: target, sites: { nodes, disks }, codes: [] })
