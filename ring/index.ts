@@ -4,6 +4,7 @@ export {
   type ClassSurvey,
   devicesOfClass,
   dispersedClasses,
+  usedClasses,
   withDetectedClasses,
 } from './classes.ts';
 export { buildClusterRing, rebalanceFully } from './cluster-ring.ts';

@@ -2,7 +2,7 @@
 import { Failure } from '#common';
 import type { Code } from '#quorum';
 import type { Replicator } from '#replicator';
-import { encodeRingFile, type Growth, Ring } from '#ring';
+import { encodeRingFile, type Growth, Ring, usedClasses } from '#ring';
 import type { DeviceService } from '#wire';
 import type { MembershipArguments, MembershipHandlers } from '../call-table.ts';
 import type { RingChangeRequest } from '../call-types.ts';
@@ -12,7 +12,7 @@ import { deviceName } from '../folder/device-name.ts';
 import { linkDevice } from '../folder/link-device.ts';
 import { type Membership, nodeName } from '../membership.ts';
 import { removedDevices } from '../removed-devices.ts';
-import { knowsClasses, surveyClasses } from '../ring/class-survey.ts';
+import { knowsClasses, surveyClasses, trialGrowth, usesSsds } from '../ring/class-survey.ts';
 import {
   bucketCodes,
   type CodeSources,
@@ -96,6 +96,28 @@ export function ringCalls(parts: RingCallsParts): MembershipHandlers<'ring-'> {
     },
     'ring-add-device': async (args) => addDevice(parts, args),
   };
+}
+
+/** Rows cannot overflow, so before they fill the SSDs, a change spreads them over all disks. */
+export async function relieveSsds(parts: RingCallsParts): Promise<void> {
+  const { membership, change } = parts;
+  const { ring } = membership.map;
+  if (!usesSsds(ring) || membership.isFollower || change.isRunning) return;
+  const disks = await surveyDisks(membership);
+  const devices = ring.devices.flatMap((one) => (one?.weight ? one : []));
+  // The waves would wait for a device that is down.
+  if (!devices.every(({ id }) => disks.has(id))) return;
+  const survey = trialGrowth(ring, disks)?.classes;
+  const width = ring.rows.length;
+  if (usedClasses({ devices, width }, { old: ring, survey }).includes('ssd')) return;
+  // Naming the devices keeps new ones out.
+  const weights = Object.fromEntries(devices.map(({ device, weight }) => [device, weight]));
+  const { plan, goal, approve } = await planned(parts, { weights, remove: [] });
+  // `status` warns that all disks are full.
+  if (plan.lacks !== undefined) return;
+  const target = approve();
+  checkUnchanged(goal, change.finalRing());
+  if (!usesSsds(target)) change.begin(target, plan.bytes);
 }
 
 /** A request that was planned on an outdated ring would revert what has changed since. */

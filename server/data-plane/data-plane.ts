@@ -3,10 +3,10 @@
  * data plane imports nothing of the control plane, and reaches it only through `ControlPlane`.
  */
 
-import type { Metrics, Undo } from '#common';
+import { type Metrics, repeatPoll, type Undo } from '#common';
 import type { HistoryRecorder } from '#core/dashboard/history/history-recorder';
 import { ensureTable } from '#membership/disks/code-table';
-import { ringCalls } from '#membership/disks/ring-calls';
+import { relieveSsds, ringCalls } from '#membership/disks/ring-calls';
 import { type ListenersTls, openPublicTls } from '#membership/tls/public-tls';
 import { containerTable, newBucketFields } from '#objects';
 import { suspectS3Documents } from '#proxy';
@@ -69,7 +69,7 @@ export async function openDataPlane(
   const gateway = await openVolumes(objects, context, opened);
   const verifier = await openVerifier(objects, context, opened);
   const plane = { ...objects, gateway, verifier, listenersTls, endpoints };
-  const ofStorage = storageCalls(plane, context);
+  const ofStorage = storageCalls(plane, context, opened);
   const disks = openDisks({ ...plane, ofStorage }, context, opened);
   const regions = lazyRegions({ ...plane, context }, opened);
   const trust = openCertificates({ ...plane, regions }, context, opened);
@@ -124,18 +124,22 @@ async function openListenersTls(
 function storageCalls(
   parts: DataPlaneParts & Storage & Objects,
   context: ServerContext,
+  opened: Undo,
 ): ControlCalls {
-  const { settings } = context;
+  const { settings, clock, log } = context;
   const { objects, replicator, openDevice } = parts;
   const partitionsMax = settings.cloud.waveMovesMax;
   const bytesPerSecond = expectedBytesPerSecond(settings.replicator);
+  const ofRing = { ...parts, openDevice, partitionsMax, bytesPerSecond };
+  const run = () => relieveSsds(ofRing);
+  repeatPoll({ clock, log, name: 'relief of full SSDs', everyMs: 60_000, run }, opened);
   return {
     ...containerCalls(objects),
     ...importCalls(parts.imports, newBucketFields(settings.s3)),
     ...keyCalls(objects),
     ...restartCalls(parts.folder, context),
     ...roundCalls(replicator, settings.replicator),
-    ...ringCalls({ ...parts, openDevice, partitionsMax, bytesPerSecond }),
+    ...ringCalls(ofRing),
   };
 }
 

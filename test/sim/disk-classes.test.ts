@@ -4,6 +4,7 @@ import { buffer } from 'node:stream/consumers';
 import { afterEach, expect, test } from 'vitest';
 import { createMetrics, defaultsOf, MemoryDisk, silentLogger, systemClock } from '#common';
 import { until } from '#common/testing/until';
+import { relieveSsds } from '#membership/disks/ring-calls';
 import { createObjectService, objectSettings } from '#objects';
 import { compressSync, smallSettings } from '../../block-gateway/testing/engine-fixture.ts';
 import { createVolumes } from '../../block-gateway/volumes/volumes.ts';
@@ -210,6 +211,28 @@ test('SSDs overflow already while the rows move there', async () => {
     expect(hasHint(id)).toBe(true);
     await scene.expectReadable([id]);
   });
+});
+
+test('rows leave SSDs that they have filled, and flushes work meanwhile', async () => {
+  const { scene, service, ...cloud } = await start();
+  await cloud.useClasses();
+  await cloud.put('before', kib);
+  await relieveSsds(scene.parts);
+  expect(scene.change.isRunning).toBe(false);
+  await cloud.writeVolume('ssd', () => {
+    reportFilled(scene, ssds, 1);
+    for (const id of ssds) scene.world.memory(id).setState('full');
+  });
+  const createBucket = () => service.containers.create({ account: 'a', name: 'new' });
+  await expect(createBucket()).rejects.toThrow('full');
+  await relieveSsds(scene.parts);
+  await scene.repairUntil();
+  expect(scene.membership.map.ring.classes).toEqual(['hdd']);
+  // Memory devices do not notice that their rows have left.
+  for (const id of ssds) scene.world.memory(id).setState('ok');
+  await createBucket();
+  await cloud.expectObjects();
+  await cloud.expectVolumes();
 });
 
 test('a device keeps its class while it names no drive', async () => {

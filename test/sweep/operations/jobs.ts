@@ -28,6 +28,7 @@ export const jobStarts: Readonly<Record<string, readonly (JobName | { exempt: st
   'replicator/feed/lazy-replication.ts': ['replication'],
   'replicator/foreign/import/lazy-imports.ts': ['import'],
   'server/data-plane/calls/container-calls.ts': ['resharding'],
+  'server/data-plane/data-plane.ts': [ofDevices],
   'server/data-plane/objects.ts': ['conversion', 'staleUploads'],
   'block-gateway/engine/cleaning/cleaner.ts': [
     { exempt: 'Each open volume runs it, so its calls are those of `volume open churn`.' },
