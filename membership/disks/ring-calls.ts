@@ -202,7 +202,7 @@ async function planned(parts: RingCallsParts, request: RingChangeRequest) {
   };
 }
 
-/** A change of single devices does not begin to use classes in a ring of an earlier release. */
+/** In a ring of an earlier release, adding or changing single devices does not begin classes. */
 async function growthFor(
   parts: RingCallsParts,
   {
@@ -219,8 +219,8 @@ async function growthFor(
       'Classes of disks need release 0.7 on every machine. Upgrade them, and bring back those that are down';
     throw new Failure('conflict', 'other-version', message);
   }
-  if (growth === undefined || !(isCorrected || isPlain(request) || knowsClasses(ring)))
-    return growth;
+  const isForAll = isPlain(request) && !ring.devices.some(isNewDevice);
+  if (growth === undefined || !(isCorrected || isForAll || knowsClasses(ring))) return growth;
   const { replicator } = parts;
   return { ...growth, classes: await surveyClasses({ ring, disks, replicator, isCorrected }) };
 }
