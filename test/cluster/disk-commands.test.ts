@@ -4,6 +4,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { isFailure } from '#common';
 import { noise } from '#common/testing/noise';
 import { until } from '#common/testing/until';
 import { pileus, type TestCloud } from '../support/cloud.ts';
@@ -110,6 +111,16 @@ async function deviceOf(member: LoopbackMember): Promise<string> {
   return devices.find(({ node, weight }) => node === name && weight > 0)?.name ?? '';
 }
 
+/** While a busy member answers late, its devices count as away, and the call is refused. */
+const stopOnceSpared = (member: LoopbackMember, device: string) =>
+  until(
+    () =>
+      member.call('disk-stop', { device }).catch((error: unknown) => {
+        if (!isFailure(error) || error.code !== 'device-needed') throw error;
+      }),
+    (stopped) => stopped !== undefined,
+  );
+
 test('members replace their own disks, and any of them accepts a loss', async () => {
   const { token } = await first.call('member-invite');
   const [second, third] = [await first.sibling('b'), await first.sibling('c')];
@@ -117,9 +128,9 @@ test('members replace their own disks, and any of them accepts a loss', async ()
   await Promise.all(others.map((member) => member.join(token, '--device', emptyDisk())));
   await untilHealthy(first);
   const devices = [await deviceOf(second), await deviceOf(third)];
-  const [device] = devices;
+  const [device = ''] = devices;
   await expect(first.call('disk-stop', { device })).rejects.toThrow('Run the command there');
-  await second.call('disk-stop', { device });
+  await stopOnceSpared(second, device);
   const { devices: lines } = await third.call('status');
   expect(lines.find(({ name }) => name === device)?.condition).toBe('stopped');
   await third.call('disk-replace', { device: devices[1], path: emptyDisk(), force: true });
@@ -132,7 +143,7 @@ test('members replace their own disks, and any of them accepts a loss', async ()
 
 test("a member's dead disk leaves the ring without a replacement", async () => {
   const device = await deviceOf(first);
-  await first.call('disk-stop', { device });
+  await stopOnceSpared(first, device);
   await first.pileus('ring', 'apply', '--remove', device, '--wait');
   await untilHealthy(first);
   expect((await first.call('status')).devices.map(({ name }) => name)).not.toContain(device);
@@ -142,7 +153,7 @@ test("a member's dead disk leaves the ring without a replacement", async () => {
 test("a member's new disk takes over a ring change that waits", async () => {
   const [second = first, third = first] = others;
   const device = await deviceOf(third);
-  await third.call('disk-stop', { device });
+  await stopOnceSpared(third, device);
   await first.pileus('ring', 'apply', '--weight', `${await deviceOf(first)}=0.001`);
   await until(async () => (await first.call('ring-status')).waits_for.includes(device));
   const { disks } = await second.call('disk-add', { paths: [emptyDisk()], allowShared: true });
