@@ -21,16 +21,14 @@ export const gib = 2 ** 30;
 
 /** In a volume's metadata once a node has staged it. From then on it is never formatted. */
 export const usedKey = 'pileus:csi-used';
+/** In a volume's metadata: it was empty when a node began to format it. Marks its snapshots too. */
+export const formattingKey = 'pileus:csi-formatting';
 
 const text = Type.String();
-const common = { id: text, status: text, size: Type.Number() };
+const common = { id: text, status: text, size: Type.Number(), metadata: Type.Record(text, text) };
 
 const schemas = {
-  volume: Type.Object({
-    ...common,
-    encrypted: Type.Boolean(),
-    metadata: Type.Record(text, text),
-  }),
+  volume: Type.Object({ ...common, encrypted: Type.Boolean() }),
   snapshot: Type.Object({
     ...common,
     volume_id: text,

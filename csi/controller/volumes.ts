@@ -10,7 +10,15 @@ import {
   type VolumeCapability,
   whyUnsupported,
 } from '../protocol/requests.ts';
-import { gib, operationFailed, usedKey, type Volume, type VolumeApi } from '../volume-api.ts';
+import {
+  formattingKey,
+  gib,
+  operationFailed,
+  type Snapshot,
+  usedKey,
+  type Volume,
+  type VolumeApi,
+} from '../volume-api.ts';
 import { type ClassParameters, fits, givenIn, parseParameters, sizeGibFor } from './parameters.ts';
 
 export interface CreateVolume {
@@ -88,7 +96,10 @@ async function applyClass(api: VolumeApi, volume: Volume, parameters: ClassParam
   if (parameters.snapshots !== undefined) await api.setSchedule(volume.id, parameters.snapshots);
 }
 
-/** Scheduled snapshots go with the volume. The server refuses it while there is any other. */
+const isAutomatic = (snapshot: Snapshot | undefined) =>
+  snapshot?.['pileus:scheduled'] === true || snapshot?.metadata[formattingKey] !== undefined;
+
+/** Automatic snapshots go with the volume. The server refuses it while there is any other. */
 export async function deleteVolume(api: VolumeApi, { volumeId: id }: OfVolume): Promise<void> {
   const volume = await api.findSettled('volume', id);
   if (volume === undefined) return;
@@ -97,11 +108,11 @@ export async function deleteVolume(api: VolumeApi, { volumeId: id }: OfVolume): 
   if (volume.status !== 'available' && !volume.status.startsWith('error'))
     throw refusal(`it is ${volume.status}. See: pileus volume attachments ${id}`);
   const snapshots = () => api.list('snapshot', { volume_id: id });
-  const kept = (await snapshots()).find((one) => !one['pileus:scheduled']);
+  const kept = (await snapshots()).find((one) => !isAutomatic(one));
   if (kept !== undefined) throw refusal(`it has the snapshot ${kept.id}. Delete that first`);
   await api.setSchedule(id, 'none');
   for (const snapshot of await snapshots())
-    if ((await api.findSettled('snapshot', snapshot.id))?.['pileus:scheduled'])
+    if (isAutomatic(await api.findSettled('snapshot', snapshot.id)))
       await api.delete('snapshot', snapshot.id);
   await api.delete('volume', id);
 }

@@ -135,17 +135,37 @@ test('a volume that was used is never formatted, nor is its clone', async () => 
   await expect(a.mount(id)).rejects.toMatchObject(refusal(status.FAILED_PRECONDITION, 'been used'));
 });
 
-test.each([
-  ['ext4', 'printf x | dd of=$0 seek=9999 conv=fsync'],
-  ['xfs', 'mkfs.xfs -qK $0 && xfs_db -x -c "sb 0" -c "write -d inprogress 1" $0'],
-])('another node finishes the %s that a failed node has begun', async (type, begin) => {
-  const id = await publishedVolume(type);
-  await runOk('sh', ['-c', begin, await a.mount(id, asBlock)]);
+/** As after a node's failure during `mkfs`. `script` writes to the device `$0`. */
+async function interrupted(name: string, script: string): Promise<string> {
+  const id = await publishedVolume(name);
+  await runOk('sh', ['-c', script, await a.mount(id, asBlock)]);
   const admin = await asAdmin();
   const metadata = { 'pileus:csi-formatting': 'true' };
   await admin.send('PUT', `volumev3/volumes/${id}/metadata`, { metadata });
   await b.publish(id);
+  return id;
+}
+
+test.each([
+  ['ext4', 'printf x | dd of=$0 seek=9999 conv=fsync', 9999 * 512],
+  ['xfs', 'mkfs.xfs -qK $0 && xfs_db -x -c "sb 0" -c "write -d inprogress 1" $0', 126],
+])('an unfinished %s is kept in a snapshot, and made again', async (type, begin, writtenAt) => {
+  const id = await interrupted(type, begin);
   write(join(await b.mount(id, asFileSystem(type)), 'file'), 'new');
+  const { entries } = await a.call('ListSnapshots', { sourceVolumeId: id });
+  expect(entries).toHaveLength(1);
+  const kept = await publishedVolume(`kept-${type}`, { volumeContentSource: entries[0] });
+  const byte = await runOk('od', ['-An', `-j${writtenAt}`, '-N1', await a.mount(kept, asBlock)]);
+  expect(Number(byte)).not.toBe(0);
+  await a.call('ControllerUnpublishVolume', { volumeId: id });
+  await a.call('DeleteVolume', { volumeId: id });
+});
+
+test('a partition table is not taken for an unfinished file system', async () => {
+  const table = String.raw`printf '\125\252' | dd of=$0 bs=1 seek=510 conv=fsync`;
+  await expect(b.mount(await interrupted('partitioned', table))).rejects.toMatchObject(
+    refusal(status.FAILED_PRECONDITION, 'partition table'),
+  );
 });
 
 test("a volume is deleted with its scheduled snapshots, and never with a user's", async () => {
