@@ -39,6 +39,15 @@ describe('QoS limits', () => {
     expect(bytes(20_000) / (20e6 * 20)).toBeCloseTo(1, 1.7);
   });
 
+  it('never wait longer at a time than a timer can', async () => {
+    const clock = new VirtualClock();
+    const limits = new QosLimits(clock, { bytesPerS: 1 }, sizeBytes);
+    await limits.take('read', 2 ** 25);
+    const waiting = limits.take('read', 1);
+    expect(clock.step(2 ** 31 - 1)).toBe(true);
+    expect(await Promise.race([waiting, 'waits'])).toBe('waits');
+  });
+
   it("scale with the volume's size", async () => {
     const { operations } = await spend({ iops: 100, iopsPerGib: 30, burstS: 0.1 }, {});
     expect(operations(20_000) / (400 * 20)).toBeCloseTo(1, 1.7);

@@ -41,6 +41,9 @@ export function decodeQos(values: Json): VolumeQos {
 
 type Direction = 'read' | 'write';
 
+/** A tenant's own limit can make a request wait for years. A timer beyond 24 days fires at once. */
+const sleepMsMax = 3_600_000;
+
 class Bucket {
   private readonly clock: Clock;
   private readonly perMs: number;
@@ -113,8 +116,10 @@ export class QosLimits {
 
   /** Fails with `closed` if `signal` is aborted. */
   async take(direction: Direction, bytes: number, signal?: AbortSignal): Promise<void> {
-    while (!this.tryTake(direction, bytes))
-      await this.clock.sleep(Math.max(1, Math.ceil(this.delayMs(direction))), signal);
+    while (!this.tryTake(direction, bytes)) {
+      const delayMs = Math.max(1, Math.ceil(this.delayMs(direction)));
+      await this.clock.sleep(Math.min(delayMs, sleepMsMax), signal);
+    }
   }
 
   private change(direction: Direction, operations: number, bytes: number): void {
