@@ -35,16 +35,25 @@ export async function stageVolume(parts: NodeParts, staged: Staged, { mount }: V
   await attach(parts, staged);
   // Only now is it certain that no former node is still using it.
   const volume = await api.getSettled('volume', volumeId);
-  const wanted = fileSystems.find((type) => type === mount?.fsType) ?? parts.fileSystem;
-  const type = mount && (await prepareFileSystem(api, { volume, device, wanted }));
-  if (volume.metadata[usedKey] === undefined) await api.mark(volumeId, usedKey);
-  if (mount === null || type === null) return;
-  const present = mountAt(path);
-  if (present === undefined) {
-    fs.mkdirSync(path, { recursive: true, mode: 0o750 });
-    const options = mount.mountFlags.length > 0 && { options: mount.mountFlags.join() };
-    await mountFileSystem(device, path, { type, readOnly: false, ...options });
-  } else if (present.device !== device.path) throw occupied(path);
+  const markUsed = async () => {
+    if (volume.metadata[usedKey] === undefined) await api.mark(volumeId, usedKey);
+  };
+  if (mount === null) return await markUsed();
+  try {
+    const wanted = fileSystems.find((type) => type === mount.fsType) ?? parts.fileSystem;
+    const type = await prepareFileSystem(api, { volume, device, wanted });
+    await markUsed();
+    const present = mountAt(path);
+    if (present === undefined) {
+      fs.mkdirSync(path, { recursive: true, mode: 0o750 });
+      const options = mount.mountFlags.length > 0 && { options: mount.mountFlags.join() };
+      await mountFileSystem(device, path, { type, readOnly: false, ...options });
+    } else if (present.device !== device.path) throw occupied(path);
+  } catch (error) {
+    // Kubernetes does not unstage after a final error.
+    if (mountsOf(device.path).length === 0) await device.detach({ force: device.isDead });
+    throw error;
+  }
   // A restored or cloned volume may be larger than its source.
   if (mountAt(path)?.isReadOnly === false) await growFileSystem(device, path);
 }

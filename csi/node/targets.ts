@@ -46,8 +46,9 @@ function usableDevice({ volumeId, device, path }: Staged, target: Target): strin
     throw refusal(`is not staged on ${path}. Stage it first`);
   if (device.isDead)
     throw refusal(`is cut off (${device.problem}). Delete all pods that use it on this node`);
-  const other = mountsOf(device.path).find((one) => ![path, target.path].includes(one.path));
-  if (other !== undefined && accessMode?.mode === 'SINGLE_NODE_SINGLE_WRITER')
+  // Once a pod has the volume, the kubelet adds mounts of its own, as for a subPath.
+  const other = mountsOf(device.path).find((one) => one.path !== path);
+  if (other && !mountAt(target.path) && accessMode?.mode === 'SINGLE_NODE_SINGLE_WRITER')
     throw refusal(`allows one pod, and is mounted on ${other.path}. Delete that pod`);
   return device.path;
 }

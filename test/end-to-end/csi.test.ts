@@ -5,7 +5,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { status } from '@grpc/grpc-js';
 import Type from 'typebox';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
 import { adminCredentials } from '../../cli/servers/credentials.ts';
@@ -120,6 +120,20 @@ test('publishing on another node cuts off the first, and the volume can return',
   expect(fs.readFileSync(join(await a.mount(volumeId), 'file'), 'utf8')).toBe('third');
 });
 
+test('a volume for one pod is published again to that pod, and to no other', async () => {
+  const id = await publishedVolume('single');
+  const volumeCapability = { ...asFileSystem(), accessMode: { mode: 'SINGLE_NODE_SINGLE_WRITER' } };
+  const path = await a.mount(id, volumeCapability);
+  const other = { volumeId: id, volumeCapability, ...a.pathsOf(id), targetPath: `${path}-other` };
+  await expect(a.call('NodePublishVolume', other)).rejects.toMatchObject(
+    refusal(status.FAILED_PRECONDITION, 'allows one pod'),
+  );
+  // The kubelet binds a subPath by itself.
+  await runOk('mount', ['--mkdir', '--bind', path, `${path}-sub`]);
+  onTestFinished(async () => void (await runOk('umount', [`${path}-sub`])));
+  expect(await a.mount(id, volumeCapability)).toBe(path);
+});
+
 test('a volume that was used is never formatted, nor is its clone', async () => {
   const id = await publishedVolume('raw');
   const device = await a.mount(id, asBlock);
@@ -130,6 +144,8 @@ test('a volume that was used is never formatted, nor is its clone', async () => 
   await expect(a.mount(clone)).rejects.toMatchObject(
     refusal(status.FAILED_PRECONDITION, 'has data'),
   );
+  // Kubernetes does not unstage a volume whose staging has failed.
+  expect(fs.readdirSync('/run/pileus-csi').filter((name) => name.startsWith(clone))).toEqual([]);
   await runOk('blkdiscard', [device]);
   await a.unmount(id);
   await expect(a.mount(id)).rejects.toMatchObject(refusal(status.FAILED_PRECONDITION, 'been used'));
