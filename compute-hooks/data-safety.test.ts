@@ -108,6 +108,15 @@ test('a failed resize terminates, and does not revert the root disk', async () =
   expect(cloud.disks.kept.get(bootDisk(id) ?? '')?.snapshots).toEqual(new Set());
 });
 
+test('after a failed resize, a server shows the size that its disk has kept', async () => {
+  const id = await make();
+  hypervisor.failing = { call: 'start', failure: refusal };
+  await act(id, { resize: { flavorRef: '2' } });
+  const { body } = await cloud.call('member', 'GET', `/servers/${id}`, undefined, '2.93');
+  expect(body.server.flavor).toMatchObject({ original_name: 'm1.tiny', disk: 20 });
+  expect(body.server['os-extended-volumes:volumes_attached']).toEqual([]);
+});
+
 test('a reverted resize leaves one disk, which has the former size', async () => {
   const id = await make();
   const [before, count] = [cloud.disks.kept.get(bootDisk(id) ?? '')?.sizeBytes, diskIds().length];

@@ -1,6 +1,6 @@
 /** The embedded flavor: a copy stored with the server when the flavor is chosen. */
 import type { CpuLimits } from '../drivers/driver.ts';
-import type { FlavorRow } from '../tables.ts';
+import type { DiskRow, FlavorRow } from '../tables.ts';
 
 export interface FlavorSpec {
   readonly id: string;
@@ -52,4 +52,10 @@ export function resourcesOf(flavor: FlavorSpec): Readonly<Record<string, number>
 
 export function quotaAmounts(flavor: FlavorSpec): Readonly<Record<string, number>> {
   return { instances: 1, cores: flavor.vcpus, ram: flavor.memoryMib };
+}
+
+/** With the root disk's real size: after a failed resize, it is larger than the flavor's. */
+export function flavorWithRoot(flavor: FlavorSpec, disks: readonly DiskRow[]): FlavorSpec {
+  const rootGib = disks.find(({ kind }) => kind === 'root')?.size_gib ?? 0;
+  return { ...flavor, diskGib: flavor.diskGib && Math.max(flavor.diskGib, rootGib) };
 }

@@ -7,7 +7,7 @@ import { callerOf, type Request } from '../../caller.ts';
 import type { ComputeCore, Tx } from '../../core.ts';
 import { computeFailure, refused } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { parseFlavor } from '../../guests/flavor-spec.ts';
+import { flavorWithRoot, parseFlavor } from '../../guests/flavor-spec.ts';
 import { filesJson, personality } from '../../guests/injected-files.ts';
 import { refuseUnavailableProtections } from '../../guests/protections.ts';
 import { checkUserData } from '../../guests/user-data.ts';
@@ -73,12 +73,7 @@ async function newRoot(core: ComputeCore, transaction: Tx, server: ServerRow, im
     checkMinRam(parseFlavor(server.flavor_json), image);
     return undefined;
   }
-  const flavor = parseFlavor(server.flavor_json);
-  // A failed resize leaves a disk that is larger than the flavor's.
-  checkImageFits(
-    { ...flavor, diskGib: flavor.diskGib && Math.max(flavor.diskGib, root.size_gib) },
-    image,
-  );
+  checkImageFits(flavorWithRoot(parseFlavor(server.flavor_json), [root]), image);
   const input = { ...swapOf(core, root), isRevert: isSnapshotOf(server, image) };
   return { change: 'rebuild', input: { ...input, ...sourceOf(image) } };
 }

@@ -8,7 +8,7 @@ import type { ComputeCore } from '../../core.ts';
 import { microsTimestamp, parseList, parseMap } from '../../fields.ts';
 import { withoutEnvironment } from '../../guests/container-environment.ts';
 import { pluggedPorts } from '../../guests/existing-ports.ts';
-import { parseFlavor } from '../../guests/flavor-spec.ts';
+import { flavorWithRoot, parseFlavor } from '../../guests/flavor-spec.ts';
 import { driverOfServer } from '../../hosts/driver-choice.ts';
 import { isUp } from '../../hosts/host-views.ts';
 import type { ServerPort } from '../../neighbours.ts';
@@ -21,6 +21,7 @@ export type View = Record<string, unknown>;
 export interface LoadedServer {
   readonly row: ServerRow;
   readonly ports: readonly ServerPort[];
+  /** Its volumes and its root disk. */
   readonly disks: readonly DiskRow[];
   /** The driver's capabilities; absent for QEMU. */
   readonly capabilities?: readonly string[] | undefined;
@@ -42,7 +43,7 @@ export async function loadServers(
       .selectFrom('compute_disk')
       .selectAll()
       .where('server_id', 'in', ids)
-      .where('kind', '=', 'volume')
+      .where('kind', 'in', ['volume', 'root'])
       .orderBy('created_at_us')
       .execute();
     const portsOf = Map.groupBy(ports, (port) => port.deviceId);
@@ -96,6 +97,7 @@ export function serverDetail(
   const { row, ports } = facts;
   const { minor } = request;
   const isDeleted = row.deleted_at_us !== null;
+  const volumes = facts.disks.filter(({ kind }) => kind === 'volume');
   return {
     ...serverSummary(request, row),
     status: serverStatus(row),
@@ -104,7 +106,7 @@ export function serverDetail(
     metadata: metadataView(request, row),
     hostId: hostIdOf(row),
     image: imageView(request, row),
-    flavor: flavorView(request, row),
+    flavor: flavorView(request, facts),
     created: isoSeconds(row.created_at_us),
     updated: isoSeconds(row.updated_at_us),
     addresses: addressesOf(ports),
@@ -131,7 +133,7 @@ export function serverDetail(
     'OS-EXT-STS:task_state': taskState(row),
     'OS-EXT-STS:vm_state': vmState(row),
     'OS-EXT-STS:power_state': powerState(row),
-    'os-extended-volumes:volumes_attached': facts.disks.map((disk) => ({
+    'os-extended-volumes:volumes_attached': volumes.map((disk) => ({
       id: disk.volume_id,
       ...(minor >= 3 ? { delete_on_termination: disk.delete_on_termination === 1 } : {}),
     })),
@@ -178,7 +180,7 @@ function imageView(request: Request, row: ServerRow): View | string {
   return { id: row.image_id, links: [{ rel: 'bookmark', href }] };
 }
 
-function flavorView(request: Request, row: ServerRow): View {
+function flavorView(request: Request, { row, disks }: LoadedServer): View {
   const flavor = parseFlavor(row.flavor_json);
   if (request.minor < 47) {
     const href = `${request.baseUrl}/flavors/${flavor.id}`;
@@ -187,7 +189,7 @@ function flavorView(request: Request, row: ServerRow): View {
   return {
     vcpus: flavor.vcpus,
     ram: flavor.memoryMib,
-    disk: flavor.diskGib,
+    disk: flavorWithRoot(flavor, disks).diskGib,
     ephemeral: flavor.ephemeralGib,
     swap: flavor.swapMib,
     original_name: flavor.name,
