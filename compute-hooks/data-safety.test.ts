@@ -118,7 +118,7 @@ test('after a failed resize, a server shows the size that its disk has kept', as
 });
 
 test('a reverted resize leaves one disk, which has the former size', async () => {
-  const id = await make();
+  const id = await make({ imageRef: imageId, name: 'n'.repeat(255) });
   const [before, count] = [cloud.disks.kept.get(bootDisk(id) ?? '')?.sizeBytes, diskIds().length];
   await act(id, { resize: { flavorRef: '2' } });
   const grown = bootDisk(id);

@@ -26,8 +26,9 @@ export function memoryDisks(): MemoryDisks {
   const engine: MemoryDisks = {
     kept: stored,
     failing: undefined,
-    create: async ({ id, from, sizeBytes = snapshotSizes.get(from?.snapshot) ?? 0 }) => {
+    create: async ({ id, name, from, sizeBytes = snapshotSizes.get(from?.snapshot) ?? 0 }) => {
       if (engine.failing !== undefined) throw engine.failing;
+      if (name.length > 255) throw new Failure('invalid', 'bad-volume', 'The name is too long');
       const created = stored.get(id) ?? {
         from,
         sizeBytes,

@@ -13,6 +13,10 @@ import { ignoreMissing } from './missing.ts';
 
 export const gib = 2 ** 30;
 
+/** A volume's name has at most 255 characters, all of which a server's name may take. */
+export const diskName = (server: Pick<ServerRow, 'name'>, suffix: string): string =>
+  `${server.name.slice(0, 240).toWellFormed()} ${suffix}`;
+
 export async function getServer(core: ComputeCore, id: string): Promise<ServerRow> {
   const row = await findServer(core.db, id);
   if (row !== undefined) return row;
@@ -73,7 +77,7 @@ export async function ensureDisk(
   }
   await core.engine.create({
     id: disk.volume_id,
-    name: `${server.name} ${disk.device}`,
+    name: diskName(server, disk.device),
     project: server.project_id,
     sizeBytes: disk.size_gib * gib,
     ...(disk.source_id === null ? {} : { from: { volume: disk.source_id } }),

@@ -2,6 +2,7 @@
 import type { Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { callService, tryService } from '../../service-calls.ts';
+import { diskName } from '../../workflows/parts.ts';
 import type { DiskRequest, NewVolume } from './server-disks.ts';
 
 const version = 'volume 3.59';
@@ -15,7 +16,7 @@ export async function withVolumes(
   const created: DiskRequest[] = [];
   try {
     for (const disk of disks) {
-      const name = `${serverName.slice(0, 240).toWellFormed()} ${disk.bootIndex === 0 ? 'boot' : disk.device}`;
+      const name = diskName({ name: serverName }, disk.bootIndex === 0 ? 'boot' : disk.device);
       created.push(
         disk.newVolume === undefined
           ? disk

@@ -14,7 +14,7 @@ import { claim, claimOf } from '../../scheduler.ts';
 import type { DiskRow, ServerRow } from '../../tables.ts';
 import type { Change, ChangeStep } from '../change-server.ts';
 import { ignoreMissing } from '../missing.ts';
-import { gib, removeGuest, startGuest } from '../parts.ts';
+import { diskName, gib, removeGuest, startGuest } from '../parts.ts';
 import { claimCurrentHost } from './live-migrate.ts';
 import { checkRunning } from './rebuild.ts';
 
@@ -160,7 +160,7 @@ async function revertRoot(core: ComputeCore, step: ChangeStep, { snapshot }: Res
   await ignoreMissing(async () => {
     if (typeof id !== 'string')
       return void (await core.engine.revert(volume, { snapshot }, snapshot));
-    const spec = { id, name: `${server.name} ${root.device}`, project: server.project_id };
+    const spec = { id, name: diskName(server, root.device), project: server.project_id };
     const { sizeBytes } = await core.engine.create({ ...spec, from: { volume, snapshot } });
     await core.change(async (transaction) => {
       await checkRunning(transaction, step);

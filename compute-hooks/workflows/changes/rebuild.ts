@@ -11,7 +11,15 @@ import type { DiskRow, ServerRow } from '../../tables.ts';
 import { addUndoPoint, limitUndoPoints } from '../../undo-points.ts';
 import type { Change, ChangeStep } from '../change-server.ts';
 import { ignoreMissing } from '../missing.ts';
-import { dropDisk, ensureDisk, removeGuest, startGuest, stopGuest, withSource } from '../parts.ts';
+import {
+  diskName,
+  dropDisk,
+  ensureDisk,
+  removeGuest,
+  startGuest,
+  stopGuest,
+  withSource,
+} from '../parts.ts';
 
 /** The new disk's source. The image may still have been converting at the time of the request. */
 const sourceIn = ({ sourceId, imageId }: ChangeStep['input']) => ({
@@ -39,7 +47,8 @@ async function keepBootVolume(core: ComputeCore, step: ChangeStep, id: string): 
     await addUndoPoint(core, transaction, server, id);
   });
   const from = { volume: String(input.volumeId) };
-  await core.engine.create({ id, name: `${server.name} undo`, project: server.project_id, from });
+  const name = diskName(server, 'undo');
+  await core.engine.create({ id, name, project: server.project_id, from });
 }
 
 /** The server's and root disk's previous values, kept in `before_json` during a rebuild. */
