@@ -3,7 +3,9 @@
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
 import { Failure } from '#common';
 import { until } from '#common/testing/until';
+import { tablesOf, updateRows } from '#core/state';
 import type { ServiceCallRequest } from './neighbours.ts';
+import type { ComputeTables } from './tables.ts';
 import { imageId, projects, startComputeCloud } from './testing/cloud.ts';
 import { memoryVolumes } from './testing/memory-volumes.ts';
 
@@ -144,6 +146,20 @@ test.each(['disk', 'guest'])('a revert whose %s fails leaves the server one disk
   const retry = status === 'ERROR' ? { reboot: { type: 'HARD' } } : { revertResize: null };
   expect((await act(id, retry)).status).not.toBe('ERROR');
   expect(diskIds()).toContain(bootDisk(id));
+});
+
+test('a failed revert keeps the old disk even if a paused controller swaps it meanwhile', async () => {
+  const id = await make();
+  await act(id, { resize: { flavorRef: '2' } });
+  const old = bootDisk(id);
+  cloud.disks.failing = refusal;
+  vi.spyOn(cloud.disks, 'delete').mockImplementationOnce((volume_id) =>
+    cloud.state.transaction(async (tx) => {
+      await updateRows(tablesOf<ComputeTables>(tx), 'compute_disk', { server_id: id }, { volume_id });
+    }),
+  );
+  await act(id, { revertResize: null });
+  expect(diskIds()).toContain(old);
 });
 
 test("a failed creation keeps the user's existing volumes", async () => {

@@ -116,8 +116,9 @@ export const moveChanges: Readonly<Record<string, Change>> = {
       };
     },
     undo: async (core, { input }) => {
-      await dropUnused(core, input.newVolumeId);
+      // In this order, a paused controller that swaps the disk late cannot make both look unused.
       await dropUnused(core, input.oldVolumeId);
+      await dropUnused(core, input.newVolumeId);
     },
     release: (core, { input }) => dropUnused(core, input.oldVolumeId),
   },
