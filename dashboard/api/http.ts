@@ -131,14 +131,20 @@ const objectStore = /^\/api\/(s3|object-store)\//;
 /** The keys of creations whose outcome is unknown, so that submitting again repeats none. */
 const unanswered = new Map<string, string>();
 
+/** What a lost request has created may be what is deleted, and must then be created again. */
+function forgetCreations(deleted: string): void {
+  const collection = deleted.replace(/\/[^/?]*(\?.*)?$/, '');
+  for (const request of unanswered.keys())
+    if (request.startsWith(`${collection} `)) unanswered.delete(request);
+}
+
 async function sendChecked(path: string, options: Call): Promise<Response> {
   const { method = 'GET', body, headers, keepalive = false, mayBeRefused = false } = options;
   // An idempotency key makes it safe to retry a creation.
   const isKeyed = method === 'POST' && !mayBeRefused && !path.endsWith('/action');
   const request = isKeyed ? `${path} ${JSON.stringify(body)}` : undefined;
   const key = request && (unanswered.get(request) ?? newKey());
-  // What a lost request has created may be gone now, and must then be created again.
-  if (method === 'DELETE') unanswered.clear();
+  if (method === 'DELETE') forgetCreations(path);
   const init: RequestInit = {
     method,
     keepalive,

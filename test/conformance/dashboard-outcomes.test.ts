@@ -103,6 +103,18 @@ test('closing a port names the servers, and Allow SSH then opens it only for the
   await sees('No security group of this server opens port 22');
 });
 
+test('a server whose answer was lost is not created again after it has got its address', async () => {
+  const { page } = person;
+  await person.show('servers?new');
+  await page.route('**/v2.1/servers', (route) => route.fetch().then(() => route.abort()));
+  await person.submit({ Name: 'once' }, 'unreachable');
+  const path = `${servers}/detail?name=once`;
+  await until(async () => expect(await list(path)).toMatchObject([{ tags: [] }]));
+  await page.unrouteAll();
+  await person.submit();
+  expect(await list(path)).toHaveLength(1);
+});
+
 test('a resize offers flavors that fit, and its revert asks and restores the disk', async () => {
   await client.call('POST', '/compute/v2.1/flavors', {
     flavor: { name: 'diskless', ram: 64, vcpus: 1, disk: 0 },

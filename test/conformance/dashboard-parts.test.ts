@@ -47,6 +47,18 @@ test('retries a request after a broken connection only if repeating it is safe',
   const action = call('/api/compute/servers/s/action', { method: 'POST', body: {} });
   await expect(action).rejects.toThrow('Failed to fetch');
   expect(sent).toEqual([{ method: 'POST', key: undefined }]);
+
+  // A creation without an answer keeps its key until a resource of its kind is deleted.
+  const keys: (string | null)[] = [];
+  vi.stubGlobal('fetch', async (_: string, { method, headers }: RequestInit) => {
+    if (method === 'POST') keys.push(new Headers(headers).get('Idempotency-Key'));
+    return new Response(null, { status: method === 'POST' ? 504 : 204 });
+  });
+  for (const deleted of ['s/tags/new', 's?restorable=true', 's']) {
+    await expect(call('/api/compute/servers', { method: 'POST', body: {} })).rejects.toThrow();
+    await call(`/api/compute/servers/${deleted}`, { method: 'DELETE' });
+  }
+  expect(keys.map((key) => key === keys[0])).toEqual([true, true, false]);
 });
 
 test('writes templates as conventional YAML without losing data', () => {
