@@ -275,7 +275,7 @@ test('one action adds a device and one removes it, and the audit log names it', 
   expect(await states()).toEqual([...before, true]);
   const name = `d${before.length + 1}`;
   await person.button(`Remove ${name}`).click();
-  await asks(`Storage devices (1): ${name}`);
+  await asks(`Remove ${name}`);
   await person.submit();
   await until(async () => expect(await states()).toEqual(before), { timeoutMs: 300_000 });
   await person.show('audit');

@@ -41,17 +41,14 @@ function RingPlan({
   const isRisky = (need ?? lowers) !== undefined;
   return (
     <FormDialog
-      title={p.cloud.plan}
+      title={request.remove ? `${p.cloud.takeOut} ${request.remove.join(', ')}` : p.cloud.plan}
       kind="side broad"
       button={isRisky ? p.cluster.applyAnyway : w.begin}
       isDangerous={isRisky}
       disabled={plan.found === undefined}
       submit={() => applyRingChange(lowers ? { ...request, force: true } : request)}
     >
-      <Affected
-        label={p.cloud.devices}
-        names={request.remove ?? Object.keys(request.weights ?? {})}
-      />
+      <Affected label={p.cloud.devices} names={Object.keys(request.weights ?? {})} />
       {need && need !== lowers && <p class="problem">{p.cluster.neededBecause(need)}</p>}
       <PlanAnswer of={plan} />
     </FormDialog>
