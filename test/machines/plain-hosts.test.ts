@@ -43,7 +43,7 @@ const ledgerCommand = (name: string, id: string) =>
 /** Creates and exports a volume in the dashboard, and copies the snippets from its page. */
 async function exportInDashboard(user: DashboardUser, name: string, file: string, how: RegExp) {
   await user.show('volumes?new');
-  await user.submit({ Name: name, 'Size in GiB': '1' });
+  await user.submit({ Name: name, Size: '1' });
   await user.row(name).getByText('Available').waitFor();
   const controller = dataFolder(machines.get('m1').data);
   const { id, nbd = '' } = await call(controller, 'volume-show', { volume: name });
