@@ -105,18 +105,12 @@ test('a failed resize terminates, and does not revert the root disk', async () =
   const failed = await act(id, { resize: { flavorRef: '2' } });
   expect(failed).toMatchObject({ status: 'ERROR', flavor: { id: '1' } });
   expect(revert).not.toHaveBeenCalled();
-  hypervisor.failing = undefined;
-  expect((await act(id, { reboot: { type: 'HARD' } })).status).toBe('ACTIVE');
-  expect(cloud.disks.kept.get(bootDisk(id) ?? '')?.snapshots).toEqual(new Set());
-});
-
-test('after a failed resize, a server shows the size that its disk has kept', async () => {
-  const id = await make();
-  hypervisor.failing = { call: 'start', failure: refusal };
-  await act(id, { resize: { flavorRef: '2' } });
   const { body } = await cloud.call('member', 'GET', `/servers/${id}`, undefined, '2.93');
   expect(body.server.flavor).toMatchObject({ original_name: 'm1.tiny', disk: 20 });
   expect(body.server['os-extended-volumes:volumes_attached']).toEqual([]);
+  hypervisor.failing = undefined;
+  expect((await act(id, { reboot: { type: 'HARD' } })).status).toBe('ACTIVE');
+  expect(cloud.disks.kept.get(bootDisk(id) ?? '')?.snapshots).toEqual(new Set());
 });
 
 test('a reverted resize leaves one disk, which has the former size', async () => {
@@ -155,11 +149,18 @@ test('a failed revert keeps the old disk even if a paused controller swaps it me
   cloud.disks.failing = refusal;
   vi.spyOn(cloud.disks, 'delete').mockImplementationOnce((volume_id) =>
     cloud.state.transaction(async (tx) => {
-      await updateRows(tablesOf<ComputeTables>(tx), 'compute_disk', { server_id: id }, { volume_id });
+      await updateRows(
+        tablesOf<ComputeTables>(tx),
+        'compute_disk',
+        { server_id: id },
+        { volume_id },
+      );
     }),
   );
   await act(id, { revertResize: null });
   expect(diskIds()).toContain(old);
+  await cloud.call('member', 'DELETE', `/servers/${id}`);
+  await cloud.settled();
 });
 
 test("a failed creation keeps the user's existing volumes", async () => {
