@@ -55,7 +55,8 @@ test('retries a request after a broken connection only if repeating it is safe',
     return new Response(null, { status: method === 'POST' ? 504 : 204 });
   });
   for (const deleted of ['s/tags/new', 's?restorable=true', 's']) {
-    await expect(call('/api/compute/servers', { method: 'POST', body: {} })).rejects.toThrow();
+    const lost = call('/api/compute/servers', { method: 'POST', body: {} });
+    await expect(lost).rejects.toMatchObject({ status: 504 });
     await call(`/api/compute/servers/${deleted}`, { method: 'DELETE' });
   }
   expect(keys.map((key) => key === keys[0])).toEqual([true, true, false]);
