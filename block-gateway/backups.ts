@@ -10,5 +10,4 @@ export {
 } from './volumes/backups/backup-types.ts';
 export { checkBackup } from './volumes/backups/check-backup.ts';
 export { deleteBackup, type Freed } from './volumes/backups/delete-backup.ts';
-export { isDamage } from './volumes/backups/failures.ts';
 export { isOfCinder, type ListedBackup } from './volumes/backups/list-backups.ts';

@@ -159,6 +159,18 @@ test('with too many marks, one backup sends everything, and none before it count
   expect(await statesOf(site)).toEqual(['damaged', 'damaged', 'good', 'good']);
 });
 
+test('after too many marks, a damaged backup displaces none of those before it', async () => {
+  const { site, shared } = await twoBackups();
+  for (let at = 0; at < marksMax; at++)
+    await markDamage(site.parts, testAccess, damaged(`data/${at}`, 'is damaged'));
+  await site.clock.advance(1);
+  await site.backUp();
+  site.files.delete(largestOf(site)[0]);
+  await site.clock.advance(keepMs + 1);
+  await site.backUp();
+  expect([await numbersOf(site), site.files.has(shared[0])]).toEqual([[1, 2, 3, 4], true]);
+});
+
 test('damage that release 0.6 recorded is searched for at once, and repaired', async () => {
   const { site, bytes } = await twoBackups();
   bytes.reverse();
@@ -188,6 +200,16 @@ test('a vanished backup is reported, and its number is not used again', async ()
   site.files.delete(`backups/${(await idsOf(site))[1]}`);
   expect((await site.backUp()).notes).toEqual([expect.stringContaining('damaged or gone')]);
   expect([await numbersOf(site), await countDamage(site)]).toEqual([[1, 3], 0]);
+});
+
+test('a backup that vanishes between two others is reported until it would be pruned', async () => {
+  const { site } = await twoBackups();
+  await site.backUp();
+  site.files.delete(`backups/${(await idsOf(site))[1]}`);
+  expect((await site.backUp()).notes).toEqual([expect.stringContaining('damaged or gone: 1')]);
+  await site.clock.advance(keepMs + 1);
+  await site.backUp();
+  expect([(await site.backUp()).notes, await numbersOf(site)]).toEqual([[], [4, 5, 6]]);
 });
 
 test('a damaged object that could not be read for its repair is repaired later', async () => {

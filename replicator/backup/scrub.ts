@@ -27,8 +27,10 @@ export async function* scrub(parts: CloudParts, run: BackupRun): AsyncGenerator<
   const givenUp = listed.flatMap(({ id, manifest }) =>
     manifest && manifest.summary.startedUs <= before.floodedUs ? id : [],
   );
-  // No prune deletes the backup that was checked last, so its absence is damage.
-  const known = [...listed.map(({ id }) => id), proof.id, before.checked || proof.id];
+  // A prune deletes the oldest first, and never the one checked last. Other absences are damage.
+  const known = [proof.id, before.checked || proof.id];
+  for (const { id, manifest } of listed)
+    known.push(id, manifest && manifest.parent > (listed[0]?.id ?? '') ? manifest.parent : id);
   const ids = [...new Set(known)].filter((id) => !givenUp.includes(id)).sort();
   const listing = await readListing(repository);
   const leastBytes = run.proof?.id === proof.id ? 0 : sampleBytes;
@@ -52,7 +54,7 @@ export async function* scrub(parts: CloudParts, run: BackupRun): AsyncGenerator<
     }
     const check = new BackupCheck({ ...checking, marks: bad, slice: { from: 0, to: 0 } }, id);
     yield* check.run();
-    const isWorse = [...check.bad].some((path) => !oldest?.bad.has(path));
+    const isWorse = givenUp.length > 0 || [...check.bad].some((path) => !oldest?.bad.has(path));
     if (check.bad.size > 0) damaged.push({ id, isWorse });
     if (id === proof.id) proof.damage = check.damage;
   }

@@ -62,5 +62,8 @@ test('it names the files of a backup, and those that it adds to an earlier one',
     earlier = volume;
   }
   source.objects.clear();
-  expect([await list(earlier ?? assert.fail()), damage]).toEqual([[], ['backup-missing']]);
+  expect([await list(earlier ?? assert.fail()), damage]).toEqual([
+    [],
+    ['backup-missing', 'backup-missing'],
+  ]);
 });

@@ -4,7 +4,7 @@ import { hash } from 'node:crypto';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { backupCalls } from '#block-gateway';
-import { backupFiles, isDamage } from '#block-gateway/backups';
+import { backupFiles } from '#block-gateway/backups';
 import { Failure, isFailure, type Random, randomUuid, tryParseJson } from '#common';
 import type { VolumeSummary } from '#core/control/calls/call-results';
 import type { BackedUpVolume, CloudVolumes, VolumeWork } from '#replicator/backup/cloud-volumes';
@@ -109,17 +109,13 @@ class GatewayVolumes implements CloudVolumes {
     }
   }
 
-  async *filesOf(
+  filesOf(
     { store }: VolumeWork,
     volume: BackedUpVolume,
     { earlier, onDamage }: Parameters<CloudVolumes['filesOf']>[2],
   ) {
-    try {
-      yield* backupFiles(store, recordOf(volume).backup, earlier && recordOf(earlier).backup);
-    } catch (error) {
-      if (!isDamage(error)) throw error;
-      onDamage(error);
-    }
+    const options = { earlier: earlier && recordOf(earlier).backup, onDamage };
+    return backupFiles(store, recordOf(volume).backup, options);
   }
 
   async compare(work: VolumeWork, volume: BackedUpVolume) {

@@ -12,7 +12,7 @@ import {
   emptyCloud,
 } from '../../../block-gateway/testing/backup-fixture.ts';
 import { testAccess } from '../../../replicator/backup/testing/memory-files.ts';
-import { openSite, type Site } from '../../../replicator/backup/testing/site.ts';
+import { idsOf, keepMs, openSite, type Site } from '../../../replicator/backup/testing/site.ts';
 import { adapterOf } from './testing/volume-adapter.ts';
 
 async function protectedCloud(servers: string[][] = []) {
@@ -66,6 +66,25 @@ test('31 unchanged snapshots at most double the requests of a backup', async () 
     return requests;
   };
   expect(await requestsWith(31)).toBeLessThanOrEqual(2 * (await requestsWith(0)));
+});
+
+test('the damage of an old snapshot hides no other, so the last good copy stays', async () => {
+  const { source, site } = await protectedCloud();
+  const volumeFiles = () => [...site.files.keys()].filter((name) => name.includes('/data/'));
+  await site.protect({ keepMs });
+  await source.write(0, 2);
+  await source.volumes.snapshot(source.id, { id: 'old' });
+  await source.write(4, 2);
+  await site.work();
+  const ofSnapshot = volumeFiles().find((name) => name.includes('/tables/'));
+  await source.write(20, 2);
+  await Promise.all([source.clock.advance(1), site.clock.advance(1)]);
+  await site.backUp();
+  for (const name of volumeFiles())
+    if (name === ofSnapshot || name.includes('/data/1/')) site.files.delete(name);
+  await site.clock.advance(keepMs + 1);
+  await site.backUp();
+  expect(await idsOf(site)).toHaveLength(3);
 });
 
 async function serverCloud() {
