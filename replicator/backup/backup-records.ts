@@ -48,8 +48,9 @@ const Scrub = Type.Object({
   floodedUs: Type.Number(),
   /** The backups with damage. One `isWorse` unless the oldest has all that damage too. */
   damaged: Type.Array(Type.Object({ id: Type.String(), isWorse: Type.Boolean() })),
-  /** The last backup and the set of files that `damaged` is right for. A new mark empties it. */
+  /** The last backup that `damaged` is right for. A new mark empties it. */
   checked: Type.String(),
+  /** Of the damaged files, or without any, of the listing of the volumes' data. */
   digest: Type.String(),
   /** The present pass has read this share of the target's `bytes` since `sinceUs`. */
   share: Type.Number(),

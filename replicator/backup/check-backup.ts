@@ -23,6 +23,8 @@ export interface Checking extends CloudParts {
   readonly marks: ReadonlySet<string>;
   /** Each file has a fixed place between 0 and 1, by the hash of its name. */
   readonly slice: { readonly from: number; readonly to: number };
+  /** Of the volumes of backups up to this one, only the manifests are checked. */
+  readonly settled?: string;
   /** Receives the counts. */
   readonly proof: Proof;
 }
@@ -47,18 +49,17 @@ export class BackupCheck {
     this.id = id;
   }
 
-  /** Leaves out the files that the check of the backup's parent has covered. */
-  run(earlier?: BackupCheck): AsyncGenerator<undefined, void> {
-    return readAhead(this.dueFiles(earlier), { inFlightMax }, async (file) => {
+  run(files = this.files()): AsyncGenerator<undefined, void> {
+    return readAhead(this.dueFiles(files), { inFlightMax }, async (file) => {
       if (file !== undefined) await this.read(file);
       return undefined;
     });
   }
 
-  private async *dueFiles(earlier: BackupCheck | undefined) {
+  private async *dueFiles(files: AsyncIterable<NamedFile>) {
     const { listing, slice, marks } = this.checking;
     let count = 0;
-    for await (const file of this.files(earlier)) {
+    for await (const file of files) {
       const { path, what } = file;
       const place = hash('md5', path, 'buffer').readUInt32BE() / 2 ** 32;
       if (!listing.has(file)) this.note(what, damaged(path, 'is missing or cut short'), path);
@@ -68,8 +69,9 @@ export class BackupCheck {
     }
   }
 
-  private async *files(earlier: BackupCheck | undefined): AsyncGenerator<NamedFile, void> {
-    const { repository, signal, volumes } = this.checking;
+  /** Leaves out those that the check of the backup's parent has covered. */
+  async *files(earlier?: BackupCheck): AsyncGenerator<NamedFile, void> {
+    const { repository, signal, volumes, settled = '' } = this.checking;
     const hide = (what: string) => (failure: Failure) => {
       this.hasHiddenParts = true;
       this.note(what, failure, failure.message);
@@ -84,7 +86,8 @@ export class BackupCheck {
         if (volume === undefined) continue;
         this.volumes.set(key, volume);
         const [what, store] = [`volume ${volume.name}`, repository.volumeStore()];
-        const since = { earlier: parent?.volumes.get(key), onDamage: hide(what) };
+        const known = this.id <= settled ? volume : parent?.volumes.get(key);
+        const since = { earlier: known, onDamage: hide(what) };
         for await (const file of volumes.filesOf({ store, signal }, volume, since))
           yield { ...repository.volumeFile(file), what };
       }

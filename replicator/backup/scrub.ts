@@ -1,7 +1,8 @@
 /**
  * One run of the rolling scrub.
  *
- * 1. Check the oldest backup, and what each later one adds, and read the slice that is due.
+ * 1. Check the oldest backup, and what each later one adds, and read the slice that is due. While
+ *    the volumes' data is listed as in a run that found no damage, the listing stands for it.
  * 2. If any file is damaged, work out which backups name it.
  * 3. Store that, with the new position. The marks of files that are sound or unused are dropped.
  */
@@ -11,6 +12,7 @@ import type { CloudParts } from './cloud-parts.ts';
 import { findScrub, marksMax, updateScrub } from './marks.ts';
 import { readListing } from './repository/data-files.ts';
 import { listBackups } from './repository/manifests.ts';
+import { listedVolumeData } from './repository/named-files.ts';
 import { planSlice } from './schedule.ts';
 import { newProof, type Proof } from './schemas.ts';
 import type { BackupRun } from './writing/write-backup.ts';
@@ -33,19 +35,23 @@ export async function* scrub(parts: CloudParts, run: BackupRun): AsyncGenerator<
     known.push(id, manifest && manifest.parent > (listed[0]?.id ?? '') ? manifest.parent : id);
   const ids = [...new Set(known)].filter((id) => !givenUp.includes(id)).sort();
   const listing = await readListing(repository);
-  const leastBytes = run.proof?.id === proof.id ? 0 : sampleBytes;
+  const isIdle = listing.ofVolumes !== '' && listing.ofVolumes === before.digest;
+  const leastBytes = isIdle || run.proof?.id === proof.id ? 0 : sampleBytes;
   const { slice, next } = planSlice(clock, run, { ...before, bytes: listing.bytes, leastBytes });
   const marks = new Set(before.marks);
   const checking = { ...parts, access, repository, signal, listing, marks, slice, proof };
+  const ofListing = isIdle && before.checked && slice.to < 1 && new BackupCheck(checking, '');
+  if (ofListing) yield* ofListing.run(listedVolumeData(repository));
+  const settled = ofListing && ofListing.bad.size === 0 ? before.checked : '';
   const bad = new Set<string>();
   let [oldest, last]: (BackupCheck | undefined)[] = [];
   for (const id of ids) {
-    const check = new BackupCheck(checking, id);
-    yield* check.run(last);
+    const check = new BackupCheck({ ...checking, settled }, id);
+    yield* check.run(check.files(last));
     for (const path of check.bad) bad.add(path);
     [oldest, last] = [oldest ?? check, check];
   }
-  const digest = hash('md5', [...bad].sort().join());
+  const digest = bad.size > 0 ? hash('md5', [...bad].sort().join()) : listing.ofVolumes;
   const damaged = givenUp.map((id) => ({ id, isWorse: true }));
   for (const id of bad.size > 0 ? ids : []) {
     if (digest === before.digest && id <= before.checked && id !== proof.id) {

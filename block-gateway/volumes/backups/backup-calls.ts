@@ -52,10 +52,14 @@ export interface BackupCalls {
   list(place: BackupPlace, volume?: string): Promise<ListedBackup[]>;
   /** Writes nothing to the place. After it finds damage, no backup builds on that data. */
   verify(place: BackupPlace, request: VerifyBackup): Promise<VerifiedBackup>;
-  /** Idempotent. Also deletes what interrupted backups and deletions have left. */
+  /** Idempotent. Also deletes what interrupted backups and deletions have left, unless `isLazy`. */
   delete(
     place: BackupPlace,
-    request: { readonly volume: string; readonly backups: readonly string[] },
+    request: {
+      readonly volume: string;
+      readonly backups: readonly string[];
+      readonly isLazy?: boolean;
+    },
   ): Promise<Freed>;
   /** If the volume exists and is ready, it is returned unchanged. */
   restore(place: BackupPlace, request: RestoreBackup): Promise<VolumeInfo>;
@@ -78,7 +82,8 @@ export function backupCalls(volumes: VolumesOfGateway): BackupCalls {
     pinTogether: async (place, request) => pinTogether(volumes, await open(place), request),
     list: async (place, volume) => listBackups((await open(place)).store, volume),
     verify: async (place, request) => verify(volumes, await open(place), request),
-    delete: async (place, { volume, backups }) => (await seriesOf(place, volume)).delete(backups),
+    delete: async (place, { volume, backups, isLazy }) =>
+      (await seriesOf(place, volume)).delete(backups, isLazy),
     restore: async (place, request) => restore(volumes, await open(place), request),
     release: async (place, volume) => (await seriesOf(place, volume)).release(),
   };

@@ -132,7 +132,7 @@ export class BackupSeries {
     return { ...record, ...notes, ...(wanted && id !== wanted && { isLate: true }) };
   }
 
-  async delete(backups: readonly string[]): Promise<Freed> {
+  async delete(backups: readonly string[], isLazy = false): Promise<Freed> {
     const { store, folder } = this;
     const listed = await listBackups(store, this.volume);
     for (const backup of backups) {
@@ -157,7 +157,7 @@ export class BackupSeries {
     const newestOld = listed.findLast(({ needs }) => needs !== undefined);
     if (newestOld && backups.includes(newestOld.backup)) await store.delete(`${folder.path}latest`);
     for (const prefix of await folder.prefixes()) await this.dropStaleDrafts(prefix);
-    const freed = await collectGarbage(folder);
+    const freed = await collectGarbage(folder, isLazy);
     return { ...freed, freedBytes: freed.freedBytes + ownBytes };
   }
 

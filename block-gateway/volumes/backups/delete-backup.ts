@@ -51,13 +51,18 @@ export async function forgetBackup(store: BackupStore, prefix: string): Promise<
   return entries.reduce((sum, { bytes = 0 }) => sum + bytes, 0);
 }
 
-/** Keeps whatever a damaged backup might need. */
-export async function collectGarbage(folder: BackupFolder): Promise<Freed> {
+/**
+ * Keeps whatever a damaged backup might need. With `isLazy` it reads no table or index while every
+ * table is in use, and what an interrupted backup has left waits until one is not.
+ */
+export async function collectGarbage(folder: BackupFolder, isLazy = false): Promise<Freed> {
   let freedBytes = 0;
   let damage: Failure | undefined;
   for await (const batch of candidatesIn(folder)) {
     const roots = await orDamage(readStableRoots(folder));
     if (isFailure(roots)) return { freedBytes, obstacle: obstacleOf(roots) };
+    const tables = isLazy ? [...(await folder.present('tables'))] : [];
+    if (tables.length > 0 && tables.every((name) => roots.tables.has(name))) break;
     const indexes = await orDamage(readIndexNames(folder, roots, [...batch.keys()]));
     if (isFailure(indexes)) return { freedBytes, obstacle: obstacleOf(indexes) };
     for (const [area, entries] of batch) {
@@ -85,7 +90,8 @@ const obstacleOf = ({ facts }: Failure): string =>
 
 async function* candidatesIn(folder: BackupFolder): AsyncIterable<Map<Area, BackupEntry[]>> {
   let [batch, count] = [new Map<Area, BackupEntry[]>(), 0];
-  for (const area of await folder.areas()) {
+  // Tables go last, so that an interrupted deletion leaves one that is unused.
+  for (const area of (await folder.areas()).sort()) {
     const entries = await folder.store.list(folder.pathOf(area, ''));
     batch.set(
       area,

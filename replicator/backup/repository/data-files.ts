@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import { type Random, randomHex } from '#common';
 import type { FileStore } from './file-store.ts';
-import type { Repository } from './repository.ts';
+import { isVolumeData, type Repository } from './repository.ts';
 
 /** `bytes` is its length at the target, if that is known. */
 export interface StoredFile {
@@ -52,14 +52,16 @@ export async function* listFiles(store: FileStore, prefix: string): AsyncGenerat
   }
 }
 
+/** `ofVolumes` is a digest of the volumes' tables, indexes and packs, or empty without any. */
 export async function readListing({ store, random }: Repository, prefix = '') {
   const set = new FileSet(random);
-  let total = 0;
+  let [total, ofVolumes] = [0, ''];
   for await (const page of listFiles(store, prefix))
     for (const { path, bytes = 0 } of page) {
       total += bytes;
       if (bytes > 0) for (const length of [bytes, 'any']) set.add(`${path} ${length}`);
+      if (isVolumeData(path)) ofVolumes = hash('md5', `${ofVolumes} ${path} ${bytes}`);
     }
   const has = ({ path, bytes }: StoredFile) => set.mayHave(`${path} ${bytes ?? 'any'}`);
-  return { bytes: total, has };
+  return { bytes: total, ofVolumes, has };
 }

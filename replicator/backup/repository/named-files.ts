@@ -1,12 +1,19 @@
-/** The files that a backup names, apart from those of its volumes. */
+/** The files that a backup names. Those of volumes are only taken from the listing here. */
 import { readAhead } from '#common';
 import { type Body, chunkFile, chunksOf } from './bodies.ts';
-import type { StoredFile } from './data-files.ts';
+import { listFiles, type StoredFile } from './data-files.ts';
 import { describeVersion } from './entries.ts';
 import { withCopies } from './index-files.ts';
 import { type IndexNode, IndexReader, type OnDamage, orNone } from './index-reader.ts';
 import type { Manifest } from './manifests.ts';
-import { generationOf, overheadBytes, pathOf, type Repository } from './repository.ts';
+import {
+  generationOf,
+  isVolumeData,
+  overheadBytes,
+  pathOf,
+  type Repository,
+  volumesFolder,
+} from './repository.ts';
 
 /** `what` is the first thing that needs it, and `bodies` are those that it has a part of. */
 export type NamedFile = StoredFile & { readonly what: string; readonly bodies?: Body[] };
@@ -20,6 +27,11 @@ export const filesOf = ({ file, size, of }: Body): StoredFile[] =>
         path: pathOf(chunkFile(file, offset)),
         bytes: length + overheadBytes,
       }));
+
+export async function* listedVolumeData({ store }: Repository): AsyncGenerator<NamedFile, void> {
+  for await (const page of listFiles(store, volumesFolder))
+    for (const { path } of page) if (isVolumeData(path)) yield { path, what: 'a volume' };
+}
 
 /** Yields one leaf at a time. It leaves out what the backup shares with its `parent`, if given. */
 export async function* namedFiles(

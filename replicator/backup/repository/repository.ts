@@ -21,7 +21,7 @@ export interface Validator<T> {
 
 export const overheadBytes = gcmNonceBytes + gcmTagBytes;
 export const dataFolder = 'data';
-const volumesFolder = 'volumes/';
+export const volumesFolder = 'volumes/';
 const generationDigits = 8;
 
 export const generationOf = (id: string): string => id.slice(0, generationDigits);
@@ -32,6 +32,8 @@ export const generationAfter = (id = '0'): string =>
 /** 4,096 folders keep each listing short. */
 export const pathOf = (file: string): string =>
   `${dataFolder}/${file.slice(generationDigits + 1, generationDigits + 4)}/${file}`;
+
+export const isVolumeData = (path: string): boolean => /^volumes\/[^/]+\/data\//.test(path);
 
 export const damaged = (name: string, what: string): Failure =>
   new Failure(

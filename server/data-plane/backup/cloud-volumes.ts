@@ -140,7 +140,7 @@ class GatewayVolumes implements CloudVolumes {
             : at < lastExpired || (isGone && one.state === 'unfinished'),
         )
         .map(({ backup }) => backup);
-      await this.backups.delete(placeOf(work), { volume, backups });
+      await this.backups.delete(placeOf(work), { volume, backups, isLazy: true });
     }
   }
 

@@ -11,9 +11,11 @@ import {
   contentOf,
   emptyCloud,
 } from '../../../block-gateway/testing/backup-fixture.ts';
-import { testAccess } from '../../../replicator/backup/testing/memory-files.ts';
+import { testAccess, withBallast } from '../../../replicator/backup/testing/memory-files.ts';
 import { idsOf, keepMs, openSite, type Site } from '../../../replicator/backup/testing/site.ts';
 import { adapterOf } from './testing/volume-adapter.ts';
+
+const dayMs = 86_400_000;
 
 async function protectedCloud(servers: string[][] = []) {
   const source = await backupFixture({ project: 'a' });
@@ -36,17 +38,21 @@ async function restoredFrom(site: Site) {
   return cloud.volumes;
 }
 
-test('31 unchanged snapshots at most double the requests of a backup', async () => {
+test('31 unchanged snapshots at most double the requests of a backup, its check and prune', async () => {
   const requestsWith = async (snapshots: number) => {
     const { source, site } = await protectedCloud();
+    await site.protect({ keepMs: 1.5 * dayMs });
     const contents: string[] = [];
     for (let number = 0; number < 31; number++) {
       await source.write(number, 2);
       if (number < snapshots) await source.volumes.snapshot(source.id, { id: `s${number}` });
       contents.push(await source.content());
     }
-    await site.work();
-    await source.clock.advance(1_000);
+    const nextDay = async () => {
+      await source.clock.advance(1_000);
+      site.skip(dayMs + 1);
+    };
+    for (let day = 0; day < 3; day++) await site.work().then(nextDay);
     // As a schedule does, although nothing has been written.
     for (let number = 0; number < Math.min(snapshots, 24); number++) {
       await source.volumes.deleteSnapshot(source.id, `s${number}`);
@@ -55,11 +61,13 @@ test('31 unchanged snapshots at most double the requests of a backup', async () 
     }
     const methods = ['get', 'put', 'has', 'list', 'pages', 'delete'] as const;
     const spies = methods.map((method) => vi.spyOn(site.store, method));
-    await site.call('backup-run', {});
-    do await site.job.step(site.signal);
-    while (site.job.activity !== undefined);
+    // A whole pass of the scrub. Each day one backup expires.
+    for (let day = 0; day < 30; day++) {
+      expect((await site.work()).problems).toEqual([]);
+      await nextDay();
+    }
     const requests = spies.reduce((sum, { mock }) => sum + mock.calls.length, 0);
-    expect((await site.work()).problems).toEqual([]);
+    expect(await idsOf(site)).toHaveLength(3);
     const volumes = await restoredFrom(site);
     for (const [number, content] of contents.slice(0, snapshots).entries())
       expect(await contentOf(volumes, source.id, `s${number}`)).toBe(content);
@@ -86,6 +94,28 @@ test('the damage of an old snapshot hides no other, so the last good copy stays'
   await site.backUp();
   expect(await idsOf(site)).toHaveLength(3);
 });
+
+test.each(['is missing', 'is damaged'])(
+  'a file of an idle volume that %s is found in time, and sent again',
+  async (how) => {
+    const { source, site } = await protectedCloud();
+    withBallast(site.store);
+    await source.write(0, 2);
+    await source.volumes.snapshot(source.id, { id: 's' });
+    const content = await source.content();
+    await source.write(0, 2);
+    await site.work();
+    for (const [name, bytes] of [...site.files].filter(([one]) => one.includes('/data/0/')))
+      if (how === 'is missing') site.files.delete(name);
+      else bytes.reverse();
+    for (let day = 0; day < (how === 'is missing' ? 2 : 30); day++) {
+      await source.clock.advance(1_000);
+      site.skip(dayMs + 1);
+      await site.work();
+    }
+    expect(await contentOf(await restoredFrom(site), source.id, 's')).toBe(content);
+  },
+);
 
 async function serverCloud() {
   const second = 'ffffffff-0000-4000-8000-000000000000';
