@@ -1,7 +1,7 @@
 /**
  * A year of backups, prunes and scrubs of a bucket and a volume, with kills and damage at the
  * target. Apart from damage that the scrub has not had its time for, every backup that is listed as
- * good must have all its files, and restore as the cloud was.
+ * good must have all its files, and restore as the cloud was. No damaged one displaces a good one.
  */
 // @slow
 import { assert, expect, test } from 'vitest';
@@ -88,14 +88,23 @@ async function stateOf(volumes: World['disk']['volumes'], id: string) {
   return { volume: await contentOf(volumes, id), snapshots: snapshots.sort() };
 }
 
-async function expectRestored({ site, disk, models, unseen }: World, id: string, day: number) {
+/** Another cloud reads all of them, apart from damage that the scrub need not know yet. */
+async function expectSound({ site, unseen }: World, ids: string[], day: number) {
   const files = new Map(site.files);
   for (const [name, { bytes, untilDay }] of unseen) if (day < untilDay) files.set(name, bytes);
   const [reader, { volumes }] = [openSite({ files, seed: 4 }), await emptyCloud()];
   const adapter = adapterOf({ volumes });
   Object.assign(reader.parts, { volumes: adapter });
-  const proof = await reader.call('backup-verify', { repository: testAccess, id, isFull: true });
-  expect(proof.damage.examples, `backup ${id} on day ${day}`).toEqual([]);
+  for (const id of ids) {
+    const proof = await reader.call('backup-verify', { repository: testAccess, id, isFull: true });
+    expect(proof.damage.examples, `backup ${id} on day ${day}`).toEqual([]);
+  }
+  return { files, reader, volumes, adapter };
+}
+
+async function expectRestored(world: World, id: string, day: number) {
+  const { site, disk, models } = world;
+  const { files, reader, volumes, adapter } = await expectSound(world, [id], day);
   const repository = openRepository(reader.parts, testAccess);
   const index = new IndexReader(repository, (await readManifest(repository, id)).branches);
   for await (const volume of volumesOf(index, (failure) => assert.fail(failure.message)))
@@ -108,6 +117,7 @@ test('every backup that is listed as good restores, through a year of kills and 
   const world = await openWorld(Number(process.env.PILEUS_TEST_SEED ?? 1));
   const { site, disk, random, models } = world;
   const seen = { damaged: new Set<string>(), restored: 0 };
+  let oldestGood: string | undefined;
   for (let day = 0; day < 365; day += stepDays) {
     await disk.clock.advance(1);
     await change(world, day);
@@ -115,14 +125,20 @@ test('every backup that is listed as good restores, through a year of kills and 
     const { protection } = await world.work(random.unit() < 0.3 ? random.below(16) : undefined);
     expect(protection?.errors, `day ${day}`).toEqual([]);
     const backups = await site.call('backup-list', {});
+    const [oldest = assert.fail()] = backups;
+    if (oldestGood !== undefined)
+      expect(seen.damaged, `the oldest on day ${day}`).not.toContain(oldest.id);
+    oldestGood = oldest.isDamaged ? undefined : oldest.id;
     for (const { id, isDamaged } of backups) {
       if (isDamaged) seen.damaged.add(id);
       if (!models.has(id))
         models.set(id, { objects: await site.read(), ...(await stateOf(disk.volumes, disk.id)) });
     }
-    const good = backups.filter(({ isDamaged }) => !isDamaged);
+    const good = backups.flatMap(({ id, isDamaged }) => (isDamaged ? [] : id));
+    if ([...world.unseen.values()].some(({ untilDay }) => untilDay === day))
+      await expectSound(world, good, day);
     const chosen = day % 12 === 4 ? good[random.below(Math.min(good.length, 4))] : undefined;
-    if (chosen) await expectRestored(world, chosen.id, day).then(() => seen.restored++);
+    if (chosen) await expectRestored(world, chosen, day).then(() => seen.restored++);
     site.skip(stepDays * dayMs);
   }
   expect(await site.work()).toMatchObject({ problems: [], notes: [] });
