@@ -14,6 +14,7 @@ import { CodingPolicies } from './blobs/coding-policies.ts';
 import { DeletionQueue } from './blobs/deletion-queue.ts';
 import { ReadLeases } from './blobs/read-leases.ts';
 import { spareBodyMemory } from './blobs/spare-body-memory.ts';
+import { countSaving } from './compression/count-saving.ts';
 import { FrameReader } from './compression/frame-reader.ts';
 import { ContainerCache } from './containers/container-cache.ts';
 import { RecentHoldings } from './containers/container-holdings.ts';
@@ -212,6 +213,7 @@ export function createObjectService(input: ObjectServiceOptions): ObjectService 
     withStagedBody: (request, use) => withStagedBody(context, local.quotas, request, use),
     findAtDestination: (version, destination) =>
       findAtDestination({ internals }, version, destination),
+    countSaving: (container) => countSaving(containers, container),
     createCensus: (accountNames) => new Census(context, accounts, accountNames),
     internals,
     versions: new VersionCopies(context),

@@ -12,7 +12,7 @@ export {
 } from './blobs/coding-policies.ts';
 export { ContainerRows } from './blobs/container-rows.ts';
 export { objectReferrers, sharedBlobCheck } from './blobs/references.ts';
-export { type CompressionSaving, countSaving } from './compression/count-saving.ts';
+export type { CompressionSaving } from './compression/count-saving.ts';
 export * from './conditions.ts';
 export { replicationField, syncToField } from './containers/check-bucket-change.ts';
 export * from './containers/container-service.ts';

@@ -4,6 +4,7 @@ import type { AccountService } from './accounts/account-service.ts';
 import type { Census } from './accounts/census.ts';
 import type { PartitionKey } from './backup/settings-rows.ts';
 import type { CodingPolicy } from './blobs/coding-policies.ts';
+import type { CompressionSaving } from './compression/count-saving.ts';
 import type { Container, ContainerService } from './containers/container-service.ts';
 import type { ObjectContext } from './context.ts';
 import type { KeyStore } from './encryption/key-store.ts';
@@ -385,6 +386,8 @@ export interface ObjectService {
     version: { readonly container: Container; readonly info: ObjectInfo },
     destination: Destination,
   ): Promise<AtDestination>;
+  /** Of what is stored here, so the source of an import is not asked. */
+  countSaving(container: Container): Promise<CompressionSaving>;
   createCensus(accountNames: () => Promise<readonly string[]>): Census;
   /** Only for `replicator/`, and the imports that it drives. */
   readonly internals: ObjectInternals;

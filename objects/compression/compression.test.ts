@@ -23,7 +23,6 @@ import { findRow } from '../move-object.ts';
 import { isCompressed, storedLengthOf } from '../rows/blob-entries.ts';
 import { storageClassField } from '../rows/storage-class.ts';
 import { objectSettings } from '../settings.ts';
-import { countSaving } from './count-saving.ts';
 import { frameBytes } from './frames.ts';
 
 const classes = ['STANDARD', 'ONEZONE_IA', 'STANDARD_IA', 'GLACIER_IR'];
@@ -245,7 +244,7 @@ test('the saving is that of the blobs, for a bucket and for its folders', async 
   const blobs = await store.blobsOf('logs/a');
   const saved = blobs.reduce((left, blob) => left - storedLengthOf(blob), text.length);
   expect(saved).toBeGreaterThan(0.99 * text.length);
-  expect(await countSaving(store.containers, container)).toEqual({
+  expect(await store.countSaving(container)).toEqual({
     objects: 2,
     bytes: 400_000,
     saved_bytes: saved,

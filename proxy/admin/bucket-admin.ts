@@ -10,7 +10,6 @@ import {
   builtInPolicyOf,
   type Container,
   type ContainerChange,
-  countSaving,
   type Fields,
   type LinkEnding,
   linksEndedMs,
@@ -205,7 +204,7 @@ export function bucketAdmin(
           setsVersioning: versioningIn(options) !== undefined,
         };
       }),
-    saving: async (path: BucketPath) => await countSaving(containers, await open(path)),
+    saving: async (path: BucketPath) => await service.countSaving(await open(path)),
     folderUsage: async (path: BucketPath, range: Parameters<typeof readFolderUsage>[2]) =>
       await readFolderUsage(service, await open(path), range),
     setQuota: (path: BucketPath, quota: Partial<ObjectQuota>) =>

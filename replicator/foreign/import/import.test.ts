@@ -71,6 +71,7 @@ async function importing(versioning: 'off' | 'enabled', options: ImportOptions =
     objects,
     containers,
     ref,
+    saving: async () => await second.countSaving(await open()),
     put: async (name: string, body: string, conditions?: WriteConditions) =>
       await objects.put({
         ...(await ref(name)),
@@ -265,12 +266,13 @@ test('a locked copy does not follow its source', async () => {
 });
 
 test('without its source, only what is known locally is answered', async () => {
-  const { source, clock, imports, put, read, list, complete } = await importing('off');
+  const { source, clock, imports, put, read, list, saving, complete } = await importing('off');
   for (const name of ['read', 'unread']) source.put(name, 'old');
   await read('read');
   source.before = () => Promise.reject(sourceFailure('away'));
   await put('written', 'new');
   expect([await read('read'), await read('written')]).toEqual(['old', 'new']);
+  expect(await saving()).toMatchObject({ objects: 2, is_complete: true });
   for (const ask of [list, () => read('unread'), () => put('unread', '', { ifNoneMatch: ['*'] })])
     await expect(ask()).rejects.toMatchObject({ kind: 'unreachable' });
   await clock.advance(10_000);
