@@ -8,6 +8,8 @@ import type { StormClient } from './storm-client.ts';
 const lengths = [3000, 100_000, 1_200_000];
 const count = 45;
 const write = 1;
+/** Up to the number of the first block, and the space after it. */
+const markerBytes = 14;
 
 export class WriteOnceObjects {
   readonly wrong: string[] = [];
@@ -34,7 +36,7 @@ export class WriteOnceObjects {
       const key = `${device} ${name}`;
       if (this.flipped.has(key)) continue;
       this.flipped.add(key);
-      yield `${name} ${write} 0  `;
+      yield bodyOf(name, write, markerBytes).toString('latin1');
     }
   }
 
