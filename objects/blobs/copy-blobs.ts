@@ -2,11 +2,13 @@
 import { Buffer } from 'node:buffer';
 import { createHash } from 'node:crypto';
 import { giveBack } from '#common';
+import { isRawDiskName } from '../compression/may-compress.ts';
 import type { ObjectContext } from '../context.ts';
 import { encryptionField, type WriteKey } from '../encryption/object-encryption.ts';
 import { originField } from '../import/origin.ts';
 import type { BlobOrigin, PutObject } from '../object-service.ts';
 import { regionsOf } from '../regions/bucket-regions.ts';
+import { isCompressed } from '../rows/blob-entries.ts';
 import { hasLayout, layoutFor } from './blob-layout.ts';
 import { checkBody, noBody, type StoredBody, uploadDeadline } from './body-writer.ts';
 
@@ -28,6 +30,7 @@ export async function planSharedCopy(
   if (info.kind !== 'plain' && info.kind !== 'multipart') return undefined;
   // The bucket's home decides such a write, and its row comes back without the claim.
   if (request.conditions !== undefined && regionsOf(container) !== undefined) return undefined;
+  if (isRawDiskName(request.name) && origin.blobs.some(isCompressed)) return undefined;
   const layout = layoutFor(context, container, request.system);
   const isWhole = request.length === info.size && info.size <= context.settings.objectBytesMax;
   if (!isWhole || !origin.blobs.every((blob) => hasLayout(context.blobs, blob, layout)))

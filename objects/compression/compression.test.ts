@@ -206,6 +206,7 @@ test.each(seedsOf({ usual: 2, all: 100 }))(
 test.each([
   ['noise', { body: noise(300_000, 'video') }],
   ['a raw disk image', { name: 'disks/Debian.RAW' }],
+  ['a segment of a raw disk image', { name: 'debian.raw/slo/1700000000.5/600/300/00000001' }],
   ['an encrypted object', { isEncrypted: true }],
   ['an object in a cloud that has switched it off', { compression: false }],
   ['an object while a machine runs an earlier release', { allRead: false }],
@@ -234,6 +235,18 @@ test('a volume cannot pin a compressed object, and so copies it', async () => {
   };
   expect(await pin('disk')).toBeUndefined();
   expect(await pin('disk.raw')).toHaveLength(2);
+});
+
+test('a copy shares compressed blobs, unless it is named as a raw disk', async () => {
+  const { objects, container, blobsOf, read } = await start();
+  await objects.put({ container, name: 'disk', body: text });
+  const source = await objects.get({ container, name: 'disk' });
+  for (const name of ['other', 'disk.raw'])
+    await objects.copy({ source, target: { container, name } });
+  const idsOf = async (name: string) => (await blobsOf(name)).map(({ id }) => id);
+  expect(await idsOf('other')).toEqual(await idsOf('disk'));
+  expect((await blobsOf('disk.raw')).map(isCompressed)).toEqual([false, false]);
+  expect((await read('disk.raw', 0, text.length)).equals(text)).toBe(true);
 });
 
 test('the saving is that of the blobs, for a bucket and for its folders', async () => {
