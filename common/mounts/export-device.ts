@@ -23,6 +23,7 @@ import { findProcess, signalProcess } from '../system/processes.ts';
 import { runTool, tryTool } from '../system/tools.ts';
 import { pollUntil } from '../time/poll.ts';
 import { isSameExport } from './export-address.ts';
+import { hasFailed } from './link/link.ts';
 import { type DeviceSource, LinkFiles } from './link/link-files.ts';
 import { isUnwritten } from './link/unwritten.ts';
 
@@ -75,7 +76,7 @@ export class ExportDevice {
 
   /** All its I/O fails, until it is detached and attached again. */
   get isDead(): boolean {
-    return !this.hasDaemons || this.link.status?.condition === 'revoked';
+    return !this.hasDaemons || hasFailed(this.link.status);
   }
 
   /** Why its I/O waits or fails, as a clause. It does not touch the device. */
@@ -87,6 +88,7 @@ export class ExportDevice {
       full: 'the cloud is full',
       unreachable: `no gateway opens the volume (${detail})`,
       revoked: 'its export has been revoked',
+      outdated: 'the volume no longer has its last writes, as after a restore',
     }[condition];
   }
 

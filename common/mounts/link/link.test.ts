@@ -17,8 +17,12 @@ const sizeBytes = 4096;
 /** It records each write, and answers it with the next of `errors`. `null` is no answer. */
 async function startGateway(...errors: (number | null)[]) {
   const sockets: Socket[] = [];
-  const gateway = { address: '', writes: [] as string[], mode: 'serving', sockets };
-  const submit = ({ data, answer }: LinkRequest) => {
+  const disk = Buffer.alloc(sizeBytes);
+  const gateway = { address: '', writes: [] as string[], mode: 'serving', sockets, disk };
+  const submit = ({ header, data, answer }: LinkRequest) => {
+    const range = gateway.disk.subarray(header.readUInt32BE(20));
+    if (data === undefined) return answer(0, range.subarray(0, header.readUInt32BE(24)));
+    data.copy(range);
     gateway.writes.push(String(data));
     const [error = 0] = errors.splice(0, 1);
     if (error !== null) answer(error);
@@ -43,7 +47,8 @@ async function startGateway(...errors: (number | null)[]) {
 }
 
 /** Pauses pass at once. Deadlines expire only when the test says so. */
-async function startLink(...gateways: { address: string }[]) {
+async function startLink(...gateways: { address: string; disk: Buffer }[]) {
+  for (const gateway of gateways) gateway.disk = gateways[0]?.disk ?? gateway.disk;
   const timers = new Set<() => void>();
   const clock: Clock = {
     ...systemClock,
@@ -54,7 +59,7 @@ async function startLink(...gateways: { address: string }[]) {
     },
   };
   const addresses = gateways.map(({ address }) => address);
-  const source = () => ({ uri: `nbd://${addresses.at(-1)}/secret`, addresses });
+  const source = () => ({ uri: `nbd://${addresses.at(-1)}/volume.mount-a.secret`, addresses });
   const link = new Link({ net, clock, source, onStatus: () => {} });
   expect(await link.open()).toBe(true);
   const running = link.run();
@@ -120,6 +125,30 @@ test('an export is revoked only when no gateway opens it, and then for good', as
   expect([await waiting, link.status.condition]).toEqual([errorNumber.io, 'revoked']);
   first.mode = 'serving';
   expect(await write('c')).toBe(errorNumber.io);
+});
+
+test('a volume that has lost an acknowledged write gets no further request', async () => {
+  const gateway = await startGateway();
+  const { link, write } = await startLink(gateway);
+  await write('a');
+  link.reconnect();
+  expect(await write('b', 1)).toBe(0);
+  gateway.disk.fill(0, 1);
+  link.reconnect();
+  expect([await write('c', 2), link.status.condition]).toEqual([errorNumber.io, 'outdated']);
+  expect([await write('d', 3), gateway.writes]).toEqual([errorNumber.io, ['a', 'b']]);
+});
+
+test('a write that another may have replaced does not count as lost', async () => {
+  const gateway = await startGateway(0, 0, 0, null);
+  const { link, write } = await startLink(gateway);
+  await Promise.all([write('a'), write('b')]);
+  gateway.disk.write('a');
+  await write('c', 1);
+  const waiting = write('d', 1);
+  await until(() => expect(gateway.writes).toContain('d'));
+  link.reconnect();
+  expect(await waiting).toBe(0);
 });
 
 test("an export's gateways are read from its text and its JSON", () => {

@@ -6,27 +6,33 @@
  *   3. A silent connection is abandoned if its gateway no longer greets, or after a long time.
  *   4. If gateways deny the export and none opens it, several times in a row, it is revoked. All
  *      requests fail from then on, because another host may have written the volume since.
+ *   5. They also fail if the volume has lost writes that were acknowledged (`last-writes.ts`).
  */
 import type { Clock } from '../../clock.ts';
 import { isFailure } from '../../failure.ts';
 import { command, errorNumber, simpleReplyMagic } from '../../nbd/protocol.ts';
 import { type Net, renderAddress } from '../../net.ts';
-import { type ExportAddress, gatewaysOf } from '../export-address.ts';
+import { type ExportAddress, gatewaysOf, isExclusive } from '../export-address.ts';
 import {
   disconnect,
   type GatewayConnection,
   isAnswering,
   openExport,
 } from './gateway-connection.ts';
+import { LastWrites, type NbdRequest } from './last-writes.ts';
 import { broken } from './peer.ts';
 
 export interface LinkStatus {
-  readonly condition: 'connected' | 'full' | 'unreachable' | 'revoked';
+  readonly condition: 'connected' | 'full' | 'unreachable' | 'revoked' | 'outdated';
   /** The gateway while it is connected, and otherwise what each gateway answered. */
   readonly detail: string;
   /** At the last connection. 0 before the first. */
   readonly sizeBytes: number;
 }
+
+/** All requests fail, for good. */
+export const hasFailed = (status: LinkStatus | undefined): boolean =>
+  status?.condition === 'revoked' || status?.condition === 'outdated';
 
 export interface LinkParts {
   readonly net: Net;
@@ -36,12 +42,12 @@ export interface LinkParts {
   onStatus(status: LinkStatus): void;
 }
 
-export interface LinkRequest {
-  /** The link replaces the cookie in it. */
-  readonly header: Buffer;
-  readonly data: Buffer | undefined;
+/** The link replaces the cookie in its header. */
+export interface LinkRequest extends NbdRequest {
   answer(error: number, data?: Buffer): void;
 }
+
+type Outcome = 'connected' | 'outdated' | 'denied' | 'unreachable';
 
 const greetingMs = 5_000;
 /** A failure of the first attempt is final, so a slow gateway gets more time. */
@@ -61,6 +67,7 @@ export class Link {
   /** By cookie. The sender limits their number. */
   private readonly unanswered = new Map<bigint, LinkRequest>();
   private readonly refused = new Set<LinkRequest>();
+  private readonly lastWrites = new LastWrites();
   private lastCookie = 0n;
   private connection: GatewayConnection | undefined;
   private gateway = '';
@@ -80,25 +87,27 @@ export class Link {
     return this.connection !== undefined;
   }
 
-  /** Follows `open`. Resolves when the link is closed, or the export revoked. */
+  /** Follows `open`. Resolves when the link is closed, or has failed. */
   async run(): Promise<void> {
-    for (let denials = 0; denials < denialsMax; ) {
+    for (let denials = 0; !hasFailed(this.status); ) {
       if (this.connection !== undefined) await this.serve(this.connection);
       await this.parts.clock.sleep(this.status.condition === 'unreachable' ? pauseMs : returnMs);
       if (this.isClosed) return;
       const outcome = await this.connect(greetingMs);
       denials = outcome === 'denied' ? denials + 1 : 0;
+      if (denials === denialsMax) this.report({ condition: 'revoked' });
+      if (outcome === 'outdated') this.report({ condition: 'outdated' });
     }
-    this.report({ condition: 'revoked' });
     for (const request of this.unanswered.values()) request.answer(errorNumber.io);
     this.unanswered.clear();
   }
 
   submit(request: LinkRequest): void {
-    if (this.status.condition === 'revoked') {
+    if (hasFailed(this.status)) {
       request.answer(errorNumber.io);
       return;
     }
+    this.lastWrites.noteSubmitted(request, this.unanswered.values());
     request.header.writeBigUInt64BE(++this.lastCookie, 8);
     this.unanswered.set(this.lastCookie, request);
     this.connection?.peer.send(request.header, request.data);
@@ -114,7 +123,7 @@ export class Link {
     if (this.connection !== undefined) disconnect(this.connection);
   }
 
-  private async connect(greetingMs: number): Promise<'connected' | 'denied' | 'unreachable'> {
+  private async connect(greetingMs: number): Promise<Outcome> {
     const { net, clock } = this.parts;
     const source = this.parts.source();
     const gateways = [...new Set([...gatewaysOf(source), ...this.resolved])];
@@ -123,7 +132,10 @@ export class Link {
     let isDenied = false;
     for (const gateway of gateways)
       try {
-        this.adopt(gateway, await openExport(source, { net, clock, gateway, greetingMs }));
+        const connection = await openExport(source, { net, clock, gateway, greetingMs });
+        // Another host of a multiattach volume may overwrite anything.
+        if (isExclusive(source) && !(await this.isCurrent(connection))) return 'outdated';
+        this.adopt(gateway, connection);
         return 'connected';
       } catch (error) {
         if (!isFailure(error) || error.kind === 'bug') throw error;
@@ -132,6 +144,19 @@ export class Link {
       }
     this.report({ condition: 'unreachable', detail: causes.join('; ') });
     return isDenied ? 'denied' : 'unreachable';
+  }
+
+  /** Closes the connection unless the answer is yes. */
+  private async isCurrent({ peer }: GatewayConnection): Promise<boolean> {
+    const deadline = this.parts.clock.after(silenceMsMax, () => peer.cut('it does not answer'));
+    let isCurrent = false;
+    try {
+      isCurrent = await this.lastWrites.areStored(peer);
+      return isCurrent;
+    } finally {
+      deadline.cancel();
+      if (!isCurrent) peer.socket.destroy();
+    }
   }
 
   private adopt(gateway: string, connection: GatewayConnection): void {
@@ -180,6 +205,7 @@ export class Link {
     const hasData = error === 0 && header.readUInt16BE(6) === command.read;
     const data = hasData ? await peer.take(length) : undefined;
     this.unanswered.delete(cookie);
+    if (error === 0) this.lastWrites.noteDone(request);
     if (this.refused.delete(request) && this.refused.size === 0)
       this.report({ condition: 'connected' });
     request.answer(error, data);
