@@ -62,7 +62,7 @@ export class Machine {
     await until(
       () => this.run('cat /proc/sys/kernel/random/boot_id', ['-o', 'ConnectTimeout=30']),
       ({ code, stdout }) => code === 0 && stdout.trim() !== previousBoot,
-      { timeoutMs: 600_000 },
+      { timeoutMs },
     );
     const forwards = forwardedPorts.map((port) => `-L${port}:127.0.0.1:${port}`);
     this.start('ssh', ['-F', this.sshConfig, '-MN', ...forwards, 'machine']);

@@ -24,12 +24,12 @@ beforeAll(async () => {
   const packages = ['e2fsprogs', 'libnbd-bin', 'qemu-system-common', 'qemu-utils', 'nbd-client'];
   const script = `cat >/usr/local/bin/slow-writer <<'END'\n${slowWriter}\nEND
     chmod +x /usr/local/bin/slow-writer
-    sed -i '/^ExecStart=/s/$/ --only storage/' /lib/systemd/system/pileus-objects.service
+    sed -i '/^ExecStart=/s/$/ --only storage/' /lib/systemd/system/pileus.service
     echo 'cloud: { partPower: 4 }' >/var/lib/pileus/settings.yaml`;
   await buildMachineDisk(folder, await builtPackage(), { packages, script, isStorageOnly: true });
   await machine.boot();
   // Nothing is written back unless somebody asks for it.
-  await machine.runOk('sysctl vm.dirty_writeback_centisecs=0; systemctl start pileus-objects');
+  await machine.runOk('sysctl vm.dirty_writeback_centisecs=0; systemctl start pileus');
 });
 afterAll(async () => {
   await machine.destroy();
@@ -62,10 +62,10 @@ test('a reboot keeps unsynced writes, also those of services that stop late', as
 
   // The cloud's service is not enabled, so the unit has to wait for it.
   await until(
-    async () => expect(await machine.runOk(`journalctl -bu ${unit}`)).toContain('Waiting for'),
+    async () => expect(await machine.runOk(`journalctl -b -u ${unit}`)).toContain('Waiting for'),
     emulated,
   );
-  await machine.runOk('systemctl start pileus-objects');
+  await machine.runOk('systemctl start pileus');
   await until(async () => expect(await stateOf('database')).toBe('active'), emulated);
   await expectWhole('/mnt/booted');
   await machine.runOk('pileus volume mount plain /mnt/plain');
