@@ -229,6 +229,15 @@ test("a schedule counts what it stores, and only the operator's exceeds the quot
   await operator().prepareSchedule('hourly=9')?.(id);
   await runScheduler();
   expect((await names()).at(-1)).toBe('08');
+
+  expect(await measured()).toBe(4);
+  const remove = async (at: number) => {
+    await ask(202, 'DELETE', `/snapshots/${(await listed()).at(at)?.id}`);
+    return await measured();
+  };
+  expect(await remove(-1), 'the others still keep the data').toBe(4);
+  space.pinnedBytes = 0.5 * gib;
+  expect(await remove(0)).toBe(2);
 });
 
 test('a schedule takes one snapshot at a time, and gives it a name of its own', async () => {

@@ -16,7 +16,8 @@ export async function countScheduled(
   projectId: string,
   reports: ReadonlyMap<string, Pick<EngineReport, 'space'>>,
 ): Promise<void> {
-  const rows = await findRows(core.db, 'volume_snapshot', { project_id: projectId });
+  const all = await findRows(core.db, 'volume_snapshot', { project_id: projectId });
+  const rows = all.filter((one) => !isBeingDeleted(one));
   if (!rows.some(({ scheduled }) => scheduled === 1)) return;
   const held = await core.quotas.holdings(projectId, resourceOf('gigabytes'));
   for (const [volumeId, snapshots] of Map.groupBy(rows, ({ volume_id }) => volume_id)) {
@@ -27,6 +28,10 @@ export async function countScheduled(
     if (changes.length > 0) await apply(core, projectId, changes);
   }
 }
+
+/** Its reservation ends with its row, so another must hold it. */
+const isBeingDeleted = ({ operation_id, operation_kind }: SnapshotRow): boolean =>
+  operation_id !== null && operation_kind === 'snapshot.delete';
 
 type Reservations = readonly (readonly [snapshotId: string, gib: number])[];
 

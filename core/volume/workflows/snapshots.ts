@@ -61,6 +61,8 @@ function deleteWorkflow(core: VolumeCore): Workflow {
         retriesMax: 10,
         run: async ({ input: { snapshotId, volumeId } }) => {
           await ignoreMissingResource(() => core.engine.deleteSnapshot(volumeId, snapshotId));
+          const row = await findRow(core.db, 'volume_snapshot', snapshotId);
+          if (row !== undefined) for (const listener of core.onKeptChange) listener(row.project_id);
           return { commit: (transaction) => removeRow(core, tablesOf(transaction), snapshotId) };
         },
       },
