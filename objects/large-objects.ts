@@ -270,7 +270,8 @@ async function dynamicSegments(
     if (!listed.more) return { segments, size, etag: etags.digest('hex') };
   }
   const message = `The dynamic large object has more than ${segments.length} segments. Read them separately, or list them in nested static manifests`;
-  throw objectFailure('segment-changed', message, { facts: { object: stored.info.name } });
+  const facts = { object: stored.info.name, segmentsMax: segments.length };
+  throw objectFailure('segment-changed', message, { facts });
 }
 
 const segmentsOf = async (options: AssembleOptions, manifest: StoredObject) =>

@@ -22,7 +22,7 @@ export interface Part extends ObjectName {
 }
 
 export interface LargeObjectState {
-  /** The segments, and last the object itself. Empty if it is gone. */
+  /** The segments, and last the object itself. Empty if it is gone, or needs a customer's key. */
   readonly parts: readonly Part[];
   /** Whatever begins so is a segment. */
   readonly prefix?: ObjectName;
@@ -40,12 +40,15 @@ export async function findState(
   const segments = isManifest(info) ? await segmentsOf(objects, account, stored) : [];
   if ((await findObject(objects, object))?.info.modifiedUs !== info.modifiedUs) return undefined;
   return {
-    parts: [...segments, { ...object, modifiedUs: info.modifiedUs }],
-    ...(isDynamic(info) && { prefix: nameOf({ account, ...dynamicPrefixOf(info) }) }),
+    parts: [...(segments ?? []), { ...object, modifiedUs: info.modifiedUs }],
+    ...(segments && isDynamic(info) && { prefix: nameOf({ account, ...dynamicPrefixOf(info) }) }),
   };
 }
 
-/** Of an object that the cloud itself cannot assemble, those before the first bad one. */
+/**
+ * Of an object that the cloud itself cannot assemble, those before the first bad one. Undefined if
+ * its prefix has too many, which may be all objects of a large bucket.
+ */
 async function segmentsOf(service: ObjectService, account: string, manifest: StoredObject) {
   const parts: Part[] = [];
   try {
@@ -56,8 +59,9 @@ async function segmentsOf(service: ObjectService, account: string, manifest: Sto
     }
   } catch (error) {
     if (!isFailure(error)) throw error;
-    if (error.kind !== 'missing' && !['segment-changed', 'row-malformed'].includes(error.code))
-      throw error;
+    if (error.facts.segmentsMax !== undefined) return undefined;
+    const isBroken = ['segment-changed', 'row-malformed'].includes(error.code);
+    if (!isBroken && error.kind !== 'missing' && error.kind !== 'invalid') throw error;
   }
   return parts;
 }
@@ -74,7 +78,8 @@ async function findObject({ containers, objects }: ObjectService, { bucket, name
       name,
     });
   } catch (error) {
-    if (isFailure(error, 'missing')) return undefined;
+    if (!isFailure(error)) throw error;
+    if (error.kind === 'missing' || error.code === 'encryption-key-needed') return undefined;
     throw error;
   }
 }

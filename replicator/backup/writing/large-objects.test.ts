@@ -1,6 +1,7 @@
 /** Swift's large objects that change while a backup runs. */
 import { buffer } from 'node:stream/consumers';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { Failure } from '#common';
 import { assemble, manifestField, type ObjectService } from '#objects';
 import { restoreBuckets } from '../restoring/restore-cloud.ts';
 import { testAccess } from '../testing/memory-files.ts';
@@ -104,4 +105,48 @@ test('segments in an excluded bucket are named, and a broken object is no failur
   await site.protect({ includesAll: true });
   await site.objects.objects.delete({ container: await site.open('segments'), name: 'dump/1/1' });
   expect((await site.backUp()).problems).toEqual([]);
+});
+
+test("a manifest that needs a customer's key is no failure", async () => {
+  const site = await protectedSite();
+  const { encryption, objects } = site.objects;
+  const customerKey = Buffer.alloc(32, 1);
+  await site.put('dump', 'x'.repeat(500), {
+    encryption: await encryption.forWrite({ kind: 'SSE-C', customerKey }),
+  });
+  // As Swift's POST does.
+  await objects.update({ container: await site.open(), name: 'dump' }, (present) => ({
+    ...present,
+    system: { ...present.system, [manifestField]: 'photos/dump/' },
+  }));
+  const { problems, protection } = await site.work();
+  expect(problems).toEqual([]);
+  expect(protection?.newest?.objects).toBe(1);
+});
+
+test('the objects under a prefix with too many segments are not stored again', async () => {
+  const site = await protectedSite();
+  await upload(site, 'dlo', 'segments', 1);
+  const written = vi.spyOn(site.store, 'put');
+  const writesOfBackup = async () => {
+    written.mockClear();
+    expect((await site.backUp()).problems).toEqual([]);
+    return written.mock.calls.length;
+  };
+  await site.work();
+  const usual = await writesOfBackup();
+  const { containers } = site.objects;
+  const { list } = containers;
+  containers.list = async (...call) => ({ ...(await list(...call)), more: true });
+  expect(await writesOfBackup()).toBe(usual);
+});
+
+test('a prefix that the devices refuse as too long is no failure', async () => {
+  const site = await protectedSite();
+  const system = { [manifestField]: `photos/${'p'.repeat(3_000)}` };
+  await site.put('dump', '', { kind: 'dlo', system });
+  const list = vi.spyOn(site.objects.containers, 'list');
+  list.mockRejectedValue(new Failure('invalid', 'bad-request', 'The key is too long'));
+  expect((await site.work()).problems).toEqual([]);
+  expect(list).toHaveBeenCalled();
 });
