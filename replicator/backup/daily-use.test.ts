@@ -2,10 +2,11 @@
 // @slow
 import { expect, test, vi } from 'vitest';
 import { Failure, VirtualClock } from '#common';
+import { withCode } from '#common/testing/failures';
 import { limitBandwidth } from './limit-bandwidth.ts';
 import { unlock } from './repository/key-file.ts';
 import { memoryFiles, testAccess } from './testing/memory-files.ts';
-import { idsOf, protectedSite } from './testing/site.ts';
+import { idsOf, openSite, protectedSite } from './testing/site.ts';
 
 const hourMs = 3_600_000;
 
@@ -77,4 +78,13 @@ test('changes the passphrase, at the latest with the next backup', async () => {
   await site.call('backup-passphrase', { passphrase: 'second' });
   expect(await keyBy('second')).toBe(testAccess.key);
   expect(site.files.get('key.copy')).toEqual(site.files.get('key'));
+});
+
+test('takes no target over with a plan that it refuses', async () => {
+  const site = await protectedSite();
+  const copy = openSite({ files: site.files, seed: 2 });
+  await expect(copy.protect({ everyMs: 7 * hourMs, startMs: 0 })).rejects.toThrow(
+    withCode('bad-backup-plan'),
+  );
+  expect((await site.work()).problems).toEqual([]);
 });

@@ -56,7 +56,8 @@ async function claim(parts: CloudParts, access: Access, request: Request): Promi
     const message = `The newest backup, ${newest.id}, cannot be read, so its retention is unknown. Try again, or give the retention with --keep`;
     throw new Failure('corrupt', 'backup-damaged', message);
   }
-  const plan = known?.plan ?? last?.plan ?? present?.plan ?? defaultPlan;
+  // It may be refused, and so comes before the claim, which shuts the former writer out.
+  const plan = planOf(known?.plan ?? last?.plan ?? present?.plan ?? defaultPlan, request);
   const writer = await claimRepository(repository, known?.writer);
   const found = {
     ...(last && { newest: last.summary }),
