@@ -14,6 +14,10 @@ fs.writeFileSync(
   files.AWS_CONFIG_FILE,
   '[profile far]\r\nregion = west\r\nendpoint_url = https://far.test\r\ns3 =\r\n  addressing_style = virtual\r\n',
 );
+fs.appendFileSync(
+  files.AWS_CONFIG_FILE,
+  '[profile own]\nregion = us-east-1\nservices = site\n[services site]\ns3 =\n  endpoint_url = https://site.test\n[profile slip]\nregion = us-east-1\nservices = sight\n',
+);
 fs.writeFileSync(
   files.AWS_SHARED_CREDENTIALS_FILE,
   '[far]\naws_access_key_id = filed\naws_secret_access_key = filed-secret\naws_session_token = t\n',
@@ -28,6 +32,10 @@ test.each([
   [{ AWS_ENDPOINT_URL_S3: 'http://s3.test' }, { endpoint: 'http://s3.test' }],
   [{ AWS_ACCESS_KEY_ID: 'key\r', AWS_SECRET_ACCESS_KEY: 'secret\r\n' }, {}],
   [{ AWS_PROFILE: 'far' }, { region: 'west', addressingStyle: 'virtual' }],
+  [
+    { AWS_ENDPOINT_URL: '', AWS_PROFILE: 'own' },
+    { endpoint: 'https://site.test', region: 'us-east-1' },
+  ],
   [
     { AWS_ENDPOINT_URL: '', AWS_REGION: 'eu-north-1' },
     {
@@ -57,6 +65,7 @@ test.each([
   [{ AWS_SECRET_ACCESS_KEY: '', AWS_PROFILE: 'far' }, 'AWS_SECRET_ACCESS_KEY is not set'],
   [{ AWS_ACCESS_KEY_ID: ' key' }, 'AWS_ACCESS_KEY_ID contains white space'],
   [{ AWS_PROFILE: 'near' }, 'AWS_PROFILE names the profile near'],
+  [{ AWS_ENDPOINT_URL: '', AWS_PROFILE: 'slip' }, 'no section [services sight]'],
   [{ AWS_CA_BUNDLE: join(folder, 'ca.pem') }, 'ca.pem does not exist'],
   [{ AWS_CA_BUNDLE: files.AWS_CONFIG_FILE }, 'holds no certificate'],
 ])('names the cause in %j', async (env, cause) => {

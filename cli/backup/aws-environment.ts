@@ -44,9 +44,19 @@ async function readProfile(env: Values): Promise<Values> {
   });
   const chosen = firstOf(env, 'AWS_PROFILE', 'AWS_DEFAULT_PROFILE');
   const profile = profiles[chosen?.value ?? 'default'];
-  if (profile !== undefined || chosen === undefined) return profile ?? {};
+  if (profile !== undefined) return { ...profile, ...servicesOf(profile, profiles) };
+  if (chosen === undefined) return {};
   throw refusal(
     `${chosen.name} names the profile ${chosen.value}, which ~/.aws/config and ~/.aws/credentials do not have. Correct or unset the variable`,
+  );
+}
+
+/** A profile may have its endpoint for S3 in a section of its own. */
+function servicesOf({ services }: Values, sections: Readonly<Record<string, Values>>): Values {
+  const section = services === undefined ? {} : sections[`services.${services}`];
+  if (section !== undefined) return section;
+  throw refusal(
+    `~/.aws/config has no section [services ${services}]. Correct the profile's services`,
   );
 }
 
