@@ -13,9 +13,16 @@ const pinnedMsOf = ({ startedUs }: BackupSummary): number => Math.floor(startedU
 export async function serverGroups(
   { volumes }: CloudParts,
   excluded: ReadonlySet<string>,
+  omit: (what: string) => void,
 ): Promise<string[][]> {
+  // A failed service of the control plane must not stop the backups of the data.
+  const servers = await volumes.serverDisks().catch((error: unknown) => {
+    if (!isFailure(error) || error.kind === 'bug') throw error;
+    omit(`the volumes of each server as of the same instant: ${error.message}`);
+    return [];
+  });
   const groupOf = new Map<string, string[]>();
-  for (const disks of await volumes.serverDisks()) {
+  for (const disks of servers) {
     const own = disks.filter((id) => !excluded.has(id));
     const group = [...new Set(own.flatMap((id) => groupOf.get(id) ?? id))];
     for (const id of group) groupOf.set(id, group);

@@ -91,7 +91,8 @@ export async function* writeBackup(
   const { summary } = manifest;
   const { failures } = summary;
   const excluded = new Set(plan.excluded.map(({ id }) => id));
-  const groups = position.key === '' ? await serverGroups(parts, excluded) : [];
+  const onUnknown = (text: string) => draft.pinned ?? addFinding(summary.omissions, text);
+  const groups = position.key === '' ? await serverGroups(parts, excluded, onUnknown) : [];
   if (groups.length > 0) {
     // Saved first, so that a repeat finds these pins instead of taking more.
     draft.pinned = groups.flat();

@@ -17,10 +17,10 @@ import { adapterOf } from './testing/volume-adapter.ts';
 
 const dayMs = 86_400_000;
 
-async function protectedCloud(servers: string[][] = []) {
+async function protectedCloud(servers = (): string[][] => []) {
   const source = await backupFixture({ project: 'a' });
   const site = openSite();
-  const call = async (name: string) => (name === 'server-disk-list' ? servers : []);
+  const call = async (name: string) => (name === 'server-disk-list' ? servers() : []);
   Object.assign(site.parts, { volumes: adapterOf(source, { call }) });
   await site.protect();
   return { source, site };
@@ -120,7 +120,7 @@ test.each(['is missing', 'is damaged'])(
 async function serverCloud() {
   const second = 'ffffffff-0000-4000-8000-000000000000';
   const servers: string[][] = [];
-  const { source, site } = await protectedCloud(servers);
+  const { source, site } = await protectedCloud(() => servers);
   const { volumes, id } = source;
   await source.write(0, 2);
   await volumes.snapshot(id, { id: 's' });
@@ -173,4 +173,15 @@ test('a volume that has lost the common instant is backed up later, and named', 
   expect(await contentOf(await restoredFrom(site), second)).toBe(
     await contentOf(source.volumes, second),
   );
+});
+
+test('a backup goes on while the list of servers is unavailable, and says so', async () => {
+  const { source, site } = await protectedCloud(() => {
+    throw new Failure('unreachable', 'service-failed', 'The service has failed');
+  });
+  await source.write(0, 2);
+  const { problems, notes } = await site.work();
+  expect(problems).toEqual([]);
+  expect(notes).toEqual([expect.stringContaining('same instant: The service has failed')]);
+  expect(await contentOf(await restoredFrom(site), source.id)).toBe(await source.content());
 });
