@@ -13,7 +13,7 @@ import { collectGarbage, type Freed, forgetBackup } from './delete-backup.ts';
 import { orDamage, unlessFailing } from './failures.ts';
 import { listBackups } from './list-backups.ts';
 import { BackupFolder, folderOf } from './stored/backup-folder.ts';
-import { needsPassphrase, passphraseOmitted } from './stored/backup-key.ts';
+import { findReusableKey, needsPassphrase, passphraseOmitted } from './stored/backup-key.ts';
 import { draftLifeUs, draftPaths, readDrafts } from './stored/draft.ts';
 import { findManifest, type Manifest, manifestName } from './stored/manifest.ts';
 
@@ -92,7 +92,7 @@ export class BackupSeries {
     if (isPlain && !hasPassphrase && request.full !== true && (await this.hadPassphrase()))
       throw passphraseOmitted();
     const wanted = request.pinnedMs === undefined ? undefined : idAt(request.pinnedMs);
-    const made = wanted && (await this.findMade(wanted));
+    const made = wanted && (await this.findMade(wanted, request));
     if (made) return made;
     const { id, parent, unfinished } = await this.survey(wanted);
     const snapshot = this.ownPins + id;
@@ -173,12 +173,18 @@ export class BackupSeries {
     }
   }
 
-  /** The backup that an interrupted caller has already made of this pin. */
-  private async findMade(id: string): Promise<BackupRecord | undefined> {
+  /** The backup that an interrupted caller has already made of this pin, with the same keys. */
+  private async findMade(
+    id: string,
+    { passphrase }: CreateBackup,
+  ): Promise<BackupRecord | undefined> {
     const prefix = this.folder.path + id;
     const { manifest } = await this.pinOf(prefix);
     const pin = await this.volumes.findSnapshot(this.volume, this.ownPins + id);
     if (manifest === undefined || manifest.pinnedUs !== pin?.createdUs) return undefined;
+    const { keys } = this.volumes.routerParts.context;
+    const keyId = (await this.volumes.get(this.volume)).encryption?.keyId;
+    if (!(await findReusableKey(manifest.key, { keys, keyId, passphrase }))) return undefined;
     const { volume, snapshot, sizeBytes, createdUs } = manifest;
     const sent = { objects: 0, changedBytes: 0, shippedBytes: 0 };
     return { id, volume, snapshot, sizeBytes, createdUs, prefix, chain: [], ...sent };

@@ -185,3 +185,17 @@ test('a backup goes on while the list of servers is unavailable, and says so', a
   expect(notes).toEqual([expect.stringContaining('same instant: The service has failed')]);
   expect(await contentOf(await restoredFrom(site), source.id)).toBe(await source.content());
 });
+
+test('a continued backup does not adopt what was sent with a former key', async () => {
+  const source = await backupFixture();
+  const { calls, place, id } = source;
+  await source.write(0, 2);
+  const pinnedMs = Math.floor(source.clock.nowUs() / 1000);
+  await calls.pinTogether(place, { volumes: [id], pinnedMs });
+  await source.backUp({ pinnedMs, passphrase: 'former' });
+  const { prefix: backup, isLate } = await source.backUp({ pinnedMs, passphrase: 'present' });
+  const as = { name: 'r', project: 'q' };
+  const copy = await calls.restore(place, { backup, as, passphrase: 'present' });
+  expect(await contentOf(source.volumes, copy.id)).toBe(await source.content());
+  expect(isLate).toBe(true);
+});
