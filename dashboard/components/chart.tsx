@@ -6,7 +6,7 @@ import uPlot from 'uplot';
 import { type Point, type SpanName, spans } from '../api/usage/measures.ts';
 import { size, w } from '../i18n/index.ts';
 import { language } from '../i18n/language.ts';
-import { p } from '../i18n/pages.ts';
+import { p } from '../i18n/overview.ts';
 import { useDebouncedRequest } from '../live/use-debounced-request.ts';
 import { Card, Empty } from './layout.tsx';
 import { textOf } from './toasts.tsx';

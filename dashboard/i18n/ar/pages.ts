@@ -1,26 +1,10 @@
-/** Arabic texts of the other pages. */
+/** Arabic texts that are loaded with the overview. `resources.ts` has the rest. */
 
-import type { PageWords } from '../en/pages.ts';
-import { access } from './access.ts';
-import { alarms } from './alarms.ts';
-import { balancers } from './balancers.ts';
-import { bareMetal } from './bare-metal.ts';
-import { buckets } from './buckets.ts';
+import type { OverviewWords } from '../en/pages.ts';
 import { cluster } from './cluster.ts';
-import { costs } from './costs.ts';
-import { hints } from './hints.ts';
-import { networks } from './networks.ts';
 import { replication } from './replication.ts';
-import { restore } from './restore.ts';
-import { secrets } from './secrets.ts';
-import { security } from './security.ts';
-import { stacks } from './stacks.ts';
-import { volumes } from './volumes.ts';
-import { vpn } from './vpn.ts';
 
-export const words: PageWords = {
-  restore,
-  hints,
+export const words: OverviewWords = {
   cloud: {
     version: 'الإصدار',
     copies: 'النسخ المتماثلة',
@@ -147,11 +131,8 @@ export const words: PageWords = {
     importing: 'قيد الاستيراد',
     killed: 'فشلت',
   },
-  volumes,
-  networks,
   cluster,
   replication,
-  access,
   images: {
     empty: 'لا توجد صور بعد. ارفع صورة قرص لإقلاع الخوادم منها.',
     visibilities: { public: 'عام', private: 'خاص', shared: 'مشترك', community: 'مجتمعي' },
@@ -217,7 +198,6 @@ export const words: PageWords = {
     bootVolumeHint: 'تبقى وحدة الإقلاع بعد حذف الخادم. اترك الحقل فارغًا لاستخدام قرص نوع الخادم.',
     userData: 'بيانات المستخدم',
   },
-  buckets,
   server: {
     start: 'تشغيل',
     stop: 'إيقاف',
@@ -281,14 +261,6 @@ export const words: PageWords = {
     leaveScreen: 'كل مفتاح يذهب إلى الخادم. تعيدك Ctrl+Alt+Shift إلى هذه الصفحة.',
     diskIo: 'إدخال/إخراج القرص',
   },
-  alarms,
-  balancers,
-  bareMetal,
-  costs,
-  secrets,
-  stacks,
-  security,
-  vpn,
   usage: {
     month: 'الشهر',
     everybody: 'كل المشاريع',

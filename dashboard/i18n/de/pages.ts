@@ -1,26 +1,10 @@
-/** German texts of the other pages. */
+/** German texts that are loaded with the overview. `resources.ts` has the rest. */
 
-import type { PageWords } from '../en/pages.ts';
-import { access } from './access.ts';
-import { alarms } from './alarms.ts';
-import { balancers } from './balancers.ts';
-import { bareMetal } from './bare-metal.ts';
-import { buckets } from './buckets.ts';
+import type { OverviewWords } from '../en/pages.ts';
 import { cluster } from './cluster.ts';
-import { costs } from './costs.ts';
-import { hints } from './hints.ts';
-import { networks } from './networks.ts';
 import { replication } from './replication.ts';
-import { restore } from './restore.ts';
-import { secrets } from './secrets.ts';
-import { security } from './security.ts';
-import { stacks } from './stacks.ts';
-import { volumes } from './volumes.ts';
-import { vpn } from './vpn.ts';
 
-export const words: PageWords = {
-  restore,
-  hints,
+export const words: OverviewWords = {
   cloud: {
     version: 'Version',
     copies: 'Replikate',
@@ -159,11 +143,8 @@ export const words: PageWords = {
     importing: 'Wird importiert',
     killed: 'Fehlgeschlagen',
   },
-  volumes,
-  networks,
   cluster,
   replication,
-  access,
   images: {
     empty: 'Noch keine Abbilder. Laden Sie eines hoch, um Server davon zu starten.',
     visibilities: {
@@ -235,7 +216,6 @@ export const words: PageWords = {
       'Ein Startdatenträger bleibt beim Löschen des Servers erhalten. Leer lassen für die Festplatte der Variante.',
     userData: 'Benutzerdaten',
   },
-  buckets,
   server: {
     start: 'Starten',
     stop: 'Herunterfahren',
@@ -306,14 +286,6 @@ export const words: PageWords = {
     leaveScreen: 'Jede Taste geht an den Server. Strg+Alt+Umschalt führt auf diese Seite zurück.',
     diskIo: 'Festplatten-E/A',
   },
-  alarms,
-  balancers,
-  bareMetal,
-  costs,
-  secrets,
-  stacks,
-  security,
-  vpn,
   usage: {
     month: 'Monat',
     everybody: 'Alle Projekte',

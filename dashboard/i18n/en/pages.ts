@@ -1,25 +1,10 @@
-/** English texts of the other pages. */
+/** English texts that are loaded with the overview. `resources.ts` has the rest. */
 
-import { access } from './access.ts';
-import { alarms } from './alarms.ts';
-import { balancers } from './balancers.ts';
-import { bareMetal } from './bare-metal.ts';
-import { buckets } from './buckets.ts';
 import { cluster } from './cluster.ts';
-import { costs } from './costs.ts';
-import { hints } from './hints.ts';
-import { networks } from './networks.ts';
 import { replication } from './replication.ts';
-import { restore } from './restore.ts';
-import { secrets } from './secrets.ts';
-import { security } from './security.ts';
-import { stacks } from './stacks.ts';
-import { volumes } from './volumes.ts';
-import { vpn } from './vpn.ts';
+import type { ResourceWords } from './resources.ts';
 
 export const words = {
-  restore,
-  hints,
   cloud: {
     version: 'Version',
     copies: 'Replicas',
@@ -158,11 +143,8 @@ export const words = {
     importing: 'Importing',
     killed: 'Killed',
   } as Readonly<Record<string, string>>,
-  volumes,
-  networks,
   cluster,
   replication,
-  access,
   images: {
     empty: 'No images yet. Upload a disk image to boot servers from.',
     visibilities: {
@@ -234,7 +216,6 @@ export const words = {
       'A boot volume is kept when the server is deleted. Leave empty to use the flavor’s disk.',
     userData: 'User data',
   },
-  buckets,
   server: {
     start: 'Start',
     stop: 'Shut down',
@@ -299,14 +280,6 @@ export const words = {
     leaveScreen: 'The console captures the keyboard. Press Ctrl+Alt+Shift to release it.',
     diskIo: 'Disk I/O',
   },
-  alarms,
-  balancers,
-  bareMetal,
-  costs,
-  secrets,
-  stacks,
-  security,
-  vpn,
   usage: {
     month: 'Month',
     everybody: 'All projects',
@@ -342,4 +315,5 @@ export const words = {
   },
 };
 
-export type PageWords = typeof words;
+export type OverviewWords = typeof words;
+export type PageWords = OverviewWords & ResourceWords;

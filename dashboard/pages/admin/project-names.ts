@@ -2,7 +2,7 @@
 
 import { projects } from '../../api/identity.ts';
 import { deletedProjects } from '../../api/project-resources.ts';
-import { p } from '../../i18n/pages.ts';
+import { p } from '../../i18n/overview.ts';
 import { useCollection } from '../../live/collection.ts';
 
 /** A deleted project still has usage, costs and buckets. */

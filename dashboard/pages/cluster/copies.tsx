@@ -9,7 +9,7 @@ import {
   textColumn,
 } from '../../components/table.tsx';
 import { duration, size, w } from '../../i18n/index.ts';
-import { p } from '../../i18n/pages.ts';
+import { p } from '../../i18n/overview.ts';
 
 /** The lag is rounded up. Zero bytes are hidden, since a mirror counts only its running update. */
 export const backlogColumns = <T extends Backlog>(

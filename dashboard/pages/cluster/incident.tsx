@@ -5,7 +5,7 @@ import { Icon } from '../../components/icon.tsx';
 import { DetailList } from '../../components/layout.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
 import { integer, moment } from '../../i18n/index.ts';
-import { p } from '../../i18n/pages.ts';
+import { p } from '../../i18n/overview.ts';
 import { Consequences } from './loss.tsx';
 import { StatusText } from './status-text.tsx';
 

@@ -5,7 +5,7 @@ import { Page, Section } from '../../components/layout.tsx';
 import { displayName, ResourceName } from '../../components/name.tsx';
 import { numberColumn, Table, textColumn } from '../../components/table.tsx';
 import { size, w } from '../../i18n/index.ts';
-import { p } from '../../i18n/pages.ts';
+import { p } from '../../i18n/overview.ts';
 import { useLoaded } from '../../live/use-loaded.ts';
 import { usePolling } from '../../live/use-polled.ts';
 import { bucketHref } from '../../routes.ts';

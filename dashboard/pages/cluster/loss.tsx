@@ -3,7 +3,7 @@ import type { LossForecast } from '../../api/cluster/machines.ts';
 import { Dialog, showDialog } from '../../components/dialog.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
 import { State } from '../../components/state.tsx';
-import { p } from '../../i18n/pages.ts';
+import { p } from '../../i18n/overview.ts';
 import { useLoaded } from '../../live/use-loaded.ts';
 import { StatusText } from './status-text.tsx';
 

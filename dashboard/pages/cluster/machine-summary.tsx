@@ -6,7 +6,7 @@ import { Meter } from '../../components/layout.tsx';
 import { Name } from '../../components/name.tsx';
 import { KnownState, State } from '../../components/state.tsx';
 import { integer, size, w } from '../../i18n/index.ts';
-import { p } from '../../i18n/pages.ts';
+import { p } from '../../i18n/overview.ts';
 
 export interface CloudProps {
   readonly cloud: Health;

@@ -2,7 +2,7 @@
 import { health } from '../../api/cloud.ts';
 import { Card } from '../../components/layout.tsx';
 import { w } from '../../i18n/index.ts';
-import { p } from '../../i18n/pages.ts';
+import { p } from '../../i18n/overview.ts';
 import { usePolled } from '../../live/use-polled.ts';
 import { ManualLink } from '../manual-link.tsx';
 import { Incident } from './incident.tsx';

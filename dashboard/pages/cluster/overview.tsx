@@ -7,7 +7,7 @@ import { type Alarm, firingAlarms } from '../../api/usage/alarms.ts';
 import { Card, DetailList, Section, Tile } from '../../components/layout.tsx';
 import { nameColumn, Table, textColumn, timeColumn } from '../../components/table.tsx';
 import { ago, duration, integer, moment, size, w } from '../../i18n/index.ts';
-import { p } from '../../i18n/pages.ts';
+import { p } from '../../i18n/overview.ts';
 import { useLoaded } from '../../live/use-loaded.ts';
 import { usePolled, usePolling } from '../../live/use-polled.ts';
 import { useProjectNames } from '../admin/project-names.ts';

@@ -4,7 +4,7 @@ import { Section } from '../../components/layout.tsx';
 import { ResourceName } from '../../components/name.tsx';
 import { nameColumn, numberColumn, Table, textColumn } from '../../components/table.tsx';
 import { latency, w } from '../../i18n/index.ts';
-import { p } from '../../i18n/pages.ts';
+import { p } from '../../i18n/overview.ts';
 import { useProjectNames } from '../admin/project-names.ts';
 import { backlogColumns, LinkState } from './copies.tsx';
 

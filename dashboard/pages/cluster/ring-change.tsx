@@ -4,7 +4,7 @@ import { ActionButtons } from '../../components/actions.tsx';
 import { Card, Meter } from '../../components/layout.tsx';
 import { State } from '../../components/state.tsx';
 import { formatDateTime, size } from '../../i18n/index.ts';
-import { p } from '../../i18n/pages.ts';
+import { p } from '../../i18n/overview.ts';
 
 export function Repair({ cloud }: { readonly cloud: Health }) {
   const { repair } = cloud.redundancy;

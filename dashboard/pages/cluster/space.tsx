@@ -2,7 +2,7 @@
 import { type Health, spaceParts } from '../../api/cloud.ts';
 import { Card, DetailList } from '../../components/layout.tsx';
 import { size } from '../../i18n/index.ts';
-import { p } from '../../i18n/pages.ts';
+import { p } from '../../i18n/overview.ts';
 
 export function Space({ cloud: { space, capacity } }: { readonly cloud: Health }) {
   if (space === undefined) return null;

@@ -1,7 +1,7 @@
 /** Renders the sentences of `pileus status`. */
 
 import { moment } from '../../i18n/index.ts';
-import { p } from '../../i18n/pages.ts';
+import { p } from '../../i18n/overview.ts';
 
 const isoTime = /\d{4}-\d\d-\d\dT[\d:.]+Z/g;
 /** In backticks, or after a colon at the end. */

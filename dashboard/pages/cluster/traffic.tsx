@@ -5,7 +5,7 @@ import { Chart, type ChartData, pointsOf } from '../../components/chart.tsx';
 import { Card, Empty, Tabs } from '../../components/layout.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
 import { latency, rate, size } from '../../i18n/index.ts';
-import { p } from '../../i18n/pages.ts';
+import { p } from '../../i18n/overview.ts';
 import type { Loading } from '../../live/collection.ts';
 import { queryParam, withQuery } from '../../routes.ts';
 
