@@ -1,7 +1,7 @@
 /** The selected rows of a table, on all its pages. */
 
 import { signal } from '@preact/signals';
-import { useMemo } from 'preact/hooks';
+import { useLayoutEffect, useMemo } from 'preact/hooks';
 import type { Paging } from '../live/use-loaded.ts';
 
 interface Selection<T> {
@@ -34,6 +34,12 @@ export function useSelection<T extends { readonly id: string }>(
   const rows = [...byId].flatMap(([id, one]) => {
     const isGone = isComplete || (one.batch === batch && !paging?.isLoading);
     return fresh.get(id) ?? (isGone ? [] : one.row);
+  });
+  // A row that later takes the ID of one that is gone, as objects do, was never selected.
+  useLayoutEffect(() => {
+    if (rows.length === byId.size) return;
+    const present = new Set(rows.map(({ id }) => id));
+    chosen.value = { byId: new Map([...byId].filter(([id]) => present.has(id))) };
   });
   const entryOf = (row: T) =>
     [row.id, { row, batch: fresh.has(row.id) ? batch : undefined }] as const;

@@ -48,6 +48,15 @@ async function bucketWith(bucket: string, keys: readonly string[]): Promise<void
   await person.show(`buckets/${bucket}`);
 }
 
+async function putInParts(path: string): Promise<void> {
+  const started = await s3.send({ method: 'POST', path: `${path}?uploads` });
+  const upload = `${path}?uploadId=${/<UploadId>(.*?)</.exec(String(started.body))?.[1]}`;
+  const { headers } = await s3.send({ method: 'PUT', path: `${upload}&partNumber=1`, body: 'x' });
+  const part = `<Part><PartNumber>1</PartNumber><ETag>${headers.etag}</ETag></Part>`;
+  const body = `<CompleteMultipartUpload>${part}</CompleteMultipartUpload>`;
+  expect((await s3.send({ method: 'POST', path: upload, body })).status).toBe(200);
+}
+
 const refuse = (route: Route) =>
   route.fulfill({ headers: { 'X-Pileus-Refusal': '503' }, body: 'No quorum.' });
 
@@ -139,6 +148,58 @@ test('a selection survives paging, and can mean everything that matches', async 
   await sees('1,008 objects');
   await person.submit();
   expect(await keysIn('many')).toEqual(['other']);
+});
+
+test('deleting a folder spares what was written after its count', async () => {
+  await bucketWith('busy', ['a/1', 'a/2', 'a/3', 'a/4%07']);
+  await put(s3, '/busy/a/sealed', 'x', { 'x-amz-server-side-encryption': 'AES256' });
+  await putInParts('/busy/a/parts');
+  await person.button('Delete a/').click();
+  await dialog()
+    .getByText(/^6 objects.* B.?$/)
+    .waitFor();
+  for (const key of ['2', '4%07', 'new']) await put(s3, `/busy/a/${key}`, 'the only copy');
+  await person.submit();
+  await sees('a/2 and 2 more were written meanwhile');
+  expect(await keysIn('busy')).toEqual(['a/2', expect.stringMatching(/^a\/4/), 'a/new']);
+});
+
+test('a move ends, and names what another client wrote to its source', async () => {
+  await bucketWith('written', ['a/1', 'a/2']);
+  await person.page.route('**/written/a/1', async (route) => {
+    if (route.request().method() === 'DELETE')
+      for (const key of ['1', 'new']) await put(s3, `/written/a/${key}`, 'the only copy');
+    await route.continue();
+  });
+  await person.rowAction('a/', 'Rename');
+  await person.submit({ Name: 'b' });
+  await sees('a/1 and 1 more were written meanwhile');
+  expect(await keysIn('written')).toEqual(['a/1', 'a/new', 'b/1', 'b/2']);
+});
+
+test('a null version is deleted only if it is still the one shown', async () => {
+  const suspended = '<VersioningConfiguration><Status>Suspended</Status></VersioningConfiguration>';
+  await bucketWith('nulls', ['kept', 'lost', 'marked']);
+  await put(s3, '/nulls?versioning', suspended);
+  await s3.send({ method: 'DELETE', path: '/nulls/marked' });
+  await person.show('buckets/nulls?tab=versions');
+  await person.field('Select all on this page').check();
+  await person.page.locator('.toolbar').getByRole('button', { name: 'Delete' }).click();
+  await put(s3, '/nulls/kept', 'the only copy');
+  await person.submit();
+  await sees('kept was not deleted');
+  expect((await get('/nulls?versions')).match(/<Key>\w+/g)).toEqual(['<Key>kept']);
+});
+
+test('an object that takes the key of a selected one is not selected', async () => {
+  await bucketWith('reused', ['a', 'b']);
+  await person.field('Select a').check();
+  await s3.send({ method: 'DELETE', path: '/reused/a' });
+  await person.button('Create folder').click();
+  await person.submit({ Name: 'c' });
+  await person.field('Select a').waitFor({ state: 'detached' });
+  await person.upload({ name: 'a', mimeType: 'text/plain', buffer: Buffer.from('new') });
+  expect(await person.field('Select a').isChecked()).toBe(false);
 });
 
 test('a bucket whose second step fails is completed by the same form', async () => {

@@ -3,7 +3,7 @@
 import { p } from '../../i18n/pages.ts';
 import { saveUrl } from '../../transfers/save.ts';
 import { call, fetchChecked, hasStatus, Problem, unless } from '../http.ts';
-import { listObjects, type ObjectEntry, type Stamp } from './listing.ts';
+import { expandFolders, listObjects, type ObjectEntry, type Stamp } from './listing.ts';
 import {
   baseName,
   fetchXml,
@@ -23,6 +23,19 @@ export const headObject = async (bucket: string, key: string): Promise<Headers> 
 /** By a listing, which also finds objects that cannot be read without a customer key. */
 export const findObject = async (bucket: string, key: string): Promise<ObjectEntry | undefined> =>
   (await listObjects(bucket, { prefix: key, limit: '1' })).find((entry) => entry.key === key);
+
+/** The objects that now have the keys of these entries, or are in their folders. */
+export async function* storedAt(
+  bucket: string,
+  entries: readonly ObjectEntry[],
+): AsyncGenerator<ObjectEntry> {
+  for (const entry of entries)
+    if (entry.isFolder) for await (const batch of expandFolders(bucket, [entry])) yield* batch;
+    else {
+      const found = await findObject(bucket, entry.key);
+      if (found !== undefined) yield found;
+    }
+}
 
 export const ifAbsent = { 'If-None-Match': '*' };
 
@@ -47,22 +60,27 @@ const conditionsOf = ({ stamp }: KeyVersion, timeHeader: string) => ({
   ...(stamp && { [timeHeader]: stamp.modified }),
 });
 
-const replaced = (key: string) => new Error(p.buckets.keyReplaced(key));
+/** For the result of deleting one object. */
+export function failIfSpared([key]: readonly string[]): void {
+  if (key !== undefined) throw new Error(p.buckets.keyReplaced(key));
+}
 
 /** XML cannot carry these, or would normalize them into another key. */
 const unsafeInXml = /[\p{C}\u2028]/u;
 
-/** At most 1,000 keys. */
+/** At most 1,000 keys. Returns those that it spared, because they no longer have their stamp. */
 export async function deleteKeys(
   bucket: string,
   keys: readonly KeyVersion[],
   keepalive = false,
-): Promise<void> {
+): Promise<string[]> {
+  const spared: string[] = [];
   for (const one of keys.filter(({ key }) => unsafeInXml.test(key))) {
     const path = s3Path(bucket, one.key) + (one.versionId ? `?versionId=${one.versionId}` : '');
     const headers = conditionsOf(one, 'x-amz-if-match-last-modified-time');
-    const answer = await unless(412, fetchChecked(path, { method: 'DELETE', headers, keepalive }));
-    if (answer === undefined) throw replaced(one.key);
+    const options = { method: 'DELETE', headers, keepalive, mayBeRefused: true } as const;
+    const answer = await unless(412, fetchChecked(path, options));
+    if (answer === undefined) spared.push(one.key);
   }
   const objects = keys
     .filter(({ key }) => !unsafeInXml.test(key))
@@ -75,15 +93,18 @@ export async function deleteKeys(
         stamp !== undefined && xml('LastModifiedTime', stamp.modified),
       ),
     );
-  if (objects.length === 0) return;
+  if (objects.length === 0) return spared;
   const result = await fetchXml(`${s3Path(bucket)}?delete`, {
     method: 'POST',
     body: xmlString(xml('Delete', xml('Quiet', 'true'), ...objects)),
     keepalive,
   });
-  const [failure] = xmlAll(result, 'Error');
-  if (xmlText(failure, 'Code') === 'PreconditionFailed') throw replaced(xmlText(failure, 'Key'));
-  if (failure) throw new Error(`${xmlText(failure, 'Key')}: ${xmlText(failure, 'Message')}`);
+  for (const failure of xmlAll(result, 'Error')) {
+    const key = xmlText(failure, 'Key');
+    if (xmlText(failure, 'Code') === 'PreconditionFailed') spared.push(key);
+    else throw new Error(`${key}: ${xmlText(failure, 'Message')}`);
+  }
+  return spared;
 }
 
 /** A Swift large object is deleted with its segments, unless a noncurrent version may need them. */
@@ -94,7 +115,8 @@ export async function deleteObjects(
     isVersioned,
     keepalive = false,
   }: { readonly isVersioned: boolean; readonly keepalive?: boolean },
-): Promise<void> {
+): Promise<string[]> {
+  const spared: string[] = [];
   const segmented = isVersioned ? [] : entries.filter(({ isSegmented }) => isSegmented);
   for (const entry of segmented) {
     const headers = { Accept: 'application/json', ...conditionsOf(entry, 'If-Unmodified-Since') };
@@ -104,14 +126,11 @@ export async function deleteObjects(
       `${swiftPath(bucket, entry.key)}?multipart-manifest=delete`,
       { method: 'DELETE', headers, keepalive },
     );
-    if (failure?.[1]?.startsWith('412')) throw replaced(entry.key);
-    if (failure) throw new Error(failure.join(': '));
+    if (failure?.[1]?.startsWith('412')) spared.push(entry.key);
+    else if (failure) throw new Error(failure.join(': '));
   }
-  await deleteKeys(
-    bucket,
-    entries.filter((entry) => !segmented.includes(entry)),
-    keepalive,
-  );
+  const plain = entries.filter((entry) => !segmented.includes(entry));
+  return [...spared, ...(await deleteKeys(bucket, plain, keepalive))];
 }
 
 export interface ObjectRef {
@@ -154,13 +173,15 @@ export async function copyObject(from: ObjectRef, to: ObjectRef): Promise<string
   return etag;
 }
 
-/** Deletes the source of a move, only if it is still what was copied. */
-export async function deleteCopied({ bucket, key }: ObjectRef, etag: string): Promise<void> {
+/** Deletes the source of a move, only if it is still what was copied. False if it is not. */
+export async function deleteCopied({ bucket, key }: ObjectRef, etag: string): Promise<boolean> {
   const options = { method: 'DELETE', headers: { 'If-Match': etag }, mayBeRefused: true } as const;
   try {
     await unless(404, call(s3Path(bucket, key), options));
+    return true;
   } catch (error) {
-    throw hasStatus(error, 412) ? replaced(key) : error;
+    if (hasStatus(error, 412)) return false;
+    throw error;
   }
 }
 

@@ -3,7 +3,7 @@
 import { integer, size } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { expandFolders, type ObjectEntry } from './listing.ts';
-import { copyBytesMax, findObject } from './objects.ts';
+import { copyBytesMax, storedAt } from './objects.ts';
 
 export interface Relocation {
   readonly bucket: string;
@@ -44,11 +44,15 @@ export async function planRelocation(
         throw new Error(p.buckets.tooLargeToCopy(entry.key, size(copyBytesMax)));
       byTarget.set(targetKey(relocation, entry.key), entry);
     }
-    if (byTarget.size > objectsMax) throw new Error(p.buckets.tooManyToCopy(integer(objectsMax)));
+    if (byTarget.size > objectsMax) throw new Error(p.buckets.tooMany(integer(objectsMax)));
   }
   const taken: string[] = [];
   const present = new Set<string>();
-  for await (const found of atDestination(relocation)) {
+  const targets = relocation.entries.map((one) => ({
+    ...one,
+    key: targetKey(relocation, one.key),
+  }));
+  for await (const found of storedAt(relocation.target, targets)) {
     signal.throwIfAborted();
     const source = byTarget.get(found.key);
     if (source === undefined) continue;
@@ -62,16 +66,3 @@ export async function planRelocation(
 
 const isSameContent = (one: ObjectEntry, other: ObjectEntry): boolean =>
   one.stamp?.etag !== undefined && one.stamp.etag === other.stamp?.etag;
-
-async function* atDestination(relocation: Relocation): AsyncGenerator<ObjectEntry> {
-  const { target, entries } = relocation;
-  for (const entry of entries) {
-    const key = targetKey(relocation, entry.key);
-    if (entry.isFolder)
-      for await (const batch of expandFolders(target, [{ ...entry, key }])) yield* batch;
-    else {
-      const found = await findObject(target, key);
-      if (found !== undefined) yield found;
-    }
-  }
-}

@@ -4,7 +4,8 @@ import { p } from '../../i18n/pages.ts';
 import type { Named } from '../../live/collection.ts';
 import type { PageRequest } from '../../live/use-loaded.ts';
 import { call, headersAt } from '../http.ts';
-import { copyBytesMax, deleteKeys, repeatedHeaders } from './objects.ts';
+import type { Stamp } from './listing.ts';
+import { copyBytesMax, deleteKeys, failIfSpared, repeatedHeaders } from './objects.ts';
 import { fetchXml, listedKey, objectPath, s3Path, swiftPath, xmlAll, xmlText } from './requests.ts';
 
 export interface Version extends Named {
@@ -14,6 +15,8 @@ export interface Version extends Named {
   readonly modified: string;
   readonly isLatest: boolean;
   readonly isDeleteMarker: boolean;
+  /** Only of the version `null`, which a write replaces while versioning is suspended. */
+  readonly stamp: Stamp | undefined;
 }
 
 /** By key, and the newest version of each key first. */
@@ -32,13 +35,17 @@ export async function listVersions(
     (entry) => {
       const key = listedKey(entry);
       const versionId = xmlText(entry, 'VersionId');
+      const modified = xmlText(entry, 'LastModified');
+      const etag = xmlText(entry, 'ETag') || undefined;
       return {
         id: `${versionId} ${key}`,
         name: key,
         key,
         versionId,
         bytes: Number(xmlText(entry, 'Size')),
-        modified: xmlText(entry, 'LastModified'),
+        modified,
+        stamp:
+          versionId === 'null' ? { etag, modified: new Date(modified).toUTCString() } : undefined,
         isLatest: xmlText(entry, 'IsLatest') === 'true',
         isDeleteMarker: entry.localName === 'DeleteMarker',
       };
@@ -49,7 +56,7 @@ export async function listVersions(
 /** Makes a noncurrent version current by copying it, or removes a delete marker. */
 export async function restoreVersion(bucket: string, version: Version): Promise<void> {
   const { key, versionId, bytes } = version;
-  if (version.isDeleteMarker) return deleteKeys(bucket, [version]);
+  if (version.isDeleteMarker) return deleteKeys(bucket, [version]).then(failIfSpared);
   // While versioning is suspended, the copy would overwrite the null version.
   if (xmlText(await fetchXml(`${s3Path(bucket)}?versioning`), 'Status') !== 'Enabled')
     throw new Error(p.buckets.restoreSuspended);

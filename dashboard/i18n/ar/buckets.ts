@@ -110,6 +110,8 @@ export const buckets: PageWords['buckets'] = {
   nameRules:
     'استخدم من 3 إلى 63 من الأحرف اللاتينية الصغيرة والأرقام والشرطات والنقاط، وابدأ واختم بحرف أو رقم.',
   keyReplaced: (name) => `لم يُحذف ${name} لأنه تغيّر بعد عرضه.`,
+  keysKept: (name, more) =>
+    `كُتب ${name} و${more.toLocaleString('ar')} غيره في هذه الأثناء، وبقيت في مكانها.`,
   keyExists: (name) => `${name} موجود بالفعل. اختر اسمًا آخر.`,
   versioningHint: 'يحتفظ تعيين الإصدارات بالكائنات المستبدلة والمحذوفة لتتمكن من استعادتها.',
   objectLock: 'قفل الكائنات',
@@ -136,8 +138,8 @@ export const buckets: PageWords['buckets'] = {
     `${name} و${more.toLocaleString('ar')} غيره موجودة بالفعل. اختر وجهة أخرى.`,
   keyAppeared: (name) => `ظهر ${name} في الوجهة ولم يُستبدل. أعد تسميته أو احذفه ثم تابع.`,
   tooLargeToCopy: (name, bytes) => `${name} أكبر من ${bytes}. استخدم عميل S3.`,
-  tooManyToCopy: (count) =>
-    `تنسخ لوحة التحكم ${count} كائن على الأكثر في المرة. حدّد أقل أو استخدم عميل S3.`,
+  tooMany: (count) =>
+    `تعالج لوحة التحكم ${count} كائن على الأكثر في المرة. حدّد أقل أو استخدم عميل S3.`,
   targetBucket: 'حاوية الوجهة',
   targetFolder: 'مجلد الوجهة',
   copyHint: 'تُنقل البيانات الوصفية والعلامات، دون قوائم ACL والاحتفاظ والإصدارات غير الحالية.',

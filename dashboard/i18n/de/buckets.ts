@@ -111,6 +111,8 @@ export const buckets: PageWords['buckets'] = {
   nameRules:
     'Verwenden Sie 3 bis 63 Kleinbuchstaben, Ziffern, Bindestriche und Punkte, am Anfang und Ende nur Buchstaben oder Ziffern.',
   keyReplaced: (name) => `${name} wurde nicht gelöscht, da es inzwischen geändert wurde.`,
+  keysKept: (name, more) =>
+    `${name} und ${more.toLocaleString('de')} weitere wurden inzwischen geschrieben und bleiben erhalten.`,
   keyExists: (name) => `${name} existiert bereits. Wählen Sie einen anderen Namen.`,
   versioningHint:
     'Die Versionierung bewahrt überschriebene und gelöschte Objekte zur Wiederherstellung auf.',
@@ -142,8 +144,8 @@ export const buckets: PageWords['buckets'] = {
     `${name} ist am Ziel entstanden und wurde nicht ersetzt. Benennen Sie es um oder löschen Sie es, und setzen Sie fort.`,
   tooLargeToCopy: (name, bytes) =>
     `${name} ist größer als ${bytes}. Verwenden Sie einen S3-Client (siehe „Verbinden“).`,
-  tooManyToCopy: (count) =>
-    `Das Dashboard kopiert höchstens ${count} Objekte auf einmal. Wählen Sie weniger aus, oder verwenden Sie einen S3-Client.`,
+  tooMany: (count) =>
+    `Das Dashboard bearbeitet höchstens ${count} Objekte auf einmal. Wählen Sie weniger aus, oder verwenden Sie einen S3-Client.`,
   targetBucket: 'Ziel-Bucket',
   targetFolder: 'Zielordner',
   copyHint: 'Metadaten und Tags werden übernommen, ACLs, Aufbewahrung und frühere Versionen nicht.',

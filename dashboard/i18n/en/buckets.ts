@@ -112,6 +112,8 @@ export const buckets = {
     'Use 3 to 63 lowercase letters, digits, hyphens and dots. Begin and end with a letter or digit.',
   keyReplaced: (name: string) =>
     `${name} was not deleted, because it has changed since it was listed.`,
+  keysKept: (name: string, more: number) =>
+    `${name} and ${more.toLocaleString('en')} more were written meanwhile, and remain in place.`,
   keyExists: (name: string) => `${name} already exists. Choose another name.`,
   versioningHint: 'Versioning keeps overwritten and deleted objects, so that you can restore them.',
   objectLock: 'Object Lock',
@@ -141,8 +143,8 @@ export const buckets = {
     `${name} has appeared at the destination, and was not replaced. Rename or delete it, and continue.`,
   tooLargeToCopy: (name: string, bytes: string) =>
     `${name} is larger than ${bytes}. Use an S3 client (see Connect).`,
-  tooManyToCopy: (count: string) =>
-    `The dashboard copies at most ${count} objects at once. Select less, or use an S3 client (see Connect).`,
+  tooMany: (count: string) =>
+    `The dashboard handles at most ${count} objects at once. Select less, or use an S3 client (see Connect).`,
   targetBucket: 'Destination bucket',
   targetFolder: 'Destination folder',
   copyHint: 'Metadata and tags are kept. ACLs, retention and noncurrent versions are not.',

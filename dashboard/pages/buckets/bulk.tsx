@@ -10,6 +10,7 @@ import {
   deleteKeys,
   deleteObjects,
   findObject,
+  storedAt,
 } from '../../api/buckets/objects.ts';
 import {
   hasBadSegment,
@@ -24,8 +25,8 @@ import { call, hasStatus } from '../../api/http.ts';
 import { Field, FieldError, plainOptions, Select, useFields } from '../../components/fields.tsx';
 import { ResourceName } from '../../components/name.tsx';
 import { drain, FirstOf, type TaskControl, TaskDialog } from '../../components/task.tsx';
-import { finishAll, textOf } from '../../components/toasts.tsx';
-import { size, w } from '../../i18n/index.ts';
+import { finishAll, report, textOf } from '../../components/toasts.tsx';
+import { integer, size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 import { useDebouncedRequest } from '../../live/use-debounced-request.ts';
@@ -38,15 +39,22 @@ interface SelectionProps extends FolderProps {
   readonly removed?: (() => void) | undefined;
 }
 
-/** Counts the objects of a selection, with those in its folders, and shows it. */
+/** The browser keeps each counted object in memory. */
+const countedMax = 1_000_000;
+
+/** Lists the objects of a selection, with those in its folders, and shows their count. */
 function useCounted({ bucket, entries }: SelectionProps) {
   const sum = useSignal({ count: 0, bytes: 0, isComplete: false });
+  const batches = useMemo(() => new Set<readonly ObjectEntry[]>(), []);
   const problem = useSignal<string | undefined>(undefined);
   useEffect(() => {
     let isShown = true;
     const add = async () => {
       for await (const batch of expandFolders(bucket, entries)) {
         if (!isShown) return;
+        if (sum.value.count + batch.length > countedMax)
+          throw new Error(p.buckets.tooMany(integer(countedMax)));
+        batches.add(batch);
         const bytes = batch.reduce((all, one) => all + one.bytes, sum.value.bytes);
         sum.value = { count: sum.value.count + batch.length, bytes, isComplete: false };
       }
@@ -69,23 +77,51 @@ function useCounted({ bucket, entries }: SelectionProps) {
       </p>
     </div>
   );
-  return { total: isComplete ? count : undefined, summary };
+  return { total: isComplete ? count : undefined, batches, summary };
 }
 
+function reportKept([first, ...others]: readonly string[]): void {
+  if (first === undefined) return;
+  const { keyReplaced, keysKept } = p.buckets;
+  report(others.length === 0 ? keyReplaced(first) : keysKept(first, others.length));
+}
+
+/** The keys that a deletion or a move has left: the spared ones, and new ones in its folders. */
+async function keysLeft(
+  { bucket, entries }: Pick<SelectionProps, 'bucket' | 'entries'>,
+  spared: ReadonlySet<string>,
+): Promise<string[]> {
+  const places = entries.filter(({ key, isFolder }) => isFolder || spared.has(key));
+  const keys: string[] = [];
+  for await (const { key } of storedAt(bucket, places)) keys.push(key);
+  return keys;
+}
+
+/** Deletes the batches that remain in `queue`. */
+async function deleteBatches<T>(
+  queue: Set<readonly T[]>,
+  { signal, advance }: TaskControl,
+  remove: (batch: readonly T[]) => Promise<unknown>,
+): Promise<void> {
+  advance(0);
+  for (const batch of queue) {
+    signal.throwIfAborted();
+    await remove(batch);
+    queue.delete(batch);
+    advance(batch.length);
+  }
+}
+
+/** Deletes what it has counted, and nothing that was written since. */
 export function DeleteObjects(props: SelectionProps) {
-  const { bucket, entries, isVersioned, removed } = props;
-  const { total, summary } = useCounted(props);
-  const left = useMemo(() => new Set(entries), []);
-  const run = async ({ signal, advance }: TaskControl) => {
-    advance(0);
-    for await (const batch of expandFolders(bucket, [...left])) {
-      signal.throwIfAborted();
-      // A folder is deleted with whatever it holds by now.
-      const victims = batch.map((one) => (left.has(one) ? one : { ...one, stamp: undefined }));
-      await deleteObjects(bucket, victims, { isVersioned });
-      for (const one of batch) left.delete(one);
-      advance(batch.length);
-    }
+  const { bucket, isVersioned, removed } = props;
+  const { total, batches, summary } = useCounted(props);
+  const spared = useMemo(() => new Set<string>(), []);
+  const run = async (control: TaskControl) => {
+    await deleteBatches(batches, control, async (batch) => {
+      for (const key of await deleteObjects(bucket, batch, { isVersioned })) spared.add(key);
+    });
+    reportKept(await keysLeft(props, spared));
     removed?.();
   };
   return (
@@ -135,6 +171,7 @@ async function prepare(relocation: Relocation, signal: AbortSignal) {
     );
   const queue = new Set(objects);
   const copied = new Map<string, string>();
+  const spared = new Set<string>();
   const step = async ({ key, stamp }: ObjectEntry) => {
     const to = { bucket: target, key: targetKey(relocation, key) };
     const etag = present.has(key)
@@ -142,10 +179,18 @@ async function prepare(relocation: Relocation, signal: AbortSignal) {
       : (copied.get(key) ?? (await copyIfThere({ bucket, key }, to)));
     if (!isMove || etag === undefined) return;
     copied.set(key, etag);
-    await deleteCopied({ bucket, key }, etag);
+    if (!(await deleteCopied({ bucket, key }, etag))) spared.add(key);
     copied.delete(key);
   };
-  return (control: TaskControl) => drain(queue, control, step);
+  return async (control: TaskControl) => {
+    await drain(queue, control, step);
+    if (!isMove) return;
+    // A folder that moves up can have its destination within itself.
+    const own = new Set(
+      target === bucket ? objects.map(({ key }) => targetKey(relocation, key)) : [],
+    );
+    reportKept((await keysLeft(relocation, spared)).filter((key) => !own.has(key)));
+  };
 }
 
 /** Undefined if another client has deleted the source. */
@@ -249,14 +294,12 @@ export function DeleteVersions(props: {
 }) {
   const { bucket, versions, removed } = props;
   const batches = useMemo(() => new Set(inBatches(versions)), []);
-  const run = async ({ signal, advance }: TaskControl) => {
-    advance(0);
-    for (const batch of batches) {
-      signal.throwIfAborted();
-      await deleteKeys(bucket, batch);
-      batches.delete(batch);
-      advance(batch.length);
-    }
+  const spared = useMemo<string[]>(() => [], []);
+  const run = async (control: TaskControl) => {
+    await deleteBatches(batches, control, async (batch) =>
+      spared.push(...(await deleteKeys(bucket, batch))),
+    );
+    reportKept(spared);
     removed();
   };
   const title = w.deleteNamed(w.selectedCount(versions.length));

@@ -3,7 +3,12 @@
 import { Fragment } from 'preact';
 import { downloadArchive } from '../../api/buckets/archive.ts';
 import { listingMax, listObjects, type ObjectEntry } from '../../api/buckets/listing.ts';
-import { createFolder, deleteObjects, downloadObject } from '../../api/buckets/objects.ts';
+import {
+  createFolder,
+  deleteObjects,
+  downloadObject,
+  failIfSpared,
+} from '../../api/buckets/objects.ts';
 import { hasBadSegment } from '../../api/buckets/relocation.ts';
 import { discardUpload, uploadObject } from '../../api/buckets/uploads.ts';
 import {
@@ -112,9 +117,9 @@ export function ObjectBrowser(props: FolderProps) {
         ? deleteAction(
             object,
             (_, keepalive) =>
-              deleteObjects(bucket, [object], { isVersioned, keepalive }).finally(() =>
-                source.refresh(),
-              ),
+              deleteObjects(bucket, [object], { isVersioned, keepalive })
+                .then(failIfSpared)
+                .finally(() => source.refresh()),
             true,
           )
         : {
