@@ -54,15 +54,18 @@ test('31 unchanged snapshots at most double the requests of a backup, its check 
     };
     for (let day = 0; day < 3; day++) await site.work().then(nextDay);
     // As a schedule does, although nothing has been written.
-    for (let number = 0; number < Math.min(snapshots, 24); number++) {
-      await source.volumes.deleteSnapshot(source.id, `s${number}`);
-      await source.volumes.snapshot(source.id, { id: `s${number}` });
-      contents[number] = await source.content();
-    }
+    const renewSnapshots = async () => {
+      for (let number = 0; number < Math.min(snapshots, 24); number++) {
+        await source.volumes.deleteSnapshot(source.id, `s${number}`);
+        await source.volumes.snapshot(source.id, { id: `s${number}` });
+        contents[number] = await source.content();
+      }
+    };
     const methods = ['get', 'put', 'has', 'list', 'pages', 'delete'] as const;
     const spies = methods.map((method) => vi.spyOn(site.store, method));
     // A whole pass of the scrub. Each day one backup expires.
     for (let day = 0; day < 30; day++) {
+      if (day === 29) await renewSnapshots();
       expect((await site.work()).problems).toEqual([]);
       await nextDay();
     }
