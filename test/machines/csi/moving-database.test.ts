@@ -147,6 +147,8 @@ test('no commit is lost, and the first node writes no more', { timeout: 1_800_00
   expect((await late).stderr).toMatch(/Input.output error|Read-only file system/);
   expect(await bench).toContain('aborted');
   await first.machine.kill();
+  await first.driver.start();
+  await first.driver.unmount(volumeId);
 
   // What is read next comes from the cloud, and not from a cache.
   await second.postgres('pg_ctl -m fast -w -t 600 stop');

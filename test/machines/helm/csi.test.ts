@@ -77,7 +77,7 @@ async function startPod(name: string, claims: readonly string[]): Promise<void> 
     ),
     volumeDevices: claims.includes('raw') ? [{ name: 'raw', devicePath: '/dev/raw' }] : [],
   };
-  const user = { runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000, supplementalGroups: [0, 6] };
+  const user = { runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000, runAsGroup: 1000 };
   await apply({
     kind: 'Pod',
     metadata: { name },
@@ -130,7 +130,7 @@ test("an upgrade replaces the driver's pods, and interrupts no volume", async ()
   await inPod('first', 'echo two >>/mnt/data/file; sync /mnt/data/file');
 });
 
-test('a pod starts with a clone, a restored snapshot, a raw device and XFS', async () => {
+test('a pod uses a clone, a restored snapshot and a raw device, and its claims grow', async () => {
   const snapshot = { apiGroup: 'snapshot.storage.k8s.io', kind: 'VolumeSnapshot', name: 'before' };
   await apply({
     apiVersion: `${snapshot.apiGroup}/v1`,
@@ -148,6 +148,12 @@ test('a pod starts with a clone, a restored snapshot, a raw device and XFS', asy
   await startPod('second', ['clone', 'restored', 'raw', 'xfs']);
   expect(await inPod('second', 'cat /mnt/clone/file')).toBe('one\ntwo\nthree\n');
   expect(await inPod('second', 'cat /mnt/restored/file')).toBe('one\ntwo\n');
+  await inPod('second', 'echo raw | dd of=/dev/raw conv=fsync');
+  const larger = JSON.stringify({ spec: { resources: { requests: { storage: '2Gi' } } } });
+  await sh(`kubectl patch pvc raw xfs --patch '${larger}'
+    kubectl wait --for jsonpath='{.status.capacity.storage}'=2Gi --timeout 10m pvc/raw pvc/xfs`);
+  const sizes = 'blockdev --getsize64 /dev/raw; df -BG --output=fstype,size /mnt/xfs';
+  expect(await inPod('second', sizes)).toMatch(/^2147483648\n.*^xfs +2G$/ms);
 });
 
 test('deleting the pods and claims leaves no volume, device or daemon', async () => {
