@@ -12,8 +12,8 @@ export const words = {
     lostData: 'Lost data',
     backup: 'Backup',
     noBackup: 'None',
-    backupUnproven: 'never proven',
-    backupProven: (when: string) => `proven ${when}`,
+    backupUnproven: 'not checked yet',
+    backupProven: (when: string) => `checked ${when}`,
     backupFailing: 'has problems',
     notVerified: 'not verified yet',
     verified: (when: string, lost: string, unavailable: string) =>
