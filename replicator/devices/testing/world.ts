@@ -172,7 +172,8 @@ export class ReplicatorFixture {
   }
 
   blobKey(id: string): BlobKey {
-    return { id, hash: this.hasher.ofBlob(id) };
+    // Fragments are placed by their blob's stem.
+    return { id, hash: this.hasher.ofBlob(id.slice(0, 32)) };
   }
 
   primariesOf(hash: number): number[] {
