@@ -7,9 +7,10 @@ import {
   type Restore,
   type Scrub,
 } from './backup-records.ts';
+import { defaultScrubMs } from './default-plan.ts';
 import { findScrub } from './marks.ts';
 import { placeOf } from './repository/file-store.ts';
-import { defaultScrubMs, type Findings } from './schemas.ts';
+import type { Findings } from './schemas.ts';
 
 interface Stored {
   /** Absent unless the cloud is protected. */

@@ -5,11 +5,12 @@ import type { ArgumentsOf } from '#wire/operator/call-table';
 import type { Protection } from './backup-records.ts';
 import type { backupCallTable } from './call-table.ts';
 import { type CloudParts, openRepository } from './cloud-parts.ts';
+import { dayMs, defaultPlan } from './default-plan.ts';
 import { updateScrub } from './marks.ts';
 import { listBackups } from './repository/manifests.ts';
 import { claimRepository } from './repository/writer.ts';
 import { listCancelledBuckets, listRestoringBuckets } from './restoring/source-name.ts';
-import { type Access, dayMs, defaultPlan, type Plan } from './schemas.ts';
+import type { Access, Plan } from './schemas.ts';
 import { volumeItems } from './writing/cloud-items.ts';
 
 type Request = ArgumentsOf<typeof backupCallTable, 'backup-protect'>;

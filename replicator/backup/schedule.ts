@@ -1,7 +1,8 @@
 /** Decides what the backup job does next, and what each result changes. */
 import { backoffMs, type Clock, isRecent } from '#common';
 import { isInDoubt, type Protection, type Scrub, type Task, tasks } from './backup-records.ts';
-import { defaultScrubMs, type Plan } from './schemas.ts';
+import { defaultScrubMs } from './default-plan.ts';
+import type { Plan } from './schemas.ts';
 
 const retries = { firstMs: 30_000, maxMs: 900_000 };
 /** After a backup that is incomplete or damaged. */

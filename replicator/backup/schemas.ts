@@ -33,10 +33,6 @@ export const Plan = Type.Object({
 });
 export type Plan = Static<typeof Plan>;
 
-export const dayMs = 86_400_000;
-export const defaultScrubMs = 30 * dayMs;
-export const defaultPlan: Plan = { everyMs: dayMs, keepMs: 30 * dayMs, excluded: [] };
-
 /** A count, and the first few. */
 export const Findings = Type.Object({ count: Type.Number(), examples: Type.Array(Type.String()) });
 export type Findings = Static<typeof Findings>;

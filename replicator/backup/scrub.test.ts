@@ -2,10 +2,10 @@
 // @slow
 import { expect, test, vi } from 'vitest';
 import { Failure, messageOf } from '#common';
+import { defaultScrubMs } from './default-plan.ts';
 import { findScrub, markDamage, marksMax } from './marks.ts';
 import { chunkBytes } from './repository/bodies.ts';
 import { damaged } from './repository/repository.ts';
-import { defaultScrubMs } from './schemas.ts';
 import { testAccess, withBallast } from './testing/memory-files.ts';
 import {
   account,

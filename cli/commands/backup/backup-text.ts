@@ -2,12 +2,8 @@
 import { formatExactDuration, renderBytes } from '#common/amounts';
 import type { BackupStatus } from '#replicator/backup/backup-status';
 import type { BackupActivity } from '#replicator/backup/call-table';
-import {
-  type BackupSummary,
-  defaultScrubMs,
-  type Plan,
-  type Proof,
-} from '#replicator/backup/schemas';
+import { defaultScrubMs } from '#replicator/backup/default-plan';
+import type { BackupSummary, Plan, Proof } from '#replicator/backup/schemas';
 import { renderSpan } from '../disks/job-text.ts';
 import { printableLine } from '../printable.ts';
 import { renderFields } from '../table.ts';
