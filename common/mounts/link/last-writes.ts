@@ -1,7 +1,8 @@
 /**
  * Detects that a volume has gone back in time while its link had no connection, as after a restore
  * from a backup. The host's caches would then corrupt the older file system. A volume loses its
- * newest writes first, so the link keeps the last ones and reads them back when it reconnects.
+ * newest writes first, so the link keeps the start of the last ones, and reads it back when it
+ * reconnects.
  */
 import { command, errorNumber, requestMagic, simpleReplyMagic } from '../../nbd/protocol.ts';
 import { broken, type Peer, words } from './peer.ts';
@@ -13,6 +14,8 @@ export interface NbdRequest {
 
 /** Several, because one may have changed nothing, or be overwritten next. */
 const keptMax = 8;
+/** The reads count against the volume's limits. */
+const keptBytesMax = 4_096;
 const changes: readonly number[] = [command.write, command.trim, command.writeZeroes];
 
 export class LastWrites {
@@ -22,9 +25,13 @@ export class LastWrites {
 
   noteSubmitted(request: NbdRequest, unanswered: Iterable<NbdRequest>): void {
     if (!isChange(request)) return;
-    this.kept = this.kept.filter((one) => !overlap(one, request));
     for (const one of unanswered)
       if (isChange(one) && overlap(one, request)) this.contested.add(one).add(request);
+  }
+
+  /** A request that only waits for a connection has changed nothing yet. */
+  noteSent(request: NbdRequest): void {
+    if (isChange(request)) this.kept = this.kept.filter((one) => !overlap(one, request));
   }
 
   noteDone(request: NbdRequest): void {
@@ -32,18 +39,22 @@ export class LastWrites {
     this.kept = [...this.kept, request].slice(-keptMax);
   }
 
-  /** Asks on a connection that has sent nothing else. A read error proves nothing. */
+  /** Asks on a connection that has sent nothing else. Fails if none of them can be read. */
   async areStored(peer: Peer): Promise<boolean> {
+    let isProven = this.kept.length === 0;
     for (const { header, data = Buffer.alloc(0) } of this.kept) {
-      peer.send(words(requestMagic, command.read, 0, 0), header.subarray(16));
+      const start = data.subarray(0, keptBytesMax);
+      const range = Buffer.concat([header.subarray(16, 24), words(start.length)]);
+      peer.send(words(requestMagic, command.read, 0, 0), range);
       const reply = await peer.take(16);
       const error = reply.readUInt32BE(4);
       if (reply.readUInt32BE(0) !== simpleReplyMagic) throw broken('its reply is malformed');
       if (error === errorNumber.shutdown) throw broken('it is stopping');
-      // The volume has its earlier, smaller size.
-      if (error === errorNumber.invalid) return false;
-      if (error === 0 && !data.equals(await peer.take(data.length))) return false;
+      if (error !== 0) continue;
+      if (!start.equals(await peer.take(start.length))) return false;
+      isProven = true;
     }
+    if (!isProven) throw broken('it cannot read the last writes back');
     return true;
   }
 }

@@ -139,6 +139,21 @@ test('a volume that has lost an acknowledged write gets no further request', asy
   expect([await write('d', 3), gateway.writes]).toEqual([errorNumber.io, ['a', 'b']]);
 });
 
+test('a write that waits for a connection does not hide the loss of the one it replaces', async () => {
+  const gateway = await startGateway();
+  const { link, write } = await startLink(gateway);
+  await write('a');
+  gateway.disk.fill(0);
+  const connections = gateway.sockets.length;
+  gateway.mode = 'silent';
+  link.reconnect();
+  await until(() => expect(gateway.sockets).toHaveLength(connections + 1));
+  const waiting = write('b');
+  gateway.mode = 'serving';
+  gateway.sockets.at(-1)?.destroy();
+  expect([await waiting, gateway.writes]).toEqual([errorNumber.io, ['a']]);
+});
+
 test('a write that another may have replaced does not count as lost', async () => {
   const gateway = await startGateway(0, 0, 0, null);
   const { link, write } = await startLink(gateway);

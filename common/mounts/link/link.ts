@@ -110,7 +110,7 @@ export class Link {
     this.lastWrites.noteSubmitted(request, this.unanswered.values());
     request.header.writeBigUInt64BE(++this.lastCookie, 8);
     this.unanswered.set(this.lastCookie, request);
-    this.connection?.peer.send(request.header, request.data);
+    this.send(request);
   }
 
   /** NBD tells an export's size only to a new connection. */
@@ -121,6 +121,12 @@ export class Link {
   close(): void {
     this.isClosed = true;
     if (this.connection !== undefined) disconnect(this.connection);
+  }
+
+  private send(request: LinkRequest): void {
+    if (this.connection === undefined) return;
+    this.lastWrites.noteSent(request);
+    this.connection.peer.send(request.header, request.data);
   }
 
   private async connect(greetingMs: number): Promise<Outcome> {
@@ -147,11 +153,11 @@ export class Link {
   }
 
   /** Closes the connection unless the answer is yes. */
-  private async isCurrent({ peer }: GatewayConnection): Promise<boolean> {
+  private async isCurrent({ peer, sizeBytes }: GatewayConnection): Promise<boolean> {
     const deadline = this.parts.clock.after(silenceMsMax, () => peer.cut('it does not answer'));
     let isCurrent = false;
     try {
-      isCurrent = await this.lastWrites.areStored(peer);
+      isCurrent = sizeBytes >= this.status.sizeBytes && (await this.lastWrites.areStored(peer));
       return isCurrent;
     } finally {
       deadline.cancel();
@@ -168,7 +174,7 @@ export class Link {
     this.flags = flags;
     this.suspect = '';
     this.refused.clear();
-    for (const { header, data } of this.unanswered.values()) peer.send(header, data);
+    for (const request of this.unanswered.values()) this.send(request);
     this.report({ condition: 'connected', detail: gateway, sizeBytes });
     if (this.isClosed) disconnect(connection);
   }
