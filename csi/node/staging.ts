@@ -29,33 +29,38 @@ export interface Staged {
 }
 
 export async function stageVolume(parts: NodeParts, staged: Staged, { mount }: VolumeCapability) {
-  const { api } = parts;
   const { volumeId, device, path } = staged;
-  await api.getSettled('volume', volumeId);
+  await parts.api.getSettled('volume', volumeId);
   await attach(parts, staged);
-  // Only now is it certain that no former node is still using it.
-  const volume = await api.getSettled('volume', volumeId);
-  const markUsed = async () => {
-    if (volume.metadata[usedKey] === undefined) await api.mark(volumeId, usedKey);
-  };
-  if (mount === null) return await markUsed();
   try {
-    const wanted = fileSystems.find((type) => type === mount.fsType) ?? parts.fileSystem;
-    const type = await prepareFileSystem(api, { volume, device, wanted });
-    await markUsed();
-    const present = mountAt(path);
-    if (present === undefined) {
-      fs.mkdirSync(path, { recursive: true, mode: 0o750 });
-      const options = mount.mountFlags.length > 0 && { options: mount.mountFlags.join() };
-      await mountFileSystem(device, path, { type, readOnly: false, ...options });
-    } else if (present.device !== device.path) throw occupied(path);
+    await takeIntoUse(parts, staged, mount);
   } catch (error) {
     // Kubernetes does not unstage after a final error.
     if (mountsOf(device.path).length === 0) await device.detach({ force: device.isDead });
     throw error;
   }
   // A restored or cloned volume may be larger than its source.
-  if (mountAt(path)?.isReadOnly === false) await growFileSystem(device, path);
+  if (mount !== null && mountAt(path)?.isReadOnly === false) await growFileSystem(device, path);
+}
+
+async function takeIntoUse(parts: NodeParts, staged: Staged, mount: VolumeCapability['mount']) {
+  const { api } = parts;
+  const { volumeId, device, path } = staged;
+  // Only once it is attached is it certain that no former node is still using it.
+  const volume = await api.getSettled('volume', volumeId);
+  const markUsed = async () => {
+    if (volume.metadata[usedKey] === undefined) await api.mark(volumeId, usedKey);
+  };
+  if (mount === null) return await markUsed();
+  const wanted = fileSystems.find((type) => type === mount.fsType) ?? parts.fileSystem;
+  const type = await prepareFileSystem(api, { volume, device, wanted });
+  await markUsed();
+  const present = mountAt(path);
+  if (present === undefined) {
+    fs.mkdirSync(path, { recursive: true, mode: 0o750 });
+    const options = mount.mountFlags.length > 0 && { options: mount.mountFlags.join() };
+    await mountFileSystem(device, path, { type, readOnly: false, ...options });
+  } else if (present.device !== device.path) throw occupied(path);
 }
 
 export const occupied = (path: string) =>
