@@ -174,9 +174,10 @@ async function prepare(relocation: Relocation, signal: AbortSignal) {
   const spared = new Set<string>();
   const step = async ({ key, stamp }: ObjectEntry) => {
     const to = { bucket: target, key: targetKey(relocation, key) };
-    const etag = present.has(key)
-      ? stamp?.etag
-      : (copied.get(key) ?? (await copyIfThere({ bucket, key }, to)));
+    // A copy that an earlier attempt made or found may have been deleted since.
+    const earlier = present.has(key) ? stamp?.etag : copied.get(key);
+    const isThere = earlier !== undefined && (await findObject(to.bucket, to.key)) !== undefined;
+    const etag = isThere ? earlier : await copyIfThere({ bucket, key }, to);
     if (!isMove || etag === undefined) return;
     copied.set(key, etag);
     if (!(await deleteCopied({ bucket, key }, etag))) spared.add(key);
