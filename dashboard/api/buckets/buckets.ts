@@ -86,7 +86,11 @@ export async function deleteBucket(
     ]);
     signal.throwIfAborted();
     if (versions.length + uploads.length === 0) return call(s3Path(bucket), { method: 'DELETE' });
-    await deleteKeys(bucket, versions);
+    // A condition would spare nothing here, and makes an import copy the object first.
+    await deleteKeys(
+      bucket,
+      versions.map(({ key, versionId }) => ({ key, versionId })),
+    );
     for (const { name, id } of uploads) await abortUpload(bucket, name, id);
     progress(versions.length);
   }
