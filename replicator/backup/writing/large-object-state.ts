@@ -47,7 +47,7 @@ export async function findState(
 
 /**
  * Of an object that the cloud itself cannot assemble, those before the first bad one. Undefined if
- * its prefix has too many, which may be all objects of a large bucket.
+ * it is a dynamic one, whose prefix may cover all objects of a large bucket.
  */
 async function segmentsOf(service: ObjectService, account: string, manifest: StoredObject) {
   const parts: Part[] = [];
@@ -62,6 +62,7 @@ async function segmentsOf(service: ObjectService, account: string, manifest: Sto
     if (error.facts.segmentsMax !== undefined) return undefined;
     const isBroken = ['segment-changed', 'row-malformed'].includes(error.code);
     if (!isBroken && error.kind !== 'missing' && error.kind !== 'invalid') throw error;
+    if (isDynamic(manifest.info)) return undefined;
   }
   return parts;
 }
