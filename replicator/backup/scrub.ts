@@ -36,7 +36,8 @@ export async function* scrub(parts: CloudParts, run: BackupRun): AsyncGenerator<
   const ids = [...new Set(known)].filter((id) => !givenUp.includes(id)).sort();
   const listing = await readListing(repository);
   const isIdle = listing.ofVolumes !== '' && listing.ofVolumes === before.digest;
-  const leastBytes = isIdle || run.proof?.id === proof.id ? 0 : sampleBytes;
+  const newBytes = Math.min(sampleBytes, isIdle ? (newest?.sentBytes ?? 0) : sampleBytes);
+  const leastBytes = run.proof?.id === proof.id ? 0 : newBytes;
   const { slice, next } = planSlice(clock, run, { ...before, bytes: listing.bytes, leastBytes });
   const marks = new Set(before.marks);
   const checking = { ...parts, access, repository, signal, listing, marks, slice, proof };
