@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
-import type { ClassSurvey } from './classes.ts';
+import { type ClassSurvey, usedClasses, withDetectedClasses } from './classes.ts';
 import { buildClusterRing } from './cluster-ring.ts';
 import { alignedWith, growRing, isGrown } from './growth.ts';
 import { halvesOf } from './halves.ts';
@@ -97,6 +97,17 @@ test('a class needs room for its data, and more to begin than to continue', () =
 test('the large SSDs of one machine give the others no room', () => {
   const needing = (ssd: number) => plan('sssh sh sh', undefined, { ssd, hdd: 0 }).classes;
   expect([needing(240), needing(241)]).toEqual([['ssd', 'hdd'], ['hdd']]);
+});
+
+test('each zone must have room for its replica', () => {
+  const { spec, classes } = caseOf('shh shh shh shh', { ssd: 300, hdd: 0 });
+  const usedIn = (...zones: number[]) => {
+    const zoned = spec.devices.map((one) => ({ ...one, zone: zones[Math.floor(one.id / 3)] ?? 0 }));
+    const devices = withDetectedClasses(zoned, classes);
+    const old = { classes: ['ssd', 'hdd'] as const, devices };
+    return usedClasses({ devices, width: 3 }, { old, survey: classes });
+  };
+  expect([usedIn(1, 2, 3, 4), usedIn(1, 1, 2, 3)]).toEqual([['ssd', 'hdd'], ['hdd']]);
 });
 
 test('a class ends with the disk that it needs, and each machine keeps one replica', () => {

@@ -32,17 +32,22 @@ export const withDetectedClasses = (
     return detectedClass === undefined ? one : { ...one, detectedClass };
   });
 
+/** The kinds of failure domain, each as the domain of a device. */
+const tiersOf = ({
+  driveOf = (id) => id,
+}: ClusterRingOptions): ((device: RingDevice) => unknown)[] => [
+  ({ region }) => region,
+  ({ region, zone }) => `${region}/${zone}`,
+  machineOf,
+  ({ id }) => driveOf(id),
+];
+
 /** Those that survive the same loss as all devices. None, unless there are disks of both. */
 export function dispersedClasses({ devices, width, ...options }: ClassCase): DiskClass[] {
   const all = devices.filter(({ weight }) => weight > 0);
   if (!diskClasses.every((name) => all.some((one) => classOf(one) === name))) return [];
-  const { majorityOn, driveOf = (id) => id } = options;
-  const tiers: ((device: RingDevice) => unknown)[] = [
-    ({ region }) => region,
-    ({ region, zone }) => `${region}/${zone}`,
-    machineOf,
-    ({ id }) => driveOf(id),
-  ];
+  const { majorityOn } = options;
+  const tiers = tiersOf(options);
   const limitsOf = (some: readonly RingDevice[]) =>
     tiers.map((domainOf) => {
       const sizes = [...Map.groupBy(some, domainOf).values()].map(({ length }) => length);
@@ -88,11 +93,11 @@ export function usedClasses(
 }
 
 /**
- * A machine takes only its share of the replicas, however large its disks are. A device that did
- * not answer counts by its weight.
+ * A failure domain takes only its share of the replicas, however large its disks are. A device that
+ * did not answer counts by its weight.
  */
 function holds(
-  { devices, width }: ClassCase,
+  { devices, width, ...options }: ClassCase,
   name: DiskClass,
   { sizes, bytes }: Pick<ClassSurvey, 'sizes'> & { readonly bytes: number },
 ): boolean {
@@ -101,15 +106,17 @@ function holds(
     sumOf(sized.map(({ id }) => sizes.get(id) ?? 0)) / sumOf(sized.map(({ weight }) => weight)) ||
     0;
   const replicaBytes = Math.ceil(bytes / width);
-  const machines = [...Map.groupBy(devicesOfClass(devices, name), machineOf).values()];
-  const limit = lowestLimit(
-    machines.map(({ length }) => length),
-    width,
-  );
   const usableOf = ({ id, weight }: RingDevice) =>
     Math.min(sizes.get(id) ?? weight * perWeight, replicaBytes);
-  const usable = machines.map((own) => Math.min(sumOf(own.map(usableOf)), limit * replicaBytes));
-  return sumOf(usable) >= width * replicaBytes;
+  return tiersOf(options).every((domainOf) => {
+    const domains = [...Map.groupBy(devicesOfClass(devices, name), domainOf).values()];
+    const limit = lowestLimit(
+      domains.map(({ length }) => length),
+      width,
+    );
+    const usable = domains.map((own) => Math.min(sumOf(own.map(usableOf)), limit * replicaBytes));
+    return sumOf(usable) >= width * replicaBytes;
+  });
 }
 
 /** The other devices get no weight. */

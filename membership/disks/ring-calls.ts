@@ -1,5 +1,5 @@
 /** The calls behind `pileus ring`. */
-import { Failure } from '#common';
+import { Failure, type Logger } from '#common';
 import type { Code } from '#quorum';
 import type { Replicator } from '#replicator';
 import { encodeRingFile, type Growth, Ring, usedClasses } from '#ring';
@@ -99,7 +99,7 @@ export function ringCalls(parts: RingCallsParts): MembershipHandlers<'ring-'> {
 }
 
 /** Rows cannot overflow, so before they fill the SSDs, a change spreads them over all disks. */
-export async function relieveSsds(parts: RingCallsParts): Promise<void> {
+export async function relieveSsds(parts: RingCallsParts, log: Logger): Promise<void> {
   const { membership, change } = parts;
   const { ring } = membership.map;
   if (!usesSsds(ring) || membership.isFollower || change.isRunning) return;
@@ -113,11 +113,13 @@ export async function relieveSsds(parts: RingCallsParts): Promise<void> {
   // Naming the devices keeps new ones out.
   const weights = Object.fromEntries(devices.map(({ device, weight }) => [device, weight]));
   const { plan, goal, approve } = await planned(parts, { weights, remove: [] });
-  // `status` warns that all disks are full.
-  if (plan.lacks !== undefined) return;
+  if (plan.lacks !== undefined)
+    return log.warn({ reason: plan.lacks }, 'the SSDs are nearly full, and their data cannot move');
   const target = approve();
   checkUnchanged(goal, change.finalRing());
-  if (!usesSsds(target)) change.begin(target, plan.bytes);
+  if (usesSsds(target)) return;
+  change.begin(target, plan.bytes);
+  log.warn({}, 'the SSDs are nearly full, so a ring change spreads their data over all disks');
 }
 
 /** A request that was planned on an outdated ring would revert what has changed since. */
@@ -221,8 +223,9 @@ async function growthFor(
   }
   const isForAll = isPlain(request) && !ring.devices.some(isNewDevice);
   if (growth === undefined || !(isCorrected || isForAll || knowsClasses(ring))) return growth;
-  const { replicator } = parts;
-  return { ...growth, classes: await surveyClasses({ ring, disks, replicator, isCorrected }) };
+  const { replicator, change } = parts;
+  const survey = { ring, goal: change.finalRing(), disks, replicator, isCorrected };
+  return { ...growth, classes: await surveyClasses(survey) };
 }
 
 /**

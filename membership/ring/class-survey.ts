@@ -30,6 +30,8 @@ export const surveyEmpty = (disks: DeviceDisks): ClassSurvey => ({
 
 export interface SurveyParts {
   readonly ring: Ring;
+  /** The target of a running change. One that gives up the SSDs has already moved some data. */
+  readonly goal: Pick<Ring, 'classes'>;
   readonly disks: DeviceDisks;
   readonly replicator: Pick<Replicator, 'measure'>;
   /** The operator has named a class, so the detected ones may all be the same. */
@@ -37,8 +39,8 @@ export interface SurveyParts {
 }
 
 export async function surveyClasses(parts: SurveyParts): Promise<ClassSurvey> {
-  const { ring, disks, isCorrected } = parts;
-  if (usesSsds(ring)) return surveyOf(parts, bytesOnSsds(parts));
+  const { ring, goal, disks, isCorrected } = parts;
+  if (usesSsds(ring) && usesSsds(goal)) return surveyOf(parts, bytesOnSsds(parts));
   const detected = [...disks.values()].map(({ disk }) => detectClass(disk));
   const present = [...detected, ...ring.devices.map((one) => one && classOf(one))];
   const isMixed = isCorrected === true || diskClasses.every((name) => present.includes(name));

@@ -131,7 +131,7 @@ function storageCalls(
   const partitionsMax = settings.cloud.waveMovesMax;
   const bytesPerSecond = expectedBytesPerSecond(settings.replicator);
   const ofRing = { ...parts, openDevice, partitionsMax, bytesPerSecond };
-  const run = () => relieveSsds(ofRing);
+  const run = () => relieveSsds(ofRing, log);
   repeatPoll({ clock, log, name: 'relief of full SSDs', everyMs: 60_000, run }, opened);
   return {
     ...containerCalls(objects),

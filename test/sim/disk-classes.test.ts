@@ -219,7 +219,7 @@ test('rows leave SSDs that they have filled, and flushes work meanwhile', async 
   const { scene, service, ...cloud } = await start();
   await cloud.useClasses();
   await cloud.put('before', kib);
-  await relieveSsds(scene.parts);
+  await relieveSsds(scene.parts, silentLogger);
   expect(scene.change.isRunning).toBe(false);
   await cloud.writeVolume('ssd', () => {
     reportFilled(scene, ssds, 1);
@@ -227,7 +227,7 @@ test('rows leave SSDs that they have filled, and flushes work meanwhile', async 
   });
   const createBucket = () => service.containers.create({ account: 'a', name: 'new' });
   await expect(createBucket()).rejects.toThrow('full');
-  await relieveSsds(scene.parts);
+  await relieveSsds(scene.parts, silentLogger);
   await scene.repairUntil();
   expect(scene.membership.map.ring.classes).toEqual(['hdd']);
   // Memory devices do not notice that their rows have left.

@@ -128,7 +128,8 @@ export class Reconciler {
     if (growth === undefined || !knowsClasses(map.ring)) return growth;
     const disks = await surveyPlanned(core.membership, planned ?? map.ring);
     const { replicator } = data;
-    return { ...growth, classes: await surveyClasses({ ring: map.ring, disks, replicator }) };
+    const goal = data.change.finalRing();
+    return { ...growth, classes: await surveyClasses({ ring: map.ring, goal, disks, replicator }) };
   }
 
   /** The change to the ring for this record; undefined if there is no such ring. */
