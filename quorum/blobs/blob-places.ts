@@ -94,7 +94,11 @@ export class BlobPlaces implements BlobClasses {
       await this.learnSpace(hash);
       return this.hasRoom(hash, name, bytes);
     };
-    const isOnSsds = (disks === 'ssd' || !(await fits(hdd, 'hdd'))) && (await fits(ssd, 'ssd'));
+    // While no class is used, the bulk partitions may be on a few devices that hold rows too.
+    const isBulkCrowded = async () => !this.isInUse && !(await fits(hdd, 'ssd'));
+    const isOnSsds =
+      (disks === 'ssd' || !(await fits(hdd, 'hdd'))) &&
+      ((await fits(ssd, 'ssd')) || (await isBulkCrowded()));
     this.noteWrite((isOnSsds ? ssd : hdd).hash, bytes);
     return isOnSsds ? [ssd, hdd] : [hdd, ssd];
   }
