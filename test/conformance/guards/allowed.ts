@@ -108,6 +108,12 @@ export const allowed: readonly Allowance[] = [
     why: 'prices are the same for all',
   },
   {
+    what: /^GET \/rating\/v1\/invoices\/draft\/:month$/,
+    who: ['other member', 'reader'],
+    says: /Invalid month/,
+    why: "a draft of one's own project",
+  },
+  {
     what: /^POST \/rating\/v1\/budgets$/,
     who: ['other member'],
     why: "budgets of one's own project",
