@@ -1,6 +1,8 @@
 /** The CSI driver's calls against a real cloud, as a project's member. The tests run in order. */
 // @covers csi
 // @needs root csi
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { status } from '@grpc/grpc-js';
@@ -20,14 +22,24 @@ let b: CsiDriver;
 let volumeId: string;
 let snapshotId: string;
 const created: string[] = [];
+/** Another test's new namespace would copy the machine's mounts, and keep them in use. */
+const namespace = spawn('unshare', ['--mount', 'sh', '-c', 'echo; exec cat']);
+const entry = ['--mount', `--target=${namespace.pid}`];
+const seen = (...path: string[]) => join(`/proc/${namespace.pid}/root`, ...path);
 
 beforeAll(async () => {
+  await once(namespace.stdout, 'readable');
   const settings = '{ cloud: { partPower: 4 }, proxy: { httpWorkers: 0, httpWorkersMin: 0 } }';
   cloud = await TestCloud.start('csi', settings, ['--only', 'storage']);
   const openrc = join(cloud.data, '../openrc');
   await cloud.pileus(['user', 'create', 'k8s', '--project', 'k8s', '--openrc', openrc]);
   const on = (name: string) =>
-    new CsiDriver({ folder: join(cloud.data, '..', name), openrc, options: ['--node', name] });
+    new CsiDriver({
+      folder: join(cloud.data, '..', name),
+      openrc,
+      options: ['--node', name],
+      prefix: ['nsenter', ...entry],
+    });
   [a, b] = [on('a'), on('b')];
   await Promise.all([a.start(), b.start()]);
 });
@@ -35,6 +47,7 @@ beforeAll(async () => {
 afterAll(async () => {
   for (const id of created) for (const driver of [a, b]) await driver.unmount(id);
   await Promise.all([a.kill(), b.kill()]);
+  namespace.kill();
   await cloud.remove();
 });
 
@@ -74,7 +87,7 @@ test('a class that is wrong leaves no volume', async () => {
 test('a mount outlasts its driver, and grows online', async () => {
   const path = await a.mount(volumeId, asFileSystem('xfs'));
   await a.kill();
-  write(join(path, 'file'), 'first');
+  write(seen(path, 'file'), 'first');
   await a.start();
   expect(await a.mount(volumeId, asFileSystem('xfs'))).toBe(path);
   const capacityRange = { requiredBytes: 1.5 * gib };
@@ -88,16 +101,16 @@ test('a mount outlasts its driver, and grows online', async () => {
 test('a snapshot is restored into a larger volume, which a pod can mount read-only', async () => {
   const taken = await a.call('CreateSnapshot', { name: 'before', sourceVolumeId: volumeId });
   snapshotId = taken.snapshot.snapshotId;
-  write(join(a.pathsOf(volumeId).targetPath, 'file'), 'second');
+  write(seen(a.pathsOf(volumeId).targetPath, 'file'), 'second');
   const id = await publishedVolume('restored', {
     volumeContentSource: { snapshot: { snapshotId } },
     capacityRange: { requiredBytes: 3 * gib },
   });
   const readerOnly = { ...asFileSystem(), accessMode: { mode: 'SINGLE_NODE_READER_ONLY' } };
   const path = await a.mount(id, readerOnly);
-  expect(fs.readFileSync(join(path, 'file'), 'utf8')).toBe('first');
-  expect(() => write(join(path, 'file'), '')).toThrow(expect.objectContaining({ code: 'EROFS' }));
-  const { blocks, bsize } = fs.statfsSync(path);
+  expect(fs.readFileSync(seen(path, 'file'), 'utf8')).toBe('first');
+  expect(() => write(seen(path, 'file'), '')).toThrow(expect.objectContaining({ code: 'EROFS' }));
+  const { blocks, bsize } = fs.statfsSync(seen(path));
   expect(blocks * bsize).toBeGreaterThan(2.8 * gib);
 });
 
@@ -105,19 +118,24 @@ test('publishing on another node cuts off the first, and the volume can return',
   const path = a.pathsOf(volumeId).targetPath;
   await b.publish(volumeId);
   const moved = await b.mount(volumeId);
-  const late = await run('dd', ['if=/dev/zero', `of=${path}/file`, 'count=1', 'conv=fsync']);
+  const late = await run('dd', [
+    'if=/dev/zero',
+    `of=${seen(path, 'file')}`,
+    'count=1',
+    'conv=fsync',
+  ]);
   expect(late.stderr).toContain('Input/output error');
   expect((await a.call('NodeGetVolumeStats', { volumeId, path })).volumeCondition).toMatchObject({
     abnormal: true,
   });
-  expect(fs.readFileSync(join(moved, 'file'), 'utf8')).toBe('second');
-  write(join(moved, 'file'), 'third');
+  expect(fs.readFileSync(seen(moved, 'file'), 'utf8')).toBe('second');
+  write(seen(moved, 'file'), 'third');
   await a.publish(volumeId);
   await expect(a.mount(volumeId)).rejects.toMatchObject(
     refusal(status.FAILED_PRECONDITION, 'Delete its pod'),
   );
   await a.call('NodeUnpublishVolume', { volumeId, path });
-  expect(fs.readFileSync(join(await a.mount(volumeId), 'file'), 'utf8')).toBe('third');
+  expect(fs.readFileSync(seen(await a.mount(volumeId), 'file'), 'utf8')).toBe('third');
 });
 
 test('a volume for one pod is published again to that pod, and to no other', async () => {
@@ -129,14 +147,14 @@ test('a volume for one pod is published again to that pod, and to no other', asy
     refusal(status.FAILED_PRECONDITION, 'allows one pod'),
   );
   // The kubelet binds a subPath by itself.
-  await runOk('mount', ['--mkdir', '--bind', path, `${path}-sub`]);
-  onTestFinished(async () => void (await runOk('umount', [`${path}-sub`])));
+  await runOk('nsenter', [...entry, 'mount', '--mkdir', '--bind', path, `${path}-sub`]);
+  onTestFinished(async () => void (await runOk('nsenter', [...entry, 'umount', `${path}-sub`])));
   expect(await a.mount(id, volumeCapability)).toBe(path);
 });
 
 test('a volume that was used is never formatted, nor is its clone', async () => {
   const id = await publishedVolume('raw');
-  const device = await a.mount(id, asBlock);
+  const device = seen(await a.mount(id, asBlock));
   await runOk('dd', ['if=/dev/urandom', `of=${device}`, 'seek=9999', 'count=1', 'conv=fsync']);
   const clone = await publishedVolume('clone', {
     volumeContentSource: { volume: { volumeId: id } },
@@ -154,7 +172,7 @@ test('a volume that was used is never formatted, nor is its clone', async () => 
 /** As after a node's failure during `mkfs`. `script` writes to the device `$0`. */
 async function interrupted(name: string, script: string): Promise<string> {
   const id = await publishedVolume(name);
-  await runOk('sh', ['-c', script, await a.mount(id, asBlock)]);
+  await runOk('sh', ['-c', script, seen(await a.mount(id, asBlock))]);
   const admin = await asAdmin();
   const metadata = { 'pileus:csi-formatting': 'true' };
   await admin.send('PUT', `volumev3/volumes/${id}/metadata`, { metadata });
@@ -167,11 +185,16 @@ test.each([
   ['xfs', 'mkfs.xfs -qK $0 && xfs_db -x -c "sb 0" -c "write -d inprogress 1" $0', 126],
 ])('an unfinished %s is kept in a snapshot, and made again', async (type, begin, writtenAt) => {
   const id = await interrupted(type, begin);
-  write(join(await b.mount(id, asFileSystem(type)), 'file'), 'new');
+  write(seen(await b.mount(id, asFileSystem(type)), 'file'), 'new');
   const { entries } = await a.call('ListSnapshots', { sourceVolumeId: id });
   expect(entries).toHaveLength(1);
   const kept = await publishedVolume(`kept-${type}`, { volumeContentSource: entries[0] });
-  const byte = await runOk('od', ['-An', `-j${writtenAt}`, '-N1', await a.mount(kept, asBlock)]);
+  const byte = await runOk('od', [
+    '-An',
+    `-j${writtenAt}`,
+    '-N1',
+    seen(await a.mount(kept, asBlock)),
+  ]);
   expect(Number(byte)).not.toBe(0);
   await a.call('ControllerUnpublishVolume', { volumeId: id });
   await a.call('DeleteVolume', { volumeId: id });
