@@ -26,7 +26,7 @@ const swift = (method: string, path: string, body?: Buffer) =>
 async function expectObjectsServed(): Promise<void> {
   const body = noise(200_000, 'x');
   expect((await swift('PUT', 'kept/object', body)).status).toBe(201);
-  expect((await (await swift('GET', 'kept/object')).text()).length).toBe(body.length);
+  expect(body.equals(await (await swift('GET', 'kept/object')).bytes())).toBe(true);
 }
 
 function fill(): void {
