@@ -16,6 +16,11 @@ interface Sized extends Resource {
   readonly size: number;
 }
 
+interface Snapshot extends Sized {
+  readonly group_snapshot_id?: string;
+  readonly 'pileus:scheduled'?: boolean;
+}
+
 export type Collection = 'volumes' | 'snapshots' | 'backups' | 'groups' | 'group_snapshots';
 
 export const listOf = async <One = Resource>(api: VolumeApi, what: Collection): Promise<One[]> =>
@@ -85,7 +90,7 @@ async function listRecorded(cloud: MemoryCloud, api: VolumeApi): Promise<ListedV
   const listed: ListedVolume[] = [];
   const rows = await api.records.list({ projectId: api.project, withDisks: [] });
   const details = await listOf<Sized & Record<string, unknown>>(api, 'volumes');
-  const allSnapshots = await listOf<Sized & { group_snapshot_id?: string }>(api, 'snapshots');
+  const allSnapshots = await listOf<Snapshot>(api, 'snapshots');
   const ofGroups = allSnapshots.filter((one) => one.group_snapshot_id);
   for (const { id, name, state } of rows) {
     // As `volume show` does, which makes the address at its first use.
@@ -124,7 +129,11 @@ async function listRecorded(cloud: MemoryCloud, api: VolumeApi): Promise<ListedV
     listed.push({ name, settings: status, snapshots: [], level: Number(is_incremental) });
   await checkQuotas(api, {
     'volume.volumes': details.length,
-    'volume.gigabytes': [...details, ...allSnapshots].reduce((sum, { size }) => sum + size, 0),
+    // Scheduled snapshots count once they are measured, which no scene with a schedule does.
+    'volume.gigabytes': [
+      ...details,
+      ...allSnapshots.filter((one) => !one['pileus:scheduled']),
+    ].reduce((sum, { size }) => sum + size, 0),
     'volume.backups': backups.length,
   });
   return listed;
