@@ -6,13 +6,18 @@ import { isPhone } from './actions.tsx';
 
 /** `table.css` defines them. As `cards`, each row wraps, so any content fits. */
 const layouts = ['wide', 'compact', 'tight'] as const;
+/** A higher row has a text that is squeezed into a narrow column. */
+const rowHeightMax = 200;
 
 function chooseLayout(frame: HTMLElement): void {
   // A page that got shorter during the trials would lose its scroll position.
   frame.style.minHeight = `${frame.offsetHeight}px`;
   const fits = (layout: string) => {
     frame.dataset.layout = layout;
-    return frame.scrollWidth <= frame.clientWidth;
+    return (
+      frame.scrollWidth <= frame.clientWidth &&
+      [...frame.querySelectorAll('tr')].every((row) => row.offsetHeight <= rowHeightMax)
+    );
   };
   if (isPhone.peek() || !layouts.some(fits)) frame.dataset.layout = 'cards';
   frame.style.minHeight = '';
