@@ -38,7 +38,13 @@ beforeAll(async () => {
   const awkward = [...(await fillAwkwardBucket(cloud)), ...(await fillAwkwardCloud(client))];
   // The lists come last, since their actions delete what the other pages show.
   paths = [...own, ...awkward, 'access/applications', 'access/key-pairs', ...pages];
-  const { me } = await client.call<{ me: { project: { name: string } } }>('GET', '/control/v1/me');
+  const { me } = await client.call<{ me: { project: { id: string; name: string } } }>(
+    'GET',
+    '/control/v1/me',
+  );
+  // Nova answers 403 also when a quota is used up, and the tour creates many servers.
+  const quota_set = { instances: -1, cores: -1 };
+  await client.call('PUT', `/compute/v2.1/os-quota-sets/${me.project.id}`, { quota_set });
   const keystone = await Keystone.open(cloud.info);
   for (const role of ['reader', 'member'])
     await keystone.createS3Key({ project: me.project.name, name: role, password, role });
