@@ -49,6 +49,8 @@ async function takeManualPictures(machines: TestMachines): Promise<void> {
     const taken = takeUnderLoad();
     await Promise.all([loadCluster(machines.get('m1'), taken), taken]);
     await machines.get('m3').powerOff();
+    // The devices below have the paths of temporary folders.
+    await page.setViewportSize({ width: 1360, height: 724 });
     await take('operator/dashboard-machines.png', 'machines', 'Machine m3 is down', 'Degraded');
   } finally {
     await person.close();
