@@ -1,7 +1,7 @@
 # Pileus for objects and volumes, for x86-64 and arm64: docker build -t pileus .
 # docs/operator/container.md describes the image.
 FROM docker.io/library/node:24-trixie-slim AS package
-RUN apt-get update && apt-get install -y --no-install-recommends binutils gcc libc6-dev
+RUN apt-get update && apt-get install -y --no-install-recommends binutils
 COPY . /source
 RUN /source/tools/debian/build.sh /package
 

@@ -53,6 +53,18 @@ test.each<[string, (path: string) => void]>([
   expect(readSettings(folder, {})).toMatchObject(values);
 });
 
+test.each(['cloud:\n  nativeChecksums: false\n', 'cloud.nativeChecksums: false\n'])(
+  'a removed setting is dropped from %j',
+  (text) => {
+    const { folder, path } = folderWith('settings.yaml');
+    fs.appendFileSync(path, text);
+    expect(readSettings(folder, {})).toMatchObject(values);
+    migrateSettingsFiles(folder, silentLogger);
+    expect(fs.readFileSync(path, 'utf8')).not.toContain('nativeChecksums');
+    expect(readSettings(folder, {})).toMatchObject(values);
+  },
+);
+
 test('a setting that is stored under its former name can be unset', () => {
   const { folder } = folderWith('settings.yaml');
   planChange(folder, { 'network.tunnelNic': undefined }).store();

@@ -1,5 +1,5 @@
 /**
- * Migrates stored settings whose names have changed. A start rewrites the files that it may.
+ * Migrates stored settings that were renamed or removed. A start rewrites the files that it may.
  * Every reader migrates in memory too, for read-only files, backups and the cluster record.
  */
 import { basename, join } from 'node:path';
@@ -10,13 +10,15 @@ import { systemCodeOf } from '#common/failure';
 import { type DataFolder, writePrivate } from '#membership/folder/data-folder';
 import { findMemberId } from '#membership/folder/member-id';
 
-const renamed = [
+/** A setting without a present name is removed. */
+const renamed: readonly (readonly [section: string, former: string, present?: string])[] = [
   ['proxy', 'frontThreads', 'httpWorkers'],
   ['proxy', 'frontThreadsKept', 'httpWorkersMin'],
   ['cluster', 'asideMs', 'suspendMs'],
   ['cluster', 'asideMsMax', 'suspendMsMax'],
   ['network', 'tunnelCard', 'tunnelNic'],
-] as const;
+  ['cloud', 'nativeChecksums'],
+];
 
 /** True if it changed anything. Where both names are set, their values had to be equal. */
 export function migrateDocument(document: Document): boolean {
@@ -31,7 +33,11 @@ export function migrateDocument(document: Document): boolean {
         .map((pair) => pair.key)
         .find((one) => isScalar(one) && one.value === prefix + former);
       if (!isScalar(key)) continue;
-      if (document.hasIn([section, present]) || document.has(`${section}.${present}`))
+      if (
+        present === undefined ||
+        document.hasIn([section, present]) ||
+        document.has(`${section}.${present}`)
+      )
         map.delete(key);
       else key.value = prefix + present;
       isChanged = true;
@@ -59,12 +65,12 @@ export function migrateSettingsFiles(folder: DataFolder, log: Logger): void {
     if (!migrateDocument(document) || !isOwnFile(folder, path)) continue;
     try {
       writePrivate(folder.files, path, String(document));
-      log.info({ path }, 'renamed settings in the file');
+      log.info({ path }, 'migrated settings in the file');
     } catch (error) {
       // Such as a file that is mounted into a container, or a full disk.
       if (systemCodeOf(error) === undefined) throw error;
       folder.files.rmSync(`${path}.new`, { force: true });
-      log.warn({ err: error, path }, 'cannot rename settings in the file; they still apply');
+      log.warn({ err: error, path }, 'cannot migrate settings in the file; they still apply');
     }
   }
 }

@@ -49,12 +49,6 @@ const cloudSettings = declareSettings({
     choices: ['trace', 'debug', 'info', 'warn', 'error'],
     about: 'Minimum severity of logged messages.',
   },
-  nativeChecksums: {
-    type: 'switch',
-    default: true,
-    about:
-      'Use a small library for MD5 and CRCs, which makes large uploads cheaper. The Debian package has it; other installations compile it into the cache folder, if there is a C compiler.',
-  },
   installPackages: {
     type: 'switch',
     default: true,

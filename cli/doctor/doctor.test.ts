@@ -11,7 +11,7 @@ import { renderFindings } from '../commands/doctor.ts';
 import { checkRunningCloud } from '../second-start.ts';
 import { documentFindings, documentWarnings, mayHaveOldDocuments } from './documents.ts';
 import { findings } from './findings.ts';
-import { checksumNotes, hostNameFindings, speedWarnings } from './host.ts';
+import { hostNameFindings } from './host.ts';
 import { ownerlessWarnings } from './ownerless-buckets.ts';
 import { redactorOf } from './redactor.ts';
 import { ownRuntime, runtimeWarnings } from './runtime.ts';
@@ -172,15 +172,6 @@ test.each([
   await checkRunningCloud(folder, { ...same, replicas: undefined });
   const refused = checkRunningCloud(folder, { ...options, replicas: undefined });
   await expect(refused).rejects.toThrow(withCode('other-address', message));
-});
-
-test('the checksum implementations are named, and the slow one comes with a remedy', async () => {
-  const fast = { checksums: { crc32c: 'ISA-L', crc64nvme: 'hash-wasm' } };
-  expect(checksumNotes(fast)).toEqual(['checksums: CRC32C by ISA-L, CRC64NVME by hash-wasm']);
-  expect([...(await speedWarnings(fast)), ...checksumNotes({})]).toEqual([]);
-  expect(await speedWarnings({ checksums: { crc32c: '@node-rs/crc32' } })).toEqual([
-    expect.stringMatching(/isa-?l.*\)$/),
-  ]);
 });
 
 test('the tested Node.js has everything, and under another the inactive parts are named', () => {

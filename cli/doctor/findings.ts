@@ -19,7 +19,7 @@ import { lastStartFailure } from '#server/start/start-steps';
 import { renderVersion } from '../commands/version.ts';
 import { consumersText, fillText, keyExportLines } from '../status-summary.ts';
 import { documentFindings, documentWarnings, mayHaveOldDocuments } from './documents.ts';
-import { checksumNotes, hostNameFindings, speedWarnings } from './host.ts';
+import { hostNameFindings, speedWarnings } from './host.ts';
 import { singleFailures } from './machines.ts';
 import { ownerlessWarnings } from './ownerless-buckets.ts';
 import { ringAdvice } from './ring-advice.ts';
@@ -152,7 +152,6 @@ async function runningFindings(folder: DataFolder, warn?: Warn): Promise<Finding
     ];
   }
   for (const warning of runtimeWarnings(ownRuntime())) warn?.(warning);
-  for (const note of checksumNotes(status)) warn?.(note, 'note');
   const lowSpace = status.capacity?.fill?.warning;
   if (lowSpace) {
     warn?.(lowSpace);

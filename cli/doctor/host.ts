@@ -3,8 +3,6 @@
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { systemCodeOf } from '#common';
-import { portableCrc32c } from '#common/crc/portable';
-import { installAdvice } from '#common/system/distribution';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import type { Finding } from './findings.ts';
 
@@ -31,7 +29,6 @@ export async function hostNameFindings(host: string, resolve = addressesOf): Pro
 export async function speedWarnings({
   accelerators = {},
   datapaths = {},
-  checksums = {},
 }: Partial<CloudStatus>): Promise<string[]> {
   const hostsWith = (value: string, byHost: Readonly<Record<string, string>>): string =>
     Object.keys(byHost)
@@ -49,19 +46,5 @@ export async function speedWarnings({
     warnings.push(
       `Open vSwitch on ${inUserspace} uses the slower userspace datapath: check \`modprobe openvswitch\` and the setting network.datapath`,
     );
-  if (checksums.crc32c === portableCrc32c.name)
-    warnings.push(
-      `checksums take several times as long as with ISA-L: restart the cloud after installing it (${installAdvice('checksums')})`,
-    );
   return warnings;
-}
-
-export function checksumNotes({ checksums = {} }: Partial<CloudStatus>): string[] {
-  const parts = Object.entries(checksums).map(([sum, by]) => `${sum.toUpperCase()} by ${by}`);
-  const notes = parts.length === 0 ? [] : [`checksums: ${parts.join(', ')}`];
-  if (checksums.md5 === 'OpenSSL' && process.arch === 'x64')
-    notes.push(
-      'large uploads are cheaper with the native checksum library, which needs AVX2, cloud.nativeChecksums, and outside the Debian package a C compiler (cc) at the start',
-    );
-  return notes;
 }

@@ -28,7 +28,7 @@ export function runtimeWarnings(runtime: Runtime): string[] {
     runtime.hasFlags || "the tuning of V8's garbage collector, which saves processor time",
     runtime.readsInPlace || 'receiving data without a copy',
     runtime.callsNativeCode ||
-      "native code, so checksums are slower, and a read error in a device's index ends its process",
+      "native code, so erasure coding is slower, and a read error in a device's index ends its process",
   ].filter((line) => line !== true);
   if (version === tested && inactive.length === 0) return [];
   const effect = inactive.length > 0 ? `Inactive: ${inactive.join('; ')}` : 'Nothing is inactive';

@@ -1,6 +1,5 @@
 /** What happens before and after every test file. */
 import { afterAll, inject } from 'vitest';
-import '../../common/testing/deferred-hashes.ts';
 import './compare-bytes.ts';
 import { refuseUndeclaredPrograms } from './base-programs.ts';
 import { loadModulesDirectly } from './load-modules.ts';

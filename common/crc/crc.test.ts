@@ -1,37 +1,18 @@
-import { crc32c as byInstruction } from '@node-rs/crc32';
-import { describe, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { seededRandom } from '../random.ts';
-import { crcContract, lengths, viewOfPool } from './crc.contract.ts';
-import { crc32c } from './crc.ts';
-import { passesCrc32cSelfTest } from './crc-code.ts';
-import { findIsal } from './isal.ts';
-import { portableCrc32c } from './portable.ts';
+import { crc32c, crc32cOfBlocks } from './crc.ts';
 
-const random = seededRandom(7);
-
-describe('CRC32C', () => {
-  test('matches the hardware implementation for all lengths and initial values', () => {
-    for (const length of lengths) {
-      const [data, before] = [viewOfPool(random, length), random.below(2 ** 32)];
-      expect(crc32c(data), `${length}`).toBe(byInstruction(data));
-      expect(crc32c(data, before), `${length}`).toBe(byInstruction(data, before));
-    }
-  });
+test('CRC32C has the check value of the catalogue, also in two steps', () => {
+  expect(crc32c('123456789')).toBe(0xe3069283);
+  expect(crc32c(Buffer.from('56789'), crc32c('1234'))).toBe(0xe3069283);
 });
 
-describe('implementations', () => {
-  crcContract('the portable code', { crc32c: portableCrc32c, crc64: undefined });
-
-  test('the self-test rejects an implementation that is wrong only for long inputs', () => {
-    const cut = (data: Uint8Array) => data.subarray(0, 4096);
-    const name = 'wrong';
-    expect(
-      passesCrc32cSelfTest({ name, crc32c: (data, before) => crc32c(cut(data), before) }),
-    ).toBe(false);
-  });
-
-  test('a library that is absent or lacks the functions is not used', () => {
-    for (const file of ['libisal-absent.so.2', 'libm.so.6'])
-      expect(findIsal(file)).toEqual({ crc32c: undefined, crc64: undefined });
-  });
+test('each block has its own CRC32C, and the last may be short', () => {
+  const data = seededRandom(7).bytes(65_536 + 10);
+  const sums = crc32cOfBlocks(data);
+  expect([sums.length, sums.readUInt32LE(0), sums.readUInt32LE(4)]).toEqual([
+    8,
+    crc32c(data.subarray(0, 65_536)),
+    crc32c(data.subarray(65_536)),
+  ]);
 });

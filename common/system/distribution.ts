@@ -22,7 +22,7 @@ export type Feature =
   | 'packetFaults'
   | 'clockFaults'
   | 'address'
-  | 'checksums';
+  | 'erasure';
 
 export interface DistributionFamily {
   /** With `apt`, Pileus installs packages and builds its guest image. `manual` only advises. */
@@ -122,7 +122,7 @@ const debian: DistributionFamily = {
     packetFaults: ['nftables', 'iproute2'],
     clockFaults: ['faketime'],
     address: ['iproute2'],
-    checksums: ['libisal2'],
+    erasure: ['libisal2'],
   },
   qemu: 'qemu-system-x86_64',
   install: (packages) => `apt-get install ${aptOptions.join(' ')} ${packages.join(' ')}`,
@@ -166,7 +166,7 @@ const fedora: DistributionFamily = {
     packetFaults: ['nftables', 'iproute-tc'],
     clockFaults: ['libfaketime'],
     address: ['iproute'],
-    checksums: ['isa-l'],
+    erasure: ['isa-l'],
   },
   qemu: 'qemu-system-x86_64',
   install: (packages) => `dnf install -y ${packages.join(' ')}`,
@@ -224,7 +224,7 @@ const unknown: DistributionFamily = {
     packetFaults: ['nft', 'tc'],
     clockFaults: ['faketime'],
     address: ['ip'],
-    checksums: ['libisal.so.2'],
+    erasure: ['libisal.so.2'],
   },
   qemu: 'qemu-system-x86_64',
   install: (programs) => `install the packages that provide ${programs.join(', ')}`,

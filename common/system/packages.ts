@@ -94,13 +94,13 @@ export async function installPackages(
   }
 }
 
-/** Also installs ISA-L for faster checksums. Its failure only goes to `onOptionalFailure`. */
+/** Also installs ISA-L for erasure coding. Its failure only goes to `onOptionalFailure`. */
 export async function installServerPackages(
   onOptionalFailure: (error: unknown) => void,
   signal?: AbortSignal,
 ): Promise<void> {
   await installPackages(packagesFor.servers, signal);
-  await installPackages(packagesFor.checksums, signal).catch(onOptionalFailure);
+  await installPackages(packagesFor.erasure, signal).catch(onOptionalFailure);
 }
 
 /** Installs the programs of a feature that needs root, on its first use. */

@@ -226,8 +226,6 @@ export interface CloudStatus {
   readonly accelerators: Readonly<Record<string, string>>;
   /** The Open vSwitch datapath, by compute host. */
   readonly datapaths: Readonly<Record<string, 'kernel' | 'userspace'>>;
-  /** The implementation of each checksum on this machine. */
-  readonly checksums: Readonly<Record<string, string>>;
   readonly missingRequirements: readonly MissingRequirement[];
   /** `problems` also lists the services that have failed or are waiting. */
   readonly services: readonly CloudServiceStatus[];

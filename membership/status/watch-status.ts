@@ -1,6 +1,6 @@
 /** Collects the cloud's status from its devices, the replicator and the control plane. */
 
-import { checksumImplementations, isFailure, messageOf, unlessLate } from '#common';
+import { isFailure, messageOf, unlessLate } from '#common';
 import type { CodingPolicy, ContainerShards } from '#objects';
 import type { Cluster } from '#quorum';
 import type { Replicator } from '#replicator';
@@ -223,7 +223,6 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       containers: typeof containers === 'string' ? [] : containers,
       accelerators: control.accelerators,
       datapaths: control.datapaths,
-      checksums: checksumImplementations(),
       missingRequirements: control.missingRequirements,
       services: control.services,
       endpoints: parts.endpoints,

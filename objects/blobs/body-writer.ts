@@ -9,14 +9,12 @@
  *    devices that are local or behind fast links are four times as large again.
  * 4. The next blob is filled while the previous one commits.
  * 5. A blob is compressed if a sample of its first batch shrinks.
- * 6. The MD5 is computed on the fly, for large bodies in parallel lanes.
  *
  * Invariant: after any failure, every blob begun here is aborted or passed to `discard`.
  */
 
 import { Buffer } from 'node:buffer';
-import { createHash, hash } from 'node:crypto';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { createHash, type Hash, hash } from 'node:crypto';
 import {
   assert,
   type Clock,
@@ -24,7 +22,6 @@ import {
   giveBack,
   type Logger,
   type MemoryBudget,
-  MultiBufferHash,
   needMemory,
   shareLoan,
 } from '#common';
@@ -81,9 +78,6 @@ export interface BodyParts {
 }
 
 export const noBody = Buffer.alloc(0);
-
-/** Larger bodies use multi-lane MD5. Must be below `bodyBufferBytes`: no batch is sent yet. */
-const summedBytesMin = 32_768;
 
 const wideFactor = 4;
 /** A whole segment of the code, and the one before it with its parity. */
@@ -192,8 +186,8 @@ class BodyWriter {
   private size = 0;
   /** Set if the body's source computes the MD5 itself. */
   private readonly knownMd5: (() => string) | undefined;
-  /** The multi-lane hasher, for bodies of `summedBytesMin` or more. */
-  private md5: MultiBufferHash | undefined;
+  /** Undefined for a body that arrives in one chunk, which takes a single call. */
+  private md5: Hash | undefined;
   private isSentOn = false;
   private pending: Buffer[] = [];
   private pendingBytes = 0;
@@ -302,15 +296,13 @@ class BodyWriter {
     if (!this.isSentOn) return await this.finishWhole();
     await this.flush();
     await this.commitOpen();
-    setImmediate(() => this.md5?.settleIfAlone());
     await this.settleCommit();
     return { size: this.size, md5: this.wholeSum([]), blobs: this.done, inline: noBody };
   }
 
   /** Aborts the open blob, and returns those that are already stored. */
   async abandon(): Promise<readonly BodyBlob[]> {
-    this.md5?.drop();
-    this.release(this.pending);
+    release(this.pending);
     await this.open?.abort();
     this.open = undefined;
     if (this.committing !== undefined) {
@@ -326,54 +318,39 @@ class BodyWriter {
     const code = codeForLength(this.code, size);
     const fitsRow = size <= this.settings.inlineBytesMax && code === undefined;
     const isInline = fitsRow && this.blobs.classes?.admitsToRow(size) !== false;
-    if (size === 0 || isInline) return await this.finishInline();
+    if (size === 0 || isInline) return this.finishInline();
     this.pending = [];
-    // A multi-lane MD5 is not needed until the body is stored.
-    const early = this.md5 === undefined ? this.wholeSum(pending) : undefined;
+    const md5 = this.wholeSum(pending);
     const onReleased = (how: ChunkRelease) => {
-      if (how === 'free') this.release(pending);
+      if (how === 'free') release(pending);
     };
     const options = { onReleased, code, disks: disksForLength(this.disks, size) };
     const storing = this.compresses
       ? putCompressed(this.blobs, pending, options)
       : this.blobs.put(pending, options);
-    // By the next turn of the event loop, the disk writes have started.
-    if (this.md5 !== undefined) setImmediate(() => this.md5?.settleIfAlone());
     this.done.push(await storing);
-    return { size, md5: early ?? this.wholeSum(pending), blobs: this.done, inline: noBody };
+    return { size, md5, blobs: this.done, inline: noBody };
   }
 
-  private async finishInline(): Promise<StoredBody> {
+  private finishInline(): StoredBody {
     const { pending, size } = this;
-    // Bodies that arrive in the same turn of the event loop are hashed together.
-    if (this.md5 !== undefined) await nextTurn();
     const md5 = this.wholeSum(pending);
     const [single] = pending;
     if (pending.length === 1 && single) return { size, md5, blobs: [], inline: single };
     const inline = Buffer.concat(pending, size);
-    this.release(pending);
+    release(pending);
     return { size, md5, blobs: [], inline };
   }
 
-  /** Until a body reaches `summedBytesMin`, all of it is in `pending`. */
   private sum(chunk: Buffer): void {
-    if (this.knownMd5 !== undefined || this.size < summedBytesMin) return;
-    const news = this.md5 === undefined ? this.pending : [chunk];
-    this.md5 ??= new MultiBufferHash();
-    for (const piece of news) this.md5.update(piece);
+    if (this.knownMd5 !== undefined || chunk.length === this.length) return;
+    this.md5 ??= createHash('md5');
+    this.md5.update(chunk);
   }
 
-  /** The MD5 in hex. `small` is the whole body, if no hasher was started. */
-  private wholeSum(small: readonly Buffer[]): string {
-    return this.knownMd5?.() ?? this.md5?.digest() ?? hashChunks(small);
-  }
-
-  /** Pooled buffers are returned once they are stored and hashed. */
-  private release(chunks: readonly Buffer[]): void {
-    const { md5 } = this;
-    for (const chunk of chunks)
-      if (md5 === undefined) giveBack(chunk);
-      else md5.release(chunk);
+  /** The MD5 in hex. `only` is the whole body, if no hash was started. */
+  private wholeSum([only = noBody]: readonly Buffer[]): string {
+    return this.knownMd5?.() ?? this.md5?.digest('hex') ?? hash('md5', only);
   }
 
   private async flush(): Promise<void> {
@@ -387,10 +364,10 @@ class BodyWriter {
       this.open ??= await this.openWriter(chunks, bytes);
       const { open, freeBytes } = this;
       const [now, later] = bytes <= freeBytes ? [chunks, []] : splitAt(chunks, freeBytes);
-      if (bytes > freeBytes) this.release(chunks);
+      if (bytes > freeBytes) release(chunks);
       const taken = Math.min(bytes, freeBytes);
       this.openBytes += taken;
-      await open.append(now, () => this.release(now));
+      await open.append(now, () => release(now));
       if (this.freeBytes === 0) await this.commitOpen();
       chunks = later;
       bytes -= taken;
@@ -433,12 +410,8 @@ class BodyWriter {
   }
 }
 
-function hashChunks(chunks: readonly Buffer[]): string {
-  const [single] = chunks;
-  if (chunks.length === 1 && single !== undefined) return hash('md5', single);
-  const md5 = createHash('md5');
-  for (const chunk of chunks) md5.update(chunk);
-  return md5.digest('hex');
+function release(chunks: readonly Buffer[]): void {
+  for (const chunk of chunks) giveBack(chunk);
 }
 
 function wholeBlocks(bytes: number): number {

@@ -1,5 +1,5 @@
 /** ISA-L gives the same fragments as the WebAssembly kernel. */
-// @needs checksums
+// @needs erasure
 import { expect, test } from 'vitest';
 import { assert, seededRandom } from '#common';
 import { findIsalKernel } from './isal-kernel.ts';

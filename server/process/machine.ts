@@ -47,7 +47,7 @@ export interface Machine
   readLoad(): MachineLoad;
   createLogger(options: LogOptions): Logger;
   createMetrics(): Metrics;
-  /** Starts what only a real process needs, such as the native checksums. */
+  /** Starts what only a real process needs, such as the watch on its descriptors. */
   prepare(settings: Settings, log: Logger, opened: Undo): void;
   /** Undefined if there is no memory that outlives a process. */
   openMemory(options: KeptMemoryOptions): Promise<KeptMemory | undefined>;

@@ -19,7 +19,6 @@ import { processTime } from '#common/time/timeline';
 import { readMachineLoad } from '#core/dashboard/history/machine-load';
 import { findBlockDevices } from '#membership/disks/block-devices';
 import type { Machine } from '../process/machine.ts';
-import { prepareChecksums } from '../process/prepare-checksums.ts';
 import { openSystemThreads } from './system-threads.ts';
 
 export const systemMachine = (): Machine => ({
@@ -41,7 +40,6 @@ export const systemMachine = (): Machine => ({
   createMetrics: () => createMetrics({ process: true }),
   prepare: ({ cloud }, log, opened) => {
     applyInstallSetting(cloud);
-    void prepareChecksums(cloud, log);
     const descriptors = watchDescriptors(log);
     opened.add(() => descriptors.stop());
   },

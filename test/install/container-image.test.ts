@@ -1,6 +1,6 @@
 /** The container image under runc, with default privileges and with those that servers need. */
 // @covers Dockerfile tools/container
-// @needs root guest mmdebstrap umoci runc openssh-client gcc libc6-dev
+// @needs root guest mmdebstrap umoci runc openssh-client
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';

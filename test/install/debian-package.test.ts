@@ -1,6 +1,6 @@
 /** Installs, uses, upgrades, removes and purges the Debian package on a minimal system. */
 // @covers tools/debian
-// @needs root guest mmdebstrap zsh fish groff gcc libc6-dev
+// @needs root guest mmdebstrap zsh fish groff
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -3,7 +3,7 @@
  * volume and a server. It prints the time of each step.
  */
 // @covers tools/debian common/system docs/operator/install.md
-// @needs root guest mmdebstrap openssh-client gcc libc6-dev
+// @needs root guest mmdebstrap openssh-client
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';

@@ -3,7 +3,7 @@
  * is an overlay of this one, so their paths, ports and addresses need no change.
  */
 // @covers README.md docs/operator/production.md
-// @needs root guest networks awscli jq libnbd-bin python3-openstackclient openssh-client openssl git gcc libc6-dev
+// @needs root guest networks awscli jq libnbd-bin python3-openstackclient openssh-client openssl git
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';

@@ -1,6 +1,6 @@
 /** The Debian package's services under systemd, on a minimal system. */
 // @covers tools/systemd
-// @needs root guest mmdebstrap runc gcc libc6-dev
+// @needs root guest mmdebstrap runc
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';

@@ -3,7 +3,7 @@ import { packagesFor } from '../../common/system/packages.ts';
 import { etcdClientPackages } from '../../failover/managed/install.ts';
 
 const recommended = new Set([
-  ...(['servers', 'images', 'guest', 'networks', 'checksums'] as const).flatMap(
+  ...(['servers', 'images', 'guest', 'networks', 'erasure'] as const).flatMap(
     (feature) => packagesFor[feature],
   ),
   // For container registries. The other installations get it with npm.

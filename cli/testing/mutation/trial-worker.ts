@@ -2,7 +2,6 @@
 import { flushCompileCache, registerHooks, stripTypeScriptTypes } from 'node:module';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import '../../../common/testing/deferred-hashes.ts';
 import '../compare-bytes.ts';
 import '../properties.ts';
 import { loadModulesDirectly } from '../load-modules.ts';

@@ -1,8 +1,8 @@
 /** S3's additional checksums, computed incrementally. */
 import { createHash } from 'node:crypto';
-import { crc32 } from 'node:zlib';
+import { crc32 } from '@node-rs/crc32';
 import type { IHasher } from 'hash-wasm';
-import { Crc64Nvme, crc32c, findCrc64Code } from '#common';
+import { crc32c } from '#common';
 
 export const checksumAlgorithms = [
   ...(['crc32', 'crc32c', 'crc64nvme', 'sha1', 'sha256'] as const),
@@ -49,16 +49,6 @@ export async function loadChecksum(algorithm: ChecksumAlgorithm): Promise<StartC
       return () => runningCrc((data, state) => crc32(data, state));
     case 'crc32c':
       return () => runningCrc((data, state) => crc32c(data, state));
-    case 'crc64nvme': {
-      const code = findCrc64Code();
-      if (code !== undefined) return () => new Crc64Nvme(code);
-      const engine = await engineOf(algorithm);
-      return () => {
-        // The native library may have been built since.
-        const built = findCrc64Code();
-        return built === undefined ? runningShared(engine) : new Crc64Nvme(built);
-      };
-    }
     case 'sha1':
     case 'sha256':
     case 'sha512':

@@ -25,7 +25,6 @@ import {
   headerOf,
 } from './declared-checksum.ts';
 import type { PayloadPlan } from './payload.ts';
-import { PayloadHash } from './payload-hash.ts';
 
 export interface OpenedBody {
   readonly body: BodySource;
@@ -69,7 +68,7 @@ export async function openBody(
     found: {},
   };
   const algorithm = declared?.algorithm;
-  const body = checkedBody(data, length, checks);
+  const body = checkedBody(data, checks);
   return { body, length, md5, algorithm, checksums: () => checks.found };
 }
 
@@ -80,21 +79,20 @@ function decodedBody(wire: BodySource, decoder: AwsChunkedDecoder): BodySource {
   return body;
 }
 
-function checkedBody(data: BodySource, length: number | undefined, checks: Checks): BodySource {
+function checkedBody(data: BodySource, checks: Checks): BodySource {
   const { nextChunk } = data;
   const body: BodySource = { [Symbol.asyncIterator]: () => checked(data, checks) };
   if (nextChunk === undefined) return body;
-  const sha256 = checks.sha256 === undefined ? undefined : new PayloadHash(length);
+  const sha256 = checks.sha256 === undefined ? undefined : createHash('sha256');
   body.nextChunk = async (sizeOf) => {
     const chunk = await nextChunk.call(data, sizeOf);
-    if (chunk === undefined) compare(checks, sha256 && (await sha256.digest()));
+    if (chunk === undefined) compare(checks, sha256?.digest('hex'));
     else {
       checks.running?.update(chunk);
       sha256?.update(chunk);
     }
     return chunk;
   };
-  body.abandon = () => sha256?.drop();
   return body;
 }
 

@@ -1,6 +1,6 @@
 /** Mounted volumes through a reboot of a Debian 13 machine under QEMU, which runs the cloud too. */
 // @covers cli/commands/volume/mount common/mounts
-// @needs root guest mmdebstrap iproute2 openssh-client gcc libc6-dev
+// @needs root guest mmdebstrap iproute2 openssh-client
 import * as fs from 'node:fs';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { until } from '#common/testing/until';

@@ -4,7 +4,7 @@
  * services running. Each test continues from the state that the previous one leaves.
  */
 // @covers tools/debian tools/systemd common/confinement
-// @needs root guest demo mmdebstrap iproute2 python3-swiftclient awscli jq libnbd-bin gcc libc6-dev
+// @needs root guest demo mmdebstrap iproute2 python3-swiftclient awscli jq libnbd-bin
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';

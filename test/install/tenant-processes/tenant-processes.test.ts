@@ -4,7 +4,7 @@
  * the previous one leaves.
  */
 // @covers common/confinement
-// @needs root guest mmdebstrap iproute2 curl openssh-client containerImages busybox dropbear-bin gcc libc6-dev
+// @needs root guest mmdebstrap iproute2 curl openssh-client containerImages busybox dropbear-bin
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';

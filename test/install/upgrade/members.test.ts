@@ -1,6 +1,6 @@
 /** Three members of the previous release are upgraded under load, in the less usual ways. */
 // @covers membership/maintenance/upgrade
-// @needs root git namespaces procps address images gcc libc6-dev
+// @needs root git namespaces procps address images
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
