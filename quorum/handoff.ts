@@ -6,6 +6,7 @@
  * Only blobs are handed off (`rows/DESIGN.md`).
  */
 import { Failure } from '#common';
+import { sparingRows } from './blobs/blob-places.ts';
 import type { Core } from './core.ts';
 import type { Dispersion } from './failure-domains.ts';
 import type { Replica } from './replica.ts';
@@ -28,7 +29,7 @@ export function replaceWithHandoffs(core: Core, hash: number): ReplaceFailed {
   return (failed) => {
     if (spare === undefined) {
       const dispersion = core.domains.ofReplicas(targets.map(({ device }) => device));
-      const candidates = () => searchedHandoffs(core, hash);
+      const candidates = () => sparingRows(core, searchedHandoffs(core, hash));
       spare = countingHandoffs(core, chooseHandoffs({ targets, dispersion, candidates }));
     }
     return spare(failed);

@@ -1,5 +1,6 @@
 /** The target devices of one erasure-coded write, and its quorum rule. */
 import { largestGroup } from '#ring';
+import { sparingRows } from '../blobs/blob-places.ts';
 import type { Core } from '../core.ts';
 import { type Dispersion, isFragmentQuorum } from '../failure-domains.ts';
 import {
@@ -35,7 +36,8 @@ export class FragmentTargets {
     const needsEveryDevice = devices.length - largestGroup(devices) < fragmentsToWrite(code);
     this.mayReplicate = dispersion !== undefined || (hasReplicas && needsEveryDevice);
     this.needed = this.mayReplicate ? code.k : fragmentsToWrite(code);
-    this.choice = { targets: this.owners, dispersion, candidates: () => places.handoffs(key) };
+    const candidates = () => sparingRows(core, places.handoffs(key));
+    this.choice = { targets: this.owners, dispersion, candidates };
     this.spare = countingHandoffs(core, chooseHandoffs(this.choice));
   }
 
