@@ -1,18 +1,18 @@
 /** The calls behind `pileus ring`. */
-import { Failure, type Logger } from '#common';
+import { Failure } from '#common';
 import type { Code } from '#quorum';
 import type { Replicator } from '#replicator';
-import { encodeRingFile, type Growth, Ring, usedClasses } from '#ring';
+import { encodeRingFile, type Growth, Ring } from '#ring';
 import type { DeviceService } from '#wire';
 import type { MembershipArguments, MembershipHandlers } from '../call-table.ts';
-import type { RingChangeRequest } from '../call-types.ts';
+import type { RingChangeRequest, RingPlan } from '../call-types.ts';
 import type { DeviceIds } from '../device-ids.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
 import { deviceName } from '../folder/device-name.ts';
 import { linkDevice } from '../folder/link-device.ts';
 import { type Membership, nodeName } from '../membership.ts';
 import { removedDevices } from '../removed-devices.ts';
-import { knowsClasses, surveyClasses, trialGrowth, usesSsds } from '../ring/class-survey.ts';
+import { knowsClasses, surveyClasses } from '../ring/class-survey.ts';
 import {
   bucketCodes,
   type CodeSources,
@@ -50,25 +50,7 @@ export function ringCalls(parts: RingCallsParts): MembershipHandlers<'ring-'> {
   const progress = () => change.progress();
   return {
     'ring-plan': async (args) => (await planned(parts, args)).plan,
-    'ring-apply': async (args) => {
-      const { plan, goal, takesOver, approve } = await planned(parts, args);
-      const target = approve();
-      const leaving = parts.membership.view.devices.flatMap((one) =>
-        one !== undefined && (target.devices[one.id]?.weight ?? 0) === 0 ? one.id : [],
-      );
-      await checkMayRemove(parts, leaving);
-      checkUnchanged(goal, change.finalRing());
-      if (change.isRunning && takesOver)
-        await change.redirect(async () => {
-          // Another request may have had its turn first.
-          checkUnchanged(goal, change.finalRing());
-          // The running wave may wait for a dead or full device.
-          await change.abandonWave(new AbortController().signal);
-          return { target, plannedBytes: plan.bytes };
-        });
-      else change.begin(target, plan.bytes);
-      return plan;
-    },
+    'ring-apply': (args) => applyRing(parts, args),
     'ring-status': async () => progress(),
     'ring-pause': async () => {
       const changed = progress().state !== 'paused';
@@ -98,28 +80,28 @@ export function ringCalls(parts: RingCallsParts): MembershipHandlers<'ring-'> {
   };
 }
 
-/** Rows cannot overflow, so before they fill the SSDs, a change spreads them over all disks. */
-export async function relieveSsds(parts: RingCallsParts, log: Logger): Promise<void> {
-  const { membership, change } = parts;
-  const { ring } = membership.map;
-  if (!usesSsds(ring) || membership.isFollower || change.isRunning) return;
-  const disks = await surveyDisks(membership);
-  const devices = ring.devices.flatMap((one) => (one?.weight ? one : []));
-  // The waves would wait for a device that is down.
-  if (!devices.every(({ id }) => disks.has(id))) return;
-  const survey = trialGrowth(ring, disks)?.classes;
-  const width = ring.rows.length;
-  if (usedClasses({ devices, width }, { old: ring, survey }).includes('ssd')) return;
-  // Naming the devices keeps new ones out.
-  const weights = Object.fromEntries(devices.map(({ device, weight }) => [device, weight]));
-  const { plan, goal, approve } = await planned(parts, { weights, remove: [] });
-  if (plan.lacks !== undefined)
-    return log.warn({ reason: plan.lacks }, 'the SSDs are nearly full, and their data cannot move');
+export async function applyRing(
+  parts: RingCallsParts,
+  request: RingChangeRequest,
+): Promise<RingPlan> {
+  const { change } = parts;
+  const { plan, goal, takesOver, approve } = await planned(parts, request);
   const target = approve();
+  const leaving = parts.membership.view.devices.flatMap((one) =>
+    one !== undefined && (target.devices[one.id]?.weight ?? 0) === 0 ? one.id : [],
+  );
+  await checkMayRemove(parts, leaving);
   checkUnchanged(goal, change.finalRing());
-  if (usesSsds(target)) return;
-  change.begin(target, plan.bytes);
-  log.warn({}, 'the SSDs are nearly full, so a ring change spreads their data over all disks');
+  if (change.isRunning && takesOver)
+    await change.redirect(async () => {
+      // Another request may have had its turn first.
+      checkUnchanged(goal, change.finalRing());
+      // The running wave may wait for a dead or full device.
+      await change.abandonWave(new AbortController().signal);
+      return { target, plannedBytes: plan.bytes };
+    });
+  else change.begin(target, plan.bytes);
+  return plan;
 }
 
 /** A request that was planned on an outdated ring would revert what has changed since. */

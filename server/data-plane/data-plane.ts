@@ -6,7 +6,8 @@
 import { type Metrics, repeatPoll, type Undo } from '#common';
 import type { HistoryRecorder } from '#core/dashboard/history/history-recorder';
 import { ensureTable } from '#membership/disks/code-table';
-import { relieveSsds, ringCalls } from '#membership/disks/ring-calls';
+import { relieveSsds } from '#membership/disks/relieve-ssds';
+import { ringCalls } from '#membership/disks/ring-calls';
 import { type ListenersTls, openPublicTls } from '#membership/tls/public-tls';
 import { containerTable, newBucketFields } from '#objects';
 import { suspectS3Documents } from '#proxy';
@@ -131,7 +132,7 @@ function storageCalls(
   const partitionsMax = settings.cloud.waveMovesMax;
   const bytesPerSecond = expectedBytesPerSecond(settings.replicator);
   const ofRing = { ...parts, openDevice, partitionsMax, bytesPerSecond };
-  const run = () => relieveSsds(ofRing, log);
+  const run = () => relieveSsds(ofRing);
   repeatPoll({ clock, log, name: 'relief of full SSDs', everyMs: 60_000, run }, opened);
   return {
     ...containerCalls(objects),

@@ -1,10 +1,11 @@
 /** Three machines, each with an SSD and two hard disks whose operations are counted. */
 // @slow
 import { buffer } from 'node:stream/consumers';
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, test, vi } from 'vitest';
 import { createMetrics, defaultsOf, MemoryDisk, silentLogger, systemClock } from '#common';
+import { withCode } from '#common/testing/failures';
 import { until } from '#common/testing/until';
-import { relieveSsds } from '#membership/disks/ring-calls';
+import { relieveSsds } from '#membership/disks/relieve-ssds';
 import { newDevice } from '#membership/ring/new-devices';
 import { createObjectService, objectSettings } from '#objects';
 import { createMemoryDevice } from '#storage-node';
@@ -203,6 +204,34 @@ test('a full hard disk sends no blob to the space of the rows', async () => {
   });
 });
 
+test('a full hard disk does not keep the rows on full SSDs', async () => {
+  const { scene, ...cloud } = await start();
+  await cloud.useClasses();
+  await scene.write(200);
+  reportFilled(scene, [...ssds, 1], 1);
+  scene.world.memory(1).setState('full');
+  await relieveSsds(scene.parts);
+  await scene.repairUntil();
+  expect(scene.membership.map.ring.classes).toEqual(['hdd']);
+  await scene.expectReadable();
+});
+
+test('the handoffs of dead hard disks leave the space of the rows free', async () => {
+  const { scene, ...cloud } = await start();
+  await cloud.useClasses();
+  reportFilled(scene, ssds, 0.91);
+  await until(
+    async () => scene.cluster.blobs.classes?.admitsToRow(0),
+    (is) => is === false,
+  );
+  for (const id of [1, 2]) scene.world.away.add(id);
+  const ssd = scene.world.memory(0);
+  const [putBlob, openBlob] = [vi.spyOn(ssd, 'putBlob'), vi.spyOn(ssd, 'openBlob')];
+  for (const bytes of [200 * kib, 9 * mib]) await cloud.put(`large-${bytes}`, bytes);
+  expect(putBlob.mock.calls.length + openBlob.mock.calls.length).toBe(0);
+  await cloud.expectObjects();
+});
+
 test('SSDs overflow already while the rows move there', async () => {
   const { scene } = await start();
   await scene.apply(plain);
@@ -219,7 +248,7 @@ test('rows leave SSDs that they have filled, and flushes work meanwhile', async 
   const { scene, service, ...cloud } = await start();
   await cloud.useClasses();
   await cloud.put('before', kib);
-  await relieveSsds(scene.parts, silentLogger);
+  await relieveSsds(scene.parts);
   expect(scene.change.isRunning).toBe(false);
   await cloud.writeVolume('ssd', () => {
     reportFilled(scene, ssds, 1);
@@ -227,7 +256,10 @@ test('rows leave SSDs that they have filled, and flushes work meanwhile', async 
   });
   const createBucket = () => service.containers.create({ account: 'a', name: 'new' });
   await expect(createBucket()).rejects.toThrow('full');
-  await relieveSsds(scene.parts, silentLogger);
+  scene.world.away.add(1);
+  await expect(relieveSsds(scene.parts)).rejects.toThrow(withCode('disks-absent', 'without d2'));
+  scene.world.away.clear();
+  await relieveSsds(scene.parts);
   await scene.repairUntil();
   expect(scene.membership.map.ring.classes).toEqual(['hdd']);
   // Memory devices do not notice that their rows have left.
