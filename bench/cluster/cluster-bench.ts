@@ -5,13 +5,14 @@
  */
 import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { isFailure } from '#common';
 import { median } from '../compare.ts';
-import { settle } from '../processes.ts';
+import { settle, watchMachine } from '../processes.ts';
 import { launcherOf } from '../scale/stores/bench-cloud.ts';
 import { evictFolder } from '../scale/stores/page-cache.ts';
 import { bucketOf, clients } from '../transfers/clients.ts';
-import { findProgram } from '../transfers/stores.ts';
+import { createCertificate, findProgram } from '../transfers/stores.ts';
 import { writeFiles } from '../transfers/transfer-bench.ts';
 import { startCephNodes } from './ceph.ts';
 import type { ClusterOptions, ClusterRow, Part } from './cluster-command.ts';
@@ -38,10 +39,16 @@ export interface Reporting {
 
 const peers = {
   minio: { program: 'minio', start: startMinioNodes },
+  'minio-tls': { program: 'minio', start: startMinioWithTls },
   seaweedfs: { program: 'weed', start: startSeaweedNodes },
   garage: { program: 'garage', start: startGarageNodes },
   ceph: { program: 'ceph-osd', start: startCephNodes },
 };
+
+async function startMinioWithTls(site: Site, program: string): Promise<Contender> {
+  const tls = await createCertificate(site.folder, site.nodes);
+  return { ...(await startMinioNodes({ ...site, tls }, program, 9100)), name: 'MinIO with TLS' };
+}
 
 /** Calls `report` with all rows so far, after each part. */
 export async function benchCluster(
@@ -60,7 +67,7 @@ export async function benchCluster(
     fs.mkdirSync(join(folder, name));
     return { nodes: network.nodes, folder: join(folder, name), running };
   };
-  const floor = await startFloor(siteOf('floor'));
+  const floor = options.floor ? await startFloor(siteOf('floor')) : undefined;
   const run = new Run({ ...reporting, network, folder, programs, floor }, options);
   await run.add(await startMembers(siteOf('pileus'), launcherOf(options.checkout)));
   if (options.baseline !== undefined) {
@@ -88,7 +95,7 @@ export async function benchCluster(
 }
 
 class Run {
-  private readonly stage: Stage & Reporting & { readonly floor: Floor };
+  private readonly stage: Stage & Reporting & { readonly floor: Floor | undefined };
   private readonly options: ClusterOptions;
   private readonly stores: Contender[] = [];
   private readonly samples = new Map<string, Map<string, (Figures | undefined)[]>>();
@@ -109,6 +116,7 @@ class Run {
       await this.transfers('cold cache: large file', () => this.largeFile('rclone'), how);
     },
     volumes: () => this.volumes(),
+    rest: () => this.rest(),
     links: () => this.links(),
     down: async () => {
       await Promise.all(this.stores.map((store) => store.loseNode()));
@@ -125,7 +133,8 @@ class Run {
   }
 
   /** Takes the columns of a store that has just started. */
-  async add(stores: readonly Contender[]): Promise<void> {
+  async add(all: readonly Contender[]): Promise<void> {
+    const stores = all.filter((store) => this.options.coded || !isCoded(store));
     for (const store of stores) {
       await runClient(this.stage, store, ['rclone', 'mkdir', `:s3:${bucketOf(store.access)}`]);
       if (store === stores[0] && this.options.only.includes('first')) {
@@ -145,8 +154,13 @@ class Run {
     }));
   }
 
+  private isChosen(row: string): boolean {
+    return this.options.rows?.test(row) ?? true;
+  }
+
   /** A peer may be unable to run a row, such as with a node down. */
   private async take(row: string, store: string, turn: () => Promise<Figures>): Promise<void> {
+    if (!this.isChosen(row)) return;
     const figures = await turn().catch((error: unknown) => {
       if (!isFailure(error) || store.startsWith('Pileus') || this.stage.signal.aborted) throw error;
       this.stage.log(`${row}: ${store} failed: ${error.message}`);
@@ -166,24 +180,60 @@ class Run {
     for (let round = 0; round < rounds; round++) {
       const files = write();
       const isLarge = files.bytes === files.units * mib;
-      for (const direction of ['upload', 'download'] as const) {
-        const row = `${name}, ${direction}, ${isLarge ? 'MiB' : 'file'}`;
+      const rowOf = (direction: string) => `${name}, ${direction}, ${isLarge ? 'MiB' : 'file'}`;
+      const isRead = this.isChosen(rowOf('download'));
+      for (const direction of isRead ? (['upload', 'download'] as const) : (['upload'] as const)) {
+        const row = rowOf(direction);
+        const isPreparation = direction === 'upload' && (isCold || !this.isChosen(row));
+        if (isPreparation && !isRead) return;
         const take = (store: string, turn: () => Promise<Figures>) =>
-          isCold && direction === 'upload' ? turn() : this.take(row, store, turn);
+          isPreparation ? turn() : this.take(row, store, turn);
         if (isCold && direction === 'download') await evictFolder(stage.folder);
         for (const store of inTurn(stores, round))
           await take(store.name, () => transfer(stage, store, direction, files));
-        const toFloor = () => stage.floor.transfer(direction, files.bytes).then(() => files);
-        if (isLarge) await take('floor', () => measure(stage, stage.floor.pids, toFloor));
+        const { floor } = stage;
+        if (!isLarge || floor === undefined) continue;
+        const toFloor = () => floor.transfer(direction, files.bytes).then(() => files);
+        await take('floor', () => measure(stage, floor.pids, toFloor));
       }
     }
   }
 
+  /** The warm uploads are lines of the rested upload's row, so that it shows their ratio. */
+  private async rest(): Promise<void> {
+    const { stage } = this;
+    const { rest, rounds } = this.options;
+    const stores = this.stores.filter((store) => !isCoded(store));
+    const row = `large file after a rest of ${rest} min, upload, MiB`;
+    for (let round = 0; round <= rounds; round++) {
+      const files = this.largeFile('rclone');
+      for (const store of inTurn(stores, round)) {
+        const upload = () => transfer(stage, store, 'upload', files);
+        await (round === 0 ? upload() : this.take(row, `${store.name}, warm`, upload));
+      }
+    }
+    stage.log(`resting for ${rest} min`);
+    const idleMinutes = Math.min(1, rest);
+    await sleep((rest - idleMinutes) * 60_000, undefined, stage);
+    const watches = stores.map(({ name, pids }) => ({
+      name,
+      used: watchMachine({ pids: pids() }),
+    }));
+    await sleep(idleMinutes * 60_000, undefined, stage);
+    for (const { name, used } of watches)
+      await this.take(`idle, at the end of a rest of ${rest} min, minute`, name, async () => ({
+        cpu_ms: (1000 * (used().serverCpuS ?? 0)) / idleMinutes,
+      }));
+    const files = this.largeFile('rclone');
+    for (const store of stores)
+      await this.take(row, store.name, () => transfer(stage, store, 'upload', files));
+  }
+
   private async requests(prefix: string, rounds = this.options.rounds, clients = 32) {
     const durationS = this.options.duration;
-    // Small objects are not coded.
+    // Small objects are not coded, and the load threads do not know the stores' certificates.
     const storesOf = (size: string) =>
-      this.stores.filter(({ access }) => size === '1 MiB' || access.bucket === undefined);
+      this.stores.filter((store) => !store.access.caFile && (size === '1 MiB' || !isCoded(store)));
     for (const size of ['4 KiB', '1 MiB'])
       for (const name of ['PUT', 'GET'].map((verb) => `${verb} ${size} ×${clients}`))
         for (let round = 0; round < rounds; round++)
@@ -217,6 +267,10 @@ class Run {
       'volume, 4 KiB with a flush': `--rw=randwrite --bs=4k --fsync=1 ${span} --io_size=8m`,
     };
     const stores = this.stores.filter(({ volume }) => volume !== undefined);
+    const [[write = '', fill = ''] = []] = Object.entries(jobs);
+    // The other jobs need a volume that has been written.
+    if (!this.isChosen(write) && Object.keys(jobs).some((row) => this.isChosen(row)))
+      for (const store of stores) await volumeJob(this.stage, store, fill);
     for (const [row, job] of Object.entries(jobs))
       for (let round = 0; round < this.options.rounds; round++)
         for (const store of inTurn(stores, round))
@@ -253,7 +307,9 @@ class Run {
   }
 }
 
-const inTurn = <T>(stores: readonly T[], round: number): readonly T[] =>
+const isCoded = ({ access }: Contender): boolean => access.bucket !== undefined;
+
+export const inTurn = <T>(stores: readonly T[], round: number): readonly T[] =>
   round % 2 === 0 ? stores : stores.toReversed();
 
 /** Null if a round failed. */
@@ -262,8 +318,8 @@ function medianOf(rounds: readonly (Figures | undefined)[]): Figures | null {
   const of = (figure: keyof Figures) => median(rounds.flatMap((one) => one?.[figure] ?? []));
   return {
     cpu_ms: of('cpu_ms') ?? 0,
-    per_s: of('per_s') ?? 0,
+    per_s: of('per_s'),
     p99_ms: of('p99_ms'),
-    bytes_between_nodes: of('bytes_between_nodes') ?? 0,
+    bytes_between_nodes: of('bytes_between_nodes'),
   };
 }

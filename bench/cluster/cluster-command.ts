@@ -2,8 +2,7 @@
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { Command, Option } from 'commander';
-import { Failure } from '#common';
-import { integerOption, numberOption } from '../scale/number-options.ts';
+import { integerOption, numberOption, patternOption } from '../scale/number-options.ts';
 import { interruptibly } from '../scale/stores/interruption.ts';
 import { renderFigure, renderTable } from '../table.ts';
 import { parseSize } from '../workload.ts';
@@ -18,6 +17,7 @@ const parts = {
   restic: 'a backup and a restore',
   cold: 'downloads from a cold page cache',
   volumes: 'fio on a volume, against Ceph RBD',
+  rest: 'a warm upload, an idle minute and an upload after --rest; only if named',
   links: 'links of 1 Gbit/s, and then one of 100 Mbit/s',
   down: 'requests and a large file with one node killed',
 };
@@ -26,6 +26,10 @@ export type Part = keyof typeof parts;
 export interface ClusterOptions {
   readonly only: readonly string[];
   readonly stores?: readonly string[];
+  readonly rows?: RegExp;
+  readonly coded: boolean;
+  readonly floor: boolean;
+  readonly rest: number;
   readonly size: number;
   readonly rounds: number;
   readonly duration: number;
@@ -51,7 +55,8 @@ ${Object.entries(parts)
 
 Each store runs in three network namespaces and survives the loss of one. The
 "floor" is the smallest Node.js program that hashes an upload and has it synced
-by three processes over TLS.
+by three processes over TLS. MinIO has one port for nodes and clients, so with
+minio-tls the clients use TLS too. That store takes only the transfers.
 
 It needs root, 40 GB of free space, curl, fio, openssl, and these programs:
   micromamba create --yes --prefix ./peers -c conda-forge minio-server seaweedfs garage rclone restic
@@ -60,11 +65,16 @@ It needs root, 40 GB of free space, curl, fio, openssl, and these programs:
 
 export function clusterCommand(print: (text: string) => void, log: (line: string) => void) {
   const names = Object.keys(parts);
+  const usual = names.filter((name) => name !== 'rest');
   const stores = new Option('--stores <names...>', 'stores to run (default: those installed)');
   return new Command('cluster')
     .description('start three members, and compare them with three nodes of other stores')
-    .addOption(new Option('--only <parts...>', 'parts to run').choices(names).default(names, 'all'))
-    .addOption(stores.choices(['pileus', 'minio', 'seaweedfs', 'garage', 'ceph']))
+    .addOption(new Option('--only <parts...>', 'parts to run').choices(names).default(usual, 'all'))
+    .addOption(stores.choices(['pileus', 'minio', 'minio-tls', 'seaweedfs', 'garage', 'ceph']))
+    .option('--rows <pattern>', 'run only the rows that match this expression', patternOption)
+    .option('--no-coded', 'leave out Pileus with 3 + 3')
+    .option('--no-floor', 'leave out the floor')
+    .option('--rest <minutes>', 'idle time of the part rest', numberOption(0.01, 1440), 20)
     .addOption(
       new Option(
         '--size <size>',
@@ -82,10 +92,6 @@ export function clusterCommand(print: (text: string) => void, log: (line: string
     .option('--json <file>', 'write the result to this file')
     .addHelpText('after', help)
     .action(async (options: ClusterOptions) => {
-      if (process.getuid?.() !== 0) {
-        const message = 'The cluster benchmark creates network namespaces. Run it as root';
-        throw new Failure('denied', 'no-namespaces', message);
-      }
       const { benchCluster } = await import('./cluster-bench.ts');
       let result: readonly ClusterRow[] = [];
       await interruptibly((signal) =>

@@ -3,41 +3,62 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { pollUntil, systemClock } from '#common';
+import type { ServiceSet } from '#membership/endpoints';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { bytesOnDisk } from '../processes.ts';
-import { BenchCloud } from '../scale/stores/bench-cloud.ts';
+import { accessOf, BenchCloud } from '../scale/stores/bench-cloud.ts';
 import type { Contender, Node, Site } from './nodes.ts';
+
+interface CloudOptions {
+  readonly portBase: number;
+  readonly settings?: object | undefined;
+  readonly only?: ServiceSet | undefined;
+}
+
+const polling = { clock: systemClock, everyMs: 1000, limitMs: Infinity };
+
+const statusOf = async (cloud: BenchCloud) => JSON.parse(await cloud.query('status', '--json'));
+
+/** A member on each node, with the replicas spread over them. A single one has the default devices. */
+export async function startCloud(site: Site, launcher: string, options: CloudOptions) {
+  const { portBase, settings, only } = options;
+  const memberOn = ({ name: machine, address, enter }: Node) => {
+    const data = join(site.folder, machine);
+    const cloud = new BenchCloud({ data, portBase, launcher, enter, only });
+    site.running.defer(() => cloud.kill());
+    const place = () => [
+      ...['--host', address, '--port-base', `${portBase}`],
+      ...['a', 'b'].flatMap((disk) => ['--device', emptyFolder(`${data}-${disk}`)]),
+    ];
+    return { cloud, machine, place };
+  };
+  const [first, others] = [memberOn(site.nodes[0]), site.nodes.slice(1).map(memberOn)];
+  const api = site.tls && { tls: true, ...site.tls, publicCaFile: site.tls.certificateFile };
+  if (settings || api) first.cloud.configure({ api, ...settings });
+  if (others.length > 0) {
+    const printed = await first.cloud.command('up', '--only', 'storage', ...first.place());
+    const token = / join (pileus-\S+)/.exec(printed)?.[1] ?? '';
+    for (const { cloud, machine, place } of others)
+      await cloud.command('join', token, '--name', machine, ...place());
+    await pollUntil(polling, async () => (await statusOf(first.cloud)).ring.state !== 'running');
+  }
+  const pids = () => [first, ...others].flatMap(({ cloud }) => cloud.pids());
+  return { first, last: others.at(-1) ?? first, pids };
+}
 
 export async function startMembers(
   site: Site,
   launcher: string,
   { name = 'Pileus', portBase = 8080 } = {},
 ): Promise<Contender[]> {
-  const memberOn = ({ name: machine, address, enter }: Node) => {
-    const data = join(site.folder, machine);
-    const cloud = new BenchCloud({ data, portBase, launcher, enter });
-    site.running.defer(() => cloud.kill());
-    const disks = ['a', 'b'].map((disk) => emptyFolder(`${data}-${disk}`));
-    const place = ['--host', address, '--port-base', `${portBase}`];
-    const options = [...place, ...disks.flatMap((disk) => ['--device', disk])];
-    return { cloud, machine, options };
-  };
-  const [one, ...others] = site.nodes;
-  const [first, second, third] = [memberOn(one), memberOn(others[0]), memberOn(others[1])];
-  const printed = await first.cloud.command('up', '--only', 'storage', ...first.options);
-  const token = / join (pileus-\S+)/.exec(printed)?.[1] ?? '';
-  for (const { cloud, machine, options } of [second, third])
-    await cloud.command('join', token, '--name', machine, ...options);
-  const status = async () => JSON.parse(await first.cloud.query('status', '--json'));
-  const polling = { clock: systemClock, everyMs: 1000, limitMs: Infinity };
-  await pollUntil(polling, async () => (await status()).ring.state !== 'running');
-  const { endpoints, s3 } = await first.cloud.up();
+  const { first, last: third, pids } = await startCloud(site, launcher, { portBase });
+  const status = () => statusOf(first.cloud);
+  const access = accessOf(await first.cloud.up());
   await first.cloud.command('bucket', 'create', 'coded', '--erasure', '3+3');
   const volume = ['volume', 'create', '--name', 'bench', '--size', '1GiB', '--export', '--json'];
   const { nbd } = JSON.parse(await first.cloud.command(...volume));
-  const access = { endpoint: endpoints.s3, accessKey: s3.access_key, secretKey: s3.secret_key };
   const both = {
-    pids: () => [first, second, third].flatMap(({ cloud }) => cloud.pids()),
+    pids,
     loseNode: async () => {
       await third.cloud.kill();
       await pollUntil(polling, async () => !(await status()).healthy);

@@ -12,8 +12,10 @@ import {
   makeNamespace,
   namespaceOf,
   removeNamespaces,
+  type SimulatedNetwork,
 } from '../../cli/testbed/namespaces.ts';
 import type { S3Access } from '../transfers/clients.ts';
+import type { Certificate } from '../transfers/stores.ts';
 
 export interface Node {
   readonly name: string;
@@ -22,7 +24,9 @@ export interface Node {
   readonly enter: readonly string[];
 }
 
-export type Nodes = readonly [Node, Node, Node];
+export type Nodes = readonly [Node, ...Node[]];
+
+export const thisMachine: Nodes = [{ name: 'n1', address: '127.0.0.1', enter: ['env'] }];
 
 export interface Site {
   readonly nodes: Nodes;
@@ -30,6 +34,8 @@ export interface Site {
   readonly folder: string;
   /** Takes what must be stopped, before it is started. */
   readonly running: AsyncDisposableStack;
+  /** MinIO and Pileus present it to clients, and MinIO also to its other nodes. */
+  readonly tls?: Certificate | undefined;
 }
 
 /** One column of the result. Clients reach it at the first node. */
@@ -54,9 +60,14 @@ export interface Daemon {
 
 export class Network implements Disposable {
   readonly nodes: Nodes;
-  private readonly subnet = claimNetwork(`b${process.pid}`);
+  private readonly subnet: SimulatedNetwork;
 
   constructor() {
+    if (process.getuid?.() !== 0) {
+      const message = 'A benchmark of three machines creates network namespaces. Run it as root';
+      throw new Failure('denied', 'no-namespaces', message);
+    }
+    this.subnet = claimNetwork(`b${process.pid}`);
     const nodeAt = (number: number): Node => {
       const name = `n${number}`;
       makeNamespace(this.subnet, name, 1 + number);

@@ -1,9 +1,16 @@
-/** Three nodes of MinIO, SeaweedFS and Garage, with their defaults. Each survives a node's loss. */
+/** MinIO, SeaweedFS and Garage with their defaults, on one node, or on three of which one may fail. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runTool } from '#common/system/tools';
-import { awaitSuccess, type Contender, type Daemon, type Site, startDaemon } from './nodes.ts';
+import {
+  awaitSuccess,
+  type Contender,
+  type Daemon,
+  type Node,
+  type Site,
+  startDaemon,
+} from './nodes.ts';
 
 /** In the form that Garage requires. */
 export const keys = { accessKey: `GK${'b'.repeat(24)}`, secretKey: 'c'.repeat(64) };
@@ -23,11 +30,41 @@ function contenderOf(name: string, endpoint: string, daemons: readonly Daemon[])
   };
 }
 
-/** Two drives on each node, which MinIO codes as 3 + 3. */
-export async function startMinioNodes(site: Site, program: string): Promise<Contender> {
-  const drives = site.nodes.flatMap(({ name, address }) =>
-    ['a', 'b'].map((drive) => `http://${address}:9000${join(site.folder, name, drive)}`),
+/** One drive on a single node. Otherwise two on each, which MinIO codes as 3 + 3. */
+export function startMinioNodes(site: Site, program: string, port = 9000): Promise<Contender> {
+  const shared = site.nodes.flatMap((node) =>
+    ['a', 'b'].map(
+      (drive) => `${originOf(site, node, port)}${join(site.folder, node.name, drive)}`,
+    ),
   );
+  const drives = site.nodes.length === 1 ? [join(site.folder, 'drive')] : shared;
+  // SSE-S3 needs a key.
+  const env = { MINIO_KMS_SECRET_KEY: `bench:${Buffer.alloc(32, 1).toString('base64')}` };
+  return startMinioOn(site, program, { port, drives, env });
+}
+
+const originOf = ({ tls }: Site, { address }: Node, port: number): string =>
+  `${tls ? 'https' : 'http'}://${address}:${port}`;
+
+interface MinioOptions {
+  readonly port: number;
+  readonly drives: readonly string[];
+  readonly env: Readonly<Record<string, string>>;
+}
+
+export async function startMinioOn(
+  site: Site,
+  program: string,
+  { port, drives, env: given }: MinioOptions,
+): Promise<Contender> {
+  const { tls } = site;
+  const certificates = join(site.folder, 'certificates');
+  fs.mkdirSync(join(certificates, 'CAs'), { recursive: true });
+  if (tls !== undefined) {
+    for (const name of ['public.crt', 'CAs/public.crt'])
+      fs.copyFileSync(tls.certificateFile, join(certificates, name));
+    fs.copyFileSync(tls.keyFile, join(certificates, 'private.key'));
+  }
   const env = {
     MINIO_ROOT_USER: keys.accessKey,
     MINIO_ROOT_PASSWORD: keys.secretKey,
@@ -35,39 +72,61 @@ export async function startMinioNodes(site: Site, program: string): Promise<Cont
     MINIO_BROWSER: 'off',
     // Allows drives on the root file system.
     MINIO_CI_CD: 'on',
+    ...given,
   };
+  const server = [program, 'server', '--certs-dir', certificates];
   const daemons = site.nodes.map((node) =>
-    startDaemon(site, node, [program, 'server', '--address', ':9000', ...drives], env),
+    startDaemon(site, node, [...server, '--address', `${node.address}:${port}`, ...drives], env),
   );
-  const endpoint = `http://${site.nodes[0].address}:9000`;
-  await awaitSuccess(site, ['curl', '-fs', `${endpoint}/minio/health/cluster`]);
-  return contenderOf('MinIO', endpoint, daemons);
+  const endpoint = originOf(site, site.nodes[0], port);
+  const trust = tls === undefined ? [] : ['--cacert', tls.certificateFile];
+  await awaitSuccess(site, ['curl', '-fs', ...trust, `${endpoint}/minio/health/cluster`]);
+  const minio = contenderOf('MinIO', endpoint, daemons);
+  return { ...minio, access: { ...minio.access, caFile: tls?.certificateFile } };
 }
 
-/** Three copies. The first node also has the only master, filer and S3 gateway. */
-export async function startSeaweedNodes(site: Site, program: string): Promise<Contender> {
+/** A copy on each node. The first also has the only master, filer and S3 gateway. Uses 20 ports. */
+export async function startSeaweedNodes(
+  site: Site,
+  program: string,
+  port = 8330,
+): Promise<Contender> {
   const [first] = site.nodes;
   const identity = { name: 'bench', credentials: [keys], actions: ['Admin'] };
   fs.writeFileSync(join(site.folder, 's3.json'), JSON.stringify({ identities: [identity] }));
+  // The ports differ between the nodes, because they also name sockets in /tmp.
+  const portsOf = (part: string, at: number) => [
+    `-${part}port=${port + at}`,
+    `-${part}port.grpc=${port + 10 + at}`,
+  ];
+  site.running.defer(() => {
+    const sockets = fs.globSync(`/tmp/seaweedfs-*-{${port}..${port + 19}}.sock`);
+    for (const socket of sockets) fs.rmSync(socket, { force: true });
+  });
+  const master = `${first.address}:${port + 1}`;
   const server = [
-    ...['server', '-volume.max=200', '-volume.port=8333', '-master.volumeSizeLimitMB=1024'],
-    ...['-master.defaultReplication=002', '-filer', '-s3', '-s3.port=8334', '-s3.config=s3.json'],
-    '-s3.port.iceberg=0',
+    ...['server', '-volume.max=200', '-master.volumeSizeLimitMB=1024', '-filer', '-s3'],
+    ...[`-master.defaultReplication=00${site.nodes.length - 1}`, '-s3.config=s3.json'],
+    ...['-s3.port.iceberg=0', ...['s3.', 'master.', 'filer.', 'volume.'].flatMap(portsOf)],
   ];
   const daemons = site.nodes.map((node, at) => {
-    // The ports differ, because they also name sockets in /tmp.
-    const volume = ['volume', '-max=200', `-port=${8340 + at}`, `-mserver=${first.address}:9333`];
+    const volume = [
+      'volume',
+      '-max=200',
+      ...portsOf('', 3 + at),
+      `-mserver=${master}.${port + 11}`,
+    ];
     fs.mkdirSync(join(site.folder, node.name));
-    const place = [`-ip=${node.address}`, `-dir=${node.name}`];
+    const place = [`-ip=${node.address}`, `-ip.bind=${node.address}`, `-dir=${node.name}`];
     return startDaemon(site, node, [program, ...(node === first ? server : volume), ...place]);
   });
-  const endpoint = `http://${first.address}:8334`;
+  const endpoint = `http://${first.address}:${port}`;
   await awaitSuccess(site, ['curl', '-s', endpoint]);
-  await awaitSuccess(site, ['curl', '-fs', `http://${first.address}:9333/dir/assign`]);
+  await awaitSuccess(site, ['curl', '-fs', `http://${master}/dir/assign`]);
   return contenderOf('SeaweedFS', endpoint, daemons);
 }
 
-/** Three copies, encrypted between the nodes. */
+/** A copy on each node, encrypted between the nodes. */
 export async function startGarageNodes(
   site: Site,
   program: string,
@@ -78,7 +137,7 @@ export async function startGarageNodes(
     const settings = `metadata_dir = "${join(site.folder, name, 'meta')}"
 data_dir = "${join(site.folder, name, 'data')}"
 db_engine = "lmdb"
-replication_factor = 3
+replication_factor = ${site.nodes.length}
 rpc_bind_addr = "${address}:${port + 1}"
 rpc_public_addr = "${address}:${port + 1}"
 rpc_secret = "${keys.secretKey}"

@@ -13,10 +13,10 @@ export interface Figures {
   /** Of all processes of the store, for each MiB or request. */
   readonly cpu_ms: number;
   /** MiB or requests. */
-  readonly per_s: number;
+  readonly per_s?: number | undefined;
   readonly p99_ms?: number | undefined;
   /** For each byte of the clients. */
-  readonly bytes_between_nodes: number;
+  readonly bytes_between_nodes?: number | undefined;
 }
 
 export interface Stage {

@@ -1,5 +1,6 @@
-/** Parsers for numeric options. */
+/** Parsers for options. */
 import { InvalidArgumentError } from 'commander';
+import { messageOf } from '#common';
 
 export function numberOption(min: number, max: number): (text: string) => number {
   return (text) => {
@@ -9,6 +10,15 @@ export function numberOption(min: number, max: number): (text: string) => number
     }
     return value;
   };
+}
+
+/** A regular expression that ignores case. */
+export function patternOption(text: string): RegExp {
+  try {
+    return new RegExp(text, 'i');
+  } catch (error) {
+    throw new InvalidArgumentError(`${messageOf(error)}.`);
+  }
 }
 
 export function integerOption(min: number, max: number): (text: string) => number {

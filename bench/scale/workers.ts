@@ -2,20 +2,21 @@
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import { pollUntil, systemClock } from '#common';
+import { thisMachine } from '../cluster/nodes.ts';
+import { startMinioNodes, startSeaweedNodes } from '../cluster/peers.ts';
 import { median } from '../compare.ts';
 import { measure } from '../measure.ts';
 import { objectPreset } from '../presets.ts';
 import type { Row } from '../result.ts';
 import { renderFigure, renderTable } from '../table.ts';
 import { parseTarget, type Target } from '../target.ts';
-import { type Store, startMinio } from '../transfers/stores.ts';
+import type { Store } from '../transfers/stores.ts';
 import type { ObjectWorkload } from '../workload.ts';
 import { integerOption, numberOption } from './number-options.ts';
-import { startSeaweedFs } from './seaweedfs.ts';
 import { BenchCloud } from './stores/bench-cloud.ts';
 import { interruptibly } from './stores/interruption.ts';
 
@@ -142,18 +143,14 @@ function peerOf(name: string, { access, pids }: Pick<Store, 'access' | 'pids'>):
 
 async function startPeers(running: AsyncDisposableStack, root: string): Promise<Target[]> {
   if (options.programs === undefined) return [];
-  const at = (name: string, offset: number) => ({
-    running,
-    folder: join(root, name),
-    portBase: options.portBase + offset,
-  });
-  const single = { layout: 'replicated', tls: undefined } as const;
+  const siteOf = (name: string) => {
+    fs.mkdirSync(join(root, name));
+    return { nodes: thisMachine, running, folder: join(root, name) };
+  };
+  const [minio, weed] = [resolve(options.programs, 'minio'), resolve(options.programs, 'weed')];
   return [
-    peerOf(
-      'MinIO',
-      await startMinio(join(options.programs, 'minio'), { ...at('minio', 500), ...single }),
-    ),
-    peerOf('SeaweedFS', await startSeaweedFs(join(options.programs, 'weed'), at('weed', 510))),
+    peerOf('MinIO', await startMinioNodes(siteOf('minio'), minio, options.portBase + 500)),
+    peerOf('SeaweedFS', await startSeaweedNodes(siteOf('weed'), weed, options.portBase + 510)),
   ];
 }
 

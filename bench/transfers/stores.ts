@@ -1,10 +1,10 @@
 /** Starts Pileus and MinIO in the layouts that the transfer benchmark compares. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
-import { Failure, pollUntil, systemClock } from '#common';
-import { runTool, tryTool } from '#common/system/tools';
+import { Failure } from '#common';
+import { runTool } from '#common/system/tools';
+import { thisMachine } from '../cluster/nodes.ts';
+import { startMinioOn } from '../cluster/peers.ts';
 import { startMembers } from '../scale/local-members.ts';
 import { BenchCloud } from '../scale/stores/bench-cloud.ts';
 import type { S3Access } from './clients.ts';
@@ -86,8 +86,6 @@ export function findProgram(name: string, folder: string | undefined, bench = 't
   throw new Failure('missing', 'bench-program', message);
 }
 
-const minioKey = 'benchmark';
-
 /** Without `disks`, its drives are in its folder. */
 export async function startMinio(
   program: string,
@@ -95,47 +93,15 @@ export async function startMinio(
   disks: readonly string[] = [],
 ): Promise<Store> {
   const { layout, tls, folder, portBase, running } = options;
-  const address = `127.0.0.1:${portBase}`;
-  const endpoint = `${tls ? 'https' : 'http'}://${address}`;
   const driveAt = (at: number) => disks[at] ?? join(folder, `d${at + 1}`);
   const drives = (layout === 'replicated' ? [0] : [0, 1, 2, 3]).map(driveAt);
-  const certificates = join(folder, 'certificates');
-  fs.mkdirSync(certificates, { recursive: true });
-  if (tls !== undefined) {
-    fs.copyFileSync(tls.certificateFile, join(certificates, 'public.crt'));
-    fs.copyFileSync(tls.keyFile, join(certificates, 'private.key'));
-  }
-  const env = {
-    HOME: folder,
-    MINIO_ROOT_USER: minioKey,
-    MINIO_ROOT_PASSWORD: minioKey,
-    MINIO_UPDATE: 'off',
-    MINIO_BROWSER: 'off',
-    // Allows drives on the root file system.
-    MINIO_CI_CD: 'on',
-    // After a restart, its scanner would read the small objects into the emptied page cache.
-    ...(disks.length > 0 && { _MINIO_SCANNER: 'off' }),
-  };
-  const logFile = join(folder, 'log');
-  const log = running.adopt(fs.openSync(logFile, 'a'), fs.closeSync);
-  const args = ['server', '--certs-dir', certificates, '--address', address, ...drives];
-  const server = spawn(program, args, { env, stdio: ['ignore', log, log] });
-  const ended = once(server, 'exit');
-  running.defer(async () => {
-    server.kill('SIGKILL');
-    await ended;
-  });
-  const trust = tls === undefined ? [] : ['--cacert', tls.certificateFile];
-  const health = `${endpoint}/minio/health/cluster`;
-  const isReady = async () =>
-    (await tryTool(['curl', '-fs', ...trust, health])).failure === undefined;
-  if (!(await pollUntil({ clock: systemClock, everyMs: 200, limitMs: 60_000 }, isReady))) {
-    const message = `MinIO did not start. Check --port-base and its log: ${fs.readFileSync(logFile, 'utf8')}`;
-    throw new Failure('unreachable', 'bench-minio', message);
-  }
+  // After a restart, its scanner would read the small objects into the emptied page cache.
+  const env = disks.length > 0 ? { _MINIO_SCANNER: 'off' } : {};
+  const site = { nodes: thisMachine, folder, running, tls };
+  const { access, pids } = await startMinioOn(site, program, { port: portBase, drives, env });
   return {
-    access: { endpoint, accessKey: minioKey, secretKey: minioKey, caFile: tls?.certificateFile },
-    pids: () => (server.pid === undefined ? [] : [server.pid]),
+    access,
+    pids,
     // MinIO would format and refill an empty folder, so a file takes its place.
     loseDrive: async () => {
       fs.renameSync(driveAt(0), join(folder, 'lost'));
@@ -144,12 +110,13 @@ export async function startMinio(
   };
 }
 
-/** A self-signed certificate for 127.0.0.1, which both stores present. */
-export async function createCertificate(folder: string): Promise<Certificate> {
+/** A self-signed certificate for the addresses of `nodes`. */
+export async function createCertificate(folder: string, nodes = thisMachine): Promise<Certificate> {
+  const names = [...nodes.map(({ address }) => `IP:${address}`), 'DNS:localhost'];
   const [certificateFile, keyFile] = [join(folder, 'tls.crt'), join(folder, 'tls.key')];
   await runTool([
     ...['openssl', 'req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256'],
-    ...['-nodes', '-subj', '/CN=127.0.0.1', '-addext', 'subjectAltName=IP:127.0.0.1,DNS:localhost'],
+    ...['-nodes', '-subj', '/CN=127.0.0.1', '-addext', `subjectAltName=${names}`],
     ...['-days', '90', '-keyout', keyFile, '-out', certificateFile],
   ]);
   return { certificateFile, keyFile };

@@ -1,13 +1,15 @@
-/** A storage-only cloud that a benchmark starts, stops and kills, from any checkout. */
+/** A cloud that a benchmark starts, stops and kills, from any checkout. */
 import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
 import { Failure, pollUntil, systemClock } from '#common';
 import { signalPid } from '#common/system/processes';
 import { type ToolResult, tryTool } from '#common/system/tools';
 import type { CloudInfo } from '#core/control/calls/call-results';
+import type { ServiceSet } from '#membership/endpoints';
 import { dataFolder, findRunningPid } from '#membership/folder/data-folder';
 import { readProcesses, withDescendants } from '../../processes.ts';
 import type { S3Session } from '../../session.ts';
+import type { S3Access } from '../../transfers/clients.ts';
 
 export const ownLauncher = join(import.meta.dirname, '../../../pileus');
 
@@ -20,18 +22,23 @@ export interface BenchCloudOptions {
   readonly launcher?: string;
   /** The words that run a command on the cloud's machine. */
   readonly enter?: readonly string[];
+  /** The default is storage. */
+  readonly only?: ServiceSet | undefined;
 }
 
 export class BenchCloud {
   readonly data: string;
+  /** The words that run `pileus` on its machine. */
+  readonly launcher: readonly string[];
   readonly #portBase: number;
-  readonly #launcher: readonly string[];
+  readonly #only: ServiceSet;
   #bundling: Promise<ToolResult> | undefined;
 
-  constructor({ data, portBase, launcher = ownLauncher, enter = [] }: BenchCloudOptions) {
+  constructor({ data, portBase, launcher = ownLauncher, enter = [], only }: BenchCloudOptions) {
+    this.#only = only ?? 'storage';
     this.data = data;
     this.#portBase = portBase;
-    this.#launcher = [...enter, launcher];
+    this.launcher = [...enter, launcher];
   }
 
   /** Replaces `settings.yaml`; applies at the next start. */
@@ -42,7 +49,7 @@ export class BenchCloud {
 
   /** `devices` applies to the first start only. */
   async up(devices: readonly string[] = []): Promise<CloudInfo> {
-    const options = ['--json', '--only', 'storage', '--port-base', `${this.#portBase}`];
+    const options = ['--json', '--only', this.#only, '--port-base', `${this.#portBase}`];
     const deviceOptions = devices.flatMap((folder) => ['--device', folder]);
     return JSON.parse(await this.command('up', ...options, ...deviceOptions));
   }
@@ -80,9 +87,9 @@ export class BenchCloud {
     const env = { PILEUS_JOIN: process.env.PILEUS_JOIN ?? 'now' };
     const options = { env, inheritsEnvironment: true, timeoutMs: Infinity };
     // The command that bundles the sources still runs without the bundle, and more slowly.
-    this.#bundling ??= tryTool([...this.#launcher, '--version'], options);
+    this.#bundling ??= tryTool([...this.launcher, '--version'], options);
     await this.#bundling;
-    return await tryTool([...this.#launcher, ...args, '--data', this.data], options);
+    return await tryTool([...this.launcher, ...args, '--data', this.data], options);
   }
 
   async command(...args: string[]): Promise<string> {
@@ -92,6 +99,12 @@ export class BenchCloud {
     throw new Failure('unreachable', 'bench-cloud', message);
   }
 }
+
+export const accessOf = ({ endpoints, s3 }: CloudInfo): S3Access => ({
+  endpoint: endpoints.s3,
+  accessKey: s3.access_key,
+  secretKey: s3.secret_key,
+});
 
 export const sessionOf = ({ endpoints, s3 }: Pick<CloudInfo, 'endpoints' | 's3'>): S3Session => ({
   dialect: 's3',
