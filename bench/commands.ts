@@ -8,6 +8,7 @@ import { clusterCommand } from './cluster/cluster-command.ts';
 import { compareRows, renderComparison } from './compare.ts';
 import { compressionCommand } from './compression/compression-command.ts';
 import { disksCommand } from './disks/disks-command.ts';
+import { featuresCommand } from './features/features-command.ts';
 import { type MeasureOptions, measure } from './measure.ts';
 import { metadataCommand } from './metadata/metadata-command.ts';
 import { neighboursCommand } from './neighbours/neighbours-command.ts';
@@ -138,6 +139,7 @@ export function benchProgram(print: (text: string) => void, log: (line: string) 
       .action(async (options: StartBenchOptions) => print(await benchStart(options))),
   );
   program.addCommand(scaleCommand(print, log));
+  program.addCommand(featuresCommand(print, log));
   program.addCommand(transfersCommand(print, log));
   program.addCommand(backupBenchCommand(print, log));
   program.addCommand(neighboursCommand(print, log));

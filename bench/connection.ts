@@ -35,7 +35,7 @@ export class Connection {
     return new Promise((resolve, reject) => {
       this.#waiting = { resolve, reject };
       if (this.#socket && performance.now() - this.#idleSinceMs > IDLE_MS) this.close();
-      this.#reader.begin(collect);
+      this.#reader.begin(collect, request.method === 'HEAD');
       const socket = this.#socket ?? this.#connect();
       socket.cork();
       socket.write(this.#head(request), 'latin1');

@@ -3,7 +3,7 @@ import aws4 from 'aws4';
 import type { S3Session, Session } from './session.ts';
 
 export interface HttpRequest {
-  readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE';
+  readonly method: 'GET' | 'HEAD' | 'PUT' | 'POST' | 'COPY' | 'DELETE';
   readonly path: string;
   readonly headers: Record<string, string>;
   readonly body: Buffer | null;
@@ -57,21 +57,41 @@ function swift(session: Extract<Session, { dialect: 'swift' }>, container: strin
   };
 }
 
-/** Uses UNSIGNED-PAYLOAD, because hashing bodies would slow the generator. */
+interface Signing {
+  readonly headers?: Readonly<Record<string, string>>;
+  /** The signature goes into the query. */
+  readonly isPresigned?: boolean | undefined;
+}
+
+/** Uses UNSIGNED-PAYLOAD by default, because hashing bodies would slow the generator. */
 export function signerOf(session: S3Session) {
   const host = new URL(session.origin).host;
   const keys = { accessKeyId: session.accessKey, secretAccessKey: session.secretKey };
-  return (method: HttpRequest['method'], path: string, body?: Buffer): HttpRequest => {
-    const headers: Record<string, string> = { 'X-Amz-Content-Sha256': 'UNSIGNED-PAYLOAD' };
+  return (
+    method: HttpRequest['method'],
+    path: string,
+    body?: Buffer,
+    how?: Signing,
+  ): HttpRequest => {
+    const signQuery = how?.isPresigned ?? false;
+    const headers = {
+      ...(!signQuery && { 'x-amz-content-sha256': 'UNSIGNED-PAYLOAD' }),
+      ...how?.headers,
+    };
     const signed = aws4.sign(
-      { service: 's3', region: session.region, host, method, path, headers },
+      { service: 's3', region: session.region, host, method, path, headers, signQuery },
       keys,
     );
     const sent = Object.entries(signed.headers ?? {}).filter(
       ([name]) => !/^(host|content-length)$/i.test(name),
     );
     const named = Object.fromEntries(sent.map(([name, value]) => [name, String(value)]));
-    return { method, path, headers: named, body: body ?? null };
+    return {
+      method,
+      path: signQuery ? (signed.path ?? path) : path,
+      headers: named,
+      body: body ?? null,
+    };
   };
 }
 

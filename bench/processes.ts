@@ -71,6 +71,23 @@ export function watchThreads(pids: readonly number[]): () => number {
   return () => [...readThreads(pids)].reduce((sum, [id, s]) => sum + s - (before.get(id) ?? 0), 0);
 }
 
+/** Waits until the processes have been idle for a moment, or for a second at most. */
+export async function untilIdle(pids: readonly number[]): Promise<void> {
+  for (let waitedS = 0; waitedS < 1; waitedS += IDLE_STEP_S) {
+    const used = watchThreads(pids);
+    await sleep(IDLE_STEP_S * 1000);
+    if (used() <= SETTLED_SHARE * IDLE_STEP_S) return;
+  }
+}
+
+/** The processor milliseconds of a short load, including the work that outlasts its responses. */
+export async function costOf(pids: readonly number[], load: () => Promise<void>): Promise<number> {
+  const used = watchThreads(pids);
+  await load();
+  await untilIdle(pids);
+  return 1000 * used();
+}
+
 /** Busy seconds of all processors since boot, including interrupts and steal time. */
 function busyS(): number {
   const fields =
@@ -143,6 +160,7 @@ export interface Settling {
 /** A server that uses less of one core than this has no work left. */
 const SETTLED_SHARE = 0.05;
 const SETTLE_STEP_S = 0.5;
+const IDLE_STEP_S = 0.025;
 /** The longest wait, as a multiple of the shortest. */
 const SETTLE_FACTOR_MAX = 5;
 

@@ -18,6 +18,7 @@ type State =
 export class ResponseReader {
   #state: State = 'idle';
   #collect = false;
+  #isHead = false;
   #status = 0;
   #lastHead = '';
   #closes = false;
@@ -37,7 +38,8 @@ export class ResponseReader {
     return new RegExp(`^${name}: *(.*)`, 'im').exec(this.#lastHead)?.[1];
   }
 
-  begin(collect: boolean): void {
+  begin(collect: boolean, isHead = false): void {
+    this.#isHead = isHead;
     this.#state = 'head';
     this.#collect = collect;
     this.#bytes = 0;
@@ -128,7 +130,7 @@ export class ResponseReader {
     this.#lastHead = head;
     this.#closes = fields.startsWith('http/1.0') || fieldOf(fields, 'connection') === 'close';
     const length = fieldOf(fields, 'content-length');
-    if (status === 204 || status === 304) this.#expect(0);
+    if (this.#isHead || status === 204 || status === 304) this.#expect(0);
     else if (fieldOf(fields, 'transfer-encoding') === 'chunked') this.#state = 'chunk-line';
     else if (length !== undefined) this.#expect(parseLength(length, 10));
     else {

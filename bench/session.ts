@@ -54,15 +54,22 @@ async function loginV1(target: Extract<Target, { kind: 'swift' }>): Promise<Swif
   );
 }
 
-export async function keystoneLogin(target: Extract<Target, { kind: 'keystone' }>) {
+type KeystoneTarget = Extract<Target, { kind: 'keystone' }>;
+
+/** The body of a request for a token. */
+export function passwordLogin(target: KeystoneTarget): string {
   const domain = { name: target.domain ?? 'Default' };
   const user = { name: target.username, password: target.password, domain };
   const identity = { methods: ['password'], password: { user } };
   const scope = { project: { name: target.project, domain } };
+  return JSON.stringify({ auth: { identity, scope } });
+}
+
+export async function keystoneLogin(target: KeystoneTarget) {
   const answer = await login(`${target.auth.replace(/\/$/, '')}/auth/tokens`, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
-    body: JSON.stringify({ auth: { identity, scope } }),
+    body: passwordLogin(target),
   });
   const token = headerOf(answer.headers['x-subject-token']);
   return { token, endpoint: (type: string) => findEndpoint(answer.body, type) };

@@ -19,7 +19,7 @@ const polling = { clock: systemClock, everyMs: 1000, limitMs: Infinity };
 
 const statusOf = async (cloud: BenchCloud) => JSON.parse(await cloud.query('status', '--json'));
 
-/** A member on each node, with the replicas spread over them. A single one has the default devices. */
+/** Spreads the replicas over a member on each node. A single member has the default devices. */
 export async function startCloud(site: Site, launcher: string, options: CloudOptions) {
   const { portBase, settings, only } = options;
   const memberOn = ({ name: machine, address, enter }: Node) => {

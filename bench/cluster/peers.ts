@@ -1,4 +1,4 @@
-/** MinIO, SeaweedFS and Garage with their defaults, on one node, or on three of which one may fail. */
+/** MinIO, SeaweedFS and Garage with their defaults, on one node, or on three that can lose one. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -85,7 +85,7 @@ export async function startMinioOn(
   return { ...minio, access: { ...minio.access, caFile: tls?.certificateFile } };
 }
 
-/** A copy on each node. The first also has the only master, filer and S3 gateway. Uses 20 ports. */
+/** A copy on each node. The first has the only master, filer and S3 gateway. Uses 20 ports. */
 export async function startSeaweedNodes(
   site: Site,
   program: string,

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { bodyOf, seededUnitRandom } from '../bodies.ts';
 import type { Reporting } from '../cluster/cluster-bench.ts';
 import { median } from '../compare.ts';
-import { bytesOnDisk, settle, watchThreads } from '../processes.ts';
+import { bytesOnDisk, costOf } from '../processes.ts';
 import {
   type CompressionOptions,
   type CompressionRow,
@@ -70,13 +70,8 @@ export async function benchCompression(
 }
 
 /** The store's processor time in milliseconds, divided by `count`. */
-async function costOf(store: Store, count: number, work: () => Promise<void>): Promise<number> {
-  const pids = store.pids();
-  const used = watchThreads(pids);
-  await work();
-  await settle({ location: { pids }, settleS: 0.05 });
-  return (1000 * used()) / count;
-}
+const costEach = async (store: Store, count: number, work: () => Promise<void>): Promise<number> =>
+  (await costOf(store.pids(), work)) / count;
 
 const objectOf = ({ name, bytes }: Corpus, at: number) => ({
   name: { bucket, key: `${name.replace(/\W/g, '-')}-${at}` },
@@ -88,11 +83,11 @@ async function measureCorpus(store: Store, corpus: Corpus): Promise<CompressionR
   const mib = corpus.bytes.length / MiB;
   const objects = Array.from({ length: Math.ceil(mib) }, (_, at) => objectOf(corpus, at));
   const bytesBefore = bytesOnDisk(folder) ?? 0;
-  const upload = await costOf(store, mib, async () => {
+  const upload = await costEach(store, mib, async () => {
     for (const { name, body } of objects) await client.put(name, body);
   });
   const space = ((bytesOnDisk(folder) ?? 0) - bytesBefore) / corpus.bytes.length;
-  const download = await costOf(store, mib, async () => {
+  const download = await costEach(store, mib, async () => {
     for (const { name, body } of objects) await client.verify(name, body);
   });
   return [
@@ -105,7 +100,7 @@ async function measureCorpus(store: Store, corpus: Corpus): Promise<CompressionR
 /** The objects take turns, so that a count of at most their number finds no index in the cache. */
 function readRanges(store: Store, corpus: Corpus, count: number, round: number): Promise<number> {
   const random = seededUnitRandom(1000 + round);
-  return costOf(store, count, async () => {
+  return costEach(store, count, async () => {
     for (let at = 0; at < count; at++) {
       const { name, body } = objectOf(corpus, at % (corpus.bytes.length / MiB));
       const offset = Math.floor(random() * (MiB - rangeBytes));
@@ -116,7 +111,7 @@ function readRanges(store: Store, corpus: Corpus, count: number, round: number):
 
 function uploadRandom(store: Store, bytes: number, round: number): Promise<number> {
   const count = Math.min(100, (24 * MiB) / bytes);
-  return costOf(store, count, async () => {
+  return costEach(store, count, async () => {
     for (let at = 0; at < count; at++) {
       const key = `random-${bytes}-${round}-${at}`;
       await store.client.put({ bucket, key }, bodyOf(key, bytes));

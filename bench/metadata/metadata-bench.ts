@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import type { Reporting } from '../cluster/cluster-bench.ts';
 import { median } from '../compare.ts';
-import { settle, watchThreads } from '../processes.ts';
+import { costOf, settle, untilIdle, watchThreads } from '../processes.ts';
 import { BenchCloud, launcherOf, sessionOf } from '../scale/stores/bench-cloud.ts';
 import { S3Client } from '../scale/stores/s3-requests.ts';
 import type { S3Session } from '../session.ts';
@@ -96,14 +96,14 @@ function trialOf(store: Store, { signal, log }: Reporting) {
   const cost: Trial['cost'] = async (count, call) => {
     signal.throwIfAborted();
     const pids = store.pids();
-    const untilIdle = () => settle({ location: { pids }, settleS: 0.05 });
-    await untilIdle();
-    const [used, endMs] = [watchThreads(pids), performance.now() + seriesMsMax];
+    await untilIdle(pids);
+    const endMs = performance.now() + seriesMsMax;
     let calls = 0;
-    do await call();
-    while (++calls < count && performance.now() < endMs);
-    await untilIdle();
-    return (1000 * used()) / calls;
+    const ms = await costOf(pids, async () => {
+      do await call();
+      while (++calls < count && performance.now() < endMs);
+    });
+    return ms / calls;
   };
   return { session: store.session, deletions: store.deletions, signal, once, cost };
 }
