@@ -2,9 +2,9 @@ import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { shellWord } from '#common/system/environment';
 import { makeRunnable } from './hints.ts';
-import { program } from './program.ts';
+import { programFor } from './program.ts';
 
-const invocation = { root: program(), program: "'/my tools/pileus'", data: '/my cloud' };
+const invocation = { programFor, program: "'/my tools/pileus'", data: '/my cloud' };
 const expand = (text: string) =>
   text.replaceAll('PROGRAM', "'/my tools/pileus'").replaceAll('DATA', "--data '/my cloud'");
 

@@ -7,7 +7,8 @@ import type { Command } from 'commander';
 import { commandName, shellWord } from '#common/system/environment';
 
 export interface Invocation {
-  readonly root: Command;
+  /** The program, with at least the command of that name. */
+  readonly programFor: (name: string) => Command;
   /** The program, as a shell word. */
   readonly program: string;
   /** The data folder, unless a command without `--data` finds it too. */
@@ -26,7 +27,7 @@ export interface MentionedCommand {
 let invocation: Invocation | undefined;
 
 /** Call before the action of `command` runs. */
-export function noteInvocation(root: Command, command: Command): void {
+export function noteInvocation(command: Command, programFor: Invocation['programFor']): void {
   const { data } = command.opts<{ data?: string }>();
   // For `server`, the option also selects the administrator instead of the user of an `openrc`.
   const selectsUser =
@@ -34,12 +35,7 @@ export function noteInvocation(root: Command, command: Command): void {
   const isFound =
     data === undefined ||
     (!selectsUser && resolve(data) === resolve(process.env.PILEUS_DATA ?? 'data'));
-  invocation = { root, program: commandName, data: isFound ? undefined : resolve(data) };
-}
-
-/** For a program that was invoked without all of its commands. */
-export function noteAllCommands(root: Command): void {
-  invocation &&= { ...invocation, root };
+  invocation = { programFor, program: commandName, data: isFound ? undefined : resolve(data) };
 }
 
 export const runnable = (text: string): string =>
@@ -51,12 +47,13 @@ const elsewhere = /\bthere(?: as root)?:? (?:if )?`?$/;
 /** With a folder that is not that machine's, `up` would start a new cloud instead of failing. */
 const onMachine = /^` on /;
 
-export function makeRunnable(text: string, { root, program, data }: Invocation): string {
+export function makeRunnable(text: string, { programFor, program, data }: Invocation): string {
   const names = [program, './pileus', 'pileus'].map((name) => name.replace(/[^\w/]/g, '\\$&'));
-  const mentions = new RegExp(`(?<![\\w./'-])(?:${names.join('|')})(?= [a-z])`, 'g');
+  const mentions = new RegExp(`(?<![\\w./'-])(?:${names.join('|')})(?= ([a-z][a-z-]*))`, 'g');
   let [result, from] = ['', 0];
-  for (const { 0: name, index } of text.matchAll(mentions)) {
+  for (const { 0: name, 1: word = '', index } of text.matchAll(mentions)) {
     const start = index + name.length;
+    const root = programFor(word);
     const { command, flags, length } = parseMention(root, text.slice(start));
     if (index < from || command === root) continue;
     const end = start + length;

@@ -1,44 +1,12 @@
-/** The entry point: parses the command line and runs one command. */
-
-import { type Command, CommanderError } from 'commander';
-import { isFailure, messageOf } from '#common/failure';
-import { noteOutputFailure } from './commands/options.ts';
-import { printableLine } from './commands/printable.ts';
-import { linesOf } from './error-lines.ts';
-import { exitCodes } from './exit-codes.ts';
-import { noteAllCommands, runnable } from './hints.ts';
-import { rootCommand } from './root-command.ts';
-
-let whole: Promise<Command> | undefined;
-const loadProgram = () => (whole ??= import('./program.ts').then(({ program }) => program()));
-const loadHints = async () => noteAllCommands(await loadProgram());
-
-/** A start runs this program twice, and needs the other commands only when it prints. */
-async function programFor(name: string | undefined): Promise<Command> {
-  if (name === 'server') {
-    const { serverCommandFor } = await import('./commands/server.ts');
-    const command = serverCommandFor(process.argv.slice(3), loadHints);
-    if (command.commands.length > 0) command.hook('preAction', loadHints);
-    return rootCommand().addCommand(command.exitOverride());
-  }
-  if (name !== 'up') return loadProgram();
-  const { upCommand } = await import('./commands/up.ts');
-  return rootCommand().addCommand(upCommand(loadHints).exitOverride());
-}
+/** The entry point. The program's own help needs no parser, which would double its cost. */
+import { noteOutputFailure } from './commands/output-state.ts';
+import { renderHelp } from './help-text.ts';
 
 async function main(): Promise<number> {
-  try {
-    await (await programFor(process.argv[2])).parseAsync(process.argv);
-    return typeof process.exitCode === 'number' ? process.exitCode : 0;
-  } catch (error) {
-    if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
-    // The command's own error matters more than a failure to load its hints.
-    await loadHints().catch((cause: unknown) => console.error(`pileus: ${messageOf(cause)}`));
-    const lines = linesOf(error).map((line) => runnable(printableLine(line)));
-    process.stderr.write(`pileus: ${lines.join('\n')}\n`);
-    if (!isFailure(error) || process.env.PILEUS_TRACE !== undefined) console.error(error);
-    return isFailure(error) ? exitCodes[error.kind] : 70;
-  }
+  if (!['--help', '-h'].includes(process.argv.slice(2).join(' ')))
+    return await (await import('./command-line.ts')).runCommandLine();
+  process.stdout.write(renderHelp(false));
+  return 0;
 }
 
 // Neither a reader that closes the pipe early nor a full disk stops a command, or a server.

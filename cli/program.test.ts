@@ -1,25 +1,36 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { commandFiles } from './command-table.ts';
 
 /** Each would add at least 0.1 s of CPU time to every command. */
 const heavy = /undici|^NativeModule https?$|typebox|fastify|pino/;
 
-test('declaring the commands loads no heavy module', () => {
+test('a command loads no other command, and none loads a heavy module', () => {
   const script = `
     import { registerHooks } from 'node:module';
     const loaded = [];
     registerHooks({ load: (url, context, next) => { loaded.push(url); return next(url, context); } });
     const known = new Set(process.moduleLoadList);
-    const { program } = await import(${JSON.stringify(join(import.meta.dirname, 'program.ts'))});
-    program();
+    const { program, programFor } = await import(${JSON.stringify(join(import.meta.dirname, 'program.ts'))});
+    programFor().helpInformation();
+    const forHelp = [...loaded];
+    programFor('quota');
+    const forQuota = [...loaded];
+    const names = program().commands.map((command) => command.name());
     loaded.push(...process.moduleLoadList.filter((name) => !known.has(name)));
-    process.stdout.write(JSON.stringify(loaded));`;
+    process.stdout.write(JSON.stringify({ forHelp, forQuota, names, loaded }));`;
   const printed = execFileSync(process.execPath, ['--input-type=module', '-e', script], {
     encoding: 'utf8',
     stdio: ['ignore', 'pipe', 'ignore'],
   });
-  const loaded = JSON.parse(printed) as string[];
-  expect(loaded.length).toBeGreaterThan(10);
+  const { forHelp, forQuota, names, loaded } = JSON.parse(printed) as Record<
+    'forHelp' | 'forQuota' | 'names' | 'loaded',
+    string[]
+  >;
+  const commandsIn = (urls: string[]) =>
+    [...commandFiles].flatMap(([name, file]) => (urls.includes(file.href) ? name : []));
+  expect([commandsIn(forHelp), commandsIn(forQuota)]).toEqual([[], ['quota']]);
+  expect(names).toEqual([...commandFiles.keys(), 'help']);
   expect(loaded.filter((name) => heavy.test(name))).toEqual([]);
 });

@@ -4,6 +4,7 @@ import { renderBash } from '../completion/bash.ts';
 import { renderFish } from '../completion/fish.ts';
 import { completionTree } from '../completion/tree.ts';
 import { renderZsh } from '../completion/zsh.ts';
+import { program } from '../program.ts';
 import { print } from './options.ts';
 
 const renderers = { bash: renderBash, zsh: renderZsh, fish: renderFish } as const;
@@ -13,8 +14,5 @@ export function completionCommand(): Command {
   return new Command('completion')
     .description('print a script that completes commands and options: . <(pileus completion bash)')
     .addArgument(new Argument('<shell>').choices(Object.keys(renderers)))
-    .action((shell: Shell, _options: unknown, own: Command) => {
-      // All commands have the same parent: the program.
-      if (own.parent !== null) print(renderers[shell](completionTree(own.parent)).trimEnd());
-    });
+    .action((shell: Shell) => print(renderers[shell](completionTree(program())).trimEnd()));
 }

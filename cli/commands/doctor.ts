@@ -3,6 +3,7 @@
 import { Command } from 'commander';
 import type { Finding } from '../doctor/findings.ts';
 import { runnable } from '../hints.ts';
+import { summaries } from '../summaries.ts';
 import { dataOption, folderOf, jsonOption, type OutputOptions, print } from './options.ts';
 import { printable } from './printable.ts';
 
@@ -12,7 +13,7 @@ interface DoctorOptions extends OutputOptions {
 
 export function doctorCommand(): Command {
   return new Command('doctor')
-    .summary('find what is wrong, such as a failing disk, and print the remedy')
+    .summary(summaries.doctor)
     .description(
       'check the machine, the data folder and the cloud, and print each problem with its remedy; exits 1 if there is a problem',
     )

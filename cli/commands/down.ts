@@ -13,6 +13,7 @@ import {
 } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
 import { findPlane, waitsForDisk } from '#server/process/pid-files';
+import { summaries } from '../summaries.ts';
 import { waitWithin } from '../wait.ts';
 import { type DataOptions, dataOption, folderOf, integerArgument, print } from './options.ts';
 
@@ -25,7 +26,7 @@ interface DownOptions extends DataOptions {
 
 export function downCommand(): Command {
   return new Command('down')
-    .summary('stop the cloud and keep its data')
+    .summary(summaries.down)
     .description('stop the cloud and keep its data; servers keep running unless --all is given')
     .addOption(dataOption())
     .option('--all', "also shut down this machine's servers and stop Open vSwitch and OVN")

@@ -9,11 +9,11 @@ import {
   folderOf,
   instantArgument,
   integerArgument,
-  isOutputOpen,
   jsonOption,
   type OutputOptions,
   print,
 } from './options.ts';
+import { isOutputOpen } from './output-state.ts';
 import { printable } from './printable.ts';
 import { renderTable, tablePrinter } from './table.ts';
 

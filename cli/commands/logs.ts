@@ -16,15 +16,16 @@ import {
   renderEntry,
 } from '../logs/log-entries.ts';
 import { LogReader } from '../logs/log-reader.ts';
+import { summaries } from '../summaries.ts';
 import {
   dataOption,
   folderOf,
   instantArgument,
   integerArgument,
-  isOutputOpen,
   type OutputOptions,
   print,
 } from './options.ts';
+import { isOutputOpen } from './output-state.ts';
 import { printableLine } from './printable.ts';
 import { type FoundRequest, MergedLogs } from './requests/merged-logs.ts';
 import { localRequestLog } from './requests/open-logs.ts';
@@ -43,7 +44,7 @@ export function logsCommand(): Command {
   const about =
     'start has the output of the last two starts, and crashes; refusals has the reasons for refused S3 and Swift requests; the others are plain text';
   const command = new Command('logs')
-    .summary("read and follow this machine's log, also while the cloud is down")
+    .summary(summaries.logs)
     .description("print the end of this machine's log, including its rotated part")
     .addArgument(
       new Argument('[log]', about)

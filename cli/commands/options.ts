@@ -113,15 +113,6 @@ export function groupCommand(name: string, about: string, commands: readonly Com
   return group;
 }
 
-let hasOutputFailed = false;
-
-/** False after a write has failed, as when `head` has read enough. */
-export const isOutputOpen = (): boolean => !hasOutputFailed;
-
-export function noteOutputFailure(): void {
-  hasOutputFailed = true;
-}
-
 export function print(value: unknown, end = '\n'): void {
   const text = typeof value === 'string' ? value : JSON.stringify(value, null, 2);
   process.stdout.write(printableText(text + end));

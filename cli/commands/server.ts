@@ -25,8 +25,8 @@ export function serverCommand(): Command {
 }
 
 /** The form that the words after `server` mean. Each is parsed alone, since both have `--json`. */
-export function serverCommandFor(words: string[], loadHints?: () => Promise<void>): Command {
-  const minio = minioCommand(loadHints);
+export function serverCommandFor(words: string[]): Command {
+  const minio = minioCommand();
   const group = groupCommand('server', about, verbs());
   const parser = new Command().exitOverride();
   for (const option of minio.options) parser.addOption(option);

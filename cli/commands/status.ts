@@ -15,6 +15,7 @@ import {
   isOnOneDisk,
   survivalLines,
 } from '../status-summary.ts';
+import { summaries } from '../summaries.ts';
 import { renderMissing } from '../welcome.ts';
 import { protectionText } from './backup/backup-text.ts';
 import { renderShards } from './buckets/shards.ts';
@@ -43,7 +44,7 @@ export function statusCommand(): Command {
   const internals =
     'also the use of space, processes, every device, background jobs, repair and all endpoints';
   return new Command('status')
-    .summary('show health, version, capacity and what to do')
+    .summary(summaries.status)
     .description('show the health of the cloud; exits 1 when it is not healthy')
     .addOption(new Option('-v, --verbose', internals).env('PILEUS_VERBOSE'))
     .option('--all', 'as --verbose, with every device, job and problem, however many there are')

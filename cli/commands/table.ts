@@ -1,5 +1,6 @@
 /** Lists and records as aligned text, in which no cell can affect the terminal. */
-import { isOutputOpen, type OutputOptions, print } from './options.ts';
+import { type OutputOptions, print } from './options.ts';
+import { isOutputOpen } from './output-state.ts';
 import { printableLine } from './printable.ts';
 
 type Row = readonly (string | null)[];

@@ -53,6 +53,7 @@ import {
   warningsOfStart,
 } from '../start-notes.ts';
 import { startRoundMs, waitWhileProgressing } from '../start-progress.ts';
+import { summaries } from '../summaries.ts';
 import { waitWithin } from '../wait.ts';
 import { renderInvitation, renderOutages, renderWelcome } from '../welcome.ts';
 import { allowSharedOption } from './disks/risk-options.ts';
@@ -99,17 +100,11 @@ const orVariable = (option: Option, variable: string): Option =>
 const portArgument = (text: string): number =>
   text === '0' ? 0 : integerArgument(1024, portBaseMax)(text);
 
-/**
- * `loadHints` must precede any output that names another command. `firstSettings` become the
- * `settings.yaml` of a new folder that has none.
- */
-export function upCommand(
-  loadHints = async (): Promise<void> => {},
-  firstSettings?: string,
-): Command {
+/** `firstSettings` become the `settings.yaml` of a new folder that has none. */
+export function upCommand(firstSettings?: string): Command {
   return (
     new Command('up')
-      .description('start the cloud on this machine, and print how to use it')
+      .description(summaries.up)
       .addOption(dataOption())
       .addOption(
         orVariable(
@@ -197,7 +192,6 @@ export function upCommand(
             ...environmentWarnings(process.env),
             (await dropRoot(folder, choice.devices)) ?? [],
           ].flat();
-          if (lines.length > 0) await loadHints();
           warn(lines);
         }
         const path = process.env.PILEUS_TENANTS_FILE;
@@ -232,20 +226,18 @@ export function upCommand(
             return runCloud(
               folder,
               { ...choice, supervisor, isStorageOnly: only === 'storage' },
-              (info, status) =>
-                loadHints()
-                  .then(() => tenants?.apply())
-                  .then(() => show(info, status)),
+              async (info, status) => {
+                await tenants?.apply();
+                await show(info, status);
+              },
             );
           }
           const { portBase } = choice;
           // This process applies the file, so that its user sees the result.
           delete process.env.PILEUS_TENANTS_FILE;
           await startDetached(folder, portBase ? { ...options, portBase } : options, only);
-          await loadHints();
           warn(warningsOfStart(folder));
         } else {
-          await loadHints();
           await waitUntilHealthy(folder);
           // A container's variable outlasts a later `ring apply --replicas`, so it only warns.
           const replicas = process.env.PILEUS_REPLICAS ? undefined : options.replicas;

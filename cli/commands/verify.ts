@@ -9,7 +9,8 @@ import { runnable } from '../hints.ts';
 import { progressLine, step } from '../progress.ts';
 import { accountOf } from './buckets/naming.ts';
 import { renderFinding } from './finding-text.ts';
-import { cloudCommand, folderOf, isOutputOpen, type OutputOptions, print } from './options.ts';
+import { cloudCommand, folderOf, type OutputOptions, print } from './options.ts';
+import { isOutputOpen } from './output-state.ts';
 
 interface Options extends OutputOptions {
   readonly deep?: boolean;

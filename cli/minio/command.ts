@@ -25,7 +25,7 @@ proxy:
   objectBytesMax: 5TiB
 `;
 
-export function minioCommand(loadHints?: () => Promise<void>): Command {
+export function minioCommand(): Command {
   const command = new Command('server')
     .description("run storage in the foreground, with MinIO's options and variables")
     .argument('[folders...]', 'a folder for each disk, such as /data or /data{1...4}')
@@ -64,9 +64,7 @@ export function minioCommand(loadHints?: () => Promise<void>): Command {
     Object.assign(process.env, variables);
     // The supervisor runs this process's own command line again.
     process.argv = [...process.argv.slice(0, 2), ...args];
-    await upCommand(loadHints, firstSettings)
-      .exitOverride()
-      .parseAsync(args.slice(1), { from: 'user' });
+    await upCommand(firstSettings).exitOverride().parseAsync(args.slice(1), { from: 'user' });
   });
 }
 

@@ -2,7 +2,8 @@
  * The calls for small files that are read and written whole, such as those of a data folder. They
  * are a part of `node:fs`, and most of them block. Stored data goes through `Disk` instead.
  */
-import * as fs from 'node:fs';
+// A namespace that is used as a value would load all the lazy parts of the module.
+import fs from 'node:fs';
 
 type Blocking =
   | `${'access' | 'exists' | 'stat' | 'statfs' | 'realpath' | 'readdir' | 'readlink'}Sync`

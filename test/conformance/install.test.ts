@@ -91,6 +91,17 @@ test('runs the bundle until a source file changes', async () => {
     { text: before.text, main: 'ts' },
     { text: before.text, main: 'js' },
   ]);
+  const mainOf = async (word: string) => {
+    const ran = await run('sh', ['-x', launcher, word], { cwd: scratch, env: { PILEUS_JOIN: '' } });
+    return /(light\/)?cli\/main\.\w+(?= \S+\n)/.exec(ran.stderr)?.[0];
+  };
+  // The help cannot load this file, and `status` loads it only when no cloud runs.
+  fs.appendFileSync(join(sources, 'membership/folder/role-folder.ts'), '// changed\n');
+  expect([await mainOf('--help'), await mainOf('status')]).toEqual([
+    'light/cli/main.js',
+    'cli/main.ts',
+  ]);
   fs.appendFileSync(join(sources, 'membership/folder/data-folder.ts'), '// changed\n');
   expect((await traced()).main).toBe('ts');
+  expect(await mainOf('--help')).toBe('cli/main.ts');
 });

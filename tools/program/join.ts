@@ -5,8 +5,12 @@
  */
 import * as fs from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { pathToFileURL } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { build, type Plugin } from 'esbuild';
+import { commandFiles } from '../../cli/command-table.ts';
+import { lazyBuiltins, packages } from './foreign-imports.ts';
+import { lightSource, planLight, tableFile, withoutServers } from './light-bundle.ts';
+import { SourceGraph } from './source-graph.ts';
 
 const root = join(import.meta.dirname, '../..');
 /** The program's path may be a symbolic link; see the launcher. */
@@ -15,8 +19,13 @@ const real = fs.realpathSync(root);
 const [target, main = 'cli/main.ts'] = process.argv.slice(2);
 if (target === undefined) throw new Error('usage: join.ts OUTPUT_FOLDER');
 
+const commands = new Map(
+  [...commandFiles].map(([name, file]) => [name, relative(root, fileURLToPath(file))]),
+);
+
 const entries = [
   main,
+  ...commands.values(),
   'bench/load-thread.ts',
   'bench/neighbours/busy-thread.ts',
   'cloud/balancer/certificates/pem.ts',
@@ -36,20 +45,25 @@ const entries = [
 
 const thread = /new URL\('(\.[^']+)\.ts', import\.meta\.url\)/g;
 
+/** By source: the entry points that it starts. */
+const started = new Map<string, string[]>();
+
 /** `import.meta` keeps each source's original location; worker threads start from the bundle. */
-const sourceLocations = (folder: string): Plugin => ({
+const sourceLocations = (folder: string, isLight: boolean): Plugin => ({
   name: 'places',
   setup(builder) {
     builder.onLoad({ filter: /\.ts$/ }, ({ path }) => {
-      const location = join(root, relative(real, path));
-      const contents = fs
-        .readFileSync(path, 'utf8')
+      const file = relative(real, path);
+      const location = join(root, file);
+      const text = fs.readFileSync(path, 'utf8');
+      const contents = (isLight ? lightSource(real, file, text) : text)
         .replaceAll(thread, (_, name: string) => {
           const entry = relative(root, join(dirname(location), `${name}.ts`));
           if (!entries.includes(entry))
             throw new Error(
               `${entry} is not an entry point: add it to the list in tools/program/join.ts`,
             );
+          if (file !== tableFile) started.set(file, [...(started.get(file) ?? []), entry]);
           const joined = join(folder, entry.replace(/\.ts$/, '.js'));
           return `new URL(${JSON.stringify(pathToFileURL(joined))})`;
         })
@@ -60,62 +74,6 @@ const sourceLocations = (folder: string): Plugin => ({
   },
 });
 
-/**
- * Pure JavaScript packages with many files that every start loads. They are bundled with their
- * imports. Others stay external, because they may load binaries or their own files, start threads,
- * or lose exports.
- */
-const joinedPackages = new Set([
-  ...['ajv', 'fast-xml-parser', 'fastify', 'kysely', 'prom-client', 'typebox', 'undici', 'yaml'],
-]);
-/** Dependencies of those packages that must stay external, or that a start does not load. */
-const externalPackages = new Set([
-  ...['pino', '@fastify/ajv-compiler', '@fastify/fast-json-stringify-compiler', 'light-my-request'],
-]);
-
-const nameOf = (specifier: string): string =>
-  specifier.split('/', specifier.startsWith('@') ? 2 : 1).join('/');
-
-const packages: Plugin = {
-  name: 'packages',
-  setup(builder) {
-    builder.onResolve({ filter: /^[^./#]/ }, ({ path, importer, kind }) => {
-      if (kind === 'entry-point') return undefined;
-      // Dynamic imports stay external: a bundled CommonJS package would have only a default export.
-      if (kind === 'dynamic-import') return { path, external: true };
-      // Packages are in the program's folder, or next to it.
-      const isOurs = !/^(\.\.|node_modules)\//.test(relative(real, importer));
-      const isJoined = isOurs
-        ? joinedPackages.has(nameOf(path))
-        : !externalPackages.has(nameOf(path));
-      return isJoined ? undefined : { path, external: true };
-    });
-  },
-};
-
-/**
- * Importing a built-in module evaluates all its lazy exports: `node:http` loads a whole second HTTP
- * client for its `WebSocket`. These shims read only the exports that the program uses.
- */
-const lazyBuiltins: Plugin = {
-  name: 'lazy-builtins',
-  setup(builder) {
-    builder.onResolve({ filter: /^node:(http|crypto|util)$/ }, ({ path, kind }) =>
-      kind === 'import-statement' ? { path, namespace: 'builtin' } : undefined,
-    );
-    builder.onLoad({ filter: /./, namespace: 'builtin' }, ({ path }) => ({
-      contents: [
-        `const builtin = process.getBuiltinModule('${path}');`,
-        'const read = (name) => builtin[name];',
-        'export default builtin;',
-        ...Object.keys(process.getBuiltinModule(path) ?? {}).map(
-          (name) => `export const ${name} = /* @__PURE__ */ read('${name}');`,
-        ),
-      ].join('\n'),
-    }));
-  },
-};
-
 async function joinInto(target: string): Promise<void> {
   const begun = new Date();
   const name = `${begun.getTime()}-${process.pid}`;
@@ -123,20 +81,60 @@ async function joinInto(target: string): Promise<void> {
   fs.mkdirSync(folder, { recursive: true });
   fs.writeFileSync(join(folder, 'package.json'), '{ "type": "module" }\n');
   // Packages are in the program's folder, or beside it where npm installed it.
-  for (const [location, packages] of [
+  for (const [location, modules] of [
     [folder, join(root, 'node_modules')],
     [target, join(root, '../node_modules')],
   ] as const) {
     const link = join(location, 'node_modules');
     fs.rmSync(link, { force: true });
-    if (fs.existsSync(packages)) fs.symlinkSync(packages, link);
+    if (fs.existsSync(modules)) fs.symlinkSync(modules, link);
   }
+  const metafile = await bundle(entries, folder, [
+    sourceLocations(folder, false),
+    lazyBuiltins('large'),
+  ]);
+  if (main === 'cli/main.ts') await addLight(folder, new SourceGraph(root, metafile, started));
+  // This leads from a file in a stack trace to its sources.
+  const sources = Object.entries(metafile.outputs).map(([path, { inputs }]) => [
+    path.slice(path.lastIndexOf(`${name}/`) + name.length + 1),
+    Object.keys(inputs),
+  ]);
+  fs.writeFileSync(join(folder, 'sources.json'), JSON.stringify(sources));
+  const current = join(target, 'current');
+  const previous = fs.existsSync(current) ? fs.readFileSync(current, 'utf8').trim() : '';
+  // A source that changed while it was read is newer than this.
+  fs.writeFileSync(join(folder, 'begun'), '');
+  fs.utimesSync(join(folder, 'begun'), begun, begun);
+  fs.writeFileSync(join(folder, 'current'), `${name}\n`);
+  fs.renameSync(join(folder, 'current'), current);
+  removeUnused(target, [name, previous]);
+}
+
+/** Also writes the launcher's lists: the commands of the first bundle, and the sources of each. */
+async function addLight(folder: string, graph: SourceGraph): Promise<void> {
+  const plan = planLight(graph, commands);
+  await bundle([main], join(folder, 'light'), [
+    sourceLocations(folder, true),
+    lazyBuiltins('each-import'),
+    withoutServers(real, plan),
+  ]);
+  const heavy = [...commands.keys()].filter((name) => !plan.sources.has(name));
+  fs.writeFileSync(join(folder, 'heavy'), `${heavy.join(' ')}\n`);
+  fs.mkdirSync(join(folder, 'sources'));
+  const write = (name: string, files: readonly string[]) =>
+    fs.writeFileSync(join(folder, 'sources', name), graph.listOf(files));
+  write('all', graph.reachedFrom(entries, 'ever'));
+  write('help', plan.declarations);
+  for (const [name, files] of plan.sources) write(name, [...plan.declarations, ...files]);
+}
+
+async function bundle(starts: readonly string[], outdir: string, plugins: readonly Plugin[]) {
   const { outputFiles, metafile } = await build({
     metafile: true,
     write: false,
     absWorkingDir: root,
-    entryPoints: Object.fromEntries(entries.map((entry) => [entry.replace(/\.ts$/, ''), entry])),
-    outdir: folder,
+    entryPoints: Object.fromEntries(starts.map((entry) => [entry.replace(/\.ts$/, ''), entry])),
+    outdir,
     bundle: true,
     splitting: true,
     format: 'esm',
@@ -149,26 +147,14 @@ async function joinInto(target: string): Promise<void> {
     banner: {
       js: "const require = process.getBuiltinModule('module').createRequire(import.meta.url);",
     },
-    plugins: [sourceLocations(folder), lazyBuiltins, packages],
+    plugins: [...plugins, packages(real)],
     logLevel: 'warning',
   });
   for (const { path, text } of outputFiles) {
     fs.mkdirSync(dirname(path), { recursive: true });
     fs.writeFileSync(path, asAscii(text));
   }
-  // This leads from a file in a stack trace to its sources.
-  const sources = Object.entries(metafile.outputs).map(([path, { inputs }]) => [
-    path.slice(path.lastIndexOf(`${name}/`) + name.length + 1),
-    Object.keys(inputs),
-  ]);
-  fs.writeFileSync(join(folder, 'sources.json'), JSON.stringify(sources));
-  const current = join(target, 'current');
-  const previous = fs.existsSync(current) ? fs.readFileSync(current, 'utf8').trim() : '';
-  // A source that changed while it was read is newer than this.
-  fs.writeFileSync(join(folder, 'current'), `${name}\n`);
-  fs.utimesSync(join(folder, 'current'), begun, begun);
-  fs.renameSync(join(folder, 'current'), current);
-  removeUnused(target, [name, previous]);
+  return metafile;
 }
 
 /**

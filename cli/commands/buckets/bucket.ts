@@ -5,6 +5,7 @@ import { renderBytes } from '#common/amounts';
 import type { BucketDetails, BucketSummary, Cursor } from '#core/control/calls/storage-call-table';
 import type { Code } from '#quorum';
 import { call, checkSupported } from '#server/operator/client';
+import { summaries } from '../../summaries.ts';
 import { forceOption } from '../disks/risk-options.ts';
 import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
 import { printPages, renderFields } from '../table.ts';
@@ -71,15 +72,11 @@ export function bucketCommand(): Command {
       print(input.json ? deleted : `Deleted bucket ${deleted.name} of project ${deleted.project}.`);
     }),
   );
-  return groupCommand(
-    'bucket',
-    'create buckets; websites, versions, restores, space, quotas, access',
-    [
-      ...[listCommand(), createCommand(), show, setCommand(), duCommand(), quotaCommand()],
-      ...[...restoreCommands(), accessCommand(), publicCommand(), endLinksCommand()],
-      ...[...grantCommands(), cancel, remove, importCommand(), ...shardCommands()],
-    ],
-  ).addHelpText('after', examples);
+  return groupCommand('bucket', summaries.bucket, [
+    ...[listCommand(), createCommand(), show, setCommand(), duCommand(), quotaCommand()],
+    ...[...restoreCommands(), accessCommand(), publicCommand(), endLinksCommand()],
+    ...[...grantCommands(), cancel, remove, importCommand(), ...shardCommands()],
+  ]).addHelpText('after', examples);
 }
 
 interface ListOptions extends OutputOptions {

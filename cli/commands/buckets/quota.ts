@@ -2,6 +2,7 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import type { Cursor, ProjectQuotas, RateLimits } from '#core/control/calls/storage-call-table';
 import { call } from '#server/operator/client';
+import { summaries } from '../../summaries.ts';
 import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
 import { printPages, renderTable } from '../table.ts';
 import { bytesLimit, countLimit, renderLimit, renderUsage } from './limits.ts';
@@ -44,7 +45,7 @@ export function quotaCommand(): Command {
       print(options.json === true ? project : renderQuotas(project));
     });
   const commands = [list, show, setCommand()];
-  return groupCommand('quota', "show and set a project's limits", commands).addHelpText(
+  return groupCommand('quota', summaries.quota, commands).addHelpText(
     'after',
     '\nExamples:\n  pileus quota set research --object-bytes 100GiB --volume-bytes 200GiB\n  pileus quota set research --requests 500 --bandwidth 50MiB\n  pileus quota set research --bucket downloads --bandwidth 10MiB\n\nTo limit what one bucket stores, see `pileus bucket quota --help`.',
   );

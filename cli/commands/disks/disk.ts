@@ -10,6 +10,7 @@ import { call } from '#server/operator/client';
 import { runnable } from '../../hints.ts';
 import { pollController } from '../../poll-controller.ts';
 import { progressLine } from '../../progress.ts';
+import { summaries } from '../../summaries.ts';
 import { waitFor } from '../../wait.ts';
 import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
 import { printableLine } from '../printable.ts';
@@ -67,11 +68,7 @@ export function diskCommand(): Command {
     start,
     acceptLossCommand(),
   ];
-  return groupCommand(
-    'disk',
-    'list disks with their health; add, remove and replace them',
-    commands,
-  );
+  return groupCommand('disk', summaries.disk, commands);
 }
 
 function replaceCommand(): Command {

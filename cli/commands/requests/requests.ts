@@ -10,10 +10,10 @@ import {
   folderOf,
   instantArgument,
   integerArgument,
-  isOutputOpen,
   type OutputOptions,
   print,
 } from '../options.ts';
+import { isOutputOpen } from '../output-state.ts';
 import { printableLine } from '../printable.ts';
 import { tablePrinter } from '../table.ts';
 import { type FoundRequest, MergedLogs } from './merged-logs.ts';

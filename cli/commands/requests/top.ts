@@ -5,14 +5,8 @@ import { renderBytes } from '#common/amounts';
 import type { CloudRates } from '#core/control/calls/request-call-table';
 import type { RateGroup, RateRow } from '#proxy/request-log/rates';
 import { call } from '#server/operator/client';
-import {
-  cloudCommand,
-  folderOf,
-  integerArgument,
-  isOutputOpen,
-  type OutputOptions,
-  print,
-} from '../options.ts';
+import { cloudCommand, folderOf, integerArgument, type OutputOptions, print } from '../options.ts';
+import { isOutputOpen } from '../output-state.ts';
 import { printableLine } from '../printable.ts';
 import { renderTable } from '../table.ts';
 import { renderMs } from './request-text.ts';

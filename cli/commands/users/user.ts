@@ -7,6 +7,7 @@ import type { CreatedUser, UserSummary } from '#core/control/calls/call-results'
 import type { Cursor } from '#core/control/calls/storage-call-table';
 import { call } from '#server/operator/client';
 import { readPassword } from '../../password-input.ts';
+import { summaries } from '../../summaries.ts';
 import {
   cloudCommand,
   type DataOptions,
@@ -80,7 +81,7 @@ export function userCommand(): Command {
       print(options.json === true ? user : text);
     },
   );
-  return groupCommand('user', 'create users, and give them S3 keys and access to buckets', [
+  return groupCommand('user', summaries.user, [
     ...[createCommand(), listCommand(), show, keyCommand(), passwordCommand(), role],
     enabling('disable', "refuse a user's password, tokens and keys until `enable`"),
     enabling('enable', 'enable a disabled user'),

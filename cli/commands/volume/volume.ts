@@ -8,6 +8,7 @@ import { ensurePackages, packagesFor } from '#common/system/packages';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
 import { progressLine } from '../../progress.ts';
+import { summaries } from '../../summaries.ts';
 import {
   cloudCommand,
   type DataOptions,
@@ -48,18 +49,14 @@ Examples:
   pileus volume export disk                prints its NBD address; or add --iscsi`;
 
 export function volumeCommand(): Command {
-  return groupCommand(
-    'volume',
-    'create block volumes, export them over NBD or iSCSI, snapshot them',
-    [
-      createCommand(),
-      listCommand(),
-      showCommand(),
-      deleteCommand(),
-      ...mountCommands(),
-      ...volumePointCommands(),
-    ],
-  ).addHelpText('after', examples);
+  return groupCommand('volume', summaries.volume, [
+    createCommand(),
+    listCommand(),
+    showCommand(),
+    deleteCommand(),
+    ...mountCommands(),
+    ...volumePointCommands(),
+  ]).addHelpText('after', examples);
 }
 
 function createCommand(): Command {
