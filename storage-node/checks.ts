@@ -16,6 +16,7 @@ import {
   type Version,
 } from '#wire';
 import { badRequest } from './failures.ts';
+import { firstFenceScope } from './index/keys.ts';
 
 export const partitionBytesMax = 1024;
 export const sortBytesMax = 2048;
@@ -103,6 +104,8 @@ export function checkBlobKey(key: BlobKey): void {
 
 export function checkFence(fence: Fence): void {
   checkText(fence.scope, fenceScopeBytesMax, 'scope');
+  if (fence.scope < firstFenceScope)
+    throw badRequest("A fence's scope must not be empty or start with NUL", { name: 'scope' });
   checkCount(fence.epoch, 'epoch');
 }
 

@@ -72,6 +72,7 @@ export function decidePurge(
   return Math.max(deleted ? version.timeUs : 0, promised?.timeUs ?? 0);
 }
 
-function newer(a: Version, b: Version | undefined): Version {
+/** `a`, unless `b` is newer. */
+export function newer(a: Version, b: Version | undefined): Version {
   return b === undefined || compareVersions(a, b) >= 0 ? a : b;
 }

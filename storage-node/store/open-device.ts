@@ -320,8 +320,10 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     log,
     heads,
     fences,
+    clock,
     cachedBodyBytesMax: settings.cachedBodyBytesMax,
   });
+  await rows.bounds.open();
   const gate = new Gate({ name: 'disk', inFlightMax: diskCallsMax, waitingMax });
   const scans = new Gate({ name: 'scans', inFlightMax: scansMax, waitingMax });
   const blobs = new Blobs({
@@ -392,12 +394,10 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     onIndexDamage,
     refill,
   });
-  const stores = { index, log, ledger, committer, slots, strays, space, scans };
+  const stores = { index, log, ledger, committer, slots, strays, space, scans, rows, blobs };
   const parts: DeviceParts = {
     ...stores,
     pacer: new ScanPacer({ clock, pauseMsMax: settings.scanPauseMsMax, scansMax, waitingMax }),
-    rows,
-    blobs,
     fences,
     compaction,
     identity,

@@ -1,5 +1,5 @@
 /** A store's row operations: accept, prepare, read, and copy for compaction. */
-import { isFailure } from '#common';
+import { type Clock, isFailure } from '#common';
 import type {
   AcceptOutcome,
   Aggregate,
@@ -34,6 +34,7 @@ import {
   type RegisterState,
 } from '../../register.ts';
 import type { Fences } from '../fences.ts';
+import { PromiseBounds } from './promise-bounds.ts';
 import {
   decodePromise,
   type NamedKey,
@@ -49,6 +50,7 @@ import { named, recordOf } from './same-call.ts';
 export interface RowsOptions extends RowRecordsOptions {
   readonly heads: RecordHeads;
   readonly fences: Fences;
+  readonly clock: Clock;
 }
 
 const nothing = Buffer.alloc(0);
@@ -57,6 +59,7 @@ const noBody: readonly Buffer[] = [];
 export class Rows {
   readonly records: RowRecords;
   readonly scans: RowScans;
+  readonly bounds: PromiseBounds;
   private readonly options: RowsOptions;
   private readonly registers: Registers;
 
@@ -65,6 +68,8 @@ export class Rows {
     this.registers = options.registers;
     this.records = new RowRecords(options);
     this.scans = new RowScans(options.registers, this.records, options.fences);
+    const logPromise = (at: NamedKey, ballot: Version) => this.logPromise(at, ballot);
+    this.bounds = new PromiseBounds({ ...options, logPromise });
   }
 
   accept(write: RowWrite): Promise<AcceptOutcome> {
@@ -100,7 +105,7 @@ export class Rows {
     this.options.fences.checkReferences(write.heldSinceUs);
     const before = this.registers.currentPastCache(at);
     const pending = this.registers.pending.get(at.name);
-    const state = { accepted: before.row?.version, promised: before.promise?.ballot };
+    const state = this.stateOf(at, before);
     const by = write.copied === true ? undefined : this.forgottenBefore(state, write.version);
     if (by !== undefined) return { outcome: 'superseded', by };
     const decision = decideAccept(state, write.version);
@@ -115,7 +120,9 @@ export class Rows {
       isRepeated && before.row?.lost !== true
         ? pending?.done
         : this.write(at, { write, fields }, before, isRepeated ? before.promise : undefined);
+    if (!isRepeated) this.bounds.writing(at, write.version);
     await done;
+    this.bounds.written(at, write.version);
     return { outcome: 'ok', previous: previous instanceof Promise ? await previous : previous };
   }
 
@@ -124,6 +131,10 @@ export class Rows {
     const at = named(key);
     const { row } = await this.registers.decide('client', at, () => this.registers.current(at));
     return row === undefined || row.deleted ? undefined : row.metaLength + row.bodyLength;
+  }
+
+  private stateOf(at: NamedKey, { row, promise }: Register): RegisterState {
+    return { accepted: row?.version, promised: this.bounds.promised(at, promise?.ballot) };
   }
 
   private forgottenBefore(state: RegisterState, version: Version): Version | undefined {
@@ -201,16 +212,27 @@ export class Rows {
     const before = this.registers.current(at);
     const pending = this.registers.pending.get(at.name);
     if (before.row?.lost === true) throw rowCorrupt(key, 'checksum');
-    const state = { accepted: before.row?.version, promised: before.promise?.ballot };
+    const state = this.stateOf(at, before);
     const by = this.forgottenBefore(state, ballot) ?? decidePrepare(state, ballot);
     if (by !== undefined) {
       await pending?.done;
       return { outcome: 'superseded', by };
     }
-    const done = this.writePromise(at, ballot, before.row);
-    await done;
+    await (this.bounds.keep(at, ballot) ?? this.writePromise(at, ballot, before.row));
+    // The coordinator counts the returned row as stored here.
+    await pending?.done;
     if (before.row === undefined) return { outcome: 'promised', row: undefined };
     return { outcome: 'promised', row: await this.records.withBody(at, before.row) };
+  }
+
+  private async logPromise(at: NamedKey, ballot: Version): Promise<void> {
+    await this.registers.decide('upkeep', at, () => {
+      const { row, promise } = this.registers.currentPastCache(at);
+      const state = { accepted: row?.version, promised: promise?.ballot };
+      return decidePrepare(state, ballot) === undefined
+        ? this.writePromise(at, ballot, row)
+        : this.registers.pending.get(at.name)?.done;
+    });
   }
 
   private writePromise(at: NamedKey, ballot: Version, row: RowState | undefined): Promise<void> {
