@@ -1,39 +1,23 @@
 /** Prometheus metrics. Each module declares its own on the registry that it is given. */
-import {
-  AggregatorRegistry,
-  Counter,
-  collectDefaultMetrics,
-  Gauge,
-  Histogram,
-  Registry,
-} from 'prom-client';
+import { AggregatorRegistry, Counter, Gauge, Histogram, Registry } from 'prom-client';
+import type { Logger } from './log.ts';
+import { addProcessMetrics } from './system/process-metrics.ts';
 
 export { Counter, Gauge, Histogram };
 export type Metrics = Registry;
 
-/** With `process`, the registry includes the process's CPU, memory and event loop metrics. */
-export function createMetrics(
-  options: { readonly process: boolean; readonly processPrefix?: string } = { process: false },
-): Metrics {
-  const registry = new Registry();
-  if (options.process) addProcessMetrics(registry, options.processPrefix ?? '');
-  return registry;
+interface MetricsOptions {
+  /** Includes the process's CPU, memory and event loop metrics. */
+  readonly process: boolean;
+  readonly processPrefix?: string;
+  /** The event loop is not sampled while the process of this logger is idle. */
+  readonly log?: Logger;
 }
 
-/** At the usual interval, sampling the event loop causes most wake-ups of an idle process. */
-const lagSampleMs = 100;
-const usualLagSampleMs = 10;
-
-/** A sample includes its interval. The gauges keep the usual baseline, which alerts rely on. */
-function addProcessMetrics(register: Registry, prefix: string): void {
-  collectDefaultMetrics({ register, prefix, eventLoopMonitoringPrecision: lagSampleMs });
-  const addedS = (lagSampleMs - usualLagSampleMs) / 1000;
-  for (const statistic of ['min', 'max', 'mean', 'p50', 'p90', 'p99']) {
-    const gauge = register.getSingleMetric(`${prefix}nodejs_eventloop_lag_${statistic}_seconds`);
-    if (!(gauge instanceof Gauge)) continue;
-    const set = gauge.set.bind(gauge);
-    gauge.set = (_labels: unknown, seconds: number = 0) => set(Math.max(0, seconds - addedS));
-  }
+export function createMetrics(options: MetricsOptions = { process: false }): Metrics {
+  const registry = new Registry();
+  if (options.process) addProcessMetrics(registry, options.processPrefix ?? '', options.log);
+  return registry;
 }
 
 /** From 100 µs to 30 s. All request durations use these buckets, so they can be added. */

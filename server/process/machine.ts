@@ -46,7 +46,7 @@ export interface Machine
   busyMs(): number;
   readLoad(): MachineLoad;
   createLogger(options: LogOptions): Logger;
-  createMetrics(): Metrics;
+  createMetrics(log: Logger): Metrics;
   /** Starts what only a real process needs, such as the watch on its descriptors. */
   prepare(settings: Settings, log: Logger, opened: Undo): void;
   /** Undefined if there is no memory that outlives a process. */

@@ -113,7 +113,7 @@ export async function openCloud(
       net,
       machine,
       log,
-      metrics: machine.createMetrics(),
+      metrics: machine.createMetrics(log),
       work,
     };
     const { processes } = settings.cloud;

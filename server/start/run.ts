@@ -94,7 +94,7 @@ async function contextOf(config: NodeConfig, opened: Undo): Promise<ServerContex
     net: systemNet,
     machine,
     log,
-    metrics: machine.createMetrics(),
+    metrics: machine.createMetrics(log),
     work,
   };
 }

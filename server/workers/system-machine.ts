@@ -37,7 +37,7 @@ export const systemMachine = (): Machine => ({
   readLoad: readMachineLoad,
   findBlockDevices,
   createLogger,
-  createMetrics: () => createMetrics({ process: true }),
+  createMetrics: (log) => createMetrics({ process: true, log }),
   prepare: ({ cloud }, log, opened) => {
     applyInstallSetting(cloud);
     const descriptors = watchDescriptors(log);

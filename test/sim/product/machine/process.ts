@@ -140,7 +140,7 @@ function machineOf(process: Process, thread: Thread, random: Random): Machine {
     findBlockDevices: async () => ({ drives: [] }),
     createLogger: ({ work, idleness }) =>
       createLogger({ level: world.logLevel, stream, work, idleness }),
-    createMetrics,
+    createMetrics: () => createMetrics(),
     prepare: () => {},
     restart: (how) =>
       void thread.after(0, () => (how === 'orderly' ? host.restart() : host.kill())),
