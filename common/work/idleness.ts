@@ -10,6 +10,9 @@ import type { Logger } from '../log.ts';
 
 const idleAfterMs = 60_000;
 export const idlePollMs = 30_000;
+export const restingTickMs = 1_000;
+/** A timer may fire a little early. */
+const restingTickMsMin = 100;
 
 export class Idleness {
   private readonly clock: Clock;
@@ -64,6 +67,15 @@ export class Idleness {
     this.sleepers.clear();
     for (const wake of sleepers) wake();
   }
+}
+
+/**
+ * The pause of a check that must go on in an idle cluster. It ends at a full second of the wall
+ * clock, so that each member wakes once for its own checks and for the others' heartbeats.
+ */
+export function untilRestingTick(clock: Clock): number {
+  const leftMs = restingTickMs - (Math.floor(clock.nowUs() / 1000) % restingTickMs);
+  return leftMs < restingTickMsMin ? leftMs + restingTickMs : leftMs;
 }
 
 /** Returns all polls of the process to their usual pace. */

@@ -65,6 +65,9 @@ export class AddressLease {
     parts.reports.add<LeaseReport>('virtual-ip', {
       write: (caller) => ({ claim: this.claim(), votesForCaller: this.voteFor(caller) }),
       read: (member, report, sentMs) => this.read(member, report ?? noReport, sentMs),
+      needsPace: () =>
+        this.isCandidate ||
+        [...this.claims.values()].some(({ claim }) => claim === 'holder' || claim === 'candidate'),
     });
   }
 

@@ -1,5 +1,5 @@
 /** Holds the virtual IP while this member has the lease, and listens on it. */
-import { backoffMs, type Clock, type Logger, messageOf, unlessLate } from '#common';
+import { backoffMs, type Clock, type Logger, messageOf, pollAfter } from '#common';
 import { isConnected } from '#membership/members/liveness/verdict';
 import type { MemberContext, SharedListeners } from '#membership/members/member-interfaces';
 import { AddressLease } from './address-lease.ts';
@@ -144,6 +144,12 @@ export class VirtualIp {
     if (this.isClosed) return;
     const { promise, resolve: wake } = Promise.withResolvers<void>();
     this.wake = wake;
-    await unlessLate(this.clock, ms, promise);
+    // Setting an address changes the record, which ends a slowed poll at once.
+    const timer =
+      this.address === undefined
+        ? pollAfter(this.member.context, ms, wake)
+        : this.clock.after(ms, wake);
+    await promise;
+    timer.cancel();
   }
 }

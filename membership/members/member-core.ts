@@ -106,6 +106,7 @@ export class MemberCore {
       transport,
       wasRemoved: (id) => wasRemoved(this.record.value, id),
       verdict: () => connectivity.verdict(),
+      isResting: () => log.idleness?.isIdle === true && !this.reports.needsPace(),
       answer: (caller) => this.answer(caller),
       onHeartbeat: (member, heartbeat, sentMs) => this.onHeartbeat(member, heartbeat, sentMs),
     });

@@ -3,7 +3,7 @@
  * connection times out. Silence is counted in ticks, so a stall of this process is not blamed on
  * the node. An idle process has no requests to steer, and probes a responsive node rarely.
  */
-import { type Clock, onGrid, type Timer } from '#common';
+import { type Clock, onGrid, restingTickMs, type Timer, untilRestingTick } from '#common';
 import type { NodeContact } from '../device-service.ts';
 
 export interface HeartbeatParts {
@@ -66,21 +66,31 @@ export class Heartbeat implements NodeContact {
     this.timer.cancel();
   }
 
+  private get isResting(): boolean {
+    return this.isResponsive && !this.isProbing && this.parts.isIdle?.() === true;
+  }
+
   private tickLater(): Timer {
     const { clock, heartbeatMs } = this.parts;
     const tickMs = heartbeatMs / ticksPerProbe;
     const stalledMs = clock.monotonicMs() + quietTicksMax * tickMs;
-    return clock.after(onGrid(clock, tickMs), () => {
+    // At rest, the process's one wake-up stands for both ticks of an interval.
+    const isJoint = this.isResting && heartbeatMs >= restingTickMs;
+    const ticks = isJoint && this.ticks % ticksPerProbe === 0 ? ticksPerProbe : 1;
+    return clock.after(ticks > 1 ? untilRestingTick(clock) : onGrid(clock, tickMs), () => {
       // This process was stalled, so its own devices may have missed writes.
       if (clock.monotonicMs() >= stalledMs) this.returns += 1;
+      this.ticks += ticks;
       this.timer = this.tickLater();
-      const isResting = this.isResponsive && !this.isProbing && this.parts.isIdle?.() === true;
-      if (++this.ticks % ticksPerIdleProbe !== 0 && isResting) return;
-      this.quietTicks += 1;
-      if (this.isSilent) this.lost();
-      if (this.quietTicks >= 2 * quietTicksMax) this.parts.onLongSilence?.();
-      if (this.ticks % ticksPerProbe === 0) void this.probe();
+      if (this.ticks % ticksPerIdleProbe === 0 || !this.isResting) this.tick(ticks);
     });
+  }
+
+  private tick(ticks: number): void {
+    this.quietTicks += ticks;
+    if (this.isSilent) this.lost();
+    if (this.quietTicks >= 2 * quietTicksMax) this.parts.onLongSilence?.();
+    if (this.ticks % ticksPerProbe === 0) void this.probe();
   }
 
   private async probe(): Promise<void> {

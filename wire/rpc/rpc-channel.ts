@@ -17,7 +17,7 @@ import type { Duplex } from 'node:stream';
 import { Failure } from '#common/failure';
 import { type DescribedError, describeError, reviveError } from '#common/threads/described-error';
 import { callResult } from './call-result.ts';
-import { FrameReader, frameOf } from './frames.ts';
+import { FrameReader, frameOf, type PingMessage, pingFrameOf } from './frames.ts';
 import { type Packed, pack, unpack } from './references.ts';
 
 type Reference =
@@ -47,9 +47,12 @@ export interface RpcChannelOptions {
   readonly root: () => Promise<unknown>;
   /** Receives the failures that no caller awaits. */
   readonly onError: (error: unknown) => void;
+  /** Returns the answer to the peer's `ping()`. */
+  readonly onPing?: () => Buffer;
 }
 
 const rootId = 0;
+const noBytes = Buffer.alloc(0);
 const done = { done: true, value: undefined } as const;
 
 export class RpcChannel {
@@ -63,6 +66,7 @@ export class RpcChannel {
   /** Retains the arguments of running calls, or a signal with only listeners is collected. */
   private readonly answering = new Set<unknown[]>();
   private readonly calls = new Map<number, PromiseWithResolvers<unknown>>();
+  private readonly pings: ((answer: Buffer) => void)[] = [];
   private readonly garbage = new FinalizationRegistry<number>((id) => this.release(id));
   private lastId = rootId;
   private isOpen = true;
@@ -73,7 +77,7 @@ export class RpcChannel {
     this.lent.set(rootId, { value: options.root });
     const reader = new FrameReader();
     stream.on('data', (chunk: Buffer) => {
-      for (const message of reader.read(chunk)) this.take(message as Message);
+      for (const message of reader.read(chunk)) this.take(message as Message | PingMessage);
     });
     // A killed process resets the stream; `close` follows.
     stream.on('error', () => stream.destroy());
@@ -83,6 +87,17 @@ export class RpcChannel {
 
   root<Root>(): Promise<Root> {
     return this.call('apply', rootId, []) as Promise<Root>;
+  }
+
+  /**
+   * A call without serialization, for a peer that has `onPing`. Answers come in the order of the
+   * pings. One is empty if the peer has failed to give it, or the stream has ended.
+   */
+  ping(): Promise<Buffer> {
+    if (!this.isOpen) return Promise.resolve(noBytes);
+    const answer = new Promise<Buffer>((resolve) => this.pings.push(resolve));
+    this.stream.write(pingFrameOf({ type: 'ping', bytes: noBytes }));
+    return answer;
   }
 
   get lentCount(): number {
@@ -114,7 +129,22 @@ export class RpcChannel {
     this.stream.uncork();
   }
 
-  private take(message: Message): void {
+  private answerPing(): void {
+    let bytes: Buffer = noBytes;
+    try {
+      bytes = this.options.onPing?.() ?? noBytes;
+    } catch (error) {
+      this.options.onError(error);
+    }
+    if (this.isOpen) this.stream.write(pingFrameOf({ type: 'pong', bytes }));
+  }
+
+  private take(message: Message | PingMessage): void {
+    if ('bytes' in message) {
+      if (message.type === 'ping') this.answerPing();
+      else this.pings.shift()?.(message.bytes);
+      return;
+    }
     const { id } = message;
     if (message.type === 'release') {
       this.revoke(id);
@@ -243,6 +273,7 @@ export class RpcChannel {
     this.isOpen = false;
     for (const call of this.calls.values()) call.reject(this.endedFailure());
     this.calls.clear();
+    for (const resolve of this.pings.splice(0)) resolve(noBytes);
     for (const id of this.signals.keys()) this.abort(id, this.endedFailure());
     this.signals.clear();
     for (const id of this.lent.keys()) this.revoke(id);

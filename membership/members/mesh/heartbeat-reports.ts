@@ -1,13 +1,18 @@
 /** Values that the parts of a member exchange in heartbeats (docs/formats/member-calls.md). */
 
 export interface HeartbeatReport<Report> {
-  /** The value for an answer to `caller`. It is sent twice a second, so it must be small. */
+  /**
+   * The value for an answer to `caller`. It is compared as JSON and sent when that has changed, so
+   * it has no map or set, and should not change in an idle cluster.
+   */
   write(caller: string): Report;
   /**
    * Called for each answer of `member`. The report is undefined if its release does not send it.
    * `sentMs` is the monotonic time at which the heartbeat was sent.
    */
   read(member: string, report: Report | undefined, sentMs: number): void;
+  /** While true, heartbeats keep their full pace in an idle cluster. */
+  needsPace?(): boolean;
 }
 
 export type Reports = Readonly<Record<string, unknown>>;
@@ -20,7 +25,13 @@ export class HeartbeatReports {
   }
 
   write(caller: string): Reports {
-    return Object.fromEntries([...this.parts].map(([name, part]) => [name, part.write(caller)]));
+    const reports: Record<string, unknown> = {};
+    for (const [name, part] of this.parts) reports[name] = part.write(caller);
+    return reports;
+  }
+
+  needsPace(): boolean {
+    return [...this.parts.values()].some((part) => part.needsPace?.() === true);
   }
 
   read(member: string, reports: Reports | undefined, sentMs: number): void {

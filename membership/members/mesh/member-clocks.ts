@@ -1,5 +1,5 @@
 /** Compares the members' clocks in heartbeats, and gives this member's timekeeper the result. */
-import { Failure, onGrid } from '#common';
+import { Failure, noteActivity, onGrid, pollAfter } from '#common';
 import {
   type ClockOffset,
   type ClockProblems,
@@ -43,7 +43,7 @@ export class MemberClocks implements ClusterClocks {
     this.keeper = keeper;
     keeper.joinOthers();
     core.reports.add<ClockReading>('clock', {
-      write: () => keeper.check(),
+      write: () => this.watched(keeper.check()),
       read: (member, reading, sentMs) => this.read(member, reading, sentMs),
     });
     core.healthChecks.push(() => this.whyNotServing());
@@ -98,15 +98,27 @@ export class MemberClocks implements ClusterClocks {
     const roundTripUs = (this.core.clock.monotonicMs() - sentMs) * 1000;
     // The error of a sample is up to half of its round trip.
     if (reading === undefined || roundTripUs > this.keeper.toleranceUs / 2) return;
+    this.watched(reading);
     const isFirst = !this.samples.has(member);
     const atUs = this.keeper.machine.monotonicUs() - roundTripUs / 2;
     this.samples.set(member, { reading, atUs });
     if (isFirst) this.compare();
   }
 
+  /** An idle member compares rarely. A clock that disagrees with another ends its rest at once. */
+  private watched(reading: ClockReading): ClockReading {
+    const { wallUs, exactUs, history } = reading;
+    const { machine, toleranceUs } = this.keeper;
+    const differs = (timeUs: number | null) =>
+      timeUs === null || Math.abs(wallUs - timeUs) > toleranceUs;
+    if (history !== 'steady' || differs(exactUs) || differs(machine.wallUs()))
+      noteActivity(this.core.log);
+    return reading;
+  }
+
   private tick(): void {
     if (this.core.closing.signal.aborted) return;
-    this.core.clock.after(onGrid(this.core.clock, compareEveryMs), () => this.tick());
+    pollAfter(this.core, onGrid(this.core.clock, compareEveryMs), () => this.tick());
     this.compare();
   }
 

@@ -21,6 +21,7 @@ import {
 import type { Member, Peers } from '../member-interfaces.ts';
 import { acceptDetours, Detour } from './detour.ts';
 import { type Heartbeat, Peer, type PeerParts, type PeerRoot } from './peer.ts';
+import { HeartbeatWriter } from './short-heartbeats.ts';
 import { type MeshTransport, memberUnreachable } from './transport.ts';
 
 export interface MeshParts {
@@ -31,6 +32,8 @@ export interface MeshParts {
   readonly transport: MeshTransport;
   wasRemoved(id: string): boolean;
   verdict(): Verdict;
+  /** Whether heartbeats may be sent only once a second. */
+  isResting(): boolean;
   /** `caller` is undefined for a machine that is not in this member's record. */
   answer(caller: string | undefined): Heartbeat;
   onHeartbeat(member: string, heartbeat: Heartbeat, sentMs: number): void;
@@ -241,10 +244,13 @@ export class Mesh implements Peers {
       const mismatch = find()?.mismatch;
       if (mismatch !== undefined) throw memberUnreachable(this.self.name, mismatch.message);
     };
+    const answer = () => this.parts.answer(find()?.member.name);
+    const writer = new HeartbeatWriter();
     const root: PeerRoot = {
+      answersPings: true,
       heartbeat: async () => {
         checkRelease();
-        return this.parts.answer(find()?.member.name);
+        return answer();
       },
       call: async (service, method, args) => {
         checkRelease();
@@ -260,6 +266,7 @@ export class Mesh implements Peers {
       peer: 'connection to the calling member',
       root: async () => root,
       onError: (err) => this.parts.log.warn({ err }, 'a callback to a member failed'),
+      onPing: () => (find()?.mismatch === undefined ? writer.write(answer()) : Buffer.alloc(0)),
     });
     void find()?.connect();
   }

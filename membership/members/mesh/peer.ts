@@ -1,12 +1,21 @@
 /** The connection to one other member, for calls and heartbeats. It reconnects until closed. */
 import type { Duplex } from 'node:stream';
-import { type Clock, type Failure, type Logger, messageOf, onGrid, type Timer } from '#common';
+import {
+  type Clock,
+  type Failure,
+  type Logger,
+  messageOf,
+  onGrid,
+  type Timer,
+  untilRestingTick,
+} from '#common';
 import { RpcChannel } from '#wire/rpc/rpc-channel';
 import type { Electorate, Position } from '../../record/replicated-record.ts';
 import { releaseMismatch } from '../../version.ts';
 import type { CopyVersion } from '../identity/identity-replica.ts';
 import type { Member } from '../member-interfaces.ts';
 import type { Reports } from './heartbeat-reports.ts';
+import { HeartbeatReader } from './short-heartbeats.ts';
 import { memberUnreachable } from './transport.ts';
 
 /** The answer to a heartbeat. */
@@ -25,6 +34,8 @@ export interface Heartbeat {
 }
 
 export interface PeerRoot {
+  /** Absent in release 0.6, whose only heartbeat is the call. */
+  readonly answersPings?: true;
   heartbeat(): Promise<Heartbeat>;
   call(service: string, method: string, args: readonly unknown[]): Promise<unknown>;
 }
@@ -35,6 +46,7 @@ export interface PeerParts {
   readonly log: Logger;
   readonly timeoutMs: number;
   dial(): Promise<Duplex>;
+  isResting(): boolean;
   onHeartbeat(heartbeat: Heartbeat, sentMs: number): void;
   changed(): void;
 }
@@ -57,6 +69,7 @@ export class Peer {
   private readonly parts: PeerParts;
   private readonly sockets = new Set<Duplex>();
   private root: PeerRoot | undefined;
+  private ask: (() => Promise<Heartbeat | undefined>) | undefined;
   private timer: Timer;
   /** Counted in ticks, so that a pause of this process does not look like the other's death. */
   private silentMs = 0;
@@ -69,7 +82,7 @@ export class Peer {
     this.parts = parts;
     this.member = parts.member;
     this.sinceUs = parts.clock.nowUs();
-    this.timer = parts.clock.after(0, () => this.tick());
+    this.timer = parts.clock.after(0, () => this.tick(heartbeatMs));
   }
 
   connected(): PeerRoot {
@@ -89,9 +102,9 @@ export class Peer {
 
   /** Sends a heartbeat now. A failure shows as the end of the connection. */
   async sendHeartbeat(): Promise<void> {
-    const { root } = this;
+    const { root, ask } = this;
     const sentMs = this.parts.clock.monotonicMs();
-    const answer = await root?.heartbeat().catch(() => undefined);
+    const answer = await ask?.();
     if (answer === undefined || root !== this.root) return;
     this.mismatch = releaseMismatch(`Member ${this.member.name}`, answer.version);
     if (this.mismatch !== undefined) return;
@@ -132,24 +145,35 @@ export class Peer {
     socket.on('data', () => {
       this.silentMs = 0;
     });
-    this.root = await link.root<PeerRoot>();
+    const root = await link.root<PeerRoot>();
+    const reader = new HeartbeatReader();
+    this.root = root;
+    this.ask = root.answersPings
+      ? async () => reader.read(await link.ping())
+      : () => root.heartbeat().catch(() => undefined);
     this.why = 'the connection was closed';
     void link.ended.then(() => {
       this.root = undefined;
+      this.ask = undefined;
       this.mismatch = undefined;
       this.note(undefined);
     });
   }
 
-  private tick(): void {
-    const { clock, timeoutMs } = this.parts;
-    this.timer = clock.after(onGrid(clock, heartbeatMs), () => this.tick());
-    this.silentMs += heartbeatMs;
+  private tick(passedMs: number): void {
+    const { clock, timeoutMs, isResting } = this.parts;
+    const isAnswering = this.last !== undefined && !this.isHeartbeatPending;
+    // Silence counts from the last answer, so the longer pause does not extend the timeout.
+    const restMs = isAnswering && isResting() ? untilRestingTick(clock) : undefined;
+    this.timer = clock.after(restMs ?? onGrid(clock, heartbeatMs), () =>
+      this.tick(restMs ?? heartbeatMs),
+    );
+    this.silentMs += passedMs;
     if (this.silentMs > timeoutMs) {
       this.why = 'it does not answer';
       for (const socket of this.sockets) socket.destroy();
     }
-    void this.connect();
+    if (this.root === undefined) void this.connect();
     if (this.isHeartbeatPending) return;
     this.isHeartbeatPending = true;
     void this.sendHeartbeat().finally(() => {
