@@ -2,6 +2,7 @@ import * as grpc from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
 import {
   defaultsOf,
+  Idleness,
   type Logger,
   seededRandom,
   silentLogger,
@@ -24,6 +25,7 @@ import {
   type NodePair,
   nodePair,
   patientSettings,
+  tlsPair,
 } from './testing/node-pair.ts';
 
 const key: RowKey = { table: 't', partition: 'p', sort: 's', hash: 1 };
@@ -104,6 +106,21 @@ describe('choosing a transport', () => {
       });
     },
   );
+
+  it('an idle client closes its gRPC connection, and opens it at the next activity', async () => {
+    const time = new VirtualClock();
+    const idleness = new Idleness(time);
+    const clientLog: Logger = Object.assign(Object.create(silentLogger), { idleness });
+    const settings = { transport: 'auto', heartbeatMs: 200 } as const;
+    await within(tlsPair({ settings, clientLog }), async ({ device, client }) => {
+      await until(() => client.controlTransport === 'grpc');
+      await time.advance(60_000);
+      await until(() => client.controlTransport === 'framed');
+      expect(await device.status()).toMatchObject({ rows: 0 });
+      idleness.note();
+      await until(() => client.controlTransport === 'grpc');
+    });
+  });
 });
 
 describe.each([...transports, 'auto'] as const)('mutual TLS over %s', (transport) => {

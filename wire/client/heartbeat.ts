@@ -13,6 +13,7 @@ export interface HeartbeatParts {
   readonly isIdle?: () => boolean;
   /** Called at each tick while the node has been silent for five intervals. */
   readonly onLongSilence?: () => void;
+  readonly onTick?: () => void;
 }
 
 const ticksPerProbe = 2;
@@ -82,6 +83,7 @@ export class Heartbeat implements NodeContact {
       if (clock.monotonicMs() >= stalledMs) this.returns += 1;
       this.ticks += ticks;
       this.timer = this.tickLater();
+      this.parts.onTick?.();
       if (this.ticks % ticksPerIdleProbe === 0 || !this.isResting) this.tick(ticks);
     });
   }

@@ -67,6 +67,8 @@ type Route = 'nearby' | 'framed' | 'grpc';
 /** From this round trip on, blobs on the same connection could delay a row's reply for long. */
 const distantMsMin = 10;
 const retireCheckMs = 500;
+/** Volumes and background work move blobs in a process that counts as idle. */
+const bulkRememberedMs = 60_000;
 
 class Connection implements NodeClient {
   devices: readonly number[] = [];
@@ -81,6 +83,8 @@ class Connection implements NodeClient {
   private spare: Exchange | undefined;
   private readonly retiring = new Set<Exchange>();
   private lastFailure: Failure | undefined;
+  private wantsControl = false;
+  private bulkSeenMs = Number.NEGATIVE_INFINITY;
   private attempts = 0;
   private closed = false;
   private ringEpoch: number;
@@ -95,8 +99,9 @@ class Connection implements NodeClient {
     const probe = async () => this.connected && (await this.current('control').probe());
     const onLongSilence = () => this.dialSpare();
     const isIdle = () => parts.log.idleness?.isIdle === true;
+    const onTick = () => this.followIdleness(isIdle());
     const { clock } = parts;
-    this.heartbeat = new Heartbeat({ clock, heartbeatMs, probe, onLongSilence, isIdle });
+    this.heartbeat = new Heartbeat({ clock, heartbeatMs, probe, onLongSilence, isIdle, onTick });
   }
 
   get controlTransport(): NodeClient['controlTransport'] {
@@ -189,7 +194,22 @@ class Connection implements NodeClient {
     if (greetedEpoch !== this.ringEpoch) void this.announce(this.ringEpoch);
     this.heartbeat.connected();
     log.debug({ devices }, 'connected to a node');
-    if (offersGrpc === true && settings.transport === 'auto') this.connectControl(0);
+    this.wantsControl = offersGrpc === true && settings.transport === 'auto';
+    if (this.wantsControl) this.connectControl(0);
+  }
+
+  /** Without blobs, nothing can delay a control call, and gRPC's pings are costly. */
+  private followIdleness(isIdle: boolean): void {
+    const { control } = this;
+    const nowMs = this.parts.clock.monotonicMs();
+    if (this.main?.carriesBulk === true) this.bulkSeenMs = nowMs;
+    const isResting = isIdle && nowMs - this.bulkSeenMs > bulkRememberedMs;
+    if (isResting && control !== undefined) {
+      this.control = undefined;
+      this.retire(control);
+    }
+    if (!isResting && control === undefined && this.wantsControl && this.connected)
+      this.connectControl(0);
   }
 
   private dialSpare(): void {
@@ -255,17 +275,18 @@ class Connection implements NodeClient {
     const { clock, log } = this.parts;
     let attempts = failures;
     const reconnect = (failure: Failure) => {
-      if (main !== this.main || main?.usable !== true) return;
+      if (main !== this.main || main?.usable !== true || control !== this.control) return;
       if (attempts === 1)
         log.warn({ err: failure }, 'gRPC to a node fails; all calls use the framed connection');
       this.connectControl(attempts + 1);
     };
-    this.control = this.open('grpc', {
+    const control = this.open('grpc', {
       onWelcome: () => {
         attempts = 0;
       },
       onLost: (failure) => clock.after(this.reconnectDelayMs(attempts), () => reconnect(failure)),
     });
+    this.control = control;
   }
 
   private open(route: Route, events: Pick<ExchangeParts, 'onWelcome' | 'onLost'>): Exchange {

@@ -42,6 +42,7 @@ export interface NodePairOptions {
   readonly settings?: Partial<WireSettings>;
   readonly clientSettings?: Partial<WireSettings>;
   readonly log?: Logger;
+  readonly clientLog?: Logger;
   readonly balance?: ServeParts['balance'];
   readonly service?: (device: MemoryDevice) => DeviceService;
 }
@@ -76,6 +77,7 @@ export async function nodePair(options: NodePairOptions = {}): Promise<NodePair>
     clock,
     cluster: options.clientCluster ?? common.cluster,
     client: 'test',
+    log: options.clientLog ?? common.log,
     address: server.address,
     tls: options.clientTls ?? 'plaintext',
     settings: { ...settings, ...options.clientSettings },
