@@ -4,7 +4,7 @@ import { tryTool } from '#common/system/tools';
 import { ensureBuckets } from './bucket-rows.ts';
 import { lacks } from './client.ts';
 import { mcOf } from './mc.ts';
-import type { Feature, Trial } from './trial.ts';
+import { type Feature, mib, type Trial } from './trial.ts';
 
 export const bareNode = 'node -e 0';
 const runsEach = 2;
@@ -31,6 +31,19 @@ async function timeProgram(
 
 type Line = readonly [words: string, output: RegExp];
 
+/** What a command reports on. */
+interface Subject {
+  readonly name: string;
+  ensure(trial: Trial, count: number): Promise<unknown>;
+}
+
+const buckets: Subject = { name: '{count} buckets', ensure: ensureBuckets };
+const volume: Subject = {
+  name: 'with a volume',
+  ensure: (trial) =>
+    trial.once('listed', async () => trial.store.createVolume?.('listed', 1024 * mib)),
+};
+
 function commandOf(trial: Trial, [words, output]: Line, mc: Line | undefined): [string[], RegExp] {
   const { name, pileus } = trial.store;
   if (name === bareNode) return [[process.execPath, '-e', '0'], /^$/];
@@ -43,12 +56,12 @@ function commandOf(trial: Trial, [words, output]: Line, mc: Line | undefined): [
 }
 
 /** The command's own processor time is added to the store's. */
-const command = (own: Line, mc?: Line, suffix = ''): Feature => ({
-  name: `Command: ${own[0]}${suffix}`,
+const command = (own: Line, mc?: Line, subject?: Subject): Feature => ({
+  name: `Command: ${own[0]}${subject ? `, ${subject.name}` : ''}`,
   stage: 'commands',
   clients: 1,
   prepare: async (trial, count) => {
-    if (suffix !== '' && trial.store.access) await ensureBuckets(trial, count);
+    if (trial.store.access) await subject?.ensure(trial, count);
     const [words, output] = commandOf(trial, own, mc);
     let ms = 0;
     const run = async () => {
@@ -60,8 +73,8 @@ const command = (own: Line, mc?: Line, suffix = ''): Feature => ({
 
 export const commandRows: readonly Feature[] = [
   command(['--help', /Usage/], ['--help', /USAGE/]),
-  command(['status', /disks|devices/i], ['admin info store', /Uptime/], ', {count} buckets'),
-  command(['bucket list', /many-/], ['ls store', /many-/], ', {count} buckets'),
+  command(['status', /, up for /], ['admin info store', /Uptime/], buckets),
+  command(['bucket list', /many-/], ['ls store', /many-/], buckets),
   command(['user list', /admin/]),
-  command(['volume list', /\w/]),
+  command(['volume list', /listed/], undefined, volume),
 ];
