@@ -39,14 +39,13 @@ async function measureRow(
 ): Promise<FeatureRow> {
   const sides = trials.map((trial) => ({
     trial,
-    pids: trial.store.pids(),
     costs: [] as number[],
     end: undefined as Cell | undefined,
   }));
   for (let round = 0; round <= rounds; round++)
     for (const side of inTurn(sides, round).filter(({ end }) => end === undefined))
       try {
-        const cost = await measureRound(planned, side.trial, side.pids);
+        const cost = await measureRound(planned, side.trial);
         if (round > 0) side.costs.push(cost);
       } catch (error) {
         signal.throwIfAborted();
@@ -60,11 +59,7 @@ async function measureRow(
   return { name: planned.name, clients: planned.clients, stores: Object.fromEntries(cells) };
 }
 
-async function measureRound(
-  { feature, value, clients }: Planned,
-  trial: Trial,
-  pids: number[],
-): Promise<number> {
+async function measureRound({ feature, value, clients }: Planned, trial: Trial): Promise<number> {
   const {
     jobs,
     units = jobs.length,
@@ -72,6 +67,8 @@ async function measureRound(
     ownMs,
     verify,
   } = await feature.prepare(trial, value, clients);
+  // The preparation may start a process, as it does for qemu-nbd.
+  const pids = trial.store.pids();
   if (origin !== undefined) await trial.client.connect(origin, clients);
   await untilIdle(pids);
   const ms = await costOf(pids, () => inParallel(jobs, clients, (job) => job()));
