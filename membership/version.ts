@@ -19,8 +19,14 @@ export const versionText = commit === null ? version : `${version} (${commit})`;
 /** Releases 0.1 to 0.3 all report this version, or none. */
 const unnumbered = '0.1.0';
 
-export const isOlder = (one: string, other: string): boolean =>
-  one.localeCompare(other, 'en', { numeric: true }) < 0;
+/** Every upload compares releases, and `localeCompare` would build a collator for each. */
+let collator: Intl.Collator | undefined;
+
+export function isOlder(one: string, other: string): boolean {
+  if (one === other) return false;
+  collator ??= new Intl.Collator('en', { numeric: true });
+  return collator.compare(one, other) < 0;
+}
 
 /** A rolling upgrade spans one release: the same major version, and minor versions one apart. */
 export function worksWith(one: string, other: string): boolean {
