@@ -25,8 +25,8 @@ import { scanWithBatches } from './scan-with-batches.ts';
 
 type Batch = Map<string, string | undefined>;
 
-/** The lookup cache outlasts a few batches, so that a busy aggregate stays in it. */
-const cacheBytesPerEntry = 512;
+/** The lookup cache holds about eight batches of rows, and a busy aggregate stays in it. */
+const cacheBytesPerEntry = 4096;
 
 export class BufferedIndex implements IndexStore {
   readonly checkFiles?: () => AsyncGenerator<FilesChecked>;
@@ -99,7 +99,8 @@ export class BufferedIndex implements IndexStore {
     }
     // Invariant: the inner index receives batches one at a time, in order.
     assert(this.closed[0] === oldest, 'the oldest batch was applied');
-    this.lookups.applied(oldest);
+    // Clients often read what they have just written.
+    this.lookups.applied(oldest, { isKept: true });
     this.closed.shift();
     this.hasFailed = false;
   }
@@ -141,7 +142,7 @@ export class BufferedIndex implements IndexStore {
   async apply(batch: IndexBatch): Promise<void> {
     await this.catchUp();
     await this.inner.apply(batch);
-    this.lookups.applied(batch);
+    this.lookups.applied(batch, { isKept: false });
   }
 
   async flush(): Promise<void> {

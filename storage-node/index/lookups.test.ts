@@ -23,7 +23,7 @@ test('decisions see the newest values, and run in arrival order for one key', as
   const inner = new HeldIndex();
   const index = new BufferedIndex(inner, 2);
   const model = new Map<string, string | undefined>();
-  const key = () => `key ${random.below(40)}`;
+  const key = () => `key ${random.below(40)}`.padEnd(800);
   const lastOf = new Map<string, number>();
   const decisions = [];
   for (let step = 0; step < 3000 || inner.held.length > 0; step++) {
@@ -59,6 +59,25 @@ test('requests that arrive together share a lookup', async () => {
     );
   await turn();
   expect(inner.asked).toEqual([['a', 'b', 'c']]);
+});
+
+test('recent commits are read without a lookup, and old ones leave the cache', async () => {
+  const inner = new HeldIndex();
+  const index = new BufferedIndex(inner, 16);
+  for (let at = 0; at < 1000; at++) {
+    index.gather(new Map([[`row ${at}`, `${at}`.repeat(50)]]));
+    if (at % 10 === 9) await index.catchUp();
+  }
+  const read = (key: string) =>
+    index.decide(
+      'client',
+      () => [key],
+      () => index.get(key),
+    );
+  expect(read('row 950')).toBe('950'.repeat(50));
+  void read('row 0');
+  await turn();
+  expect(inner.asked).toEqual([['row 0']]);
 });
 
 test('clients and commits do not wait for background lookups', async () => {

@@ -5,12 +5,12 @@
  * 1. `decide` names the keys that a decision reads. If all are cached, it runs immediately.
  * 2. Otherwise the missing keys join the next lookup of the caller's queue, and the decision runs
  *    when that lookup returns.
- * 3. Results enter a small cache. Each applied batch updates both the cache and the lookups in
- *    flight, so a cached value is never stale.
+ * 3. Results enter a small cache, and so do recent commits. Each applied batch updates both the
+ *    cache and the lookups in flight, so a cached value is never stale.
  *
  * Decisions of one queue with the same first key run in arrival order.
  */
-import { assert, Failure, InFlightMap } from '#common';
+import { assert, Failure, InFlightMap, shrinkWhenIdle } from '#common';
 import type { IndexBatch, IndexStore } from './index-store.ts';
 import type { KeyFilter } from './key-filter.ts';
 
@@ -67,6 +67,7 @@ export class Lookups {
   private young = new Map<string, string | undefined>();
   private old = new Map<string, string | undefined>();
   private youngBytes = 0;
+  private oldBytes = 0;
   private readonly generationBytesMax: number;
 
   /** `isGathered`: the key's value is in a batch that the index has not applied yet. */
@@ -74,6 +75,15 @@ export class Lookups {
     this.index = index;
     this.generationBytesMax = cacheBytes / 2;
     this.isGathered = isGathered;
+    shrinkWhenIdle(this);
+  }
+
+  /** A value in `old` may be stale, but only while `young` has the key, and it is dropped first. */
+  shrink(): number {
+    const { oldBytes } = this;
+    [this.old, this.oldBytes] = [this.young, this.youngBytes];
+    [this.young, this.youngBytes] = [new Map(), 0];
+    return oldBytes;
   }
 
   /** Valid only within a decision that named the key. */
@@ -101,11 +111,13 @@ export class Lookups {
     });
   }
 
-  applied(batch: IndexBatch): void {
+  /** `isKept` caches all of the batch, and otherwise only the keys that are cached already. */
+  applied(batch: IndexBatch, { isKept }: { readonly isKept: boolean }): void {
     this.filter?.applied(batch);
+    this.evictIfFull();
     for (const [key, value] of batch) {
-      if (this.young.has(key)) this.keep(key, value);
-      this.old.delete(key);
+      if (isKept || this.young.has(key)) this.keep(key, value);
+      else this.old.delete(key);
     }
     for (const { lookups } of Object.values(this.queues)) {
       for (const lookup of lookups) {
@@ -134,6 +146,10 @@ export class Lookups {
   private keep(key: string, value: string | undefined): void {
     this.young.set(key, value);
     this.youngBytes += entryBytes + key.length + (value?.length ?? 0);
+  }
+
+  private evictIfFull(): void {
+    if (this.youngBytes > this.generationBytesMax) this.shrink();
   }
 
   private join(queue: Queue, keys: readonly string[]): Lookup {
@@ -179,9 +195,8 @@ export class Lookups {
       return;
     }
     this.end(queue, lookup);
-    // Evict only here, so that the waiters find all the values that they waited for.
-    if (this.youngBytes > this.generationBytesMax)
-      [this.old, this.young, this.youngBytes] = [this.young, new Map(), 0];
+    // Not between two values, so that the waiters find all that they waited for.
+    this.evictIfFull();
     const { newer } = lookup;
     for (const [at, key] of keys.entries())
       this.keep(key, newer?.has(key) === true ? newer.get(key) : values[at]);
