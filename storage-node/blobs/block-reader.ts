@@ -44,8 +44,12 @@ export class BlockReader {
     return (await this.gate.within(() => file.read(target, position))) === target.length;
   }
 
-  /** False if the file is too short or a checksum does not match. */
-  async read(file: DiskFile, blocks: Blocks, target: Buffer): Promise<boolean> {
+  /**
+   * False if the file is too short or a checksum does not match. The blocks follow `lead` bytes of
+   * `memory`, which align a direct read.
+   */
+  async read(file: DiskFile, blocks: Blocks, memory: Buffer, lead = 0): Promise<boolean> {
+    const target = memory.subarray(lead);
     const { table, first, position, bytes, isCold = false, isDirect = false } = blocks;
     const turn = isCold ? undefined : this.pace(bytes);
     if (turn !== undefined) await turn;
@@ -56,9 +60,11 @@ export class BlockReader {
       if (!blocksMatch(table, first + at / blockBytes, piece)) return false;
     }
     if (at >= bytes) return true;
-    const rest = target.subarray(at);
-    const got = await this.gate.within(() => file.read(rest, position + at, { isDirect }));
-    if (got < bytes - at) return false;
+    // Later, a lead would overwrite verified bytes.
+    const from = at === 0 ? -lead : at;
+    const rest = memory.subarray(lead + from);
+    const got = await this.gate.within(() => file.read(rest, position + from, { isDirect }));
+    if (got < bytes - from) return false;
     return blocksMatch(table, first + at / blockBytes, target.subarray(at, bytes));
   }
 }

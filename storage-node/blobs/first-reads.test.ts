@@ -45,3 +45,33 @@ test('the first read of a large range is direct, in whole pages, and verified', 
   await expect(device.readBlob(damaged, 0, 2 ** 22)).rejects.toMatchObject({ kind: 'corrupt' });
   await device.close();
 });
+
+test('the first read of a blob in the log is direct, aligned, and verified', async () => {
+  const world = new SimulatedDevice();
+  const direct: number[] = [];
+  const open = world.disk.open.bind(world.disk);
+  world.disk.open = async (path, mode) => {
+    const file = await open(path, mode);
+    return {
+      ...file,
+      readCached: () => 0,
+      read: (target, position, how) => {
+        if (how?.isDirect === true) direct.push(position % 4096, target.length % 4096);
+        return file.read(target, position, how);
+      },
+    };
+  };
+  const settings = { directLog: true, ownFileBytesMin: 2 ** 20, logFileBytes: 2 ** 20 };
+  const device = await world.open(seededRandom(1), settings);
+  const content = Buffer.alloc(150_001, seededRandom(2).bytes(10_007));
+  const key = { id: '1'.repeat(32), hash: 1 };
+  const damaged = { id: '2'.repeat(32), hash: 2 };
+  for (const one of [key, damaged]) await device.putBlob(one, [content], {});
+  for (let count = 0; count < 2; count++)
+    expect((await device.readBlob(key, 5, 2 ** 22)).equals(content.subarray(5))).toBe(true);
+  expect(direct).toEqual([0, 0]);
+
+  await world.overwrite('/device/log/00000001.log', 250_000);
+  await expect(device.readBlob(damaged, 0, 2 ** 22)).rejects.toMatchObject({ kind: 'corrupt' });
+  await device.close();
+});

@@ -132,6 +132,11 @@ export class Log {
     this.sizes.set(number, 0, size);
   }
 
+  /** Whether it is set to write past the page cache. */
+  get isDirect(): boolean {
+    return this.options.isDirect;
+  }
+
   get tailNumber(): number {
     return this.tail?.number ?? 0;
   }

@@ -1,5 +1,7 @@
 /** The state of a stored blob, and its encoding in the index. */
+
 import { crc32c } from '#common';
+import { blobHeaderBytes } from '../../blobs/blob-file.ts';
 import { blockBytes } from '../../blobs/block-sums.ts';
 import { append, begin, finish, numberAt } from '../../index/text-numbers.ts';
 
@@ -87,3 +89,11 @@ export function decodeDescriptor(
   if (Math.ceil(length / blockBytes) * 4 !== meta.length - 16) return undefined;
   return { length, slot: meta.readUIntLE(8, 6), table: Buffer.from(meta.subarray(16)) };
 }
+
+/** The position of a blob's data in its file. */
+export const startOf = ({ slot, offset, bodyAt }: BlobState): number =>
+  slot === 0 ? offset + bodyAt : blobHeaderBytes;
+
+/** Sectors of the log, and then slots, which are first filled in the order of their numbers. */
+export const positionOf = ({ slot, file, offset }: BlobState): number =>
+  slot === 0 ? file * 2 ** 21 + (offset >>> 9) : 2 ** 48 + slot;

@@ -1,6 +1,13 @@
 /** A store's blob operations: write, read, quarantine, delete, and copy for compaction. */
 
-import { type DiskFile, type Gate, giveBack, isFailure, type Logger } from '#common';
+import {
+  type DiskFile,
+  directBlockBytes,
+  type Gate,
+  giveBack,
+  isFailure,
+  type Logger,
+} from '#common';
 import type { BlobInfo, BlobKey, BlobListRequest, BlobWriteOptions, BlobWriter } from '#wire';
 import { blobHeaderBytes, encodeBlobHeader } from '../../blobs/blob-file.ts';
 import { BlockReader } from '../../blobs/block-reader.ts';
@@ -22,7 +29,8 @@ import type { RecordHeads } from '../../log/record-heads.ts';
 import type { BlobChange, BlobStates } from '../blob-states.ts';
 import type { Committer } from '../committer.ts';
 import type { Fences } from '../fences.ts';
-import { type BlobState, encodeDescriptor, lengthOf } from './blob-state.ts';
+import { fieldsOf } from './blob-record.ts';
+import { type BlobState, encodeDescriptor, lengthOf, positionOf, startOf } from './blob-state.ts';
 import { type BlobSink, StreamedBlob } from './blob-writer.ts';
 import type { RecordBatcher } from './record-batcher.ts';
 import { SyncRounds } from './sync-rounds.ts';
@@ -62,35 +70,6 @@ const directReadBytesMin = 512 * 1024;
 const pagedReadBytesMax = 16 * 1024;
 
 const nothing = Buffer.alloc(0);
-
-/** The position of a blob's data in its file. */
-const startOf = ({ slot, offset, bodyAt }: BlobState): number =>
-  slot === 0 ? offset + bodyAt : blobHeaderBytes;
-
-/** Sectors of the log, and then slots, which are first filled in the order of their numbers. */
-const positionOf = ({ slot, file, offset }: BlobState): number =>
-  slot === 0 ? file * 2 ** 21 + (offset >>> 9) : 2 ** 48 + slot;
-
-function fieldsOf(
-  key: BlobKey,
-  type: number,
-  meta: Buffer,
-  body: readonly Buffer[],
-): RecordFields & { bodyCrc?: number } {
-  return {
-    type,
-    flags: 0,
-    hash: key.hash,
-    table: '',
-    partition: key.id,
-    sort: '',
-    version: { timeUs: 0, coordinator: 0 },
-    bytes: 0,
-    meta,
-    body,
-    bodyLength: totalLength(body),
-  };
-}
 
 /** A complete blob that awaits its log record. The data is in `chunks` or in `slot`. */
 export interface BlobContent {
@@ -337,21 +316,30 @@ export class Blobs implements BlobSink {
     }
     const mayBeDirect =
       state.slot !== 0 && state.length >= direct.bytesMin && bytes >= directReadBytesMin;
-    const targetBytes = mayBeDirect ? wholeBlocks(bytes) : bytes;
-    const admitted = cache?.admit(name, targetBytes);
-    const target = admitted ?? readMemory.take(targetBytes, start + from);
+    const admitted = cache?.admit(name, mayBeDirect ? wholeBlocks(bytes) : bytes);
+    const isWholeInLog = state.slot === 0 && bytes === state.length && admitted === undefined;
+    const skipsCache = isWholeInLog && !isUpkeep && this.isFirstInLog(key, bytes);
+    const lead = skipsCache ? start % directBlockBytes : 0;
+    const targetBytes = mayBeDirect || skipsCache ? wholeBlocks(lead + bytes) : bytes;
+    const target = admitted ?? readMemory.take(targetBytes, start + from - lead);
     // The page cache gets a range only when it is read again and the read cache does not take it.
     const isCold = isUpkeep || (mayBeDirect && this.firstReads.add(key.hash, first));
-    const isDirect = isCold || (mayBeDirect && admitted !== undefined);
+    const isDirect = isCold || skipsCache || (mayBeDirect && admitted !== undefined);
     const blocks = { table: state.table, first, position: start + from, bytes, isCold, isDirect };
-    if (!(await this.fetch(state, (file) => this.reader.read(file, blocks, target)))) {
+    if (!(await this.fetch(state, (file) => this.reader.read(file, blocks, target, lead)))) {
       giveBack(target);
       this.markLost(key, state);
       throw blobCorrupt(key, 'checksum');
     }
-    pageSums?.learn(summed, from, target.subarray(0, bytes));
+    pageSums?.learn(summed, from, target.subarray(lead, lead + bytes));
     if (admitted !== undefined) cache?.keep(name, admitted);
-    return narrowLoan(target, offset - from, end - from);
+    return narrowLoan(target, lead + offset - from, lead + end - from);
+  }
+
+  /** The log's readahead mostly fetches blobs that other replicas serve, but saves seeks. */
+  private isFirstInLog({ hash }: BlobKey, bytes: number): boolean {
+    const { log, isHardDisk } = this.options;
+    return log.isDirect && bytes > blockBytes && !isHardDisk() && this.firstReads.add(hash, 0);
   }
 
   private async readPages(state: BlobState, pages: KnownPages): Promise<Buffer | undefined> {
