@@ -80,3 +80,12 @@ test('the ring of a single machine follows the weights', () => {
   const spec = specOf([{ region: 1, weights: [1, 2, 3, 4] }]);
   expect(buildClusterRing(spec).rows).toEqual(buildRing(spec).ring.rows);
 });
+
+test('one change of a single machine moves all replicas that its weights ask for', () => {
+  const old = buildClusterRing(specOf([{ region: 1, weights: [1, 1, 1] }]));
+  const ring = buildClusterRing(specOf([{ region: 1, weights: [1, 1, 1, 15, 15, 15] }]), old);
+  const slots = ring.rows.flatMap((row) => [...row]);
+  const counts = ring.devices.map((_, id) => slots.filter((one) => one === id).length);
+  expect(counts).toEqual([2, 2, 2, 30, 30, 30]);
+  expect(ring.version).toBe(2);
+});

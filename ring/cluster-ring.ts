@@ -33,7 +33,8 @@ export function buildClusterRing(
   const machines = [...Map.groupBy(weighted, machineOf).values()];
   const shares =
     weighted.length < spec.replicas ? undefined : sharesOf(machines, spec.replicas, options);
-  if (shares === undefined) return buildDrained(spec, old);
+  const version = (old?.version ?? 0) + 1;
+  if (shares === undefined) return new Ring({ ...rebalanceFully(spec, old), version });
   const devices = weightedByShares(spec.devices, shares, options);
   const overload = machines.length < redundantDomainsMin ? 0 : spec.overload;
   let built = rebalanceFully({ ...spec, devices, overload }, old);
@@ -41,11 +42,7 @@ export function buildClusterRing(
   if (overload > 0 && mostOnOneMachine(built) > machineLimit(machines, spec.replicas))
     built = rebalanceFully({ ...spec, devices, overload: 0 }, old);
   const byId = new Map(spec.devices.map((device) => [device.id, device]));
-  return new Ring({
-    ...built,
-    devices: built.devices.map((_, id) => byId.get(id)),
-    version: (old?.version ?? 0) + 1,
-  });
+  return new Ring({ ...built, devices: built.devices.map((_, id) => byId.get(id)), version });
 }
 
 /** Average replicas of a partition per machine; undefined where the weights alone decide. */
@@ -154,16 +151,6 @@ export function rebalanceFully(spec: RingSpec, old: Ring | undefined): Ring {
   for (let round = 0; round < 2 * spec.replicas && built.replicasMoved > 0; round++)
     built = buildRing(spec, built.ring);
   return built.ring;
-}
-
-/** A partition with several replicas on devices without weight needs one build for each. */
-function buildDrained(spec: RingSpec, old: Ring | undefined): Ring {
-  const isDrained = ({ rows, devices }: Ring) =>
-    rows.every((row) => row.every((id) => devices[id]?.weight !== 0));
-  let { ring } = buildRing(spec, old);
-  for (let round = 0; round < spec.replicas && !isDrained(ring); round++)
-    ring = buildRing(spec, ring).ring;
-  return ring;
 }
 
 function mostOnOneMachine(ring: Ring): number {

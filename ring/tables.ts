@@ -1,7 +1,7 @@
 /** Fragment tables: their first version, their rebalancing, and the moves between two of them. */
 import { assert } from '#common';
 import { devicesOfClass, dispersedClasses } from './classes.ts';
-import { buildClusterRing, type ClusterRingOptions, rebalanceFully } from './cluster-ring.ts';
+import { buildClusterRing, type ClusterRingOptions } from './cluster-ring.ts';
 import type { RingDevice } from './device.ts';
 import { fragmentFormula } from './fragment-formula.ts';
 import { halvesOf, joinedRows } from './halves.ts';
@@ -74,7 +74,7 @@ function rebalanced(table: FragmentTable, old: Ring, target: Ring): FragmentTabl
   const overload = isRedundant && zones === machines ? 0 : spreadingOverload;
   const spec = { partPower, replicas: width, overload, minPartHours: 0, seed: width, devices };
   const before = new Ring({ partPower, devices: old.devices, rows: table.rows });
-  const { rows } = (isRedundant ? buildClusterRing : rebalanceFully)(spec, before);
+  const { rows } = buildClusterRing(spec, before);
   return { ...table, rows: inFormerRows(table.rows, rows) };
 }
 
