@@ -6,7 +6,6 @@
  * Only blobs are handed off (`rows/DESIGN.md`).
  */
 import { Failure } from '#common';
-import { sparingRows } from './blobs/blob-places.ts';
 import type { Core } from './core.ts';
 import type { Dispersion } from './failure-domains.ts';
 import type { Replica } from './replica.ts';
@@ -29,14 +28,16 @@ export function replaceWithHandoffs(core: Core, hash: number): ReplaceFailed {
   return (failed) => {
     if (spare === undefined) {
       const dispersion = core.domains.ofReplicas(targets.map(({ device }) => device));
-      const candidates = () => sparingRows(core, searchedHandoffs(core, hash));
-      spare = countingHandoffs(core, chooseHandoffs({ targets, dispersion, candidates }));
+      const candidates = () => searchedHandoffs(core, hash);
+      spare = countingHandoffs(core, chooseHandoffs(core, { targets, dispersion, candidates }));
     }
     return spare(failed);
   };
 }
 
-export function chooseHandoffs({ targets, dispersion, candidates }: HandoffChoice): ReplaceFailed {
+export function chooseHandoffs(core: Core, choice: HandoffChoice): ReplaceFailed {
+  const { targets, dispersion, candidates } = choice;
+  const isSsd = ({ device }: Replica) => core.placement.ssds?.has(device) === true;
   const current = [...targets];
   const used = new Set(targets);
   const hasRoom = (candidate: Replica, slot: number) => {
@@ -50,7 +51,8 @@ export function chooseHandoffs({ targets, dispersion, candidates }: HandoffChoic
     const slot = current.indexOf(failed);
     for (const candidate of candidates()) {
       if (used.has(candidate) || candidate.isSuspended || candidate.isSilent) continue;
-      if (!hasRoom(candidate, slot)) continue;
+      // A hard disk's share would fill the space that an SSD keeps for rows.
+      if (!hasRoom(candidate, slot) || (isSsd(candidate) && !isSsd(failed))) continue;
       used.add(candidate);
       current[slot] = candidate;
       return candidate;

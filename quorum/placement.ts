@@ -14,6 +14,8 @@ export interface Placement {
   stayingOf?(hash: number): readonly number[] | undefined;
   /** Those of the ring, if it has bulk partitions. */
   readonly classes?: readonly DiskClass[] | undefined;
+  /** The devices of the class `ssd`, while both classes are used. */
+  readonly ssds?: ReadonlySet<number> | undefined;
   /** If absent, all devices are on one machine. */
   readonly domains?: FailureDomains;
 }

@@ -1,13 +1,16 @@
 /** Adapts a ring, or a joint ring, to a `Placement`, and caches each partition's primaries. */
+import { classOf, type DeviceClasses, diskClasses } from '#ring';
 import type { FragmentDevice } from './erasure/fragment-ring.ts';
 import { FailureDomains } from './failure-domains.ts';
 import type { Placement } from './placement.ts';
 import { thresholdsOf } from './quorum.ts';
 
+type DeviceLike = FragmentDevice & DeviceClasses & { readonly meta?: string };
+
 /** The part of `#ring`'s interface that is used here. */
 export interface RingLike extends Pick<Placement, 'classes'> {
   readonly partitionCount: number;
-  readonly devices?: readonly ((FragmentDevice & { readonly meta?: string }) | undefined)[];
+  readonly devices?: readonly (DeviceLike | undefined)[];
   partitionOf(hash: number): number;
   primaries(partition: number): readonly { readonly id: number }[];
   handoffs(partition: number): Iterable<{ readonly device: { readonly id: number } }>;
@@ -26,8 +29,10 @@ export function ringPlacement(ring: RingLike): Placement {
     return primaries;
   };
   const { before, after } = ring;
+  const ssds = ring.devices?.flatMap((one) => (one && classOf(one) === 'ssd' ? one.id : []));
   return {
     classes: ring.classes,
+    ssds: ring.classes?.length === diskClasses.length ? new Set(ssds) : undefined,
     domains: new FailureDomains(ring.devices),
     primariesOf: (hash) => primariesOf(ring.partitionOf(hash)),
     *handoffsOf(hash) {

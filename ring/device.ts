@@ -24,7 +24,9 @@ export interface RingDevice {
   readonly chosenClass?: DiskClass | undefined;
 }
 
-export const classOf = (device: RingDevice): DiskClass | undefined =>
+export type DeviceClasses = Pick<RingDevice, 'chosenClass' | 'detectedClass'>;
+
+export const classOf = (device: DeviceClasses): DiskClass | undefined =>
   device.chosenClass ?? device.detectedClass;
 
 /** The `meta` of a device that was given up with its data, until it has left the ring. */

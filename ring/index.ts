@@ -11,6 +11,7 @@ export { buildClusterRing, rebalanceFully } from './cluster-ring.ts';
 export { arrivalsAt, type Entry, withDetours } from './detours.ts';
 export {
   classOf,
+  type DeviceClasses,
   type DiskClass,
   diskClasses,
   newMark,

@@ -6,7 +6,6 @@ import type { BlobKey } from '#wire';
 import type { BlobClasses, BlobOptions } from '../blobs.ts';
 import type { Core } from '../core.ts';
 import { stemDigits } from '../erasure/code.ts';
-import type { Replica } from '../replica.ts';
 import { blobKeyOf, newBlobId } from './blob-key.ts';
 
 export type Places = readonly [BlobKey] | readonly [BlobKey, BlobKey];
@@ -30,15 +29,6 @@ export function placesOf(key: BlobKey, isInBulk = hasHint(key.id)): Places {
   const bulk = { id: key.id, hash: bulkHashOf(key.hash) };
   if (bulk.hash === key.hash) return [key];
   return isInBulk ? [bulk, key] : [key, bulk];
-}
-
-/** Leaves out the SSDs that have only the space of the rows left. */
-export function* sparingRows(core: Core, handoffs: Iterable<Replica>): Iterable<Replica> {
-  const usesSsds = core.placement.classes?.includes('ssd') === true;
-  for (const device of handoffs) {
-    if (usesSsds) void device.learnSpace();
-    if (!usesSsds || device.isHardDisk() || device.leavesFree(rowShare, 0)) yield device;
-  }
 }
 
 export class BlobPlaces implements BlobClasses {

@@ -1,6 +1,5 @@
 /** The target devices of one erasure-coded write, and its quorum rule. */
 import { largestGroup } from '#ring';
-import { sparingRows } from '../blobs/blob-places.ts';
 import type { Core } from '../core.ts';
 import { type Dispersion, isFragmentQuorum } from '../failure-domains.ts';
 import {
@@ -18,6 +17,7 @@ export class FragmentTargets {
   readonly spare: ReplaceFailed;
   /** With fewer fragments the write fails. With these but no quorum, the blob is replicated. */
   readonly needed: number;
+  private readonly core: Core;
   private readonly code: Code;
   private readonly dispersion: Dispersion | undefined;
   private readonly mayReplicate: boolean;
@@ -25,6 +25,7 @@ export class FragmentTargets {
 
   constructor(core: Core, places: FragmentLocator, key: CodedKey) {
     const { code, hash } = key;
+    this.core = core;
     this.code = code;
     this.owners = places.owners(key);
     const devices = this.owners.map(({ device }) => device);
@@ -36,9 +37,8 @@ export class FragmentTargets {
     const needsEveryDevice = devices.length - largestGroup(devices) < fragmentsToWrite(code);
     this.mayReplicate = dispersion !== undefined || (hasReplicas && needsEveryDevice);
     this.needed = this.mayReplicate ? code.k : fragmentsToWrite(code);
-    const candidates = () => sparingRows(core, places.handoffs(key));
-    this.choice = { targets: this.owners, dispersion, candidates };
-    this.spare = countingHandoffs(core, chooseHandoffs(this.choice));
+    this.choice = { targets: this.owners, dispersion, candidates: () => places.handoffs(key) };
+    this.spare = countingHandoffs(core, chooseHandoffs(core, this.choice));
   }
 
   isQuorum(holders: readonly Replica[]): boolean {
@@ -48,7 +48,7 @@ export class FragmentTargets {
   /** Too many devices are down, full or slow for a quorum, so the blob is replicated at once. */
   get isFutile(): boolean {
     if (!this.mayReplicate) return false;
-    const spare = chooseHandoffs(this.choice);
+    const spare = chooseHandoffs(this.core, this.choice);
     const orSpare = (target: Replica | undefined): Replica | [] => {
       if (target === undefined) return [];
       return target.isSuspended || target.isSilent || target.isFull

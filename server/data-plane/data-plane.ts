@@ -133,7 +133,7 @@ function storageCalls(
   const bytesPerSecond = expectedBytesPerSecond(settings.replicator);
   const ofRing = { ...parts, openDevice, partitionsMax, bytesPerSecond };
   const run = () => relieveSsds(ofRing);
-  repeatPoll({ clock, log, name: 'relief of full SSDs', everyMs: 60_000, run }, opened);
+  repeatPoll({ clock, log, name: 'relief of full SSDs', everyMs: 10_000, run }, opened);
   return {
     ...containerCalls(objects),
     ...importCalls(parts.imports, newBucketFields(settings.s3)),

@@ -216,18 +216,16 @@ test('a full hard disk does not keep the rows on full SSDs', async () => {
   await scene.expectReadable();
 });
 
-test('the handoffs of dead hard disks leave the space of the rows free', async () => {
+test('an SSD takes no handoffs for dead hard disks', async () => {
   const { scene, ...cloud } = await start();
-  await cloud.useClasses();
-  reportFilled(scene, ssds, 0.91);
-  await until(
-    async () => scene.cluster.blobs.classes?.admitsToRow(0),
-    (is) => is === false,
-  );
+  // The operator's class counts, and not the detected one.
+  onHardDisk(scene.world.memory(0));
+  await scene.apply({ classes: { d1: 'ssd' } });
+  await scene.runUntil();
   for (const id of [1, 2]) scene.world.away.add(id);
   const ssd = scene.world.memory(0);
   const [putBlob, openBlob] = [vi.spyOn(ssd, 'putBlob'), vi.spyOn(ssd, 'openBlob')];
-  for (const bytes of [200 * kib, 9 * mib]) await cloud.put(`large-${bytes}`, bytes);
+  for (const bytes of [mib, 9 * mib]) await cloud.put(`large-${bytes}`, bytes);
   expect(putBlob.mock.calls.length + openBlob.mock.calls.length).toBe(0);
   await cloud.expectObjects();
 });
